@@ -42,6 +42,7 @@ const config: ViteUserConfig = defineConfig({
           name: 'quick',
           include: ['test/**/*.test.ts', 'examples/**/*.test.mjs'],
           exclude: [withProcesses, withKafka, measures, '**/node_modules/**'],
+          setupFiles: ['test/config/property-seed.ts'],
           // Loading the sources anew for each file would take half of the time.
           isolate: false,
           testTimeout: 20_000,

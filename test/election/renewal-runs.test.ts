@@ -25,7 +25,9 @@ interface Draft {
 }
 
 const drafts = fc.array(
-  fc.record<Draft>({
+  fc.record<Draft & { readonly times: number }>({
+    // Records that are drawn one by one seldom make a run.
+    times: fc.constantFrom(1, 1, 1, 4),
     what: fc.oneof(
       { arbitrary: fc.constant('lease' as const), weight: 12 },
       fc.constantFrom('first-lease' as const, 'tombstone' as const, 'unreadable' as const),
@@ -106,7 +108,9 @@ test('a log folded in runs has the states and findings of each of its records', 
   let all = 0
   fc.assert(
     fc.property(drafts, (log) => {
-      const records = log.map((draft, index) => recordOf(draft, index + 1))
+      const records = log
+        .flatMap((draft) => Array.from({ length: draft.times }, () => draft))
+        .map((draft, index) => recordOf(draft, index + 1))
       const one = fold((apply) => records.forEach(apply))
       const runs = fold((apply) => applyRuns(records, apply))
       expect(runs.states).toEqual(one.states)
