@@ -5,6 +5,7 @@
  */
 import { availableParallelism } from 'node:os'
 import { defineConfig, type ViteUserConfig } from 'vitest/config'
+import { entries } from '../support/entries.js'
 
 const root = new URL('../..', import.meta.url).pathname
 
@@ -25,12 +26,7 @@ const onKafka = { ...patient, globalSetup: ['test/brokers/global-setup.ts'], max
 
 const config: ViteUserConfig = defineConfig({
   // Examples name the package as its users do.
-  resolve: {
-    alias: [
-      { find: /^mandate$/, replacement: `${root}src/index.ts` },
-      { find: /^mandate\/testing$/, replacement: `${root}src/testing/index.ts` },
-    ],
-  },
+  resolve: { alias: entries.map(({ name, source }) => ({ find: new RegExp(`^${name}$`), replacement: source })) },
   test: {
     root,
     pool: 'forks',

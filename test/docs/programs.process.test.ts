@@ -1,6 +1,7 @@
 /** The programs of the documentation compile against the public types. */
 import ts from 'typescript'
 import { expect, test } from 'vitest'
+import { entries } from '../support/entries.js'
 import { projectPath, projectRoot } from '../support/project-root.js'
 import { pages, textOf } from './pages.js'
 
@@ -53,11 +54,7 @@ function compileErrors(snippets: readonly Block[]): readonly string[] {
     noUnusedLocals: false,
     isolatedDeclarations: false,
     declaration: false,
-    paths: {
-      mandate: [projectPath('src/index.ts')],
-      'mandate/fleet': [projectPath('src/fleet/index.ts')],
-      'mandate/testing': [projectPath('src/testing/index.ts')],
-    },
+    paths: Object.fromEntries(entries.map(({ name, source }) => [name, [source]])),
   }
   const host = ts.createCompilerHost(compilerOptions)
   const { getSourceFile, fileExists, readFile } = host

@@ -2,8 +2,9 @@
 import { execFileSync } from 'node:child_process'
 import { mkdirSync, mkdtempSync, readdirSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
-import { join } from 'node:path'
+import { basename, dirname, join } from 'node:path'
 import { afterAll, beforeAll, expect, test } from 'vitest'
+import { entries, optionalPackages, requiredPackages } from '../support/entries.js'
 import { projectPath, projectRoot } from '../support/project-root.js'
 
 const project = mkdtempSync(join(tmpdir(), 'mandate-package-'))
@@ -17,7 +18,8 @@ beforeAll(() => {
   const archive = execFileSync('npm', packing, { cwd: projectRoot, encoding: 'utf8' }).trim()
   mkdirSync(join(modules, 'mandate'), { recursive: true })
   execFileSync('tar', ['-xzf', join(project, archive), '-C', join(modules, 'mandate'), '--strip-components=1'])
-  for (const name of ['commander', 'crc-32', 'kafkajs', 'murmurhash', 'pino']) {
+  for (const name of [...requiredPackages, ...optionalPackages]) {
+    mkdirSync(dirname(join(modules, name)), { recursive: true })
     symlinkSync(projectPath('node_modules', name), join(modules, name))
   }
 })
@@ -57,6 +59,25 @@ test.each([
   ],
 ])('is loaded by %s', (_, file, code) => {
   expect(run(file, code)).toBe('orders\n')
+})
+
+test.each(entries)('$name gives the same to import and require', ({ name }) => {
+  const code = `import('${name}').then((entry) => console.log(Object.keys(entry).length > 0, entry === require('${name}')))`
+  expect(run('entry.cjs', code)).toBe('true true\n')
+})
+
+test('the main entry loads no other entry and no optional package', () => {
+  const hooks = `import { writeSync } from 'node:fs'
+    export function load(url, context, next) { writeSync(1, url + '\\n'); return next(url, context) }`
+  writeFileSync(join(project, 'hooks.mjs'), hooks)
+  const code = `import { register } from 'node:module'; register('./hooks.mjs', import.meta.url); await import('mandate')`
+  const loaded = run('main.mjs', code)
+  expect(loaded).toContain('/mandate/dist/client/client.js')
+  const optional = [
+    ...optionalPackages.map((name) => `/node_modules/${name}/`),
+    ...entries.map(({ source }) => `/mandate/dist/${basename(dirname(source))}/`),
+  ]
+  expect(optional.filter((path) => loaded.includes(path))).toEqual([])
 })
 
 test('is loaded from a bundle', () => {

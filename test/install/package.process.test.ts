@@ -11,6 +11,7 @@ import ts from 'typescript'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { packageVersion } from '../../src/version.js'
 import { sectionOf } from '../docs/pages.js'
+import { entries } from '../support/entries.js'
 import { projectPath, projectRoot } from '../support/project-root.js'
 
 const folder = mkdtempSync(join(tmpdir(), 'mandate-install-'))
@@ -95,9 +96,10 @@ export async function lead(signal?: AbortSignal): Promise<string> {
 }
 // @ts-expect-error The types are there, and not any.
 client.nothing()
+${entries.map(({ name }, index) => `export * as entry${index} from '${name}'`).join('\n')}
 `
 
-describe('TypeScript finds the types of both entries', () => {
+describe('TypeScript finds the types of every entry', () => {
   const { ModuleKind, ModuleResolutionKind } = ts
   test.each([
     ['node10', 'use.ts', ModuleKind.CommonJS, ModuleResolutionKind.Node10],

@@ -1,21 +1,17 @@
 /**
- * The promises that stand in types: what both entries export, and the JSON documents that the command line prints.
+ * The promises that stand in types: what the entries export, and the JSON documents that the command line prints.
  *
  * A type is told by its members, one line each. An object type without a public name is told where it is used, so that
  * a new name for it is no change.
  */
 import { basename } from 'node:path'
 import ts from 'typescript'
+import { entries } from '../support/entries.js'
 import { projectPath, projectRoot } from '../support/project-root.js'
 import type { PromiseLine, Way } from './promise-line.js'
 
-const entries: Readonly<Record<string, string>> = {
-  mandate: projectPath('src/index.ts'),
-  'mandate/testing': projectPath('src/testing/index.ts'),
-}
-
 /** The sources of the entries. */
-export const entryPaths: readonly string[] = Object.values(entries)
+export const entryPaths: readonly string[] = entries.map(({ source }) => source)
 
 const verbs: readonly string[] = ts.sys.readDirectory(projectPath('src/cli/verbs'), ['.ts'])
 
@@ -41,8 +37,8 @@ export function compileSurface(more: ReadonlyMap<string, string> = new Map(), ea
 export function promisesOfTypes(program: ts.Program): readonly PromiseLine[] {
   const checker = program.getTypeChecker()
   const lines: PromiseLine[] = []
-  const exported = Object.entries(entries).flatMap(([entry, path]) =>
-    exportsOf(program, path).map((symbol) => ({ entry, symbol })),
+  const exported = entries.flatMap(({ name: entry, source }) =>
+    exportsOf(program, source).map((symbol) => ({ entry, symbol })),
   )
   const names = new Set(exported.map(({ symbol }) => symbol.name))
   const ways = waysOf(
