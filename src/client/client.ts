@@ -55,6 +55,9 @@ export interface AskOptions {
   readonly timeoutMs?: number | undefined
 }
 
+/** Asks the cluster until the bound ends. */
+export type Question<T> = (bound: Bound & { readonly signal: AbortSignal }) => Promise<T>
+
 /** Options of `depose`. */
 export interface DeposeOptions extends AskOptions {
   /**
@@ -93,7 +96,13 @@ export class CoordinationClient implements AsyncDisposable {
     this.#services = openServices(settings, connection, diagnostics)
     this.#campaigns = new Campaigns(this.#services, this.#closing.signal)
     this.#leads = new Leads(this.#services, this.#campaigns, this.#closing.signal)
-    lendInternals(this, { services: this.#services, campaigns: this.#campaigns, closers: this.#closers })
+    lendInternals(this, {
+      services: this.#services,
+      campaigns: this.#campaigns,
+      closers: this.#closers,
+      closing: this.#closing.signal,
+      ask: (options, what, question) => this.#ask(options, what, question),
+    })
     if (!renewsWithMargin(settings.policy)) {
       const { renewIntervalMs, leaseMs } = settings.policy
       diagnostics.warn(
@@ -297,7 +306,7 @@ export class CoordinationClient implements AsyncDisposable {
   }
 
   /** Answers a question within its time. Requests that are under way then keep their own deadlines, because others share their sockets. */
-  async #ask<T>(options: AskOptions, what: string, question: (bound: Bound) => Promise<T>): Promise<T> {
+  async #ask<T>(options: AskOptions, what: string, question: Question<T>): Promise<T> {
     this.#throwIfClosed()
     const { runtime, settings } = this.#services
     checkAskOptions(options)

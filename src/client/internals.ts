@@ -3,9 +3,10 @@
  *
  * The package does not export this file. So a layer such as the fleet shares the client's connection, roles and term handles, and users see none of it.
  */
+
 import { coordinationError } from '../errors.js'
 import type { Campaigns } from './campaign/campaigns.js'
-import type { CoordinationClient } from './client.js'
+import type { AskOptions, CoordinationClient, Question } from './client.js'
 import type { Services } from './services.js'
 
 export interface ClientInternals {
@@ -13,6 +14,10 @@ export interface ClientInternals {
   readonly campaigns: Campaigns
   /** Called by `close` before any role is resigned, with the time that it may take in ms, if the caller named one. They must not throw. */
   readonly closers: Set<(timeoutMs: number | undefined) => Promise<void>>
+  /** Aborts with `CLOSED` once the closers have settled. */
+  readonly closing: AbortSignal
+  /** Answers a question within the caller's time, as `describe` does. `what` names the call in the error. */
+  ask<T>(options: AskOptions, what: string, question: Question<T>): Promise<T>
 }
 
 const internals = new WeakMap<CoordinationClient, ClientInternals>()

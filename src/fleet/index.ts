@@ -2,6 +2,6 @@
 export type { OpenOptions, Placement } from './entities/entities.js'
 export type { OwnedEntity, Ownership } from './entities/handle.js'
 export type { LastTerm } from './entities/last-term.js'
-export type { FleetHealth } from './fleet.js'
 export { Fleet } from './fleet.js'
 export type { FleetOptions } from './options.js'
+export type { FleetHealth } from './participation.js'

@@ -7,6 +7,7 @@ import { parseMemberId } from '../format/names.js'
 import type { Placement } from './entities/entities.js'
 import type { OwnedEntity, Ownership } from './entities/handle.js'
 import type { LastTerm } from './entities/last-term.js'
+import type { EntityHooks } from './entities/served-entity.js'
 import type { MemberFacts } from './member/member.js'
 
 export interface FleetOptions<State> {
@@ -55,8 +56,9 @@ const names: ReadonlySet<string> = new Set([
   'placement',
 ] satisfies readonly (keyof FleetOptions<unknown>)[])
 
-export interface FleetSettings {
+export interface FleetSettings<State> {
   readonly fleet: FleetName
+  readonly hooks: EntityHooks<State>
   readonly idleMs: number
   readonly placement: Placement
   readonly facts: MemberFacts
@@ -65,7 +67,7 @@ export interface FleetSettings {
 const wildcards: ReadonlySet<string> = new Set(['0.0.0.0', '[::]', '*'])
 
 /** @throws `CONFIG` naming the option and its value. */
-export function fleetSettingsOf<State>(options: FleetOptions<State>): FleetSettings {
+export function fleetSettingsOf<State>(options: FleetOptions<State>): FleetSettings<State> {
   if (typeof options !== 'object' || options === null) throw badValueError('options', options, 'an object of Fleet')
   for (const name of Object.keys(options)) {
     if (!names.has(name)) throw unknownNameError(name, 'the options of Fleet', names)
@@ -92,6 +94,7 @@ export function fleetSettingsOf<State>(options: FleetOptions<State>): FleetSetti
   const flags = { protocolLevel: 0, isJoined: true, isDraining: false, isSaturated: false, shardSets: new Map() }
   return {
     fleet,
+    hooks: { start: start ?? (() => undefined as State), finish: finish ?? (() => undefined) },
     idleMs,
     placement: placement ?? 'count',
     facts: { ...flags, address, location, weight, programVersion: version },

@@ -1,0 +1,178 @@
+/** The membership of this process in a fleet: it begins with `join` or the first `lead`, ends with `leave`, and may begin again. */
+import type { ClientInternals } from '../client/internals.js'
+import { coordinationError } from '../errors.js'
+import { withSignal } from '../linked-signal.js'
+import { Entities } from './entities/entities.js'
+import { atSameAddress } from './log/fleet-view.js'
+import type { LogSource } from './log/log-source.js'
+import { Member } from './member/member.js'
+import { checkRights } from './member/rights.js'
+import type { FleetSettings } from './options.js'
+
+/** The state of this process in its fleet. */
+export interface FleetHealth {
+  /** For a readiness probe: this process is a member, and is not leaving. It may own nothing yet. */
+  readonly isReady: boolean
+  /** For an alert: nothing that this process should serve has waited for longer than a lease. */
+  readonly isHealthy: boolean
+  /** The longest time for which an entity has waited for this process to serve it, in ms. 0 if none waits. */
+  readonly unservedMs: number
+  readonly problem?: string
+}
+
+/** Work that a member serves: its entities, or a set of shards. */
+export interface Workload {
+  readonly longestWait: { readonly entity: string; readonly ms: number } | undefined
+  /** Any other reason for an alert. */
+  readonly problem?: string | undefined
+  /** Gives everything away. Resolves when the signal aborts at the latest, and never throws. */
+  endAll(signal: AbortSignal): Promise<void>
+  /** Called when the member has left. */
+  close(): void
+}
+
+/** A running membership. */
+export interface Seat<State> {
+  readonly member: Member
+  readonly entities: Entities<State>
+  /** `leave` and `health` cover everything in this set. */
+  readonly workloads: Set<Workload>
+}
+
+/** An attempt to become a member, which all callers share. It is given up when the last of them stops waiting. */
+interface Entry<State> {
+  readonly seat: Promise<Seat<State>>
+  readonly unwanted: AbortController
+  callers: number
+}
+
+const defaultLeaveMs = 15_000
+
+export class Participation<State> {
+  readonly #client: ClientInternals
+  readonly #settings: FleetSettings<State>
+  readonly #source: LogSource
+  readonly #closer = (timeoutMs: number | undefined): Promise<void> => this.leave(timeoutMs)
+  #entry: Entry<State> | undefined
+  #seat: Seat<State> | undefined
+  #leaving: Promise<void> | undefined
+
+  constructor(client: ClientInternals, settings: FleetSettings<State>, source: LogSource) {
+    this.#client = client
+    this.#settings = settings
+    this.#source = source
+  }
+
+  /** The running membership, also while it is being left. */
+  get seat(): Seat<State> | undefined {
+    return this.#seat
+  }
+
+  /** Waits for an entry that is under way. Undefined = this process is no member. */
+  async seated(signal: AbortSignal | undefined): Promise<Seat<State> | undefined> {
+    return this.#entry === undefined ? undefined : await withSignal(this.#entry.seat, signal)
+  }
+
+  /** Makes this process a member, unless it is one. Placement gives it entities only with `isJoined`. Throws as `Fleet.join`. */
+  async enter(signal: AbortSignal | undefined, isJoined = false): Promise<Seat<State>> {
+    signal?.throwIfAborted()
+    if (this.#leaving !== undefined) await withSignal(this.#leaving, signal)
+    this.#entry ??= this.#beginEntry(isJoined)
+    const entry = this.#entry
+    entry.callers += 1
+    try {
+      return await withSignal(entry.seat, signal)
+    } finally {
+      entry.callers -= 1
+      if (entry.callers === 0 && this.#seat === undefined && this.#entry === entry) void this.leave()
+    }
+  }
+
+  /** Makes this process a member that gets entities. Throws as `Fleet.join`. */
+  async join(signal: AbortSignal | undefined): Promise<void> {
+    const { fleet, facts } = this.#settings
+    const { member } = await this.enter(signal, true)
+    if (member.log.view.members.newest.get(member.member)?.row?.isJoined !== true) {
+      await member.tell({ ...facts, isJoined: true }, signal ?? new AbortController().signal)
+      signal?.throwIfAborted()
+    }
+    const twin = facts.address === undefined ? undefined : atSameAddress(member.log.view, member.member)
+    if (twin === undefined) return
+    const message = `'${twin}' has the same address as this member, ${facts.address}; give each process one at which the others reach it`
+    this.#client.services.diagnostics.warn({ fleet, member: member.member }, message)
+  }
+
+  /** Never throws. */
+  leave(timeoutMs: number = defaultLeaveMs): Promise<void> {
+    this.#leaving ??= this.#leave(timeoutMs).finally(() => {
+      this.#client.closers.delete(this.#closer)
+      this.#entry = undefined
+      this.#seat = undefined
+      this.#leaving = undefined
+    })
+    return this.#leaving
+  }
+
+  health(): FleetHealth {
+    const isReady = this.#seat?.member.session !== undefined && this.#leaving === undefined
+    const workloads = [...(this.#seat?.workloads ?? [])]
+    const [longest] = workloads.flatMap(({ longestWait }) => longestWait ?? []).sort((a, b) => b.ms - a.ms)
+    const unservedMs = longest?.ms ?? 0
+    const problem =
+      unservedMs > this.#client.services.settings.policy.leaseMs
+        ? `'${longest?.entity}' has waited for ${Math.round(unservedMs)} ms to be served`
+        : workloads.find((workload) => workload.problem !== undefined)?.problem
+    return { isReady, isHealthy: problem === undefined, unservedMs, ...(problem !== undefined && { problem }) }
+  }
+
+  #beginEntry(isJoined: boolean): Entry<State> {
+    const unwanted = new AbortController()
+    this.#client.closers.add(this.#closer)
+    return { seat: this.#takeSeat(isJoined, unwanted.signal), unwanted, callers: 0 }
+  }
+
+  async #takeSeat(isJoined: boolean, signal: AbortSignal): Promise<Seat<State>> {
+    const { services } = this.#client
+    const { runtime, diagnostics, settings } = services
+    const { fleet, facts, hooks, idleMs, placement } = this.#settings
+    await checkRights(services, fleet, { deadline: runtime.monotonicNow() + settings.requestTimeoutMs, signal })
+    const log = await this.#source.create(signal)
+    const member = new Member(this.#client, log, fleet, { ...facts, isJoined })
+    const entities = new Entities<State>({
+      membership: member,
+      runtime,
+      hooks,
+      idleMs,
+      placement,
+      leaseMs: settings.policy.leaseMs,
+      warn: (entity, error, message) => diagnostics.warn({ fleet, entity, err: error }, message),
+    })
+    const seat = { member, entities, workloads: new Set<Workload>([entities]) }
+    try {
+      await member.joined(signal)
+    } catch (error) {
+      await vacate(seat)
+      throw error
+    }
+    this.#seat = seat
+    return seat
+  }
+
+  async #leave(timeoutMs: number): Promise<void> {
+    const { fleet, facts } = this.#settings
+    this.#entry?.unwanted.abort(coordinationError('CLOSED', `This process has left the fleet '${fleet}'`, {}))
+    const seat = await this.#entry?.seat.catch(() => undefined)
+    if (seat === undefined) return
+    const timeUp = new AbortController()
+    const timer = this.#client.services.runtime.setTimer(timeoutMs, () => timeUp.abort())
+    await seat.member.tell({ ...facts, isDraining: true }, timeUp.signal)
+    await Promise.all([...seat.workloads].map((workload) => workload.endAll(timeUp.signal)))
+    timer.cancel()
+    await vacate(seat)
+  }
+}
+
+async function vacate<State>({ member, workloads }: Seat<State>): Promise<void> {
+  await member.leave()
+  for (const workload of workloads) workload.close()
+}
