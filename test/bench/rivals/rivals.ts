@@ -1,10 +1,10 @@
 /** The ways to elect a leader that the benchmark compares. */
 import { pathToFileURL } from 'node:url'
 import { projectPath } from '../../support/project-root.js'
+import { etcd, postgresql, redis, type ServerKind, zookeeper } from '../../support/servers.js'
 import { openPlainGroup, openTransactionalGroup } from './consumer-group.js'
 import { openMandate } from './mandate.js'
 import type { OpenRival } from './rival.js'
-import { etcd, postgresql, redis, type ServerKind, zookeeper } from './servers.js'
 
 export interface RivalKind {
   /** Names its row, and says whether the store refuses the writes of a leader that was replaced. */

@@ -1,11 +1,11 @@
 /** Makes a row of the benchmark from a rival: starts its server, and opens its members. */
 import { randomBytes } from 'node:crypto'
 import { Child } from '../../support/child.js'
+import { missingServer, startServer } from '../../support/servers.js'
 import type { OpenSubject, Subject } from '../measure.js'
 import { missingPackages } from './packages.js'
 import type { Rival } from './rival.js'
 import { type RivalName, rivals } from './rivals.js'
-import { missingServer, startServer } from './servers.js'
 
 /** The same for all: the least that Kafka takes from a consumer group. */
 export const leaseMs = 6_000

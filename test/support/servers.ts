@@ -1,5 +1,5 @@
 /**
- * Starts the servers of the rivals, each on a free loopback port and with its data in a temporary folder. They end, and their folders go, with
+ * Starts servers other than Kafka, each on a free loopback port and with its data in a temporary folder. They end, and their folders go, with
  * this process.
  */
 import { type ChildProcessWithoutNullStreams, execFileSync, spawn } from 'node:child_process'
@@ -7,8 +7,8 @@ import { once } from 'node:events'
 import { chownSync, existsSync, mkdtempSync, readdirSync, realpathSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { delimiter, dirname, join } from 'node:path'
-import { findProgram } from '../../brokers/requirements.js'
-import { freePorts } from '../../support/free-ports.js'
+import { findProgram } from '../brokers/requirements.js'
+import { freePorts } from './free-ports.js'
 
 export interface ServerKind {
   readonly name: string
@@ -121,7 +121,7 @@ export async function startServer(kind: ServerKind): Promise<Server> {
   const program = kind.find()
   if (program === undefined) throw new Error(missingServer(kind))
   const [port = 0] = await freePorts(1)
-  const folder = mkdtempSync(join(tmpdir(), 'mandate-bench-'))
+  const folder = mkdtempSync(join(tmpdir(), 'mandate-server-'))
   const removeFolder = (): void => rmSync(folder, { recursive: true, force: true, maxRetries: 10 })
   process.once('exit', removeFolder)
   const user = unprivileged()
