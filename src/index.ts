@@ -11,6 +11,8 @@ export type { AcquireOptions, ClientOptions, LeadOptions, LeaseOptions } from '.
 export type { Admission, ConsumedHeaders } from './client/stale-term-guard.js'
 export { StaleTermGuard } from './client/stale-term-guard.js'
 export type { Leadership, ResignOutcome } from './client/term/leadership.js'
+export type { TraceFields, TraceMessage, TraceName, TraceSubject } from './client/tracing.js'
+export { tracingChannelName } from './client/tracing.js'
 export type { VerifyCode, VerifyFinding, VerifySeverity } from './client/verify/finding.js'
 export type { TransactionScope } from './client/write/guarded-transaction.js'
 export type {

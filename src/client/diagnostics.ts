@@ -4,6 +4,7 @@
  * Names and fields of the messages are under semver. A logger that throws is ignored.
  */
 import diagnosticsChannel from 'node:diagnostics_channel'
+import type { TraceObserver } from './tracing.js'
 
 /** A logger in pino's shape. It never gets the payload of a record. */
 export interface Logger {
@@ -23,6 +24,10 @@ export interface AcquireSplit {
   readonly mintMs: number
   /** Committing the first lease. */
   readonly firstLeaseMs: number
+  /** Since the role was given up, if this member was waiting for it then. */
+  readonly handoverMs?: number
+  /** Since the last renewal of a leader that did not give the role up, if this member was waiting then. */
+  readonly failoverMs?: number
 }
 
 /** What names a term in a message. */
@@ -65,7 +70,14 @@ export interface DiagnosticMessages {
     readonly reason: string
   }
   reread: { readonly fleet?: string; readonly partition: number; readonly state: 'started' | 'caught-up' }
-  transaction: TermFields & { readonly outcome: string; readonly records: number; readonly durationMs: number }
+  transaction: TermFields & {
+    /** `committed`, `aborted` or `unknown`. */
+    readonly outcome: string
+    readonly records: number
+    /** `records` without the lease. */
+    readonly guardedRecords: number
+    readonly durationMs: number
+  }
 }
 
 export type DiagnosticName = keyof DiagnosticMessages
@@ -88,7 +100,21 @@ const levels: { readonly [Name in DiagnosticName]: keyof Logger } = {
   transaction: 'debug',
 }
 
+/** Node.js holds channels weakly. When it collects one, it may forget a newer one of that name with its subscribers. */
+const channels = new Map(
+  (Object.keys(levels) as DiagnosticName[]).map((name) => [
+    name,
+    diagnosticsChannel.channel(diagnosticChannelName(name)),
+  ]),
+)
+
+/** Sees the events and operations of one client. It must not throw. */
+export interface Observer extends TraceObserver {
+  readonly events: { readonly [Name in DiagnosticName]?: (message: DiagnosticMessages[Name]) => void }
+}
+
 export interface Diagnostics {
+  readonly observers: Set<Observer>
   tell<Name extends DiagnosticName>(name: Name, message: DiagnosticMessages[Name]): void
   warn(fields: object, message: string): void
   /** As `warn`. Without a logger it becomes a warning of the process, for what a program must not wait for in silence. */
@@ -104,10 +130,12 @@ export function diagnosticsTo(logger: Logger | undefined): Diagnostics {
       if (result instanceof Promise) result.catch(() => undefined)
     } catch {}
   }
+  const observers = new Set<Observer>()
   return {
+    observers,
     tell(name, message) {
-      const channel = diagnosticsChannel.channel(diagnosticChannelName(name))
-      if (channel.hasSubscribers) channel.publish(message)
+      channels.get(name)?.publish(message)
+      for (const { events } of observers) events[name]?.(message)
       if (logger !== undefined) log(levels[name], { component: 'mandate', event: name, ...message }, `mandate ${name}`)
     },
     warn: (fields, message) => log('warn', { component: 'mandate', ...fields }, message),

@@ -55,13 +55,21 @@ const fencedReasons: Record<FencedReason, true> = {
 const termFields = { role: true, member: true, token: true, term: true } as const
 
 const channelFields: { [Name in DiagnosticName]: Fields<DiagnosticMessages[Name]> } = {
-  acquired: { ...termFields, staggerMs: true, detectMs: true, mintMs: true, firstLeaseMs: true },
+  acquired: {
+    ...termFields,
+    staggerMs: true,
+    detectMs: true,
+    mintMs: true,
+    firstLeaseMs: true,
+    handoverMs: true,
+    failoverMs: true,
+  },
   renewed: { ...termFields, durationMs: true, remainingMs: true },
   'renewal-late': { ...termFields, sinceConfirmedMs: true },
   lost: { ...termFields, code: true, error: true },
   resigned: { ...termFields, durationMs: true, outcome: true },
   challenge: { role: true, member: true, by: true, outcome: true, reason: true },
-  transaction: { ...termFields, outcome: true, records: true, durationMs: true },
+  transaction: { ...termFields, outcome: true, records: true, guardedRecords: true, durationMs: true },
   'foreign-record': { role: true, fleet: true, partition: true, offset: true, reason: true },
   'unreadable-record': { role: true, fleet: true, partition: true, offset: true, reason: true },
   reread: { fleet: true, partition: true, state: true },

@@ -20,6 +20,7 @@ import { checkAcquireOptions, leaseOptionsOf } from '../options.js'
 import type { Services } from '../services.js'
 import { Leadership } from '../term/leadership.js'
 import type { WonTerm } from '../term/won-term.js'
+import { traced } from '../tracing.js'
 import { Campaign } from './campaign.js'
 import { withStallAlert } from './stall-alert.js'
 
@@ -87,7 +88,9 @@ export class Campaigns {
   }
 
   #run(role: Role, options: AcquireOptions, onePass: boolean): Promise<Leadership | undefined> {
-    const campaign = this.#runOnlyOne(role, options, onePass)
+    const { diagnostics, settings } = this.#services
+    const subject = { role, member: settings.memberId }
+    const campaign = traced(diagnostics, 'acquire', subject, () => this.#runOnlyOne(role, options, onePass))
     this.#track(campaign)
     return campaign
   }

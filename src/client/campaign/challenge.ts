@@ -35,6 +35,7 @@ import { rememberEndedToken } from '../role-memory.js'
 import type { Services } from '../services.js'
 import type { WonTerm } from '../term/won-term.js'
 import { isPermanent, supersededError } from '../term-errors.js'
+import { takeOverTime } from './take-over-time.js'
 
 /** What came of one challenge. */
 export type ChallengeOutcome =
@@ -52,6 +53,8 @@ interface Succession {
   readonly token: FencingToken
   readonly by: Extract<Evaluation, { decision: 'challenge' }>
   readonly mintedAt: number
+  /** The last record of the term before. */
+  readonly last: RoleState['lease']
   readonly split: Omit<AcquireSplit, 'firstLeaseMs'>
 }
 
@@ -259,6 +262,7 @@ export class Challenge {
         token: FencingToken.of(pair.producerId, pair.producerEpoch),
         by: evaluation,
         mintedAt,
+        last: state.lease,
         split: {
           staggerMs: this.#staggeredMs(state, evaluation),
           detectMs: Math.max(0, now - evaluation.slot),
@@ -343,7 +347,11 @@ export class Challenge {
           epoch,
           leaseSentAt,
           log: this.#log,
-          split: { ...succession.split, firstLeaseMs: runtime.monotonicNow() - succession.mintedAt },
+          split: {
+            ...succession.split,
+            firstLeaseMs: runtime.monotonicNow() - succession.mintedAt,
+            ...takeOverTime(succession.last, self.ownRegistration, runtime.monotonicNow()),
+          },
         },
       }
     } catch (error) {

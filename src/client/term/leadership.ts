@@ -22,6 +22,7 @@ import { isCalledWithin, trackCallback } from '../reentrancy.js'
 import { rememberEndedToken } from '../role-memory.js'
 import type { Services } from '../services.js'
 import { resignedError } from '../term-errors.js'
+import { traced } from '../tracing.js'
 import { ByteBudget } from '../write/byte-budget.js'
 import type { GroupCommitter } from '../write/group-commit.js'
 import { GroupCommit } from '../write/group-commit.js'
@@ -33,6 +34,7 @@ import type { GuardedRecord, PreparedSend, RecordPosition } from '../write/recor
 import { prepareSend } from '../write/records.js'
 import type { PreparedCall, SendOptions } from '../write/send-call.js'
 import { prepareCall } from '../write/send-call.js'
+import { tracedSend } from '../write/traced-send.js'
 import { TransactionSize } from '../write/transaction-size.js'
 import { lossError } from './fence-inquiry.js'
 import { LeaseClock } from './lease-clock.js'
@@ -103,7 +105,7 @@ export class Leadership implements AsyncDisposable {
     )
     this.#state = new TermState(services, won, this.#clock, this.#wedge, (error) => this.#windUp(error))
     this.#transactions = new TermTransactions(services, won, this.#clock, this.#wedge, this.#state)
-    this.#renewals = new Renewals(runtime, this.#clock, this.#state, this.#transactions)
+    this.#renewals = new Renewals(services, this.#clock, this.#state, this.#transactions)
     const unlistenLog = won.log.listen(won.role, {
       isPatient: true,
       changed: () => this.#changed(),
@@ -148,7 +150,9 @@ export class Leadership implements AsyncDisposable {
     records: GuardedRecord | readonly GuardedRecord[],
     options: SendOptions = {},
   ): Promise<readonly RecordPosition[]> {
-    return this.#send(this.#stamp, records, options)
+    return tracedSend(this.#services.diagnostics, this.#state.fields, records, (given) =>
+      this.#send(this.#stamp, given, options),
+    )
   }
 
   /**
@@ -199,9 +203,16 @@ export class Leadership implements AsyncDisposable {
    *
    * @throws as `send`; `TRANSACTION_ABORTED` when its time was up.
    */
-  async transact<T>(
+  transact<T>(
     work: (transaction: TransactionScope) => Promise<T>,
     options: { timeoutMs?: number | undefined } = {},
+  ): Promise<T> {
+    return this.#traced('transact', () => this.#transact(work, options))
+  }
+
+  async #transact<T>(
+    work: (transaction: TransactionScope) => Promise<T>,
+    options: { timeoutMs?: number | undefined },
   ): Promise<T> {
     this.#throwIfClosed('transact')
     checkWork(work)
@@ -238,7 +249,11 @@ export class Leadership implements AsyncDisposable {
    *
    * @throws as `send`.
    */
-  async renew(): Promise<void> {
+  renew(): Promise<void> {
+    return this.#traced('renew', () => this.#renew())
+  }
+
+  async #renew(): Promise<void> {
     this.#throwIfClosed('renew')
     try {
       const renewed = this.#renewals.next()
@@ -262,7 +277,7 @@ export class Leadership implements AsyncDisposable {
         }),
       )
     }
-    this.#resigning ??= this.#resign()
+    this.#resigning ??= this.#traced('resign', () => this.#resign())
     return this.#resigning
   }
 
@@ -341,6 +356,10 @@ export class Leadership implements AsyncDisposable {
     this.#state.endInDoubt(why, cause)
   }
 
+  #traced<T>(name: 'transact' | 'renew' | 'resign', operation: () => Promise<T>): Promise<T> {
+    return traced(this.#services.diagnostics, name, this.#state.fields, operation)
+  }
+
   #throwIfClosed(call: string): void {
     if (isCalledWithin(this)) {
       throw coordinationError(
@@ -394,6 +413,7 @@ export class Leadership implements AsyncDisposable {
     const until = Math.min(this.#clock.budgetDeadline, runtime.monotonicNow() + timeoutMs)
     const run = this.#transactions.run(until, async (transaction, bound) => {
       const scope = new GuardedTransaction(this.role, transaction, bound, {
+        trace: (records, send) => tracedSend(diagnostics, { ...this.#state.fields, isInTransact: true }, records, send),
         prepare: (records, options) => this.#prepareCall(this.#stamp, records, options),
         partitionCount: (topic, atLeast) => this.#partitionCount(topic, atLeast),
         fallback: () => this.#nextFallback++,

@@ -5,8 +5,9 @@
  */
 import { backoffMs } from '../../cluster/schedule.js'
 import { isCoordinationError } from '../../errors.js'
-import type { Runtime } from '../../runtime.js'
+import type { Services } from '../services.js'
 import { isPermanent } from '../term-errors.js'
+import { traced } from '../tracing.js'
 import type { Job } from '../write/lane.js'
 import type { LeaseClock } from './lease-clock.js'
 import type { TermState } from './term-state.js'
@@ -18,15 +19,15 @@ interface Caller {
 }
 
 export class Renewals {
-  readonly #runtime: Runtime
+  readonly #services: Services
   readonly #clock: LeaseClock
   readonly #state: TermState
   readonly #transactions: TermTransactions
   readonly #callers: Caller[] = []
   #failures = 0
 
-  constructor(runtime: Runtime, clock: LeaseClock, state: TermState, transactions: TermTransactions) {
-    this.#runtime = runtime
+  constructor(services: Services, clock: LeaseClock, state: TermState, transactions: TermTransactions) {
+    this.#services = services
     this.#clock = clock
     this.#state = state
     this.#transactions = transactions
@@ -56,7 +57,10 @@ export class Renewals {
   async #renewOnce(callers: readonly Caller[], refuse: (error: unknown) => void): Promise<void> {
     try {
       // An empty transaction carries the lease.
-      await this.#transactions.run(this.#clock.deadline, async () => undefined)
+      const renew = (): Promise<void> => this.#transactions.run(this.#clock.deadline, async () => undefined)
+      // Each caller of `renew` has a span of its own.
+      if (callers.length > 0) await renew()
+      else await traced(this.#services.diagnostics, 'renew', { ...this.#state.fields, isBackground: true }, renew)
       this.#failures = 0
       this.#state.noteSuccess()
       for (const { resolve } of callers) resolve()
@@ -65,7 +69,7 @@ export class Renewals {
       refuse(error)
       if (isCoordinationError(error) && isPermanent(error)) this.#state.end(error)
       // The lease still lasts: try again until it has run out.
-      this.#clock.renewIn(backoffMs(this.#runtime, this.#failures++))
+      this.#clock.renewIn(backoffMs(this.#services.runtime, this.#failures++))
     }
   }
 }

@@ -123,12 +123,15 @@ export class TermTransactions {
       }
       return result
     } catch (error) {
+      if (error instanceof TransactionFailure && error.reason.kind === 'commit-unknown') outcome = 'unknown'
       throw await this.#abort(transaction, error)
     } finally {
+      const leases = transaction.lastOffset(settings.topic, partition) === undefined ? 0 : 1
       diagnostics.tell('transaction', {
         ...this.#state.fields,
         outcome,
         records: transaction.recordCount,
+        guardedRecords: transaction.recordCount - leases,
         durationMs: runtime.monotonicNow() - startedAt,
       })
       // A tainted epoch begins no further transaction (I9). The caller is told the true outcome of this one.

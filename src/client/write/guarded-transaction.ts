@@ -24,6 +24,10 @@ export interface TransactionScope {
 
 /** What the leadership does for the callback's sends. */
 export interface ScopeTools {
+  trace<Given extends GuardedRecord | readonly GuardedRecord[], T>(
+    records: Given,
+    send: (records: Given) => Promise<T>,
+  ): Promise<T>
   prepare(records: GuardedRecord | readonly GuardedRecord[], options: SendOptions): PreparedCall
   partitionCount(topic: string, atLeast: number): Promise<number>
   /** The partition, modulo the topic's count, of messages that have neither key nor partition. */
@@ -87,14 +91,16 @@ export class GuardedTransaction implements TransactionScope {
     records: GuardedRecord | readonly GuardedRecord[],
     options: SendOptions = {},
   ): Promise<readonly RecordPosition[]> {
-    return handled(
-      new Promise((resolve, reject) => {
-        if (this.#closed !== undefined) throw this.#closed
-        const prepared = this.#orDoom(() => this.#tools.prepare(records, options))
-        this.#waiting.push({ prepared, fallback: this.#tools.fallback(), resolve, reject })
-        this.#pumping ??= this.#pump()
-      }),
-    )
+    return handled(this.#tools.trace(records, (given) => this.#send(given, options)))
+  }
+
+  #send(records: GuardedRecord | readonly GuardedRecord[], options: SendOptions): Promise<readonly RecordPosition[]> {
+    return new Promise((resolve, reject) => {
+      if (this.#closed !== undefined) throw this.#closed
+      const prepared = this.#orDoom(() => this.#tools.prepare(records, options))
+      this.#waiting.push({ prepared, fallback: this.#tools.fallback(), resolve, reject })
+      this.#pumping ??= this.#pump()
+    })
   }
 
   sendOffsets(offsets: GuardedOffsets): Promise<void> {

@@ -56,6 +56,7 @@ function world(options: { transactionVersion?: number; requestTimeoutMs?: number
   })
   const told: World['told'] = []
   const diagnostics: Diagnostics = {
+    observers: new Set(),
     tell: (name, message) => told.push({ name, message }),
     warn: (message) => told.push({ name: 'warn', message }),
     alert: (message) => told.push({ name: 'alert', message }),
