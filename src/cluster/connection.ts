@@ -18,10 +18,11 @@ export interface Node {
  * Each broker has one connection per channel, opened at first use:
  * - `poll` carries the long-poll Fetch of the coordination topic and nothing else,
  * - `fleet NAME` carries that of a fleet, because a broker answers the requests of a connection one after the other,
+ * - `read NAME` carries the Fetch for the shards of a fleet,
  * - `mint` carries looks, mints and seals, one request at a time (I10),
  * - `work` carries all other requests.
  */
-export type Channel = 'poll' | `fleet ${string}` | 'work' | 'mint'
+export type Channel = 'poll' | `fleet ${string}` | `read ${string}` | 'work' | 'mint'
 
 /** A record header: its key and its value. */
 export type RecordHeader = readonly [key: string, value: Uint8Array | null]
@@ -75,6 +76,26 @@ export interface FetchedBatch {
   /** Empty for a control batch, and for one whose records cannot be read (then `undecodable` says why). */
   readonly records: readonly FetchedRecord[]
   readonly undecodable?: string
+}
+
+/** A record batch of a user's topic. The records stay packed until they are needed, because they may be a thousand times larger. */
+export interface PackedBatch
+  extends Pick<FetchedBatch, 'lastOffset' | 'partitionLeaderEpoch' | 'producerId' | 'transactional' | 'control'> {
+  readonly bytes: number
+  /** @throws `UNSUPPORTED` where the package of a codec is missing; any other error for bytes that cannot be read. */
+  unpack(): Promise<UnpackedBatch>
+}
+
+export interface UnpackedBatch {
+  readonly records: readonly (FetchedRecord & { readonly timestamp: bigint })[]
+  readonly bytes: number
+}
+
+/** A partition as a Fetch at isolation 1 brought it. The batches end at the last stable offset, and include the aborted ones. */
+export interface CommittedPartition extends Omit<ApiResponse<'Fetch'>['partitions'][number], 'batches'> {
+  readonly lastStableOffset: bigint
+  readonly abortedTransactions: readonly { readonly producerId: bigint; readonly firstOffset: bigint }[]
+  readonly batches: readonly PackedBatch[]
 }
 
 /** The range of versions of one API, by API key, that a broker speaks. */
@@ -286,6 +307,32 @@ export interface ApiTable {
         readonly batches: readonly FetchedBatch[]
       }[]
     }
+  }
+  /** Fetch at isolation 1 (read_committed), sessionless. The broker fills `maxBytes` in the order of the request. */
+  FetchCommitted: {
+    request: Omit<ApiTable['Fetch']['request'], 'api' | 'topic' | 'partitions'> & {
+      readonly api: 'FetchCommitted'
+      readonly topics: readonly Pick<ApiTable['Fetch']['request'], 'topic' | 'partitions'>[]
+    }
+    response: {
+      readonly errorCode: number
+      readonly topics: readonly { readonly topic: string; readonly partitions: readonly CommittedPartition[] }[]
+    }
+  }
+  /** An offset that an open transaction may change is refused with UNSTABLE_OFFSET_COMMIT. -1 = the group has none. */
+  OffsetFetch: {
+    request: { readonly api: 'OffsetFetch'; readonly groupId: string; readonly topics: readonly TopicPartitions[] }
+    response: {
+      readonly errorCode: number
+      readonly topics: readonly {
+        readonly topic: string
+        readonly partitions: readonly (PartitionError & { readonly offset: bigint; readonly metadata: string | null })[]
+      }[]
+    }
+  }
+  DescribeGroups: {
+    request: { readonly api: 'DescribeGroups'; readonly groupId: string }
+    response: { readonly errorCode: number; readonly members: readonly { readonly memberId: string }[] }
   }
   /** Isolation 0: `latest` is the high watermark. */
   ListOffsets: {

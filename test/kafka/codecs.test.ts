@@ -563,6 +563,108 @@ const cases: { readonly [A in ApiName]: Case<A> } = {
       ],
     },
   },
+  FetchCommitted: {
+    version: 12,
+    request: {
+      api: 'FetchCommitted',
+      maxWaitMs: 500,
+      minBytes: 1,
+      maxBytes: 900,
+      partitionMaxBytes: 300,
+      topics: ['a', 'b'].map((topic) => ({
+        topic,
+        partitions: [{ partition: 2, currentLeaderEpoch: 5, offset: 40n, lastFetchedEpoch: 4 }],
+      })),
+    },
+    body: body()
+      .int32(-1)
+      .int32(500)
+      .int32(1)
+      .int32(900)
+      .int8(1)
+      .int32(0)
+      .int32(-1)
+      .compactArray(['a', 'b'], (writer, topic) => {
+        writer.compactString(topic).unsignedVarint(2)
+        writer.int32(2).int32(5).int64(40n).int32(4).int64(-1n).int32(300).tags().tags()
+      })
+      .unsignedVarint(1)
+      .compactString('')
+      .tags(),
+    answer: throttled()
+      .int16(0)
+      .int32(0)
+      .compactArray(['a'], (writer, topic) => {
+        writer.compactString(topic).unsignedVarint(2).int32(2).int16(0).int64(50n).int64(45n).int64(3n)
+        writer.unsignedVarint(2).int64(4242n).int64(38n).tags()
+        writer.int32(-1).unsignedVarint(0).tags().tags()
+      })
+      .tags(),
+    response: {
+      errorCode: 0,
+      topics: [
+        {
+          topic: 'a',
+          partitions: [
+            {
+              partition: 2,
+              errorCode: 0,
+              highWatermark: 50n,
+              lastStableOffset: 45n,
+              logStartOffset: 3n,
+              abortedTransactions: [{ producerId: 4242n, firstOffset: 38n }],
+              batches: [],
+            },
+          ],
+        },
+      ],
+    },
+  },
+  OffsetFetch: {
+    version: 7,
+    request: { api: 'OffsetFetch', groupId: 'g', topics: [{ topic: 'a', partitions: [2] }] },
+    body: body()
+      .compactString('g')
+      .unsignedVarint(2)
+      .compactString('a')
+      .unsignedVarint(2)
+      .int32(2)
+      .tags()
+      .boolean(true)
+      .tags(),
+    answer: throttled()
+      .compactArray(['a'], (writer, topic) => {
+        writer
+          .compactString(topic)
+          .unsignedVarint(2)
+          .int32(2)
+          .int64(40n)
+          .int32(5)
+          .compactString('m')
+          .int16(88)
+          .tags()
+          .tags()
+      })
+      .int16(14)
+      .tags(),
+    response: {
+      errorCode: 14,
+      topics: [{ topic: 'a', partitions: [{ partition: 2, offset: 40n, metadata: 'm', errorCode: 88 }] }],
+    },
+  },
+  DescribeGroups: {
+    version: 5,
+    request: { api: 'DescribeGroups', groupId: 'g' },
+    body: body().unsignedVarint(2).compactString('g').boolean(false).tags(),
+    answer: throttled()
+      .compactArray(['g'], (writer, group) => {
+        writer.int16(0).compactString(group).compactString('Stable').compactString('consumer').compactString('range')
+        writer.unsignedVarint(2).compactString('m').compactString(null).compactString('client').compactString('host')
+        writer.compactString('subscription').compactString('assignment').tags().int32(0).tags()
+      })
+      .tags(),
+    response: { errorCode: 0, members: [{ memberId: 'm' }] },
+  },
   DescribeAcls: {
     version: 2,
     request: { api: 'DescribeAcls', topic: 'a' },
@@ -595,7 +697,11 @@ const cases: { readonly [A in ApiName]: Case<A> } = {
 }
 
 /** Requests that share an API of Kafka with another one of ours. */
-const kafkaNames = { FindCoordinators: 'FindCoordinator', DescribeBrokerConfigs: 'DescribeConfigs' } as const
+const sharedKeys = {
+  FindCoordinators: apiKeys.FindCoordinator,
+  DescribeBrokerConfigs: apiKeys.DescribeConfigs,
+  FetchCommitted: apiKeys.Fetch,
+}
 
 function featureLevels(writer: WireWriter, name: string): void {
   writer.compactString(name).int16(2).int16(0).unsignedVarint(0)
@@ -625,13 +731,7 @@ describe.each(Object.keys(cases) as ApiName[])('%s', (name) => {
   test('asks with the bytes of its version', () => {
     const frame = encodeFrame(codec, request, 77, 'client')
     const expected = framed(
-      encodeRequest(
-        apiKeys[name === 'FindCoordinators' || name === 'DescribeBrokerConfigs' ? kafkaNames[name] : name],
-        version,
-        77,
-        'client',
-        expectedBody.toBuffer(),
-      ),
+      encodeRequest({ ...apiKeys, ...sharedKeys }[name], version, 77, 'client', expectedBody.toBuffer()),
     )
     expect(frame.toString('hex')).toBe(expected.toString('hex'))
     expect(codec.name).toBe(name)

@@ -12,11 +12,14 @@ import { gunzipSync } from 'node:zlib'
 import type {
   FetchedBatch,
   FetchedRecord,
+  PackedBatch,
   ProducedBatch,
   ProducedRecord,
   RecordHeader,
+  UnpackedBatch,
 } from '../../cluster/connection.js'
 import { crc32c } from './crc32c.js'
+import { decompress, longestDecompressed } from './decompression.js'
 import { MalformedError, Reader } from './reader.js'
 import { varintLength, varlongLength, Writer } from './writer.js'
 
@@ -35,8 +38,6 @@ const codecNames = ['none', 'gzip', 'snappy', 'lz4', 'zstd']
 const logAppendTimeBit = 0x08
 const transactionalBit = 0x10
 const controlBit = 0x20
-
-const longestDecompressed = 128 * 1024 * 1024
 
 /** The bytes of a batch, uncompressed and with checksum. It must have at least one record. */
 export function encodeBatch(batch: ProducedBatch): Buffer {
@@ -132,7 +133,19 @@ function bytesLength(bytes: Uint8Array | null): number {
  * is where the next Fetch begins. Throws `MalformedError` on a wrong checksum or length.
  */
 export function decodeBatches(bytes: Buffer): FetchedBatch[] {
-  const batches: FetchedBatch[] = []
+  return splitBatches(bytes, decodeBatch)
+}
+
+/** As `decodeBatches`, but a batch of data is checked and decoded only when it is unpacked. */
+export function packedBatches(bytes: Buffer): PackedBatch[] {
+  return splitBatches(bytes, packedBatch)
+}
+
+function splitBatches<Batch>(
+  bytes: Buffer,
+  read: (bytes: Buffer, view: DataView, at: number, end: number) => Batch,
+): Batch[] {
+  const batches: Batch[] = []
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length)
   let at = 0
   while (bytes.length - at > magicAt) {
@@ -140,7 +153,7 @@ export function decodeBatches(bytes: Buffer): FetchedBatch[] {
     if (length <= magicAt - offsetAndLength) throw new MalformedError(`a record batch claims a length of ${length}`)
     const end = at + offsetAndLength + length
     if (end > bytes.length) break
-    batches.push(decodeBatch(bytes, view, at, end))
+    batches.push(read(bytes, view, at, end))
     at = end
   }
   return batches
@@ -173,6 +186,48 @@ function decodeBatch(bytes: Buffer, view: DataView, at: number, end: number): Fe
     records: isControl ? [] : records,
   }
   return reason === undefined || isControl ? batch : { ...batch, undecodable: reason }
+}
+
+function packedBatch(bytes: Buffer, view: DataView, at: number, end: number): PackedBatch {
+  const own = Buffer.from(bytes.subarray(at, end))
+  const unpack = (): Promise<UnpackedBatch> => unpackBatch(own)
+  const hasHeader = own.length >= headerLength && own.readInt8(magicAt) === currentMagic
+  if (!hasHeader || (own.readInt16BE(attributesAt) & controlBit) !== 0) {
+    return { ...decodeBatch(bytes, view, at, end), bytes: own.length, unpack }
+  }
+  return {
+    lastOffset: view.getBigInt64(at) + BigInt(view.getInt32(at + 23)),
+    partitionLeaderEpoch: view.getInt32(at + 12),
+    producerId: view.getBigInt64(at + 43),
+    transactional: (own.readInt16BE(attributesAt) & transactionalBit) !== 0,
+    control: undefined,
+    bytes: own.length,
+    unpack,
+  }
+}
+
+async function unpackBatch(batch: Buffer): Promise<UnpackedBatch> {
+  const magic = batch.readInt8(magicAt)
+  if (magic !== currentMagic) throw new MalformedError(`it has message format ${magic}; only format 2 is read`)
+  if (batch.readUInt32BE(crcAt) !== crc32c(batch.subarray(checkedFrom)))
+    throw new MalformedError('its checksum is wrong')
+  const count = batch.readInt32BE(57)
+  if (count === 0) return { records: [], bytes: 0 }
+  const attributes = batch.readInt16BE(attributesAt)
+  const baseOffset = batch.readBigInt64BE(0)
+  const baseTimestamp = batch.readBigInt64BE(27)
+  const appendTime = (attributes & logAppendTimeBit) === 0 ? undefined : batch.readBigInt64BE(35)
+  const unpacked = await decompress(attributes & compressionMask, batch.subarray(headerLength))
+  const reader = new Reader(unpacked)
+  const records: UnpackedBatch['records'][number][] = []
+  for (let index = 0; index < count; index += 1) {
+    const end = readRecordEnd(reader)
+    const createTime = baseTimestamp + reader.varlong()
+    const { offset, key, value, headers } = readRecordContent(reader, baseOffset, end)
+    records.push({ offset, key, value, headers, timestamp: appendTime ?? createTime })
+  }
+  reader.expectEnd()
+  return { records, bytes: unpacked.length }
 }
 
 /** A message of the formats before magic 2: its offset is known, and nothing else is read. */
@@ -220,10 +275,21 @@ function decodeRecords(checked: Buffer, count: number, compression: number, base
 }
 
 function readRecord(reader: Reader, baseOffset: bigint): FetchedRecord {
+  const end = readRecordEnd(reader)
+  reader.skipVarlong()
+  return readRecordContent(reader, baseOffset, end)
+}
+
+/** Reads a record up to its timestamp, and tells where the record ends. */
+function readRecordEnd(reader: Reader): number {
   const length = reader.varint()
   const end = reader.offset + length
   reader.skip(1) // Attributes: none are defined.
-  reader.skipVarlong()
+  return end
+}
+
+/** Reads a record from behind its timestamp. */
+function readRecordContent(reader: Reader, baseOffset: bigint, end: number): FetchedRecord {
   const offset = baseOffset + BigInt(reader.varint())
   const key = readBytes(reader)
   const value = readBytes(reader)

@@ -7,15 +7,17 @@ import type { Codec } from './codec.js'
 import { createTopics } from './create-topics.js'
 import { describeAcls } from './describe-acls.js'
 import { describeBrokerConfigs, describeConfigs } from './describe-configs.js'
+import { describeGroups } from './describe-groups.js'
 import { describeProducers } from './describe-producers.js'
 import { describeTransactions } from './describe-transactions.js'
 import { endTxn } from './end-txn.js'
-import { fetch } from './fetch.js'
+import { fetch, fetchCommitted } from './fetch.js'
 import { findCoordinator, findCoordinators } from './find-coordinator.js'
 import { initProducerId } from './init-producer-id.js'
 import { listOffsets } from './list-offsets.js'
 import { listTransactions } from './list-transactions.js'
 import { metadata } from './metadata.js'
+import { offsetFetch } from './offset-fetch.js'
 import { produce } from './produce.js'
 import { txnOffsetCommit } from './txn-offset-commit.js'
 
@@ -39,4 +41,7 @@ export const codecs: { readonly [A in ApiName]: Codec<A> } = {
   ListTransactions: listTransactions,
   DescribeProducers: describeProducers,
   DescribeAcls: describeAcls,
+  FetchCommitted: fetchCommitted,
+  OffsetFetch: offsetFetch,
+  DescribeGroups: describeGroups,
 }

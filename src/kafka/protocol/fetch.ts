@@ -1,75 +1,91 @@
 /**
- * Fetch 12, without a session and at isolation 0 (read_uncommitted): `cluster/markers.ts` resolves the markers. Version 12 is the last one that
- * names topics by name.
+ * Fetch 12, without a session. Version 12 is the last one that names topics by name.
+ *
+ * The library's own topics are read at isolation 0, and `cluster/markers.ts` resolves the markers. Users' topics are read at isolation 1.
  */
-import type { FetchedBatch } from '../../cluster/connection.js'
+import type { ApiRequest, CommittedPartition } from '../../cluster/connection.js'
 import type { Reader } from '../bytes/reader.js'
-import { decodeBatches } from '../bytes/record-batch.js'
-import type { Codec } from './codec.js'
-import { readPartitionsOfOneTopic } from './topics.js'
+import { decodeBatches, packedBatches } from '../bytes/record-batch.js'
+import type { Writer } from '../bytes/writer.js'
+import type { Codec, Decoded } from './codec.js'
+import { readPartitionsOfOneTopic, readTopics } from './topics.js'
 
 const noReplica = -1
 const readUncommitted = 0
+const readCommitted = 1
 const noSession = 0
 const sessionlessEpoch = -1
 const noLogStartOffset = -1n
 const divergingEpochTag = 0
 
-interface PartitionData {
-  partition: number
-  errorCode: number
-  highWatermark: bigint
-  logStartOffset: bigint
-  divergingEpoch?: { epoch: number; endOffset: bigint }
-  batches: FetchedBatch[]
-}
+const api = { apiKey: 1, version: 12, responseHeaderVersion: 1 } as const
 
 export const fetch: Codec<'Fetch'> = {
   name: 'Fetch',
-  apiKey: 1,
-  version: 12,
-  responseHeaderVersion: 1,
-  encodeRequest: (writer, request) => {
-    writer.int32(noReplica).int32(request.maxWaitMs).int32(request.minBytes).int32(request.maxBytes)
-    writer.int8(readUncommitted).int32(noSession).int32(sessionlessEpoch)
-    writer.compactArray([request.topic], (_, topic) => {
-      writer.compactString(topic).compactArray(request.partitions, (__, partition) => {
-        writer.int32(partition.partition).int32(partition.currentLeaderEpoch).int64(partition.offset)
-        writer.int32(partition.lastFetchedEpoch).int64(noLogStartOffset).int32(request.partitionMaxBytes)
-        writer.noTaggedFields()
-      })
-      writer.noTaggedFields()
-    })
-    writer.compactArray([], () => {}) // Topics to forget, which only a session has.
-    writer.compactString('').noTaggedFields()
-  },
-  decodeResponse: (reader) => {
-    const throttleMs = reader.int32()
-    const errorCode = reader.int16()
-    reader.int32()
-    const partitions = readPartitionsOfOneTopic(reader, readPartition)
-    reader.taggedFields()
-    return { throttleMs, response: { errorCode, partitions } }
-  },
+  ...api,
+  encodeRequest: (writer, request) => writeRequest(writer, { ...request, topics: [request] }, readUncommitted),
+  decodeResponse: (reader) =>
+    readResponse(reader, () => ({
+      partitions: readPartitionsOfOneTopic(reader, () => {
+        const { lastStableOffset, abortedTransactions, ...partition } = readPartition(reader, decodeBatches)
+        return partition
+      }),
+    })),
 }
 
-function readPartition(reader: Reader): PartitionData {
+export const fetchCommitted: Codec<'FetchCommitted'> = {
+  name: 'FetchCommitted',
+  ...api,
+  encodeRequest: (writer, request) => writeRequest(writer, request, readCommitted),
+  decodeResponse: (reader) =>
+    readResponse(reader, () => ({ topics: readTopics(reader, () => readPartition(reader, packedBatches)) })),
+}
+
+function writeRequest(writer: Writer, request: Omit<ApiRequest<'FetchCommitted'>, 'api'>, isolation: number): void {
+  writer.int32(noReplica).int32(request.maxWaitMs).int32(request.minBytes).int32(request.maxBytes)
+  writer.int8(isolation).int32(noSession).int32(sessionlessEpoch)
+  writer.compactArray(request.topics, (_, { topic, partitions }) => {
+    writer.compactString(topic).compactArray(partitions, (__, partition) => {
+      writer.int32(partition.partition).int32(partition.currentLeaderEpoch).int64(partition.offset)
+      writer.int32(partition.lastFetchedEpoch).int64(noLogStartOffset).int32(request.partitionMaxBytes)
+      writer.noTaggedFields()
+    })
+    writer.noTaggedFields()
+  })
+  writer.compactArray([], () => {}) // Topics to forget, which only a session has.
+  writer.compactString('').noTaggedFields()
+}
+
+function readResponse<Body>(reader: Reader, readBody: () => Body): Decoded<Body & { readonly errorCode: number }> {
+  const throttleMs = reader.int32()
+  const errorCode = reader.int16()
+  reader.int32() // Session.
+  const body = readBody()
+  reader.taggedFields()
+  return { throttleMs, response: { errorCode, ...body } }
+}
+
+function readPartition<Batch>(
+  reader: Reader,
+  batchesIn: (bytes: Buffer) => readonly Batch[],
+): Omit<CommittedPartition, 'batches'> & { readonly batches: readonly Batch[] } {
   const partition = reader.int32()
   const errorCode = reader.int16()
   const highWatermark = reader.int64()
-  reader.int64() // Last stable offset.
+  const lastStableOffset = reader.int64()
   const logStartOffset = reader.int64()
-  reader.compactArray((aborted) => {
-    const producerIdAndFirstOffset = 16
-    aborted.skip(producerIdAndFirstOffset)
-    aborted.taggedFields()
+  const abortedTransactions = reader.compactArray(() => {
+    const aborted = { producerId: reader.int64(), firstOffset: reader.int64() }
+    reader.taggedFields()
+    return aborted
   })
   reader.int32() // Preferred read replica: never set, as no rack is sent.
   const records = reader.compactNullableBytes()
-  const batches = records === null ? [] : decodeBatches(records)
-  const data: PartitionData = { partition, errorCode, highWatermark, logStartOffset, batches }
+  const batches = records === null ? [] : batchesIn(records)
+  let divergingEpoch: CommittedPartition['divergingEpoch']
   reader.taggedFields((tag, field) => {
-    if (tag === divergingEpochTag) data.divergingEpoch = { epoch: field.int32(), endOffset: field.int64() }
+    if (tag === divergingEpochTag) divergingEpoch = { epoch: field.int32(), endOffset: field.int64() }
   })
-  return data
+  const data = { partition, errorCode, highWatermark, lastStableOffset, logStartOffset, abortedTransactions, batches }
+  return divergingEpoch === undefined ? data : { ...data, divergingEpoch }
 }

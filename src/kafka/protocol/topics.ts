@@ -10,16 +10,22 @@ export function writeTopicPartitions(writer: Writer, topics: readonly TopicParti
   })
 }
 
+export function readTopics<Partition>(
+  reader: Reader,
+  readPartition: (reader: Reader) => Partition,
+): { topic: string; partitions: Partition[] }[] {
+  return reader.compactArray(() => {
+    const topic = { topic: reader.compactString(), partitions: reader.compactArray(readPartition) }
+    reader.taggedFields()
+    return topic
+  })
+}
+
 export function readTopicErrors(reader: Reader): TopicErrors[] {
-  return reader.compactArray((topicReader) => {
-    const topic = topicReader.compactString()
-    const partitions = topicReader.compactArray((partitionReader) => {
-      const partition = { partition: partitionReader.int32(), errorCode: partitionReader.int16() }
-      partitionReader.taggedFields()
-      return partition
-    })
-    topicReader.taggedFields()
-    return { topic, partitions }
+  return readTopics(reader, () => {
+    const partition = { partition: reader.int32(), errorCode: reader.int16() }
+    reader.taggedFields()
+    return partition
   })
 }
 
@@ -28,12 +34,7 @@ export function readPartitionsOfOneTopic<Partition>(
   reader: Reader,
   readPartition: (reader: Reader) => Partition,
 ): Partition[] {
-  const topics = reader.compactArray((topicReader) => {
-    topicReader.compactString()
-    const partitions = topicReader.compactArray(readPartition)
-    topicReader.taggedFields()
-    return partitions
-  })
+  const topics = readTopics(reader, readPartition)
   if (topics.length > 1) throw new MalformedError(`one topic was asked for, ${topics.length} were answered`)
-  return topics[0] ?? []
+  return topics[0]?.partitions ?? []
 }

@@ -139,7 +139,11 @@ export class BrokerRequests {
     DescribeGroups: (nodeId, request) => this.#parts.groups.describe(nodeId, request),
     ListGroups: (nodeId) => this.#parts.groups.list(nodeId),
     DeleteGroups: (nodeId, { groupId }) => ({ errorCode: this.#parts.groups.delete(nodeId, groupId) }),
-    OffsetFetch: (_, { groupId }) => ({ errorCode: code.none, offsets: this.#parts.groupOffsets.of(groupId) }),
+    OffsetFetch: (_, { groupId }) => ({
+      errorCode: code.none,
+      offsets: this.#parts.groupOffsets.of(groupId),
+      undecided: this.#parts.groupOffsets.pendingOf(groupId),
+    }),
   }
 
   #metadata({ topics, withAuthorizedOperations }: ServedRequest<'Metadata'>): ServedResponse<'Metadata'> {

@@ -45,6 +45,7 @@ export const code = {
   offsetNotAvailable: 78,
   memberIdRequired: 79,
   invalidRecord: 87,
+  unstableOffsetCommit: 88,
   producerFenced: 90,
   transactionalIdNotFound: 105,
   transactionAbortable: 120,

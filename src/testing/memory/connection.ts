@@ -12,14 +12,18 @@ import type {
   ClusterConnection,
   ConnectableCluster,
   Node,
+  PackedBatch,
   RequestFailureKind,
   RequestOptions,
   RequestTimes,
 } from '../../cluster/connection.js'
 import { RequestFailure, resetCostsAnother } from '../../cluster/connection.js'
 import type { Runtime, Timer } from '../../runtime.js'
+import { offsetsOfPartitions } from './group-offsets.js'
+import { bytesOf } from './log.js'
+import { ofEachPartition } from './refusal.js'
 import { seamVersions } from './seam-versions.js'
-import type { Outcome, ServedName, ServedRequest, ServedResponse, ServingCluster } from './served.js'
+import type { Outcome, ServedName, ServedRequest, ServedResponse, ServingCluster, StoredBatch } from './served.js'
 
 /** A request or an answer on its way through the network. */
 export interface Passage {
@@ -388,6 +392,27 @@ function adapted(request: ApiRequest<ApiName>): Adapted {
       },
     }
   }
+  if (request.api === 'FetchCommitted') {
+    const { topics, partitionMaxBytes, ...rest } = request
+    const named = ofEachPartition(topics, (partition) => ({ ...partition, maxBytes: partitionMaxBytes }))
+    return {
+      request: { ...rest, api: 'Fetch', isolation: 1, topics: named },
+      adapt: (response) => {
+        const { errorCode, topics } = response as ServedResponse<'Fetch'>
+        return {
+          errorCode,
+          topics: ofEachPartition(topics, (read) => ({ ...read, batches: read.batches.map(packed) })),
+        }
+      },
+    }
+  }
+  if (request.api === 'OffsetFetch') {
+    const { topics, ...rest } = request
+    return {
+      request: rest,
+      adapt: (response) => offsetsOfPartitions(response as ServedResponse<'OffsetFetch'>, topics, true),
+    }
+  }
   if (request.api === 'ListOffsets') {
     const { api, topic, partitions } = request
     return {
@@ -403,4 +428,19 @@ function adapted(request: ApiRequest<ApiName>): Adapted {
 
 function asItIs(request: ServedRequest): Adapted {
   return { request, adapt: (response) => response }
+}
+
+/** Unpacking copies the bytes, so that a reader that changes a message does not change the log. */
+function packed(batch: StoredBatch): PackedBatch {
+  const bytes = bytesOf(batch)
+  const copy = (field: Uint8Array | null): Buffer | null => field && Buffer.from(field)
+  const records = () =>
+    batch.records.map(({ offset, timestamp, key, value, headers }) => ({
+      offset,
+      timestamp: batch.logAppendTime ? batch.maxTimestamp : timestamp,
+      key: copy(key),
+      value: copy(value),
+      headers: headers.map(([name, content]) => [name, copy(content)] as const),
+    }))
+  return { ...batch, bytes, unpack: async () => ({ records: records(), bytes }) }
 }

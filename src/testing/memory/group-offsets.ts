@@ -3,6 +3,10 @@
  *
  * A group exists from its first offset until it is deleted, even if the transaction of that offset was aborted.
  */
+import type { ApiResponse, TopicPartitions } from '../../cluster/connection.js'
+import { code } from './codes.js'
+import { ofEachPartition } from './refusal.js'
+import type { ServedResponse } from './served.js'
 
 export interface CommittedOffset {
   readonly topic: string
@@ -77,6 +81,10 @@ export class GroupOffsets {
     return [...(this.#committed.get(groupId)?.values() ?? [])].map(({ committed }) => committed)
   }
 
+  pendingOf(groupId: string): readonly CommittedOffset[] {
+    return this.#pending.flatMap((one) => (one.groupId === groupId ? one.offsets : []))
+  }
+
   #place(groupId: string, offsets: readonly CommittedOffset[], order: number): void {
     const places = this.#committed.get(groupId) ?? new Map<string, Place>()
     this.#committed.set(groupId, places)
@@ -84,5 +92,23 @@ export class GroupOffsets {
       const at = `${committed.topic} ${committed.partition}`
       if ((places.get(at)?.order ?? 0) < order) places.set(at, { committed, order })
     }
+  }
+}
+
+/** Picks the partitions that an OffsetFetch names out of all offsets of the group. */
+export function offsetsOfPartitions(
+  { errorCode, offsets, undecided = [] }: ServedResponse<'OffsetFetch'>,
+  topics: readonly TopicPartitions[],
+  requireStable: boolean,
+): ApiResponse<'OffsetFetch'> {
+  return {
+    errorCode,
+    topics: ofEachPartition(topics, (partition, topic) => {
+      const isMeant = (one: (typeof undecided)[number]): boolean => one.topic === topic && one.partition === partition
+      const none = { partition, offset: -1n, metadata: '' }
+      if (requireStable && undecided.some(isMeant)) return { ...none, errorCode: code.unstableOffsetCommit }
+      const { offset, metadata } = offsets.find(isMeant) ?? none
+      return { partition, offset, metadata, errorCode: code.none }
+    }),
   }
 }

@@ -7,10 +7,13 @@ import type { ApiName } from '../../cluster/connection.js'
 export const seamVersions: { readonly [A in ApiName]: { readonly apiKey: number; readonly version: number } } = {
   Produce: { apiKey: 0, version: 9 },
   Fetch: { apiKey: 1, version: 12 },
+  FetchCommitted: { apiKey: 1, version: 12 },
   ListOffsets: { apiKey: 2, version: 7 },
   Metadata: { apiKey: 3, version: 12 },
+  OffsetFetch: { apiKey: 9, version: 7 },
   FindCoordinator: { apiKey: 10, version: 4 },
   FindCoordinators: { apiKey: 10, version: 4 },
+  DescribeGroups: { apiKey: 15, version: 5 },
   ApiVersions: { apiKey: 18, version: 3 },
   CreateTopics: { apiKey: 19, version: 5 },
   InitProducerId: { apiKey: 22, version: 4 },

@@ -31,7 +31,17 @@ export interface FetchedPartition {
   readonly batches: readonly StoredBatch[]
 }
 
-type Widened = 'Metadata' | 'InitProducerId' | 'Produce' | 'EndTxn' | 'TxnOffsetCommit' | 'Fetch' | 'ListOffsets'
+type Widened =
+  | 'Metadata'
+  | 'InitProducerId'
+  | 'Produce'
+  | 'EndTxn'
+  | 'TxnOffsetCommit'
+  | 'Fetch'
+  | 'FetchCommitted'
+  | 'ListOffsets'
+  | 'OffsetFetch'
+  | 'DescribeGroups'
 
 /** A member of a consumer group; a client outside the group sends generation -1 and an empty member id. */
 export interface GroupMember {
@@ -246,6 +256,8 @@ export interface ServedTable extends Omit<ApiTable, Widened> {
         readonly offset: bigint
         readonly metadata: string | null
       }[]
+      /** Partitions for which an open transaction has an offset. */
+      readonly undecided?: readonly { readonly topic: string; readonly partition: number }[]
     }
   }
 }

@@ -274,6 +274,61 @@ const exchanges: { readonly [A in ApiName]: Exchange<A> } = {
       ],
     },
   },
+  FetchCommitted: {
+    request: { api: 'FetchCommitted', maxWaitMs: 5, minBytes: 1, maxBytes: 900, partitionMaxBytes: 300, topics: [] },
+    asked: { api: 'Fetch', isolation: 1, partitionMaxBytes: undefined },
+    answered: {
+      errorCode: 0,
+      topics: [
+        {
+          topic: 't',
+          partitions: [
+            {
+              partition: 2,
+              errorCode: 0,
+              highWatermark: 50n,
+              lastStableOffset: 45n,
+              logStartOffset: 3n,
+              abortedTransactions: [{ producerId: 7n, firstOffset: 38n }],
+              batches: [],
+            },
+          ],
+        },
+      ],
+    },
+  },
+  OffsetFetch: {
+    request: { api: 'OffsetFetch', groupId: 'g', topics: [{ topic: 't', partitions: [0, 1] }] },
+    asked: { topics: undefined },
+    answered: {
+      errorCode: 0,
+      offsets: [0, 1].map((partition) => ({ topic: 't', partition, offset: 9n, metadata: null })),
+      undecided: [{ topic: 't', partition: 1 }],
+    },
+    told: {
+      errorCode: 0,
+      topics: [
+        {
+          topic: 't',
+          partitions: [
+            { partition: 0, offset: 9n, metadata: null, errorCode: 0 },
+            { partition: 1, offset: -1n, metadata: '', errorCode: 88 },
+          ],
+        },
+      ],
+    },
+  },
+  DescribeGroups: {
+    request: { api: 'DescribeGroups', groupId: 'g' },
+    answered: {
+      errorCode: 0,
+      state: 'Stable',
+      protocolType: 'consumer',
+      protocolName: 'range',
+      members: [{ memberId: 'm', clientId: 'c', metadata: Buffer.from('a'), assignment: Buffer.from('b') }],
+    },
+    told: { errorCode: 0, members: [{ memberId: 'm' }] },
+  },
   DescribeAcls: {
     request: { api: 'DescribeAcls', topic: 't' },
     answered: {
@@ -292,7 +347,8 @@ let connection: ClusterConnection
 
 beforeAll(async () => {
   const cluster = new ScriptedServing(({ request }) => {
-    const exchange: Exchange<ApiName> | undefined = Object.entries(exchanges).find(([api]) => api === request.api)?.[1]
+    const name = request.api === 'Fetch' && request.isolation === 1 ? 'FetchCommitted' : request.api
+    const exchange: Exchange<ApiName> | undefined = Object.entries(exchanges).find(([api]) => api === name)?.[1]
     return answer(exchange?.answered ?? {})
   })
   broker = await startDevBroker({ cluster })

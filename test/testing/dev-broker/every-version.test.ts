@@ -589,7 +589,7 @@ const cases: readonly Case[] = [
   },
   {
     api: 'OffsetFetch',
-    request: (body) => {
+    request: (body, version) => {
       body.string('g')
       body.array([0], (topic) =>
         topic
@@ -597,6 +597,7 @@ const cases: readonly Case[] = [
           .array([0, 1], (one, id) => one.int32(id))
           .tags(),
       )
+      if (version >= 7) body.boolean(true)
       body.tags()
     },
     asked: () => [{ api: 'OffsetFetch', groupId: 'g' }],
@@ -956,6 +957,7 @@ const cases: readonly Case[] = [
     request: (body, version) => {
       body.array(['g', 'h'], (group, name) => group.string(name))
       if (version >= 3) body.boolean(true)
+      body.tags()
     },
     asked: () => ['g', 'h'].map((groupId) => ({ api: 'DescribeGroups', groupId })),
     answers: {
@@ -969,14 +971,22 @@ const cases: readonly Case[] = [
     },
     read: (body, version) => {
       if (version >= 1) body.int32()
-      return body.array((group) => {
+      const groups = body.array((group) => {
         const start = [group.int16(), group.string(), group.string(), group.string(), group.string()]
         const members = group.array((one) => {
-          const names = [one.string(), one.string(), one.string()]
-          return [...names, one.raw(one.int32()).toString(), one.raw(one.int32()).toString()]
+          const bytes = () => (version >= 5 ? one.string() : one.raw(one.int32()).toString())
+          const memberId = one.string()
+          if (version >= 4) one.string()
+          const member = [memberId, one.string(), one.string(), bytes(), bytes()]
+          one.tags()
+          return member
         })
-        return [...start, members, version >= 3 ? group.int32() : -(2 ** 31)]
+        const operations = version >= 3 ? group.int32() : -(2 ** 31)
+        group.tags()
+        return [...start, members, operations]
       })
+      body.tags()
+      return groups
     },
     said: () =>
       ['g', 'h'].map((groupId) => [

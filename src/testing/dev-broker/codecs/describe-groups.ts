@@ -1,4 +1,4 @@
-/** DescribeGroups 0 to 3: members and state of consumer groups; the versions before static members (KIP-345). */
+/** DescribeGroups 0 to 5: members and state of consumer groups. No member is static (KIP-345). */
 import type { ServedResponse } from '../../memory/served.js'
 import type { ServerCodec } from '../server-codec.js'
 import { noThrottle } from './throttle.js'
@@ -7,17 +7,19 @@ type Described = ServedResponse<'DescribeGroups'> & { readonly groupId: string }
 
 /** The dev broker listens on loopback alone. */
 const clientHost = '/127.0.0.1'
+const noInstanceId = null
 const operationsUnasked = -(2 ** 31)
 
 export const describeGroups: ServerCodec<readonly string[], readonly Described[]> = {
   name: 'DescribeGroups',
   apiKey: 15,
   minVersion: 0,
-  maxVersion: 3,
+  maxVersion: 5,
   flexibleFrom: 5,
   decodeRequest: (fields, version) => {
     const groupIds = fields.array((groupId) => groupId.string())
     if (version >= 3) fields.boolean() // Whether permissions are asked for, which nobody has or lacks here.
+    fields.end()
     return groupIds
   },
   async serve(groupIds, { ask }) {
@@ -30,9 +32,13 @@ export const describeGroups: ServerCodec<readonly string[], readonly Described[]
     fields.array(described, (group, { errorCode, groupId, state, protocolType, protocolName, members }) => {
       group.int16(errorCode).string(groupId).string(state).string(protocolType).string(protocolName)
       group.array(members, (member, { memberId, clientId, metadata, assignment }) => {
-        member.string(memberId).string(clientId).string(clientHost).bytes(metadata).bytes(assignment)
+        member.string(memberId)
+        if (version >= 4) member.string(noInstanceId)
+        member.string(clientId).string(clientHost).bytes(metadata).bytes(assignment).end()
       })
       if (version >= 3) group.int32(operationsUnasked)
+      group.end()
     })
+    fields.end()
   },
 }

@@ -1,8 +1,6 @@
-/**
- * OffsetFetch 1 to 6: the offsets that a group committed, of named partitions or of all. The answer never waits for open transactions
- * (KIP-447).
- */
-import type { TopicPartitions } from '../../../cluster/connection.js'
+/** OffsetFetch 1 to 7: the offsets that a group committed, of named partitions or of all. */
+import type { ApiResponse, TopicPartitions } from '../../../cluster/connection.js'
+import { offsetsOfPartitions } from '../../memory/group-offsets.js'
 import type { ServedResponse } from '../../memory/served.js'
 import type { ServerCodec } from '../server-codec.js'
 import { noThrottle } from './throttle.js'
@@ -11,24 +9,19 @@ export interface OffsetFetchQuestion {
   readonly groupId: string
   /** null = every partition that has an offset. */
   readonly topics: readonly TopicPartitions[] | null
+  /** Refuses offsets that an open transaction may change (KIP-447). */
+  readonly requireStable: boolean
 }
 
 type Committed = ServedResponse<'OffsetFetch'>['offsets'][number]
 
-export interface OffsetFetchAnswer {
-  readonly errorCode: number
-  readonly topics: readonly { readonly topic: string; readonly partitions: readonly Committed[] }[]
-}
-
-const noOffset = -1n
 const noLeaderEpoch = -1
-const noError = 0
 
-export const offsetFetch: ServerCodec<OffsetFetchQuestion, OffsetFetchAnswer> = {
+export const offsetFetch: ServerCodec<OffsetFetchQuestion, ApiResponse<'OffsetFetch'>> = {
   name: 'OffsetFetch',
   apiKey: 9,
   minVersion: 1,
-  maxVersion: 6,
+  maxVersion: 7,
   flexibleFrom: 6,
   decodeRequest: (fields, version) => {
     const groupId = fields.string()
@@ -39,37 +32,24 @@ export const offsetFetch: ServerCodec<OffsetFetchQuestion, OffsetFetchAnswer> = 
       topicFields.end()
       return { topic, partitions }
     })
+    const requireStable = version >= 7 && fields.boolean()
     fields.end()
-    return { groupId, topics: version >= 2 ? topics : (topics ?? []) }
+    return { groupId, requireStable, topics: version >= 2 ? topics : (topics ?? []) }
   },
-  async serve({ groupId, topics }, { ask }) {
-    const { errorCode, offsets } = await ask({ api: 'OffsetFetch', groupId })
-    const find = (topic: string, partition: number): Committed =>
-      offsets.find((committed) => committed.topic === topic && committed.partition === partition) ?? {
-        topic,
-        partition,
-        offset: noOffset,
-        metadata: '',
-      }
-    const wanted = topics ?? allOf(offsets)
-    return {
-      errorCode,
-      topics: wanted.map(({ topic, partitions }) => ({
-        topic,
-        partitions: partitions.map((partition) => find(topic, partition)),
-      })),
-    }
+  async serve({ groupId, topics, requireStable }, { ask }) {
+    const all = await ask({ api: 'OffsetFetch', groupId })
+    return offsetsOfPartitions(all, topics ?? allOf(all.offsets), requireStable)
   },
   encodeResponse: (fields, { errorCode, topics }, version) => {
     if (version >= 3) fields.int32(noThrottle)
     fields.array(topics, (topicFields, { topic, partitions }) => {
-      topicFields.string(topic).array(partitions, (writer, { partition, offset, metadata }) => {
+      topicFields.string(topic).array(partitions, (writer, { partition, offset, metadata, errorCode: ofPartition }) => {
         writer.int32(partition).int64(offset)
         if (version >= 5) writer.int32(noLeaderEpoch)
         // Version 1 has no code of the whole answer.
         writer
           .string(metadata)
-          .int16(version >= 2 ? noError : errorCode)
+          .int16(version >= 2 ? ofPartition : errorCode)
           .end()
       })
       topicFields.end()

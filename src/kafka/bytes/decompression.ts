@@ -1,0 +1,100 @@
+/**
+ * Unpacks the records of users' batches, in each of Kafka's codecs.
+ *
+ * Node.js has gzip, and zstd from 22.15 and 23.8 on. The other codecs come from packages that the user installs. Each is loaded at its first batch.
+ */
+import zlib from 'node:zlib'
+import { coordinationError } from '../../errors.js'
+import { MalformedError, Reader } from './reader.js'
+
+/** A batch that unpacks to more is refused. */
+export const longestDecompressed: number = 128 * 1024 * 1024
+
+/** The parts of each package that are used. */
+interface Packages {
+  snappy: { uncompress(bytes: Buffer): Promise<Buffer> }
+  'lz4-napi': { decompressFrame(bytes: Buffer): Promise<Buffer> }
+  fzstd: { Decompress: new (take: (chunk: Uint8Array) => void) => { push(bytes: Buffer, isLast: boolean): void } }
+}
+
+const zlibOptions = { maxOutputLength: longestDecompressed, chunkSize: 64 * 1024 }
+/** Java's clients put this, and two version numbers, in front of blocks of snappy. Others write one bare block. */
+const xerialMagic = Buffer.from('\x82SNAPPY\0', 'latin1')
+const xerialHeaderLength = 16
+
+/** By their number in the attributes of a batch. */
+const codecs: readonly ((bytes: Buffer) => Buffer | Promise<Buffer>)[] = [(bytes) => bytes, gzip, snappy, lz4, zstd]
+
+/** @throws `UNSUPPORTED` with the name of the package that is missing; any other error for bytes that cannot be unpacked. */
+export async function decompress(codec: number, bytes: Buffer): Promise<Buffer> {
+  const unpack = codecs[codec]
+  if (unpack === undefined) throw new MalformedError(`codec ${codec} is unknown`)
+  return await unpack(bytes)
+}
+
+async function gzip(bytes: Buffer): Promise<Buffer> {
+  return await byZlib(zlib.gunzip, bytes)
+}
+
+async function snappy(bytes: Buffer): Promise<Buffer> {
+  const { uncompress } = await load('snappy', 'snappy')
+  const blocks = xerialMagic.equals(bytes.subarray(0, xerialMagic.length)) ? xerialBlocks(bytes) : [bytes]
+  // Each block begins with its unpacked length.
+  checkLength(blocks.reduce((sum, block) => sum + new Reader(block).unsignedVarint(), 0))
+  return Buffer.concat(await Promise.all(blocks.map((block) => uncompress(block))))
+}
+
+function xerialBlocks(bytes: Buffer): readonly Buffer[] {
+  const reader = new Reader(bytes, xerialHeaderLength)
+  const blocks: Buffer[] = []
+  while (reader.remaining > 0) blocks.push(reader.view(reader.int32()))
+  return blocks
+}
+
+async function lz4(bytes: Buffer): Promise<Buffer> {
+  const { decompressFrame } = await load('lz4', 'lz4-napi')
+  const unpacked = await decompressFrame(bytes)
+  checkLength(unpacked.length)
+  return unpacked
+}
+
+async function zstd(bytes: Buffer): Promise<Buffer> {
+  const { zstdDecompress } = zlib as { readonly zstdDecompress?: typeof zlib.gunzip }
+  if (zstdDecompress !== undefined) return await byZlib(zstdDecompress, bytes)
+  const { Decompress } = await load('zstd', 'fzstd')
+  const chunks: Uint8Array[] = []
+  let length = 0
+  new Decompress((chunk) => {
+    length += chunk.length
+    checkLength(length)
+    chunks.push(chunk)
+  }).push(bytes, true)
+  return Buffer.concat(chunks)
+}
+
+function byZlib(unpack: typeof zlib.gunzip, bytes: Buffer): Promise<Buffer> {
+  return new Promise((resolve, reject) => {
+    unpack(bytes, zlibOptions, (error, unpacked) => {
+      if (error !== null) reject(error)
+      // A short result is a view of a whole chunk, which it would keep in memory.
+      else resolve(unpacked.length < zlibOptions.chunkSize ? Buffer.from(unpacked) : unpacked)
+    })
+  })
+}
+
+function checkLength(length: number): void {
+  if (length > longestDecompressed) throw new MalformedError(`it unpacks to more than ${longestDecompressed} bytes`)
+}
+
+const loaded: Partial<Packages> = {}
+
+async function load<Name extends keyof Packages>(codec: string, name: Name): Promise<Packages[Name]> {
+  try {
+    const found: Packages[Name] = loaded[name] ?? (await import(/* webpackIgnore: true */ name))
+    loaded[name] = found
+    return found
+  } catch (cause) {
+    const message = `it is compressed with ${codec}, which takes the package '${name}'; run: npm install ${name}`
+    throw coordinationError('UNSUPPORTED', message, { wanted: name }, { cause })
+  }
+}
