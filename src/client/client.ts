@@ -46,6 +46,8 @@ import type { VerifyFinding } from './verify/finding.js'
 import { verifyCluster } from './verify/verify.js'
 
 const defaultCloseTimeoutMs = 10_000
+/** A seal without its tombstone would keep the next member waiting longer than no resignation at all. */
+const leastResignationMs = 250
 
 /** Options of the calls that ask the cluster a question. */
 export interface AskOptions {
@@ -286,8 +288,8 @@ export class CoordinationClient implements AsyncDisposable {
 
   /**
    * Ends everything: `acquire` rejects with `CLOSED`, the signals of works under `lead` abort and the works are waited for, leaderships resign,
-   * sockets close. A role that is not given up within `timeoutMs` (default 10000) is free once its lease has run out. A second call returns the
-   * promise of the first.
+   * sockets close. A role that is not given up within `timeoutMs` (default 10000) is free once its lease has run out. A resignation that has
+   * begun gets 250 ms in any case. A second call returns the promise of the first.
    *
    * @throws `CONFIG` for a bad option, after everything was closed as by default.
    */
@@ -356,7 +358,11 @@ export class CoordinationClient implements AsyncDisposable {
       await Promise.all([works.settled, this.#campaigns.resignAllBut(works.roles)])
       await this.#campaigns.resignAll()
     }
-    await Promise.race([windUp(), sleep(runtime, timeoutMs, finished.signal).catch(() => undefined)])
+    const within = (ms: number, task: Promise<void>): Promise<void> =>
+      Promise.race([task, sleep(runtime, ms, finished.signal).catch(() => undefined)])
+    await within(timeoutMs, windUp())
+    if (timeoutMs < leastResignationMs)
+      await within(leastResignationMs - timeoutMs, this.#campaigns.finishResignations())
     finished.abort()
     this.#campaigns.abandonAll(error)
     works.abandon()

@@ -3,7 +3,9 @@ import { beforeEach, expect, test } from 'vitest'
 import { CoordinationClient } from '../../src/index.js'
 import { ManualClock } from '../../src/testing/clock.js'
 import { MemoryCluster } from '../../src/testing/memory/cluster.js'
+import { distantKafka } from '../support/distant-kafka.js'
 
+let isSilent: boolean
 let clock: ManualClock
 let client: CoordinationClient
 let other: CoordinationClient
@@ -11,7 +13,9 @@ let other: CoordinationClient
 beforeEach(async () => {
   clock = new ManualClock()
   const cluster = new MemoryCluster({ runtime: clock })
-  client = new CoordinationClient({ kafka: cluster, runtime: clock, memberId: 'one' })
+  isSilent = false
+  const kafka = distantKafka(clock, cluster, 10, () => isSilent)
+  client = new CoordinationClient({ kafka, runtime: clock, memberId: 'one' })
   other = new CoordinationClient({ kafka: cluster, runtime: clock, memberId: 'other' })
   await clock.settle(client.acquire('pump'))
 })
@@ -33,7 +37,21 @@ test.each([
   expect(await handOverMs()).toBeLessThan(1_000)
 })
 
-test.each([undefined, 0, 3_000, Number.POSITIVE_INFINITY])('%s is taken', async (timeoutMs) => {
-  await clock.settle(client.close(timeoutMs === undefined ? {} : { timeoutMs }))
-  expect(await handOverMs()).toBeLessThan(1_000)
+test.each([undefined, 0, 15, 3_000, Number.POSITIVE_INFINITY])(
+  '%s is taken, and no seal stays without its tombstone',
+  async (timeoutMs) => {
+    await clock.settle(client.close(timeoutMs === undefined ? {} : { timeoutMs }))
+    expect(await handOverMs()).toBeLessThan(1_000)
+  },
+)
+
+test.each([
+  [0, 250],
+  [100, 250],
+  [3_000, 3_000],
+])('with timeoutMs %i a silent broker is waited for %i ms', async (timeoutMs, waitedMs) => {
+  isSilent = true
+  const begunAt = clock.monotonicNow()
+  await clock.settle(client.close({ timeoutMs }))
+  expect(clock.monotonicNow() - begunAt).toBeCloseTo(waitedMs)
 })

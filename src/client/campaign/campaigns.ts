@@ -82,6 +82,12 @@ export class Campaigns {
     while (this.#underWay.size > 0) await Promise.all(this.#underWay)
   }
 
+  /** Resolves when the resignations that have begun are over. */
+  async finishResignations(): Promise<void> {
+    const others = [...this.#leaderships].filter(({ isResigning }) => !isResigning)
+    await this.resignAllBut(new Set(others.map(({ role }) => role)))
+  }
+
   /** Ends every leadership that is left, without a request to the cluster. */
   abandonAll(error: CoordinationError): void {
     for (const leadership of [...this.#leaderships]) leadership.abandon(error)
