@@ -10,12 +10,12 @@ export interface WarmCluster extends AsyncDisposable {
 }
 
 /** Brokers that have run a thousand transactions: their first ones take several times as long. See `Options.nodes`. */
-export async function warmCluster(nodes: 1 | 3 | undefined): Promise<WarmCluster> {
+export async function warmCluster(nodes: 1 | 3 | undefined, signal: AbortSignal): Promise<WarmCluster> {
   const named = nodes === undefined ? namedBrokers() : undefined
   const cluster =
-    named === undefined ? await start(nodes ?? 1) : { brokers: named, [Symbol.asyncDispose]: async () => {} }
+    named === undefined ? await start(nodes ?? 1, signal) : { brokers: named, [Symbol.asyncDispose]: async () => {} }
   try {
-    await runTransactions(cluster.brokers, 1_000)
+    await runTransactions(cluster.brokers, 1_000, signal)
   } catch (error) {
     await cluster[Symbol.asyncDispose]()
     throw error
@@ -23,20 +23,23 @@ export async function warmCluster(nodes: 1 | 3 | undefined): Promise<WarmCluster
   return cluster
 }
 
-async function start(nodes: 1 | 3): Promise<WarmCluster> {
+async function start(nodes: 1 | 3, signal: AbortSignal): Promise<WarmCluster> {
   const availability = brokersAvailability()
   if (!availability.available) {
     throw new Error(`Cannot start a Kafka: ${availability.missing}. Or name a cluster for tests in KAFKA_BROKERS`)
   }
-  const cluster = await startCluster({ nodes, transactionVersion: 2 })
+  const cluster = await startCluster({ nodes, transactionVersion: 2, signal })
   return { brokers: cluster.bootstrap, [Symbol.asyncDispose]: () => cluster.stop() }
 }
 
-async function runTransactions(brokers: readonly string[], count: number): Promise<void> {
+async function runTransactions(brokers: readonly string[], count: number, signal: AbortSignal): Promise<void> {
   const topic = 'bench-warm-up'
   await makeTopics(brokers, [{ topic, numPartitions: 1 }])
   const kafka = new Kafka({ brokers: [...brokers], logLevel: logLevel.NOTHING })
   await using client = new CoordinationClient({ kafka })
-  const leadership = await client.acquire(topic)
-  for (let left = count; left > 0; left--) await leadership.send({ topic, messages: [{ value: 'warm-up' }] })
+  const leadership = await client.acquire(topic, { signal })
+  for (let left = count; left > 0; left--) {
+    signal.throwIfAborted()
+    await leadership.send({ topic, messages: [{ value: 'warm-up' }] })
+  }
 }

@@ -17,7 +17,7 @@ import { changesOf, tableOf } from './table.js'
 /** Prints and saves each result as soon as it is there. Resolves with whether every subject that can run here gave figures. */
 async function run(options: Options, signal: AbortSignal): Promise<boolean> {
   await using older = options.against === undefined ? undefined : await buildRevision(options.against, signal)
-  await using cluster = await warmCluster(options.nodes)
+  await using cluster = await warmCluster(options.nodes, signal)
   const { brokers } = cluster
   const about = {
     commit: await currentCommit(),
@@ -42,6 +42,10 @@ async function run(options: Options, signal: AbortSignal): Promise<boolean> {
 
 const minutes = (ms: number): string => (ms / 60_000).toFixed(1)
 
+function isChosen({ subjects }: Options, name: string): boolean {
+  return subjects?.some((text) => name.includes(text)) ?? true
+}
+
 /** Measures all subjects of each measure. */
 async function* sideBySide(
   options: Options,
@@ -50,7 +54,9 @@ async function* sideBySide(
 ): AsyncGenerator<Result, void> {
   const bench = { brokers, library: projectRoot }
   for (const measure of options.measures) {
-    const contestants = measure.subjects.map(({ name }, index) => ({ name, index, bench }))
+    const contestants = measure.subjects
+      .map(({ name }, index) => ({ name, index, bench }))
+      .filter(({ name, index }) => index === 0 || isChosen(options, name))
     yield resultOf(measure, await runSubjects(measure, contestants, options.rounds ?? measure.rounds, signal))
   }
 }
@@ -68,8 +74,8 @@ async function* against(
   ] as const
   const comparisons: Comparison[] = []
   for (const measure of options.measures) {
-    for (const [index, { usesLibrary }] of measure.subjects.entries()) {
-      if (!usesLibrary) continue
+    for (const [index, { name, usesLibrary }] of measure.subjects.entries()) {
+      if (!usesLibrary || !isChosen(options, name)) continue
       const comparison = await compareBuilds(measure, index, builds, options.rounds, signal)
       comparisons.push(comparison)
       yield comparison

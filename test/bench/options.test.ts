@@ -26,6 +26,7 @@ test('each option is read', () => {
 
 test.each([
   [['--measure', 'third'], '--measure takes a name of the list below, not "third"'],
+  [['--subject', 'Go'], '--subject takes a part of the name of a row, such as "mandate", not "Go"'],
   [['--rounds', '0'], '--rounds takes a number from 1 to 9999, not "0"'],
   [['--brokers', '2'], '--brokers takes 1 or 3, not "2"'],
   [['--round', '1'], "Unknown option '--round'"],

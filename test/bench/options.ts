@@ -4,6 +4,8 @@ import type { Measure } from './measure.js'
 
 export interface Options {
   readonly measures: readonly Measure[]
+  /** Rows whose name contains one of these run beside the baseline; undefined = all rows. */
+  readonly subjects: readonly string[] | undefined
   /** Undefined = as many as the measure needs. */
   readonly rounds: number | undefined
   /** Undefined = the cluster that the environment names, else one broker. */
@@ -16,6 +18,7 @@ export function usageOf(measures: readonly Measure[]): string {
   const width = Math.max(...measures.map(({ name }) => name.length))
   return `Usage: npm run bench -- [options]
   --measure NAME  run only this measure; may be repeated
+  --subject TEXT  run only the baseline and the rows with this text in their name; may be repeated
   --rounds N      how often each subject has its turn (default: as often as the measure needs)
   --brokers 1|3   how many brokers to start (default: the cluster that KAFKA_BROKERS names, else 1)
   --json FILE     where to write the figures (default build/bench.json)
@@ -31,6 +34,7 @@ export function readOptions(args: readonly string[], measures: readonly Measure[
     args: [...args],
     options: {
       measure: { type: 'string', multiple: true },
+      subject: { type: 'string', multiple: true },
       rounds: { type: 'string' },
       brokers: { type: 'string' },
       json: { type: 'string', default: 'build/bench.json' },
@@ -39,9 +43,14 @@ export function readOptions(args: readonly string[], measures: readonly Measure[
     },
   })
   if (values.help) return 'help'
-  const { measure: wanted, rounds, brokers, json, against } = values
+  const { measure: wanted, subject: subjects, rounds, brokers, json, against } = values
   const unknown = wanted?.find((name) => !measures.some((measure) => measure.name === name))
   if (unknown !== undefined) throw new Error(`--measure takes a name of the list below, not "${unknown}"`)
+  const rows = measures.flatMap((measure) => measure.subjects)
+  const unmatched = subjects?.find((text) => !rows.some(({ name }) => name.includes(text)))
+  if (unmatched !== undefined) {
+    throw new Error(`--subject takes a part of the name of a row, such as "mandate", not "${unmatched}"`)
+  }
   if (rounds !== undefined && !/^[1-9]\d{0,3}$/.test(rounds)) {
     throw new Error(`--rounds takes a number from 1 to 9999, not "${rounds}"`)
   }
@@ -50,6 +59,7 @@ export function readOptions(args: readonly string[], measures: readonly Measure[
   }
   return {
     measures: measures.filter(({ name }) => wanted?.includes(name) ?? true),
+    subjects,
     rounds: rounds === undefined ? undefined : Number(rounds),
     nodes: brokers === undefined ? undefined : brokers === '1' ? 1 : 3,
     json,

@@ -11,6 +11,7 @@ import { closeSync, existsSync, mkdirSync, mkdtempSync, openSync, readFileSync, 
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { setTimeout as delay } from 'node:timers/promises'
+import { withSignal } from '../../src/linked-signal.js'
 import { freePorts } from '../support/free-ports.js'
 import { defaultKafkaVersion, javaArguments, type KafkaArtifacts, kafkaArtifacts } from './artifacts.js'
 import { internalPartitions, untilBrokersKnown, untilCoordinatorsReady } from './ready.js'
@@ -40,6 +41,8 @@ export interface KafkaClusterOptions extends KafkaKind {
   readonly advertisedSaslPort?: number
   /** Further arguments of `java`. */
   readonly jvmArguments?: readonly string[]
+  /** Gives the start up. */
+  readonly signal?: AbortSignal
 }
 
 /** One node of a running cluster. Its port stays the same through restarts. */
@@ -121,13 +124,16 @@ export async function startCluster(options: KafkaClusterOptions): Promise<KafkaC
     await Promise.all(nodes.map((node) => node.kill()))
     rmSync(folder, { recursive: true, force: true, maxRetries: 3 })
   }
-  try {
+  const launch = async (): Promise<void> => {
     await Promise.all(
       nodes.map((node) => node.launch((signal) => untilBrokersKnown(`127.0.0.1:${node.port}`, ids, signal))),
     )
     await Promise.all(
       nodes.map((node) => node.watch((signal) => untilCoordinatorsReady(`127.0.0.1:${node.port}`, signal))),
     )
+  }
+  try {
+    await withSignal(launch(), options.signal)
   } catch (error) {
     await stop()
     throw error
