@@ -1,4 +1,6 @@
+import { createHash } from 'node:crypto'
 import { gzipSync } from 'node:zlib'
+import crc from 'crc-32/crc32c.js'
 import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import type { ProducedBatch, RecordHeader } from '../../src/cluster/connection.js'
@@ -56,9 +58,36 @@ describe('CRC-32C', () => {
   test('has the check value of its specification', () => {
     expect(crc32c(Buffer.from('123456789')).toString(16)).toBe('e3069283')
   })
+
+  const noise = createHash('shake128', { outputLength: 1_000_100 }).digest()
+
+  // The least length that is divided, and those at which the division takes one more step.
+  test.each([4_096, 18_056, 34_440, 1_000_000])('of about %i bytes is the one that a table gives', (about) => {
+    for (let more = -9; more <= 9; more++) {
+      const unaligned = noise.subarray(10 + more).subarray(0, about + more)
+      expect(crc32c(unaligned)).toBe(crc.buf(unaligned, 0) >>> 0)
+    }
+  })
+
+  test('of any length is the one that a table gives', () => {
+    fc.assert(
+      fc.property(fc.nat(60_000), fc.nat(60_000), (from, length) => {
+        const part = noise.subarray(from, from + length)
+        expect(crc32c(part)).toBe(crc.buf(part, 0) >>> 0)
+      }),
+      { numRuns: rounds(200, 20_000) },
+    )
+  })
 })
 
 describe('an encoded batch', () => {
+  test('keeps the stamps of several terms apart, also when they were encoded before', () => {
+    const stamps = ['a', 'b'].map((role) => Object.freeze<RecordHeader[]>([['role', Buffer.from(role)]]))
+    const records = [...stamps, ...stamps].map((headers) => ({ key: null, value: null, headers, timestamp: 0n }))
+    const encoded = encodeBatch({ producerId: 1n, producerEpoch: 0, baseSequence: 0, transactional: true, records })
+    expect(decodeBatches(encoded)[0]?.records.map(({ headers }) => headers)).toEqual([...stamps, ...stamps])
+  })
+
   test('has the bytes of the specification', () => {
     const encoded = encodeBatch(one).toString('hex')
     const body = [
