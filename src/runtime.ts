@@ -125,7 +125,7 @@ export function sleep(runtime: Runtime, delayMs: number, signal?: AbortSignal): 
 // Kept here, since a test may replace the global by a fake.
 const soon = setImmediate
 
-/** Resolves when everything has run that is ready to run: for clocks that are moved by hand, which wait for nothing else. */
+/** Resolves when everything has run that is ready to run. No time has to pass for it. */
 export function nextTurn(): Promise<void> {
   return new Promise((resolve) => {
     soon(resolve)

@@ -31,6 +31,7 @@ export function closableConnection(cluster: ClusterConnection, observer: Request
         },
       )
     },
+    expect: (batches) => cluster.expect?.(batches),
     reset: (node, channel) => cluster.reset(node, channel),
     leaveSeed: () => cluster.leaveSeed(),
     close() {

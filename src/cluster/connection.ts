@@ -509,6 +509,8 @@ export interface ClusterConnection {
     request: ApiRequest<A> & { readonly api: A },
     options: RequestOptions,
   ): Promise<ApiResponse<A>>
+  /** A hint that these batches will probably be produced next, so that they can be encoded while a broker works. Sends nothing. */
+  expect?(batches: readonly ProducedBatch[]): void
   /** Closes the channel; requests under way reject with `closed` in this tick. The next request dials afresh. */
   reset(node: Node, channel: Channel): void
   /** The next request to `seed` goes to the next broker of the list, unless the present one is still being dialled. Requests under way still get their answers. */

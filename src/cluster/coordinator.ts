@@ -220,7 +220,8 @@ export class Coordinators {
             lastFailure,
           )
         }
-        const node = await this.find(key, attempted, bound)
+        // A known coordinator is asked in this tick, so that the caller can work while the request is under way.
+        const node = this.#known.get(nameOf(key)) ?? (await this.find(key, attempted, bound))
         const timeoutMs = bound.replicationTimeoutMs ?? this.#requestTimeoutMs
         const response = await this.#connection.request<A>(node, channel, request, {
           deadline: requestDeadline(this.#runtime, timeoutMs, bound),

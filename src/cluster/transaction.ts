@@ -8,6 +8,7 @@ import type { CoordinationError } from '../errors.js'
 import { isCoordinationError } from '../errors.js'
 import type { Instant } from '../runtime.js'
 import { instantOf } from '../runtime.js'
+import { bytesOf, inBatches, nextSequence } from './batches.js'
 import type { Compression, ProducedRecord } from './connection.js'
 import type { Answered, CoordinatorKey, Coordinators } from './coordinator.js'
 import { dispositionOf, isCommitRefused, isTooLarge, kafkaErrorName, refusalError } from './error-table.js'
@@ -161,9 +162,10 @@ export class Transaction {
     bound: Bound,
   ): Promise<readonly (readonly bigint[])[]> {
     // The coordinator adds partitions and groups one after the other.
-    await this.#enlist(entries, bound)
+    const planned = await this.#enlistAndPlan(entries, bound)
+    if (offsets.length === 0) return await this.#produceAll(planned, bound)
     const [sent, committed] = await Promise.allSettled([
-      this.send(entries, bound),
+      this.#produceAll(planned, bound),
       this.#sendAllOffsets(offsets, bound),
     ])
     if (sent.status === 'fulfilled' && committed.status === 'fulfilled') return sent.value
@@ -176,30 +178,48 @@ export class Transaction {
    *
    * @throws TransactionFailure
    */
-  async send(entries: readonly PartitionRecords[], bound: Bound): Promise<readonly (readonly bigint[])[]> {
-    await this.#enlist(entries, bound)
-    const offsets: bigint[][] = entries.map(() => [])
-    const waiting = entries.map(({ topic, records }) => inBatches(records, this.#batchLimit(topic)))
+  send(entries: readonly PartitionRecords[], bound: Bound): Promise<readonly (readonly bigint[])[]> {
+    return this.write(entries, [], bound)
+  }
+
+  /** Resolves with the batches of each entry when they may be produced (I11). They are made while the coordinator works. */
+  async #enlistAndPlan(entries: readonly PartitionRecords[], bound: Bound): Promise<PartitionBatch[][]> {
+    const enlisting = this.#enlist(entries, bound)
+    const planned = entries.map((entry) => this.#plan(entry))
+    if (entries.some(({ topic, partition }) => this.enlistedAt(topic, partition) === undefined)) this.#expect(planned)
+    await enlisting
+    return planned
+  }
+
+  #expect(waiting: readonly (readonly PartitionBatch[])[]): void {
+    this.#dependencies.connection.expect?.(waiting.flatMap(([next]) => next?.batch ?? []))
+  }
+
+  /** Produces the batches of each entry one after the other, and those of different entries together. */
+  async #produceAll(waiting: PartitionBatch[][], bound: Bound): Promise<readonly (readonly bigint[])[]> {
+    const offsets: bigint[][] = waiting.map(() => [])
     for (;;) {
-      const active = entries.flatMap(({ topic, partition, compression }, entry) => {
-        const records = waiting[entry]?.shift()
-        return records === undefined ? [] : [{ entry, topic, partition, records, compression }]
+      const active = waiting.flatMap((batches, entry) => {
+        const next = batches.shift()
+        return next === undefined ? [] : [{ entry, target: this.#takeSequences(next) }]
       })
       if (active.length === 0) return offsets
-      const batches = active.map((entry) => this.#batch(entry))
+      this.#expect(waiting)
+      const batches = active.map(({ target }) => target)
       const outcomes = await this.#produce(batches, bound)
       const refusals: Refusal[] = []
-      active.forEach(({ entry, topic, partition, records }, index) => {
+      active.forEach(({ entry, target: { topic, partition, batch } }, index) => {
+        const { records, compression } = batch
         const outcome = outcomes[index]
         const done = offsets[entry] ?? []
         if (outcome?.kind === 'appended') {
-          done.push(...records.map((_record, position) => outcome.baseOffset + BigInt(position)))
+          for (let left = records.length, offset = outcome.baseOffset; left > 0; left--) done.push(offset++)
           this.#recordCount += records.length
           this.#lastOffsets.set(nameOf(topic, partition), outcome.baseOffset + BigInt(records.length - 1))
         } else if (outcome?.kind === 'refused' && mayBeSplit(outcome, records)) {
-          const limit = bytesOf(records) / 2
-          this.#epoch.batchLimits.set(topic, limit)
-          waiting[entry] = inBatches([...records, ...(waiting[entry] ?? []).flat()], limit)
+          this.#epoch.batchLimits.set(topic, bytesOf(records) / 2)
+          const later = (waiting[entry] ?? []).flatMap((next) => next.batch.records)
+          waiting[entry] = this.#plan({ topic, partition, compression, records: [...records, ...later] })
         } else if (outcome?.kind === 'refused') {
           refusals.push({
             topic,
@@ -414,12 +434,24 @@ export class Transaction {
     }
   }
 
-  /** Assigns the next sequence numbers of the partition to the records. */
-  #batch({ topic, partition, records, compression }: PartitionRecords): PartitionBatch {
+  /** Divides records into batches, with the sequence numbers that they will probably get. A plan uses no number up. */
+  #plan({ topic, partition, records: all, compression }: PartitionRecords): PartitionBatch[] {
+    const { producerId, producerEpoch } = this.#epoch.pair
+    let baseSequence = this.#epoch.sequences.get(nameOf(topic, partition)) ?? 0
+    return inBatches(all, this.#batchLimit(topic)).map((records) => {
+      const batch = { producerId, producerEpoch, baseSequence, transactional: true, compression, records }
+      baseSequence = nextSequence(baseSequence, records.length)
+      return { topic, partition, batch }
+    })
+  }
+
+  /** Assigns the next sequence numbers of the partition to a batch that is sent now. */
+  #takeSequences(planned: PartitionBatch): PartitionBatch {
+    const { topic, partition, batch } = planned
     const name = nameOf(topic, partition)
     const baseSequence = this.#epoch.sequences.get(name) ?? 0
-    this.#epoch.sequences.set(name, nextSequence(baseSequence, records.length))
-    return { topic, partition, batch: { ...this.#epoch.pair, baseSequence, transactional: true, compression, records } }
+    this.#epoch.sequences.set(name, nextSequence(baseSequence, batch.records.length))
+    return baseSequence === batch.baseSequence ? planned : { topic, partition, batch: { ...batch, baseSequence } }
   }
 
   async #produce(batches: readonly PartitionBatch[], bound: Bound): Promise<readonly ProduceOutcome[]> {
@@ -489,7 +521,8 @@ export class Transaction {
   }
 
   #identity(): { transactionalId: string } & ProducerPair {
-    return { transactionalId: this.#epoch.transactionalId, ...this.#epoch.pair }
+    const { transactionalId, pair } = this.#epoch
+    return { transactionalId, producerId: pair.producerId, producerEpoch: pair.producerEpoch }
   }
 
   #taint(why: string): void {
@@ -525,12 +558,15 @@ function firstError(
   api: 'AddPartitionsToTxn' | 'TxnOffsetCommit',
   topics: readonly { readonly partitions: readonly { readonly errorCode: number }[] }[],
 ): number {
-  const codes = topics.flatMap(({ partitions }) => partitions.map(({ errorCode }) => errorCode))
-  const telling = (code: number): boolean => {
-    const disposition = dispositionOf(api, code)
-    return disposition !== 'ok' && disposition !== 'not-attempted'
+  let notAttempted = 0
+  for (const { partitions } of topics) {
+    for (const { errorCode } of partitions) {
+      const disposition = dispositionOf(api, errorCode)
+      if (disposition === 'not-attempted') notAttempted = errorCode
+      else if (disposition !== 'ok') return errorCode
+    }
   }
-  return codes.find(telling) ?? codes.find((code) => dispositionOf(api, code) !== 'ok') ?? 0
+  return notAttempted
 }
 
 function fenced(epoch: ProducerEpoch): TransactionFailure {
@@ -588,42 +624,10 @@ function asFailure(error: unknown): Error {
   return error instanceof Error ? error : new Error(String(error))
 }
 
-/** Sequence numbers wrap from 2^31 - 1 to 0. */
-function nextSequence(base: number, count: number): number {
-  return (base + count) % 2 ** 31
-}
-
-/** About what a record takes in a batch, in bytes; never less. */
-export function recordBytes(record: ProducedRecord): number {
-  let bytes = 32 + (record.key?.length ?? 0) + (record.value?.length ?? 0)
-  for (const [key, value] of record.headers) bytes += 10 + key.length * 3 + (value?.length ?? 0)
-  return bytes
-}
-
 /** After an answer that was lost, a late copy of the large batch may still be appended: its sequence numbers must carry nothing else (I9). */
 function mayBeSplit(
   { errorCode, answerLost }: Extract<ProduceOutcome, { kind: 'refused' }>,
   records: readonly ProducedRecord[],
 ): boolean {
   return isTooLarge(errorCode) && !answerLost && records.length > 1
-}
-
-function bytesOf(records: readonly ProducedRecord[]): number {
-  return records.reduce((bytes, record) => bytes + recordBytes(record), 0)
-}
-
-/** Divides records into batches of at most `limit` bytes. A record that is larger has a batch of its own. */
-function inBatches(records: readonly ProducedRecord[], limit: number): (readonly ProducedRecord[])[] {
-  const batches: ProducedRecord[][] = []
-  let bytes = Number.POSITIVE_INFINITY
-  for (const record of records) {
-    const size = recordBytes(record)
-    bytes += size
-    if (bytes > limit) {
-      batches.push([])
-      bytes = size
-    }
-    batches.at(-1)?.push(record)
-  }
-  return batches
 }

@@ -27,7 +27,7 @@ interface Exchange extends RequestTimes {
   readonly apiName: string
   readonly apiKey: number
   readonly apiVersion: number
-  readonly encode: (correlationId: number, clientId: string | null) => Buffer
+  readonly encode: (correlationId: number, clientId: string | null) => readonly Buffer[]
   /** Decodes the answer and resolves the request; returns the pause that the broker asks for, in ms. */
   readonly succeed: (payload: Buffer) => number
   readonly fail: (error: unknown) => void
@@ -274,7 +274,7 @@ export class Channel {
       return
     }
     const correlationId = link.nextCorrelationId()
-    let frame: Buffer
+    let frame: readonly Buffer[]
     try {
       frame = exchange.encode(correlationId, link.clientId)
     } catch (error) {

@@ -11,11 +11,13 @@ import {
   type Channel as ChannelName,
   type ClusterConnection,
   type Node,
+  type ProducedBatch,
   RequestFailure,
   type RequestOptions,
 } from '../cluster/connection.js'
-import type { Runtime } from '../runtime.js'
-import { compressBatches } from './bytes/compression.js'
+import { nextTurn, type Runtime } from '../runtime.js'
+import { compressBatches, encodeAhead } from './bytes/compression.js'
+import { usualLengthOf } from './bytes/record-batch.js'
 import { Channel, type LogIns, type OnThrottled } from './channel.js'
 import { brokerPoolOf, type KafkajsBrokerPool } from './kafkajs-internals.js'
 import type { Destination } from './link.js'
@@ -23,6 +25,8 @@ import type { Codec } from './protocol/codec.js'
 import { codecs } from './protocol/codecs.js'
 
 const mintIdleCloseMs = 60_000
+/** Fewer bytes are encoded in less time than a turn of the event loop takes. */
+const leastBytesAhead = 8_192
 
 /**
  * Sends requests with the sockets, TLS, SASL and brokers of the user's kafkajs `Kafka`. Opens nothing until the first request.
@@ -66,6 +70,14 @@ class KafkaConnection implements ClusterConnection {
     const compressing = compressionOf(request)
     if (compressing !== undefined) return compressing.then(() => this.request<A>(node, channel, request, options))
     return this.#channel(node, channel).request(codecOf<A>(request), request, options)
+  }
+
+  expect(batches: readonly ProducedBatch[]): void {
+    if (batches.reduce((bytes, { records }) => bytes + usualLengthOf(records), 0) < leastBytesAhead) return
+    // The request before theirs is written first. A batch that cannot be encoded fails again in its own request.
+    nextTurn()
+      .then(() => batches.forEach(encodeAhead))
+      .catch(() => undefined)
   }
 
   reset(node: Node, channel: ChannelName): void {

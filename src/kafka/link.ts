@@ -149,7 +149,7 @@ export class Link {
   }
 
   /** Writes `frame` in this very call. Its answer, if any comes, goes to `sending.onAnswer`. */
-  send(frame: Buffer, correlationId: number, sending: Sending): void {
+  send(frame: readonly Buffer[], correlationId: number, sending: Sending): void {
     const { apiKey, apiName, apiVersion } = sending
     const socket = this.#socket
     if (socket === undefined) throw new Error('a link was sent through before it was open')
@@ -168,7 +168,9 @@ export class Link {
       requestTimeout: null,
       sendRequest: () => {
         sending.onWrite()
-        socket.write(frame)
+        socket.cork()
+        for (const part of frame) socket.write(part)
+        socket.uncork()
       },
     })
   }

@@ -729,7 +729,7 @@ describe.each(Object.keys(cases) as ApiName[])('%s', (name) => {
   const { version, request, body: expectedBody, answer, response } = cases[name] as Case<'EndTxn'>
 
   test('asks with the bytes of its version', () => {
-    const frame = encodeFrame(codec, request, 77, 'client')
+    const frame = Buffer.concat(encodeFrame(codec, request, 77, 'client'))
     const expected = framed(
       encodeRequest({ ...apiKeys, ...sharedKeys }[name], version, 77, 'client', expectedBody.toBuffer()),
     )
@@ -758,7 +758,9 @@ describe.each(Object.keys(cases) as ApiName[])('%s', (name) => {
 })
 
 test('Metadata asks for the operations that the principal may do, and reads them', () => {
-  const frame = encodeFrame(codecs.Metadata, { api: 'Metadata', topics: [], withAuthorizedOperations: true }, 1, null)
+  const frame = Buffer.concat(
+    encodeFrame(codecs.Metadata, { api: 'Metadata', topics: [], withAuthorizedOperations: true }, 1, null),
+  )
   expect(frame.subarray(-3).toString('hex')).toBe('000100')
   const answer = body()
     .int32(0)
@@ -777,7 +779,7 @@ test('Metadata asks for the operations that the principal may do, and reads them
 })
 
 test('a client without a client id has a null one', () => {
-  const frame = encodeFrame(codecs.EndTxn, { api: 'EndTxn', ...identity, committed: false }, 1, null)
+  const frame = Buffer.concat(encodeFrame(codecs.EndTxn, { api: 'EndTxn', ...identity, committed: false }, 1, null))
   expect(frame.subarray(12, 15).toString('hex')).toBe('ffff00')
 })
 

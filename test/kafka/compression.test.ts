@@ -3,7 +3,7 @@ import { randomBytes } from 'node:crypto'
 import { describe, expect, test } from 'vitest'
 import type { Compression, ProducedBatch } from '../../src/cluster/connection.js'
 import { CoordinationClient } from '../../src/index.js'
-import { bytesOfBatch, compressBatches, isSupported } from '../../src/kafka/bytes/compression.js'
+import { bytesOfBatch, compressBatches, encodeAhead, isSupported } from '../../src/kafka/bytes/compression.js'
 import { encodeBatch } from '../../src/kafka/bytes/record-batch.js'
 import { decodeProduced } from '../../src/testing/dev-broker/produced-batch.js'
 import { MemoryCluster } from '../../src/testing/memory/cluster.js'
@@ -56,6 +56,16 @@ test('a batch without compression has nothing to wait for', () => {
   const plain = batchOf(undefined, [json(1)])
   expect(compressBatches([plain])).toBeUndefined()
   expect(bytesOfBatch(plain)).toEqual(encodeBatch(plain))
+})
+
+test('a batch that was encoded ahead is not encoded again, and one that asks for compression still gets it', async () => {
+  const values = Array.from({ length: 200 }, (_, index) => json(index))
+  const [plain, zipped] = [batchOf(undefined, values), batchOf('gzip', values)]
+  encodeAhead(plain)
+  encodeAhead(zipped)
+  expect(bytesOfBatch(plain)).toBe(bytesOfBatch(plain))
+  expect(bytesOfBatch(plain).equals(encodeBatch(plain))).toBe(true)
+  expect((await encoded(zipped)).length).toBeLessThan(bytesOfBatch(plain).length / 3)
 })
 
 describe('the option compression', () => {

@@ -124,3 +124,15 @@ describe('wire types', () => {
     expect(() => new Writer().int64(2n ** 63n)).toThrow(RangeError)
   })
 })
+
+test('attached bytes stand where copied ones would, and long ones are not copied', () => {
+  const long = Buffer.alloc(20_000, 1)
+  const [attached, copied] = [new Writer(), new Writer()]
+  for (const run of [long, Buffer.alloc(1_000, 2), Buffer.alloc(30_000, 3)]) {
+    attached.int32(run.length).attach(run)
+    copied.int32(run.length).raw(run)
+  }
+  expect(attached.length).toBe(copied.length)
+  expect(attached.bytes().equals(copied.bytes())).toBe(true)
+  expect(attached.parts()[1]).toBe(long)
+})

@@ -48,6 +48,12 @@ import type { WonTerm } from './won-term.js'
 /** What `resign` found: `resigned` = the token is dead by this resignation; `already-ended` = the term had ended before it could be. */
 export type ResignOutcome = 'resigned' | 'already-ended'
 
+/** The role and term that guarded records name. */
+interface Stamped {
+  readonly role: Role
+  readonly term: bigint
+}
+
 /** A term that this process leads, until `signal` aborts. */
 export class Leadership implements AsyncDisposable {
   readonly role: Role
@@ -69,6 +75,7 @@ export class Leadership implements AsyncDisposable {
   readonly #transactionSize: TransactionSize
   /** The headers that name this term in each guarded record. */
   readonly #stamp: readonly RecordHeader[]
+  readonly #stamps = new WeakMap<Stamped, readonly RecordHeader[]>()
   /** Behind `signal`: it aborts when the term ends, and before that when the caller of `lead` aborts. */
   readonly #work = new AbortController()
   readonly #over = new AbortController()
@@ -92,7 +99,7 @@ export class Leadership implements AsyncDisposable {
     this.#nextFallback = Math.floor(runtime.random() * 2 ** 16)
     this.#budget = new ByteBudget(settings.maxQueuedBytes)
     this.#transactionSize = new TransactionSize(runtime, won.policy.renewIntervalMs)
-    this.#stamp = settings.stampRecords ? stampHeaders(won) : []
+    this.#stamp = this.#stampOf(won)
     this.#lane = new Lane(() => this.#renewals.job())
     this.#clock = new LeaseClock(runtime, won.policy, won.leaseSentAt, {
       renewalDue: () => this.#lane.wake(),
@@ -157,16 +164,26 @@ export class Leadership implements AsyncDisposable {
 
   /**
    * @internal As `send`, for records that are stamped with another role and term, such as those of an entity that this member serves. `appended` is
-   * called with the positions before the commit: after a `COMMIT_UNKNOWN` the log tells there what became of the messages.
+   * called with the positions before the commit is answered: after a `COMMIT_UNKNOWN` the log tells there what became of the messages.
+   * The stamp is encoded once for each object `stamped`.
    */
-  async sendAs(
-    { role, term }: { readonly role: Role; readonly term: bigint },
+  sendAs(
+    stamped: Stamped,
     records: readonly GuardedRecord[],
     options: SendOptions,
     appended: (positions: readonly RecordPosition[]) => void,
   ): Promise<readonly RecordPosition[]> {
-    const stamp = this.#services.settings.stampRecords ? stampHeaders({ role, term, token: this.token }) : []
-    return await this.#send(stamp, records, options, appended)
+    return this.#send(this.#stampOf(stamped), records, options, appended)
+  }
+
+  #stampOf(stamped: Stamped): readonly RecordHeader[] {
+    const known = this.#stamps.get(stamped)
+    if (known !== undefined) return known
+    const { role, term } = stamped
+    const { stampRecords } = this.#services.settings
+    const stamp = Object.freeze(stampRecords ? stampHeaders({ role, term, token: this.token }) : [])
+    this.#stamps.set(stamped, stamp)
+    return stamp
   }
 
   async #send(
@@ -181,7 +198,7 @@ export class Leadership implements AsyncDisposable {
     if (!this.#budget.tryTake(prepared.bytes)) await this.#budget.take(prepared.bytes, this.#over.signal)
     try {
       // `resign` may have been called meanwhile. It waits for the bytes that were taken, so this send still goes out.
-      this.#state.throwIfEnded()
+      if (this.ended !== undefined) throw this.ended
       return await new Promise((resolve, reject) => {
         const { last } = this.#lane
         const group = last instanceof GroupCommit ? last : new GroupCommit(this.#committer(), this.#transactionSize)

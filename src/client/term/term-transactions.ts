@@ -18,12 +18,16 @@ import type { TermState } from './term-state.js'
 import type { WedgeDetector } from './wedge-detector.js'
 import type { WonTerm } from './won-term.js'
 
+type Fill<T> = (transaction: Transaction, bound: Bound) => Promise<T>
+
 export class TermTransactions {
   readonly #services: Services
   readonly #won: WonTerm
   readonly #clock: LeaseClock
   readonly #wedge: WedgeDetector
   readonly #state: TermState
+  /** The partition of the coordination topic that holds the lease. */
+  readonly #partition: number
 
   constructor(services: Services, won: WonTerm, clock: LeaseClock, wedge: WedgeDetector, state: TermState) {
     this.#services = services
@@ -31,6 +35,7 @@ export class TermTransactions {
     this.#clock = clock
     this.#wedge = wedge
     this.#state = state
+    this.#partition = won.log.partitionOf(won.role)
   }
 
   /** The bound of what the term itself needs: the whole lease, whatever time a caller has. */
@@ -39,22 +44,18 @@ export class TermTransactions {
     return { deadline: this.#clock.deadline, replicationTimeoutMs: replicationTimeoutMs(settings, this.#won.policy) }
   }
 
-  /**
-   * Commits records and consumer offsets in one transaction. Resolves with the records' offsets by entry and record, which `appended` gets before the
-   * commit.
-   */
-  async commit(
+  /** Commits records and offsets in one transaction. `appended` gets the records' offsets by entry and record while the commit is under way. */
+  commit(
     entries: readonly PartitionRecords[],
     offsets: readonly GroupOffsets[],
     appended: (offsets: readonly (readonly bigint[])[]) => void,
-  ): Promise<readonly (readonly bigint[])[]> {
-    return await this.run(this.#clock.budgetDeadline, async (transaction, bound) => {
+  ): Promise<unknown> {
+    const fill: Fill<readonly (readonly bigint[])[]> = (transaction, bound) => {
       // The lease goes in the same Produce, which saves a round trip.
       const lease = this.#clock.isRenewalHalfDue ? [this.#leaseEntry()] : []
-      const written = await transaction.write([...this.compressed(entries), ...lease], offsets, bound)
-      appended(written)
-      return written
-    })
+      return transaction.write([...this.compressed(entries), ...lease], offsets, bound)
+    }
+    return this.run(this.#clock.budgetDeadline, fill, appended)
   }
 
   /** Guarded records as the client's option has them. Coordination records are never compressed, so that members of any language can read them. */
@@ -65,13 +66,14 @@ export class TermTransactions {
 
   /**
    * Runs one transaction: `fill` writes until the monotonic instant `until`, then it is committed. The transaction also carries the lease where
-   * `fill` wrote nothing, so that the broker checks the token in any case (I2), and where a renewal is more than half due.
+   * `fill` wrote nothing, so that the broker checks the token in any case (I2), and where a renewal is more than half due. `meanwhile` is
+   * called while the broker commits.
    *
    * @throws what `fill` threw; the reason of the term's end; `COMMIT_UNKNOWN`; a TransactionFailure of records that the broker refused.
    */
-  async run<T>(until: number, fill: (transaction: Transaction, bound: Bound) => Promise<T>): Promise<T> {
+  async run<T>(until: number, fill: Fill<T>, meanwhile?: (result: T) => void): Promise<T> {
     this.#state.throwIfEnded()
-    return await this.#wedge.during(this.#clock.remainingMs, () => this.#runOnce(until, fill))
+    return await this.#wedge.during(this.#clock.remainingMs, () => this.#runOnce(until, fill, meanwhile))
   }
 
   /** The error that the caller of a failed send or transaction is given. */
@@ -92,12 +94,12 @@ export class TermTransactions {
     )
   }
 
-  async #runOnce<T>(until: number, fill: (transaction: Transaction, bound: Bound) => Promise<T>): Promise<T> {
+  async #runOnce<T>(until: number, fill: Fill<T>, meanwhile?: (result: T) => void): Promise<T> {
     const { runtime, settings, transactions, diagnostics } = this.#services
-    const { epoch, log, role } = this.#won
+    const { epoch } = this.#won
     const startedAt = runtime.monotonicNow()
     const transaction = new Transaction(transactions, epoch)
-    const partition = log.partitionOf(role)
+    const partition = this.#partition
     let outcome = 'aborted'
     try {
       const result = await fill(transaction, {
@@ -110,7 +112,12 @@ export class TermTransactions {
         await transaction.send([this.#leaseEntry()], this.wholeLease)
       }
       this.#state.throwIfEnded()
-      await transaction.end(true, this.#endBound)
+      const committing = transaction.end(true, this.#endBound)
+      try {
+        meanwhile?.(result)
+      } finally {
+        await committing
+      }
       outcome = 'committed'
       const leaseSentAt = transaction.enlistedAt(settings.topic, partition)
       const leaseOffset = transaction.lastOffset(settings.topic, partition)
@@ -141,10 +148,10 @@ export class TermTransactions {
 
   #leaseEntry(): PartitionRecords {
     const { runtime, settings } = this.#services
-    const { role, policy, incarnation, token, term, log } = this.#won
+    const { role, policy, incarnation, token, term } = this.#won
     const author = { role, memberId: settings.memberId, incarnation }
     const record = leaseRecord(author, { token, term, leaseMs: policy.leaseMs }, runtime)
-    return { topic: settings.topic, partition: log.partitionOf(role), records: [record] }
+    return { topic: settings.topic, partition: this.#partition, records: [record] }
   }
 
   /** The bound of EndTxn, which may take longer than other requests: an answer that is given up ends the term. */

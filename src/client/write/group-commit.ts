@@ -9,20 +9,17 @@ import { TransactionFailure } from '../../cluster/transaction.js'
 import { coordinationError } from '../../errors.js'
 import type { Job } from './lane.js'
 import type { SharedCalls, WaitingCall } from './send-call.js'
-import { resolveAll, shareTransaction, tellAppended } from './send-call.js'
+import { shareTransaction, tellAppended } from './send-call.js'
 import type { TransactionSize } from './transaction-size.js'
 
 /** What the leadership does for a group. */
 export interface GroupCommitter {
-  /**
-   * Produces records and commits offsets in one transaction; resolves with the records' offsets by entry and record. `appended` gets the same before
-   * the commit.
-   */
+  /** Commits records and offsets in one transaction. `appended` gets the records' offsets by entry and record while the commit is under way. */
   commit(
     entries: readonly PartitionRecords[],
     offsets: readonly GroupOffsets[],
     appended: (offsets: readonly (readonly bigint[])[]) => void,
-  ): Promise<readonly (readonly bigint[])[]>
+  ): Promise<unknown>
   partitionCount(topic: string, atLeast: number): Promise<number>
 }
 
@@ -75,10 +72,13 @@ export class GroupCommit implements Job {
     if (calls.length === 0) return []
     try {
       const bytes = calls.reduce((sum, { prepared }) => sum + prepared.bytes, 0)
-      const committed = await this.#size.learnFrom(bytes, () =>
-        this.#committer.commit(layout.entries, offsets, (appended) => tellAppended(shared, appended)),
+      let resolveCalls = (): void => undefined
+      await this.#size.learnFrom(bytes, () =>
+        this.#committer.commit(layout.entries, offsets, (appended) => {
+          resolveCalls = tellAppended(shared, appended)
+        }),
       )
-      resolveAll(shared, committed)
+      resolveCalls()
       return []
     } catch (error) {
       if (error instanceof TransactionFailure && error.reason.kind === 'refused') {

@@ -20,6 +20,12 @@ export interface Layout {
   readonly places: readonly (readonly Place[])[]
 }
 
+interface TopicLayout {
+  readonly partitionCount: number
+  /** By partition: index into `entries`. */
+  readonly entryOf: number[]
+}
+
 interface Place {
   readonly entry: number
   readonly index: number
@@ -39,19 +45,21 @@ export function checkPartitions({ topic, partitionsNamed }: PreparedSend, partit
 /** Chooses a partition for each message. `partitionCountOf` knows each topic. */
 export function layOut(calls: readonly PlaceableCall[], partitionCountOf: (topic: string) => number): Layout {
   const entries: { topic: string; partition: number; records: ProducedRecord[] }[] = []
-  const entriesOf = new Map<string, Map<number, number>>()
+  const topics = new Map<string, TopicLayout>()
+  const addTopic = (topic: string): TopicLayout => {
+    const added = { partitionCount: partitionCountOf(topic), entryOf: [] }
+    topics.set(topic, added)
+    return added
+  }
   const places = calls.map(({ sends, fallback }) => {
     const ofCall: Place[] = []
     for (const { topic, messages } of sends) {
-      const partitionCount = partitionCountOf(topic)
-      const ofTopic = entriesOf.get(topic) ?? new Map<number, number>()
-      entriesOf.set(topic, ofTopic)
+      const { partitionCount, entryOf } = topics.get(topic) ?? addTopic(topic)
       for (const { partition: named, record } of messages) {
         const partition = named ?? partitionOf(record.key, partitionCount, fallback)
-        const entry = ofTopic.get(partition) ?? entries.push({ topic, partition, records: [] }) - 1
-        ofTopic.set(partition, entry)
-        const index = (entries[entry]?.records.push(record) ?? 0) - 1
-        ofCall.push({ entry, index })
+        entryOf[partition] ??= entries.push({ topic, partition, records: [] }) - 1
+        const entry = entryOf[partition]
+        ofCall.push({ entry, index: (entries[entry]?.records.push(record) ?? 0) - 1 })
       }
     }
     return ofCall

@@ -3,9 +3,10 @@
  *
  * Bytes are copied when the call is made, so that the caller may use its buffers again.
  */
+
+import { recordBytes } from '../../cluster/batches.js'
 import type { ProducedRecord, RecordHeader } from '../../cluster/connection.js'
 import type { GroupOffsets } from '../../cluster/transaction.js'
-import { recordBytes } from '../../cluster/transaction.js'
 import type { WithJson } from '../../format/json.js'
 import type { Runtime } from '../../runtime.js'
 import { wallNow } from '../../runtime.js'

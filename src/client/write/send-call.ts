@@ -30,7 +30,7 @@ export interface WaitingCall {
   readonly prepared: PreparedCall
   /** The partition, modulo the topic's count, of messages that have neither key nor partition. */
   readonly fallback: number
-  /** Called with the positions of the messages before their transaction is committed: a commit may stay unanswered. */
+  /** Called with the positions of the messages before the commit of their transaction is answered, which it may never be. */
   readonly appended?: ((positions: readonly RecordPosition[]) => void) | undefined
   resolve(positions: readonly RecordPosition[]): void
   reject(error: unknown): void
@@ -71,7 +71,7 @@ export async function shareTransaction(
   const named = new Map<string, number>()
   for (const { prepared } of waiting) {
     for (const { topic, partitionsNamed } of prepared.sends) {
-      named.set(topic, Math.max(named.get(topic) ?? 0, partitionsNamed))
+      if (partitionsNamed > (named.get(topic) ?? -1)) named.set(topic, partitionsNamed)
     }
   }
   const counts = new Map<string, PromiseSettledResult<number>>()
@@ -95,28 +95,27 @@ export async function shareTransaction(
       return false
     }
   })
-  return {
-    calls,
-    layout: layOut(
-      calls.map(({ prepared: { sends }, fallback }) => ({ sends, fallback })),
-      countOf,
-    ),
-    offsets: mergeOffsets(calls.flatMap(({ prepared }) => prepared.offsets ?? [])),
+  const offsets: GroupOffsets[] = []
+  for (const { prepared } of calls) if (prepared.offsets !== undefined) offsets.push(prepared.offsets)
+  const placeable = calls.map(({ prepared: { sends }, fallback }) => ({ sends, fallback }))
+  return { calls, layout: layOut(placeable, countOf), offsets: mergeOffsets(offsets) }
+}
+
+/** Finds the positions of each call from the offsets by entry and record, and calls its `appended`. Returns how to resolve the calls with them. */
+export function tellAppended({ calls, layout }: SharedCalls, offsets: readonly (readonly bigint[])[]): () => void {
+  const told = calls.map(({ appended, resolve }, call) => {
+    const positions = positionsOf(layout, call, offsets)
+    appended?.(positions)
+    return { resolve, positions }
+  })
+  return () => {
+    for (const { resolve, positions } of told) resolve(positions)
   }
 }
 
-/** Tells each caller the positions of its messages, from the offsets by entry and record. */
-export function resolveAll({ calls, layout }: SharedCalls, offsets: readonly (readonly bigint[])[]): void {
-  calls.forEach(({ resolve }, call) => {
-    resolve(positionsOf(layout, call, offsets))
-  })
-}
-
-/** Tells the callers that want to know it where their messages lie, before the commit. */
-export function tellAppended({ calls, layout }: SharedCalls, offsets: readonly (readonly bigint[])[]): void {
-  calls.forEach(({ appended }, call) => {
-    appended?.(positionsOf(layout, call, offsets))
-  })
+/** Tells each caller the positions of its messages. */
+export function resolveAll(shared: SharedCalls, offsets: readonly (readonly bigint[])[]): void {
+  tellAppended(shared, offsets)()
 }
 
 function isList(records: GuardedRecord | readonly GuardedRecord[]): records is readonly GuardedRecord[] {

@@ -5,11 +5,12 @@
  * abort the next transaction holds half as many claims and begins after a random pause. Otherwise members that want the same names abort each
  * other again and again.
  */
+
+import { recordBytes } from '../../cluster/batches.js'
 import type { ProducedRecord } from '../../cluster/connection.js'
 import type { Bound } from '../../cluster/schedule.js'
 import { deferred } from '../../cluster/schedule.js'
 import type { Transaction } from '../../cluster/transaction.js'
-import { recordBytes } from '../../cluster/transaction.js'
 import { coordinationError, isCoordinationError } from '../../errors.js'
 import { whenAborted } from '../../linked-signal.js'
 import type { Runtime } from '../../runtime.js'

@@ -4,8 +4,9 @@
  * It never sends a row twice that the log shows. Rows that end a term share no transaction with users' records, so whoever sees such a row can read
  * everything that was written before it.
  */
+
+import { recordBytes } from '../../cluster/batches.js'
 import type { ProducedRecord } from '../../cluster/connection.js'
-import { recordBytes } from '../../cluster/transaction.js'
 import type { EntityName } from '../../format/fleet/names.js'
 import type { FleetLog } from '../log/fleet-log.js'
 

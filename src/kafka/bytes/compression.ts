@@ -1,7 +1,7 @@
 /**
  * Compresses the records of the batches that ask for it, by Node's own zlib and beside the event loop.
  *
- * The compressed bytes are kept for as long as the batch, so that a batch that is sent again is the same bytes (I9).
+ * The bytes are kept for as long as the batch, so that a batch that is sent again is the same bytes (I9).
  */
 import zlib from 'node:zlib'
 import type { Compression, ProducedBatch } from '../../cluster/connection.js'
@@ -32,21 +32,26 @@ export function isSupported(compression: Compression): boolean {
   return codecs[compression].compress !== undefined
 }
 
-const compressed = new WeakMap<ProducedBatch, Buffer>()
+const encoded = new WeakMap<ProducedBatch, Buffer>()
 
 /** Resolves when `bytesOfBatch` has the bytes of all batches; undefined if it has them already. */
 export function compressBatches(batches: readonly ProducedBatch[]): Promise<unknown> | undefined {
   const waiting = batches.flatMap((batch) => {
     const { compression } = batch
-    return compression === undefined || compressed.has(batch) ? [] : [{ batch, codec: codecs[compression] }]
+    return compression === undefined || encoded.has(batch) ? [] : [{ batch, codec: codecs[compression] }]
   })
   if (waiting.length === 0) return undefined
-  return Promise.all(waiting.map(async ({ batch, codec }) => compressed.set(batch, await compress(batch, codec))))
+  return Promise.all(waiting.map(async ({ batch, codec }) => encoded.set(batch, await compress(batch, codec))))
 }
 
 /** The bytes of a batch. One that is to be compressed has to go through `compressBatches` before. */
 export function bytesOfBatch(batch: ProducedBatch): Buffer {
-  return compressed.get(batch) ?? encodeBatch(batch)
+  return encoded.get(batch) ?? encodeBatch(batch)
+}
+
+/** Lets `bytesOfBatch` answer at once for a batch that is not to be compressed. */
+export function encodeAhead(batch: ProducedBatch): void {
+  if (batch.compression === undefined) encoded.set(batch, bytesOfBatch(batch))
 }
 
 /** A batch that does not get smaller stays as it is. */

@@ -59,15 +59,8 @@ export function encodeUnsealed(batch: ProducedBatch): Buffer {
   writer.int64(baseTimestamp).int64(maxTimestamp)
   writer.int64(batch.producerId).int16(batch.producerEpoch).int32(batch.baseSequence)
   writer.int32(batch.records.length)
-  // The records of a term share one list of headers, unless they have some of their own.
-  let headers: readonly RecordHeader[] = first.headers
-  let encodedHeaders = encodeHeaders(headers)
   batch.records.forEach((record, index) => {
-    if (record.headers !== headers) {
-      headers = record.headers
-      encodedHeaders = encodeHeaders(headers)
-    }
-    writeRecord(writer, record, encodedHeaders, index, record.timestamp - baseTimestamp)
+    writeRecord(writer, record, encodeHeaders(record.headers), index, record.timestamp - baseTimestamp)
   })
   return writer.bytes()
 }
@@ -80,7 +73,7 @@ export function sealBatch(bytes: Buffer): Buffer {
 }
 
 /** Room for the keys and values, and for headers of usual length. */
-function usualLengthOf(records: readonly ProducedRecord[]): number {
+export function usualLengthOf(records: readonly ProducedRecord[]): number {
   let length = headerLength
   for (const { key, value } of records) length += 128 + (key?.length ?? 0) + (value?.length ?? 0)
   return length
@@ -108,14 +101,20 @@ export function writeRecord(
   writer.raw(encodedHeaders)
 }
 
-/** The headers of a record as they stand in a batch, with their count in front. */
+const sharedHeaders = new WeakMap<readonly RecordHeader[], Uint8Array>()
+
+/** The headers of a record as they stand in a batch, with their count in front. A frozen list, such as the stamp of a term, is encoded once. */
 export function encodeHeaders(headers: readonly RecordHeader[]): Uint8Array {
-  const writer = new Writer(64)
+  const known = sharedHeaders.get(headers)
+  if (known !== undefined) return known
+  const writer = new Writer(128)
   writer.varint(headers.length)
   for (const [name, value] of headers) {
     writeBytes(writer, Buffer.from(name, 'utf8'))
     writeBytes(writer, value)
   }
+  // A copy, because a small buffer keeps the whole pool alive that it was cut from.
+  if (Object.isFrozen(headers)) sharedHeaders.set(headers, new Uint8Array(writer.bytes()))
   return writer.bytes()
 }
 

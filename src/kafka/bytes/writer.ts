@@ -5,22 +5,38 @@
  * `RangeError`: that is a caller's fault, never an answer's.
  */
 
+/** A shorter run of bytes is copied faster than it is handed to a socket by itself. */
+const leastAttachedBytes = 16_384
+
 /** A buffer that is written front to back. */
 export class Writer {
   #buffer: Buffer
   #length = 0
+  readonly #attached: { readonly at: number; readonly bytes: Buffer }[] = []
 
   constructor(capacity = 256) {
     this.#buffer = Buffer.allocUnsafe(capacity)
   }
 
   get length(): number {
-    return this.#length
+    return this.#attached.reduce((length, { bytes }) => length + bytes.length, this.#length)
   }
 
   /** What was written, as a view: nothing may be written after it. */
   bytes(): Buffer {
-    return this.#buffer.subarray(0, this.#length)
+    return this.#attached.length === 0 ? this.#buffer.subarray(0, this.#length) : Buffer.concat(this.parts())
+  }
+
+  /** The same in parts, without a copy of the attached bytes. */
+  parts(): readonly Buffer[] {
+    const parts: Buffer[] = []
+    let from = 0
+    for (const { at, bytes } of this.#attached) {
+      parts.push(this.#buffer.subarray(from, at), bytes)
+      from = at
+    }
+    parts.push(this.#buffer.subarray(from, this.#length))
+    return parts
   }
 
   int8(value: number): this {
@@ -41,7 +57,7 @@ export class Writer {
     return this
   }
 
-  /** Overwrites the four bytes at `at`, which must have been written already. */
+  /** Overwrites the four bytes at `at`, which must have been written before anything was attached. */
   int32At(at: number, value: number): this {
     this.#buffer.writeInt32BE(value, at)
     return this
@@ -91,6 +107,13 @@ export class Writer {
   raw(bytes: Uint8Array): this {
     const at = this.#grow(bytes.length)
     this.#buffer.set(bytes, at)
+    return this
+  }
+
+  /** As `raw`, for bytes that do not change any more: long ones are not copied. */
+  attach(bytes: Buffer): this {
+    if (bytes.length < leastAttachedBytes) return this.raw(bytes)
+    this.#attached.push({ at: this.#length, bytes })
     return this
   }
 

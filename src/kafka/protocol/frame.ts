@@ -8,19 +8,19 @@ import { Reader } from '../bytes/reader.js'
 import { Writer } from '../bytes/writer.js'
 import type { Codec, Decoded } from './codec.js'
 
-/** A whole request with request header version 2, its size in front. */
+/** The parts of a request with request header version 2, its size in front. */
 export function encodeFrame<A extends ApiName>(
   codec: Codec<A>,
   request: ApiRequest<A>,
   correlationId: number,
   clientId: string | null,
-): Buffer {
+): readonly Buffer[] {
   const writer = new Writer()
   writer.int32(0).int16(codec.apiKey).int16(codec.version).int32(correlationId)
   writer.nullableString(clientId).noTaggedFields()
   codec.encodeRequest(writer, request)
   writer.int32At(0, writer.length - 4)
-  return writer.bytes()
+  return writer.parts()
 }
 
 /** The answer in `payload`, which begins behind the correlation id. Throws `MalformedError`. */

@@ -19,7 +19,7 @@ export const produce: Codec<'Produce'> = {
         const bytes = bytesOfBatch(batch)
         writer.int32(partition)
         writer.unsignedVarint(bytes.length + 1)
-        writer.raw(bytes).noTaggedFields()
+        writer.attach(bytes).noTaggedFields()
       })
       writer.noTaggedFields()
     })

@@ -71,11 +71,11 @@ function begin(...script: Commit[]) {
   const last = script.at(-1) ?? commits
   const group = new GroupCommit(
     {
-      commit: async (entries, offsets) => {
+      commit: async (entries, offsets, appended) => {
         transactions.push(valuesOf(entries))
         committed.push(offsetsOf(offsets))
         if (transactions.length > 50) throw new Error('it goes round in circles')
-        return (script[transactions.length - 1] ?? last)(entries, offsets)
+        appended((script[transactions.length - 1] ?? last)(entries, offsets))
       },
       partitionCount: async (topic) => {
         counted.push(topic)
