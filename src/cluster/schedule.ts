@@ -83,10 +83,11 @@ export interface Waiting<T> {
 export function waitWithin<T>(runtime: Runtime, { deadline, signal }: Bound, late: () => unknown): Waiting<T> {
   signal?.throwIfAborted()
   const { promise: settled, resolve, reject } = deferred<T>()
-  const timer = runtime.setTimer(deadline - runtime.monotonicNow(), () => reject(late()))
+  const restMs = deadline - runtime.monotonicNow()
+  const timer = restMs === Number.POSITIVE_INFINITY ? undefined : runtime.setTimer(restMs, () => reject(late()))
   const unlink = signal === undefined ? undefined : whenAborted(signal, () => reject(signal.reason))
   const ended = settled.finally(() => {
-    timer.cancel()
+    timer?.cancel()
     unlink?.()
   })
   return { ended, resolve, reject }

@@ -144,7 +144,6 @@ export class Participation<State> {
       hooks,
       idleMs,
       placement,
-      leaseMs: settings.policy.leaseMs,
       warn: (entity, error, message) => diagnostics.warn({ fleet, entity, err: error }, message),
     })
     const seat = { member, entities, workloads: new Set<Workload>([entities]) }

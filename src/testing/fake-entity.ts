@@ -64,7 +64,7 @@ class FakeHandle<State> extends Handle<State> {
       remainingMs: () => leadership.remainingMs(),
       closed: () => undefined,
     }
-    super(tools, state, false)
+    super(tools, state)
     this.#leadership = leadership
   }
 

@@ -26,7 +26,7 @@ test('one that moves away writes until it is closed', async () => {
   expect(tenant.signal.aborted).toBe(true)
   await tenant.send(record('last words'))
   await tenant.close()
-  await expect(tenant.send(record('too late'))).rejects.toThrow("'acme' was closed")
+  await expect(tenant.send(record('too late'))).rejects.toThrow(/'acme' .* was closed/)
   expect(tenant.committed).toHaveLength(1)
 })
 

@@ -358,6 +358,11 @@ export class Leadership implements AsyncDisposable {
     }
   }
 
+  /** @internal For how long others still hold back by the last confirmed lease, in ms, also after the term has ended. */
+  get leaseRestMs(): number {
+    return this.#clock.remainingMs
+  }
+
   /** @internal Length of a lease of this term, in ms. */
   get leaseMs(): number {
     return this.#won.policy.leaseMs

@@ -74,12 +74,12 @@ interface Written<Name, Owner> {
 
 const mostRows = 1_000
 /** Below the largest batch that brokers take by default. */
-const mostBytes = 900_000
+export const mostBatchBytes = 900_000
 const mostClaims = 100_000
 const longestPauseMs = 20
 
-/** Thrown in a transaction to abort it: one of its claims must not be committed, or there is none. */
-class Withdrawn extends Error {}
+/** Thrown in a transaction to abort it: one of its rows must not be committed, or there is none. */
+export class Withdrawn extends Error {}
 
 /** The claims of one member. */
 export class Claims<Name, Owner> {
@@ -202,7 +202,7 @@ export class Claims<Name, Owner> {
       if (record !== undefined && openOffsets.has(claim.key ?? '')) contested.push(claim)
       else if (record !== undefined) {
         bytes += recordBytes(record)
-        if (written.length >= this.#mostRows || (written.length > 0 && bytes > mostBytes)) break
+        if (written.length >= this.#mostRows || (written.length > 0 && bytes > mostBatchBytes)) break
         written.push({ claim, record, offset: -1n, objection: undefined })
       }
       seen += 1

@@ -1,23 +1,22 @@
 /**
  * The entities that this process serves: `open` finds out who has an entity, claims it, or says whom to ask.
  *
- * `served-entity.ts` has the life of one of them. What the log says decides everything; nothing is remembered beside it but which terms this process
- * has lost.
+ * `served-entities.ts` has the terms of this member. The log decides who owns what.
  */
 import type { CoordinationError } from '../../errors.js'
 import { coordinationError } from '../../errors.js'
-import type { FleetKey } from '../../format/fleet/key.js'
 import type { EntityName } from '../../format/fleet/names.js'
 import { parseEntityName } from '../../format/fleet/names.js'
 import type { MemberId } from '../../format/names.js'
-import { linkedSignal, withSignal } from '../../linked-signal.js'
 import type { EntityOwner } from '../log/fleet-view.js'
 import type { OwnedEntity } from './handle.js'
-import { lastTermIn } from './last-term.js'
+import { IdleList } from './idle-list.js'
+import { isTurnedDown } from './last-term.js'
 import type { Candidate } from './placement.js'
 import { fewestEntities, placed } from './placement.js'
-import type { EntityContext, OwnedTerm } from './served-entity.js'
-import { ServedEntity } from './served-entity.js'
+import type { HandoffOptions, Move } from './served-entities.js'
+import { ServedEntities } from './served-entities.js'
+import type { EntityContext, HandleKind, ServedEntity } from './served-entity.js'
 
 /** Options of `open`. */
 export interface OpenOptions {
@@ -32,8 +31,7 @@ export type Placement = 'count' | 'here'
 
 export interface EntitiesOptions<State> extends EntityContext<State> {
   readonly placement: Placement
-  /** Callers wait no longer than this for `start`, in ms. */
-  readonly leaseMs: number
+  readonly idleMs: number
 }
 
 /** Why a caller is sent away. */
@@ -41,195 +39,129 @@ type Refusal = 'served' | 'moving' | 'expired' | 'full'
 
 const movingMs = 2_000
 const retryAfterMs = 1_000
-/** Handles may be used for so long once the member leaves. */
-const graceMs = 5_000
-const sideBySide = 16
+/** For how long a member leaves an entity to others after it could not start it as the target of a handoff. */
+const leftOutMs = 30_000
 
 export class Entities<State> {
   readonly #options: EntitiesOptions<State>
-  readonly #served = new Map<EntityName, ServedEntity<State>>()
-  /** Terms that this process lost while it served them. The member may have them still, but not what was in memory. */
-  readonly #lostTerms = new Map<EntityName, bigint>()
-  readonly #unlisten: readonly (() => void)[]
-  #isLeaving = false
+  readonly #terms: ServedEntities<State>
+  readonly #turnedDown: IdleList<EntityName>
 
   constructor(options: EntitiesOptions<State>) {
     this.#options = options
-    const { membership } = options
-    this.#unlisten = [
-      membership.listen({ running: () => this.#takeUpAll(), lost: (error) => this.#lose(error) }),
-      membership.log.listen({
-        changed: (keys) => (keys === undefined ? this.#takeUpAll() : this.#takeUp(keys)),
-        hidden: () => undefined,
-        ended: () => undefined,
-      }),
-    ]
+    this.#turnedDown = new IdleList(options.runtime, leftOutMs, () => undefined)
+    this.#terms = new ServedEntities({
+      ...options,
+      includes: (name) => !name.startsWith('/'),
+      ended: (served) => {
+        if (served.isTurnedDown && !served.isLost) this.#turnedDown.add(served.name)
+      },
+    })
   }
 
-  /** The longest time for which an entity has waited for this process, in ms, and which one it is. */
-  get longestWait(): { readonly entity: EntityName; readonly ms: number } | undefined {
-    const now = this.#options.runtime.monotonicNow()
-    let longest: { entity: EntityName; ms: number } | undefined
-    for (const { name, waitingSince } of this.#served.values()) {
-      const ms = waitingSince === undefined ? 0 : now - waitingSince
-      if (ms > (longest?.ms ?? 0)) longest = { entity: name, ms }
-    }
-    return longest
+  get longestWait(): ServedEntities<State>['longestWait'] {
+    return this.#terms.longestWait
   }
 
   async open(text: string, { signal, exclusive = false }: OpenOptions): Promise<OwnedEntity<State>> {
-    const { membership, runtime, leaseMs } = this.#options
-    const entity = parseEntityName(membership.fleet, text)
-    signal?.throwIfAborted()
-    const timeUp = new AbortController()
-    const wait = linkedSignal([signal, timeUp.signal])
-    const limitTo = (ms: number) => runtime.setTimer(ms, () => timeUp.abort(this.#notOwner(entity, 'moving')))
-    let timer = limitTo(signal === undefined ? movingMs : Number.MAX_SAFE_INTEGER)
-    try {
-      for (;;) {
-        const served = this.#served.get(entity)
-        if (served?.isEnding === true) {
-          await withSignal(served.over, wait.signal)
-          continue
-        }
-        timer.cancel()
-        timer = limitTo(leaseMs)
-        const handle = await (served ?? this.#obtain(entity)).open(exclusive, wait.signal)
-        if (handle !== undefined) return handle
-      }
-    } finally {
-      timer.cancel()
-      wait.unlink()
+    const entity = this.#terms.get(text as EntityName)?.name ?? parseEntityName(this.#options.membership.fleet, text)
+    return await this.#open(entity, exclusive ? 'exclusive' : 'shared', signal)
+  }
+
+  /** As `open`, for a request that was routed here: placement is not asked again, and `open` gives handles at once until this one is closed. */
+  hold(entity: EntityName, signal: AbortSignal | undefined): Promise<OwnedEntity<State>> {
+    return this.#open(entity, 'hold', signal)
+  }
+
+  async #open(entity: EntityName, kind: HandleKind, signal: AbortSignal | undefined): Promise<OwnedEntity<State>> {
+    const { membership, runtime } = this.#options
+    const calledAt = runtime.monotonicNow()
+    for (;;) {
+      signal?.throwIfAborted()
+      const served = this.#termFor(entity, kind === 'hold')
+      const handle = served.open(kind)
+      if (handle !== undefined) return handle
+      const moveMs = signal === undefined ? movingMs : Number.POSITIVE_INFINITY
+      const deadline = calledAt + (served.isEnding ? moveMs : membership.leaseMs)
+      await served.changed({ deadline, ...(signal && { signal }) }, () => this.#notOwner(entity, 'moving'))
     }
   }
 
   /** Ends the entity without `finish`, and removes its note. */
   async forget(text: string, signal: AbortSignal): Promise<void> {
-    const { membership, runtime } = this.#options
-    const entity = parseEntityName(membership.fleet, text)
-    const reason = coordinationError('CLOSED', `The entity '${entity}' was forgotten`, {})
-    for (;;) {
-      const served = this.#served.get(entity)
-      if (served !== undefined) {
-        await withSignal(served.end({ reason, handlesUntil: 0, isForgotten: true }), signal)
-        continue
-      }
-      const owner = membership.log.ownerOf(entity)
-      if (owner !== undefined && !this.#isOwn(owner)) throw this.#ownedElsewhere(entity, owner)
-      if (owner === undefined && membership.log.view.entities.newest.get(entity) === undefined) return
-      if (owner === undefined) await membership.claim(entity, { deadline: runtime.monotonicNow() + movingMs, signal })
-      else await membership.change(entity, undefined)
-    }
-  }
-
-  /**
-   * Ends every entity: those in use go to other members, the others are left to whoever asks for them. Resolves when all are over, or when the signal
-   * aborts.
-   */
-  async endAll(signal: AbortSignal): Promise<void> {
-    const { runtime, membership } = this.#options
-    this.#isLeaving = true
-    const reason = coordinationError('CLOSED', `This process is leaving the fleet '${membership.fleet}'`, {})
-    const handlesUntil = runtime.monotonicNow() + graceMs
-    const waiting = [...this.#served.values()]
-    const endNext = async (): Promise<void> => {
-      for (let next = waiting.pop(); next !== undefined; next = waiting.pop()) {
-        const successor = next.isInUse ? this.#leastLoadedOther() : undefined
-        await next.end({ reason, handlesUntil, successor })
-      }
-    }
-    await withSignal(Promise.all(Array.from({ length: sideBySide }, endNext)), signal).catch(() => undefined)
-  }
-
-  /** Stops listening to the log. */
-  close(): void {
-    for (const unlisten of this.#unlisten) unlisten()
-  }
-
-  /** @throws `NOT_OWNER` if the entity is another member's, or should become that */
-  #obtain(entity: EntityName): ServedEntity<State> {
     const { membership } = this.#options
+    const entity = parseEntityName(membership.fleet, text)
+    for (;;) {
+      signal.throwIfAborted()
+      const owner = membership.log.ownerOf(entity)
+      if (this.#terms.get(entity) === undefined) {
+        if (owner !== undefined) throw this.#ownedElsewhere(entity, owner)
+        if (!membership.log.view.entities.newest.has(entity)) return
+      }
+      await this.#terms.forget(entity).changed({ deadline: Number.POSITIVE_INFINITY, signal }, () => undefined)
+    }
+  }
+
+  /** As `ServedEntities.handOff`. */
+  handOff(moves: readonly Move[], options: HandoffOptions): Promise<void> {
+    return this.#terms.handOff(moves, options)
+  }
+
+  /** Hands off the entities in use and releases the others. Resolves when all are over, or when the signal aborts. */
+  async endAll(signal: AbortSignal, graceMs?: number): Promise<void> {
+    const { membership } = this.#options
+    // Moves under way count as done. Otherwise all entities would go to one member.
+    const owned = new Map(membership.log.view.owned)
+    const next = (): MemberId | undefined => {
+      const successor = fewestEntities({ ...membership.log.view, owned }, (member) => this.#cannotReceive(member))
+      if (successor !== undefined) owned.set(successor.session, (owned.get(successor.session) ?? 0) + 1)
+      return successor?.member
+    }
+    await this.#terms.leave((_entity, wasInUse) => (wasInUse ? next() : undefined), signal, graceMs)
+  }
+
+  close(): void {
+    this.#terms.close()
+    this.#turnedDown.clear()
+  }
+
+  /** The term to open or to wait for. @throws `NOT_OWNER` if the entity is another member's, or should become that */
+  #termFor(entity: EntityName, isPlacedHere: boolean): ServedEntity<State> {
+    const { membership } = this.#options
+    const served = this.#terms.get(entity)
+    if (served?.isLost === false || membership.termOf(entity) !== undefined) return this.#terms.serve(entity)
     const owner = membership.log.ownerOf(entity)
-    if (owner !== undefined && !this.#isOwn(owner)) throw this.#ownedElsewhere(entity, owner)
-    if (owner !== undefined && !this.#isLeaving) return this.#serve(entity, async () => this.#termOf(entity, owner))
-    const placed = this.#placed()
+    if (owner !== undefined) throw this.#ownedElsewhere(entity, owner)
+    // A lost term is still here while its `start` or `finish` hangs.
+    const isUnfit = served !== undefined || this.#turnedDown.has(entity)
+    if (isPlacedHere && !isUnfit && !this.#terms.isLeaving) return this.#terms.serve(entity)
+    const placed = this.#placed(entity, isUnfit)
     if (placed === undefined) throw this.#notOwner(entity, 'full')
     if (placed.member !== membership.member) throw this.#notOwner(entity, 'served', placed)
-    return this.#serve(entity, (signal) => this.#claim(entity, signal))
+    return this.#terms.serve(entity)
   }
 
-  #serve(entity: EntityName, obtain: (signal: AbortSignal) => Promise<OwnedTerm | undefined>): ServedEntity<State> {
-    const served = new ServedEntity(this.#options, entity, obtain)
-    this.#served.set(entity, served)
-    void served.over.then(() => {
-      if (this.#served.get(entity) === served) this.#served.delete(entity)
-    })
-    return served
-  }
-
-  async #claim(entity: EntityName, signal: AbortSignal): Promise<OwnedTerm | undefined> {
-    const { membership, runtime, leaseMs } = this.#options
-    const claimed = await membership.claim(entity, { deadline: runtime.monotonicNow() + leaseMs, signal })
-    return claimed.kind === 'won' ? { term: claimed.term, last: lastTermIn(claimed.replaced) } : undefined
-  }
-
-  /** A term that the log gives to this member: after a handoff, an unanswered claim, or a loss. */
-  #termOf(entity: EntityName, { term, member, session }: EntityOwner): OwnedTerm {
-    const { log, member: self } = this.#options.membership
-    const wasLost = this.#lostTerms.get(entity) === term
-    this.#lostTerms.delete(entity)
-    if (wasLost || member === undefined || session === undefined)
-      return { term, last: { memberId: self, isClean: false } }
-    return { term, last: lastTermIn(log.view.entities.newest.get(entity)?.row, { member, session }) }
-  }
-
-  /** Serves what another member has handed to this one, without waiting for a caller. */
-  #takeUp(keys: readonly FleetKey[]): void {
-    for (const key of keys) {
-      if (key.kind !== 'entity' || this.#served.has(key.entity) || this.#isLeaving) continue
-      const { log } = this.#options.membership
-      const owner = log.ownerOf(key.entity)
-      const reason = log.view.entities.newest.get(key.entity)?.row?.reason
-      if (owner === undefined || !this.#isOwn(owner) || reason === 'placement') continue
-      this.#serve(key.entity, async () => this.#termOf(key.entity, owner))
-    }
-  }
-
-  #takeUpAll(): void {
-    const { fleet, log } = this.#options.membership
-    this.#takeUp([...log.view.entities.newest.keys()].map((entity) => ({ kind: 'entity', fleet, entity })))
-  }
-
-  #lose(error: CoordinationError): void {
-    for (const served of this.#served.values()) {
-      const owner = this.#options.membership.log.ownerOf(served.name)
-      if (owner !== undefined) this.#lostTerms.set(served.name, owner.term)
-      served.lose(error)
-    }
-  }
-
-  #isOwn({ member, session }: EntityOwner): boolean {
-    const { membership } = this.#options
-    return member === membership.member && session === membership.session
-  }
-
-  /** The member that takes the next entity without an owner. */
-  #placed(): Candidate | undefined {
+  /** The member that takes a vacant entity. With `isUnfit` this one takes it only if no other can. */
+  #placed(entity: EntityName, isUnfit: boolean): Candidate | undefined {
     const { membership, placement } = this.#options
     const { member: self, log } = membership
-    if (this.#isLeaving) return this.#leastLoadedOther()
-    return placed(log.view, self, (member) => member !== self && (placement === 'here' || membership.isExpired(member)))
+    if (this.#terms.isLeaving || isUnfit) {
+      const other = fewestEntities(log.view, (member) => this.#cannotReceive(member))
+      if (other !== undefined || this.#terms.isLeaving) return other
+    }
+    // Placement might name the member that has turned the entity down, which would send the caller back.
+    const isHere = placement === 'here' || isTurnedDown(log.view.entities.newest.get(entity)?.row)
+    return placed(log.view, self, (member) => member !== self && (isHere || membership.isExpired(member)))
   }
 
-  #leastLoadedOther(): Candidate | undefined {
-    const { membership } = this.#options
-    return fewestEntities(membership.log.view, (member) => member === membership.member || membership.isExpired(member))
+  #cannotReceive(member: MemberId): boolean {
+    return this.#options.membership.receivingSessionOf(member) === undefined
   }
 
   #ownedElsewhere(entity: EntityName, { member }: EntityOwner): CoordinationError {
     const { membership } = this.#options
     if (member === undefined) return this.#notOwner(entity, 'moving')
-    if (membership.isExpired(member)) return this.#notOwner(entity, 'expired')
+    if (member === membership.member || membership.isExpired(member)) return this.#notOwner(entity, 'expired')
     const address = membership.log.view.members.newest.get(member)?.row?.address
     return this.#notOwner(entity, 'served', { member, address })
   }

@@ -4,6 +4,7 @@
 import type { Leadership } from '../../client/term/leadership.js'
 import type { GuardedRecord, RecordPosition } from '../../client/write/records.js'
 import type { SendOptions } from '../../client/write/send-call.js'
+import { coordinationError } from '../../errors.js'
 
 /**
  * One entity that this process owns for one term. Functions that take `term`, `signal`, `send`, `renew` or `remainingMs` of a `Leadership` take an
@@ -30,44 +31,45 @@ export interface OwnedEntity<State> extends Ownership, AsyncDisposable {
 export interface HandleTools {
   readonly name: string
   readonly term: bigint
-  /** Throws once the term is over. */
   send(records: readonly GuardedRecord[], options: SendOptions | undefined): Promise<readonly RecordPosition[]>
   renew(): Promise<void>
   remainingMs(): number
   closed(handle: Handle<unknown>): void
 }
 
+/** An error, or words for a `CLOSED`. */
+type Reason = Error | string
+
+/** A server opens a handle for each request, so the signal and the errors are made only when somebody looks at them. */
 export class Handle<State> implements OwnedEntity<State> {
   readonly name: string
   readonly term: bigint
   readonly state: State
-  readonly isExclusive: boolean
   readonly #tools: HandleTools
-  readonly #ending = new AbortController()
-  #closed: { readonly error: unknown } | undefined
+  #controller: AbortController | undefined
+  #stopped: Reason | undefined
+  #closed: Reason | undefined
 
-  constructor(tools: HandleTools, state: State, isExclusive: boolean) {
+  constructor(tools: HandleTools, state: State) {
     this.name = tools.name
     this.term = tools.term
     this.state = state
-    this.isExclusive = isExclusive
     this.#tools = tools
   }
 
   get signal(): AbortSignal {
-    return this.#ending.signal
+    this.#controller ??= new AbortController()
+    this.#abortIfStopped()
+    return this.#controller.signal
   }
 
-  async send(
-    records: GuardedRecord | readonly GuardedRecord[],
-    options?: SendOptions,
-  ): Promise<readonly RecordPosition[]> {
-    if (this.#closed !== undefined) throw this.#closed.error
-    return await this.#tools.send(isList(records) ? records : [records], options)
+  send(records: GuardedRecord | readonly GuardedRecord[], options?: SendOptions): Promise<readonly RecordPosition[]> {
+    if (this.#closed !== undefined) return Promise.reject(this.#errorOf(this.#closed))
+    return this.#tools.send(isList(records) ? records : [records], options)
   }
 
   async renew(): Promise<void> {
-    if (this.#closed !== undefined) throw this.#closed.error
+    if (this.#closed !== undefined) throw this.#errorOf(this.#closed)
     await this.#tools.renew()
   }
 
@@ -80,7 +82,7 @@ export class Handle<State> implements OwnedEntity<State> {
   }
 
   async close(): Promise<void> {
-    this.end(new Error(`The handle on '${this.name}' was closed`))
+    this.end('it was closed; open the entity again')
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
@@ -88,16 +90,27 @@ export class Handle<State> implements OwnedEntity<State> {
   }
 
   /** Asks the holder to stop. `send` goes on working. */
-  askToStop(reason: unknown): void {
-    this.#ending.abort(reason)
+  askToStop(reason: Reason): void {
+    this.#stopped ??= reason
+    this.#abortIfStopped()
   }
 
-  /** Ends the handle: `signal` aborts, and later calls reject with the error. */
-  end(error: unknown): void {
+  /** Ends the handle: `signal` aborts, and later calls reject. */
+  end(reason: Reason): void {
     if (this.#closed !== undefined) return
-    this.#closed = { error }
-    this.#ending.abort(error)
+    this.#closed = reason
+    this.askToStop(reason)
     this.#tools.closed(this)
+  }
+
+  #abortIfStopped(): void {
+    if (this.#stopped === undefined || this.#controller?.signal.aborted !== false) return
+    this.#controller.abort(this.#errorOf(this.#stopped))
+  }
+
+  #errorOf(reason: Reason): Error {
+    if (typeof reason !== 'string') return reason
+    return coordinationError('CLOSED', `The handle on '${this.name}' has ended: ${reason}`, {})
   }
 }
 

@@ -1,5 +1,7 @@
 /** How an entity's last term ended, and the row that a term leaves behind: pure rules. */
+import { coordinationError } from '../../errors.js'
 import type { EntityRow } from '../../format/fleet/entity.js'
+import { encodeEntityRow } from '../../format/fleet/entity.js'
 import type { MemberId } from '../../format/names.js'
 
 /** How an entity's last term ended. */
@@ -11,22 +13,39 @@ export interface LastTerm {
   readonly note?: string
 }
 
-/** What the next owner learns from the row that it finds, or that its claim replaced. */
-export function lastTermIn(
-  row: EntityRow | undefined,
-  self?: { readonly member: MemberId; readonly session: bigint },
-): LastTerm | undefined {
+/** The `last` of an owner, from the row that its claim replaced, or from the row that handed the entity to it. */
+export function lastTermIn(row: EntityRow | undefined, isHandoff = false): LastTerm | undefined {
   if (row === undefined) return undefined
   const { owner, lastMember, isClean, note } = row
-  // The owner died with the entity. A row in the own name comes from a handoff, and tells of the member before.
-  const isOwn = owner !== undefined && owner.member === self?.member && owner.session === self.session
-  if (owner !== undefined && !isOwn) return { memberId: owner.member, isClean: false }
+  if (owner !== undefined && !isHandoff) return { memberId: owner.member, isClean: false }
   if (lastMember === undefined) return undefined
   return note === undefined ? { memberId: lastMember, isClean } : { memberId: lastMember, isClean, note }
 }
 
-/** The row of an entity without an owner; undefined = a tombstone, because there is nothing to tell. */
+/** The end of a term whose `finish` has returned `note`. @throws `CONFIG` for a note that no row can hold */
+export function cleanEnd(memberId: MemberId, note: unknown): LastTerm {
+  if (note === undefined || note === null) return { memberId, isClean: true }
+  if (typeof note !== 'string') {
+    const message = `\`finish\` returned a value of the type ${typeof note}; return a text as the note, or nothing`
+    throw coordinationError('CONFIG', message, { option: 'note' })
+  }
+  const last = { memberId, isClean: true, note }
+  encodeEntityRow(rowAfter(last, 0n))
+  return last
+}
+
+/** A row without an owner that passes `last` on. */
+export function rowAfter(last: LastTerm | undefined, since: bigint): EntityRow {
+  const lastMember = last?.memberId as MemberId | undefined
+  return { since, lastMember, isClean: last?.isClean ?? false, note: last?.note }
+}
+
+/** The row of a released entity; undefined = a tombstone, because there is nothing to tell. */
 export function vacantRow(last: LastTerm | undefined, since: bigint): EntityRow | undefined {
-  if (last === undefined || (last.isClean && last.note === undefined)) return undefined
-  return { since, lastMember: last.memberId as MemberId, isClean: last.isClean, note: last.note }
+  return last === undefined || (last.isClean && last.note === undefined) ? undefined : rowAfter(last, since)
+}
+
+/** Whether the target of a handoff has released the entity because its `start` threw. Only such a release keeps the reason. */
+export function isTurnedDown(row: EntityRow | undefined): boolean {
+  return row?.owner === undefined && row?.reason !== undefined
 }

@@ -1,26 +1,25 @@
 /**
- * One term of an entity in this process: the claim, `start`, handles, idle time, `finish`, and the row that ends the term.
+ * One term of an entity in this process: the claim, `start`, handles, `finish`, and the row that ends the term.
  *
- * There is one way out, taken once; whoever comes second waits for the first. The next term of the entity in this process begins when the user's
- * functions of this one have settled.
+ * A term has one way out, taken once, and is over only when the user's functions have settled. An idle term holds no promise, timer or signal,
+ * because a member may have 100,000 of them.
  */
 import type { GuardedRecord, RecordPosition } from '../../client/write/records.js'
 import type { SendOptions } from '../../client/write/send-call.js'
-import { backoffMs, deferred } from '../../cluster/schedule.js'
+import type { Bound, Deferred, Waiting } from '../../cluster/schedule.js'
+import { backoffMs, deferred, waitWithin } from '../../cluster/schedule.js'
 import type { CoordinationError } from '../../errors.js'
-import { coordinationError } from '../../errors.js'
-import type { EntityRow } from '../../format/fleet/entity.js'
-import { encodeEntityRow } from '../../format/fleet/entity.js'
+import type { EntityReason, EntityRow } from '../../format/fleet/entity.js'
 import type { EntityName } from '../../format/fleet/names.js'
-import { withSignal } from '../../linked-signal.js'
-import type { Runtime, Timer } from '../../runtime.js'
+import type { MemberId } from '../../format/names.js'
+import type { Runtime } from '../../runtime.js'
 import { sleep, wallNow } from '../../runtime.js'
 import type { Membership } from '../member/membership.js'
-import type { OwnedEntity, Ownership } from './handle.js'
+import type { HandleTools, OwnedEntity, Ownership } from './handle.js'
 import { Handle } from './handle.js'
 import type { LastTerm } from './last-term.js'
-import { vacantRow } from './last-term.js'
-import type { Candidate } from './placement.js'
+import { cleanEnd, lastTermIn, rowAfter, vacantRow } from './last-term.js'
+import type { Barrier, Throttle } from './pacing.js'
 
 /** The user's functions. */
 export interface EntityHooks<State> {
@@ -28,290 +27,359 @@ export interface EntityHooks<State> {
   finish(entity: OwnedEntity<State>): string | void | Promise<string | undefined> | Promise<void>
 }
 
-/** What the entities of this process share. */
+/** Shared by the entities of this process. */
 export interface EntityContext<State> {
   readonly membership: Membership
   readonly runtime: Runtime
   readonly hooks: EntityHooks<State>
-  readonly idleMs: number
   warn(entity: EntityName, error: unknown, message: string): void
 }
 
-/** A term that this member owns. */
-export interface OwnedTerm {
-  readonly term: bigint
-  /** How the term before ended. */
-  readonly last: LastTerm | undefined
+/** The table that holds a term, and hears of its changes in the same tick. */
+export interface TermKeeper<State> extends EntityContext<State> {
+  used(served: ServedEntity<State>): void
+  unused(served: ServedEntity<State>): void
+  over(served: ServedEntity<State>): void
 }
 
-/** How a term ends in order. */
+/** How a term ends in order. Without `handoff` the entity becomes vacant. */
 export interface Ending {
-  /** Why `signal` aborts. */
-  readonly reason: CoordinationError
-  /** Monotonic ms until which the holders of handles may go on. */
-  readonly handlesUntil: number
+  /** Words for the error with which `signal` aborts. */
+  readonly why: string
   /** The entity was deleted: neither `finish` nor a note is wanted. */
   readonly isForgotten?: boolean
-  /** Who serves the entity next; undefined = whoever asks for it. */
-  readonly successor?: Candidate | undefined
+  readonly handoff?: {
+    /** Called when the row is written, and again if that has to be repeated. */
+    readonly to: () => MemberId | undefined
+    readonly reason: EntityReason
+    readonly finishes: Throttle
+    readonly rows: Barrier
+  }
 }
 
-type End = { readonly kind: 'ordered'; readonly ending: Ending } | { readonly kind: 'lost' }
+/** `dormant`: the log gives the entity to this member, and `start` was not called. */
+export type Phase = 'claiming' | 'dormant' | 'starting' | 'serving' | 'ending' | 'over'
 
-export class ServedEntity<State> {
+/** `hold`: a request that was let in. While it is open the term gives handles even though it is ending, so the request can be served. */
+export type HandleKind = 'shared' | 'exclusive' | 'hold'
+
+export class ServedEntity<State> implements HandleTools {
   readonly name: EntityName
-  /** Resolves when this process has nothing to do with the term any more. */
-  readonly over: Promise<void>
-  readonly #context: EntityContext<State>
-  readonly #unwanted = new AbortController()
-  readonly #started = deferred<{ readonly state: State } | undefined>()
-  readonly #end = deferred<End>()
-  readonly #handles = new Set<Handle<State>>()
-  readonly #sends = new Set<Promise<unknown>>()
-  #phase: 'claiming' | 'starting' | 'serving' | 'ending' = 'claiming'
-  #isToEnd = false
-  #waitingSince: number | undefined
-  #openers = 0
-  #term = -1n
+  readonly #keeper: TermKeeper<State>
+  #phase: Phase = 'dormant'
+  #term: bigint
+  #last: LastTerm | undefined
+  #handoffReason: EntityReason | undefined
+  #started: { readonly state: State } | undefined
+  #hasFailed = false
+  #ending: Ending | undefined
   #lost: CoordinationError | undefined
-  #idle: Timer | undefined
-  #lastClosed: () => void = () => undefined
+  #waitingSince: number | undefined
+  /** The handles of `start` and of `finish`. Neither keeps the entity from going idle. */
+  #ownership: Handle<undefined> | undefined
+  #finishing: Handle<State> | undefined
+  #handles: Map<Handle<unknown>, HandleKind> | undefined
+  #holds = 0
+  #exclusive: Handle<unknown> | undefined
+  #waiters: Set<Waiting<void>> | undefined
+  #sends = 0
+  #claim: AbortController | undefined
+  /** Resolved by the last handle that closes, and by the last send that settles. */
+  #quiet: Deferred<void> | undefined
+  #over: Deferred<void> | undefined
 
-  /**
-   * `obtain` resolves with the term, or with undefined if another member has the entity. Its signal aborts when no caller waits for the entity any
-   * more.
-   */
+  /** Without `owned` the entity is vacant, and `claim` has to follow. */
   constructor(
-    context: EntityContext<State>,
+    keeper: TermKeeper<State>,
     name: EntityName,
-    obtain: (signal: AbortSignal) => Promise<OwnedTerm | undefined>,
+    owned?: {
+      readonly term: bigint
+      readonly last: LastTerm | undefined
+      readonly handoffReason: EntityReason | undefined
+    },
   ) {
     this.name = name
-    this.#context = context
-    this.#waitingSince = context.runtime.monotonicNow()
-    // Somebody may wait for it later, or nobody.
-    this.#started.promise.catch(() => undefined)
-    this.over = this.#live(obtain)
+    this.#keeper = keeper
+    this.#term = owned?.term ?? -1n
+    this.#last = owned?.last
+    this.#handoffReason = owned?.handoffReason
   }
 
-  /** Whether no further handle is given in this term. */
+  get phase(): Phase {
+    return this.#phase
+  }
+
+  /** -1 until the claim is won. */
+  get term(): bigint {
+    return this.#term
+  }
+
+  /** The `last` of the next `start`, if the term ended now. */
+  get last(): LastTerm | undefined {
+    return this.#last
+  }
+
+  /** Whether the term is on its way out. */
   get isEnding(): boolean {
-    return this.#isToEnd || this.#phase === 'ending' || this.#lost !== undefined
+    return this.#ending !== undefined
+  }
+
+  get isLost(): boolean {
+    return this.#lost !== undefined
+  }
+
+  /** Whether the term was to end in a handoff. */
+  get isHandedOff(): boolean {
+    return this.#ending?.handoff !== undefined && this.#lost === undefined
+  }
+
+  /** Whether another member handed the entity to this one, and `start` threw. */
+  get isTurnedDown(): boolean {
+    return this.#hasFailed && this.#handoffReason !== undefined
   }
 
   /** Whether somebody holds a handle, or waits for one. */
   get isInUse(): boolean {
-    return this.#handles.size > 0 || this.#openers > 0
+    return this.#handles !== undefined || this.#waiters !== undefined
   }
 
-  /** Monotonic ms since which the entity waits for the claim, `start` or `finish`; undefined while it is served. */
+  /** Monotonic ms since which the entity waits for the claim, `start` or `finish`. */
   get waitingSince(): number | undefined {
     return this.#waitingSince
   }
 
+  /** Resolves when this process has nothing to do with the term any more. */
+  get over(): Promise<void> {
+    if (this.#phase === 'over') return Promise.resolve()
+    this.#over ??= deferred()
+    return this.#over.promise
+  }
+
+  /** Claims the entity and starts it. Never rejects: callers of `changed` get the error. */
+  async claim(reason: EntityReason): Promise<void> {
+    const { membership, runtime } = this.#keeper
+    this.#enter('claiming')
+    this.#claim = new AbortController()
+    const bound = { deadline: runtime.monotonicNow() + membership.leaseMs, signal: this.#claim.signal }
+    const claimed = await membership.claim(this.name, bound, reason).catch((error: unknown) => {
+      if (!bound.signal.aborted) this.#rejectWaiters(error)
+    })
+    this.#claim = undefined
+    if (claimed?.kind !== 'won') {
+      void this.#ending?.handoff?.rows.arrive()
+      return this.#enter('over')
+    }
+    this.#term = claimed.term
+    this.#last = lastTermIn(claimed.replaced)
+    await (this.#ending === undefined ? this.#start() : this.#windUp(this.#ending))
+  }
+
+  /** Starts a dormant entity. Never rejects: callers of `changed` get the error. */
+  async wake(): Promise<void> {
+    if (this.#phase === 'dormant') await this.#start()
+  }
+
   /**
-   * Waits for `start`, and gives a handle. Undefined = this member does not have the entity, or has it no more.
+   * Resolves when the entity begins to be served, or the term is over. A claim is taken back when the last caller gives up.
    *
-   * @throws what `start` threw; why the claim failed; the signal's reason.
+   * @throws what `start` threw; why the claim failed; the signal's reason; the error of `late` at the deadline.
    */
-  async open(isExclusive: boolean, signal: AbortSignal): Promise<OwnedEntity<State> | undefined> {
-    this.#openers += 1
-    this.#idle?.cancel()
+  async changed(bound: Bound, late: () => unknown): Promise<void> {
+    const waiter = waitWithin<void>(this.#keeper.runtime, bound, late)
+    this.#waiters ??= new Set()
+    const waiters = this.#waiters.add(waiter)
     try {
-      const started = await withSignal(this.#started.promise, signal)
-      if (started === undefined || this.isEnding) return undefined
-      const earlier = isExclusive ? [...this.#handles].find((handle) => handle.isExclusive) : undefined
-      const handle = this.#handleOn(started.state, isExclusive)
-      this.#handles.add(handle)
-      earlier?.end(this.#closedError('another exclusive opener has taken its place'))
-      return handle
+      await waiter.ended
     } finally {
-      this.#openers -= 1
-      this.#rest(this.#context.idleMs)
+      waiters.delete(waiter)
+      if (waiters.size === 0) this.#waiters = undefined
+      if (waiters.size === 0 && this.#phase === 'claiming') this.end(unused)
     }
   }
 
-  /** Ends the term in order, unless it ends already. Resolves when it is over. */
-  async end(ending: Ending): Promise<void> {
-    this.#isToEnd = true
-    this.#end.resolve({ kind: 'ordered', ending })
-    await this.over
-  }
-
-  /** Others may serve the entity from now on: handles end at once, and `finish` is not called. */
-  lose(error: CoordinationError): void {
-    if (this.#lost !== undefined) return
-    this.#lost = error
-    this.#end.resolve({ kind: 'lost' })
-    this.#started.reject(error)
-    this.#unwanted.abort(error)
-    for (const handle of [...this.#handles]) handle.end(error)
-  }
-
-  async #live(obtain: (signal: AbortSignal) => Promise<OwnedTerm | undefined>): Promise<void> {
-    let ownership: Handle<undefined> | undefined
-    try {
-      const owned = await obtain(this.#unwanted.signal)
-      if (owned === undefined) {
-        this.#phase = 'ending'
-        this.#started.resolve(undefined)
-        return
-      }
-      this.#term = owned.term
-      this.#phase = 'starting'
-      ownership = this.#handleOn(undefined, false)
-      const state = await this.#start(ownership, owned.last)
-      if (state === undefined) return
-      const end = await this.#serve(state.state)
-      if (end.kind === 'ordered') await this.#finishTerm(end.ending, state.state, ownership)
-    } catch (error) {
-      this.#started.reject(error)
-    } finally {
-      this.#idle?.cancel()
-      ownership?.end(this.#lost ?? this.#closedError('its term is over'))
+  /** A new handle; undefined unless the entity is being served. */
+  open(kind: HandleKind): OwnedEntity<State> | undefined {
+    const isLetIn = this.#holds > 0 && kind !== 'hold' && !this.isLost
+    if (this.#started === undefined || (this.isEnding && !isLetIn)) return undefined
+    const handle = new Handle(this, this.#started.state)
+    this.#handles ??= new Map()
+    this.#handles.set(handle, kind)
+    this.#keeper.used(this)
+    if (this.#ending !== undefined) handle.askToStop(this.#ending.why)
+    if (kind === 'hold') this.#holds += 1
+    if (kind === 'exclusive') {
+      const earlier = this.#exclusive
+      this.#exclusive = handle
+      earlier?.end('another exclusive opener has taken its place')
     }
-  }
-
-  /** Runs the user's `start`. Undefined = the term is over already: nobody wants the entity, `start` threw, or the member lost it. */
-  async #start(ownership: Ownership, last: LastTerm | undefined): Promise<{ readonly state: State } | undefined> {
-    if (!this.#unwanted.signal.aborted) {
-      try {
-        const state = await this.#context.hooks.start(ownership, last)
-        return this.#lost === undefined ? { state } : undefined
-      } catch (error) {
-        this.#phase = 'ending'
-        this.#started.reject(error)
-      }
-    }
-    this.#phase = 'ending'
-    this.#started.resolve(undefined)
-    await this.#writeLastRow(vacantRow(last, this.#now))
-    return undefined
-  }
-
-  async #serve(state: State): Promise<End> {
-    this.#phase = 'serving'
-    this.#waitingSince = undefined
-    this.#started.resolve({ state })
-    this.#rest(this.#context.idleMs)
-    return await this.#end.promise
-  }
-
-  /** Stops the work, runs `finish`, and writes the row that ends the term. */
-  async #finishTerm(ending: Ending, state: State, ownership: Handle<undefined>): Promise<void> {
-    const { runtime, membership } = this.#context
-    this.#phase = 'ending'
-    this.#waitingSince = runtime.monotonicNow()
-    for (const handle of [ownership, ...this.#handles]) handle.askToStop(ending.reason)
-    if (this.#handles.size > 0) {
-      const closed = deferred<void>()
-      this.#lastClosed = closed.resolve
-      const timer = runtime.setTimer(Math.max(0, ending.handlesUntil - runtime.monotonicNow()), closed.resolve)
-      await closed.promise
-      timer.cancel()
-    }
-    for (const handle of [...this.#handles]) handle.end(ending.reason)
-    const note = ending.isForgotten === true ? undefined : await this.#finish(state)
-    // The last records of the term are committed before the row that ends it, and in other transactions.
-    await Promise.allSettled(this.#sends)
-    const { member } = membership
-    if (ending.successor === undefined) {
-      const last = { memberId: member, isClean: true, ...(note !== undefined && { note }) }
-      await this.#writeLastRow(vacantRow(last, this.#now))
-    } else {
-      const { member: next, session } = ending.successor
-      const owner = { member: next, session }
-      await this.#writeLastRow({ owner, since: this.#now, lastMember: member, isClean: true, note, reason: 'drain' })
-    }
-  }
-
-  /** Calls `finish` until it succeeds, so that no entity is given away without its last writes. */
-  async #finish(state: State): Promise<string | undefined> {
-    const { hooks, runtime } = this.#context
-    for (let attempt = 2; this.#lost === undefined; attempt++) {
-      const handle = this.#handleOn(state, false)
-      try {
-        const note = (await hooks.finish(handle)) ?? undefined
-        // A note that no row can hold counts as a failure.
-        encodeEntityRow({ since: 0n, isClean: true, note })
-        return note
-      } catch (error) {
-        this.#warn(error, '`finish` failed. It is called again; nobody serves the entity until it has succeeded')
-        await sleep(runtime, backoffMs(runtime, attempt), this.#unwanted.signal).catch(() => undefined)
-      } finally {
-        handle.end(this.#closedError('`finish` has settled'))
-      }
-    }
-    return undefined
-  }
-
-  async #writeLastRow(row: EntityRow | undefined): Promise<void> {
-    if (this.#lost !== undefined) return
-    try {
-      await this.#context.membership.change(this.name, row)
-    } catch (error) {
-      if (this.#lost === undefined) this.#warn(error, 'The end of a term could not be written')
-    }
-  }
-
-  #handleOn<T extends State | undefined>(state: T, isExclusive: boolean): Handle<T> {
-    const { membership } = this.#context
-    const { name } = this
-    const term = this.#term
-    const handle: Handle<T> = new Handle<T>(
-      {
-        name,
-        term,
-        send: (records, options) => this.#send(records, options, term),
-        renew: () => membership.renew(),
-        remainingMs: () => membership.remainingMs(),
-        closed: () => this.#closed(handle),
-      },
-      state,
-      isExclusive,
-    )
     return handle
   }
 
-  #closed(handle: Handle<unknown>): void {
-    if (!this.#handles.delete(handle as Handle<State>)) return
-    if (this.#handles.size === 0) this.#lastClosed()
-    this.#rest(handle.isExclusive ? 0 : this.#context.idleMs)
+  /** Ends the term in order, unless it ends already. `finish` runs when the handles are closed, or after `endHandles`. */
+  end(ending: Ending): void {
+    if (this.#phase === 'over') return
+    if (this.#ending !== undefined) {
+      // The `finish` of a deleted tenant may never succeed.
+      if (ending.isForgotten === true) this.#ending = ending
+      return
+    }
+    this.#ending = ending
+    if (ending.isForgotten !== true) this.#claim?.abort(ending.why)
+    if (this.#phase === 'dormant' || this.#phase === 'serving') void this.#windUp(ending)
+    else this.#ownership?.askToStop(this.#lost ?? ending.why)
   }
 
-  async #send(
-    records: readonly GuardedRecord[],
-    options: SendOptions | undefined,
-    term: bigint,
-  ): Promise<readonly RecordPosition[]> {
-    const sending = this.#context.membership.send(records, options ?? {}, { entity: this.name, term })
-    this.#sends.add(sending)
+  /** Ends the grace of those that still hold a handle on an ending term. */
+  endHandles(): void {
+    if (this.#ending === undefined) return
+    for (const handle of this.#handles?.keys() ?? []) handle.end(this.#ending.why)
+  }
+
+  /** Others may serve the entity from now on: handles end at once, `finish` is not called, and no row is written. */
+  lose(error: CoordinationError): void {
+    if (this.#lost !== undefined) return
+    this.#lost = error
+    this.#rejectWaiters(error)
+    this.end({ why: error.message })
+    for (const handle of [this.#ownership, this.#finishing, ...(this.#handles?.keys() ?? [])]) handle?.end(error)
+  }
+
+  async send(records: readonly GuardedRecord[], options: SendOptions = {}): Promise<readonly RecordPosition[]> {
+    this.#sends += 1
     try {
-      return await sending
+      return await this.#keeper.membership.send(records, options, { entity: this.name, term: this.#term })
     } finally {
-      this.#sends.delete(sending)
+      this.#sends -= 1
+      if (this.#sends === 0) this.#quiet?.resolve()
     }
   }
 
-  /** Where nobody uses the entity: ends it after some time, or takes its claim back. */
-  #rest(idleMs: number): void {
-    if (this.#openers > 0 || this.#handles.size > 0) return
-    const reason = this.#closedError('nobody uses the entity')
-    if (this.#phase === 'claiming') this.#unwanted.abort(reason)
-    if (this.#phase !== 'serving') return
-    this.#idle?.cancel()
-    this.#idle = this.#context.runtime.setTimer(idleMs, () => void this.end({ reason, handlesUntil: 0 }))
+  renew(): Promise<void> {
+    return this.#keeper.membership.renew()
   }
 
-  get #now(): bigint {
-    return wallNow(this.#context.runtime)
+  remainingMs(): number {
+    return this.#keeper.membership.remainingMs()
+  }
+
+  closed(handle: Handle<unknown>): void {
+    if (this.#handles?.get(handle) === 'hold') this.#holds -= 1
+    const wasExclusive = handle === this.#exclusive
+    if (wasExclusive) this.#exclusive = undefined
+    if (this.#handles?.delete(handle) !== true || this.#handles.size > 0) return
+    this.#handles = undefined
+    if (this.isEnding) this.#quiet?.resolve()
+    else if (wasExclusive) this.end(unused)
+    else this.#keeper.unused(this)
+  }
+
+  async #start(): Promise<void> {
+    const { hooks, membership } = this.#keeper
+    const last = this.#last
+    this.#enter('starting')
+    this.#ownership = new Handle(this, undefined)
+    try {
+      // The call is deferred, so that the opener that woke the entity waits already and hears of an error.
+      await undefined
+      if (!this.isEnding) this.#started = { state: await hooks.start(this.#ownership, last) }
+    } catch (error) {
+      if (this.#waiters === undefined) this.#warn(error, '`start` failed, so the entity is released')
+      this.#hasFailed = true
+      this.#ending ??= { why: '`start` has failed' }
+      this.#rejectWaiters(error)
+    }
+    if (this.#started !== undefined) this.#last = { memberId: membership.member, isClean: false }
+    if (this.#ending === undefined) this.#enter('serving')
+    else await this.#windUp(this.#ending)
+  }
+
+  /** The one way out of a term. */
+  async #windUp({ why, handoff }: Ending): Promise<void> {
+    this.#enter('ending')
+    for (const handle of [this.#ownership, ...(this.#handles?.keys() ?? [])]) handle?.askToStop(this.#lost ?? why)
+    await this.#until(() => this.#handles === undefined)
+    if (this.#started !== undefined) await this.#finish(this.#started.state, handoff?.finishes)
+    this.#ownership?.end(why)
+    // Nothing can send any more. The term's last records are committed before the row that ends it.
+    await this.#until(() => this.#sends === 0)
+    await handoff?.rows.arrive()
+    try {
+      if (!this.isLost) await this.#keeper.membership.change(this.name, () => this.#lastRow())
+    } catch (error) {
+      if (!this.isLost) this.#warn(error, 'The end of a term could not be written, so the entity stays here')
+    }
+    this.#enter('over')
+  }
+
+  /** Calls `finish` until it succeeds, so that no entity is given away without its last writes. */
+  async #finish(state: State, throttle: Throttle | undefined): Promise<void> {
+    const { runtime } = this.#keeper
+    const call = (): Promise<void> => this.#callFinish(state)
+    for (let attempt = 2; ; attempt++) {
+      try {
+        return await (throttle?.run(call) ?? call())
+      } catch (error) {
+        if (this.isLost) return
+        this.#warn(error, '`finish` failed. It is called again; nobody serves the entity until it has succeeded')
+        await sleep(runtime, backoffMs(runtime, attempt))
+      }
+    }
+  }
+
+  async #callFinish(state: State): Promise<void> {
+    if (this.isLost || this.#ending?.isForgotten === true) return
+    const { hooks, membership } = this.#keeper
+    this.#finishing = new Handle(this, state)
+    try {
+      const last = cleanEnd(membership.member, await hooks.finish(this.#finishing))
+      if (!this.isLost) this.#last = last
+    } finally {
+      this.#finishing.end('`finish` has settled')
+    }
+  }
+
+  #lastRow(): EntityRow | undefined {
+    const { membership, runtime } = this.#keeper
+    const { isForgotten, handoff } = this.#ending ?? {}
+    if (isForgotten === true) return undefined
+    const since = wallNow(runtime)
+    const member = handoff?.to()
+    const session = member && membership.receivingSessionOf(member)
+    if (member !== undefined && session !== undefined) {
+      return { ...rowAfter(this.#last, since), owner: { member, session }, reason: handoff?.reason }
+    }
+    if (this.isTurnedDown) return { ...rowAfter(this.#last, since), reason: this.#handoffReason }
+    return vacantRow(this.#last, since)
+  }
+
+  #enter(phase: Phase): void {
+    this.#phase = phase
+    if (phase === 'serving' || phase === 'over') {
+      this.#waitingSince = undefined
+      for (const { resolve } of this.#waiters ?? []) resolve()
+    } else this.#waitingSince ??= this.#keeper.runtime.monotonicNow()
+    if (phase === 'serving') this.#keeper.unused(this)
+    else this.#keeper.used(this)
+    if (phase !== 'over') return
+    this.#keeper.over(this)
+    this.#over?.resolve()
+  }
+
+  async #until(isQuiet: () => boolean): Promise<void> {
+    while (!isQuiet()) {
+      this.#quiet = deferred()
+      await this.#quiet.promise
+    }
+  }
+
+  #rejectWaiters(error: unknown): void {
+    for (const { reject } of this.#waiters ?? []) reject(error)
   }
 
   #warn(error: unknown, message: string): void {
-    this.#context.warn(this.name, error, message)
-  }
-
-  #closedError(why: string): CoordinationError {
-    return coordinationError('CLOSED', `The handle on '${this.name}' has ended: ${why}`, {})
+    this.#keeper.warn(this.name, error, message)
   }
 }
+
+/** The end of a term that nobody wants any more. */
+export const unused: Ending = { why: 'nobody uses the entity' }

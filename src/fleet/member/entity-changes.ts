@@ -1,77 +1,144 @@
 /**
- * Writes rows of entities that this member owns: those that wait at the same time in one transaction.
+ * Writes rows of entities that this member owns: those that wait at the same time in one transaction, which holds nothing else.
  *
- * It never sends a row twice that the log shows. Rows that end a term share no transaction with users' records, so whoever sees such a row can read
- * everything that was written before it.
+ * A row is made when its transaction has begun, and only while the log still shows the term that it is about. So a row is never written twice after an
+ * unanswered commit, and never over the row of a later owner.
  */
-
 import { recordBytes } from '../../cluster/batches.js'
 import type { ProducedRecord } from '../../cluster/connection.js'
+import type { Bound, Deferred } from '../../cluster/schedule.js'
+import { backoffMs, deferred } from '../../cluster/schedule.js'
+import type { EntityRow } from '../../format/fleet/entity.js'
 import type { EntityName } from '../../format/fleet/names.js'
-import type { FleetLog } from '../log/fleet-log.js'
+import type { Runtime } from '../../runtime.js'
+import { sleep } from '../../runtime.js'
+import { mostBatchBytes, Withdrawn } from '../claims/claims.js'
+import type { Membership } from './membership.js'
+import type { RowWriter } from './rows.js'
 
-/** Commits records in one transaction, unless `isWritten` says that an earlier attempt has done so. */
-type Commit = (records: readonly ProducedRecord[], isWritten: () => boolean) => Promise<void>
-
-interface Change {
-  readonly entity: EntityName
-  readonly record: ProducedRecord
-  readonly resolve: () => void
-  readonly reject: (error: unknown) => void
+/** The rows of one transaction. */
+export interface RowCommit {
+  /** Called when the transaction has begun. */
+  records(): readonly ProducedRecord[]
+  /** Called with the offset of the last row. The transaction is aborted if it throws. */
+  check?(offset: bigint, bound: Bound): Promise<void>
 }
 
-/** Below the largest batch that brokers take by default. */
-const mostBytes = 900_000
+export interface EntityChangesOptions {
+  readonly membership: Pick<Membership, 'log' | 'member' | 'session' | 'termOf' | 'receivingSessionOf'>
+  readonly runtime: Runtime
+  readonly rows: RowWriter
+  /** Resolves when the marker was read. Begins again in the member's next term where this one ends. */
+  commit(rows: RowCommit): Promise<unknown>
+}
+
+interface Change extends Deferred<void> {
+  readonly term: bigint | undefined
+  readonly row: () => EntityRow | undefined
+}
+
+interface Written {
+  readonly entity: EntityName
+  readonly change: Change
+  readonly owner: EntityRow['owner']
+  readonly record: ProducedRecord
+}
 
 export class EntityChanges {
-  readonly #log: FleetLog
-  readonly #commit: Commit
-  #waiting: Change[] = []
+  readonly #options: EntityChangesOptions
+  /** A change stays here until it is settled. */
+  readonly #changes = new Map<EntityName, Change>()
   #isRunning = false
 
-  constructor(log: FleetLog, commit: Commit) {
-    this.#log = log
-    this.#commit = commit
+  constructor(options: EntityChangesOptions) {
+    this.#options = options
   }
 
-  /** Resolves when the log shows the row. @throws why it can no longer be written */
-  write(entity: EntityName, record: ProducedRecord): Promise<void> {
-    return new Promise((resolve, reject) => {
-      this.#waiting.push({ entity, record, resolve, reject })
-      void this.#run()
-    })
+  /** Resolves when the log shows the row, or another end of the entity's term. @throws why the row was not written */
+  write(entity: EntityName, row: () => EntityRow | undefined): Promise<void> {
+    const change = { ...deferred<void>(), term: this.#options.membership.termOf(entity), row }
+    const replaced = this.#changes.get(entity)
+    if (replaced !== undefined) change.promise.then(replaced.resolve, replaced.reject)
+    this.#changes.set(entity, change)
+    void this.#run()
+    return change.promise
+  }
+
+  /** Writes the row of an own entity again as it is, unless another row of it is on its way. */
+  async repeat(entity: EntityName): Promise<void> {
+    const { membership } = this.#options
+    const term = membership.termOf(entity)
+    const row = membership.log.view.entities.newest.get(entity)?.row
+    if (term === undefined || row === undefined || this.#changes.has(entity)) return
+    await this.write(entity, () => ({ ...row, term }))
   }
 
   async #run(): Promise<void> {
     if (this.#isRunning) return
     this.#isRunning = true
-    // Changes of the same tick share the first transaction.
-    await Promise.resolve()
-    while (this.#waiting.length > 0) {
-      const changes = this.#takeFirst()
-      const [first] = changes
-      const termBefore = first && this.#log.ownerOf(first.entity)?.term
+    const { runtime, membership } = this.#options
+    while (this.#changes.size > 0) {
       try {
-        // All rows of a transaction have the same fate, so one of them tells it.
-        const isWritten = (): boolean => first !== undefined && this.#log.ownerOf(first.entity)?.term !== termBefore
-        await this.#commit(
-          changes.map(({ record }) => record),
-          isWritten,
-        )
-        for (const { resolve } of changes) resolve()
+        await this.#commitSome()
       } catch (error) {
-        for (const { reject } of changes) reject(error)
+        if (error instanceof Withdrawn) continue
+        const failed = [...this.#changes]
+        // Callers may come back at once.
+        if (membership.session !== undefined) await sleep(runtime, backoffMs(runtime, 3))
+        for (const [entity, change] of failed) this.#take(entity, change).reject(error)
       }
     }
     this.#isRunning = false
   }
 
-  #takeFirst(): readonly Change[] {
-    let bytes = 0
-    const end = this.#waiting.findIndex(({ record }, index) => {
-      bytes += recordBytes(record)
-      return index > 0 && bytes > mostBytes
+  async #commitSome(): Promise<void> {
+    let written: readonly Written[] = []
+    await this.#options.commit({
+      records: () => {
+        written = this.#nextRows()
+        if (written.length === 0) throw new Withdrawn()
+        return written.map(({ record }) => record)
+      },
+      check: (offset, bound) => this.#checkTargets(written, offset, bound),
     })
-    return this.#waiting.splice(0, end < 0 ? this.#waiting.length : end)
+    for (const { entity, change } of written) this.#take(entity, change).resolve()
+  }
+
+  #nextRows(): readonly Written[] {
+    const { membership, rows } = this.#options
+    const written: Written[] = []
+    let bytes = 0
+    for (const [entity, change] of this.#changes) {
+      if (change.term === undefined || change.term !== membership.termOf(entity)) {
+        this.#take(entity, change).resolve()
+        continue
+      }
+      const row = change.row()
+      const record = rows.entity(entity, row)
+      bytes += recordBytes(record)
+      if (bytes > mostBatchBytes) break
+      written.push({ entity, change, owner: row?.owner, record })
+    }
+    return written
+  }
+
+  /**
+   * A note is lost with a session that ends without having seen it. So a handoff is withdrawn if its target began to leave below it in the log. A
+   * target that begins above it sees the handoff, and waits for its marker (`handoffsArrived`).
+   */
+  async #checkTargets(written: readonly Written[], offset: bigint, bound: Bound): Promise<void> {
+    const { membership } = this.#options
+    const targets = new Map(written.flatMap(({ owner }) => (owner ? [[owner.member, owner.session]] : [])))
+    targets.delete(membership.member)
+    if (targets.size === 0) return
+    await membership.log.readTo(offset, bound)
+    for (const [member, session] of targets) {
+      if (membership.receivingSessionOf(member) !== session) throw new Withdrawn()
+    }
+  }
+
+  #take(entity: EntityName, change: Change): Change {
+    if (this.#changes.get(entity) === change) this.#changes.delete(entity)
+    return change
   }
 }

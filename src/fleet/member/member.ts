@@ -1,8 +1,8 @@
 /**
  * A member of a fleet: its row in the fleet's log names its session, and the session owns entities.
  *
- * The session outlives single terms of the role `FLEET/MEMBER`, so an unanswered commit costs no entity. It ends when the lease runs out by the own
- * clock, when another member has removed the row, or when this one leaves.
+ * The session outlives single terms of the role `FLEET/MEMBER`, so an unanswered commit costs no entity. Its entities rest while the lease has run out by the
+ * own clock. The session ends when another member has removed the row, or when this one leaves.
  */
 import type { ClientInternals } from '../../client/internals.js'
 import type { Leadership } from '../../client/term/leadership.js'
@@ -11,9 +11,10 @@ import type { SendOptions } from '../../client/write/send-call.js'
 import type { ProducedRecord } from '../../cluster/connection.js'
 import { outcomeOf } from '../../cluster/outcome.js'
 import type { Bound } from '../../cluster/schedule.js'
+import { backoffMs } from '../../cluster/schedule.js'
 import type { CoordinationError } from '../../errors.js'
 import { coordinationError, isCoordinationError } from '../../errors.js'
-import type { EntityRow } from '../../format/fleet/entity.js'
+import type { EntityReason, EntityRow } from '../../format/fleet/entity.js'
 import type { FleetKey } from '../../format/fleet/key.js'
 import type { MemberRow } from '../../format/fleet/member.js'
 import type { EntityName, FleetName } from '../../format/fleet/names.js'
@@ -21,26 +22,30 @@ import { entityRole, memberRole } from '../../format/fleet/names.js'
 import type { MemberId } from '../../format/names.js'
 import { withSignal } from '../../linked-signal.js'
 import type { Timer } from '../../runtime.js'
-import { wallNow } from '../../runtime.js'
+import { sleep, wallNow } from '../../runtime.js'
 import { Claims } from '../claims/claims.js'
 import type { FleetLog } from '../log/fleet-log.js'
 import type { EntityOwner } from '../log/fleet-view.js'
 import { sessionOf } from '../log/fleet-view.js'
 import { Burials } from './burials.js'
+import type { RowCommit } from './entity-changes.js'
 import { EntityChanges } from './entity-changes.js'
-import type { Claimed, EntityTerm, Membership, MembershipListener } from './membership.js'
+import type { Claimed, EntityTerm, MemberFacts, Membership, MembershipListener } from './membership.js'
 import { RoleTerms } from './role-terms.js'
 import type { RowWriter } from './rows.js'
 import { rowWriter } from './rows.js'
 import { Sends } from './sends.js'
 
-/** What a member tells of itself. */
-export type MemberFacts = Omit<MemberRow, 'session' | 'isGone'>
+export type { MemberFacts }
+
+/** An open transaction that is older belongs to a member that has died. */
+const longestHandoffMs = 2_000
 
 export class Member implements Membership {
   readonly fleet: FleetName
   readonly member: MemberId
   readonly log: FleetLog
+  readonly leaseMs: number
   readonly #client: ClientInternals
   readonly #rows: RowWriter
   readonly #terms: RoleTerms
@@ -51,12 +56,16 @@ export class Member implements Membership {
   readonly #listeners = new Set<MembershipListener>()
   readonly #unlisten: () => void
   #facts: MemberFacts
+  /** The facts that the log shows. */
+  #toldFacts: MemberFacts | undefined
+  #telling: Promise<void> = Promise.resolve()
   #session: bigint | undefined
   /** Aborts when others may serve the entities of the session, because this member did not renew its lease in time. */
   #serving = new AbortController()
   #leaseEnd: Timer | undefined
   /** Why the last term of the role ended, or why none follows. */
   #lastEnd: CoordinationError | undefined
+  #isOver = false
 
   /** Begins to lead the member's role. */
   constructor(client: ClientInternals, log: FleetLog, fleet: FleetName, facts: MemberFacts) {
@@ -64,11 +73,13 @@ export class Member implements Membership {
     this.fleet = fleet
     this.member = settings.memberId
     this.log = log
+    this.leaseMs = settings.policy.leaseMs
     this.#client = client
     this.#facts = facts
     this.#rows = rowWriter(fleet, runtime)
     this.#terms = new RoleTerms(client, memberRole(fleet, this.member), {
       begin: (leadership) => this.#beginSession(leadership),
+      running: () => this.#serve(),
       ended: (leadership) => this.#awaitNextTerm(leadership),
       over: (reason) => this.#end(reason),
     })
@@ -86,11 +97,12 @@ export class Member implements Membership {
       log,
       transact: async (job) => await (await this.#terms.next()).runTransaction(job),
     })
-    this.#changes = new EntityChanges(log, (records, isWritten) =>
-      this.#inSession(async (leadership) => {
-        if (!isWritten()) await this.#commit(leadership, records)
-      }),
-    )
+    this.#changes = new EntityChanges({
+      membership: this,
+      runtime,
+      rows: this.#rows,
+      commit: (rows) => this.#inSession((leadership) => this.#commit(leadership, rows)),
+    })
     this.#burials = new Burials({
       services: client.services,
       log,
@@ -118,22 +130,47 @@ export class Member implements Membership {
     return this.#serving.signal.aborted ? undefined : this.#session
   }
 
-  async claim(entity: EntityName, bound: Bound): Promise<Claimed> {
+  async claim(entity: EntityName, bound: Bound, reason: EntityReason = 'placement'): Promise<Claimed> {
     const write = (): ProducedRecord => {
       const { member, session } = this
       if (session === undefined) throw this.#overError()
       const since = wallNow(this.#client.services.runtime)
-      return this.#rows.entity(entity, { owner: { member, session }, since, isClean: false, reason: 'placement' })
+      return this.#rows.entity(entity, { owner: { member, session }, since, isClean: false, reason })
     }
     let replaced: EntityRow | undefined
-    const outcome = await this.#claims.claim(entity, write, bound, () => {
+    const noteReplaced = (): void => {
       replaced = this.log.view.entities.newest.get(entity)?.row
-    })
-    return outcome.kind === 'won' ? { kind: 'won', term: outcome.offset, replaced } : outcome
+    }
+    for (;;) {
+      try {
+        const outcome = await this.#claims.claim(entity, write, bound, noteReplaced)
+        return outcome.kind === 'won' ? { kind: 'won', term: outcome.offset, replaced } : outcome
+      } catch (error) {
+        if (!maySessionGoOn(error) || this.session === undefined || bound.signal?.aborted === true) throw error
+      }
+    }
   }
 
-  change(entity: EntityName, row: EntityRow | undefined): Promise<void> {
-    return this.#changes.write(entity, this.#rows.entity(entity, row))
+  change(entity: EntityName, row: () => EntityRow | undefined): Promise<void> {
+    return this.#changes.write(entity, row)
+  }
+
+  termOf(entity: EntityName): bigint | undefined {
+    const owner = this.log.ownerOf(entity)
+    return owner?.member === this.member && owner.session === this.session ? owner.term : undefined
+  }
+
+  receivingSessionOf(member: MemberId): bigint | undefined {
+    const { view } = this.log
+    const isOut = member === this.member || view.members.newest.get(member)?.row?.isDraining || this.isExpired(member)
+    return isOut ? undefined : sessionOf(view, member)
+  }
+
+  async handoffsArrived(signal: AbortSignal): Promise<void> {
+    await this.#telling
+    const bound = { deadline: this.#client.services.runtime.monotonicNow() + longestHandoffMs, signal }
+    const lastOffsets = new Map([...this.log.openRows()].map(({ producerId, offset }) => [producerId, offset]))
+    await Promise.allSettled([...lastOffsets].map(([id, offset]) => this.log.readMarker(id, offset, bound)))
   }
 
   isExpired(member: MemberId): boolean {
@@ -164,33 +201,52 @@ export class Member implements Membership {
     }
   }
 
-  /** Tells the others something new of this member, if that can be done before the signal aborts. Never throws. */
-  async tell(facts: MemberFacts, signal: AbortSignal): Promise<void> {
-    this.#facts = facts
-    const writing = this.#inSession((leadership) =>
-      this.#commit(leadership, [this.#rows.member(this.member, this.#row)]),
-    )
-    await withSignal(writing, signal).catch(() => undefined)
+  async tell(facts: Partial<MemberFacts>, signal?: AbortSignal): Promise<void> {
+    this.#facts = { ...this.#facts, ...facts }
+    this.#telling = this.#telling.then(() => this.#tellUntilWritten())
+    await withSignal(this.#telling, signal).catch(() => undefined)
   }
 
   /**
-   * Ends the membership. What the member still owns is vacant at once. Never throws: where no broker answers, the others find out when the lease runs
-   * out.
+   * Ends the membership: the entities that the member still owns are vacant at once. Resolves when that is written, or when the signal aborts. Never
+   * rejects: where no broker answers, the others find out when the lease runs out.
    */
-  async leave(): Promise<void> {
-    await this.#burials.stop()
+  async leave(signal?: AbortSignal): Promise<void> {
+    const reason = coordinationError('CLOSED', `This process has left the fleet '${this.fleet}'`, {})
     const leadership = this.session === undefined ? undefined : this.#terms.leadership
-    await leadership
-      ?.runTransaction(async (transaction, bound) => {
-        const { topic, partition } = this.log
-        await transaction.send([{ topic, partition, records: [this.#rows.member(this.member, undefined)] }], bound)
-      })
-      .catch(() => undefined)
-    await this.#terms.stop(coordinationError('CLOSED', `This process has left the fleet '${this.fleet}'`, {}))
+    // The broker accepts this member's writes until it resigns, so all handles end before its row goes.
+    this.#end(reason)
+    if (leadership !== undefined) await withSignal(this.#removeRow(leadership), signal).catch(() => undefined)
+    await withSignal(Promise.all([this.#burials.stop(), this.#terms.stop(reason)]), signal).catch(() => undefined)
   }
 
-  get #row(): MemberRow {
-    return { ...this.#facts, session: this.#session, isGone: false }
+  async #removeRow(leadership: Leadership): Promise<void> {
+    const { topic, partition } = this.log
+    await this.#sends.settled()
+    await leadership.runTransaction((transaction, bound) =>
+      transaction.send([{ topic, partition, records: [this.#rows.member(this.member, undefined)] }], bound),
+    )
+  }
+
+  /** After a loss the next session writes the row. */
+  async #tellUntilWritten(): Promise<void> {
+    const { runtime, diagnostics } = this.#client.services
+    const { signal } = this.#serving
+    for (let attempt = 3; this.#toldFacts !== this.#facts && !signal.aborted; attempt++) {
+      await this.#inSession((leadership) => this.#writeRow(leadership)).catch(async (error: unknown) => {
+        if (signal.aborted) return
+        diagnostics.warn({ fleet: this.fleet, err: error }, "The member's row could not be written; trying again")
+        await sleep(runtime, backoffMs(runtime, attempt), signal).catch(() => undefined)
+      })
+    }
+  }
+
+  async #writeRow(leadership: Leadership): Promise<bigint> {
+    const facts = this.#facts
+    const row: MemberRow = { ...facts, session: this.#session, isGone: false }
+    const offset = await this.#commit(leadership, { records: () => [this.#rows.member(this.member, row)] })
+    this.#toldFacts = facts
+    return offset
   }
 
   /** Goes on with the session if it stands, or begins one. */
@@ -203,21 +259,32 @@ export class Member implements Membership {
     if (this.#session === undefined || sessionOf(this.log.view, this.member) !== this.#session) {
       this.#lose(this.#overError())
       this.#session = undefined
-      this.#session = await this.#commit(leadership, [this.#rows.member(this.member, this.#row)])
+      this.#session = await this.#writeRow(leadership)
     }
+    while (this.#toldFacts !== this.#facts) await this.#writeRow(leadership)
+  }
+
+  #serve(): void {
+    const session = this.#session
+    if (session === undefined || this.#isOver) return
     this.#leaseEnd?.cancel()
     if (this.#serving.signal.aborted) this.#serving = new AbortController()
-    for (const listener of [...this.#listeners]) listener.running(this.#session)
+    for (const listener of [...this.#listeners]) listener.running(session)
   }
 
   /** The session goes on if the member leads again before its lease runs out. */
-  #awaitNextTerm({ ended, leaseMs, health }: Leadership): void {
-    if (ended === undefined) return
+  #awaitNextTerm({ ended, leaseRestMs, role, token, term }: Leadership): void {
+    if (ended === undefined || this.#isOver) return
     this.#lastEnd = ended
-    const mayGoOn = ended.code === 'TERM_ENDED' || ended.code === 'FENCED'
-    const restMs = mayGoOn ? leaseMs - health.confirmedMsAgo : 0
-    if (restMs <= 0) this.#lose(ended)
-    else this.#leaseEnd = this.#client.services.runtime.setTimer(restMs, () => this.#lose(ended))
+    if (!maySessionGoOn(ended) || leaseRestMs === 0) {
+      this.#lose(ended)
+      return
+    }
+    this.#leaseEnd = this.#client.services.runtime.setTimer(leaseRestMs, () => {
+      const message = `The lease of '${role}' ran out before the member led again; others may serve its entities now`
+      const details = { role, member: this.member, token: token.toString(), term }
+      this.#lose(coordinationError('LEASE_EXPIRED', message, details, { cause: ended }))
+    })
   }
 
   #lose(error: CoordinationError): void {
@@ -229,21 +296,28 @@ export class Member implements Membership {
   }
 
   #end(reason: unknown): void {
+    this.#isOver = true
     this.#unlisten()
+    void this.#burials.stop()
     if (isCoordinationError(reason)) this.#lastEnd = reason
     this.#lose(this.#overError())
+    this.#serving.abort(reason)
   }
 
   /**
    * Commits rows in a transaction of their own, and returns the offset of the last one when their marker was read. Before that, this member's view says
    * nothing about its own rows.
    */
-  async #commit(leadership: Leadership, records: readonly ProducedRecord[]): Promise<bigint> {
+  async #commit(leadership: Leadership, rows: RowCommit): Promise<bigint> {
     const { runtime, settings } = this.#client.services
     const { topic, partition } = this.log
     const { producerId, offset } = await leadership.runTransaction(async (transaction, bound) => {
-      const [offsets] = await transaction.send([{ topic, partition, records }], bound)
-      return { producerId: transaction.producerId, offset: offsets?.at(-1) ?? -1n }
+      if (this.#isOver) throw this.#overError()
+      const [offsets] = await transaction.send([{ topic, partition, records: rows.records() }], bound)
+      const last = offsets?.at(-1) ?? -1n
+      const deadline = Math.min(bound.deadline, runtime.monotonicNow() + settings.requestTimeoutMs)
+      await rows.check?.(last, { ...bound, deadline })
+      return { producerId: transaction.producerId, offset: last }
     })
     try {
       await this.log.readMarker(producerId, offset, { deadline: runtime.monotonicNow() + settings.requestTimeoutMs })
@@ -270,15 +344,9 @@ export class Member implements Membership {
 
   /** Writes rows of this member again that compaction would drop, because somebody wrote their keys outside a transaction. */
   async #repair(keys: readonly FleetKey[]): Promise<void> {
-    const records = keys.flatMap((key): ProducedRecord[] => {
-      if (key.kind === 'member') return key.member === this.member ? [this.#rows.member(this.member, this.#row)] : []
-      const owner = this.log.ownerOf(key.entity)
-      const row = this.log.view.entities.newest.get(key.entity)?.row
-      const isOwn = owner?.member === this.member && owner.session === this.session
-      return isOwn && row !== undefined ? [this.#rows.entity(key.entity, { ...row, term: owner.term })] : []
-    })
-    if (records.length === 0) return
-    await this.#inSession((leadership) => this.#commit(leadership, records)).catch((error: unknown) => {
+    if (keys.some((key) => key.kind === 'member' && key.member === this.member)) void this.tell({})
+    const entities = keys.flatMap((key) => (key.kind === 'entity' ? [key.entity] : []))
+    await Promise.all(entities.map((entity) => this.#changes.repeat(entity))).catch((error: unknown) => {
       const message = 'Rows that somebody overwrote outside a transaction could not be written again'
       this.#client.services.diagnostics.warn({ fleet: this.fleet, err: error }, message)
     })
@@ -294,4 +362,9 @@ export class Member implements Membership {
   #overError(): CoordinationError {
     return this.#lastEnd ?? coordinationError('CLOSED', `This process is no member of the fleet '${this.fleet}'`, {})
   }
+}
+
+/** Whether a term of the member's role that ended with this error leaves its lease standing. */
+function maySessionGoOn(error: unknown): boolean {
+  return isCoordinationError(error, 'TERM_ENDED') || isCoordinationError(error, 'FENCED')
 }

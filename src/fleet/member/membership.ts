@@ -3,11 +3,15 @@ import type { GuardedRecord, RecordPosition } from '../../client/write/records.j
 import type { SendOptions } from '../../client/write/send-call.js'
 import type { Bound } from '../../cluster/schedule.js'
 import type { CoordinationError } from '../../errors.js'
-import type { EntityRow } from '../../format/fleet/entity.js'
+import type { EntityReason, EntityRow } from '../../format/fleet/entity.js'
+import type { MemberRow } from '../../format/fleet/member.js'
 import type { EntityName, FleetName } from '../../format/fleet/names.js'
 import type { MemberId } from '../../format/names.js'
 import type { FleetLog } from '../log/fleet-log.js'
 import type { EntityOwner } from '../log/fleet-view.js'
+
+/** The fields of its row that a member chooses. */
+export type MemberFacts = Omit<MemberRow, 'session' | 'isGone'>
 
 /** The term of an entity that a record is written in. */
 export interface EntityTerm {
@@ -33,6 +37,7 @@ export interface Membership {
   readonly fleet: FleetName
   readonly member: MemberId
   readonly log: FleetLog
+  readonly leaseMs: number
   /** The session by which this member owns entities. Undefined before the first one, and after a loss until the next one runs. */
   readonly session: bigint | undefined
 
@@ -41,14 +46,23 @@ export interface Membership {
    *
    * @throws the signal's reason; `TRANSPORT` at the deadline; why the member has no session any more.
    */
-  claim(entity: EntityName, bound: Bound): Promise<Claimed>
+  claim(entity: EntityName, bound: Bound, reason?: EntityReason): Promise<Claimed>
   /**
    * Writes the row of an entity that this member owns. Resolves when the log shows the row. Changes that wait at the same time share a transaction,
-   * which holds nothing else. An unanswered commit is followed up in the log, and repeated only if it did not happen.
+   * which holds nothing else. An unanswered commit is followed up in the log, and repeated only if it did not happen. `row` is called for each attempt;
+   * undefined is a tombstone.
    *
-   * @throws why the session ended.
+   * @throws why the session ended, or the transaction was aborted.
    */
-  change(entity: EntityName, row: EntityRow | undefined): Promise<void>
+  change(entity: EntityName, row: () => EntityRow | undefined): Promise<void>
+  /** The term in which the running session owns the entity by the log. */
+  termOf(entity: EntityName): bigint | undefined
+  /** The session to which entities can be handed; undefined for this member, and for one that has gone, has expired or is draining. */
+  receivingSessionOf(member: MemberId): bigint | undefined
+  /** For a member that has begun to tell that it is draining: resolves when no handoff to it can be committed any more. Never rejects. */
+  handoffsArrived(signal: AbortSignal): Promise<void>
+  /** Changes fields of the member's row. Resolves when the log shows them, or when the signal aborts. Never rejects. */
+  tell(facts: Partial<MemberFacts>, signal?: AbortSignal): Promise<void>
   /**
    * Commits users' records and offsets in one transaction, stamped with the entity's term. It waits while the member leads its role again.
    *

@@ -15,9 +15,11 @@ import { whenAborted } from '../../linked-signal.js'
 export interface TermUser {
   /** Called after each mint. Where it throws, the role is led again after a pause; a permanent error ends it for good. */
   begin(leadership: Leadership): Promise<void>
+  /** The term is lent from this tick on. `ended` follows each call. */
+  running(): void
   /** A term that had begun is over. It has ended by itself, unless `stop` was called. */
   ended(leadership: Leadership): void
-  /** Called once, when the role is not led any more. `reason` is that of `stop`, or a permanent error. */
+  /** Called once, in the tick from which no term is lent any more. `reason` is that of `stop`, or a permanent error. */
   over(reason: unknown): void
 }
 
@@ -80,7 +82,6 @@ export class RoleTerms {
     } catch (error) {
       this.#stop(error)
     }
-    this.#user.over(signal.reason)
   }
 
   async #use(leadership: Leadership): Promise<void> {
@@ -95,10 +96,16 @@ export class RoleTerms {
     }
     if (signal.aborted) return
     this.#leadership = leadership
+    const ended = new Promise<void>((resolve) =>
+      whenAborted(signal, () => {
+        this.#leadership = undefined
+        this.#user.ended(leadership)
+        resolve()
+      }),
+    )
+    this.#user.running()
     for (const { resolve } of this.#waiters.splice(0)) resolve(leadership)
-    await new Promise<void>((resolve) => whenAborted(signal, resolve))
-    this.#leadership = undefined
-    this.#user.ended(leadership)
+    await ended
   }
 
   #stop(reason: unknown): void {
@@ -106,5 +113,6 @@ export class RoleTerms {
     this.#stopping.abort(reason)
     this.#leadership = undefined
     for (const { reject } of this.#waiters.splice(0)) reject(reason)
+    this.#user.over(reason)
   }
 }

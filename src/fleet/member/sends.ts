@@ -8,6 +8,8 @@ import type { Leadership } from '../../client/term/leadership.js'
 import type { GuardedRecord, RecordPosition } from '../../client/write/records.js'
 import type { SendOptions } from '../../client/write/send-call.js'
 import type { AppendedRecord, Outcome } from '../../cluster/outcome.js'
+import type { Deferred } from '../../cluster/schedule.js'
+import { deferred } from '../../cluster/schedule.js'
 import { isCoordinationError } from '../../errors.js'
 import type { Role } from '../../format/names.js'
 import type { RoleTerms } from './role-terms.js'
@@ -28,22 +30,29 @@ export interface Write {
   readonly signal: AbortSignal
 }
 
-interface Call extends Write {
+interface Call {
+  readonly write: Write
   /** Rises with each call. */
   readonly number: number
   readonly resolve: (positions: readonly RecordPosition[]) => void
   readonly reject: (error: unknown) => void
+  /** Where the last attempt put the records. */
+  appended: readonly RecordPosition[]
+  /** The `COMMIT_UNKNOWN` of an attempt that may have been committed. */
+  doubt: Error | undefined
 }
 
 export class Sends {
   readonly #options: SendsOptions
   #calls = 0
+  /** The term that has the calls under way. Calls go to a later one only when these have settled, which keeps their order. */
+  #leadership: Leadership | undefined
+  #underWay = 0
+  #settled: Deferred<void> | undefined
   /** Calls for the next term. */
   #waiting: Call[] = []
-  /** Calls of which the log has yet to tell the outcome. Later calls wait for them, so that a repeated one stays in its place. */
-  readonly #inDoubt = new Set<Promise<void>>()
-  /** The calls of a transaction share its outcome. By topic, because this process may lack READ on one of them. */
-  readonly #outcomes = new WeakMap<Leadership, Map<string, Promise<Outcome>>>()
+  /** The calls of the one transaction whose commit was not answered. */
+  readonly #inDoubt: Call[] = []
   #isResuming = false
 
   constructor(options: SendsOptions) {
@@ -53,65 +62,61 @@ export class Sends {
   /** @throws as `Leadership.send`; the signal's reason */
   send(write: Write): Promise<readonly RecordPosition[]> {
     return new Promise((resolve, reject) => {
-      const call = { ...write, number: this.#calls++, resolve, reject }
+      const call = { write, number: this.#calls++, resolve, reject, appended: [], doubt: undefined }
       const { leadership } = this.#options.terms
-      if (leadership === undefined || this.#waiting.length > 0 || this.#inDoubt.size > 0) this.#hold(call)
-      else this.#write(leadership, call)
+      const isInOrder = !this.#isResuming && (leadership === this.#leadership || this.#underWay === 0)
+      if (leadership !== undefined && isInOrder && !write.signal.aborted) this.#write(leadership, call)
+      else this.#hold(call)
     })
   }
 
   /** Rejects the calls that wait for a term and whose signal has aborted. */
   dropAborted(): void {
-    const waiting = this.#waiting.splice(0)
-    this.#waiting = waiting.filter(({ signal, reject }) => {
-      if (signal.aborted) reject(signal.reason)
-      return !signal.aborted
-    })
+    for (const call of this.#waiting.splice(0)) this.#hold(call)
+  }
+
+  /** Resolves when no call is with a term. */
+  async settled(): Promise<void> {
+    if (this.#underWay === 0) return
+    this.#settled ??= deferred()
+    await this.#settled.promise
   }
 
   #write(leadership: Leadership, call: Call): void {
-    let appended: readonly RecordPosition[] = []
+    const { stamp, records, options } = call.write
     const noteAppended = (positions: readonly RecordPosition[]): void => {
-      appended = positions
+      call.appended = positions
     }
-    leadership.sendAs(call.stamp, call.records, call.options, noteAppended).then(call.resolve, (error: unknown) => {
-      const [first] = appended
-      if (leadership.ended === undefined) call.reject(error)
-      else if (!isCoordinationError(error, 'COMMIT_UNKNOWN')) this.#hold(call)
-      // Offsets alone leave nothing in the log that this process could read.
-      else if (first === undefined) call.reject(error)
-      else this.#inquire(leadership, call, error, appended, first)
-    })
+    this.#leadership = leadership
+    this.#underWay += 1
+    leadership.sendAs(stamp, records, options, noteAppended).then(
+      (positions) => {
+        call.resolve(positions)
+        this.#noteSettled()
+      },
+      (error: unknown) => {
+        if (leadership.ended === undefined) call.reject(call.doubt ?? error)
+        else if (isCoordinationError(error, 'COMMIT_UNKNOWN')) {
+          call.doubt = error
+          this.#inDoubt.push(call)
+          void this.#resume()
+        } else this.#hold(call)
+        this.#noteSettled()
+      },
+    )
   }
 
-  #inquire(
-    leadership: Leadership,
-    call: Call,
-    unknown: Error,
-    appended: readonly RecordPosition[],
-    first: RecordPosition,
-  ): void {
-    const inquiry = this.#outcomeOf(leadership, first)
-      .then(
-        (outcome) => (outcome === 'committed' ? call.resolve(appended) : this.#hold(call)),
-        () => call.reject(unknown),
-      )
-      .finally(() => this.#inDoubt.delete(inquiry))
-    this.#inDoubt.add(inquiry)
-  }
-
-  #outcomeOf(leadership: Leadership, { topic, partition, offset }: RecordPosition): Promise<Outcome> {
-    const { producerId, producerEpoch } = leadership.token
-    const known = this.#outcomes.get(leadership) ?? new Map<string, Promise<Outcome>>()
-    this.#outcomes.set(leadership, known)
-    const outcome = known.get(topic) ?? this.#options.outcomeOf({ topic, partition, offset, producerId, producerEpoch })
-    known.set(topic, outcome)
-    return outcome
+  #noteSettled(): void {
+    this.#underWay -= 1
+    if (this.#underWay > 0) return
+    this.#settled?.resolve()
+    this.#settled = undefined
   }
 
   #hold(call: Call): void {
-    if (call.signal.aborted) {
-      call.reject(call.signal.reason)
+    const { signal } = call.write
+    if (signal.aborted) {
+      call.reject(call.doubt ?? signal.reason)
       return
     }
     this.#waiting.push(call)
@@ -121,16 +126,33 @@ export class Sends {
   async #resume(): Promise<void> {
     if (this.#isResuming) return
     this.#isResuming = true
-    while (this.#waiting.length > 0) {
-      try {
-        const leadership = await this.#options.terms.next()
-        while (this.#inDoubt.size > 0) await Promise.all(this.#inDoubt)
-        const calls = this.#waiting.splice(0).sort((a, b) => a.number - b.number)
-        for (const call of calls) this.#write(leadership, call)
-      } catch (error) {
-        for (const { reject } of this.#waiting.splice(0)) reject(error)
-      }
+    await this.settled()
+    if (this.#leadership !== undefined) await this.#inquire(this.#leadership, this.#inDoubt.splice(0))
+    try {
+      const leadership = await this.#options.terms.next()
+      for (const call of this.#waiting.splice(0).sort((a, b) => a.number - b.number)) this.#write(leadership, call)
+    } catch (error) {
+      for (const { reject, doubt } of this.#waiting.splice(0)) reject(doubt ?? error)
     }
     this.#isResuming = false
+  }
+
+  /** Settles or repeats the calls of a transaction whose commit was not answered. */
+  async #inquire({ token }: Leadership, calls: readonly Call[]): Promise<void> {
+    const { producerId, producerEpoch } = token
+    // Any record tells the outcome of all calls, but this process may lack READ on some topics.
+    const byTopic = new Map(calls.flatMap(({ appended }) => appended.map((position) => [position.topic, position])))
+    const outcome = await Promise.any(
+      [...byTopic.values()].map(({ topic, partition, offset }) =>
+        this.#options.outcomeOf({ topic, partition, offset, producerId, producerEpoch }),
+      ),
+    ).catch(() => undefined)
+    for (const call of calls) {
+      if (outcome === 'aborted' && call.appended.length > 0) call.doubt = undefined
+      if (outcome === 'committed') call.resolve(call.appended)
+      // A transaction of offsets alone leaves nothing to read, and committing all of them again changes nothing.
+      else if (outcome === 'aborted' || byTopic.size === 0) this.#hold(call)
+      else call.reject(call.doubt)
+    }
   }
 }

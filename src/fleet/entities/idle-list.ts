@@ -1,0 +1,52 @@
+/** Things that expire a fixed time after they were added. One timer serves all of them, because a member may hold 100,000. */
+import type { Runtime, Timer } from '../../runtime.js'
+
+export class IdleList<T> {
+  readonly #runtime: Runtime
+  readonly #idleMs: number
+  readonly #expire: (item: T) => void
+  /** Monotonic ms, rising in the order of the map. */
+  readonly #dueAt = new Map<T, number>()
+  #timer: Timer | undefined
+
+  constructor(runtime: Runtime, idleMs: number, expire: (item: T) => void) {
+    this.#runtime = runtime
+    this.#idleMs = idleMs
+    this.#expire = expire
+  }
+
+  /** Begins the item's time anew. */
+  add(item: T): void {
+    if (this.#idleMs === Number.POSITIVE_INFINITY) return
+    this.#dueAt.delete(item)
+    this.#dueAt.set(item, this.#runtime.monotonicNow() + this.#idleMs)
+    this.#timer ??= this.#runtime.setTimer(this.#idleMs, () => this.#expireDue())
+  }
+
+  has(item: T): boolean {
+    return this.#dueAt.has(item)
+  }
+
+  delete(item: T): void {
+    this.#dueAt.delete(item)
+  }
+
+  clear(): void {
+    this.#dueAt.clear()
+    this.#timer?.cancel()
+    this.#timer = undefined
+  }
+
+  #expireDue(): void {
+    const now = this.#runtime.monotonicNow()
+    for (const [item, dueAt] of this.#dueAt) {
+      if (dueAt > now) {
+        this.#timer = this.#runtime.setTimer(dueAt - now, () => this.#expireDue())
+        return
+      }
+      this.#dueAt.delete(item)
+      this.#expire(item)
+    }
+    this.#timer = undefined
+  }
+}

@@ -1,0 +1,225 @@
+/**
+ * The terms that this member has, by name: it takes up those that the log gives to it, lets idle ones go, and hands others off.
+ *
+ * While a session runs, every name that the log gives to it has a term here. A name has one term at a time, so no `start` begins before the last
+ * `finish` has settled. Where an entity should be is not decided here.
+ */
+import type { CoordinationError } from '../../errors.js'
+import type { EntityReason } from '../../format/fleet/entity.js'
+import type { EntityName } from '../../format/fleet/names.js'
+import type { MemberId } from '../../format/names.js'
+import { withSignal } from '../../linked-signal.js'
+import { IdleList } from './idle-list.js'
+import { lastTermIn } from './last-term.js'
+import { Barrier, Throttle } from './pacing.js'
+import type { EntityContext, TermKeeper } from './served-entity.js'
+import { ServedEntity, unused } from './served-entity.js'
+
+export interface ServedEntitiesOptions<State> extends EntityContext<State> {
+  /** Infinity = terms never go idle. */
+  readonly idleMs: number
+  /** Whether a name of the log belongs to this table: entities and shards have one each. */
+  includes(name: EntityName): boolean
+  /** Called when a term has left the table. */
+  ended?(served: ServedEntity<State>): void
+}
+
+export interface Move {
+  readonly entity: EntityName
+  /** Names the next owner when the row is written. The entity is released where that is nobody, or a member that has gone or is leaving. */
+  readonly to: () => MemberId | undefined
+}
+
+export interface HandoffOptions {
+  readonly reason: EntityReason
+  /** For how long open handles may still be used, in ms. */
+  readonly graceMs: number
+}
+
+const leaveGraceMs = 5_000
+
+export class ServedEntities<State> {
+  readonly #options: ServedEntitiesOptions<State>
+  readonly #keeper: TermKeeper<State>
+  readonly #served = new Map<EntityName, ServedEntity<State>>()
+  /** Terms that ended while no session ran, until the next one runs. The log may still give them to this member. */
+  readonly #interrupted = new Map<EntityName, ServedEntity<State>>()
+  readonly #idle: IdleList<ServedEntity<State>>
+  readonly #starts: Throttle
+  readonly #finishes: Throttle
+  readonly #graces = new Set<IdleList<ServedEntity<State>>>()
+  readonly #unlisten: readonly (() => void)[]
+  #isLeaving = false
+
+  constructor(options: ServedEntitiesOptions<State>) {
+    const { membership, runtime, idleMs } = options
+    this.#options = options
+    this.#idle = new IdleList(runtime, idleMs, (served) => served.end(unused))
+    this.#starts = new Throttle(runtime)
+    this.#finishes = new Throttle(runtime)
+    this.#keeper = {
+      ...options,
+      used: (served) => this.#idle.delete(served),
+      unused: (served) => this.#idle.add(served),
+      over: (served) => this.#remove(served),
+    }
+    this.#unlisten = [
+      membership.listen({ running: () => this.#takeUpAll(), lost: (error) => this.#lose(error) }),
+      membership.log.listen({
+        changed: (keys) => {
+          if (keys === undefined) this.#takeUpAll()
+          else for (const key of keys) if (key.kind === 'entity') this.#takeUp(key.entity)
+        },
+        hidden: () => undefined,
+        ended: () => undefined,
+      }),
+    ]
+    this.#takeUpAll()
+  }
+
+  get isLeaving(): boolean {
+    return this.#isLeaving
+  }
+
+  /** The entity that has waited longest for its claim, `start` or `finish`, and for how many ms. */
+  get longestWait(): { readonly entity: EntityName; readonly ms: number } | undefined {
+    const now = this.#options.runtime.monotonicNow()
+    let longest: { entity: EntityName; ms: number } | undefined
+    for (const { name, waitingSince = now } of this.#served.values()) {
+      if (now - waitingSince > (longest?.ms ?? 0)) longest = { entity: name, ms: now - waitingSince }
+    }
+    return longest
+  }
+
+  get(name: EntityName): ServedEntity<State> | undefined {
+    return this.#served.get(name)
+  }
+
+  values(): IterableIterator<ServedEntity<State>> {
+    return this.#served.values()
+  }
+
+  /** The term of the name, which is started if it is dormant. Without one the name is claimed, and `reason` goes into its row. */
+  serve(name: EntityName, reason: EntityReason = 'placement'): ServedEntity<State> {
+    const known = this.#served.get(name)
+    if (known !== undefined) {
+      if (!this.#isLeaving) void known.wake()
+      return known
+    }
+    const served = new ServedEntity(this.#keeper, name)
+    this.#served.set(name, served)
+    void served.claim(reason)
+    return served
+  }
+
+  /** Ends the name's term without `finish`, and removes its row. A vacant name is claimed for that, and not started. */
+  forget(name: EntityName): ServedEntity<State> {
+    const served = this.#served.get(name) ?? this.serve(name)
+    served.end({ why: 'the entity was forgotten', isForgotten: true })
+    served.endHandles()
+    return served
+  }
+
+  /**
+   * Gives entities to other members: aborts their signals, runs `finish` for 16 at a time, and writes the rows that are ready together in one
+   * transaction. An entity is served until its turn comes. A term that ends already keeps its way out, with the shorter of both graces.
+   *
+   * Resolves when all terms are over, and never rejects.
+   */
+  async handOff(moves: readonly Move[], { reason, graceMs }: HandoffOptions): Promise<void> {
+    const { runtime } = this.#options
+    const moving = moves.flatMap(({ entity, to }) => {
+      const served = this.#served.get(entity)
+      return served === undefined ? [] : [{ served, to }]
+    })
+    const rows = new Barrier(runtime, moving.length)
+    const grace = new IdleList<ServedEntity<State>>(runtime, graceMs, (served) => served.endHandles())
+    const why = `it moves away from this member (${reason})`
+    this.#graces.add(grace)
+    for (const { served, to } of moving.sort((a, b) => turnOf(a.served) - turnOf(b.served))) {
+      if (served.phase === 'serving') await this.#finishes.run(async () => undefined)
+      if (served.isEnding) void rows.arrive()
+      else served.end({ why, handoff: { to, reason, rows, finishes: this.#finishes } })
+      if (served.isInUse) grace.add(served)
+    }
+    await Promise.all(moving.map(({ served }) => served.over))
+    grace.clear()
+    this.#graces.delete(grace)
+  }
+
+  /**
+   * Ends every term and starts none any more. Call it when the member's row says that it is draining. Resolves when all terms are over, or when the
+   * signal aborts. `successorOf` is called as `Move.to` is.
+   */
+  async leave(
+    successorOf: (entity: EntityName, wasInUse: boolean) => MemberId | undefined,
+    signal: AbortSignal,
+    graceMs: number = leaveGraceMs,
+  ): Promise<void> {
+    this.#isLeaving = true
+    const end = (terms: readonly ServedEntity<State>[]): Promise<void> =>
+      this.handOff(
+        terms.map(({ name, isInUse }) => ({ entity: name, to: () => successorOf(name, isInUse) })),
+        { reason: 'drain', graceMs },
+      )
+    // These were handed to this member meanwhile, or their rows could not be written.
+    const endDormant = (): Promise<void> => end([...this.values()].filter(({ phase }) => phase === 'dormant'))
+    const passes = [end([...this.values()]), this.#options.membership.handoffsArrived(signal).then(endDormant)]
+    await withSignal(Promise.all(passes).then(endDormant), signal).catch(() => undefined)
+  }
+
+  /** Stops listening and cancels all timers. */
+  close(): void {
+    for (const unlisten of this.#unlisten) unlisten()
+    for (const grace of this.#graces) grace.clear()
+    this.#idle.clear()
+    this.#starts.clear()
+    this.#finishes.clear()
+  }
+
+  #remove(served: ServedEntity<State>): void {
+    this.#served.delete(served.name)
+    if (this.#options.membership.session === undefined) {
+      if (served.term >= 0n) this.#interrupted.set(served.name, served)
+    } else this.#takeUp(served.name, served)
+    this.#options.ended?.(served)
+  }
+
+  /**
+   * Makes a term for a name that the log gives to this member. After a handoff it starts at once, also after an own one that was aborted. After a loss
+   * or an unanswered claim it stays dormant until somebody asks for it, or its idle time is over.
+   */
+  #takeUp(name: EntityName, former = this.#interrupted.get(name)): void {
+    const { membership, includes } = this.#options
+    const term = this.#served.has(name) || !includes(name) ? undefined : membership.termOf(name)
+    if (term === undefined) return
+    const row = membership.log.view.entities.newest.get(name)?.row
+    const isResumed = former?.term === term
+    const isHandoff = !isResumed && row?.reason !== 'placement'
+    const last = isResumed ? former.last : lastTermIn(row, isHandoff)
+    const handoffReason = isHandoff ? row?.reason : undefined
+    const served = new ServedEntity(this.#keeper, name, { term, last, handoffReason })
+    this.#served.set(name, served)
+    if (this.#isLeaving) return
+    if (isHandoff || (isResumed && former.isHandedOff)) void this.#starts.run(() => served.wake())
+    else this.#idle.add(served)
+  }
+
+  #takeUpAll(): void {
+    const { session, log } = this.#options.membership
+    if (session === undefined) return
+    for (const [name, { row }] of log.view.entities.newest) if (row?.owner?.session === session) this.#takeUp(name)
+    this.#interrupted.clear()
+  }
+
+  #lose(error: CoordinationError): void {
+    for (const served of [...this.#served.values()]) served.lose(error)
+    this.#idle.clear()
+  }
+}
+
+/** Terms that serve nobody end at once. Those with open handles follow, because their grace takes time. */
+function turnOf({ phase, isInUse }: Pick<ServedEntity<unknown>, 'phase' | 'isInUse'>): number {
+  if (phase !== 'serving') return 0
+  return isInUse ? 1 : 2
+}
