@@ -5,6 +5,7 @@ import { withSignal } from '../linked-signal.js'
 import { Entities } from './entities/entities.js'
 import { atSameAddress } from './log/fleet-view.js'
 import type { LogSource } from './log/log-source.js'
+import { LeaveDeadline } from './member/leave-deadline.js'
 import { Member } from './member/member.js'
 import { checkRights } from './member/rights.js'
 import type { FleetSettings } from './options.js'
@@ -25,8 +26,8 @@ export interface Workload {
   readonly longestWait: { readonly entity: string; readonly ms: number } | undefined
   /** Any other reason for an alert. */
   readonly problem?: string | undefined
-  /** Gives everything away. Resolves when the signal aborts at the latest, and never throws. */
-  endAll(signal: AbortSignal): Promise<void>
+  /** Gives everything away; running work has `graceMs` to stop. Resolves when the signal aborts at the latest, and never throws. */
+  endAll(signal: AbortSignal, graceMs: number): Promise<void>
   /** Called when the member has left. */
   close(): void
 }
@@ -46,8 +47,6 @@ interface Entry<State> {
   callers: number
 }
 
-const defaultLeaveMs = 15_000
-
 export class Participation<State> {
   readonly #client: ClientInternals
   readonly #settings: FleetSettings<State>
@@ -55,7 +54,8 @@ export class Participation<State> {
   readonly #closer = (timeoutMs: number | undefined): Promise<void> => this.leave(timeoutMs)
   #entry: Entry<State> | undefined
   #seat: Seat<State> | undefined
-  #leaving: Promise<void> | undefined
+  #leaving: { readonly done: Promise<void>; readonly deadline: LeaveDeadline } | undefined
+  readonly #lingering = new Map<string, Promise<void>>()
 
   constructor(client: ClientInternals, settings: FleetSettings<State>, source: LogSource) {
     this.#client = client
@@ -76,12 +76,14 @@ export class Participation<State> {
   /** Makes this process a member, unless it is one. Placement gives it entities only with `isJoined`. Throws as `Fleet.join`. */
   async enter(signal: AbortSignal | undefined, isJoined = false): Promise<Seat<State>> {
     signal?.throwIfAborted()
-    if (this.#leaving !== undefined) await withSignal(this.#leaving, signal)
+    if (this.#leaving !== undefined) await withSignal(this.#leaving.done, signal)
     this.#entry ??= this.#beginEntry(isJoined)
     const entry = this.#entry
     entry.callers += 1
     try {
-      return await withSignal(entry.seat, signal)
+      const seat = await withSignal(entry.seat, signal)
+      if (seat.member.ended !== undefined) throw seat.member.ended
+      return seat
     } finally {
       entry.callers -= 1
       if (entry.callers === 0 && this.#seat === undefined && this.#entry === entry) void this.leave()
@@ -93,7 +95,7 @@ export class Participation<State> {
     const { fleet, facts } = this.#settings
     const { member } = await this.enter(signal, true)
     if (member.log.view.members.newest.get(member.member)?.row?.isJoined !== true) {
-      await member.tell({ ...facts, isJoined: true }, signal ?? new AbortController().signal)
+      await member.tell({ isJoined: true }, signal)
       signal?.throwIfAborted()
     }
     const twin = facts.address === undefined ? undefined : atSameAddress(member.log.view, member.member)
@@ -102,15 +104,21 @@ export class Participation<State> {
     this.#client.services.diagnostics.warn({ fleet, member: member.member }, message)
   }
 
-  /** Never throws. */
-  leave(timeoutMs: number = defaultLeaveMs): Promise<void> {
-    this.#leaving ??= this.#leave(timeoutMs).finally(() => {
-      this.#client.closers.delete(this.#closer)
-      this.#entry = undefined
-      this.#seat = undefined
-      this.#leaving = undefined
-    })
-    return this.#leaving
+  /** A second call can only shorten the time. Never throws. */
+  leave(timeoutMs?: number): Promise<void> {
+    if (this.#leaving === undefined) {
+      const deadline = new LeaveDeadline(this.#client.services)
+      const done = this.#leave(deadline).finally(() => {
+        deadline.cancel()
+        this.#client.closers.delete(this.#closer)
+        this.#entry = undefined
+        this.#seat = undefined
+        this.#leaving = undefined
+      })
+      this.#leaving = { done, deadline }
+      deadline.limitTo(timeoutMs)
+    } else if (timeoutMs !== undefined) this.#leaving.deadline.limitTo(timeoutMs)
+    return this.#leaving.done
   }
 
   health(): FleetHealth {
@@ -118,10 +126,11 @@ export class Participation<State> {
     const workloads = [...(this.#seat?.workloads ?? [])]
     const [longest] = workloads.flatMap(({ longestWait }) => longestWait ?? []).sort((a, b) => b.ms - a.ms)
     const unservedMs = longest?.ms ?? 0
+    const ended = this.#leaving === undefined ? this.#seat?.member.ended : undefined
     const problem =
       unservedMs > this.#client.services.settings.policy.leaseMs
         ? `'${longest?.entity}' has waited for ${Math.round(unservedMs)} ms to be served`
-        : workloads.find((workload) => workload.problem !== undefined)?.problem
+        : (ended?.message ?? workloads.find((workload) => workload.problem !== undefined)?.problem)
     return { isReady, isHealthy: problem === undefined, unservedMs, ...(problem !== undefined && { problem }) }
   }
 
@@ -143,6 +152,7 @@ export class Participation<State> {
       runtime,
       hooks,
       idleMs,
+      lingering: this.#lingering,
       placement,
       warn: (entity, error, message) => diagnostics.warn({ fleet, entity, err: error }, message),
     })
@@ -150,28 +160,26 @@ export class Participation<State> {
     try {
       await member.joined(signal)
     } catch (error) {
-      await vacate(seat)
+      await vacate(seat, this.#leaving?.deadline.forMembership)
       throw error
     }
     this.#seat = seat
     return seat
   }
 
-  async #leave(timeoutMs: number): Promise<void> {
-    const { fleet, facts } = this.#settings
+  async #leave(deadline: LeaveDeadline): Promise<void> {
+    const { fleet } = this.#settings
     this.#entry?.unwanted.abort(coordinationError('CLOSED', `This process has left the fleet '${fleet}'`, {}))
-    const seat = await this.#entry?.seat.catch(() => undefined)
+    const seat = await this.seated(deadline.forMembership).catch(() => undefined)
     if (seat === undefined) return
-    const timeUp = new AbortController()
-    const timer = this.#client.services.runtime.setTimer(timeoutMs, () => timeUp.abort())
-    await seat.member.tell({ ...facts, isDraining: true }, timeUp.signal)
-    await Promise.all([...seat.workloads].map((workload) => workload.endAll(timeUp.signal)))
-    timer.cancel()
-    await vacate(seat)
+    // The row is queued before those of the entities, so nothing has to wait for it.
+    void seat.member.tell({ isDraining: true })
+    await Promise.all([...seat.workloads].map((workload) => workload.endAll(deadline.forWork, deadline.graceMs)))
+    await vacate(seat, deadline.forMembership)
   }
 }
 
-async function vacate<State>({ member, workloads }: Seat<State>): Promise<void> {
-  await member.leave()
+async function vacate<State>({ member, workloads }: Seat<State>, signal: AbortSignal | undefined): Promise<void> {
+  await member.leave(signal)
   for (const workload of workloads) workload.close()
 }

@@ -8,6 +8,7 @@ import { coordinationError } from '../../errors.js'
 import type { EntityName } from '../../format/fleet/names.js'
 import { parseEntityName } from '../../format/fleet/names.js'
 import type { MemberId } from '../../format/names.js'
+import { withSignal } from '../../linked-signal.js'
 import type { EntityOwner } from '../log/fleet-view.js'
 import type { OwnedEntity } from './handle.js'
 import { IdleList } from './idle-list.js'
@@ -32,6 +33,8 @@ export type Placement = 'count' | 'here'
 export interface EntitiesOptions<State> extends EntityContext<State> {
   readonly placement: Placement
   readonly idleMs: number
+  /** Outlives a membership: the ends of terms whose `start` or `finish` had not settled when this process left. */
+  readonly lingering: Map<string, Promise<void>>
 }
 
 /** Why a caller is sent away. */
@@ -48,10 +51,19 @@ export class Entities<State> {
   readonly #turnedDown: IdleList<EntityName>
 
   constructor(options: EntitiesOptions<State>) {
+    const { hooks, lingering } = options
     this.#options = options
     this.#turnedDown = new IdleList(options.runtime, leftOutMs, () => undefined)
     this.#terms = new ServedEntities({
       ...options,
+      hooks: {
+        ...hooks,
+        start: async (entity, last) => {
+          const earlier = lingering.get(entity.name)
+          if (earlier !== undefined) await withSignal(earlier, entity.signal)
+          return await hooks.start(entity, last)
+        },
+      },
       includes: (name) => !name.startsWith('/'),
       ended: (served) => {
         if (served.isTurnedDown && !served.isLost) this.#turnedDown.add(served.name)
@@ -108,7 +120,7 @@ export class Entities<State> {
   }
 
   /** Hands off the entities in use and releases the others. Resolves when all are over, or when the signal aborts. */
-  async endAll(signal: AbortSignal, graceMs?: number): Promise<void> {
+  async endAll(signal: AbortSignal, graceMs: number): Promise<void> {
     const { membership } = this.#options
     // Moves under way count as done. Otherwise all entities would go to one member.
     const owned = new Map(membership.log.view.owned)
@@ -121,6 +133,14 @@ export class Entities<State> {
   }
 
   close(): void {
+    const { lingering } = this.#options
+    for (const { name, over } of this.#terms.values()) {
+      if (!lingering.has(name))
+        lingering.set(
+          name,
+          over.finally(() => lingering.delete(name)),
+        )
+    }
     this.#terms.close()
     this.#turnedDown.clear()
   }

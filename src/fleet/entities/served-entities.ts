@@ -36,8 +36,6 @@ export interface HandoffOptions {
   readonly graceMs: number
 }
 
-const leaveGraceMs = 5_000
-
 export class ServedEntities<State> {
   readonly #options: ServedEntitiesOptions<State>
   readonly #keeper: TermKeeper<State>
@@ -148,13 +146,13 @@ export class ServedEntities<State> {
   }
 
   /**
-   * Ends every term and starts none any more. Call it when the member's row says that it is draining. Resolves when all terms are over, or when the
+   * Ends every term and starts none any more. Call it after the member has begun to tell that it is draining. Resolves when all terms are over, or when the
    * signal aborts. `successorOf` is called as `Move.to` is.
    */
   async leave(
     successorOf: (entity: EntityName, wasInUse: boolean) => MemberId | undefined,
     signal: AbortSignal,
-    graceMs: number = leaveGraceMs,
+    graceMs: number,
   ): Promise<void> {
     this.#isLeaving = true
     const end = (terms: readonly ServedEntity<State>[]): Promise<void> =>

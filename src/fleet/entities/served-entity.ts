@@ -280,7 +280,7 @@ export class ServedEntity<State> implements HandleTools {
     this.#ownership = new Handle(this, undefined)
     try {
       // The call is deferred, so that the opener that woke the entity waits already and hears of an error.
-      await undefined
+      await Promise.resolve()
       if (!this.isEnding) this.#started = { state: await hooks.start(this.#ownership, last) }
     } catch (error) {
       if (this.#waiters === undefined) this.#warn(error, '`start` failed, so the entity is released')

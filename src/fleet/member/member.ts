@@ -126,6 +126,11 @@ export class Member implements Membership {
     await withSignal(this.#terms.next(), signal)
   }
 
+  /** Why this process is no member any more. */
+  get ended(): CoordinationError | undefined {
+    return this.#isOver ? this.#overError() : undefined
+  }
+
   get session(): bigint | undefined {
     return this.#serving.signal.aborted ? undefined : this.#session
   }
