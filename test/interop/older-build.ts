@@ -40,7 +40,7 @@ export async function buildOlder(commit: string): Promise<void> {
   try {
     await run(
       process.execPath,
-      [projectPath('node_modules', 'typescript', 'bin', 'tsc'), '-p', 'tsconfig.member.json'],
+      [projectPath('node_modules', '@typescript', 'native', 'bin', 'tsc'), '-p', 'tsconfig.member.json'],
       {
         cwd: draft,
       },
