@@ -48,12 +48,6 @@ import type { WonTerm } from './won-term.js'
 /** What `resign` found: `resigned` = the token is dead by this resignation; `already-ended` = the term had ended before it could be. */
 export type ResignOutcome = 'resigned' | 'already-ended'
 
-/** The role and term that guarded records name. */
-interface Stamped {
-  readonly role: Role
-  readonly term: bigint
-}
-
 /** A term that this process leads, until `signal` aborts. */
 export class Leadership implements AsyncDisposable {
   readonly role: Role
@@ -75,7 +69,6 @@ export class Leadership implements AsyncDisposable {
   readonly #transactionSize: TransactionSize
   /** The headers that name this term in each guarded record. */
   readonly #stamp: readonly RecordHeader[]
-  readonly #stamps = new WeakMap<Stamped, readonly RecordHeader[]>()
   /** Behind `signal`: it aborts when the term ends, and before that when the caller of `lead` aborts. */
   readonly #work = new AbortController()
   readonly #over = new AbortController()
@@ -99,7 +92,7 @@ export class Leadership implements AsyncDisposable {
     this.#nextFallback = Math.floor(runtime.random() * 2 ** 16)
     this.#budget = new ByteBudget(settings.maxQueuedBytes)
     this.#transactionSize = new TransactionSize(runtime, won.policy.renewIntervalMs)
-    this.#stamp = this.#stampOf(won)
+    this.#stamp = Object.freeze(settings.stampRecords ? stampHeaders(won) : [])
     this.#lane = new Lane(() => this.#renewals.job())
     this.#clock = new LeaseClock(runtime, won.policy, won.leaseSentAt, {
       renewalDue: () => this.#lane.wake(),
@@ -158,42 +151,20 @@ export class Leadership implements AsyncDisposable {
     options: SendOptions = {},
   ): Promise<readonly RecordPosition[]> {
     return tracedSend(this.#services.diagnostics, this.#state.fields, records, (given) =>
-      this.#send(this.#stamp, given, options),
+      this.sendPrepared(() => this.#prepareCall(given, options)),
     )
   }
 
   /**
-   * @internal As `send`, for records that are stamped with another role and term, such as those of an entity that this member serves. `appended` is
-   * called with the positions before the commit is answered: after a `COMMIT_UNKNOWN` the log tells there what became of the messages.
-   * The stamp is encoded once for each object `stamped`.
+   * @internal As `send`, for a call with any stamp, such as that of an entity that this member serves. `appended` is called with the positions before
+   * the commit is answered: after a `COMMIT_UNKNOWN` the log tells there what became of the messages.
    */
-  sendAs(
-    stamped: Stamped,
-    records: readonly GuardedRecord[],
-    options: SendOptions,
-    appended: (positions: readonly RecordPosition[]) => void,
-  ): Promise<readonly RecordPosition[]> {
-    return this.#send(this.#stampOf(stamped), records, options, appended)
-  }
-
-  #stampOf(stamped: Stamped): readonly RecordHeader[] {
-    const known = this.#stamps.get(stamped)
-    if (known !== undefined) return known
-    const { role, term } = stamped
-    const { stampRecords } = this.#services.settings
-    const stamp = Object.freeze(stampRecords ? stampHeaders({ role, term, token: this.token }) : [])
-    this.#stamps.set(stamped, stamp)
-    return stamp
-  }
-
-  async #send(
-    stamp: readonly RecordHeader[],
-    records: GuardedRecord | readonly GuardedRecord[],
-    options: SendOptions,
+  async sendPrepared(
+    prepare: () => PreparedCall,
     appended?: (positions: readonly RecordPosition[]) => void,
   ): Promise<readonly RecordPosition[]> {
     this.#throwIfClosed('send')
-    const prepared = this.#prepareCall(stamp, records, options)
+    const prepared = prepare()
     // An await costs as much as the rest of a small call.
     if (!this.#budget.tryTake(prepared.bytes)) await this.#budget.take(prepared.bytes, this.#over.signal)
     try {
@@ -394,17 +365,13 @@ export class Leadership implements AsyncDisposable {
     if (this.#resigning !== undefined) throw resignedError(this.#state.details)
   }
 
-  #prepareCall(
-    stamp: readonly RecordHeader[],
-    records: GuardedRecord | readonly GuardedRecord[],
-    options: SendOptions,
-  ): PreparedCall {
-    return prepareCall(records, options, (record) => this.#prepare(stamp, record))
+  #prepareCall(records: GuardedRecord | readonly GuardedRecord[], options: SendOptions): PreparedCall {
+    return prepareCall(records, options, (record) => this.#prepare(record))
   }
 
-  #prepare(stamp: readonly RecordHeader[], record: GuardedRecord): PreparedSend {
+  #prepare(record: GuardedRecord): PreparedSend {
     const { settings, runtime } = this.#services
-    const prepared = prepareSend(record, stamp, runtime)
+    const prepared = prepareSend(record, this.#stamp, runtime)
     if (prepared.topic === settings.topic) {
       throw coordinationError(
         'CONFIG',
@@ -436,7 +403,7 @@ export class Leadership implements AsyncDisposable {
     const run = this.#transactions.run(until, async (transaction, bound) => {
       const scope = new GuardedTransaction(this.role, transaction, bound, {
         trace: (records, send) => tracedSend(diagnostics, { ...this.#state.fields, isInTransact: true }, records, send),
-        prepare: (records, options) => this.#prepareCall(this.#stamp, records, options),
+        prepare: (records, options) => this.#prepareCall(records, options),
         partitionCount: (topic, atLeast) => this.#partitionCount(topic, atLeast),
         fallback: () => this.#nextFallback++,
         compressed: (entries) => this.#transactions.compressed(entries),

@@ -31,7 +31,10 @@ export interface OwnedEntity<State> extends Ownership, AsyncDisposable {
 export interface HandleTools {
   readonly name: string
   readonly term: bigint
-  send(records: readonly GuardedRecord[], options: SendOptions | undefined): Promise<readonly RecordPosition[]>
+  send(
+    records: GuardedRecord | readonly GuardedRecord[],
+    options: SendOptions | undefined,
+  ): Promise<readonly RecordPosition[]>
   renew(): Promise<void>
   remainingMs(): number
   closed(handle: Handle<unknown>): void
@@ -65,7 +68,7 @@ export class Handle<State> implements OwnedEntity<State> {
 
   send(records: GuardedRecord | readonly GuardedRecord[], options?: SendOptions): Promise<readonly RecordPosition[]> {
     if (this.#closed !== undefined) return Promise.reject(this.#errorOf(this.#closed))
-    return this.#tools.send(isList(records) ? records : [records], options)
+    return this.#tools.send(records, options)
   }
 
   async renew(): Promise<void> {
@@ -112,8 +115,4 @@ export class Handle<State> implements OwnedEntity<State> {
     if (typeof reason !== 'string') return reason
     return coordinationError('CLOSED', `The handle on '${this.name}' has ended: ${reason}`, {})
   }
-}
-
-function isList(records: GuardedRecord | readonly GuardedRecord[]): records is readonly GuardedRecord[] {
-  return Array.isArray(records)
 }

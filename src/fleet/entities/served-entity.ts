@@ -244,10 +244,13 @@ export class ServedEntity<State> implements HandleTools {
     for (const handle of [this.#ownership, this.#finishing, ...(this.#handles?.keys() ?? [])]) handle?.end(error)
   }
 
-  async send(records: readonly GuardedRecord[], options: SendOptions = {}): Promise<readonly RecordPosition[]> {
+  async send(
+    records: GuardedRecord | readonly GuardedRecord[],
+    options: SendOptions = {},
+  ): Promise<readonly RecordPosition[]> {
     this.#sends += 1
     try {
-      return await this.#keeper.membership.send(records, options, { entity: this.name, term: this.#term })
+      return await this.#keeper.membership.send(records, options, this)
     } finally {
       this.#sends -= 1
       if (this.#sends === 0) this.#quiet?.resolve()

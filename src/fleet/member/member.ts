@@ -18,7 +18,7 @@ import type { EntityReason, EntityRow } from '../../format/fleet/entity.js'
 import type { FleetKey } from '../../format/fleet/key.js'
 import type { MemberRow } from '../../format/fleet/member.js'
 import type { EntityName, FleetName } from '../../format/fleet/names.js'
-import { entityRole, memberRole } from '../../format/fleet/names.js'
+import { memberRole } from '../../format/fleet/names.js'
 import type { MemberId } from '../../format/names.js'
 import { withSignal } from '../../linked-signal.js'
 import type { Timer } from '../../runtime.js'
@@ -30,6 +30,7 @@ import { sessionOf } from '../log/fleet-view.js'
 import { Burials } from './burials.js'
 import type { RowCommit } from './entity-changes.js'
 import { EntityChanges } from './entity-changes.js'
+import { EntityRecords } from './entity-records.js'
 import type { Claimed, EntityTerm, MemberFacts, Membership, MembershipListener } from './membership.js'
 import { RoleTerms } from './role-terms.js'
 import type { RowWriter } from './rows.js'
@@ -85,6 +86,7 @@ export class Member implements Membership {
     })
     this.#sends = new Sends({
       terms: this.#terms,
+      records: new EntityRecords(client.services, fleet),
       outcomeOf: (record) =>
         outcomeOf(client.services.transactions, record, {
           deadline: runtime.monotonicNow() + settings.policy.leaseMs,
@@ -182,13 +184,12 @@ export class Member implements Membership {
     return this.#burials.isExpired(member)
   }
 
-  async send(
-    records: readonly GuardedRecord[],
+  send(
+    records: GuardedRecord | readonly GuardedRecord[],
     options: SendOptions,
-    { entity, term }: EntityTerm,
+    term: EntityTerm,
   ): Promise<readonly RecordPosition[]> {
-    const { signal } = this.#serving
-    return await this.#sends.send({ records, options, stamp: { role: entityRole(this.fleet, entity), term }, signal })
+    return this.#sends.send(records, options, term, this.#serving.signal)
   }
 
   async renew(): Promise<void> {

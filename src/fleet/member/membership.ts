@@ -13,9 +13,9 @@ import type { EntityOwner } from '../log/fleet-view.js'
 /** The fields of its row that a member chooses. */
 export type MemberFacts = Omit<MemberRow, 'session' | 'isGone'>
 
-/** The term of an entity that a record is written in. */
+/** The term of an entity that a record is written in. Pass the same object for each send, so that its stamp is encoded once. */
 export interface EntityTerm {
-  readonly entity: EntityName
+  readonly name: EntityName
   readonly term: bigint
 }
 
@@ -68,7 +68,11 @@ export interface Membership {
    *
    * @throws as `Leadership.send`; why the session ended.
    */
-  send(records: readonly GuardedRecord[], options: SendOptions, term: EntityTerm): Promise<readonly RecordPosition[]>
+  send(
+    records: GuardedRecord | readonly GuardedRecord[],
+    options: SendOptions,
+    term: EntityTerm,
+  ): Promise<readonly RecordPosition[]>
   /** Resolves if the broker accepted the member's token after this call. Throws as `send`. */
   renew(): Promise<void>
   /** Whether the lease of another member has run out, as far as this one has seen. It may still be served by nobody else. */

@@ -10,6 +10,7 @@ import type { Leadership } from '../../client/term/leadership.js'
 import { isPermanent } from '../../client/term-errors.js'
 import { isCoordinationError } from '../../errors.js'
 import type { Role } from '../../format/names.js'
+import type { FencingToken } from '../../format/token.js'
 import { whenAborted } from '../../linked-signal.js'
 
 export interface TermUser {
@@ -35,6 +36,7 @@ export class RoleTerms {
   readonly #stopping = new AbortController()
   readonly #settled: Promise<void>
   #leadership: Leadership | undefined
+  #lastToken: FencingToken | undefined
   #waiters: Waiter[] = []
 
   constructor(client: ClientInternals, role: Role, user: TermUser) {
@@ -47,6 +49,11 @@ export class RoleTerms {
   /** The running term; undefined between two terms. */
   get leadership(): Leadership | undefined {
     return this.#leadership
+  }
+
+  /** The token of the running term, or of the one before. */
+  get lastToken(): FencingToken | undefined {
+    return this.#lastToken
   }
 
   /** Resolves with the running term, or with the next one. Rejects with the reason once the role is not led any more. */
@@ -96,6 +103,7 @@ export class RoleTerms {
     }
     if (signal.aborted) return
     this.#leadership = leadership
+    this.#lastToken = leadership.token
     const ended = new Promise<void>((resolve) =>
       whenAborted(signal, () => {
         this.#leadership = undefined

@@ -6,32 +6,27 @@
  */
 import type { Leadership } from '../../client/term/leadership.js'
 import type { GuardedRecord, RecordPosition } from '../../client/write/records.js'
-import type { SendOptions } from '../../client/write/send-call.js'
+import type { PreparedCall, SendOptions } from '../../client/write/send-call.js'
 import type { AppendedRecord, Outcome } from '../../cluster/outcome.js'
 import type { Deferred } from '../../cluster/schedule.js'
 import { deferred } from '../../cluster/schedule.js'
 import { isCoordinationError } from '../../errors.js'
-import type { Role } from '../../format/names.js'
+import type { EntityRecords } from './entity-records.js'
+import { restamped } from './entity-records.js'
+import type { EntityTerm } from './membership.js'
 import type { RoleTerms } from './role-terms.js'
 
 export interface SendsOptions {
-  readonly terms: Pick<RoleTerms, 'leadership' | 'next'>
+  readonly terms: Pick<RoleTerms, 'leadership' | 'lastToken' | 'next'>
+  readonly records: EntityRecords
   /** Reads in the log what became of a record. */
   readonly outcomeOf: (record: AppendedRecord) => Promise<Outcome>
 }
 
-/** What one call writes. */
-export interface Write {
-  readonly records: readonly GuardedRecord[]
-  readonly options: SendOptions
-  /** The entity, as the records name it. */
-  readonly stamp: { readonly role: Role; readonly term: bigint }
-  /** Aborts when others may serve the entity. Nothing is written after that. */
-  readonly signal: AbortSignal
-}
-
 interface Call {
-  readonly write: Write
+  readonly prepared: PreparedCall
+  readonly term: EntityTerm
+  readonly signal: AbortSignal
   /** Rises with each call. */
   readonly number: number
   readonly resolve: (positions: readonly RecordPosition[]) => void
@@ -59,19 +54,29 @@ export class Sends {
     this.#options = options
   }
 
-  /** @throws as `Leadership.send`; the signal's reason */
-  send(write: Write): Promise<readonly RecordPosition[]> {
+  /** `signal` aborts when others may serve the entity. @throws as `Leadership.send`; the signal's reason */
+  send(
+    given: GuardedRecord | readonly GuardedRecord[],
+    options: SendOptions,
+    term: EntityTerm,
+    signal: AbortSignal,
+  ): Promise<readonly RecordPosition[]> {
     return new Promise((resolve, reject) => {
-      const call = { write, number: this.#calls++, resolve, reject, appended: [], doubt: undefined }
-      const { leadership } = this.#options.terms
+      const { records, terms } = this.#options
+      const { leadership, lastToken } = terms
+      signal.throwIfAborted()
+      if (lastToken === undefined) throw new Error(`'${term.name}' sends before its member has joined`)
+      const prepared = records.prepare(given, options, records.stampOf(term, lastToken))
+      const call = { prepared, term, signal, number: this.#calls++, resolve, reject, appended: [], doubt: undefined }
       const isInOrder = !this.#isResuming && (leadership === this.#leadership || this.#underWay === 0)
-      if (leadership !== undefined && isInOrder && !write.signal.aborted) this.#write(leadership, call)
+      if (leadership !== undefined && isInOrder) this.#write(leadership, call, prepared)
       else this.#hold(call)
     })
   }
 
   /** Rejects the calls that wait for a term and whose signal has aborted. */
   dropAborted(): void {
+    this.#options.records.forgetStamps()
     for (const call of this.#waiting.splice(0)) this.#hold(call)
   }
 
@@ -82,28 +87,29 @@ export class Sends {
     await this.#settled.promise
   }
 
-  #write(leadership: Leadership, call: Call): void {
-    const { stamp, records, options } = call.write
+  #write(leadership: Leadership, call: Call, prepared: PreparedCall): void {
     const noteAppended = (positions: readonly RecordPosition[]): void => {
       call.appended = positions
     }
     this.#leadership = leadership
     this.#underWay += 1
-    leadership.sendAs(stamp, records, options, noteAppended).then(
-      (positions) => {
-        call.resolve(positions)
-        this.#noteSettled()
-      },
-      (error: unknown) => {
-        if (leadership.ended === undefined) call.reject(call.doubt ?? error)
-        else if (isCoordinationError(error, 'COMMIT_UNKNOWN')) {
-          call.doubt = error
-          this.#inDoubt.push(call)
-          void this.#resume()
-        } else this.#hold(call)
-        this.#noteSettled()
-      },
-    )
+    leadership
+      .sendPrepared(() => prepared, noteAppended)
+      .then(
+        (positions) => {
+          call.resolve(positions)
+          this.#noteSettled()
+        },
+        (error: unknown) => {
+          if (leadership.ended === undefined) call.reject(call.doubt ?? error)
+          else if (isCoordinationError(error, 'COMMIT_UNKNOWN')) {
+            call.doubt = error
+            this.#inDoubt.push(call)
+            void this.#resume()
+          } else this.#hold(call)
+          this.#noteSettled()
+        },
+      )
   }
 
   #noteSettled(): void {
@@ -114,7 +120,7 @@ export class Sends {
   }
 
   #hold(call: Call): void {
-    const { signal } = call.write
+    const { signal } = call
     if (signal.aborted) {
       call.reject(call.doubt ?? signal.reason)
       return
@@ -130,7 +136,10 @@ export class Sends {
     if (this.#leadership !== undefined) await this.#inquire(this.#leadership, this.#inDoubt.splice(0))
     try {
       const leadership = await this.#options.terms.next()
-      for (const call of this.#waiting.splice(0).sort((a, b) => a.number - b.number)) this.#write(leadership, call)
+      for (const call of this.#waiting.splice(0).sort((a, b) => a.number - b.number)) {
+        const stamp = this.#options.records.stampOf(call.term, leadership.token)
+        this.#write(leadership, call, restamped(call.prepared, stamp))
+      }
     } catch (error) {
       for (const { reject, doubt } of this.#waiting.splice(0)) reject(doubt ?? error)
     }

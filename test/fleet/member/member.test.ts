@@ -99,7 +99,7 @@ describe('a session', () => {
 })
 
 describe('a write whose commit nobody answers', () => {
-  const stamp = { entity: acme, term: 7n }
+  const stamp = { name: acme, term: 7n }
   const record = (value: string) => [{ topic: 'orders', messages: [{ value }] }]
   const written = () => cluster.committed('orders').map(({ value }) => String(value))
   /** The first EndTxn meets the fault, and the repeated one an answer that tells nothing. */

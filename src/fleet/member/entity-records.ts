@@ -1,0 +1,99 @@
+/** Checks, copies and stamps the records of an entity's `send`. A call may be written much later, when the caller has changed its objects. */
+import type { Services } from '../../client/services.js'
+import type { GuardedRecord } from '../../client/write/records.js'
+import { prepareSend } from '../../client/write/records.js'
+import type { PreparedCall, SendOptions } from '../../client/write/send-call.js'
+import { prepareCall } from '../../client/write/send-call.js'
+import type { RecordHeader } from '../../cluster/connection.js'
+import { coordinationError } from '../../errors.js'
+import type { FleetName } from '../../format/fleet/names.js'
+import { entityRole } from '../../format/fleet/names.js'
+import { fleetTopic } from '../../format/fleet/topic.js'
+import { stampHeaders } from '../../format/stamp.js'
+import type { FencingToken } from '../../format/token.js'
+import type { Timer } from '../../runtime.js'
+import type { EntityTerm } from './membership.js'
+
+type Stamp = readonly RecordHeader[]
+
+const noStamp: Stamp = Object.freeze([])
+/** A stamp costs more to encode than a small record, and more memory than the rest of an idle entity. So stamps are kept, but not for long. */
+const stampLifeMs = 10_000
+
+export class EntityRecords {
+  readonly #services: Services
+  readonly #fleet: FleetName
+  readonly #checkedTopics = new Set<string>()
+  readonly #stamps = new Map<EntityTerm, Stamp>()
+  #stampedToken: FencingToken | undefined
+  #stampsEnd: Timer | undefined
+
+  constructor(services: Services, fleet: FleetName) {
+    this.#services = services
+    this.#fleet = fleet
+  }
+
+  /** @throws `CONFIG` naming the field and its value. */
+  prepare(records: GuardedRecord | readonly GuardedRecord[], options: SendOptions, stamp: Stamp): PreparedCall {
+    return prepareCall(records, options, (record) => {
+      const prepared = prepareSend(record, stamp, this.#services.runtime)
+      if (!this.#checkedTopics.has(prepared.topic)) this.#checkTopic(prepared.topic)
+      return prepared
+    })
+  }
+
+  stampOf(term: EntityTerm, token: FencingToken): Stamp {
+    const { settings, runtime } = this.#services
+    if (!settings.stampRecords) return noStamp
+    if (token !== this.#stampedToken) {
+      this.forgetStamps()
+      this.#stampedToken = token
+      this.#stampsEnd = runtime.setTimer(stampLifeMs, () => this.forgetStamps())
+    }
+    const known = this.#stamps.get(term)
+    if (known !== undefined) return known
+    const stamp = Object.freeze(stampHeaders({ role: entityRole(this.#fleet, term.name), term: term.term, token }))
+    this.#stamps.set(term, stamp)
+    return stamp
+  }
+
+  forgetStamps(): void {
+    this.#stampsEnd?.cancel()
+    this.#stampedToken = undefined
+    this.#stamps.clear()
+  }
+
+  #checkTopic(topic: string): void {
+    const { settings } = this.#services
+    if (topic === settings.topic || topic === fleetTopic(settings.topic)) {
+      const message = `topic '${topic}' is a coordination topic; guarded records go elsewhere`
+      throw coordinationError('CONFIG', message, { option: 'topic' })
+    }
+    this.#checkedTopics.add(topic)
+    void this.#warnOfOneReplica(topic)
+  }
+
+  async #warnOfOneReplica(topic: string): Promise<void> {
+    const { metadata, runtime, settings, diagnostics } = this.#services
+    const deadline = runtime.monotonicNow() + settings.requestTimeoutMs
+    const look = await metadata.look(topic, { deadline }).catch(() => undefined)
+    if (look?.kind !== 'found') this.#checkedTopics.delete(topic)
+    else if (look.topic.partitions.some(({ replicas }) => replicas.length === 1)) {
+      const message = `Topic '${topic}' has one replica. While its broker is away, all entities of a member that wrote to it can stand still; give it 3 replicas, or write to it from another fleet`
+      diagnostics.warn({ fleet: this.#fleet, topic }, message)
+    }
+  }
+}
+
+/** The call with another stamp in place of the last headers of each record. */
+export function restamped(call: PreparedCall, stamp: Stamp): PreparedCall {
+  if (stamp.length === 0) return call
+  const sends = call.sends.map((send) => ({
+    ...send,
+    messages: send.messages.map(({ partition, record }) => ({
+      partition,
+      record: { ...record, headers: [...record.headers.slice(0, -stamp.length), ...stamp] },
+    })),
+  }))
+  return { ...call, sends }
+}
