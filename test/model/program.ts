@@ -5,11 +5,12 @@
  * A patch begins with a sentence on the fault and the scenario that finds it. One that does not apply any more is an error: mend the patch with
  * the source.
  */
-import { execFile, execFileSync } from 'node:child_process'
+import { execFile } from 'node:child_process'
 import { cpSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import { ModuleKind, ScriptTarget, transpileModule } from 'typescript'
+import { applyPatch } from '../support/patches.js'
 import { projectPath } from '../support/project-root.js'
 import type { Form } from './scenarios.js'
 
@@ -32,7 +33,6 @@ const parts = [
   ...['src/errors.ts', 'src/election', 'src/format', 'src/cluster/markers.ts'],
   ...['src/fleet/claims/judge.ts', 'src/fleet/log/fleet-view.ts', 'test/model'],
 ]
-const longestPatchMs = 60_000
 /** Above what its searches allow themselves. */
 const longestRunMs = 14_400_000
 
@@ -58,11 +58,7 @@ export async function runProgram(
       mkdirSync(dirname(join(folder, part)), { recursive: true })
       cpSync(projectPath(part), join(folder, part), { recursive: true })
     }
-    // Git takes the folder for no repository's, whatever lies above it.
-    if (patch !== undefined) {
-      const env = { ...process.env, GIT_DIR: '/dev/null', GIT_CEILING_DIRECTORIES: dirname(folder) }
-      execFileSync('git', ['apply', '--whitespace=nowarn', patch], { cwd: folder, env, timeout: longestPatchMs })
-    }
+    if (patch !== undefined) applyPatch(patch, folder)
     compile(folder)
     const program = join(folder, 'test', 'model', 'main.js')
     const memory = form === 'long' ? ['--max-old-space-size=8192'] : []

@@ -2,10 +2,11 @@
  * The simulation as one program, of the sources as they are or with a patch: a program of its own runs faster than under the test runner,
  * and mutants need one each.
  */
-import { execFileSync, spawn } from 'node:child_process'
+import { spawn } from 'node:child_process'
 import { cpSync, mkdirSync, readdirSync, readFileSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { build } from 'vite'
+import { applyPatch } from '../support/patches.js'
 import { projectPath, projectRoot } from '../support/project-root.js'
 
 /** The known faults, by name. */
@@ -63,11 +64,7 @@ export async function bundleSimulation(name: string, patch?: string): Promise<st
   if (patch !== undefined) {
     patched = join(directory, 'src')
     cpSync(sources, patched, { recursive: true })
-    // Where it stands within a repository, git would take paths for the repository's.
-    execFileSync('git', ['apply', '--whitespace=nowarn', patch], {
-      cwd: directory,
-      env: { ...process.env, GIT_CEILING_DIRECTORIES: join(directory, '..'), GIT_DIR: '/dev/null' },
-    })
+    applyPatch(patch, directory)
   }
   await build({
     root: projectRoot,
