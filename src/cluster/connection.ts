@@ -387,6 +387,8 @@ export interface ApiTable {
     request: {
       readonly api: 'ListTransactions'
       readonly states: readonly string[]
+      /** Default: of all producers. */
+      readonly producerIds?: readonly bigint[]
       /** Only those begun longer ago than this, by the broker's clock. */
       readonly longerThanMs: number
     }

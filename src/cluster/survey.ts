@@ -1,5 +1,5 @@
 /**
- * Single questions to a cluster, for `verify`. Each returns an answer or the reason why there is none.
+ * Single questions to a cluster, for checks. Each returns an answer or the reason why there is none.
  *
  * A missing permission, a silent broker or an old one is such a reason and never an exception, so that the other questions go on. Nothing
  * in the cluster is changed, and no answer is judged here.
@@ -14,6 +14,7 @@ import type {
   ApiRequest,
   ApiResponse,
   ClusterConnection,
+  MetadataTopic,
   Node,
   TransactionDescription,
 } from './connection.js'
@@ -46,6 +47,9 @@ export interface SurveyDependencies {
   readonly runtime: Runtime
   readonly requestTimeoutMs: number
 }
+
+/** Kafka's numbers of the operations that matter here. */
+export const operations = { all: 2, read: 3, write: 4, describe: 8, describeConfigs: 10 } as const
 
 const mostAttempts = 6
 /** More ids in one request would delay other requests on the channel. */
@@ -113,6 +117,18 @@ export class Survey {
       await this.#ask(node, request, ({ errorCode }) => errorCode, attempted, bound),
       ({ transactions }) => transactions.map(({ transactionalId }) => transactionalId),
     )
+  }
+
+  /** Asks all coordinators. They leave out the ids that this principal may not describe. */
+  async transactionalIdOf(producerId: bigint, bound: Bound): Promise<string | undefined> {
+    const metadata = await this.metadata([], bound)
+    if (metadata.kind !== 'answered') return undefined
+    const attempted = { operation: 'Describe', resource: `the transactions of producer ${producerId}` }
+    const request = { api: 'ListTransactions', states: [], producerIds: [producerId], longerThanMs: -1 } as const
+    const answers = await Promise.all(
+      metadata.value.brokers.map((node) => this.#ask(node, request, ({ errorCode }) => errorCode, attempted, bound)),
+    )
+    return answers.flatMap((asked) => (asked.kind === 'answered' ? asked.value.transactions : []))[0]?.transactionalId
   }
 
   /** The producers of each partition that the broker leads. */
@@ -252,6 +268,22 @@ export class Survey {
     }
     return last
   }
+}
+
+export function mayRead({ authorizedOperations }: MetadataTopic): boolean {
+  return authorizedOperations === undefined || (authorizedOperations & (1 << operations.read)) !== 0
+}
+
+export function byLeader(
+  partitions: MetadataTopic['partitions'],
+  brokers: readonly Node[],
+): ReadonlyMap<Node, readonly number[]> {
+  const led = new Map<Node, number[]>()
+  for (const { partition, leaderId } of partitions) {
+    const leader = brokers.find(({ id }) => id === leaderId)
+    if (leader !== undefined) led.set(leader, [...(led.get(leader) ?? []), partition])
+  }
+  return led
 }
 
 function mapAnswer<T, U>(asked: Asked<T>, convert: (value: T) => U): Asked<U> {

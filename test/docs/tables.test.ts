@@ -96,6 +96,7 @@ const verifyCodes: Record<VerifyCode, true> = {
   'epoch-near-exhaustion': true,
   'id-near-expiry': true,
   'short-lease': true,
+  'member-address': true,
   'not-checked': true,
 }
 

@@ -12,6 +12,7 @@ import type {
   TransactionDescription,
 } from '../../cluster/connection.js'
 import type { Asked } from '../../cluster/survey.js'
+import { operations } from '../../cluster/survey.js'
 import { isBeingFinished } from '../../election/look.js'
 import { fleetPartitions } from '../../format/fleet/topic.js'
 import type { Judgement, VerifySeverity } from './finding.js'
@@ -53,9 +54,6 @@ export interface TopicWanted {
 export const timeoutSlackMs = 30_000
 const defaultLongestTransactionMs = 900_000
 const largestBatchBytes = 950_000
-
-/** Kafka's numbers of the operations that matter here. */
-export const operations = { all: 2, read: 3, write: 4, describe: 8, describeConfigs: 10 } as const
 
 export function judgeBrokers(
   brokers: readonly BrokerFacts[],

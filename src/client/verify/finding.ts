@@ -27,6 +27,7 @@ export type VerifyCode =
   | 'epoch-near-exhaustion'
   | 'id-near-expiry'
   | 'short-lease'
+  | 'member-address'
   | 'not-checked'
 
 /**
@@ -75,6 +76,7 @@ const whys: Readonly<Record<VerifyCode, string>> = {
   'epoch-near-exhaustion': 'tokens soon begin anew under another producer id',
   'id-near-expiry': 'the coordinator will forget the id, and tokens begin anew',
   'short-lease': 'a crash of the coordinating broker lasts longer than that',
+  'member-address': 'requests for its entities reach another process, or none',
   'not-checked': 'what is there may be as wanted or not',
 }
 

@@ -1,18 +1,19 @@
 /**
- * Checks a cluster: asks each broker for its versions, settings and transactions, reads the coordination topic, and has the findings judged by
- * `cluster-findings.ts` and `log-findings.ts`.
+ * Checks a cluster: asks each broker for its versions, settings and transactions, reads the coordination topic and that of fleets, and has the
+ * `*-findings.ts` files judge them.
  *
  * A question without an answer becomes a finding. It must not change anything. It reads the topic by itself and not through the client's log,
  * which refuses a topic with wrong settings.
  */
 import type { ApiResponse, MetadataTopic, Node, TransactionDescription } from '../../cluster/connection.js'
 import { dispositionOf, kafkaErrorName, refusalError } from '../../cluster/error-table.js'
+import type { SettledRecord } from '../../cluster/markers.js'
 import type { PartitionScan } from '../../cluster/scan.js'
 import { scanPartition } from '../../cluster/scan.js'
 import type { Bound } from '../../cluster/schedule.js'
 import { pause } from '../../cluster/schedule.js'
 import type { Asked } from '../../cluster/survey.js'
-import { Survey } from '../../cluster/survey.js'
+import { byLeader, mayRead, Survey } from '../../cluster/survey.js'
 import { isBeingFinished } from '../../election/look.js'
 import { coordinationError } from '../../errors.js'
 import { fleetTopic } from '../../format/fleet/topic.js'
@@ -30,12 +31,12 @@ import {
   judgeTransactionLog,
   judgeTransactions,
   numberOf,
-  operations,
 } from './cluster-findings.js'
 import type { Judgement, VerifyFinding } from './finding.js'
 import { notChecked, orderedFindings } from './finding.js'
 import type { RoleLook } from './log-findings.js'
 import { LogReading } from './log-findings.js'
+import { MemberAddresses } from './member-findings.js'
 
 const transactionLog = '__transaction_state'
 /** Roles mostly share their permissions, and to ask for those of one takes a request. */
@@ -75,6 +76,7 @@ export async function verifyCluster(services: Services, bound: Bound): Promise<r
   const roles = await roleFacts(services, survey, log, facts, within(0.9))
   const own = new Set<string>(log.reading.roles)
   const hanging = await hangingTransactions(services, survey, unfinished.ids, own, within(0.9))
+  const addresses = await memberAddresses(services, topicIn(metadata.value, fleets), brokers, within(0.9))
   return orderedFindings([
     ...judgeBrokers(facts, sentVersions, settings.policy.transactionTimeoutMs),
     ...judgeTopic(topicCheck, {
@@ -89,6 +91,7 @@ export async function verifyCluster(services: Services, bound: Bound): Promise<r
     ...producers,
     ...hanging,
     ...roles,
+    ...addresses,
   ])
 }
 
@@ -142,48 +145,51 @@ interface Log {
 }
 
 async function readLog(
-  { connection, runtime, settings }: Services,
+  services: Services,
   topic: Asked<MetadataTopic>,
   brokers: readonly Node[],
   bound: Bound,
 ): Promise<Log> {
-  const { requestTimeoutMs } = settings
-  const partitions = topic.kind === 'answered' && mayRead(topic.value) ? topic.value.partitions : []
-  const reading = new LogReading(Math.max(1, partitions.length))
+  if (topic.kind !== 'answered' || !mayRead(topic.value)) return { reading: new LogReading(1), scans: [] }
+  const reading = new LogReading(Math.max(1, topic.value.partitions.length))
+  return { reading, scans: await scanTopic(services, topic.value, brokers, reading.take.bind(reading), bound) }
+}
+
+async function memberAddresses(
+  services: Services,
+  asked: Asked<MetadataTopic>,
+  brokers: readonly Node[],
+  bound: Bound,
+): Promise<readonly Judgement[]> {
+  if (asked.kind !== 'answered' || !mayRead(asked.value)) return []
+  const { topic } = asked.value
+  const addresses = new MemberAddresses()
+  const scans = await scanTopic(services, asked.value, brokers, (_, records) => addresses.take(records), bound)
+  // A part of a log names members that have left since.
+  const reason = scans.find(({ problem }) => problem !== undefined)?.problem
+  if (reason === undefined) return addresses.findings(topic)
+  return [notChecked('the addresses of members', { kind: 'unanswered', reason }, { topic })]
+}
+
+async function scanTopic(
+  { transactions }: Services,
+  { topic, partitions }: MetadataTopic,
+  brokers: readonly Node[],
+  take: (partition: number, records: readonly SettledRecord[], settledBelow: bigint) => void,
+  bound: Bound,
+): Promise<readonly PartitionScan[]> {
   const scans = await Promise.all(
-    [...byLeader(partitions, brokers)].flatMap(async ([leader, those]) => {
+    [...byLeader(partitions, brokers)].map(async ([leader, those]) => {
       const done: PartitionScan[] = []
       // One after the other, because the roles that this client leads use the same socket.
       for (const partition of those) {
-        const place = { topic: settings.topic, partition, leader }
-        const scan = await scanPartition(
-          { connection, runtime, requestTimeoutMs },
-          place,
-          (records, settledBelow) => reading.take(partition, records, settledBelow),
-          bound,
-        )
-        done.push(scan)
+        const place = { topic, partition, leader }
+        done.push(await scanPartition(transactions, place, (...read) => take(partition, ...read), bound))
       }
       return done
     }),
   )
-  return { reading, scans: scans.flat() }
-}
-
-function mayRead({ authorizedOperations }: MetadataTopic): boolean {
-  return authorizedOperations === undefined || (authorizedOperations & (1 << operations.read)) !== 0
-}
-
-function byLeader(
-  partitions: MetadataTopic['partitions'],
-  brokers: readonly Node[],
-): ReadonlyMap<Node, readonly number[]> {
-  const led = new Map<Node, number[]>()
-  for (const { partition, leaderId } of partitions) {
-    const leader = brokers.find(({ id }) => id === leaderId)
-    if (leader !== undefined) led.set(leader, [...(led.get(leader) ?? []), partition])
-  }
-  return led
+  return scans.flat()
 }
 
 /** Open transactions on the topic that no coordinator will end. */

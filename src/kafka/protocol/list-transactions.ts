@@ -1,4 +1,4 @@
-/** ListTransactions 1: what a broker coordinates, by state and age (KIP-664, KIP-994). */
+/** ListTransactions 1: what a broker coordinates, by state, producer and age (KIP-664, KIP-994). */
 import type { Codec } from './codec.js'
 
 export const listTransactions: Codec<'ListTransactions'> = {
@@ -6,9 +6,9 @@ export const listTransactions: Codec<'ListTransactions'> = {
   apiKey: 66,
   version: 1,
   responseHeaderVersion: 1,
-  encodeRequest: (writer, { states, longerThanMs }) => {
+  encodeRequest: (writer, { states, producerIds = [], longerThanMs }) => {
     writer.compactArray(states, (_, state) => writer.compactString(state))
-    writer.compactArray([], () => {}) // No producer ids: of all.
+    writer.compactArray(producerIds, (_, producerId) => writer.int64(producerId))
     writer.int64(BigInt(longerThanMs)).noTaggedFields()
   },
   decodeResponse: (reader) => {

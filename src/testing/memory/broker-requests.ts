@@ -98,7 +98,7 @@ export class BrokerRequests {
     DescribeTransactions: (nodeId, { transactionalIds }) => ({
       transactions: transactionalIds.map((id) => this.#parts.coordinators.describe(nodeId, id)),
     }),
-    ListTransactions: (nodeId, { states, longerThanMs }) => this.#parts.coordinators.list(nodeId, states, longerThanMs),
+    ListTransactions: (nodeId, request) => this.#parts.coordinators.list(nodeId, request),
     DescribeAcls: () => ({
       errorCode: code.securityDisabled,
       errorMessage: 'No Authorizer is configured.',

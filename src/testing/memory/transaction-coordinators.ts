@@ -194,12 +194,16 @@ export class TransactionCoordinators {
     }
   }
 
-  /** The transactions that the broker coordinates, filtered by state and by how long they have been open. */
-  list(nodeId: number, states: readonly string[], longerThanMs: number): ServedResponse<'ListTransactions'> {
+  /** The transactions that the broker coordinates, filtered by state, by producer and by how long they have been open. */
+  list(
+    nodeId: number,
+    { states, producerIds = [], longerThanMs }: ServedRequest<'ListTransactions'>,
+  ): ServedResponse<'ListTransactions'> {
     const nowMs = this.#wallNow()
     const transactions = [...this.#entries.values()]
       .filter(({ transactionalId }) => this.refusal(nodeId, transactionalId) === code.none)
       .filter(({ state }) => states.length === 0 || states.includes(state.state))
+      .filter(({ state }) => producerIds.length === 0 || producerIds.includes(state.producerId))
       .filter(({ state }) => longerThanMs < 0 || (state.startedAtMs >= 0 && nowMs - state.startedAtMs > longerThanMs))
       .map(({ transactionalId, state }) => ({ transactionalId, producerId: state.producerId, state: state.state }))
     return { errorCode: code.none, transactions }

@@ -202,7 +202,7 @@ export const transactionCases: readonly ContractCase[] = [
     },
   },
   {
-    name: 'lists the transactions of the states that are asked for, and of those that are old enough',
+    name: 'lists the transactions of the states and producers that are asked for, and of those that are old enough',
     body: async (client) => {
       const [open, ended, topic] = [freshName('id'), freshName('id'), await client.topic()]
       const pair = await client.minted(open)
@@ -210,10 +210,16 @@ export const transactionCases: readonly ContractCase[] = [
       const other = await client.minted(ended)
       await client.begin(ended, other, topic)
       await client.ended(ended, other, true)
-      const list = async (id: string, states: readonly string[], longerThanMs: number): Promise<unknown> => {
+      const list = async (
+        id: string,
+        states: readonly string[],
+        longerThanMs: number,
+        producerIds: readonly bigint[] = [],
+      ): Promise<unknown> => {
         const answer = await client.send(await client.coordinator(id), {
           api: 'ListTransactions',
           states,
+          producerIds,
           longerThanMs,
         })
         expect(answer.errorCode).toBe(0)
@@ -223,6 +229,8 @@ export const transactionCases: readonly ContractCase[] = [
       expect(await list(open, [], -1)).toEqual([ongoing])
       expect(await list(open, ['Ongoing', 'Empty'], -1)).toEqual([ongoing])
       expect(await list(open, ['CompleteCommit'], -1)).toEqual([])
+      expect(await list(open, [], -1, [pair.producerId])).toEqual([ongoing])
+      expect(await list(open, [], -1, [other.producerId])).toEqual([])
       expect(await list(open, [], 3_600_000)).toEqual([])
       expect(await list(ended, ['CompleteCommit'], -1)).toEqual([
         { transactionalId: ended, producerId: other.producerId, state: 'CompleteCommit' },
