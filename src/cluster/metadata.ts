@@ -70,6 +70,11 @@ export class Metadata {
     this.#runtime = runtime
   }
 
+  /** The topics that this client has asked for and found. */
+  get topics(): readonly string[] {
+    return [...this.#topics.keys()]
+  }
+
   /** The leader of a partition: known, or asked for once. Undefined when it has none, or does not exist. */
   async leaderOf(topic: string, partition: number, options: RequestOptions): Promise<PartitionLeader | undefined> {
     const known = this.#topics.get(topic)?.leaders.get(partition)

@@ -114,7 +114,12 @@ export function untilVacant({ runtime, settings }: Services): Bound {
 }
 
 /** Leaves the role vacant, also where no lease was left: a mint without a record after it would make the next challenger wait. */
-async function vacateDeposed(services: Services, log: CoordinationLog, role: Role, pair: ProducerPair): Promise<void> {
+export async function vacateDeposed(
+  services: Services,
+  log: CoordinationLog,
+  role: Role,
+  pair: ProducerPair,
+): Promise<void> {
   const bound = untilVacant(services)
   log.nameProducer(role, pair.producerId)
   await log.readToEnd(role, bound)

@@ -31,6 +31,7 @@ import { Burials } from './burials.js'
 import type { RowCommit } from './entity-changes.js'
 import { EntityChanges } from './entity-changes.js'
 import { EntityRecords } from './entity-records.js'
+import { HangingTransactions } from './hanging-transactions.js'
 import type { Claimed, EntityTerm, MemberFacts, Membership, MembershipListener } from './membership.js'
 import { RoleTerms } from './role-terms.js'
 import type { RowWriter } from './rows.js'
@@ -54,6 +55,7 @@ export class Member implements Membership {
   readonly #claims: Claims<EntityName, EntityOwner>
   readonly #changes: EntityChanges
   readonly #burials: Burials
+  readonly #hanging: HangingTransactions
   readonly #listeners = new Set<MembershipListener>()
   readonly #unlisten: () => void
   #facts: MemberFacts
@@ -105,6 +107,7 @@ export class Member implements Membership {
       rows: this.#rows,
       commit: (rows) => this.#inSession((leadership) => this.#commit(leadership, rows)),
     })
+    this.#hanging = new HangingTransactions(client.services, log)
     this.#burials = new Burials({
       services: client.services,
       log,
@@ -304,6 +307,7 @@ export class Member implements Membership {
   #end(reason: unknown): void {
     this.#isOver = true
     this.#unlisten()
+    this.#hanging.stop()
     void this.#burials.stop()
     if (isCoordinationError(reason)) this.#lastEnd = reason
     this.#lose(this.#overError())

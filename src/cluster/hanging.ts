@@ -1,0 +1,94 @@
+/**
+ * Finds and aborts hanging transactions: open in a partition, but over for their coordinator. Committed readers stop in front of one for good.
+ *
+ * Kafka 4.3 and 4.4 leave one behind in a partition that has no leader when its marker is due.
+ */
+import type { ProducerPair } from './mint.js'
+import type { Bound } from './schedule.js'
+import type { Survey } from './survey.js'
+import { byLeader, mayRead } from './survey.js'
+import type { TransactionDependencies } from './transaction.js'
+import { producerEpoch, Transaction } from './transaction.js'
+
+/** A transaction without a marker, as the leader of a partition knows it. */
+export interface OpenTransaction {
+  readonly topic: string
+  readonly partition: number
+  readonly producerId: bigint
+  readonly firstOffset: bigint
+  /** Milliseconds since 1970, by the timestamps of its last batch. */
+  readonly lastTimestamp: bigint
+}
+
+/** The open transactions, by a key that names partition and first offset. Topics that may not be read and silent brokers are left out. */
+export async function openTransactionsIn(
+  survey: Survey,
+  topics: readonly string[],
+  bound: Bound,
+): Promise<ReadonlyMap<string, OpenTransaction>> {
+  const open = new Map<string, OpenTransaction>()
+  const metadata = await survey.metadata(topics, bound)
+  if (metadata.kind !== 'answered') return open
+  // One topic after the other, because guarded writes use the same sockets.
+  for (const { topic, partitions } of metadata.value.topics.filter(mayRead)) {
+    const leaders = [...byLeader(partitions, metadata.value.brokers)]
+    const answers = await Promise.all(leaders.map(([leader, led]) => survey.producers(leader, topic, led, bound)))
+    for (const [partition, producers] of answers.flatMap((one) => (one.kind === 'answered' ? [...one.value] : []))) {
+      for (const { producerId, transactionStart: firstOffset, lastTimestamp } of producers) {
+        if (firstOffset < 0n) continue
+        open.set(keyOf({ topic, partition, firstOffset }), { topic, partition, producerId, firstOffset, lastTimestamp })
+      }
+    }
+  }
+  return open
+}
+
+/**
+ * Undefined if the coordinator will still end the transaction, or has ended it. The id is undefined if no broker names it to this principal; the
+ * transaction may then just be a long one.
+ */
+export async function asHanging(
+  survey: Survey,
+  open: OpenTransaction,
+  bound: Bound,
+): Promise<{ readonly transactionalId: string | undefined } | undefined> {
+  const transactionalId = await survey.transactionalIdOf(open.producerId, bound)
+  if (transactionalId !== undefined) {
+    const described = (await survey.transactions([transactionalId], bound)).get(transactionalId)
+    if (described?.kind !== 'answered') return undefined
+    const { topics } = described.value
+    if (topics.some(({ topic, partitions }) => topic === open.topic && partitions.includes(open.partition))) {
+      return undefined
+    }
+  }
+  // The marker may have come just before the coordinator answered.
+  const stillOpen = await openTransactionsIn(survey, [open.topic], bound)
+  return stillOpen.has(keyOf(open)) ? { transactionalId } : undefined
+}
+
+/**
+ * Aborts an empty transaction under a freshly minted pair. Its markers abort whatever the producer id has left open in the partitions. A commit would
+ * free readers too, but might show them a part of an aborted transaction.
+ *
+ * @throws TransactionFailure
+ */
+export async function abortHanging(
+  dependencies: TransactionDependencies,
+  transactionalId: string,
+  pair: ProducerPair,
+  partitions: readonly Pick<OpenTransaction, 'topic' | 'partition'>[],
+  bound: Bound,
+): Promise<void> {
+  const transaction = new Transaction(dependencies, producerEpoch(transactionalId, pair))
+  const entries = partitions.map(({ topic, partition }) => ({ topic, partition, records: [] }))
+  await transaction.send(entries, bound)
+  await transaction.end(false, bound)
+}
+
+function keyOf({
+  topic,
+  partition,
+  firstOffset,
+}: Pick<OpenTransaction, 'topic' | 'partition' | 'firstOffset'>): string {
+  return `${topic}-${partition}@${firstOffset}`
+}

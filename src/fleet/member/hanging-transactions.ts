@@ -1,0 +1,100 @@
+/**
+ * Frees committed readers from hanging transactions of the fleet's members, and reports those of anybody else.
+ *
+ * The next leader of a role ends such a transaction by its first write, because it has the same transactional id. The next owner of an entity has
+ * another id. So members look for them, in the topics that their clients use.
+ */
+import { mintUntilAnswered, untilVacant, vacateDeposed } from '../../client/operate/depose.js'
+import type { Services } from '../../client/services.js'
+import type { OpenTransaction } from '../../cluster/hanging.js'
+import { abortHanging, asHanging, openTransactionsIn } from '../../cluster/hanging.js'
+import type { Bound } from '../../cluster/schedule.js'
+import { Survey } from '../../cluster/survey.js'
+import type { Role } from '../../format/names.js'
+import { parseRole } from '../../format/names.js'
+import { sleep, wallNow } from '../../runtime.js'
+import type { FleetLog } from '../log/fleet-log.js'
+
+/** Each answer lists all producers, so members of a larger fleet look less often: after one lease more for each so many members. */
+const membersPerLease = 16
+
+/** Watches until `stop` is called. */
+export class HangingTransactions {
+  readonly #services: Services
+  readonly #log: FleetLog
+  readonly #survey: Survey
+  readonly #stopping = new AbortController()
+  readonly #reported = new Set<string>()
+  #openBefore: ReadonlyMap<string, OpenTransaction> = new Map()
+
+  constructor(services: Services, log: FleetLog) {
+    this.#services = services
+    this.#log = log
+    this.#survey = new Survey(services.transactions)
+    void this.#watch()
+  }
+
+  stop(): void {
+    this.#stopping.abort()
+  }
+
+  async #watch(): Promise<void> {
+    const { runtime, settings, diagnostics } = this.#services
+    const { signal } = this.#stopping
+    while (!signal.aborted) {
+      const { fleet, members } = this.#log.view
+      try {
+        await sleep(runtime, settings.policy.leaseMs * (1 + Math.floor(members.newest.size / membersPerLease)), signal)
+        await this.#look()
+      } catch (error) {
+        if (signal.aborted) return
+        diagnostics.warn({ fleet, err: error }, 'A hanging transaction could not be aborted; trying again')
+      }
+    }
+  }
+
+  async #look(): Promise<void> {
+    const open = await openTransactionsIn(this.#survey, this.#services.metadata.topics, this.#bound())
+    const old = [...open].filter(([key]) => this.#openBefore.has(key))
+    this.#openBefore = open
+    for (const key of this.#reported) if (!open.has(key)) this.#reported.delete(key)
+    const own = new Map<string, OpenTransaction[]>()
+    for (const [key, transaction] of old) {
+      const hanging = await asHanging(this.#survey, transaction, this.#bound())
+      const id = hanging?.transactionalId
+      if (id?.startsWith(`${this.#log.view.fleet}/`) === true) own.set(id, [...(own.get(id) ?? []), transaction])
+      else if (hanging !== undefined && !this.#reported.has(key)) {
+        this.#reported.add(key)
+        this.#warn(transaction, id, 'holds committed readers back; if it stays, use `kafka-transactions.sh abort`')
+      }
+    }
+    for (const [id, transactions] of own) await this.#abort(parseRole(id), transactions)
+  }
+
+  /** A member that lives loses a term of its role by this, and keeps its session. */
+  async #abort(role: Role, transactions: readonly OpenTransaction[]): Promise<void> {
+    const services = this.#services
+    const coordination = await services.log(this.#bound())
+    const pair = await mintUntilAnswered(services, role, this.#bound())
+    if (pair === undefined) return
+    await abortHanging(services.transactions, role, pair, transactions, untilVacant(services))
+    for (const one of transactions) this.#warn(one, role, 'was aborted, because Kafka had left it without a marker')
+    await vacateDeposed(services, coordination, role, pair)
+  }
+
+  #warn(transaction: OpenTransaction, transactionalId: string | undefined, fate: string): void {
+    const { diagnostics, runtime } = this.#services
+    const { topic, partition, producerId, firstOffset, lastTimestamp } = transaction
+    const ageMs = Number(wallNow(runtime) - lastTimestamp)
+    const owner = transactionalId === undefined ? `producer ${producerId}` : `'${transactionalId}'`
+    diagnostics.warn(
+      { fleet: this.#log.view.fleet, topic, partition, offset: String(firstOffset), transactionalId, ageMs },
+      `The transaction of ${owner} at offset ${firstOffset} of ${topic}-${partition} ${fate}`,
+    )
+  }
+
+  #bound(): Bound {
+    const { runtime, settings } = this.#services
+    return { deadline: runtime.monotonicNow() + 2 * settings.requestTimeoutMs, signal: this.#stopping.signal }
+  }
+}

@@ -1,0 +1,28 @@
+/** Members on the stage in memory whose networks can be cut and whose warnings are kept. Each owns the entity of its own name. */
+import type { OwnedEntity } from '../../../src/fleet/index.js'
+import { Fleet } from '../../../src/fleet/index.js'
+import { CoordinationClient } from '../../../src/index.js'
+import type { MemoryLink } from '../../../src/testing/memory/connection.js'
+import { clock, cluster } from '../memory-stage.js'
+
+export const leaseMs = 6_000
+
+export interface Watched {
+  readonly fleet: Fleet
+  readonly link: MemoryLink
+  readonly entity: OwnedEntity<undefined>
+  readonly warnings: readonly object[]
+}
+
+export async function joinWatched(memberId: string): Promise<Watched> {
+  const link = cluster.link()
+  const warnings: object[] = []
+  const warn = (fields: object, message: string): void => void warnings.push({ ...fields, message })
+  const logger = { debug: () => undefined, info: () => undefined, warn, error: warn }
+  const client = new CoordinationClient({ kafka: link, runtime: clock, memberId, leaseMs, logger })
+  const fleet = new Fleet({ client, name: 'tenants', placement: 'here' })
+  await clock.settle(fleet.join())
+  const entity = await clock.settle(fleet.open(memberId))
+  warnings.length = 0
+  return { fleet, link, entity, warnings }
+}
