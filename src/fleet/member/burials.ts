@@ -9,6 +9,7 @@ import { mintUntilAnswered, untilVacant } from '../../client/operate/depose.js'
 import type { Services } from '../../client/services.js'
 import type { Leadership } from '../../client/term/leadership.js'
 import { vacate } from '../../client/vacate.js'
+import { abortHanging } from '../../cluster/hanging.js'
 import { lookAtAll } from '../../cluster/looks.js'
 import type { Bound } from '../../cluster/schedule.js'
 import { expiryOf } from '../../election/lease-entry.js'
@@ -20,7 +21,7 @@ import { parseRole } from '../../format/names.js'
 import type { Timer } from '../../runtime.js'
 import type { FleetLog } from '../log/fleet-log.js'
 import { sessionOf } from '../log/fleet-view.js'
-import { buryingOrder, isOutage } from './burying-order.js'
+import { buryingOrder, lastOutage } from './burying-order.js'
 import type { RowWriter } from './rows.js'
 
 export interface BurialsOptions {
@@ -46,11 +47,12 @@ export class Burials {
   readonly #options: BurialsOptions
   readonly #absences = new Map<MemberId, Absence>()
   readonly #underWay = new Map<MemberId, Promise<void>>()
+  readonly #stopping = new AbortController()
   #timer: Timer | undefined
-  #isStopped = false
   /** A renewal that began after this monotonic instant proves that Kafka and the network are well, and that the others had time to renew. */
   #trustedFrom = Number.NEGATIVE_INFINITY
-  #recentlyExpired = 0
+  /** Monotonic instant at which this member's last confirmed renewal began. */
+  #confirmedAt: number | undefined
 
   constructor(options: BurialsOptions) {
     this.#options = options
@@ -59,35 +61,40 @@ export class Burials {
 
   /** Whether the member's lease has run out. */
   isExpired(member: MemberId): boolean {
+    const { services, log } = this.#options
     const absence = this.#absences.get(member)
-    return absence !== undefined && absence.since <= this.#options.services.runtime.monotonicNow()
+    if (absence === undefined || absence.session !== sessionOf(log.view, member)) return false
+    return absence.since <= services.runtime.monotonicNow()
   }
 
-  /** Resolves when no burial is under way. */
+  /** Resolves when no burial is under way. Only those that have minted are completed. */
   async stop(): Promise<void> {
-    this.#isStopped = true
+    this.#stopping.abort()
     this.#timer?.cancel()
     await Promise.all(this.#underWay.values())
   }
 
   async #watch(): Promise<void> {
-    const { diagnostics, runtime } = this.#options.services
+    const { runtime } = this.#options.services
     let pauseMs = longestPauseMs
     try {
       pauseMs = await this.#look()
     } catch (error) {
-      diagnostics.warn({ err: error }, 'Dead members of the fleet could not be looked for; trying again')
+      this.#warn({ err: error }, 'Dead members of the fleet could not be looked for; trying again')
     }
-    if (!this.#isStopped) this.#timer = runtime.setTimer(pauseMs, () => void this.#watch())
+    if (!this.#stopping.signal.aborted) this.#timer = runtime.setTimer(pauseMs, () => void this.#watch())
   }
 
   /** Buries whom this member has to bury now. Resolves with the time after which to look again, in ms. */
   async #look(): Promise<number> {
     const { services, log, member } = this.#options
     const { runtime, settings } = services
-    const { leaseMs, renewIntervalMs, staggerMs } = settings.policy
-    const peers = [...log.view.members.newest.keys()].filter((peer) => peer !== member)
-    const bound = { deadline: runtime.monotonicNow() + settings.requestTimeoutMs }
+    const { leaseMs, staggerMs } = settings.policy
+    this.#noteOwnState()
+    const peers = [...log.view.members.newest.keys()].filter(
+      (peer) => peer !== member && sessionOf(log.view, peer) !== undefined,
+    )
+    const bound = { deadline: runtime.monotonicNow() + settings.requestTimeoutMs, signal: this.#stopping.signal }
     const coordination = await services.log(bound)
     const unread = peers
       .map((peer) => memberRole(log.view.fleet, peer))
@@ -102,16 +109,13 @@ export class Burials {
       const expiry = this.#noteAbsence(coordination, peer, now)
       if (expiry !== undefined && expiry > now) next = Math.min(next, expiry)
     }
-    for (const peer of this.#absences.keys()) if (!log.view.members.newest.has(peer)) this.#absences.delete(peer)
+    for (const peer of this.#absences.keys()) if (sessionOf(log.view, peer) === undefined) this.#absences.delete(peer)
 
     const absent = [...this.#absences].filter(([, { since }]) => now >= since)
-    const recently = absent.filter(([, { since }]) => now - since < leaseMs).length
-    const isOutageNew = recently > this.#recentlyExpired && isOutage(recently, peers.length)
-    const troubleAt = isOutageNew ? now : services.failures.lastAt
-    if (troubleAt !== undefined) this.#trustedFrom = Math.max(this.#trustedFrom, troubleAt + renewIntervalMs)
-    this.#recentlyExpired = recently
+    const expiries = absent.map(([, { since }]) => since)
+    this.#noteTrouble(lastOutage(expiries, peers.length, leaseMs))
     const own = this.#options.leadership()
-    const mayJudge = own !== undefined && now - own.health.confirmedMsAgo >= this.#trustedFrom
+    const mayJudge = this.#mayJudge()
     if (this.#trustedFrom > now) next = Math.min(next, this.#trustedFrom)
     else if (absent.length > 0 && own !== undefined && !mayJudge) {
       // The next renewal may be due much later. The others may have renewed meanwhile too, so all of them are looked at again.
@@ -120,11 +124,33 @@ export class Burials {
     }
     const living = [member, ...peers.filter((peer) => !this.#absences.has(peer))]
     for (const [peer, { session, since }] of absent) {
-      const dueAt = since + buryingOrder(living, peer, session).indexOf(member) * staggerMs
+      const rank = buryingOrder(living, peer, session).indexOf(member)
+      const dueAt = Math.max(since, this.#trustedFrom) + rank * staggerMs
       if (dueAt > now) next = Math.min(next, dueAt)
       else if (mayJudge && !this.#underWay.has(peer)) this.#bury(coordination, peer, session)
     }
     return Math.max(next - now, 1)
+  }
+
+  #mayJudge(): boolean {
+    this.#noteOwnState()
+    return this.#options.leadership() !== undefined && (this.#confirmedAt ?? 0) >= this.#trustedFrom
+  }
+
+  /** Brokers that answer with errors cause no failure of a request, so an overdue renewal counts as trouble too. */
+  #noteOwnState(): void {
+    const { runtime, settings, failures } = this.#options.services
+    const { leaseMs, renewIntervalMs } = settings.policy
+    const now = runtime.monotonicNow()
+    const own = this.#options.leadership()
+    if (own !== undefined) this.#confirmedAt = now - own.health.confirmedMsAgo
+    const isOverdue = now - (this.#confirmedAt ?? now) > (renewIntervalMs + leaseMs) / 2
+    this.#noteTrouble(isOverdue ? now : failures.lastAt)
+  }
+
+  #noteTrouble(at: number | undefined): void {
+    const { renewIntervalMs } = this.#options.services.settings.policy
+    if (at !== undefined) this.#trustedFrom = Math.max(this.#trustedFrom, at + renewIntervalMs)
   }
 
   /** A lease under a producer id that is new to its role counts only once a look names that id (I7). */
@@ -162,11 +188,9 @@ export class Burials {
   }
 
   #bury(coordination: CoordinationLog, peer: MemberId, session: bigint): void {
-    const { diagnostics } = this.#options.services
-    const fields = { fleet: this.#options.log.view.fleet, member: peer }
     const burial = this.#takeDown(coordination, peer, session)
       .catch((error: unknown) =>
-        diagnostics.warn({ ...fields, err: error }, 'A dead member could not be buried; trying again'),
+        this.#warn({ member: peer, err: error }, 'A dead member could not be buried; trying again'),
       )
       .finally(() => this.#underWay.delete(peer))
     this.#underWay.set(peer, burial)
@@ -176,28 +200,33 @@ export class Burials {
     const { services, log, rows } = this.#options
     const role = memberRole(log.view.fleet, peer)
     const { runtime, settings } = services
-    const patience = { deadline: runtime.monotonicNow() + 2 * settings.requestTimeoutMs }
+    const patience = { deadline: runtime.monotonicNow() + 2 * settings.requestTimeoutMs, signal: this.#stopping.signal }
+    const isDead = (): boolean => {
+      this.#noteAbsence(coordination, peer, runtime.monotonicNow())
+      return sessionOf(log.view, peer) === session && this.isExpired(peer) && this.#mayJudge()
+    }
     // This process may have stood still, or read late: the other one may have renewed, or others may have buried it. Then a mint would depose the living.
     await Promise.all([coordination.readToEnd(role, patience), log.readToEnd(patience)])
-    const since = this.#noteAbsence(coordination, peer, runtime.monotonicNow())
-    if (since === undefined || since > runtime.monotonicNow() || sessionOf(log.view, peer) !== session) return
+    if (!isDead()) return
     const pair = await mintUntilAnswered(services, role, patience)
     // Somebody else minted meanwhile: another burier, or the member itself, which lives.
     if (pair === undefined) return
     const bound = untilVacant(services)
     coordination.nameProducer(role, pair.producerId)
     await Promise.all([coordination.readToEnd(role, bound), log.readToEnd(bound)])
-    // A session that began meanwhile is left alone. Its process lost its token to this mint, and leads at once when the role is vacant.
-    const isSame = sessionOf(log.view, peer) === session
+    // Rows that are open after a mint hang. The commit of the tombstone would commit them too, so the next attempt buries.
+    if ([...log.openRows()].some(({ producerId }) => producerId === pair.producerId)) {
+      await abortHanging(services.transactions, role, pair, [log], bound)
+      return
+    }
+    // The mint may have taken long. A member that has renewed or joined again meanwhile keeps its row, and leads at once when the role is vacant.
     const tombstone = { topic: log.topic, partition: log.partition, records: [rows.member(peer, undefined)] }
-    await vacate(
-      services,
-      coordination,
-      role,
-      pair,
-      { incarnation: undefined, member: peer },
-      bound,
-      isSame ? [tombstone] : [],
-    )
+    const more = isDead() ? [tombstone] : []
+    await vacate(services, coordination, role, pair, { incarnation: undefined, member: peer }, bound, more)
+  }
+
+  #warn(fields: object, message: string): void {
+    const { services, log } = this.#options
+    if (!this.#stopping.signal.aborted) services.diagnostics.warn({ fleet: log.view.fleet, ...fields }, message)
   }
 }

@@ -14,7 +14,12 @@ export function buryingOrder(members: readonly MemberId[], dead: MemberId, sessi
     .map(({ member }) => member)
 }
 
-/** Whether so many leases that ran out together point to Kafka or the network, and not to dead members. */
-export function isOutage(expired: number, others: number): boolean {
-  return expired >= 2 && expired >= others / 2
+/**
+ * The last instant at which so many leases had run out within one lease that Kafka or the network is the likelier cause: at least two, and half of the
+ * other members. Undefined if there is none.
+ */
+export function lastOutage(expiries: readonly number[], others: number, leaseMs: number): number | undefined {
+  const many = Math.max(2, Math.ceil(others / 2))
+  const newestFirst = expiries.toSorted((a, b) => b - a)
+  return newestFirst.find((last, index) => last - (newestFirst[index + many - 1] ?? Number.NEGATIVE_INFINITY) < leaseMs)
 }
