@@ -6,8 +6,7 @@
  * looks at nothing but headers. It does no I/O and has no clock.
  */
 import { utf8, utf8Text } from '../format/bytes.js'
-import { type Header, roleHeader, termHeader, tokenHeader } from '../format/headers.js'
-import type { Role } from '../format/names.js'
+import { decodeTerm, type Header, roleHeader, termHeader, tokenHeader } from '../format/headers.js'
 import { readStamp } from '../format/stamp.js'
 import { badValueError } from './config-errors.js'
 
@@ -31,11 +30,14 @@ export type ConsumedHeaders =
  */
 export type Admission = 'admitted' | 'stale' | 'unstamped'
 
+/** The greatest term of each role, as decimal text. */
+export type SavedTerms = Readonly<Record<string, string>>
+
 /**
  * Drops what an older term of a role sent.
  *
- * One guard per place at which records have their effect (a device, a table), fed in the order of arrival. It starts empty: the
- * first record of a role is admitted whatever its term, so a target that outlives the process keeps the term itself.
+ * One guard per place at which records have their effect (a device, a table), fed in the order of arrival. An empty guard admits the
+ * first record of a role whatever its term, so a target that outlives the process saves its guard before each effect.
  *
  * What it does not do: a stamp is a claim. Whoever may WRITE to the consumed topic can forge one, and a single forged term of
  * 2^62 makes every true record of that role `stale` from then on; a forged role name costs memory, since one term is
@@ -50,7 +52,23 @@ export type Admission = 'admitted' | 'stale' | 'unstamped'
  * })
  */
 export class StaleTermGuard {
-  readonly #greatestTerms: Map<Role, bigint> = new Map()
+  readonly #greatestTerms: Map<string, bigint> = new Map()
+
+  /**
+   * Starts empty, or with what `toJSON` gave.
+   *
+   * @throws `CONFIG` for anything else: a guard that dropped a damaged entry would admit old terms.
+   */
+  constructor(saved: SavedTerms = {}) {
+    if (Object.prototype.toString.call(saved) !== '[object Object]' || saved instanceof StaleTermGuard) {
+      throw badValueError('saved', saved, 'the object that toJSON() of a guard gave')
+    }
+    for (const [role, text] of Object.entries(saved)) {
+      const term = termOf(text)
+      if (term === undefined) throw badValueError(`saved[${JSON.stringify(role)}]`, text, 'a term as decimal text')
+      this.#greatestTerms.set(role, term)
+    }
+  }
 
   /**
    * Judges one record by its headers and remembers its term. No headers are no stamp.
@@ -59,12 +77,35 @@ export class StaleTermGuard {
    */
   admit(headers: ConsumedHeaders | null | undefined): Admission {
     const stamp = readStamp(stampPairs(headers))
-    if (stamp === undefined) return 'unstamped'
-    const greatest = this.#greatestTerms.get(stamp.role)
-    if (greatest !== undefined && stamp.term < greatest) return 'stale'
-    this.#greatestTerms.set(stamp.role, stamp.term)
+    return stamp === undefined ? 'unstamped' : this.#admit(stamp.role, stamp.term)
+  }
+
+  /**
+   * As `admit`, for a term that came another way, such as in an HTTP header. Anything but a whole number from 0 or its decimal text is `unstamped`.
+   *
+   * @throws `CONFIG` for a role that is no text.
+   */
+  admitTerm(role: string, term: unknown): Admission {
+    if (typeof role !== 'string') throw badValueError('role', role, 'the name of a role or an entity')
+    const given = termOf(term)
+    return given === undefined ? 'unstamped' : this.#admit(role, given)
+  }
+
+  /** The state to save. */
+  toJSON(): SavedTerms {
+    return Object.fromEntries([...this.#greatestTerms].map(([role, term]) => [role, term.toString()]))
+  }
+
+  #admit(role: string, term: bigint): Admission {
+    if (term < (this.#greatestTerms.get(role) ?? term)) return 'stale'
+    this.#greatestTerms.set(role, term)
     return 'admitted'
   }
+}
+
+function termOf(value: unknown): bigint | undefined {
+  const isExact = typeof value === 'string' || typeof value === 'bigint' || Number.isSafeInteger(value)
+  return isExact ? decodeTerm(utf8(String(value))) : undefined
 }
 
 const stampNames: ReadonlySet<string> = new Set([roleHeader, termHeader, tokenHeader])

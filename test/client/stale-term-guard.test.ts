@@ -169,3 +169,38 @@ function mapValues<T, U>(record: Record<string, T>, map: (value: T) => U): Recor
 function nested(depth: number): string[] {
   return JSON.parse('['.repeat(depth) + ']'.repeat(depth))
 }
+
+describe('a saved guard', () => {
+  it('judges as one that never stopped', () => {
+    const stamp = fc.tuple(fc.constantFrom('pump', '__proto__', 'toJSON', 'tenants/é'), fc.bigInt(0n, 2n ** 63n - 1n))
+    fc.assert(
+      fc.property(fc.array(stamp), (stamps) => {
+        const running = new StaleTermGuard()
+        let saved = '{}'
+        for (const [role, term] of stamps) {
+          const restored = new StaleTermGuard(JSON.parse(saved))
+          expect(restored.admit(pairs(role, term))).toBe(running.admit(pairs(role, term)))
+          saved = JSON.stringify(restored)
+        }
+      }),
+    )
+  })
+
+  const damaged = [null, '{}', [], new Map(), Promise.resolve({}), new StaleTermGuard(), { a: '' }, { a: 2 ** 53 }]
+  it.each(damaged.map((saved) => [saved]))('is not restored from %o', (saved) => {
+    expect(() => new StaleTermGuard(saved as never)).toThrow(expect.objectContaining({ code: 'CONFIG' }))
+  })
+})
+
+describe('a term without a record', () => {
+  it('is compared as a number with the terms of records', () => {
+    const guard = new StaleTermGuard()
+    guard.admit(pairs('pump', 10n))
+    expect(['9', 10, 11n].map((term) => guard.admitTerm('pump', term))).toEqual(['stale', 'admitted', 'admitted'])
+    expect(guard.toJSON()).toEqual({ pump: '11' })
+  })
+
+  it.each([undefined, '', '-1', '1e3', '7, 8', 1.5, 2n ** 63n])('is unstamped as %o', (term) => {
+    expect(new StaleTermGuard().admitTerm('pump', term)).toBe('unstamped')
+  })
+})
