@@ -59,6 +59,18 @@ export interface ErrorDetails {
   }
   /** An operator has barred this member id for good: start the process under another one. */
   DECOMMISSIONED: { readonly fleet: string; readonly member: string }
+  /** A value or a record does not fit its schema: fix the value, or set the record aside. */
+  SCHEMA: {
+    readonly subject?: string
+    readonly schemaId?: number
+    /** The field, such as `customer.address.zip`. */
+    readonly path?: string
+    readonly topic?: string
+    readonly partition?: number
+    readonly offset?: string
+  }
+  /** The schema registry gave no schema: do not skip the record. `status` is that of HTTP, if the registry answered. */
+  REGISTRY: { readonly url: string; readonly retriable: boolean; readonly status?: number }
   /** Bytes outside the frozen format. */
   FORMAT: { readonly part: string; readonly offset: number }
   /** A bad option, name, relation or record field, found before any I/O: fix the call. */

@@ -62,6 +62,8 @@ const codeOfError: { readonly [Code in ErrorCode]: number } = {
   REFUSED: exitCodes.refused,
   DECOMMISSIONED: exitCodes.refused,
   NOT_OWNER: exitCodes.failed,
+  SCHEMA: exitCodes.failed,
+  REGISTRY: exitCodes.failed,
   FORMAT: exitCodes.failed,
   CONFIG: exitCodes.usage,
   TOPIC: exitCodes.unfit,

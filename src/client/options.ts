@@ -325,14 +325,14 @@ function loggerOf(logger: Logger | undefined): Logger | undefined {
   return logger
 }
 
-function checkNames(owner: string, options: unknown, known: ReadonlySet<string>): void {
+export function checkNames(owner: string, options: unknown, known: ReadonlySet<string>): void {
   if (typeof options !== 'object' || options === null) throw badValueError('options', options, `an object of ${owner}`)
   for (const name of Object.keys(options)) {
     if (!known.has(name)) throw unknownNameError(name, `the options of ${owner}`, known)
   }
 }
 
-function checkSignal(signal: unknown): void {
+export function checkSignal(signal: unknown): void {
   if (signal === undefined) return
   // Not by `instanceof`: a signal may come from another realm or a polyfill.
   if (typeof signal !== 'object' || signal === null || !('throwIfAborted' in signal)) {
@@ -340,7 +340,7 @@ function checkSignal(signal: unknown): void {
   }
 }
 
-function checkTimeout(timeoutMs: unknown): void {
+export function checkTimeout(timeoutMs: unknown): void {
   if (timeoutMs === undefined) return
   if (typeof timeoutMs !== 'number' || !Number.isFinite(timeoutMs) || timeoutMs <= 0) {
     throw badValueError('timeoutMs', timeoutMs, 'a positive number of milliseconds')

@@ -43,6 +43,14 @@ export function isCalledWithin(owner: object): boolean {
   return false
 }
 
+/** Whether the running code was called from a callback of any instance of `kind` that has not ended. */
+export function isCalledWithinAny(kind: new (...given: never[]) => object): boolean {
+  for (let tracked = callbacks.getStore(); tracked !== undefined; tracked = tracked.outer) {
+    if (tracked.owner instanceof kind && tracked.isOpen) return true
+  }
+  return false
+}
+
 /** The innermost callback that has not ended. Ended ones are left out, so that callbacks which start each other make no endless chain. */
 function innermostOpen(): CallbackFrame | undefined {
   let innermost = callbacks.getStore()

@@ -86,6 +86,8 @@ const permanent: Readonly<Record<ErrorCode, boolean>> = {
   REFUSED: false,
   DECOMMISSIONED: false,
   NOT_OWNER: false,
+  SCHEMA: false,
+  REGISTRY: false,
   FORMAT: false,
   CONFIG: true,
   TOPIC: true,

@@ -66,7 +66,8 @@ export function kafkaAvailability(environment: NodeJS.ProcessEnv = process.env):
   }
 }
 
-function javaVersion(environment: NodeJS.ProcessEnv): number | undefined {
+/** The major version of the `java` that the environment names. */
+export function javaVersion(environment: NodeJS.ProcessEnv): number | undefined {
   const java = findProgram('java', environment)
   if (java === undefined) return undefined
   const said = spawnSync(java, ['-version'], { encoding: 'utf8' })

@@ -21,9 +21,10 @@ export interface ServerKind {
   readonly readyLine: RegExp
   /** Ends it at once. */
   readonly endSignal: NodeJS.Signals
+  readonly refusesRoot?: boolean
 }
 
-const readyMs = 60_000
+const readyMs = 300_000
 
 export const etcd: ServerKind = {
   name: 'etcd',
@@ -97,9 +98,9 @@ export const postgresql: ServerKind = {
   readyLine: /ready to accept connections/,
   // After SIGKILL its shared memory would stay.
   endSignal: 'SIGQUIT',
+  refusesRoot: true,
 }
 
-/** PostgreSQL refuses to run as root. */
 function unprivileged(): { readonly uid?: number; readonly gid?: number } {
   const nobody = 65_534
   return process.getuid?.() === 0 ? { uid: nobody, gid: nobody } : {}
@@ -113,6 +114,7 @@ export function missingServer({ name, debianPackage, find }: ServerKind): string
 export interface Server {
   /** `host:port`. */
   readonly address: string
+  signal(signal: NodeJS.Signals): void
   stop(): Promise<void>
 }
 
@@ -124,7 +126,7 @@ export async function startServer(kind: ServerKind): Promise<Server> {
   const folder = mkdtempSync(join(tmpdir(), 'mandate-server-'))
   const removeFolder = (): void => rmSync(folder, { recursive: true, force: true, maxRetries: 10 })
   process.once('exit', removeFolder)
-  const user = unprivileged()
+  const user = kind.refusesRoot === true ? unprivileged() : {}
   if (user.uid !== undefined && user.gid !== undefined) chownSync(folder, user.uid, user.gid)
   const server = spawn(program, kind.prepare(port, folder, program), { cwd: folder, stdio: 'pipe', ...user })
   const ended = once(server, 'exit')
@@ -133,6 +135,7 @@ export async function startServer(kind: ServerKind): Promise<Server> {
   await untilReady(server, kind)
   return {
     address: `127.0.0.1:${port}`,
+    signal: (signal) => void server.kill(signal),
     async stop() {
       end()
       await ended

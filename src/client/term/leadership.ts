@@ -6,6 +6,7 @@
  */
 // For the declarations of users whose `lib` does not name it.
 /// <reference lib="esnext.disposable" preserve="true" />
+
 import type { RecordHeader } from '../../cluster/connection.js'
 import type { ProducerPair } from '../../cluster/mint.js'
 import type { Bound } from '../../cluster/schedule.js'
@@ -24,6 +25,7 @@ import type { Services } from '../services.js'
 import { resignedError } from '../term-errors.js'
 import { traced } from '../tracing.js'
 import { ByteBudget } from '../write/byte-budget.js'
+import type { Sendable } from '../write/codec.js'
 import type { GroupCommitter } from '../write/group-commit.js'
 import { GroupCommit } from '../write/group-commit.js'
 import type { TransactionScope } from '../write/guarded-transaction.js'
@@ -146,10 +148,7 @@ export class Leadership implements AsyncDisposable {
    * refuses a message or an offset, or the topic does not exist; `UNAUTHORIZED` where it refuses the consumer group; `CONFIG` for a bad field;
    * `TRANSACTION_ABORTED`, `TRANSPORT` where nothing was committed; `COMMIT_UNKNOWN` where nobody can tell.
    */
-  send(
-    records: GuardedRecord | readonly GuardedRecord[],
-    options: SendOptions = {},
-  ): Promise<readonly RecordPosition[]> {
+  send<Value>(records: Sendable<Value>, options: SendOptions = {}): Promise<readonly RecordPosition[]> {
     return tracedSend(this.#services.diagnostics, this.#state.fields, records, (given) =>
       this.sendPrepared(() => this.#prepareCall(given, options)),
     )
@@ -365,7 +364,7 @@ export class Leadership implements AsyncDisposable {
     if (this.#resigning !== undefined) throw resignedError(this.#state.details)
   }
 
-  #prepareCall(records: GuardedRecord | readonly GuardedRecord[], options: SendOptions): PreparedCall {
+  #prepareCall(records: Sendable, options: SendOptions): PreparedCall {
     return prepareCall(records, options, (record) => this.#prepare(record))
   }
 

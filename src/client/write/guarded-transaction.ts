@@ -4,31 +4,30 @@
  *
  * After a send that failed, the transaction is aborted even if the callback catches the error. Commit and abort are in `term-transactions.ts`.
  */
+
 import type { Bound } from '../../cluster/schedule.js'
 import type { PartitionRecords, Transaction } from '../../cluster/transaction.js'
 import { coordinationError } from '../../errors.js'
 import type { Role } from '../../format/names.js'
 import { whenAborted } from '../../linked-signal.js'
 import type { Runtime } from '../../runtime.js'
-import type { GuardedOffsets, GuardedRecord, RecordPosition } from './records.js'
+import type { Sendable } from './codec.js'
+import type { GuardedOffsets, RecordPosition } from './records.js'
 import type { PreparedCall, SendOptions, WaitingCall } from './send-call.js'
 import { resolveAll, shareTransaction } from './send-call.js'
 
 /** What a `transact` callback writes with. It rejects after the callback has ended or its time is up. */
 export interface TransactionScope {
   /** Writes within the transaction; visible to committed readers only after it commits. Takes and throws what `Leadership.send` does. */
-  send(records: GuardedRecord | readonly GuardedRecord[], options?: SendOptions): Promise<readonly RecordPosition[]>
+  send<Value>(records: Sendable<Value>, options?: SendOptions): Promise<readonly RecordPosition[]>
   /** Commits consumer offsets with the transaction. The broker checks the token, not the group's generation (KIP-447). */
   sendOffsets(offsets: GuardedOffsets): Promise<void>
 }
 
 /** What the leadership does for the callback's sends. */
 export interface ScopeTools {
-  trace<Given extends GuardedRecord | readonly GuardedRecord[], T>(
-    records: Given,
-    send: (records: Given) => Promise<T>,
-  ): Promise<T>
-  prepare(records: GuardedRecord | readonly GuardedRecord[], options: SendOptions): PreparedCall
+  trace<Given extends Sendable, T>(records: Given, send: (records: Given) => Promise<T>): Promise<T>
+  prepare(records: Sendable, options: SendOptions): PreparedCall
   partitionCount(topic: string, atLeast: number): Promise<number>
   /** The partition, modulo the topic's count, of messages that have neither key nor partition. */
   fallback(): number
@@ -87,14 +86,11 @@ export class GuardedTransaction implements TransactionScope {
     }
   }
 
-  send(
-    records: GuardedRecord | readonly GuardedRecord[],
-    options: SendOptions = {},
-  ): Promise<readonly RecordPosition[]> {
+  send<Value>(records: Sendable<Value>, options: SendOptions = {}): Promise<readonly RecordPosition[]> {
     return handled(this.#tools.trace(records, (given) => this.#send(given, options)))
   }
 
-  #send(records: GuardedRecord | readonly GuardedRecord[], options: SendOptions): Promise<readonly RecordPosition[]> {
+  #send(records: Sendable, options: SendOptions): Promise<readonly RecordPosition[]> {
     return new Promise((resolve, reject) => {
       if (this.#closed !== undefined) throw this.#closed
       const prepared = this.#orDoom(() => this.#tools.prepare(records, options))

@@ -64,7 +64,7 @@ export interface PreparedSend {
 
 const topicName = /^[a-zA-Z0-9._-]{1,249}$/
 const messageFields: ReadonlySet<string> = new Set(['key', 'value', 'partition', 'headers', 'timestamp'])
-const recordFields: ReadonlySet<string> = new Set(['topic', 'messages'])
+const recordFields: ReadonlySet<string> = new Set(['topic', 'messages', 'codec'])
 const largestInt64 = 2n ** 63n - 1n
 
 /** @throws `CONFIG` naming the field and its value. */

@@ -3,9 +3,11 @@
  *
  * Prepares a call by `records.ts`, and lays those that share a transaction out by `layout.ts`.
  */
+
 import type { GroupOffsets } from '../../cluster/transaction.js'
 import { coordinationError, isCoordinationError } from '../../errors.js'
 import { checkSendOptions } from '../options.js'
+import { type AnyRecord, encoded, type Sendable } from './codec.js'
 import { checkPartitions, type Layout, layOut, positionsOf } from './layout.js'
 import { mergeOffsets } from './merge-offsets.js'
 import type { GuardedOffsets, GuardedRecord, PreparedSend, RecordPosition } from './records.js'
@@ -49,14 +51,14 @@ export interface SharedCalls {
  * @throws `CONFIG` naming the field and its value.
  */
 export function prepareCall(
-  records: GuardedRecord | readonly GuardedRecord[],
+  records: Sendable,
   options: SendOptions,
   prepare: (record: GuardedRecord) => PreparedSend,
 ): PreparedCall {
   checkSendOptions(options)
   const sends = isList(records)
-    ? records.map((record, index) => inList(index, () => prepare(record)))
-    : [prepare(records)]
+    ? records.map((record, index) => inList(index, () => prepare(encoded(record))))
+    : [prepare(encoded(records))]
   const given = options.offsets === undefined ? undefined : prepareOffsets(options.offsets)
   const offsets = given?.topics.length === 0 ? undefined : given
   const bytes = sends.reduce((sum, send) => sum + send.bytes, offsets === undefined ? 0 : offsetBytes(offsets))
@@ -118,7 +120,7 @@ export function resolveAll(shared: SharedCalls, offsets: readonly (readonly bigi
   tellAppended(shared, offsets)()
 }
 
-function isList(records: GuardedRecord | readonly GuardedRecord[]): records is readonly GuardedRecord[] {
+function isList(records: Sendable): records is readonly AnyRecord[] {
   return Array.isArray(records)
 }
 

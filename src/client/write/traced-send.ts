@@ -4,13 +4,13 @@
  * Both happen in the caller's tick: later the call shares a transaction with others, or is repeated, in another async context. The records are not
  * checked yet, so anything malformed is handed on unchanged for `prepareSend` to refuse.
  */
+
 import type { Observed, TraceSubject } from '../tracing.js'
 import { isTraced, traced } from '../tracing.js'
+import type { Sendable } from './codec.js'
 import type { GuardedMessage, GuardedRecord } from './records.js'
 
-type Records = GuardedRecord | readonly GuardedRecord[]
-
-export function tracedSend<Given extends Records, T>(
+export function tracedSend<Given extends Sendable, T>(
   observed: Observed,
   subject: TraceSubject & { readonly isInTransact?: boolean },
   records: Given,

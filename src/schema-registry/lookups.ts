@@ -1,0 +1,58 @@
+/**
+ * The only file that knows `@kafkajs/confluent-schema-registry`. The package knows the routes, follows references and compiles schemas.
+ *
+ * Its requests are made by `requests.ts`: its own have no deadline, report a network failure as status 400, and share one set of retry options
+ * among all instances of the process. Each look-up gets a new instance, because the package's cache has no bound.
+ */
+import { SchemaRegistry as Client } from '@kafkajs/confluent-schema-registry'
+import type { Bound } from '../cluster/schedule.js'
+import { coordinationError, isCoordinationError } from '../errors.js'
+import type { CodecOptions, RegistrySettings } from './options.js'
+import { requestSchema } from './requests.js'
+import { avroSchema, type CompiledAvro, type CompiledSchema, jsonSchema, type Schema } from './schemas.js'
+
+/** Registries take keywords, formats and drafts that Ajv does not know, and have checked the schema already. */
+const lenientJson = { strict: false, validateSchema: false, logger: false } as const
+
+/** @throws `REGISTRY`, `UNSUPPORTED`; the signal's reason. */
+export function lookUpId(settings: RegistrySettings, subject: string, options: CodecOptions): Promise<number> {
+  const { version, signal } = options
+  const client = clientOf(settings, signal)
+  return version === undefined ? client.getLatestSchemaId(subject) : client.getRegistryId(subject, version)
+}
+
+/** @throws `REGISTRY`, `UNSUPPORTED` */
+export async function lookUpSchema(settings: RegistrySettings, id: number): Promise<Schema> {
+  try {
+    const compiled: CompiledSchema | CompiledAvro = await clientOf(settings).getSchema(id)
+    return 'createResolver' in compiled ? avroSchema(id, compiled) : jsonSchema(id, compiled)
+  } catch (cause) {
+    if (isCoordinationError(cause)) throw cause
+    const message = `Schema ${id} of ${settings.url} cannot be compiled (${String(cause)}); see the options avro and json`
+    throw coordinationError('UNSUPPORTED', message, { wanted: 'a schema that avsc or Ajv compiles' }, { cause })
+  }
+}
+
+/** All requests of the client share one deadline. */
+function clientOf(settings: RegistrySettings, signal?: AbortSignal): Client {
+  const { url: host, avro, json, runtime, timeoutMs } = settings
+  const bound: Bound = { deadline: runtime.monotonicNow() + timeoutMs, ...(signal !== undefined && { signal }) }
+  const respond = async (url: string): Promise<never> => {
+    const answer = await requestSchema(settings, url, bound)
+    checkType(url, answer.schemaType ?? 'AVRO')
+    // The package reads nothing else of a response, and does not export its class.
+    return { data: () => answer } as never
+  }
+  return new Client(
+    { host, middlewares: [() => ({ response: (_next, _renew, request) => respond(request.url()) })] },
+    // avsc adds each named type to `registry`, and would refuse the next version of the same name.
+    { AVRO: { ...avro, registry: { ...avro?.registry } }, JSON: { ...lenientJson, ...json } },
+  )
+}
+
+/** For Protobuf the package leaves out the message indexes of Confluent's format, so other clients could not read the records. */
+function checkType(url: string, type: string): void {
+  if (type === 'AVRO' || type === 'JSON') return
+  const message = `The schema at ${url} is of type ${type}; use Avro or JSON Schema, or give send a codec of your own`
+  throw coordinationError('UNSUPPORTED', message, { wanted: 'Avro or JSON Schema' })
+}

@@ -1,0 +1,94 @@
+/** The options of a registry and of its codecs, and their checks. No message shows a credential. */
+import type { Agent } from 'node:http'
+import { unescape as percentDecoded } from 'node:querystring'
+import { badValueError } from '../client/config-errors.js'
+import { checkNames, checkSignal, checkTimeout } from '../client/options.js'
+import { coordinationError } from '../errors.js'
+import { type Runtime, systemRuntime } from '../runtime.js'
+
+export interface SchemaRegistryOptions {
+  /** Where the registry serves Confluent's API, such as `http://registry:8081`. */
+  readonly url: string
+  /** Basic authentication, or a function that gives a bearer token for each request. */
+  readonly auth?:
+    | { readonly username: string; readonly password: string }
+    | (() => string | Promise<string>)
+    | undefined
+  /** For a private certificate authority, a client certificate or a proxy. */
+  readonly agent?: Agent | undefined
+  /** How long one look-up may take with all its retries; default 5000. */
+  readonly timeoutMs?: number | undefined
+  /** Options of avsc's `Type.forSchema`, such as `logicalTypes`. */
+  readonly avro?: object | undefined
+  /** Options of Ajv, such as `formats`; or `{ ajvInstance }`. */
+  readonly json?: object | undefined
+  /** Clocks, timers and randomness, for tests. */
+  readonly runtime?: Runtime | undefined
+}
+
+export interface CodecOptions {
+  /** Default: the latest version of the subject at the time of the call. */
+  readonly version?: number | undefined
+  readonly signal?: AbortSignal | undefined
+}
+
+export interface RegistrySettings extends Pick<SchemaRegistryOptions, 'agent' | 'json'> {
+  /** Without credentials and without a final slash. */
+  readonly url: string
+  /** The value of the header `Authorization`. */
+  authorization(): Promise<string | undefined>
+  readonly timeoutMs: number
+  readonly avro: { readonly registry?: object } | undefined
+  readonly runtime: Runtime
+}
+
+const optionNames: ReadonlySet<string> = new Set(['url', 'auth', 'agent', 'timeoutMs', 'avro', 'json', 'runtime'])
+const codecOptionNames: ReadonlySet<string> = new Set(['version', 'signal'])
+
+/** @throws `CONFIG` */
+export function registrySettingsOf(options: SchemaRegistryOptions): RegistrySettings {
+  const url = urlOf(options?.url)
+  checkNames('SchemaRegistry', options, optionNames)
+  const { auth = credentialsOf(url), agent, timeoutMs = 5_000, avro, json, runtime = systemRuntime } = options
+  checkTimeout(timeoutMs)
+  for (const [name, value] of Object.entries({ agent, avro, json })) {
+    if (value !== undefined && typeof value !== 'object') throw badValueError(name, value, 'an object')
+  }
+  const base = url.origin + url.pathname.replace(/\/$/, '')
+  return { url: base, authorization: authorizationOf(auth), agent, timeoutMs, avro, json, runtime }
+}
+
+/** @throws `CONFIG` */
+export function checkCodecArguments(subject: string, options: CodecOptions): void {
+  if (typeof subject !== 'string' || subject === '') {
+    throw badValueError('subject', subject, "a subject of the registry, such as 'orders-value'")
+  }
+  checkNames('codec', options, codecOptionNames)
+  const { version, signal } = options
+  checkSignal(signal)
+  if (version !== undefined && !(Number.isSafeInteger(version) && version >= 1)) {
+    throw badValueError('version', version, 'a whole number from 1, or nothing for the latest')
+  }
+}
+
+function urlOf(text: unknown): URL {
+  const url = typeof text === 'string' && URL.canParse(text) ? new URL(text) : undefined
+  if (url?.protocol === 'http:' || url?.protocol === 'https:') return url
+  const shown = typeof text === 'string' ? text.slice(text.lastIndexOf('@') + 1) : text
+  throw badValueError('url', shown, "one address with http or https, as in { url: 'http://registry:8081' }")
+}
+
+function credentialsOf({ username, password }: URL): SchemaRegistryOptions['auth'] {
+  return username === '' ? undefined : { username: percentDecoded(username), password: percentDecoded(password) }
+}
+
+function authorizationOf(auth: SchemaRegistryOptions['auth']): RegistrySettings['authorization'] {
+  if (auth === undefined) return async () => undefined
+  // A token that was read from a file often ends with a line break.
+  if (typeof auth === 'function') return async () => `Bearer ${await auth()}`.trimEnd()
+  if (typeof auth?.username !== 'string' || typeof auth.password !== 'string') {
+    const message = 'auth is neither { username, password }, both as text, nor a function that gives a bearer token'
+    throw coordinationError('CONFIG', message, { option: 'auth' })
+  }
+  return async () => `Basic ${Buffer.from(`${auth.username}:${auth.password}`).toString('base64')}`
+}

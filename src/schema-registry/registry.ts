@@ -1,0 +1,89 @@
+/**
+ * Codecs for `send` and decoding for readers, from a registry with Confluent's API.
+ *
+ * A codec holds its compiled schema, so writing never asks the registry. The calls that may ask it are refused inside `transact`, so no
+ * transaction waits for a registry.
+ */
+import { isCalledWithinAny } from '../client/reentrancy.js'
+import { Leadership } from '../client/term/leadership.js'
+import type { Codec } from '../client/write/codec.js'
+import { coordinationError } from '../errors.js'
+import { withSignal } from '../linked-signal.js'
+import { lookUpId, lookUpSchema } from './lookups.js'
+import type { CodecOptions, RegistrySettings, SchemaRegistryOptions } from './options.js'
+import { checkCodecArguments, registrySettingsOf } from './options.js'
+import { SchemaCache } from './schema-cache.js'
+import type { Schema } from './schemas.js'
+import { decodeValue, encodeValue, type RecordSource, unframe } from './values.js'
+
+/** One version of a subject. `Value` is the caller's type for it. */
+export interface RegistryCodec<Value> extends Codec<Value> {
+  readonly subject: string
+  readonly schemaId: number
+  /** @throws `SCHEMA` with the path of the field that does not fit. */
+  encode(value: Value): Buffer
+  /** As `SchemaRegistry.decode`, but gives a value of this version, whichever compatible version wrote the bytes. */
+  decode(bytes: Uint8Array | null | undefined, source?: RecordSource): Promise<Value | null>
+}
+
+const mostSchemas = 1_000
+
+/**
+ * Reads schemas from a registry, and never registers one. It keeps nothing open.
+ *
+ * @example
+ * const codec = await new SchemaRegistry({ url }).codec<Order>('orders-value')
+ * await leadership.send({ topic: 'orders', messages: [{ value: order }], codec })
+ */
+export class SchemaRegistry {
+  readonly #settings: RegistrySettings
+  readonly #schemas = new SchemaCache(mostSchemas, (id) => lookUpSchema(this.#settings, id))
+
+  /** @throws `CONFIG` */
+  constructor(options: SchemaRegistryOptions) {
+    this.#settings = registrySettingsOf(options)
+  }
+
+  /**
+   * Fetches a version of a subject. Call it when the process starts.
+   *
+   * @throws `REGISTRY`; `UNSUPPORTED` for Protobuf; `CONFIG`; the signal's reason.
+   */
+  async codec<Value = unknown>(subject: string, options: CodecOptions = {}): Promise<RegistryCodec<Value>> {
+    checkCodecArguments(subject, options)
+    refuseInTransaction('codec')
+    const schemaId = await lookUpId(this.#settings, subject, options)
+    const schema = await withSignal(this.#schemas.get(schemaId), options.signal)
+    return {
+      subject,
+      schemaId,
+      encode: (value) => encodeValue(subject, schema, value),
+      decode: (bytes, source) => this.#decode(bytes, source, schema) as Promise<Value | null>,
+    }
+  }
+
+  /**
+   * Reads a key or a value by the schema that wrote it, which is fetched at its first record. Null stays null.
+   *
+   * @throws `SCHEMA` where the record is at fault; `REGISTRY` or `UNSUPPORTED` where its schema is not to be had; `CONFIG`.
+   */
+  decode(bytes: Uint8Array | null | undefined, source?: RecordSource): Promise<unknown> {
+    return this.#decode(bytes, source)
+  }
+
+  async #decode(bytes: Uint8Array | null | undefined, source?: RecordSource, reader?: Schema): Promise<unknown> {
+    refuseInTransaction('decode')
+    if (bytes === null || bytes === undefined) return null
+    const framed = unframe(bytes, source)
+    const { schemaId } = framed
+    const writer = reader?.id === schemaId ? reader : await this.#schemas.get(schemaId)
+    return decodeValue(framed, writer, reader ?? writer)
+  }
+}
+
+/** Refuses also when the schema is cached, so that the mistake shows in the first test and not at the first new version. */
+function refuseInTransaction(call: string): void {
+  if (!isCalledWithinAny(Leadership)) return
+  const message = `${call}() was called inside transact(), where a slow registry would hold the transaction open; call it before`
+  throw coordinationError('CONFIG', message, {})
+}

@@ -1,0 +1,92 @@
+/** GET requests for schemas, repeated until a deadline. Nothing here writes to the registry. */
+import { get as httpGet, type IncomingMessage } from 'node:http'
+import { get as httpsGet } from 'node:https'
+import { type Bound, backoffMs, waitWithin } from '../cluster/schedule.js'
+import { type CoordinationError, coordinationError, isCoordinationError } from '../errors.js'
+import { sleep } from '../runtime.js'
+import type { RegistrySettings } from './options.js'
+
+/** The registry's answer about one schema. */
+export interface SchemaAnswer {
+  readonly schema: string
+  /** Absent for Avro. */
+  readonly schemaType?: string
+}
+
+const mostAnswerBytes = 16 * 2 ** 20
+
+const remedies: Readonly<Record<number, string>> = {
+  401: '; check the option auth',
+  403: '; let this user read the subject',
+  404: '; register the schema first, or check the option url',
+}
+
+/** @throws `REGISTRY`; the reason of the bound's signal. */
+export async function requestSchema(settings: RegistrySettings, url: string, bound: Bound): Promise<SchemaAnswer> {
+  const { runtime, timeoutMs } = settings
+  const over = new AbortController()
+  let failure = registryError(url, `did not answer within timeoutMs (${timeoutMs} ms)`)
+  const repeat = async (): Promise<SchemaAnswer> => {
+    for (let attempt = 0; ; attempt++) {
+      try {
+        return await requestOnce(settings, url, over.signal)
+      } catch (error) {
+        if (isCoordinationError(error, 'REGISTRY') && !error.retriable) throw error
+        failure = isCoordinationError(error, 'REGISTRY') ? error : unreachableError(url, error)
+      }
+      await sleep(runtime, backoffMs(runtime, attempt), over.signal)
+    }
+  }
+  const wait = waitWithin<SchemaAnswer>(runtime, bound, () => failure)
+  repeat().then(wait.resolve, wait.reject)
+  return await wait.ended.finally(() => over.abort())
+}
+
+async function requestOnce(settings: RegistrySettings, url: string, signal: AbortSignal): Promise<SchemaAnswer> {
+  const authorization = await settings.authorization()
+  const headers = {
+    accept: 'application/vnd.schemaregistry.v1+json, application/json',
+    ...(authorization !== undefined && { authorization }),
+  }
+  const get = url.startsWith('https:') ? httpsGet : httpGet
+  const response = await new Promise<IncomingMessage>((resolve, reject) => {
+    get(url, { headers, agent: settings.agent, signal }, resolve).on('error', reject)
+  })
+  const { statusCode: status = 0 } = response
+  const chunks: Buffer[] = []
+  let bytes = 0
+  for await (const chunk of response) {
+    bytes += chunk.length
+    if (bytes > mostAnswerBytes)
+      throw registryError(url, 'answered with more than 16 MiB; check the option url', status)
+    chunks.push(chunk)
+  }
+  const body = fieldsOf(Buffer.concat(chunks))
+  if (status !== 200) {
+    const words = typeof body.message === 'string' ? ` ${JSON.stringify(body.message.slice(0, 200))}` : ''
+    throw registryError(url, `answered ${status}${words}${remedies[status] ?? ''}`, status)
+  }
+  if (typeof body.schema !== 'string') throw registryError(url, 'answered with no schema; check the option url', status)
+  return { ...body, schema: body.schema }
+}
+
+/** A proxy before the registry may answer with HTML. */
+function fieldsOf(body: Buffer): Readonly<Record<string, unknown>> {
+  try {
+    return JSON.parse(body.toString()) ?? {}
+  } catch {
+    return {}
+  }
+}
+
+function unreachableError(url: string, cause: unknown): CoordinationError {
+  // For a name with several addresses Node throws an AggregateError without a message.
+  const reason: unknown = cause instanceof AggregateError ? cause.errors[0] : cause
+  return registryError(url, `could not be asked: ${String(reason)}`, undefined, cause)
+}
+
+function registryError(url: string, problem: string, status?: number, cause?: unknown): CoordinationError {
+  const retriable = status === undefined || status >= 500 || status === 408 || status === 429
+  const details = { url, retriable, ...(status !== undefined && { status }) }
+  return coordinationError('REGISTRY', `The schema registry at ${url} ${problem}`, details, { cause })
+}

@@ -1,0 +1,49 @@
+/** A registry for one test that answers the two look-ups of Confluent's API, or fails as the test wants. */
+import { once } from 'node:events'
+import { createServer, type IncomingMessage, type ServerResponse } from 'node:http'
+import type { AddressInfo } from 'node:net'
+import { onTestFinished } from 'vitest'
+import { SchemaRegistry, type SchemaRegistryOptions } from '../../src/schema-registry/index.js'
+import { ManualClock } from '../../src/testing/clock.js'
+
+export type Fault = (response: ServerResponse) => unknown
+
+export class StubRegistry {
+  readonly requests: IncomingMessage[] = []
+  /** Answers in place of the registry while it is set. */
+  fault: Fault | undefined
+  url = ''
+  readonly #schemas: { readonly subject: string; readonly answer: object }[] = []
+  readonly #server = createServer((request, response) => {
+    this.requests.push(request)
+    if (this.fault === undefined) this.#answer(request, response)
+    else this.fault(response)
+  })
+
+  static async start(): Promise<StubRegistry> {
+    const stub = new StubRegistry()
+    await once(stub.#server.listen(0, '127.0.0.1'), 'listening')
+    stub.url = `http://127.0.0.1:${(stub.#server.address() as AddressInfo).port}`
+    onTestFinished(() => stub.#server.close().closeAllConnections())
+    return stub
+  }
+
+  /** By default its clock stands still, so a slow machine reaches no deadline. */
+  client(options: Partial<SchemaRegistryOptions> = {}): SchemaRegistry {
+    return new SchemaRegistry({ url: this.url, runtime: new ManualClock(), ...options })
+  }
+
+  /** Ids count from 1. */
+  register(subject: string, schema: unknown, schemaType?: string): void {
+    const answer = { id: this.#schemas.length + 1, schema: JSON.stringify(schema), schemaType }
+    this.#schemas.push({ subject, answer })
+  }
+
+  #answer({ url = '' }: IncomingMessage, response: ServerResponse): void {
+    const [, route, name, id, version] = url.split('/').map(decodeURIComponent)
+    const versions = this.#schemas.filter(({ subject }) => subject === name)
+    const index = version === 'latest' ? -1 : Number(version) - 1
+    const found = route === 'schemas' ? this.#schemas[Number(id) - 1] : versions.at(index)
+    response.writeHead(found === undefined ? 404 : 200).end(JSON.stringify(found?.answer ?? { message: 'Not found' }))
+  }
+}

@@ -1,0 +1,111 @@
+/** Encoding and decoding while the registry works. */
+import avsc from 'avsc'
+import { beforeEach, describe, expect, test } from 'vitest'
+import { fakeLeadership } from '../../src/testing/index.js'
+import { avroOrder, avroOrderWithNote, avroRecord, jsonObject, jsonOrder, order } from './orders.js'
+import { StubRegistry } from './stub.js'
+
+let stub: StubRegistry
+beforeEach(async () => {
+  stub = await StubRegistry.start()
+})
+
+describe.each([
+  ['AVRO', avroOrder, '\x0e\x0a04109'],
+  ['JSON', jsonOrder, JSON.stringify(order(7))],
+])('%s', (type, schema, body) => {
+  const subject = 'shop/orders é-value'
+  beforeEach(() => stub.register(subject, schema, type))
+
+  test("has Confluent's wire format, and is read from any view of bytes", async () => {
+    const bytes = (await stub.client().codec(subject)).encode(order(7))
+    expect(bytes).toEqual(Buffer.from(`\0\0\0\0\x01${body}`))
+    expect(await stub.client().decode(Uint8Array.of(9, ...bytes).subarray(1))).toEqual(order(7))
+    expect(new Set(stub.requests.map(({ method }) => method))).toEqual(new Set(['GET']))
+  })
+
+  test.each([
+    [{}, /customer.address.zip is missing/],
+    [{ zip: 4109 }, /customer.address.zip (is a number, wanted|should be|must be) string$/],
+  ])('names the field that is wrong in %o', async (address, words) => {
+    const codec = await stub.client().codec(subject)
+    const messages = [{ value: { id: 1, customer: { address } } }]
+    const sent = fakeLeadership({ role: 'shop' }).send({ topic: 'orders', messages, codec })
+    await expect(sent).rejects.toMatchObject({ code: 'SCHEMA', subject, path: 'customer.address.zip' })
+    await expect(sent).rejects.toThrow(words)
+    await expect(sent).rejects.toThrow(subject)
+  })
+
+  test.each(['', '\0\0', '{"id":7}', '\0\0\0\0\0', '\0\0\0\0\x01\x02'])(
+    'names a record of %j, and goes on',
+    async (text) => {
+      const codec = await stub.client().codec(subject)
+      const source = { topic: 'orders', partition: 2, offset: '41' }
+      await expect(codec.decode(Buffer.from(text), source)).rejects.toMatchObject({ code: 'SCHEMA', ...source })
+      expect(await codec.decode(codec.encode(order(1)))).toEqual(order(1))
+    },
+  )
+})
+
+test('a missing key or value is null, and a whole record is refused', async () => {
+  const registry = stub.client()
+  expect([await registry.decode(null), await registry.decode(undefined)]).toEqual([null, null])
+  await expect(registry.decode({ value: Buffer.of(0) } as never)).rejects.toMatchObject({ code: 'CONFIG' })
+})
+
+test('a codec refuses the records of an unrelated schema', async () => {
+  stub.register('avro', avroOrder)
+  stub.register('json', jsonOrder, 'JSON')
+  stub.register('key', 'string')
+  const registry = stub.client()
+  const [avro, json, key] = await Promise.all([registry.codec('avro'), registry.codec('json'), registry.codec('key')])
+  for (const bytes of [json.encode(order(1)), key.encode('a')]) {
+    await expect(avro.decode(bytes)).rejects.toMatchObject({ code: 'SCHEMA' })
+  }
+})
+
+test('a long above 2^53 is refused, and exact with a long type for bigint', async () => {
+  stub.register('orders', avroOrder)
+  stub.register('orders', avroOrderWithNote)
+  const long = avsc.types.LongType.__with({
+    fromBuffer: (bytes: Buffer) => bytes.readBigInt64LE(),
+    toBuffer: (value: bigint) => Buffer.from(BigInt64Array.of(value).buffer),
+    isValid: (value: unknown) => typeof value === 'bigint' && BigInt.asIntN(64, value) === value,
+    fromJSON: BigInt,
+    toJSON: Number,
+    compare: (a: bigint, b: bigint) => Math.sign(Number(a - b)),
+  })
+  const exact = stub.client({ avro: { registry: { long } } })
+  const large = { ...order(0), id: 2n ** 62n + 1n }
+  const bytes = (await exact.codec('orders', { version: 1 })).encode(large)
+  expect(await (await exact.codec('orders')).decode(bytes)).toEqual({ ...large, note: '-' })
+  const plain = await stub.client().codec('orders', { version: 1 })
+  expect(() => plain.encode(order(2 ** 60))).toThrow(/id is a number, .* bigint needs the option avro/)
+  await expect(plain.decode(bytes)).rejects.toMatchObject({ code: 'SCHEMA' })
+})
+
+test('an Avro field that is left to its default is not blamed for another one', async () => {
+  const fields = [
+    { name: 'note', type: 'string', default: '' },
+    { name: 'count', type: ['null', 'int'] },
+  ]
+  stub.register('lines', avroRecord('Line', {}, ...fields))
+  const codec = await stub.client().codec('lines')
+  expect(() => codec.encode({ count: 'two' })).toThrow(/count is a string, wanted null or int$/)
+  expect(() => codec.encode({})).toThrow(/count is missing/)
+})
+
+test('a JSON Schema may have formats, foreign keywords and another draft; the text is checked', async () => {
+  const fields = { at: { type: 'string', format: 'date-time', 'connect.index': 0 }, level: { type: 'number' } }
+  stub.register('levels', { $schema: 'https://json-schema.org/draft/2020-12/schema', ...jsonObject(fields) }, 'JSON')
+  const codec = await stub.client().codec('levels')
+  const at = new Date(0)
+  expect(await codec.decode(codec.encode({ at, level: 1 }))).toEqual({ at: at.toISOString(), level: 1 })
+  expect(() => codec.encode({ at, level: Number.NaN })).toThrow(/level \w+ be number/)
+})
+
+test.each(['PROTOBUF', 'AVRO'])('a message of Protobuf is unsupported as %s', async (type) => {
+  stub.register('orders', 'message Order {}', type)
+  await expect(stub.client().codec('orders')).rejects.toMatchObject({ code: 'UNSUPPORTED' })
+  await expect(stub.client().decode(Buffer.of(0, 0, 0, 0, 1))).rejects.toMatchObject({ code: 'UNSUPPORTED' })
+})
