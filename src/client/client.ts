@@ -102,6 +102,7 @@ export class CoordinationClient implements AsyncDisposable {
       services: this.#services,
       campaigns: this.#campaigns,
       closers: this.#closers,
+      fleets: new Set(),
       closing: this.#closing.signal,
       ask: (options, what, question) => this.#ask(options, what, question),
     })

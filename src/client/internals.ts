@@ -9,11 +9,20 @@ import type { Campaigns } from './campaign/campaigns.js'
 import type { AskOptions, CoordinationClient, Question } from './client.js'
 import type { Services } from './services.js'
 
+/** The part that this process has in a fleet. */
+export interface FleetCensus {
+  readonly fleet: string
+  readonly entities: number
+  readonly unservedMs: number
+}
+
 export interface ClientInternals {
   readonly services: Services
   readonly campaigns: Campaigns
   /** Called by `close` before any role is resigned, with the time that it may take in ms, if the caller named one. They must not throw. */
   readonly closers: Set<(timeoutMs: number | undefined) => Promise<void>>
+  /** One function for each fleet of which the client is a member. The metrics call them. */
+  readonly fleets: Set<() => FleetCensus>
   /** Aborts with `CLOSED` once the closers have settled. */
   readonly closing: AbortSignal
   /** Answers a question within the caller's time, as `describe` does. `what` names the call in the error. */

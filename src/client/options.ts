@@ -325,6 +325,7 @@ function loggerOf(logger: Logger | undefined): Logger | undefined {
   return logger
 }
 
+/** @throws `CONFIG` for anything but an object with known names. */
 export function checkNames(owner: string, options: unknown, known: ReadonlySet<string>): void {
   if (typeof options !== 'object' || options === null) throw badValueError('options', options, `an object of ${owner}`)
   for (const name of Object.keys(options)) {

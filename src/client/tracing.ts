@@ -32,7 +32,7 @@ export interface TraceFields {
   }
   transact: TraceSubject
   resign: TraceSubject
-  entity: TraceSubject & { readonly step: 'claim' | 'start' | 'finish' | 'release' | 'handoff' }
+  entity: TraceSubject & { readonly step: 'claim' | 'start' | 'finish' | 'release' }
 }
 
 export type TraceName = keyof TraceFields
@@ -71,6 +71,8 @@ const channels = {
   resign: channelOf('resign'),
   entity: channelOf('entity'),
 }
+
+export const traceNames = Object.keys(channels) as readonly TraceName[]
 
 export function isTraced({ observers }: Observed, name: TraceName): boolean {
   return observers.size > 0 || channels[name].hasSubscribers

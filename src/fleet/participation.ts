@@ -1,5 +1,5 @@
 /** The membership of this process in a fleet: it begins with `join` or the first `lead`, ends with `leave`, and may begin again. */
-import type { ClientInternals } from '../client/internals.js'
+import type { ClientInternals, FleetCensus } from '../client/internals.js'
 import { coordinationError } from '../errors.js'
 import { withSignal } from '../linked-signal.js'
 import { Entities } from './entities/entities.js'
@@ -52,6 +52,11 @@ export class Participation<State> {
   readonly #settings: FleetSettings<State>
   readonly #source: LogSource
   readonly #closer = (timeoutMs: number | undefined): Promise<void> => this.leave(timeoutMs)
+  readonly #census = (): FleetCensus => {
+    const member = this.#seat?.member
+    const entities = member?.session === undefined ? 0 : (member.log.view.owned.get(member.session) ?? 0)
+    return { fleet: this.#settings.fleet, entities, unservedMs: this.health().unservedMs }
+  }
   #entry: Entry<State> | undefined
   #seat: Seat<State> | undefined
   #leaving: { readonly done: Promise<void>; readonly deadline: LeaveDeadline } | undefined
@@ -111,6 +116,7 @@ export class Participation<State> {
       const done = this.#leave(deadline).finally(() => {
         deadline.cancel()
         this.#client.closers.delete(this.#closer)
+        this.#client.fleets.delete(this.#census)
         this.#entry = undefined
         this.#seat = undefined
         this.#leaving = undefined
@@ -137,6 +143,7 @@ export class Participation<State> {
   #beginEntry(isJoined: boolean): Entry<State> {
     const unwanted = new AbortController()
     this.#client.closers.add(this.#closer)
+    this.#client.fleets.add(this.#census)
     return { seat: this.#takeSeat(isJoined, unwanted.signal), unwanted, callers: 0 }
   }
 

@@ -2,6 +2,7 @@
 import { compressionMeasures } from './compression.js'
 import { latencyMeasures } from './latency.js'
 import type { Measure } from './measure.js'
+import { observingMeasures } from './observing.js'
 import { rivalMeasures } from './rivals/measures.js'
 import { withRivals } from './rivals/rows.js'
 import { scaleMeasures } from './scale.js'
@@ -11,5 +12,6 @@ export const measures: readonly Measure[] = [
   ...withRivals([...writeMeasures, ...latencyMeasures]),
   ...scaleMeasures,
   ...compressionMeasures,
+  ...observingMeasures,
   ...rivalMeasures,
 ]

@@ -70,5 +70,10 @@ export const failure = (promise: Promise<unknown>): Promise<unknown> =>
   )
 
 export const record = (value: string): GuardedRecord => ({ topic: 'orders', messages: [{ value }] })
+/** The records that committed readers see once the markers have arrived. */
+export async function written(topic = 'orders'): Promise<ReturnType<MemoryCluster['committed']>> {
+  await clock.advance(50)
+  return cluster.committed(topic)
+}
 /** The values that committed readers see. */
 export const values = (): readonly string[] => cluster.committed('orders').map(({ value }) => String(value))

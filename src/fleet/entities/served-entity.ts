@@ -20,6 +20,7 @@ import { Handle } from './handle.js'
 import type { LastTerm } from './last-term.js'
 import { cleanEnd, lastTermIn, rowAfter, vacantRow } from './last-term.js'
 import type { Barrier, Throttle } from './pacing.js'
+import { type Step, sendOfEntity, tracedStep } from './traced-steps.js'
 
 /** The user's functions. */
 export interface EntityHooks<State> {
@@ -161,7 +162,8 @@ export class ServedEntity<State> implements HandleTools {
     this.#enter('claiming')
     this.#claim = new AbortController()
     const bound = { deadline: runtime.monotonicNow() + membership.leaseMs, signal: this.#claim.signal }
-    const claimed = await membership.claim(this.name, bound, reason).catch((error: unknown) => {
+    const claiming = this.#traced('claim', () => membership.claim(this.name, bound, reason), reason === 'placement')
+    const claimed = await claiming.catch((error: unknown) => {
       if (!bound.signal.aborted) this.#rejectWaiters(error)
     })
     this.#claim = undefined
@@ -250,7 +252,7 @@ export class ServedEntity<State> implements HandleTools {
   ): Promise<readonly RecordPosition[]> {
     this.#sends += 1
     try {
-      return await this.#keeper.membership.send(records, options, this)
+      return await sendOfEntity(this.#keeper.membership, records, options, this)
     } finally {
       this.#sends -= 1
       if (this.#sends === 0) this.#quiet?.resolve()
@@ -280,11 +282,14 @@ export class ServedEntity<State> implements HandleTools {
     const { hooks, membership } = this.#keeper
     const last = this.#last
     this.#enter('starting')
-    this.#ownership = new Handle(this, undefined)
+    const ownership = new Handle(this, undefined)
+    this.#ownership = ownership
     try {
       // The call is deferred, so that the opener that woke the entity waits already and hears of an error.
       await Promise.resolve()
-      if (!this.isEnding) this.#started = { state: await hooks.start(this.#ownership, last) }
+      const hasCaller = this.#waiters !== undefined && this.#handoffReason === undefined
+      const start = async (): Promise<State> => await hooks.start(ownership, last)
+      if (!this.isEnding) this.#started = { state: await this.#traced('start', start, hasCaller) }
     } catch (error) {
       if (this.#waiters === undefined) this.#warn(error, '`start` failed, so the entity is released')
       this.#hasFailed = true
@@ -307,7 +312,7 @@ export class ServedEntity<State> implements HandleTools {
     await this.#until(() => this.#sends === 0)
     await handoff?.rows.arrive()
     try {
-      if (!this.isLost) await this.#keeper.membership.change(this.name, () => this.#lastRow())
+      if (!this.isLost) await this.#traced('release', () => this.#writeLastRow())
     } catch (error) {
       if (!this.isLost) this.#warn(error, 'The end of a term could not be written, so the entity stays here')
     }
@@ -332,13 +337,23 @@ export class ServedEntity<State> implements HandleTools {
   async #callFinish(state: State): Promise<void> {
     if (this.isLost || this.#ending?.isForgotten === true) return
     const { hooks, membership } = this.#keeper
-    this.#finishing = new Handle(this, state)
+    const handle = new Handle(this, state)
+    this.#finishing = handle
     try {
-      const last = cleanEnd(membership.member, await hooks.finish(this.#finishing))
+      const last = await this.#traced('finish', async () => cleanEnd(membership.member, await hooks.finish(handle)))
       if (!this.isLost) this.#last = last
     } finally {
       this.#finishing.end('`finish` has settled')
     }
+  }
+
+  async #writeLastRow(): Promise<'handed-off' | 'vacated'> {
+    let row: EntityRow | undefined
+    await this.#keeper.membership.change(this.name, () => {
+      row = this.#lastRow()
+      return row
+    })
+    return row?.owner === undefined ? 'vacated' : 'handed-off'
   }
 
   #lastRow(): EntityRow | undefined {
@@ -377,6 +392,10 @@ export class ServedEntity<State> implements HandleTools {
 
   #rejectWaiters(error: unknown): void {
     for (const { reject } of this.#waiters ?? []) reject(error)
+  }
+
+  #traced<T>(step: Step, operation: () => Promise<T>, hasCaller = false): Promise<T> {
+    return tracedStep(this.#keeper.membership, this, { step, isBackground: !hasCaller }, operation)
   }
 
   #warn(error: unknown, message: string): void {

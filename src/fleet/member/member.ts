@@ -6,6 +6,7 @@
  */
 import type { ClientInternals } from '../../client/internals.js'
 import type { Leadership } from '../../client/term/leadership.js'
+import type { Observed } from '../../client/tracing.js'
 import type { GuardedRecord, RecordPosition } from '../../client/write/records.js'
 import type { SendOptions } from '../../client/write/send-call.js'
 import type { ProducedRecord } from '../../cluster/connection.js'
@@ -47,6 +48,7 @@ export class Member implements Membership {
   readonly fleet: FleetName
   readonly member: MemberId
   readonly log: FleetLog
+  readonly diagnostics: Observed
   readonly leaseMs: number
   readonly #client: ClientInternals
   readonly #rows: RowWriter
@@ -76,6 +78,7 @@ export class Member implements Membership {
     this.fleet = fleet
     this.member = settings.memberId
     this.log = log
+    this.diagnostics = client.services.diagnostics
     this.leaseMs = settings.policy.leaseMs
     this.#client = client
     this.#facts = facts

@@ -1,4 +1,5 @@
 /** What the entities of a fleet need of the member that serves them. `member.ts` implements it. */
+import type { Observed } from '../../client/tracing.js'
 import type { GuardedRecord, RecordPosition } from '../../client/write/records.js'
 import type { SendOptions } from '../../client/write/send-call.js'
 import type { Bound } from '../../cluster/schedule.js'
@@ -37,6 +38,7 @@ export interface Membership {
   readonly fleet: FleetName
   readonly member: MemberId
   readonly log: FleetLog
+  readonly diagnostics: Observed
   readonly leaseMs: number
   /** The session by which this member owns entities. Undefined before the first one, and after a loss until the next one runs. */
   readonly session: bigint | undefined

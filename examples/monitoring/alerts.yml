@@ -1,0 +1,46 @@
+# Prometheus rules for the metrics of mandate/metrics. The times suit the default lease; raise them for a longer one.
+groups:
+  - name: mandate
+    rules:
+      - alert: MandateNoLeader
+        expr: sum by (job, role) (mandate_held) == 0
+        for: 2m
+        labels: { severity: critical }
+        annotations:
+          summary: "Nobody leads {{ $labels.role }}. Run mandate describe and mandate doctor."
+      - alert: MandateUnhealthy
+        expr: mandate_healthy == 0
+        for: 2m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} is unhealthy in {{ $labels.role }}. Its health() names the problem."
+      - alert: MandateLeaderFlapping
+        expr: sum by (job, role) (increase(mandate_losses_total{reason!="closed"}[15m])) > 3
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.role }} keeps losing its leader. Look at the reasons of the losses."
+      - alert: MandateRenewalsLate
+        expr: increase(mandate_late_renewals_total[15m]) > 2.5
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} renews {{ $labels.role }} late. Look for a blocked event loop or slow brokers."
+      - alert: MandateWritesFailing
+        # The outcome "error" is a transaction that the application rolled back by throwing.
+        expr: >
+          sum by (job, role) (rate(mandate_guarded_writes_total{outcome!~"committed|error"}[5m]))
+          / sum by (job, role) (rate(mandate_guarded_writes_total[5m])) > 0.05
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: "More than 5% of the writes of {{ $labels.role }} fail. Look at their outcomes."
+      - alert: MandateCommitUnknown
+        expr: sum by (job, role) (increase(mandate_guarded_writes_total{outcome="commit_unknown"}[15m])) > 0
+        labels: { severity: warning }
+        annotations:
+          summary: "A commit of {{ $labels.role }} was not answered. Its records may or may not be in the topic."
+      - alert: MandateEntityUnserved
+        expr: mandate_fleet_oldest_unserved_seconds > 30
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: "An entity of {{ $labels.fleet }} waits for {{ $labels.instance }}. The fleet's health() names it."

@@ -1,0 +1,35 @@
+/** Traces the steps and the sends of one term of an entity. */
+import type { TraceFields, TraceSubject } from '../../client/tracing.js'
+import { isTraced, traced } from '../../client/tracing.js'
+import type { GuardedRecord, RecordPosition } from '../../client/write/records.js'
+import type { SendOptions } from '../../client/write/send-call.js'
+import { tracedSend } from '../../client/write/traced-send.js'
+import type { EntityTerm, Membership } from '../member/membership.js'
+
+export type Step = TraceFields['entity']['step']
+
+export function tracedStep<T>(
+  membership: Membership,
+  term: EntityTerm,
+  fields: { readonly step: Step; readonly isBackground: boolean },
+  operation: () => Promise<T>,
+): Promise<T> {
+  if (!isTraced(membership.diagnostics, 'entity')) return operation()
+  return traced(membership.diagnostics, 'entity', { ...subjectOf(membership, term), ...fields }, operation)
+}
+
+/** One span covers the send in all terms of the member's role that it takes. */
+export function sendOfEntity(
+  membership: Membership,
+  records: GuardedRecord | readonly GuardedRecord[],
+  options: SendOptions,
+  term: EntityTerm,
+): Promise<readonly RecordPosition[]> {
+  const { diagnostics } = membership
+  if (!isTraced(diagnostics, 'write')) return membership.send(records, options, term)
+  return tracedSend(diagnostics, subjectOf(membership, term), records, (given) => membership.send(given, options, term))
+}
+
+function subjectOf({ fleet, member }: Membership, { name: entity, term }: EntityTerm): TraceSubject {
+  return term < 0n ? { fleet, member, entity } : { fleet, member, entity, term: term.toString() }
+}

@@ -1,0 +1,79 @@
+/** Connects clients to a registry. A registry takes each name once, so its clients share the metrics. */
+import type { CoordinationClient } from '../client/client.js'
+import { badValueError } from '../client/config-errors.js'
+import { internalsOf } from '../client/internals.js'
+import { checkNames } from '../client/options.js'
+import { coordinationError } from '../errors.js'
+import { whenAborted } from '../linked-signal.js'
+import type { GaugeSource } from './gauges.js'
+import { registerGauges } from './gauges.js'
+import type { AnyRegistry, Instruments } from './instruments.js'
+import { registerInstruments } from './instruments.js'
+import { observerFor, zeroRole } from './observer.js'
+import type { KnownLabels } from './role-labels.js'
+import { roleLabeller } from './role-labels.js'
+
+/** Options of `collectMetrics`. */
+export interface MetricsOptions {
+  readonly client: CoordinationClient
+  /** The application's `Registry` of prom-client. */
+  readonly registry: AnyRegistry
+  /** Gives many roles one label, such as `tenant` for every `tenant-N`. Default: the role's name. */
+  readonly roleLabel?: ((role: string) => string) | undefined
+}
+
+interface Registered extends KnownLabels {
+  readonly instruments: Instruments
+  readonly sources: Map<CoordinationClient, GaugeSource>
+}
+
+/** By one of the metrics and not by the registry, which `clear` may empty. */
+const registered = new WeakMap<object, Registered>()
+const keyMetric = 'mandate_held'
+const optionNames: ReadonlySet<string> = new Set(['client', 'registry', 'roleLabel'])
+
+/**
+ * Reports the client and its fleets to the registry, until the client is closed. A second call for the same two changes nothing.
+ *
+ * @throws `CONFIG` for a bad option, and where another copy of the package uses the registry.
+ */
+export function collectMetrics(options: MetricsOptions): void {
+  checkOptions(options)
+  const { client, registry, roleLabel = (role) => role } = options
+  const { services, closing, fleets } = internalsOf(client)
+  const shared = registeredOn(registry)
+  if (closing.aborted || shared.sources.has(client)) return
+  const labelOf = roleLabeller(services, shared, roleLabel)
+  shared.sources.set(client, {
+    roles: () => client.health().roles.map((health) => [labelOf(health.role), health]),
+    fleets: () => [...fleets].map((count) => count()).map((census) => [census.fleet, census]),
+  })
+  services.diagnostics.observers.add(observerFor(shared.instruments, labelOf, services.runtime))
+  whenAborted(closing, () => shared.sources.delete(client))
+}
+
+function registeredOn(registry: AnyRegistry): Registered {
+  const present = registry.getSingleMetric(keyMetric)
+  const known = present && registered.get(present)
+  if (known !== undefined) return known
+  if (present !== undefined) {
+    const message = `The registry has ${keyMetric} already, perhaps from a second copy of this package; install one copy (npm dedupe), or use another registry`
+    throw coordinationError('CONFIG', message, { option: 'registry' })
+  }
+  const sources = new Map<CoordinationClient, GaugeSource>()
+  // The gauges go first: reading them introduces the roles of standbys, whose zeros then appear in the same scrape.
+  registerGauges(registry, sources)
+  const instruments = registerInstruments(registry)
+  const made: Registered = { instruments, sources, labels: new Set(), introduce: (role) => zeroRole(instruments, role) }
+  registered.set(registry.getSingleMetric(keyMetric) as object, made)
+  return made
+}
+
+function checkOptions(options: MetricsOptions): void {
+  checkNames('collectMetrics', options, optionNames)
+  const { registry, roleLabel } = options
+  if (typeof registry?.getSingleMetric !== 'function')
+    throw badValueError('registry', registry, 'a Registry of prom-client')
+  if (roleLabel !== undefined && typeof roleLabel !== 'function')
+    throw badValueError('roleLabel', roleLabel, 'a function')
+}

@@ -1,0 +1,93 @@
+/** The gauges. Each scrape reads them from the clients' memory, so a series ends with its role, fleet or client. */
+import { Gauge, type Registry } from 'prom-client'
+import type { RoleHealth } from '../client/health.js'
+import type { FleetCensus } from '../client/internals.js'
+import type { AnyRegistry } from './instruments.js'
+
+/** The present state of one client, each item with the value of its label. */
+export interface GaugeSource {
+  roles(): readonly (readonly [label: string, RoleHealth])[]
+  fleets(): readonly (readonly [label: string, FleetCensus])[]
+}
+
+interface Definition<Item> {
+  readonly name: string
+  readonly help: string
+  /** Joins the items that share a label, and the workers of prom-client's `AggregatorRegistry`. */
+  readonly aggregator: keyof typeof joins
+  readonly read: (item: Item) => number | undefined
+}
+
+const joins = { sum: (a: number, b: number): number => a + b, min: Math.min, max: Math.max }
+
+const ofRoles: readonly Definition<RoleHealth>[] = [
+  {
+    name: 'mandate_held',
+    help: '1 while this process leads the role, 0 while it does not.',
+    aggregator: 'sum',
+    read: ({ remainingMs = 0 }) => Number(remainingMs > 0),
+  },
+  {
+    name: 'mandate_healthy',
+    help: '1 while health() finds no problem with the role.',
+    aggregator: 'min',
+    read: ({ isHealthy }) => Number(isHealthy),
+  },
+  {
+    name: 'mandate_term',
+    help: 'The term that this process leads.',
+    aggregator: 'max',
+    read: ({ term }) => (term === undefined ? undefined : Number(term)),
+  },
+  {
+    name: 'mandate_lease_remaining_seconds',
+    help: 'Time for which this process may still act as the leader.',
+    aggregator: 'min',
+    read: ({ remainingMs }) => (remainingMs === undefined ? undefined : remainingMs / 1_000),
+  },
+]
+
+const ofFleets: readonly Definition<FleetCensus>[] = [
+  {
+    name: 'mandate_fleet_entities',
+    help: 'Entities and shards that this process owns.',
+    aggregator: 'sum',
+    read: ({ entities }) => entities,
+  },
+  {
+    name: 'mandate_fleet_oldest_unserved_seconds',
+    help: 'The longest time for which an entity has waited for this process to serve it.',
+    aggregator: 'max',
+    read: ({ unservedMs }) => unservedMs / 1_000,
+  },
+]
+
+export function registerGauges(registry: AnyRegistry, sources: ReadonlyMap<unknown, GaugeSource>): void {
+  for (const gauge of ofRoles)
+    register(registry, gauge, 'role', () => [...sources.values()].flatMap((source) => source.roles()))
+  for (const gauge of ofFleets)
+    register(registry, gauge, 'fleet', () => [...sources.values()].flatMap((source) => source.fleets()))
+}
+
+function register<Item>(
+  registry: AnyRegistry,
+  { read, ...definition }: Definition<Item>,
+  labelName: string,
+  items: () => readonly (readonly [string, Item])[],
+): void {
+  new Gauge({
+    ...definition,
+    labelNames: [labelName],
+    registers: [registry as Registry],
+    collect() {
+      const values = new Map<string, number>()
+      for (const [label, item] of items()) {
+        const [before, value] = [values.get(label), read(item)]
+        if (value === undefined) continue
+        values.set(label, before === undefined ? value : joins[definition.aggregator](before, value))
+      }
+      this.reset()
+      for (const [label, value] of values) this.set({ [labelName]: label }, value)
+    },
+  })
+}

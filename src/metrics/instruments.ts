@@ -1,0 +1,53 @@
+/** The counters and histograms. Their names and labels are under semver; `observer.ts` feeds them. */
+import { Counter, exponentialBuckets, Histogram, type Registry, type RegistryContentType } from 'prom-client'
+
+/** A registry of either text format. */
+export type AnyRegistry = Registry<RegistryContentType>
+
+export interface Instruments {
+  readonly acquisitions: Counter<'role' | 'outcome'>
+  readonly losses: Counter<'role' | 'reason'>
+  readonly lateRenewals: Counter<'role'>
+  readonly writes: Counter<'role' | 'outcome'>
+  readonly entitySteps: Counter<'fleet' | 'step' | 'outcome'>
+  readonly renewalSeconds: Histogram<'role'>
+  readonly handoverSeconds: Histogram<'role'>
+  readonly failoverSeconds: Histogram<'role'>
+  readonly writeSeconds: Histogram<'role'>
+  readonly transactionRecords: Histogram<'role'>
+  readonly entityStepSeconds: Histogram<'fleet' | 'step'>
+}
+
+const requestSeconds = [0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10]
+const leaseSeconds = [1, 2.5, 5, 10, 12.5, 15, 20, 30, 32.5, 35, 45, 60, 120]
+
+export function registerInstruments(registry: AnyRegistry): Instruments {
+  const registers = [registry as Registry]
+  const counter = <Label extends string>(name: string, labelNames: Label[], help: string) =>
+    new Counter({ name, help, labelNames, registers })
+  const histogram = <Label extends string>(name: string, labelNames: Label[], help: string, buckets = requestSeconds) =>
+    new Histogram({ name, help, labelNames, buckets, registers })
+  return {
+    acquisitions: counter('mandate_acquisitions_total', ['role', 'outcome'], 'Campaigns that ended.'),
+    losses: counter('mandate_losses_total', ['role', 'reason'], 'Terms that ended without a resignation.'),
+    lateRenewals: counter('mandate_late_renewals_total', ['role'], 'Times that half a lease passed without a renewal.'),
+    writes: counter('mandate_guarded_writes_total', ['role', 'outcome'], 'Calls of send and transact that settled.'),
+    entitySteps: counter('mandate_entity_steps_total', ['fleet', 'step', 'outcome'], 'Steps of entities that ended.'),
+    renewalSeconds: histogram('mandate_renewal_duration_seconds', ['role'], 'Time of a transaction that renewed.'),
+    handoverSeconds: histogram('mandate_handover_duration_seconds', ['role'], 'From a resignation to the next term.'),
+    failoverSeconds: histogram(
+      'mandate_failover_duration_seconds',
+      ['role'],
+      'From the last renewal of a lost leader to the next term.',
+      leaseSeconds,
+    ),
+    writeSeconds: histogram('mandate_guarded_write_duration_seconds', ['role'], 'From a call to its commit.'),
+    transactionRecords: histogram(
+      'mandate_transaction_records',
+      ['role'],
+      'Guarded records that shared a commit.',
+      exponentialBuckets(1, 4, 8),
+    ),
+    entityStepSeconds: histogram('mandate_entity_step_duration_seconds', ['fleet', 'step'], 'Time of a step.'),
+  }
+}

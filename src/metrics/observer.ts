@@ -1,0 +1,75 @@
+/** Turns the events and operations of one client into counts and times. */
+import type { Observer } from '../client/diagnostics.js'
+import { traceOutcome } from '../client/trace-outcome.js'
+import type { TraceFields, TraceName, TraceSubject } from '../client/tracing.js'
+import type { ErrorCode } from '../errors.js'
+import { isCoordinationError } from '../errors.js'
+import type { Runtime } from '../runtime.js'
+import type { Instruments } from './instruments.js'
+
+type Settled = PromiseSettledResult<unknown>
+type Recorders = {
+  readonly [Name in TraceName]?: (fields: TraceFields[Name], settled: Settled, seconds: number) => void
+}
+
+const usualLosses: readonly ErrorCode[] = ['FENCED', 'LEASE_EXPIRED', 'TERM_ENDED', 'SUPERSEDED']
+
+/** Starts the series of rare events at zero: `increase` misses the event with which a series begins. */
+export function zeroRole(instruments: Instruments, role: string): void {
+  instruments.acquisitions.inc({ role, outcome: 'won' }, 0)
+  for (const code of usualLosses) instruments.losses.inc({ role, reason: code.toLowerCase() }, 0)
+  for (const outcome of ['committed', 'commit_unknown']) instruments.writes.inc({ role, outcome }, 0)
+  instruments.lateRenewals.inc({ role }, 0)
+  instruments.handoverSeconds.zero({ role })
+  instruments.failoverSeconds.zero({ role })
+}
+
+export function observerFor(instruments: Instruments, labelOf: (role: string) => string, runtime: Runtime): Observer {
+  // The writes of an entity are those of its member's role.
+  const roleOf = ({ role, fleet, member }: TraceSubject): string => labelOf(role ?? `${fleet}/${member}`)
+  const recordWrite = (subject: TraceSubject, settled: Settled, seconds: number): void => {
+    const role = roleOf(subject)
+    instruments.writes.inc({ role, outcome: settled.status === 'fulfilled' ? 'committed' : failureOf(settled) })
+    if (settled.status === 'fulfilled') instruments.writeSeconds.observe({ role }, seconds)
+  }
+  const recorders: Recorders = {
+    acquire(subject, settled) {
+      const outcome = traceOutcome('acquire', settled) ?? failureOf(settled)
+      instruments.acquisitions.inc({ role: roleOf(subject), outcome })
+    },
+    transact: recordWrite,
+    write(fields, settled, seconds) {
+      if (!fields.isInTransact) recordWrite(fields, settled, seconds)
+    },
+    entity({ fleet = '', step }, settled, seconds) {
+      instruments.entitySteps.inc({ fleet, step, outcome: traceOutcome(step, settled) ?? failureOf(settled) })
+      instruments.entityStepSeconds.observe({ fleet, step }, seconds)
+    },
+  }
+  return {
+    began(name, fields) {
+      const startedAt = runtime.monotonicNow()
+      return (settled) => recorders[name]?.(fields, settled, (runtime.monotonicNow() - startedAt) / 1_000)
+    },
+    events: {
+      acquired({ role, handoverMs, failoverMs }) {
+        const labels = { role: labelOf(role) }
+        if (handoverMs !== undefined) instruments.handoverSeconds.observe(labels, handoverMs / 1_000)
+        if (failoverMs !== undefined) instruments.failoverSeconds.observe(labels, failoverMs / 1_000)
+      },
+      renewed: ({ role, durationMs }) =>
+        instruments.renewalSeconds.observe({ role: labelOf(role) }, durationMs / 1_000),
+      'renewal-late': ({ role }) => instruments.lateRenewals.inc({ role: labelOf(role) }),
+      lost: ({ role, code }) => instruments.losses.inc({ role: labelOf(role), reason: code.toLowerCase() }),
+      transaction({ role, outcome, guardedRecords }) {
+        if (outcome !== 'committed' || guardedRecords === 0) return
+        instruments.transactionRecords.observe({ role: labelOf(role) }, guardedRecords)
+      },
+    },
+  }
+}
+
+/** Only the library's codes become labels: those of the application have no limit. */
+function failureOf(settled: Settled): string {
+  return 'reason' in settled && isCoordinationError(settled.reason) ? settled.reason.code.toLowerCase() : 'error'
+}

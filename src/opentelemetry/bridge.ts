@@ -1,0 +1,104 @@
+/** Subscribes to the tracing channels and makes a span of each operation. It uses only the API: the SDK and its exporters are the application's. */
+// For the declarations of users whose `lib` does not name it.
+/// <reference lib="esnext.disposable" preserve="true" />
+import { tracingChannel } from 'node:diagnostics_channel'
+import type { Span, Tracer, TracerProvider } from '@opentelemetry/api'
+import { context, diag, propagation, ROOT_CONTEXT, SpanKind, trace } from '@opentelemetry/api'
+import { badValueError } from '../client/config-errors.js'
+import { checkNames } from '../client/options.js'
+import type { TraceName } from '../client/tracing.js'
+import { traceNames, tracingChannelName } from '../client/tracing.js'
+import { packageVersion } from '../version.js'
+import type { Operation } from './spans.js'
+import { attributesOf, recordEnd, spanName } from './spans.js'
+
+/** Options of `startTracing`. */
+export interface TracingOptions {
+  /** Default: the global provider, also one that is registered later. */
+  readonly tracerProvider?: TracerProvider | undefined
+  /** Also traces the renewals that nobody called for: one trace for each role and interval. Default false. */
+  readonly scheduledRenewals?: boolean | undefined
+}
+
+/** A running bridge. */
+export interface Tracing extends Disposable {
+  /** Starts no more spans. Open spans still end with their operations. */
+  stop(): void
+}
+
+const optionNames: ReadonlySet<string> = new Set(['tracerProvider', 'scheduledRenewals'])
+/** Marks an operation that has a span, so that a second bridge, of any copy of the package, makes no second one. */
+const hasSpan = Symbol.for('mandate.opentelemetry')
+
+/**
+ * Traces every client and fleet of this process.
+ *
+ * @throws `CONFIG` for a bad option.
+ */
+export function startTracing(options: TracingOptions = {}): Tracing {
+  checkOptions(options)
+  const { tracerProvider = trace.getTracerProvider(), scheduledRenewals = false } = options
+  const tracer = tracerProvider.getTracer('mandate', packageVersion)
+  const stops = traceNames.map((name) => bridge(tracer, name, name !== 'renew' || scheduledRenewals))
+  const stop = (): void => {
+    for (const stopOne of stops) stopOne()
+  }
+  return { stop, [Symbol.dispose]: stop }
+}
+
+function bridge(tracer: Tracer, name: TraceName, tracesBackground: boolean): () => void {
+  const { start, asyncEnd } = tracingChannel(tracingChannelName(name))
+  const open = new Map<Operation, Span>()
+  let isStopped = false
+  const began = subscriber((operation) => {
+    if (hasSpan in operation || (operation.isBackground === true && !tracesBackground)) return
+    const parent = operation.isBackground === true ? ROOT_CONTEXT : context.active()
+    const kind = name === 'write' ? SpanKind.PRODUCER : SpanKind.INTERNAL
+    const span = tracer.startSpan(spanName(name, operation), { kind, attributes: attributesOf(operation) }, parent)
+    open.set(Object.assign(operation, { [hasSpan]: true }), span)
+    const within = trace.setSpan(parent, span)
+    if (name === 'write') propagation.inject(within, operation.headers)
+    // Only these run the application's code. The others start timers and shared transactions, which must not inherit the span.
+    if (name === 'transact' || operation.step === 'start' || operation.step === 'finish') {
+      const { around = (run) => run() } = operation
+      operation.around = (run) => context.with(within, () => around(run))
+    }
+  })
+  const ended = subscriber((operation) => {
+    const span = open.get(operation)
+    if (span === undefined) return
+    open.delete(operation)
+    if (isStopped) stop()
+    recordEnd(span, name, operation)
+    span.end()
+  })
+  const stop = (): void => {
+    isStopped = true
+    start.unsubscribe(began)
+    if (open.size === 0) asyncEnd.unsubscribe(ended)
+  }
+  start.subscribe(began)
+  asyncEnd.subscribe(ended)
+  return stop
+}
+
+/** Node.js makes an uncaught exception of a subscriber's error, so a faulty sampler or processor would end the process. */
+function subscriber(listen: (operation: Operation) => void): (message: unknown) => void {
+  return (message) => {
+    try {
+      listen(message as Operation)
+    } catch (error) {
+      diag.error('mandate could not trace an operation', error)
+    }
+  }
+}
+
+function checkOptions(options: TracingOptions): void {
+  checkNames('startTracing', options, optionNames)
+  const { tracerProvider, scheduledRenewals = false } = options
+  if (tracerProvider !== undefined && typeof tracerProvider?.getTracer !== 'function') {
+    throw badValueError('tracerProvider', tracerProvider, 'a TracerProvider of OpenTelemetry')
+  }
+  if (typeof scheduledRenewals !== 'boolean')
+    throw badValueError('scheduledRenewals', scheduledRenewals, 'true or false')
+}

@@ -1,0 +1,33 @@
+/** Reads trace context from the headers of consumed messages, with the application's propagator. */
+import type { Context, Link, TextMapGetter } from '@opentelemetry/api'
+import { propagation, ROOT_CONTEXT, trace } from '@opentelemetry/api'
+import type { GuardedMessage } from '../client/write/records.js'
+
+/** A message of kafkajs, or one that this library has read. */
+export type TracedMessage = Pick<GuardedMessage, 'headers'>
+
+const utf8 = new TextDecoder()
+
+const getter: TextMapGetter<NonNullable<TracedMessage['headers']>> = {
+  keys: (headers) => Object.keys(headers),
+  get(headers, name) {
+    // Of a repeated header the last one counts, as in Kafka's own clients.
+    const value = [headers[name]].flat().at(-1) ?? undefined
+    return typeof value === 'object' ? utf8.decode(value) : value
+  },
+}
+
+/** The context in which the message was sent; the root context if its headers name none. */
+export function contextOf({ headers }: TracedMessage): Context {
+  return propagation.extract(ROOT_CONTEXT, headers ?? {}, getter)
+}
+
+/** Links for the span that processes a batch: one to each span that sent some of the messages. */
+export function linksTo(messages: Iterable<TracedMessage>): Link[] {
+  const links = new Map<string, Link>()
+  for (const message of messages) {
+    const context = trace.getSpanContext(contextOf(message))
+    if (context !== undefined) links.set(context.traceId + context.spanId, { context })
+  }
+  return [...links.values()]
+}

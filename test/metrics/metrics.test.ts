@@ -1,0 +1,176 @@
+/** The page of a real prom-client registry, for whole clients on the cluster in memory. */
+import { Gauge, type OpenMetricsContentType, Registry, register } from 'prom-client'
+import { beforeEach, describe, expect, test } from 'vitest'
+import { type ClientOptions, CoordinationClient } from '../../src/index.js'
+import { collectMetrics, type MetricsOptions } from '../../src/metrics/index.js'
+import { clock, cluster, failure, join, open, record, stageEachTest } from '../fleet/memory-stage.js'
+import { scrape } from './scrape.js'
+
+stageEachTest()
+
+let registry: Registry
+let warnings: string[]
+beforeEach(() => {
+  registry = new Registry()
+  warnings = []
+})
+
+function member(memberId: string, options: Partial<MetricsOptions> = {}, kafka: ClientOptions['kafka'] = cluster) {
+  const logger = { debug() {}, info() {}, error() {}, warn: (_: object, message: string) => warnings.push(message) }
+  const client = new CoordinationClient({ kafka, runtime: clock, memberId, logger, leaseMs: 6_000 })
+  collectMetrics({ client, registry, ...options })
+  return client
+}
+
+describe('a role', () => {
+  test('shows its leader, its standby and the hand-over between them', async () => {
+    const other = new Registry()
+    const leadership = await clock.settle(member('a').acquire('r'))
+    const standby = member('b', { registry: other })
+    await clock.settle(standby.tryAcquire('r'))
+    await failure(standby.acquire('r', { signal: AbortSignal.abort() }))
+    const next = standby.acquire('r')
+    await clock.settle(leadership.renew())
+    await clock.advance(500)
+    expect(await scrape(registry)).toMatchObject({
+      'mandate_held{role="r"}': 1,
+      'mandate_term{role="r"}': Number(leadership.term),
+      'mandate_lease_remaining_seconds{role="r"}': expect.closeTo(leadership.remainingMs() / 1_000),
+      'mandate_renewal_duration_seconds_count{role="r"}': 1,
+    })
+    expect(await scrape(other)).toMatchObject({ 'mandate_held{role="r"}': 0, 'mandate_healthy{role="r"}': 1 })
+    await clock.settle(Promise.all([leadership.resign(), next]))
+    expect(await registry.metrics()).not.toMatch(/^mandate_(held|term)/m)
+    expect(await scrape(other)).toMatchObject({
+      'mandate_acquisitions_total{role="r",outcome="won"}': 1,
+      'mandate_acquisitions_total{role="r",outcome="taken"}': 1,
+      'mandate_acquisitions_total{role="r",outcome="aborted"}': 1,
+      'mandate_handover_duration_seconds_bucket{le="0.25",role="r"}': 1,
+      'mandate_failover_duration_seconds_count{role="r"}': 0,
+    })
+  })
+
+  test('shows a loss, and a failover that took a lease', async () => {
+    const link = cluster.link()
+    await clock.settle(member('a', {}, link).acquire('r'))
+    const next = member('b').acquire('r')
+    await clock.advance(3_000)
+    link.silence()
+    await clock.settle(next)
+    await clock.advance(6_000)
+    expect(await scrape(registry)).toMatchObject({
+      'mandate_held{role="r"}': 1,
+      'mandate_healthy{role="r"}': 0,
+      'mandate_late_renewals_total{role="r"}': 1,
+      'mandate_losses_total{role="r",reason="lease_expired"}': 1,
+      'mandate_losses_total{role="r",reason="fenced"}': 0,
+      'mandate_failover_duration_seconds_sum{role="r"}': expect.closeTo(6, 0),
+    })
+  })
+
+  test('counts calls by outcome, and the records of each commit without the lease', async () => {
+    const leadership = await clock.settle(member('a').acquire('r'))
+    // The next write carries the lease.
+    await clock.advance(1_500)
+    await clock.settle(Promise.all(['1', '2', '3'].map((value) => leadership.send(record(value)))))
+    await clock.settle(leadership.transact((transaction) => transaction.send(record('4'))))
+    await clock.settle(leadership.renew())
+    await failure(leadership.transact(() => Promise.reject(Object.assign(new Error('no'), { code: 'ORDER_17' }))))
+    cluster.rule({ api: 'EndTxn', times: 100 }, { do: 'dropAnswer' })
+    await failure(leadership.send(record('5')))
+    expect(await scrape(registry)).toMatchObject({
+      'mandate_guarded_writes_total{role="r",outcome="committed"}': 4,
+      'mandate_guarded_writes_total{role="r",outcome="error"}': 1,
+      'mandate_guarded_writes_total{role="r",outcome="commit_unknown"}': 1,
+      'mandate_guarded_write_duration_seconds_count{role="r"}': 4,
+      'mandate_transaction_records_count{role="r"}': 2,
+      'mandate_transaction_records_sum{role="r"}': 4,
+    })
+  })
+})
+
+test('a fleet shows its entities and the oldest unserved one, and names neither them nor its member', async () => {
+  const pod = await join('pod-7', { start: ({ name }) => (name === 'stuck' ? new Promise(() => {}) : { owner: '' }) })
+  collectMetrics({ client: pod.client, registry })
+  await clock.settle((await open(pod, 'acme')).send(record('1')))
+  void pod.fleet.open('stuck').catch(() => undefined)
+  await clock.advance(5_000)
+  expect(await scrape(registry)).toMatchObject({
+    'mandate_fleet_entities{fleet="tenants"}': 2,
+    'mandate_fleet_oldest_unserved_seconds{fleet="tenants"}': expect.closeTo(5, 0),
+    'mandate_entity_steps_total{fleet="tenants",step="claim",outcome="won"}': 2,
+    'mandate_entity_steps_total{fleet="tenants",step="start",outcome="done"}': 1,
+    'mandate_guarded_writes_total{role="tenants/*",outcome="committed"}': 1,
+  })
+  expect(await registry.metrics()).not.toMatch(/pod-7|acme|stuck/)
+  await clock.settle(pod.fleet.leave({ timeoutMs: 1_000 }))
+  expect(await registry.metrics()).not.toMatch(/^mandate_fleet/m)
+})
+
+describe('the label of roles', () => {
+  test('has at most a hundred values, and one for the rest', async () => {
+    const client = member('a')
+    const signal = AbortSignal.abort()
+    await Promise.allSettled(Array.from({ length: 300 }, (_, index) => client.acquire(`job-${index}`, { signal })))
+    expect(new Set((await registry.metrics()).match(/role="[^"]*"/g)).size).toBe(101)
+    expect(await scrape(registry)).toMatchObject({
+      'mandate_acquisitions_total{role="(other)",outcome="aborted"}': 200,
+    })
+    expect(warnings).toEqual([expect.stringContaining('group roles with roleLabel')])
+  })
+
+  test.each([
+    ['groups them', () => 'job', 'job'],
+    ['throws', () => JSON.parse(''), '(other)'],
+    ['gives no text', () => JSON.parse('null'), '(other)'],
+  ])('takes a function that %s', async (_, roleLabel, label) => {
+    const client = member('a', { roleLabel })
+    await clock.settle(Promise.all([client.acquire('job-1'), client.acquire('job-2')]))
+    expect(await scrape(registry)).toMatchObject({ [`mandate_held{role="${label}"}`]: 2 })
+  })
+})
+
+describe('a registry', () => {
+  test('serves clients that come and go, and counts each once', async () => {
+    const first = member('a')
+    collectMetrics({ client: first, registry })
+    await clock.settle(first.acquire('r'))
+    await clock.settle(first.depose('r'))
+    await clock.advance(3_000)
+    await clock.settle(first.close())
+    await clock.settle(member('b').acquire('r'))
+    expect(await scrape(registry)).toMatchObject({
+      'mandate_held{role="r"}': 1,
+      'mandate_healthy{role="r"}': 1,
+      'mandate_acquisitions_total{role="r",outcome="won"}': 2,
+      // Nobody was waiting when the role became free.
+      'mandate_handover_duration_seconds_count{role="r"}': 0,
+    })
+    expect(register.getMetricsAsArray()).toEqual([])
+  })
+
+  test('may be cleared, and may speak OpenMetrics', async () => {
+    const other = new Registry<OpenMetricsContentType>()
+    other.setContentType(Registry.OPENMETRICS_CONTENT_TYPE)
+    const client = member('a', { registry: other })
+    other.clear()
+    collectMetrics({ client, registry: other })
+    await clock.settle(client.acquire('r'))
+    expect(await scrape(other)).toMatchObject({ 'mandate_acquisitions_total{role="r",outcome="won"}': 1 })
+  })
+
+  test('is left alone if it has the metrics of another copy of the package', () => {
+    new Gauge({ name: 'mandate_held', help: 'Of another copy.', registers: [registry] })
+    expect(() => member('a')).toThrow('second copy of this package')
+    expect(registry.getMetricsAsArray()).toHaveLength(1)
+  })
+})
+
+test.each<object>([{ registry: {} }, { client: {} }, { roleLabel: 'job' }, { prefix: 'x' }])(
+  '%j is refused',
+  (options) => {
+    expect(() => member('a', options)).toThrow(
+      expect.objectContaining({ code: 'CONFIG', option: Object.keys(options)[0] }),
+    )
+  },
+)

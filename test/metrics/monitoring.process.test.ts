@@ -1,0 +1,131 @@
+/** The page, the alert rules and the dashboard, as Prometheus's own `promtool` reads them. */
+import { spawnSync } from 'node:child_process'
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join as joinPath } from 'node:path'
+import { Registry } from 'prom-client'
+import { expect, onTestFinished, test } from 'vitest'
+import { collectMetrics } from '../../src/metrics/index.js'
+import { tableOf, unquoted } from '../docs/pages.js'
+import { clock, join, open, record, stageEachTest } from '../fleet/memory-stage.js'
+import { describeUnless } from '../support/describe-unless.js'
+import { projectPath } from '../support/project-root.js'
+import { scrape } from './scrape.js'
+
+interface Dashboard {
+  readonly templating: { readonly list: readonly { readonly name: string }[] }
+  readonly panels: readonly { readonly targets: readonly { readonly expr: string; readonly legendFormat: string }[] }[]
+}
+
+const rulesPath = projectPath('examples/monitoring/alerts.yml')
+const dashboardText = readFileSync(projectPath('examples/monitoring/dashboard.json'), 'utf8')
+const dashboard: Dashboard = JSON.parse(dashboardText)
+const captures = (text: string, pattern: RegExp) => new Set([...text.matchAll(pattern)].map(([, name]) => name))
+
+/** Each alert with the values of one series, a minute apart, for which it fires after 20 minutes, and for which it never does. */
+const alerts = [
+  ['MandateNoLeader', 'mandate_held{role="r"}', '1x15 0x4', '1x15 0 0 1 1 1'],
+  ['MandateUnhealthy', 'mandate_healthy{role="r"}', '1x15 0x4', '1x15 0 0 1 1 1'],
+  ['MandateLeaderFlapping', 'mandate_losses_total{role="r",reason="fenced"}', '0x15 1 2 3 4 4', '9x15 0 1 2 2 2'],
+  ['MandateRenewalsLate', 'mandate_late_renewals_total{role="r"}', '0x15 1 2 3 3 3', '0x15 1 2 2 2 2'],
+  [
+    'MandateWritesFailing',
+    'mandate_guarded_writes_total{role="r",outcome="commit_unknown"}',
+    '0+10x20',
+    '0+1x5 500+1x14',
+  ],
+  ['MandateCommitUnknown', 'mandate_guarded_writes_total{role="r",outcome="commit_unknown"}', '0x15 1x4', '1x20'],
+  ['MandateEntityUnserved', 'mandate_fleet_oldest_unserved_seconds{fleet="tenants"}', '0x15 20+60x4', '5x15 40 0x3'],
+] as const
+
+stageEachTest()
+
+/** A registry in which every metric has a series. */
+async function busyRegistry(): Promise<Registry> {
+  const registry = new Registry()
+  const pod = await join('a')
+  collectMetrics({ client: pod.client, registry })
+  await clock.settle((await open(pod)).send(record('1')))
+  for (const role of ['r', 'a "quoted" \\ rôle'])
+    await clock.settle((await clock.settle(pod.client.acquire(role))).renew())
+  return registry
+}
+
+function promtool(words: readonly string[], input = ''): void {
+  const { status, stdout, stderr } = spawnSync('promtool', words, { input, encoding: 'utf8' })
+  expect(status, stdout + stderr).toBe(0)
+}
+
+/** Asserts for each query whether it finds anything, after 20 minutes of the series under the alert rules. */
+function expectFound(series: Readonly<Record<string, string>>, queries: readonly string[], isFound: boolean): void {
+  const folder = mkdtempSync(joinPath(tmpdir(), 'mandate-promtool-'))
+  onTestFinished(() => rmSync(folder, { recursive: true }))
+  const group = {
+    interval: '1m',
+    input_series: Object.entries(series).map(([name, values]) => ({
+      series: name.replace('{', name.includes('instance=') ? '{job="app",' : '{job="app",instance="a",'),
+      values,
+    })),
+    promql_expr_test: queries.map((query) => ({
+      expr: `group(${query})`,
+      eval_time: '20m',
+      exp_samples: isFound ? [{ labels: '{}', value: 1 }] : [],
+    })),
+  }
+  const path = joinPath(folder, 'test.json')
+  writeFileSync(path, JSON.stringify({ rule_files: [rulesPath], tests: [group] }))
+  promtool(['test', 'rules', path])
+}
+
+test('the dashboard and the documentation have every metric, and no other', async () => {
+  const metrics = await (await busyRegistry()).getMetricsAsJSON()
+  expect(captures(dashboardText, /(mandate_\w+?)(?:_bucket|_sum|_count)?\b/g)).toEqual(
+    new Set(metrics.map(({ name }) => name)),
+  )
+  const told = tableOf('docs/metrics.md', '## The metrics').map(([name, labels]) => [unquoted(name), unquoted(labels)])
+  const labelled = metrics.map(({ name, values }) => [name, Object.keys(values.at(-1)?.labels ?? {}).join(', ')])
+  expect(Object.fromEntries(told)).toEqual(Object.fromEntries(labelled))
+})
+
+test('the dashboard defines the variables that it uses', () => {
+  expect(captures(dashboardText, /\$\{?([a-z]+)/g)).toEqual(new Set(dashboard.templating.list.map(({ name }) => name)))
+})
+
+const missing = spawnSync('promtool', ['--version']).error && 'install promtool, which comes with Prometheus'
+
+describeUnless(missing, 'promtool', () => {
+  test("parses the page, and finds Prometheus's conventions kept", async () => {
+    promtool(['check', 'metrics'], await (await busyRegistry()).metrics())
+  })
+
+  test('finds real series for every query of the dashboard, with the labels of its legend', async () => {
+    const series = Object.keys(await scrape(await busyRegistry())).map((name) => [name, '0+1x20'])
+    const queries = dashboard.panels
+      .flatMap(({ targets }) => targets)
+      .flatMap(({ expr, legendFormat }) => {
+        const query = expr.replaceAll('$__rate_interval', '5m').replaceAll(/\$\w+/g, '.+')
+        return [...captures(legendFormat, /\{\{(\w+)\}\}/g)].map((label) => `(${query}) unless on (${label}) vector(1)`)
+      })
+    expect(queries.length).toBeGreaterThan(dashboard.panels.length)
+    expectFound(Object.fromEntries(series), queries, true)
+  })
+
+  test('accepts the rules, each of which has a case here on a real series', async () => {
+    promtool(['check', 'rules', rulesPath])
+    expect(captures(readFileSync(rulesPath, 'utf8'), /alert: (\w+)/g)).toEqual(new Set(alerts.map(([name]) => name)))
+    expect(Object.keys(await scrape(await busyRegistry()))).toEqual(
+      expect.arrayContaining(alerts.map(([, series]) => series)),
+    )
+  })
+
+  test.each(alerts)('fires %s in trouble, and only then', (name, series, trouble, ordinary) => {
+    const usual = {
+      'mandate_held{role="r",instance="standby"}': '0x20',
+      'mandate_guarded_writes_total{role="r",outcome="committed"}': '0+100x20',
+      'mandate_guarded_writes_total{role="r",outcome="error"}': '0+20x20',
+    }
+    const firing = `ALERTS{alertname="${name}",alertstate="firing"}`
+    expectFound({ ...usual, [series]: trouble }, [firing], true)
+    expectFound({ ...usual, [series]: ordinary }, [`max_over_time(${firing}[20m])`], false)
+  })
+})

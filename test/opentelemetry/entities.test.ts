@@ -1,0 +1,47 @@
+/** The spans of a fleet's entities, with the real SDK on the cluster in memory. */
+import { expect, test } from 'vitest'
+import { clock, cluster, join, open, record, stageEachTest, written } from '../fleet/memory-stage.js'
+import { inSpan, named, pathOfHeader, paths, recordEachTest, spans } from './recorded-spans.js'
+
+stageEachTest()
+recordEachTest()
+
+test('an entity is traced from its claim through a handoff, and only its first steps belong to the request', async () => {
+  const first = await join('a', {
+    start: () => inSpan('load', async () => ({ owner: 'a' })),
+    finish: async (entity) => void (await entity.send(record('last'))),
+  })
+  await inSpan('request', () => open(first))
+  await join('b', { idleMs: 1_000 })
+  await inSpan('unrelated', () => clock.settle(first.fleet.leave()).then(() => clock.advance(3_000)))
+  const stepsOf = (member: string) =>
+    paths().filter((path, index) => path.includes('entity') && spans[index]?.attributes['mandate.member'] === member)
+  expect(stepsOf('a')).toEqual([
+    'request > mandate.entity.claim',
+    'request > mandate.entity.start',
+    'mandate.entity.finish',
+    'mandate.entity.finish > mandate.write',
+    'mandate.entity.release',
+  ])
+  expect(stepsOf('b')).toEqual(['mandate.entity.start', 'mandate.entity.finish', 'mandate.entity.release'])
+  expect(paths()).toContain('request > mandate.entity.start > load')
+  expect(named('mandate.entity.release').map(({ attributes }) => attributes)).toMatchObject([
+    { 'mandate.fleet': 'tenants', 'mandate.entity': 'acme', 'mandate.outcome': 'handed-off' },
+    { 'mandate.outcome': 'vacated' },
+  ])
+  expect(spans.filter(({ ended }) => !ended)).toEqual([])
+})
+
+test("sends that are repeated in the member's next term keep their spans", async () => {
+  const entity = await open(await join('a'))
+  cluster.rule({ api: 'EndTxn' }, { do: 'drop' })
+  cluster.rule({ api: 'EndTxn' }, { do: 'answer', errorCode: 90 })
+  await clock.settle(Promise.all(['x', 'y'].map((name) => inSpan(name, () => entity.send(record(name))))))
+  const records = await written()
+  expect(records[0]?.offset).toBeGreaterThan(1n)
+  expect(records.map(({ headers }) => pathOfHeader(headers.traceparent))).toEqual([
+    'x > mandate.write',
+    'y > mandate.write',
+  ])
+  expect(named('mandate.write')).toHaveLength(2)
+})
