@@ -40,12 +40,19 @@ export interface FoundCoordinators {
   readonly refused: ReadonlyMap<string, CoordinationError>
 }
 
+/** A FindCoordinator that is under way. */
+interface Search {
+  readonly answer: Promise<ApiResponse<'FindCoordinator'>>
+  readonly deadline: number
+}
+
 /** Finds coordinators and remembers them until they are said to be wrong. */
 export class Coordinators {
   readonly #connection: ClusterConnection
   readonly #runtime: Runtime
   readonly #requestTimeoutMs: number
   readonly #known = new Map<string, Node>()
+  readonly #searches = new Map<string, Search>()
   readonly #lastErrorAt = new Map<string, number>()
   readonly #busySince = new Map<string, number>()
   #lastRefusal: { readonly error: CoordinationError; readonly at: number } | undefined
@@ -70,12 +77,7 @@ export class Coordinators {
     for (let attempt = 0; ; attempt++) {
       bound.signal?.throwIfAborted()
       try {
-        const answer = await askAnyBroker(
-          this.#connection,
-          this.#runtime,
-          { api: 'FindCoordinator', keyType: key.keyType, key: key.key },
-          { deadline: this.requestDeadline(bound) },
-        )
+        const answer = await this.#askWhere(key, this.requestDeadline(bound))
         const disposition = dispositionOf('FindCoordinator', answer.errorCode)
         if (disposition === 'ok') {
           this.#known.set(nameOf(key), answer.node)
@@ -155,6 +157,19 @@ export class Coordinators {
   /** When a request sent now has to be answered. */
   requestDeadline(bound: Bound): number {
     return requestDeadline(this.#runtime, this.#requestTimeoutMs, bound)
+  }
+
+  /** Shares a request that is under way, if that settles in time. */
+  #askWhere({ keyType, key }: CoordinatorKey, deadline: number): Search['answer'] {
+    const name = nameOf({ keyType, key })
+    const underWay = this.#searches.get(name)
+    if (underWay !== undefined && underWay.deadline <= deadline) return underWay.answer
+    const request = { api: 'FindCoordinator', keyType, key } as const
+    const answer = askAnyBroker(this.#connection, this.#runtime, request, { deadline }).finally(() =>
+      this.#searches.delete(name),
+    )
+    this.#searches.set(name, { answer, deadline })
+    return answer
   }
 
   /** Returns the ids that were refused. */

@@ -33,8 +33,17 @@ describe('finding a coordinator', () => {
     ask(cluster)
     await cluster.runtime.advance(1)
     expect(cluster.connection.of('EndTxn')).toHaveLength(4)
-    expect(cluster.connection.of('FindCoordinator').length).toBeLessThanOrEqual(3)
+    expect(cluster.connection.of('FindCoordinator')).toHaveLength(1)
     expect(cluster.connection.of('FindCoordinator').every(({ at }) => at === startedAt)).toBe(true)
+  })
+
+  test('is not shared with a caller who has less time than the request under way', async () => {
+    const cluster = world()
+    cluster.connection.always('EndTxn', { errorCode: 0 })
+    ask(cluster)
+    ask(cluster, { deadline: cluster.runtime.monotonicNow() + 10 })
+    await cluster.runtime.advance(1)
+    expect(cluster.connection.of('FindCoordinator')).toHaveLength(2)
   })
 
   test.each([14, 15, 16])('answered %d, as for seconds on a fresh cluster, is asked again', async (errorCode) => {
