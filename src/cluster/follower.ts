@@ -113,8 +113,8 @@ export interface FollowerOptions {
 export const longPollMs = 5_000
 /** How long a poll rests behind an answer that nobody waits for. */
 export const restMs = 20
-const fetchBytes = 4 * 1024 * 1024
-const partitionFetchBytes = 1024 * 1024
+/** Decoded records take several times their bytes. Those of larger answers outlive the young generation, and the heap grows by hundreds of megabytes. */
+const fetchBytes = 256 * 1024
 
 /** The partitions of one topic that a client follows. */
 export class Follower {
@@ -123,7 +123,6 @@ export class Follower {
   readonly #followed = new Map<number, Followed>()
   readonly #polls = new Map<number, Poll>()
   readonly #closed = new AbortController()
-  #rotation = 0
 
   constructor(options: FollowerOptions) {
     this.#options = options
@@ -424,9 +423,11 @@ export class Follower {
   }
 
   async #run(poll: Poll): Promise<void> {
-    while (!this.#closed.signal.aborted) {
-      const targets = this.#targetsOf(poll.node)
-      if (targets.length === 0) break
+    for (let turn = 1; !this.#closed.signal.aborted; turn++) {
+      const led = this.#targetsOf(poll.node)
+      if (led.length === 0) break
+      // The first partition may fill the answer, and only it is sure to get a batch that is larger than an answer.
+      const targets = [...led.slice(turn % led.length), ...led.slice(0, turn % led.length)]
       const asked = new Map<number, bigint>()
       for (const { followed, position } of targets) asked.set(followed.partition, position)
       poll.asked = asked
@@ -482,7 +483,7 @@ export class Follower {
         maxWaitMs,
         minBytes: 1,
         maxBytes: fetchBytes,
-        partitionMaxBytes: partitionFetchBytes,
+        partitionMaxBytes: fetchBytes,
         topic,
         partitions: targets.map(({ followed, position, leaderEpoch }) => ({
           partition: followed.partition,
@@ -511,13 +512,11 @@ export class Follower {
   }
 
   #targetsOf(node: Node): readonly Target[] {
-    const targets = [...this.#followed.values()].flatMap((followed) => {
+    return [...this.#followed.values()].flatMap((followed) => {
       const { leader, position } = followed
       if (leader?.node.id !== node.id || position === undefined) return []
       return [{ followed, position, leaderEpoch: leader.leaderEpoch }]
     })
-    this.#rotation = targets.length === 0 ? 0 : (this.#rotation + 1) % targets.length
-    return [...targets.slice(this.#rotation), ...targets.slice(0, this.#rotation)]
   }
 
   #take(response: ApiResponse<'Fetch'>, asked: ReadonlyMap<number, bigint>): void {

@@ -292,14 +292,19 @@ function readRecordContent(reader: Reader, baseOffset: bigint, end: number): Fet
   const offset = baseOffset + BigInt(reader.varint())
   const key = readBytes(reader)
   const value = readBytes(reader)
-  const headers: RecordHeader[] = []
-  const headerCount = reader.varint()
-  for (let index = 0; index < headerCount; index += 1) {
-    headers.push([reader.utf8(reader.varint()), readBytes(reader)])
-  }
+  const headers = readHeaders(reader)
   if (reader.offset !== end)
     throw new MalformedError(`the record at offset ${offset} has another length than it claims`)
   return { offset, key, value, headers }
+}
+
+function readHeaders(reader: Reader): readonly RecordHeader[] {
+  const count = Math.max(0, reader.varint())
+  if (count > reader.remaining) throw new MalformedError(`${count} headers at ${reader.offset} cannot fit`)
+  // An array that grows by `push` takes room for 17 elements at once.
+  const headers = new Array<RecordHeader>(count)
+  for (let index = 0; index < count; index += 1) headers[index] = [reader.utf8(reader.varint()), readBytes(reader)]
+  return headers
 }
 
 function readBytes(reader: Reader): Uint8Array | null {
