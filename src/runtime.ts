@@ -38,9 +38,14 @@ export interface Instant {
   readonly wall: number
 }
 
+/** The conversion costs more than the clock, and hundreds of writes fall into one millisecond. */
+let lastWall = { ms: 0, asBigint: 0n }
+
 /** Milliseconds since 1970 on the wall clock. */
 export function wallNow(runtime: Runtime): bigint {
-  return BigInt(Math.trunc(runtime.wallNow()))
+  const ms = Math.trunc(runtime.wallNow())
+  if (ms !== lastWall.ms) lastWall = { ms, asBigint: BigInt(ms) }
+  return lastWall.asBigint
 }
 
 export function instantOf(runtime: Runtime): Instant {

@@ -1,5 +1,5 @@
 /** The sizes of records, their division into batches, and the sequence numbers of those. Pure. */
-import type { ProducedRecord } from './connection.js'
+import type { ProducedRecord, RecordHeader } from './connection.js'
 
 /** Sequence numbers wrap from 2^31 - 1 to 0. */
 export function nextSequence(base: number, count: number): number {
@@ -7,9 +7,13 @@ export function nextSequence(base: number, count: number): number {
 }
 
 /** About what a record takes in a batch, in bytes; never less. */
-export function recordBytes(record: ProducedRecord): number {
-  let bytes = 32 + (record.key?.length ?? 0) + (record.value?.length ?? 0)
-  for (const [key, value] of record.headers) bytes += 10 + key.length * 3 + (value?.length ?? 0)
+export function recordBytes({ key, value, headers }: ProducedRecord): number {
+  let bytes = 32 + (key?.length ?? 0) + (value?.length ?? 0)
+  // By index, because an iterator over a frozen list is several times slower.
+  for (let index = headers.length - 1; index >= 0; index--) {
+    const header = headers[index] as RecordHeader
+    bytes += 10 + header[0].length * 3 + (header[1]?.length ?? 0)
+  }
   return bytes
 }
 
@@ -20,15 +24,17 @@ export function bytesOf(records: readonly ProducedRecord[]): number {
 /** Divides records into batches of at most `limit` bytes. A record that is larger has a batch of its own. */
 export function inBatches(records: readonly ProducedRecord[], limit: number): (readonly ProducedRecord[])[] {
   const batches: ProducedRecord[][] = []
+  let batch: ProducedRecord[] = []
   let bytes = Number.POSITIVE_INFINITY
   for (const record of records) {
     const size = recordBytes(record)
     bytes += size
     if (bytes > limit) {
-      batches.push([])
+      batch = []
+      batches.push(batch)
       bytes = size
     }
-    batches.at(-1)?.push(record)
+    batch.push(record)
   }
   return batches
 }

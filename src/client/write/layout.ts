@@ -51,18 +51,19 @@ export function layOut(calls: readonly PlaceableCall[], partitionCountOf: (topic
     topics.set(topic, added)
     return added
   }
+  const place = ({ topic, messages }: PreparedSend, fallback: number): readonly Place[] => {
+    const { partitionCount, entryOf } = topics.get(topic) ?? addTopic(topic)
+    return messages.map(({ partition: named, record }) => {
+      const partition = named ?? partitionOf(record.key, partitionCount, fallback)
+      entryOf[partition] ??= entries.push({ topic, partition, records: [] }) - 1
+      const entry = entryOf[partition]
+      return { entry, index: (entries[entry]?.records.push(record) ?? 0) - 1 }
+    })
+  }
   const places = calls.map(({ sends, fallback }) => {
-    const ofCall: Place[] = []
-    for (const { topic, messages } of sends) {
-      const { partitionCount, entryOf } = topics.get(topic) ?? addTopic(topic)
-      for (const { partition: named, record } of messages) {
-        const partition = named ?? partitionOf(record.key, partitionCount, fallback)
-        entryOf[partition] ??= entries.push({ topic, partition, records: [] }) - 1
-        const entry = entryOf[partition]
-        ofCall.push({ entry, index: (entries[entry]?.records.push(record) ?? 0) - 1 })
-      }
-    }
-    return ofCall
+    // `flatMap` would take longer than all the rest for the usual call.
+    const only = sends.length === 1 ? sends[0] : undefined
+    return only === undefined ? sends.flatMap((send) => place(send, fallback)) : place(only, fallback)
   })
   return { entries, places }
 }

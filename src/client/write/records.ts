@@ -66,6 +66,13 @@ const topicName = /^[a-zA-Z0-9._-]{1,249}$/
 const messageFields: ReadonlySet<string> = new Set(['key', 'value', 'partition', 'headers', 'timestamp'])
 const recordFields: ReadonlySet<string> = new Set(['topic', 'messages', 'codec'])
 const largestInt64 = 2n ** 63n - 1n
+const namesOfFirst = namesOf(0)
+
+/** The names of a message and its fields in errors. */
+function namesOf(index: number): { readonly message: string; readonly key: string; readonly value: string } {
+  const message = `messages[${index}]`
+  return { message, key: `${message}.key`, value: `${message}.value` }
+}
 
 /** @throws `CONFIG` naming the field and its value. */
 export function prepareSend(record: GuardedRecord, stamp: readonly RecordHeader[], runtime: Runtime): PreparedSend {
@@ -79,17 +86,18 @@ export function prepareSend(record: GuardedRecord, stamp: readonly RecordHeader[
   let bytes = 0
   let partitionsNamed = 0
   const prepared = messages.map((message: GuardedMessage, index) => {
-    const where = `messages[${index}]`
-    checkFields(where, message, messageFields)
+    const names = index === 0 ? namesOfFirst : namesOf(index)
+    checkFields(names.message, message, messageFields)
     const { partition } = message
     if (partition !== undefined && !isPartition(partition)) {
-      throw badValueError(`${where}.partition`, partition, 'a whole number from 0')
+      throw badValueError(`${names.message}.partition`, partition, 'a whole number from 0')
     }
     const produced: ProducedRecord = {
-      key: bytesOf(`${where}.key`, message.key ?? null),
-      value: bytesOf(`${where}.value`, message.value),
-      headers: message.headers === undefined ? stamp : [...headersOf(`${where}.headers`, message.headers), ...stamp],
-      timestamp: timestampOf(`${where}.timestamp`, message.timestamp, now),
+      key: bytesOf(names.key, message.key ?? null),
+      value: bytesOf(names.value, message.value),
+      headers:
+        message.headers === undefined ? stamp : [...headersOf(`${names.message}.headers`, message.headers), ...stamp],
+      timestamp: message.timestamp === undefined ? now : timestampOf(`${names.message}.timestamp`, message.timestamp),
     }
     bytes += recordBytes(produced)
     partitionsNamed = Math.max(partitionsNamed, (partition ?? -1) + 1)
@@ -163,8 +171,7 @@ function bytesOf(where: string, value: unknown): Uint8Array | null {
   throw badValueError(where, value, 'text, bytes or null')
 }
 
-function timestampOf(where: string, value: unknown, byDefault: bigint): bigint {
-  if (value === undefined) return byDefault
+function timestampOf(where: string, value: unknown): bigint {
   if (typeof value !== 'string') throw badValueError(where, value, 'milliseconds since 1970 as text')
   return int64Of(where, value)
 }
