@@ -17,7 +17,7 @@ interface Round {
 
 const inFlight = 512
 const warmUpMs = 1_500
-const roundMs = 500
+const roundMs = 300
 
 /** About 400 bytes. Names and words come again, times and figures do not. */
 function recordAt(index: number): string {
@@ -90,7 +90,7 @@ function measure(
   const title = `${asked.title} for guarded records of JSON, 512 in flight`
   const missing = (): string | undefined => ('zstdCompress' in zlib ? undefined : 'Node.js 22.15 or newer')
   const subjects = [subject(undefined), subject('gzip'), { ...subject('zstd'), missing }]
-  return { name, ...asked, title, rounds: 10, subjects }
+  return { name, ...asked, title, rounds: 5, subjects }
 }
 
 export const compressionMeasures: readonly Measure[] = [

@@ -6,7 +6,7 @@
  */
 import { Kafka, logLevel } from 'kafkajs'
 import { leaseRecord, leaseTombstone, registrationRecord } from '../../src/client/coordination-records.js'
-import type { ClusterConnection, Node, ProducedRecord } from '../../src/cluster/connection.js'
+import type { ClusterConnection, FetchedBatch, Node, ProducedRecord } from '../../src/cluster/connection.js'
 import type { ProducerPair } from '../../src/cluster/mint.js'
 import type { Incarnation } from '../../src/format/headers.js'
 import { parseMemberId, parseRole, type Role } from '../../src/format/names.js'
@@ -35,6 +35,8 @@ export class BareMember {
   readonly #coordinators = new Map<string, Node>()
   readonly #memberId = parseMemberId('bare')
   readonly #incarnation: Incarnation = { id: new Uint8Array(16), birth: 0n, registeredAt: 0n }
+  /** While the member follows the log: the next offset to read, and the Fetch under way. */
+  #following: { readonly position: bigint; readonly fetched: Promise<void> } | undefined
 
   private constructor(connection: ClusterConnection, leader: Node, topic: string) {
     this.#connection = connection
@@ -57,6 +59,11 @@ export class BareMember {
 
   /** Finds the role's coordinator, and connects to it. */
   async meet(role: string): Promise<void> {
+    await this.findCoordinator(role)
+    await this.look(role)
+  }
+
+  async findCoordinator(role: string): Promise<void> {
     const found = await this.#connection.request(
       'seed',
       'work',
@@ -65,7 +72,6 @@ export class BareMember {
     )
     if (found.errorCode !== 0) throw refused('FindCoordinator', found.errorCode)
     this.#coordinators.set(role, found.node)
-    await this.look(role)
   }
 
   /** Joins the queue of the role. */
@@ -131,25 +137,31 @@ export class BareMember {
   /** Waits at the end of the log, from `position` on, until the next commit marker is there. */
   async untilCommitted(position: bigint): Promise<void> {
     for (let offset = position; ; ) {
-      const { partitions } = await this.#connection.request(
-        this.#leader,
-        'poll',
-        {
-          api: 'Fetch',
-          maxWaitMs: 5_000,
-          minBytes: 1,
-          maxBytes: 1_000_000,
-          partitionMaxBytes: 1_000_000,
-          topic: this.#topic,
-          partitions: [{ partition: 0, currentLeaderEpoch: -1, offset, lastFetchedEpoch: -1 }],
-        },
-        soon(),
-      )
-      const batches = partitions[0]?.batches ?? []
+      const { batches, next } = await this.#fetch(offset)
       if (batches.some(({ control }) => control === 'commit')) return
-      const last = batches.at(-1)
-      if (last !== undefined) offset = last.lastOffset + 1n
+      offset = next
     }
+  }
+
+  /** Reads the log from now on, and each own record before the next step. */
+  follow(): void {
+    const from = (position: bigint): void => {
+      const fetched = this.#fetch(position).then(({ next }) => from(next))
+      // `close` ends the last Fetch.
+      fetched.catch(() => undefined)
+      this.#following = { position, fetched }
+    }
+    if (this.#following === undefined) from(0n)
+  }
+
+  async #fetch(offset: bigint): Promise<{ readonly batches: readonly FetchedBatch[]; readonly next: bigint }> {
+    const sizes = { maxWaitMs: 5_000, minBytes: 1, maxBytes: 1_000_000, partitionMaxBytes: 1_000_000 }
+    const partitions = [{ partition: 0, currentLeaderEpoch: -1, offset, lastFetchedEpoch: -1 }]
+    const request = { api: 'Fetch', ...sizes, topic: this.#topic, partitions } as const
+    const answer = await this.#connection.request(this.#leader, 'poll', request, soon())
+    const batches = answer.partitions[0]?.batches ?? []
+    const last = batches.at(-1)
+    return { batches, next: last === undefined ? offset : last.lastOffset + 1n }
   }
 
   #coordinatorOf(role: string): Node {
@@ -192,8 +204,10 @@ export class BareMember {
     const topics = [{ topic: this.#topic, partitions: [{ partition: 0, batch }] }]
     const request = { api: 'Produce', transactionalId, timeoutMs, topics } as const
     const answer = await this.#connection.request(this.#leader, 'work', request, soon())
-    const errorCode = answer.topics[0]?.partitions[0]?.errorCode
-    if (errorCode !== 0) throw refused('Produce', errorCode)
+    const produced = answer.topics[0]?.partitions[0]
+    if (produced?.errorCode !== 0) throw refused('Produce', produced?.errorCode)
+    while (this.#following !== undefined && this.#following.position <= produced.baseOffset)
+      await this.#following.fetched
   }
 }
 

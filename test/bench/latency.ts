@@ -1,14 +1,17 @@
 /** How long it takes to acquire, renew and pass on a role, beside the bare requests that each of them owes. */
-import { randomBytes } from 'node:crypto'
 import { setTimeout as delay } from 'node:timers/promises'
 import { Kafka, logLevel } from 'kafkajs'
 import type { CoordinationClient } from '../../src/index.js'
-import { makeTopics } from '../support/topics.js'
 import { BareMember } from './floor.js'
-import { type Bench, loadLibrary, type Measure, type Subject } from './measure.js'
+import { loadLibrary, type Measure, type OpenSubject, type Subject } from './measure.js'
+import { compactedTopic } from './place.js'
+import { freshRole } from './rivals/subjects.js'
 
-const samplesPerRound = 20
+const roundMs = 500
+const mostSamplesPerRound = 20
 const warmUpSamples = 100
+/** Samples that wait for the end of a lease warm up side by side. */
+const failOversTogether = 10
 const leaseMs = 10_000
 /** So short that a round does not take long, and so long that its holder can be replaced within it. */
 const lostLeaseMs = 200
@@ -16,14 +19,19 @@ const lostLeaseMs = 200
 /** Between two samples, so that the coordinator has finished the transaction before. */
 const restMs = 5
 
-/** Times the samples of one round. `sample` gets a role that nobody has led, and answers ms. */
-async function samplesOf(count: number, sample: (role: string) => Promise<number>): Promise<readonly number[]> {
-  const times: number[] = []
-  while (times.length < count) {
-    await delay(restMs)
-    times.push(await sample(`role-${randomBytes(6).toString('hex')}`))
+/** Warms a subject up, and resolves with its round. `sample` gets a role that nobody has led, and answers ms. */
+async function warmRound(sample: (role: string) => Promise<number>, together: number): Promise<OpenSubject['round']> {
+  for (let left = warmUpSamples; left > 0; left -= together) {
+    await Promise.all(Array.from({ length: together }, () => sample(freshRole())))
   }
-  return times
+  return async () => {
+    const times: number[] = []
+    for (const end = performance.now() + roundMs; times.length < mostSamplesPerRound && performance.now() < end; ) {
+      await delay(restMs)
+      times.push(await sample(freshRole()))
+    }
+    return times
+  }
 }
 
 async function timeOf(work: () => Promise<unknown>): Promise<number> {
@@ -32,32 +40,23 @@ async function timeOf(work: () => Promise<unknown>): Promise<number> {
   return performance.now() - startedAt
 }
 
-async function freshTopic({ brokers }: Bench): Promise<string> {
-  const topic = `bench-latency-${randomBytes(4).toString('hex')}`
-  const configEntries = [{ name: 'cleanup.policy', value: 'compact' }]
-  await makeTopics(brokers, [{ topic, numPartitions: 1, configEntries }])
-  return topic
-}
-
 /** A subject of bare requests. `sample` is given two connected members. */
 function bare(
   requests: string,
   sample: (role: string, first: BareMember, second: BareMember) => Promise<number>,
+  warmedUpTogether = 1,
 ): Subject {
   return {
     name: `the requests alone: ${requests}`,
     async open(bench) {
-      const topic = await freshTopic(bench)
+      const topic = await compactedTopic(bench.brokers)
       const first = await BareMember.open(bench.brokers, topic)
       const second = await BareMember.open(bench.brokers, topic)
-      const samples = (count: number): Promise<readonly number[]> =>
-        samplesOf(count, async (role) => {
+      return {
+        round: await warmRound(async (role) => {
           await Promise.all([first.meet(role), second.meet(role)])
           return await sample(role, first, second)
-        })
-      await samples(warmUpSamples)
-      return {
-        round: () => samples(samplesPerRound),
+        }, warmedUpTogether),
         async close() {
           first.close()
           second.close()
@@ -70,12 +69,13 @@ function bare(
 /** The library. `sample` is given two connected clients, and a member that leads by bare requests. */
 function library(
   sample: (role: string, first: CoordinationClient, second: CoordinationClient, other: BareMember) => Promise<number>,
+  warmedUpTogether = 1,
 ): Subject {
   return {
     name: 'mandate',
     usesLibrary: true,
     async open(bench) {
-      const topic = await freshTopic(bench)
+      const topic = await compactedTopic(bench.brokers)
       const { CoordinationClient } = await loadLibrary(bench.library)
       const open = (memberId: string): CoordinationClient => {
         const kafka = new Kafka({ brokers: [...bench.brokers], logLevel: logLevel.NOTHING })
@@ -83,11 +83,8 @@ function library(
       }
       const [first, second] = [open('first'), open('second')]
       const other = await BareMember.open(bench.brokers, topic)
-      const samples = (count: number): Promise<readonly number[]> =>
-        samplesOf(count, (role) => sample(role, first, second, other))
-      await samples(warmUpSamples)
       return {
-        round: () => samples(samplesPerRound),
+        round: await warmRound((role) => sample(role, first, second, other), warmedUpTogether),
         async close() {
           other.close()
           await Promise.all([first.close(), second.close()])
@@ -102,7 +99,7 @@ const acquire: Measure = {
   title: 'Acquire a role that nobody leads',
   unit: 'ms',
   better: 'lower',
-  rounds: 20,
+  rounds: 10,
   subjects: [
     bare('register, look, mint, lease', async (role, member) => {
       return await timeOf(async () => {
@@ -118,6 +115,14 @@ const acquire: Measure = {
       await leadership.resign()
       return took
     }),
+    bare('all that mandate sends', async (role, member) => {
+      member.follow()
+      const startedAt = performance.now()
+      await Promise.all([member.findCoordinator(role), member.end()])
+      await Promise.all([member.register(role), member.look(role)])
+      await member.lease(await member.mint(role), leaseMs)
+      return performance.now() - startedAt
+    }),
   ],
 }
 
@@ -126,7 +131,7 @@ const renew: Measure = {
   title: 'Renew a lease',
   unit: 'ms',
   better: 'lower',
-  rounds: 20,
+  rounds: 10,
   subjects: [
     bare('lease', async (role, member) => {
       const term = await member.mint(role)
@@ -184,15 +189,19 @@ const failOver: Measure = {
   title: 'From the end of a dead leader’s lease until the next member leads',
   unit: 'ms',
   better: 'lower',
-  rounds: 5,
+  rounds: 10,
   subjects: [
-    bare('look, mint, lease', async (role, leader, next) => {
-      const writtenAt = await leader.lease(await leader.mint(role), lostLeaseMs)
-      await delay(lostLeaseMs - (performance.now() - writtenAt))
-      await next.look(role)
-      await next.lease(await next.mint(role), leaseMs)
-      return performance.now() - writtenAt - lostLeaseMs
-    }),
+    bare(
+      'look, mint, lease',
+      async (role, leader, next) => {
+        const writtenAt = await leader.lease(await leader.mint(role), lostLeaseMs)
+        await delay(lostLeaseMs - (performance.now() - writtenAt))
+        await next.look(role)
+        await next.lease(await next.mint(role), leaseMs)
+        return performance.now() - writtenAt - lostLeaseMs
+      },
+      failOversTogether,
+    ),
     library(async (role, client, _, dead) => {
       await dead.meet(role)
       const writtenAt = await dead.lease(await dead.mint(role), lostLeaseMs)
@@ -200,7 +209,7 @@ const failOver: Measure = {
       const took = performance.now() - writtenAt - lostLeaseMs
       await leadership.resign()
       return took
-    }),
+    }, failOversTogether),
   ],
 }
 

@@ -15,6 +15,8 @@ export interface Measure {
   readonly better: 'lower' | 'higher'
   /** How many rounds each subject runs by default. */
   readonly rounds: number
+  /** Whether all subjects run at the same time. Only for figures that they cannot change for each other, such as counts. Default false. */
+  readonly isConcurrent?: boolean
   /** The rows of the table. The first is the baseline that the others are compared with. */
   readonly subjects: readonly Subject[]
 }

@@ -33,6 +33,14 @@ export async function placeOn(brokers: readonly string[]): Promise<Place> {
   }
 }
 
+/** Makes a coordination topic with one partition, unless it is there. */
+export async function compactedTopic(brokers: readonly string[], topic: string = freshName()): Promise<string> {
+  await makeTopics(brokers, [
+    { topic, numPartitions: 1, configEntries: [{ name: 'cleanup.policy', value: 'compact' }] },
+  ])
+  return topic
+}
+
 function freshName(): string {
   return `bench-${randomBytes(6).toString('hex')}`
 }

@@ -21,7 +21,7 @@ export type Row = { readonly subject: string } & (
 )
 
 /** A measure's figures. */
-export interface Result extends Omit<Measure, 'subjects' | 'rounds'> {
+export interface Result extends Omit<Measure, 'subjects' | 'rounds' | 'isConcurrent'> {
   readonly rows: readonly Row[]
 }
 

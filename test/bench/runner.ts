@@ -1,6 +1,7 @@
 /**
  * Runs subjects of a measure, each in a process of its own, and lets them take turns.
  */
+import { whenAborted } from '../../src/linked-signal.js'
 import { Child } from '../support/child.js'
 import type { Bench, Measure } from './measure.js'
 import type { Outcome } from './result.js'
@@ -37,8 +38,12 @@ export async function runSubjects(
   signal: AbortSignal,
 ): Promise<readonly Outcome[]> {
   const entries: Entry[] = []
+  const forAll = async <T>(all: readonly T[], step: (one: T) => Promise<unknown>): Promise<void> => {
+    if (measure.isConcurrent) await Promise.all(all.map(step))
+    else for (const one of all) await step(one)
+  }
   try {
-    for (const { name, index, bench } of contestants) {
+    await forAll(contestants, async ({ name, index, bench }) => {
       const missing = measure.subjects[index]?.missing?.(bench)
       const entry: Entry = {
         subject: name,
@@ -48,15 +53,15 @@ export async function runSubjects(
       }
       entries.push(entry)
       await ask(entry, { do: 'open', bench }, signal)
-    }
+    })
     for (let round = 0; round < rounds; round++) {
       const first = round % entries.length
-      for (const entry of [...entries.slice(first), ...entries.slice(0, first)]) {
+      await forAll([...entries.slice(first), ...entries.slice(0, first)], async (entry) => {
         const samples = await ask(entry, { do: 'round' }, signal)
         if (Array.isArray(samples)) entry.samples.push(...samples)
-      }
+      })
     }
-    for (const entry of entries) await ask(entry, { do: 'close' }, signal)
+    await Promise.all(entries.map((entry) => ask(entry, { do: 'close' }, signal)))
   } finally {
     await Promise.all(entries.map(({ child }) => end(child)))
   }
@@ -75,8 +80,7 @@ async function ask(entry: Entry, command: Command, signal: AbortSignal): Promise
   signal.throwIfAborted()
   const { child } = entry
   if (child === undefined || entry.excluded !== undefined) return undefined
-  const endChild = (): void => void end(child)
-  signal.addEventListener('abort', endChild)
+  const unlisten = whenAborted(signal, () => void end(child))
   try {
     const { failed, value } = await child.ask(command)
     if (typeof failed !== 'string') return value
@@ -85,7 +89,7 @@ async function ask(entry: Entry, command: Command, signal: AbortSignal): Promise
     signal.throwIfAborted()
     entry.excluded = { failed: error instanceof Error ? error.message : String(error) }
   } finally {
-    signal.removeEventListener('abort', endChild)
+    unlisten()
   }
   await end(child)
   return undefined

@@ -5,10 +5,10 @@ import { Kafka, logLevel } from 'kafkajs'
 import { encodeTerm, termHeader } from '../../src/format/headers.js'
 import { Child } from '../support/child.js'
 import { HandWriter, leaseRecord, registrationRecord } from '../support/hand-writer.js'
-import { makeTopics } from '../support/topics.js'
 import { BareMember, type BareTerm } from './floor.js'
 import type { ReadingSetup } from './fresh-reader.js'
-import { type Bench, loadLibrary, type Measure, type Subject } from './measure.js'
+import { loadLibrary, type Measure, type OpenSubject, type Subject } from './measure.js'
+import { compactedTopic } from './place.js'
 
 const ledRoles = 1_000
 const followedRoles = 10_000
@@ -16,6 +16,7 @@ const followedRoles = 10_000
 const longLease = { leaseMs: 900_000, renewIntervalMs: 600_000 }
 /** As far apart as the renewals of so many roles are with the default lease. */
 const renewalEveryMs = 10
+const renewalsOfRound = 200
 const idleMs = 10_000
 
 /** CPU time of this process in ms. */
@@ -24,13 +25,6 @@ async function cpuMsOf(work: () => Promise<unknown>): Promise<number> {
   await work()
   const { user, system } = process.cpuUsage(before)
   return (user + system) / 1_000
-}
-
-async function freshTopic({ brokers }: Bench): Promise<string> {
-  const topic = `bench-scale-${randomBytes(4).toString('hex')}`
-  const configEntries = [{ name: 'cleanup.policy', value: 'compact' }]
-  await makeTopics(brokers, [{ topic, numPartitions: 1, configEntries }])
-  return topic
 }
 
 /** Begins `work` for one element after the other. */
@@ -44,20 +38,32 @@ async function inTurn<T>(all: readonly T[], everyMs: number, work: (one: T) => P
   await Promise.all(begun)
 }
 
+/** Renews each lease twice to warm up. Each round then renews the next ones, and answers the CPU time of a renewal in µs. */
+async function renewing<T>(all: readonly T[], renew: (one: T) => Promise<unknown>): Promise<OpenSubject['round']> {
+  for (const one of [...all, ...all]) await renew(one)
+  const queue = [...all]
+  return async () => {
+    const next = queue.splice(0, renewalsOfRound)
+    queue.push(...next)
+    return [(1_000 * (await cpuMsOf(() => inTurn(next, renewalEveryMs, renew)))) / next.length]
+  }
+}
+
 const names: readonly string[] = Array.from({ length: ledRoles }, () => `led-${randomBytes(6).toString('hex')}`)
 
 const ledByRequests: Subject = {
   name: 'the requests alone: AddPartitions, Produce, EndTxn',
   async open(bench) {
-    const member = await BareMember.open(bench.brokers, await freshTopic(bench))
+    const member = await BareMember.open(bench.brokers, await compactedTopic(bench.brokers))
     const terms: BareTerm[] = []
     for (const role of names) {
       await member.meet(role)
       terms.push(await member.mint(role))
     }
-    const renewAll = (): Promise<void> => inTurn(terms, renewalEveryMs, (term) => member.lease(term, longLease.leaseMs))
-    await renewAll()
-    return { round: async () => [await cpuMsOf(renewAll)], close: async () => member.close() }
+    return {
+      round: await renewing(terms, (term) => member.lease(term, longLease.leaseMs)),
+      close: async () => member.close(),
+    }
   },
 }
 
@@ -67,11 +73,9 @@ const ledByMandate: Subject = {
   async open(bench) {
     const { CoordinationClient } = await loadLibrary(bench.library)
     const kafka = new Kafka({ brokers: [...bench.brokers], logLevel: logLevel.NOTHING })
-    const client = new CoordinationClient({ kafka, topic: await freshTopic(bench), ...longLease })
+    const client = new CoordinationClient({ kafka, topic: await compactedTopic(bench.brokers), ...longLease })
     const leaderships = await Promise.all(names.map((role) => client.acquire(role)))
-    const renewAll = (): Promise<void> => inTurn(leaderships, renewalEveryMs, (leadership) => leadership.renew())
-    await renewAll()
-    return { round: async () => [await cpuMsOf(renewAll)], close: () => client.close() }
+    return { round: await renewing(leaderships, (leadership) => leadership.renew()), close: () => client.close() }
   },
 }
 
@@ -80,7 +84,7 @@ function following(count: number): Subject {
     name: count === 1 ? 'mandate, 1 role' : `mandate, ${count} roles`,
     usesLibrary: true,
     async open(bench) {
-      const topic = await freshTopic(bench)
+      const topic = await compactedTopic(bench.brokers)
       const roles = Array.from({ length: count }, (_, index) => `followed-${index}`)
       const writer = await HandWriter.open(bench.brokers, topic)
       for (let from = 0; from < count; from += 1_000) {
@@ -105,7 +109,24 @@ function following(count: number): Subject {
 
 const renewalsOfBatch = 10
 const batchesOfTransaction = 500
-const transactions = 200
+const renewals = 1_000_000n
+
+/** Writes the log once for all subjects of a run, which have one parent process. */
+async function millionRenewals(brokers: readonly string[]): Promise<Pick<ReadingSetup, 'topic' | 'role'>> {
+  const topic = await compactedTopic(brokers, `bench-renewals-${process.ppid}`)
+  const role = `read-${topic}`
+  const writer = await HandWriter.open(brokers, role)
+  const lease = leaseRecord(role, writer.pair, { lengthMs: 60_000n })
+  const [term = -1n] = await writer.transaction(topic, [[lease]])
+  const renewal = { ...lease, headers: [[termHeader, encodeTerm(term)]] as const }
+  const batch = Array.from({ length: renewalsOfBatch }, () => renewal)
+  const batches = Array.from({ length: batchesOfTransaction }, () => batch)
+  for (let end = term; end < renewals; end += BigInt(renewalsOfBatch * batchesOfTransaction)) {
+    await writer.transaction(topic, batches)
+  }
+  writer.close()
+  return { topic, role }
+}
 
 /** A process that reads a million renewals. `figure` is what it tells of that. */
 function reader(figure: 'tookMs' | 'megabytes'): Subject {
@@ -113,17 +134,7 @@ function reader(figure: 'tookMs' | 'megabytes'): Subject {
     name: 'mandate, describe(role) in a new process',
     usesLibrary: true,
     async open(bench) {
-      const topic = await freshTopic(bench)
-      const role = `read-${topic}`
-      const writer = await HandWriter.open(bench.brokers, role)
-      const lease = leaseRecord(role, writer.pair, { lengthMs: 60_000n })
-      const [term = -1n] = await writer.transaction(topic, [[lease]])
-      const renewal = { ...lease, headers: [[termHeader, encodeTerm(term)]] as const }
-      const batch = Array.from({ length: renewalsOfBatch }, () => renewal)
-      const batches = Array.from({ length: batchesOfTransaction }, () => batch)
-      for (let left = transactions; left > 0; left--) await writer.transaction(topic, batches)
-      writer.close()
-      const setup: ReadingSetup = { ...bench, topic, role }
+      const setup: ReadingSetup = { ...bench, ...(await millionRenewals(bench.brokers)) }
       return {
         async round() {
           const child = Child.start('test/bench/fresh-reader.js', { arguments: [JSON.stringify(setup)] })
@@ -140,10 +151,10 @@ function reader(figure: 'tookMs' | 'megabytes'): Subject {
 export const scaleMeasures: readonly Measure[] = [
   {
     name: 'led-roles',
-    title: `CPU time of renewing ${ledRoles} leases within 10 s`,
-    unit: 'ms',
+    title: `CPU time of renewing ${ledRoles} leases every 10 s`,
+    unit: 'µs/renewal',
     better: 'lower',
-    rounds: 3,
+    rounds: 5,
     subjects: [ledByRequests, ledByMandate],
   },
   {
@@ -152,6 +163,7 @@ export const scaleMeasures: readonly Measure[] = [
     unit: 'ms',
     better: 'lower',
     rounds: 2,
+    isConcurrent: true,
     subjects: [following(1), following(followedRoles)],
   },
   {

@@ -23,7 +23,7 @@ export interface Load {
 type Writer = (ms: number) => Promise<readonly number[]>
 
 const warmUpMs = 1_500
-const roundMs = 500
+const roundMs = 300
 /** Below the 1 MiB that brokers and clients take by default. */
 const batchBytes = 900_000
 
@@ -74,14 +74,14 @@ export async function inSingleWrites(
 const sum = (numbers: readonly number[]): number => numbers.reduce((total, number) => total + number, 0)
 const rate = (records: number, ms: number): number => (records / ms) * 1_000
 
-function mandate(load: Load): Subject {
+function mandate(load: Load, stampRecords = true): Subject {
   return {
-    name: 'mandate',
-    usesLibrary: true,
+    name: stampRecords ? 'mandate' : 'mandate, stampRecords: false',
+    usesLibrary: stampRecords,
     async open({ brokers, library }) {
       const { topic, transactionalId: role } = await placeOn(brokers)
       const { CoordinationClient } = await loadLibrary(library)
-      const client = new CoordinationClient({ kafka: kafkaOf(brokers) })
+      const client = new CoordinationClient({ kafka: kafkaOf(brokers), stampRecords })
       const leadership = await client.acquire(role)
       const message = { value: randomBytes(load.bytes) }
       const write = (): Promise<unknown> => leadership.send({ topic, messages: [message] })
@@ -140,6 +140,8 @@ function javaClient(load: Load): Subject {
         if (Array.isArray(value)) return value
         throw new Error(`TransactionalWriter answered ${JSON.stringify(value)}`)
       }
+      // The JVM compiles later than V8.
+      await write(warmUpMs)
       return await inTransactions(load, write, async () => {
         child.endInput()
         await child.ended
@@ -188,8 +190,9 @@ function manyInFlight(inFlight: number, bytes: number): Measure {
     title: `Guarded writes of ${bytes.toLocaleString('en')} bytes, ${inFlight.toLocaleString('en')} in flight`,
     unit: 'records/s',
     better: 'higher',
-    rounds: 10,
-    subjects: clients(load),
+    rounds: 7,
+    // The other clients write no headers.
+    subjects: bytes < 1_000 ? clients(load) : [...clients(load), mandate(load, false)],
   }
 }
 
@@ -201,7 +204,7 @@ export const writeMeasures: readonly Measure[] = [
     title: 'Guarded writes of 200 bytes, one at a time',
     unit: 'ms',
     better: 'lower',
-    rounds: 10,
+    rounds: 7,
     subjects: [requestsAlone(single), ...clients(single)],
   },
   manyInFlight(16, 200),

@@ -11,7 +11,8 @@ const killedLeaders = 6
 const stoppedRoles = 20
 const heldRoles = 200
 const wonTogether = 20
-const heldMs = 10_000
+/** Each rival renews at least once in this time. */
+const heldMs = leaseMs
 
 /** Subjects whose rounds need the `next` leader in their own process, and may start the one before it in another. */
 function subjectsWith(
@@ -90,6 +91,7 @@ export const lateWrites: Measure = {
   unit: 'writes',
   better: 'lower',
   rounds: 1,
+  isConcurrent: true,
   subjects: subjectsWith([...names, 'plainGroup'], async (next, startLeader) => [
     await acceptedLateWrites(next, startLeader),
   ]),
