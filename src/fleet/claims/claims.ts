@@ -52,7 +52,7 @@ export interface ClaimsOptions<Name, Owner> {
 interface Claim<Name, Owner> {
   readonly name: Name
   readonly write: () => ProducedRecord
-  readonly onDecided: () => void
+  readonly onDecided: (offset: bigint) => void
   readonly deadline: number
   readonly resolve: (outcome: ClaimOutcome<Owner>) => void
   readonly reject: (error: unknown) => void
@@ -101,7 +101,7 @@ export class Claims<Name, Owner> {
    * Claims a name with the record that `write` makes once its transaction has begun. Resolves when the log shows the outcome. Claims that wait at
    * the same time share a transaction.
    *
-   * `onDecided` is called in the tick in which the claim is judged good: the log then still shows the row that the claim replaces.
+   * `onDecided` gets the offset of the record in the tick in which the claim is judged good: the log then still shows the row that the claim replaces.
    *
    * When the bound ends, the claim is taken back. If it is being committed by then, its outcome is told all the same, because it may be won.
    *
@@ -112,7 +112,7 @@ export class Claims<Name, Owner> {
     name: Name,
     write: () => ProducedRecord,
     { deadline, signal }: Bound,
-    onDecided: () => void = () => undefined,
+    onDecided: (offset: bigint) => void = () => undefined,
   ): Promise<ClaimOutcome<Owner>> {
     const { runtime } = this.#options
     signal?.throwIfAborted()
@@ -251,9 +251,9 @@ export class Claims<Name, Owner> {
     if (written.some(({ claim, objection }) => objection !== undefined || claim.givenUp !== undefined)) {
       throw new Withdrawn()
     }
-    for (const { claim } of written) {
+    for (const { claim, offset } of written) {
       claim.isDecided = true
-      claim.onDecided()
+      claim.onDecided(offset)
     }
   }
 

@@ -85,7 +85,7 @@ function sessionIn({ isGone, session }: MemberRow, offset: bigint): bigint | und
   return isGone ? undefined : (session ?? offset)
 }
 
-interface RowsUnderWay<Name, Row> extends Rows<Name, Row> {
+export interface RowsUnderWay<Name, Row> extends Rows<Name, Row> {
   readonly newest: Map<Name, NewestRow<Row>>
   readonly tombstones: Map<Name, bigint>
 }
@@ -151,14 +151,14 @@ export function forgetTombstones({ members, entities }: FleetFold, settledBelow:
 }
 
 /** The offsets lie in the order in which they settled, which is about their own: one that is kept a little longer does no harm. */
-function forgetBelow<Name>(tombstones: Map<Name, bigint>, settledBelow: bigint): void {
+export function forgetBelow<Name>(tombstones: Map<Name, bigint>, settledBelow: bigint): void {
   for (const [name, offset] of tombstones) {
     if (offset >= settledBelow) return
     tombstones.delete(name)
   }
 }
 
-function takeRow<Name, Row>(
+export function takeRow<Name, Row>(
   { newest, tombstones }: RowsUnderWay<Name, Row>,
   name: Name,
   { offset, value }: SettledRecord,
@@ -177,7 +177,7 @@ function takeRow<Name, Row>(
   return row === undefined ? { reason } : undefined
 }
 
-function decoded<T>(
+export function decoded<T>(
   bytes: Uint8Array,
   decode: (bytes: Uint8Array) => T,
 ): { readonly value: T; readonly reason: '' } | { readonly value: undefined; readonly reason: string } {
