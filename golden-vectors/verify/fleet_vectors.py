@@ -245,6 +245,66 @@ def encode_entity(fields):
     )
 
 
+def decode_store_key(data):
+    """("lease", group, partition), ("node", service, node), or the number of another kind alone."""
+    cursor = Fields("store-key", data)
+    cursor.version()
+    kind = cursor.int16("kind")
+    if kind == 7:
+        key = "lease", name_field(cursor, "group"), cursor.at_least(0, cursor.int32, "partition")
+    elif kind == 8:
+        key = "node", name_field(cursor, "service"), name_field(cursor, "node")
+    else:
+        return (kind,)
+    cursor.end()
+    return key
+
+
+def store_key_fields(kind, fields, data):
+    found, *values = decode_store_key(data)
+    return dict(zip(fields, values)) if found == kind else wrong("another kind")
+
+
+def encode_lease_key(fields):
+    return struct.pack(">hh", 0, 7) + name(fields["group"]) + struct.pack(">i", fields["partition"])
+
+
+def encode_node_key(fields):
+    return struct.pack(">hh", 0, 8) + name(fields["service"]) + name(fields["node"])
+
+
+def groups_field(cursor, field):
+    cursor.int16(field)
+    groups = []
+    while cursor.at < len(cursor.data):
+        groups.append(name_field(cursor, field))
+    return groups
+
+
+def decode_store_row(thing, field, read, tags, data):
+    cursor = Fields(thing, data)
+    cursor.version()
+    fields = {"ttl": cursor.at_least(1, cursor.int32, "ttl"), "written_at": cursor.int64("written_at")}
+    fields[field] = read(cursor, field)
+    fields.update(cursor.tagged(tags))
+    cursor.end()
+    return fields
+
+
+def lifetime_bytes(fields):
+    return struct.pack(">hiq", 0, fields["ttl"], fields["written_at"])
+
+
+def encode_store_lease(fields):
+    epoch = fields.get("epoch")
+    return lifetime_bytes(fields) + name(fields["owner"]) + tagged(None if epoch is None else struct.pack(">q", epoch))
+
+
+def encode_store_node(fields):
+    groups = b"".join(map(name, fields.get("groups", ())))
+    return lifetime_bytes(fields) + string(fields["address"]) + tagged(groups or None)
+
+
 def text_bytes(text):
     return None if text is None else text.encode("utf-8")
 
@@ -259,8 +319,24 @@ def tagged_list(*fields):
     return struct.pack(">h", len(fields)) + b"".join(struct.pack(">hh", tag, len(data)) + data for tag, data in fields)
 
 
-DECODERS = {"key": decode_key, "member": decode_member, "entity": decode_entity}
-ENCODERS = {"member": encode_member, "entity": encode_entity}
+DECODERS = {
+    "key": decode_key,
+    "member": decode_member,
+    "entity": decode_entity,
+    "store-key": decode_store_key,
+    "lease-key": partial(store_key_fields, "lease", ("group", "partition")),
+    "node-key": partial(store_key_fields, "node", ("service", "node")),
+    "store-lease": partial(decode_store_row, "store-lease", "owner", name_field, [("epoch", number_field(0, "int64"))]),
+    "store-node": partial(decode_store_row, "store-node", "address", text_field, [("groups", groups_field)]),
+}
+ENCODERS = {
+    "member": encode_member,
+    "entity": encode_entity,
+    "lease-key": encode_lease_key,
+    "node-key": encode_node_key,
+    "store-lease": encode_store_lease,
+    "store-node": encode_store_node,
+}
 
 
 # Lines of text, and how they are recomputed
@@ -280,6 +356,10 @@ INT16, INT32, INT64 = ((str, partial(decode_number, bits=bits)) for bits in (16,
 SETS = (
     lambda sets: list_column((encode_text(each), str(shards)) for each, shards in sets.items()),
     lambda column: {decode_text(each): decode_number(shards, 32) for each, shards in parse_list(column)},
+)
+GROUPS = (
+    lambda groups: list_column((encode_text(each),) for each in groups or ()),
+    lambda column: [decode_text(each) for (each,) in parse_list(column)],
 )
 
 COLUMNS = {
@@ -306,6 +386,10 @@ COLUMNS = {
         "reason": optional(WORD),
         "term": optional(INT64),
     },
+    "lease-key": {"group": TEXT, "partition": INT32},
+    "node-key": {"service": TEXT, "node": TEXT},
+    "store-lease": {"ttl": INT32, "written_at": INT64, "owner": TEXT, "epoch": optional(INT64)},
+    "store-node": {"ttl": INT32, "written_at": INT64, "address": TEXT, "groups": GROUPS},
 }
 
 
@@ -339,8 +423,8 @@ def recompute(file, columns):
         _, data = columns
         (kind,) = decode_key(decode_bytes(data))
         return [str(kind), decode_bytes(data).hex()]
-    if file in ("members", "entities"):
-        thing = "member" if file == "members" else "entity"
+    if file in ROWS:
+        thing, _ = ROWS[file]
         *fields, data = columns
         return [*row_columns(thing, decode_bytes(data)), encode_columns(thing, fields).hex()]
     if file == "fleet-rewritten":
@@ -455,6 +539,59 @@ def entities():
         yield f"since-{ident}", {**vacant, "since": since}
 
 
+def lease_keys():
+    for partition in (0, 12, 256, INT32_MAX):
+        yield f"partition-{partition}", {"group": "billing", "partition": partition}
+    yield "longest-group", {"group": "\u6f22" * 83, "partition": 1}
+    for at, named in enumerate(SEVEN_NAMES, 1):
+        yield f"group-{at}-of-seven", {"group": named, "partition": 1}
+
+
+def node_keys():
+    yield "node", {"service": "shop", "node": "node-1"}
+    yield "longest", {"service": "s" * 249, "node": "\u6f22" * 83}
+    yield "slash-in-the-service", {"service": "a/b", "node": "c"}
+    yield "slash-in-the-node", {"service": "a", "node": "b/c"}
+
+
+def store_leases():
+    row = {"ttl": 30000, "written_at": T0, "owner": "node-1"}
+    yield "acquired", row
+    for epoch in (0, 4711, 2**53 + 1, INT64_MAX):
+        yield f"epoch-{epoch}", {**row, "epoch": epoch}
+    for ttl in (1, INT32_MAX):
+        yield f"ttl-{ttl}", {**row, "ttl": ttl}
+    yield "longest-owner", {**row, "owner": "\u6f22" * 83}
+    for ident, written_at in TIMES:
+        yield f"written-at-{ident}", {**row, "written_at": written_at}
+
+
+def store_nodes():
+    row = {"ttl": 30000, "written_at": T0, "address": "http://10.0.0.7:8080"}
+    yield "no-groups", row
+    yield "one-group", {**row, "groups": ["billing"]}
+    yield "groups-as-given", {**row, "groups": ["b", "a/1", "\u00e4", "b"]}
+    yield "longest-group", {**row, "groups": ["g" * 249]}
+    yield "empty-address", {**row, "address": ""}
+    yield "longest-address", {**row, "address": "\u00e9" * 256}
+
+
+# The kinds of lines whose columns are fields and their bytes: the decoder, and the vectors.
+ROWS = {
+    "members": ("member", members),
+    "entities": ("entity", entities),
+    "lease-keys": ("lease-key", lease_keys),
+    "node-keys": ("node-key", node_keys),
+    "store-leases": ("store-lease", store_leases),
+    "store-nodes": ("store-node", store_nodes),
+}
+
+
+def store_bytes(*fields, ttl=30000, text="a"):
+    """A lease or a node. With a text of one byte its list begins at byte 17, and the first field's content at byte 23."""
+    return struct.pack(">hiq", 0, ttl, T0) + string(text) + tagged_list(*fields)
+
+
 def member_bytes(*fields, session=7, state=0):
     """A member's row. Its list of tagged fields begins at byte 12, and the first field's content at byte 18."""
     return struct.pack(">hqh", 0, session, state) + tagged_list(*fields)
@@ -474,6 +611,9 @@ def rewritten():
     yield "unknown-tag-of-an-entity", "entity", entity_bytes((2, b"note"), (5, b"new"))
     yield "unknown-reason", "entity", entity_bytes((3, struct.pack(">h", 5)))
     yield "negative-reason", "entity", entity_bytes((3, struct.pack(">h", -1)))
+    yield "unknown-tag-of-a-lease", "store-lease", store_bytes((0, bytes(8)), (1, b"new"))
+    yield "unknown-tag-of-a-node", "store-node", store_bytes((1, b"new"))
+    yield "no-groups", "store-node", store_bytes((0, b""))
 
 
 def malformed():
@@ -563,6 +703,33 @@ def malformed():
     yield "entity-term-minus-1", "entity", entity_bytes((4, b"\xff" * 8)), "term", 27, "too-small"
 
 
+def malformed_in_the_store():
+    """As `malformed`. Each id is still to be prefixed with its decoder."""
+    lease, node = struct.pack(">hh", 0, 7), struct.pack(">hh", 0, 8)
+    yield "version-1", "store-key", b"\0\1\0\7", "version", 0, "unknown-version"
+    yield "without-a-kind", "store-key", lease[:3], "kind", 2, "truncated"
+    yield "empty-group", "store-key", lease + string("") + bytes(4), "group", 4, "empty-name"
+    yield "overlong-group", "store-key", lease + string("g" * 250) + bytes(4), "group", 4, "overlong-name"
+    yield "partition-cut-off", "store-key", lease + string("g") + bytes(3), "partition", 7, "truncated"
+    yield "partition-minus-1", "store-key", lease + string("g") + b"\xff" * 4, "partition", 7, "too-small"
+    yield "trailing", "store-key", lease + string("g") + bytes(5), "end", 11, "trailing-bytes"
+    yield "service-no-utf8", "store-key", node + b"\0\1\xff" + string("n"), "service", 6, "invalid-utf8"
+    yield "empty-node", "store-key", node + string("s") + string(""), "node", 7, "empty-name"
+    for thing in ("store-lease", "store-node"):
+        yield "version-1", thing, b"\0\1" + store_bytes()[2:], "version", 0, "unknown-version"
+        yield "ttl-0", thing, store_bytes(ttl=0), "ttl", 2, "too-small"
+        yield "written-at-cut-off", thing, store_bytes()[:13], "written_at", 6, "truncated"
+        yield "without-tags", thing, store_bytes()[:17], "tags", 17, "truncated"
+        yield "trailing", thing, store_bytes() + b"\0", "end", 19, "trailing-bytes"
+    yield "empty-owner", "store-lease", store_bytes(text=""), "owner", 14, "empty-name"
+    yield "overlong-owner", "store-lease", store_bytes(text="o" * 250), "owner", 14, "overlong-name"
+    yield "epoch-minus-1", "store-lease", store_bytes((0, b"\xff" * 8)), "epoch", 23, "too-small"
+    yield "epoch-of-9-bytes", "store-lease", store_bytes((0, bytes(9))), "epoch", 31, "trailing-bytes"
+    yield "overlong-address", "store-node", store_bytes(text="a" * 513), "address", 14, "overlong-text"
+    yield "empty-group", "store-node", store_bytes((0, string(""))), "groups", 23, "empty-name"
+    yield "group-beyond-its-field", "store-node", store_bytes((0, b"\0\3a"), (9, b"")), "groups", 25, "truncated"
+
+
 def vectors():
     """The columns of each vector, its name first."""
     for ident, kind, fleet, named in keys():
@@ -570,13 +737,14 @@ def vectors():
         yield [f"fleet-keys/{ident}", kind, encode_text(fleet), encode_text(named), data.hex()]
     for ident, data in kinds():
         yield [f"fleet-kinds/{ident}", str(decode_key(data)[0]), data.hex()]
-    for file, thing, rows in (("members", "member", members()), ("entities", "entity", entities())):
-        for ident, fields in rows:
+    for file, (thing, rows) in ROWS.items():
+        for ident, fields in rows():
             data = ENCODERS[thing](fields)
             yield [f"{file}/{ident}", *row_columns(thing, data), data.hex()]
     for ident, thing, data in rewritten():
         yield [f"fleet-rewritten/{ident}", thing, data.hex(), ENCODERS[thing](DECODERS[thing](data)).hex()]
-    for ident, thing, data, field, offset, reason in malformed():
+    in_the_store = ((f"{thing}-{ident}", thing, *rest) for ident, thing, *rest in malformed_in_the_store())
+    for ident, thing, data, field, offset, reason in (*malformed(), *in_the_store):
         yield [f"fleet-malformed/{ident}", thing, data.hex(), f"{thing}.{field}", str(offset), reason]
 
 

@@ -274,6 +274,7 @@ describe("the fleet's vectors", () => {
       'e568000001\t',
       'rewritten: byte 22 (entity.tags): 01 instead of 00',
     ],
+    ['store-leases/acquired', '\t000000007530', '\t000000007531', 'byte 5 (store-lease.ttl): 31 instead of 30'],
     ['fleet-malformed/member-state-2', 'unknown-state', 'truncated', 'reason: truncated instead of unknown-state'],
   ])('differ in %s', (vector, before, after, expected) => {
     const line = fleet.split('\n').find((one) => one.startsWith(`${vector}\t`)) ?? ''

@@ -12,6 +12,8 @@ import { decodeFleetKey, encodeFleetKey, paddingKey } from '../../src/format/fle
 import type { MemberRow } from '../../src/format/fleet/member.js'
 import { decodeMemberRow, encodeMemberRow } from '../../src/format/fleet/member.js'
 import { parseEntityName, parseFleetName, shardName } from '../../src/format/fleet/names.js'
+import { decodeStoreKey, encodeStoreKey } from '../../src/format/fleet/store-key.js'
+import { decodeLeaseRow, decodeNodeRow, encodeLeaseRow, encodeNodeRow } from '../../src/format/fleet/store-rows.js'
 import { parseMemberId } from '../../src/format/names.js'
 import { fleetVectorsOf } from './fleet.js'
 import { hex, unhex } from './vectors.js'
@@ -89,7 +91,41 @@ describe('entities', () => {
   })
 })
 
+describe('the lease store', () => {
+  it.each(fleetVectorsOf('lease-keys'))('key of a lease: $id', ({ columns: [group, partition, bytes = ''] }) => {
+    const key = { kind: 'lease', group: textOf(group), partition: Number(partition) } as const
+    expect(hex(encodeStoreKey(key))).toBe(bytes)
+    expect(decodeStoreKey(unhex(bytes))).toStrictEqual(key)
+  })
+
+  it.each(fleetVectorsOf('node-keys'))('key of a node: $id', ({ columns: [service, node, bytes = ''] }) => {
+    const key = { kind: 'node', service: textOf(service), node: textOf(node) } as const
+    expect(hex(encodeStoreKey(key))).toBe(bytes)
+    expect(decodeStoreKey(unhex(bytes))).toStrictEqual(key)
+  })
+
+  it.each(fleetVectorsOf('store-leases'))('lease: $id', ({ columns: [ttl, at = '', owner, epoch, bytes = ''] }) => {
+    const row = { ttlMs: Number(ttl), writtenAt: BigInt(at), owner: textOf(owner), epoch: optional(epoch, BigInt) }
+    expect(hex(encodeLeaseRow(row))).toBe(bytes)
+    expect(decodeLeaseRow(unhex(bytes))).toStrictEqual(row)
+  })
+
+  it.each(fleetVectorsOf('store-nodes'))('node: $id', ({ columns: [ttl, at = '', address, list, bytes = ''] }) => {
+    const groups = list ? list.split(';').map(textOf) : []
+    const row = { ttlMs: Number(ttl), writtenAt: BigInt(at), address: textOf(address), groups }
+    expect(hex(encodeNodeRow(row))).toBe(bytes)
+    expect(decodeNodeRow(unhex(bytes))).toStrictEqual(row)
+  })
+
+  it('skips the keys of fleets', () => {
+    for (const { columns } of fleetVectorsOf('fleet-keys'))
+      expect(decodeStoreKey(unhex(columns[3] ?? '')).kind).toBe('unknown')
+  })
+})
+
 const rewrite = {
+  'store-lease': (bytes: Uint8Array) => encodeLeaseRow(decodeLeaseRow(bytes)),
+  'store-node': (bytes: Uint8Array) => encodeNodeRow(decodeNodeRow(bytes)),
   member: (bytes: Uint8Array) => encodeMemberRow(decodeMemberRow(bytes)),
   entity: (bytes: Uint8Array) => encodeEntityRow(decodeEntityRow(bytes)),
 }
@@ -120,7 +156,14 @@ const saysReason: Readonly<Record<string, RegExp>> = {
   'set-twice': /: set ".*" for the second time/,
 }
 
-const decoders = { key: decodeFleetKey, member: decodeMemberRow, entity: decodeEntityRow }
+const decoders = {
+  key: decodeFleetKey,
+  member: decodeMemberRow,
+  entity: decodeEntityRow,
+  'store-key': decodeStoreKey,
+  'store-lease': decodeLeaseRow,
+  'store-node': decodeNodeRow,
+}
 
 describe('malformed bytes', () => {
   const vectors = fleetVectorsOf('fleet-malformed')

@@ -23,7 +23,13 @@ function recordColumns([, key = '']: readonly string[]): readonly Column[] {
 }
 
 const malformedLayouts: Readonly<Record<string, Layout>> = { key: 'key', registration: 'registration', lease: 'lease' }
-const fleetLayouts: Readonly<Record<string, Layout>> = { key: 'fleet-key', member: 'member', entity: 'entity' }
+const fleetLayouts: Readonly<Record<string, Layout>> = {
+  key: 'fleet-key',
+  member: 'member',
+  entity: 'entity',
+  'store-lease': 'store-lease',
+  'store-node': 'store-node',
+}
 
 /** The columns of a line between its name and its checksum. In some files they depend on the value of the first column. */
 export function columnsOf(file: string, first: string): readonly Column[] {
@@ -84,6 +90,20 @@ export function columnsOf(file: string, first: string): readonly Column[] {
         text('note'),
         ...['reason', 'term'].map(plain),
         bytes('bytes', 'entity'),
+      ]
+    case 'lease-keys':
+      return [text('group'), plain('partition'), bytes('bytes', 'lease-key')]
+    case 'node-keys':
+      return [text('service'), text('node'), bytes('bytes', 'node-key')]
+    case 'store-leases':
+      return [plain('ttl'), plain('written_at'), text('owner'), plain('epoch'), bytes('bytes', 'store-lease')]
+    case 'store-nodes':
+      return [
+        plain('ttl'),
+        plain('written_at'),
+        text('address'),
+        list('groups', text('group')),
+        bytes('bytes', 'store-node'),
       ]
     case 'fleet-rewritten':
       return [plain('decoder'), bytes('bytes', fleetLayouts[first]), bytes('rewritten', fleetLayouts[first])]

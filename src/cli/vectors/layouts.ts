@@ -6,7 +6,18 @@
  */
 
 /** A layout of golden-vectors/README.md or fleet.md. */
-export type Layout = 'key' | 'registration' | 'lease' | 'incarnation' | 'fleet-key' | 'member' | 'entity'
+export type Layout =
+  | 'key'
+  | 'registration'
+  | 'lease'
+  | 'incarnation'
+  | 'fleet-key'
+  | 'member'
+  | 'entity'
+  | 'lease-key'
+  | 'node-key'
+  | 'store-lease'
+  | 'store-node'
 
 /** Sizes in bytes. A string is two bytes with its length, and then that many bytes. A list of names stands for tagged fields. */
 const layouts: Readonly<
@@ -67,6 +78,32 @@ const layouts: Readonly<
     ['session', 8],
     ['since', 8],
     ['tags', ['last_member', 'clean', 'note', 'reason', 'term']],
+  ],
+  'lease-key': [
+    ['version', 2],
+    ['kind', 2],
+    ['group', 'string'],
+    ['partition', 4],
+  ],
+  'node-key': [
+    ['version', 2],
+    ['kind', 2],
+    ['service', 'string'],
+    ['node', 'string'],
+  ],
+  'store-lease': [
+    ['version', 2],
+    ['ttl', 4],
+    ['written_at', 8],
+    ['owner', 'string'],
+    ['tags', ['epoch']],
+  ],
+  'store-node': [
+    ['version', 2],
+    ['ttl', 4],
+    ['written_at', 8],
+    ['address', 'string'],
+    ['tags', ['groups']],
   ],
 }
 

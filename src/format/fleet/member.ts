@@ -25,6 +25,7 @@ import { maxNameBytes, nameBytes, readName } from '../names.js'
 import { formatVersion, readVersion } from '../version.js'
 import {
   atLeast,
+  checkedInteger,
   checkedOffset,
   contentOf,
   encodeTaggedFields,
@@ -84,7 +85,7 @@ export function encodeMemberRow(row: MemberRow): Uint8Array {
     textField('location', row.location),
     row.weight === 1 ? undefined : int32Field(stepsOf(row.weight)),
     textField('version', row.programVersion),
-    row.protocolLevel === 0 ? undefined : int16Field(checked('protocolLevel', row.protocolLevel, 0, maxInt16)),
+    row.protocolLevel === 0 ? undefined : int16Field(checkedInteger('protocolLevel', row.protocolLevel, 0, maxInt16)),
     flagField(row.isJoined),
     flagField(row.isDraining),
     flagField(row.isSaturated),
@@ -135,18 +136,12 @@ function stepsOf(weight: number): number {
   throw coordinationError('CONFIG', message, { option: 'weight' })
 }
 
-function checked(option: string, value: number, least: number, most: number): number {
-  if (Number.isInteger(value) && value >= least && value <= most) return value
-  const message = `${option} ${value} is out of range; use an integer from ${least} to ${most}`
-  throw coordinationError('CONFIG', message, { option })
-}
-
 /** `set string | shards i32` for each set. */
 function shardSetsField(sets: ReadonlyMap<string, number>): Uint8Array {
   const rule = { thing: 'name of the shard set', option: 'set', mostBytes: maxNameBytes }
   const entries = [...sets].map(([set, shards]) => ({
     name: nameBytes(rule, set),
-    shards: checked('shards', shards, 1, maxInt32),
+    shards: checkedInteger('shards', shards, 1, maxInt32),
   }))
   const size = entries.reduce((sum, { name }) => sum + 6 + name.byteLength, 0)
   if (size > maxInt16) {

@@ -22,7 +22,7 @@ import {
 import { readText, shown } from '../names.js'
 
 /** The greatest length of a text that is no name, in bytes of UTF-8. */
-const maxTextBytes = 512
+export const maxTextBytes = 512
 
 /** The bytes of the list. The place of a field is its tag; undefined leaves it out. */
 export function encodeTaggedFields(fields: readonly (Uint8Array | undefined)[]): Uint8Array {
@@ -79,6 +79,13 @@ export function offsetField(option: string, offset: bigint): Uint8Array {
 export function checkedOffset(option: string, offset: bigint): bigint {
   if (offset >= 0n) return offset
   throw coordinationError('CONFIG', `${option} ${offset} is no offset; use one from 0 on`, { option })
+}
+
+/** The value as it is. Throws `CONFIG` unless it is an integer in the range. */
+export function checkedInteger(option: string, value: number, least: number, most: number): number {
+  if (Number.isInteger(value) && value >= least && value <= most) return value
+  const message = `${option} ${value} is out of range; use an integer from ${least} to ${most}`
+  throw coordinationError('CONFIG', message, { option })
 }
 
 /** Reads one field. */
