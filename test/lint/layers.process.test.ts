@@ -196,6 +196,14 @@ const cases: Readonly<Record<string, { readonly refused: readonly string[]; read
     ],
     passed: use('./other.js', '../../cluster/transaction.js', '../../errors.js', '../../runtime.js'),
   },
+  'src/leases/any.ts': {
+    refused: [...clock, ...use('./table/writer.js', '../cluster/transaction.js', '../fleet/fleet.js', 'kafkajs')],
+    passed: use('./other.js', './table/table.js', '../client/internals.js'),
+  },
+  'src/leases/table/any.ts': {
+    refused: [...clock, ...use('../store.js', '../../fleet/member/member.js', 'kafkajs', ...timeOfNode)],
+    passed: use('./other.js', '../../fleet/claims/claims.js', '../../cluster/transaction.js'),
+  },
   'src/cli/any.ts': {
     refused: [
       ...clock,

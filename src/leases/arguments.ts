@@ -1,0 +1,50 @@
+/** The checks of what callers give to the lease store. Each throws `CONFIG`, before any request is sent. */
+import { badValueError, unknownNameError } from '../client/config-errors.js'
+import { maxInt32 } from '../format/bytes.js'
+import { storeNameBytes } from '../format/fleet/store-key.js'
+import { encodeNodeRow } from '../format/fleet/store-rows.js'
+
+/** The most partitions that one call may name. */
+export const mostPartitions = 100_000
+
+export function checkStoreOptions(options: unknown): void {
+  if (typeof options !== 'object' || options === null || !('client' in options)) {
+    throw badValueError('options', options, '{ client }, with a CoordinationClient')
+  }
+  const unknown = Object.keys(options).find((name) => name !== 'client')
+  if (unknown !== undefined) throw unknownNameError(unknown, 'the options of LeaseStore', new Set(['client']))
+}
+
+export function checkNames(names: Partial<Record<'group' | 'owner' | 'service' | 'node', string>>): void {
+  for (const option of ['group', 'owner', 'service', 'node'] as const) {
+    if (option in names) storeNameBytes(option, names[option])
+  }
+}
+
+export function checkInteger(name: string, value: number, least: number, most: number = maxInt32): void {
+  if (Number.isInteger(value) && value >= least && value <= most) return
+  throw badValueError(name, value, `an integer from ${least} to ${most}`)
+}
+
+export function checkList(name: string, value: unknown, wanted: string): void {
+  if (!Array.isArray(value)) throw badValueError(name, value, wanted)
+}
+
+export function checkHeartbeat(address: string, ttlMs: number, groups: readonly string[]): void {
+  if (typeof address !== 'string') throw badValueError('address', address, 'a text, such as http://10.0.0.7:3000')
+  checkInteger('ttlMs', ttlMs, 1)
+  checkList('groups', groups, 'a list of the names of groups')
+  encodeNodeRow({ address, ttlMs, groups: [...groups], writtenAt: 0n })
+}
+
+/** Each partition once, in rising order. */
+export function distinctPartitions(partitions: Iterable<number>): readonly number[] {
+  const refusal = (): Error => badValueError('partitions', partitions, `a list of at most ${mostPartitions} partitions`)
+  if (typeof partitions?.[Symbol.iterator] !== 'function') throw refusal()
+  const all: number[] = []
+  for (const partition of partitions) {
+    checkInteger('partition', partition, 0)
+    if (all.push(partition) > mostPartitions) throw refusal()
+  }
+  return [...new Set(all)].sort((a, b) => a - b)
+}

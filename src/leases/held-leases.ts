@@ -1,0 +1,98 @@
+/**
+ * The signals of the leases that one store holds.
+ *
+ * A holder counts the ttl from before it sent the row, and everybody else from the row's receipt. So a signal is due before another owner can
+ * acquire the lease.
+ */
+import { coordinationError } from '../errors.js'
+import type { LeaseKey } from '../format/fleet/store-key.js'
+import type { Runtime, Timer } from '../runtime.js'
+import type { HeldLease } from './results.js'
+import { heldLease } from './results.js'
+import type { Entry, LeaseEntry } from './table/view.js'
+import { endOf, rowName } from './table/view.js'
+
+interface Holding {
+  readonly lease: HeldLease
+  readonly controller: AbortController
+  /** Monotonic. */
+  readonly deadline: number
+  readonly timer: Timer
+}
+
+const endings = {
+  RESIGNED: 'was released',
+  LEASE_EXPIRED: 'ran out without a confirmed renewal',
+  TERM_ENDED: 'was released or acquired elsewhere',
+} as const
+
+export class HeldLeases {
+  readonly #runtime: Runtime
+  /** By `rowName`. */
+  readonly #holdings = new Map<string, Holding>()
+
+  constructor(runtime: Runtime) {
+    this.#runtime = runtime
+  }
+
+  /** Holds a lease whose row was sent at `sentAt`. A lease that is held already keeps its signal. Undefined: its time has passed. */
+  hold(entry: LeaseEntry, sentAt: number): HeldLease | undefined {
+    const name = rowName(entry)
+    const deadline = sentAt + entry.ttlMs
+    if (deadline <= this.#runtime.monotonicNow()) {
+      this.#end(name, 'LEASE_EXPIRED')
+      return undefined
+    }
+    const known = this.#holdings.get(name)
+    const controller = known?.controller ?? new AbortController()
+    const lease = known?.lease ?? heldLease(entry, controller.signal)
+    this.#keepUntil(name, { lease, controller }, deadline)
+    return lease
+  }
+
+  /** Lets a lease end at `deadline` at the latest. */
+  limit(name: string, deadline: number): void {
+    const holding = this.#holdings.get(name)
+    if (holding !== undefined && deadline < holding.deadline) this.#keepUntil(name, holding, deadline)
+  }
+
+  /** Follows the log, where another process may have written under the same owner's name. */
+  noteRow(name: string, entry: Entry | undefined): void {
+    if (entry?.kind === 'lease' && entry.epoch === this.#holdings.get(name)?.lease.epoch) this.limit(name, endOf(entry))
+    else this.#end(name, 'TERM_ENDED')
+  }
+
+  release(key: LeaseKey, owner: string): void {
+    const name = rowName(key)
+    if (this.#holdings.get(name)?.lease.owner === owner) this.#end(name, 'RESIGNED')
+  }
+
+  endAll(reason: Error): void {
+    for (const name of [...this.#holdings.keys()]) this.#remove(name)?.controller.abort(reason)
+  }
+
+  #keepUntil(name: string, { lease, controller }: Pick<Holding, 'lease' | 'controller'>, deadline: number): void {
+    this.#holdings.get(name)?.timer.cancel()
+    const timer = this.#runtime.setTimer(deadline - this.#runtime.monotonicNow(), () =>
+      this.#end(name, 'LEASE_EXPIRED'),
+    )
+    this.#holdings.set(name, { lease, controller, deadline, timer })
+  }
+
+  #end(name: string, code: keyof typeof endings): void {
+    const holding = this.#remove(name)
+    if (holding === undefined) return
+    const { group, partition, owner, epoch } = holding.lease
+    const message = `The lease of '${owner}' on ${name} ${endings[code]}; stop its work, and acquire it again to go on`
+    holding.controller.abort(
+      coordinationError(code, message, { role: `${group}/${partition}`, member: owner, token: '', term: epoch }),
+    )
+  }
+
+  #remove(name: string): Holding | undefined {
+    const holding = this.#holdings.get(name)
+    holding?.timer.cancel()
+    this.#holdings.delete(name)
+    return holding
+  }
+}

@@ -1,0 +1,6 @@
+/** The public list of `mandate/leases`: named exports only. */
+export type { FairShare } from './fair-share.js'
+export { fairShare } from './fair-share.js'
+export type { HeldLease, PartitionLease, ServiceMember } from './results.js'
+export type { LeaseStoreOptions } from './store.js'
+export { LeaseStore } from './store.js'

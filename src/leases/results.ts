@@ -1,0 +1,42 @@
+/** Leases and members as callers see them, made of the rows of the log. */
+import { newWithJson } from '../format/json.js'
+import type { LeaseEntry, NodeEntry } from './table/view.js'
+
+/** One partition of a group, held by one owner for a time. */
+export interface PartitionLease {
+  readonly group: string
+  readonly partition: number
+  readonly owner: string
+  /** Rises with every change of owner. A target that compares epochs can refuse the older owner. */
+  readonly epoch: bigint
+  /** The fields with the epoch as decimal text. */
+  toJSON(): object
+}
+
+/** A lease that this process acquired or renewed. */
+export interface HeldLease extends PartitionLease {
+  /** Aborts when the lease was released or lost, or ran out. Give it to the partition's work. */
+  readonly signal: AbortSignal
+}
+
+/** A live node of a service. */
+export interface ServiceMember {
+  readonly node: string
+  readonly address: string
+  /** The groups whose partitions the node takes. */
+  readonly groups: readonly string[]
+}
+
+export function partitionLease({ group, partition, owner, epoch }: LeaseEntry): PartitionLease {
+  return newWithJson({ group, partition, owner, epoch })
+}
+
+export function heldLease(entry: LeaseEntry, signal: AbortSignal): HeldLease {
+  const lease = partitionLease(entry)
+  const held = { ...lease, signal, toJSON: () => lease.toJSON() }
+  return Object.freeze(Object.defineProperty(held, 'toJSON', { enumerable: false }))
+}
+
+export function serviceMember({ node, address, groups }: NodeEntry): ServiceMember {
+  return { node, address, groups: [...groups] }
+}

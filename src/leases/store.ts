@@ -1,0 +1,224 @@
+/**
+ * The calls of the lease store. Each says which row it wants in place of the present one, and `table/` makes that a compare-and-swap in the log.
+ */
+import type { CoordinationClient } from '../client/client.js'
+import type { ClientInternals } from '../client/internals.js'
+import { internalsOf } from '../client/internals.js'
+import type { Bound } from '../cluster/schedule.js'
+import { coordinationError } from '../errors.js'
+import type { LeaseKey } from '../format/fleet/store-key.js'
+import { encodeLeaseRow, encodeNodeRow } from '../format/fleet/store-rows.js'
+import { wallNow } from '../runtime.js'
+import { checkHeartbeat, checkInteger, checkNames, checkStoreOptions, distinctPartitions } from './arguments.js'
+import { HeldLeases } from './held-leases.js'
+import type { HeldLease, PartitionLease, ServiceMember } from './results.js'
+import { partitionLease, serviceMember } from './results.js'
+import type { Table } from './table/table.js'
+import { tombstone } from './table/table.js'
+import type { TableUser } from './table/tables.js'
+import { Tables } from './table/tables.js'
+import { rowName } from './table/view.js'
+
+export interface LeaseStoreOptions {
+  /** Gives the store its connection, its topic and its timeouts. Closing the client closes the store. */
+  readonly client: CoordinationClient
+}
+
+/**
+ * Leases for frameworks that run the work themselves and bring their own names of owners and nodes.
+ *
+ * A lease does not fence: two owners may overlap for a moment. Each call rejects with `TRANSPORT` while Kafka is away. It may have taken effect
+ * then, and may be repeated. Other rejections are `CONFIG`, `UNAUTHORIZED`, `TOPIC`, `UNSUPPORTED` and `CLOSED`.
+ */
+export class LeaseStore implements AsyncDisposable {
+  readonly #client: ClientInternals
+  readonly #held: HeldLeases
+  readonly #user: TableUser
+  readonly #tables: Tables
+  readonly #calls = new Set<Promise<unknown>>()
+  readonly #closing = new AbortController()
+  #closed: Promise<void> | undefined
+
+  /** Sends no request. @throws `CONFIG` */
+  constructor(options: LeaseStoreOptions) {
+    checkStoreOptions(options)
+    this.#client = internalsOf(options.client)
+    this.#held = new HeldLeases(this.#client.services.runtime)
+    this.#user = {
+      changed: (name, entry) => this.#held.noteRow(name, entry),
+      ended: (error) => this.#held.endAll(error),
+    }
+    this.#tables = Tables.attach(this.#client.services, this.#user)
+    this.#client.closers.add(this.#closeWithin)
+  }
+
+  /** Takes a partition that is free, released or expired. An owner that holds it already extends it and keeps the epoch. Undefined: another owner holds it. */
+  async acquire(group: string, partition: number, owner: string, ttlMs: number): Promise<HeldLease | undefined> {
+    checkNames({ group, owner })
+    checkInteger('partition', partition, 0)
+    checkInteger('ttlMs', ttlMs, 1)
+    const key: LeaseKey = { kind: 'lease', group, partition }
+    return await this.#call('acquire', group, async (table, bound) => {
+      // The second attempt is for a process that stood still during the first.
+      for (let attempt = 0; attempt < 2; attempt++) {
+        const outcome = await this.#writeLease(table, key, { owner, ttlMs, mayTake: true }, bound)
+        if (outcome !== 'over') return outcome
+      }
+      const message = `The lease on ${rowName(key)} was over before Kafka had confirmed it; try again, or use a ttlMs above ${ttlMs}`
+      throw coordinationError('TRANSPORT', message, { retriable: true })
+    })
+  }
+
+  /** Extends those of the partitions that the owner still holds, and gives them in rising order. Up to 1,000 share one transaction. */
+  async renew(
+    group: string,
+    partitions: Iterable<number>,
+    owner: string,
+    ttlMs: number,
+  ): Promise<readonly HeldLease[]> {
+    checkNames({ group, owner })
+    checkInteger('ttlMs', ttlMs, 1)
+    const keys = distinctPartitions(partitions).map((partition): LeaseKey => ({ kind: 'lease', group, partition }))
+    return await this.#call('renew', group, async (table, bound) => {
+      const wish = { owner, ttlMs, mayTake: false }
+      const outcomes = await Promise.all(keys.map((key) => this.#writeLease(table, key, wish, bound)))
+      return outcomes.filter((outcome) => typeof outcome === 'object').filter(({ signal }) => !signal.aborted)
+    })
+  }
+
+  /** Frees a partition, so that others can take it at once. The lease's signal aborts first. False: the owner did not hold it. */
+  async release(group: string, partition: number, owner: string): Promise<boolean> {
+    checkNames({ group, owner })
+    checkInteger('partition', partition, 0)
+    const key: LeaseKey = { kind: 'lease', group, partition }
+    this.#held.release(key, owner)
+    return await this.#call('release', group, async (table, bound) => {
+      const offset = await table.change(key, this.#user, bound, (live) => {
+        if (live?.kind !== 'lease' || live.owner !== owner) return undefined
+        return () => {
+          // An earlier call may have acquired the lease since this one began.
+          this.#held.release(key, owner)
+          return null
+        }
+      })
+      return offset !== undefined
+    })
+  }
+
+  /** The live leases, by partition. */
+  async owners(group: string): Promise<readonly PartitionLease[]> {
+    checkNames({ group })
+    const entries = await this.#call('owners', group, async (table) => table.liveIn(group))
+    const leases = entries.filter((entry) => entry.kind === 'lease').map(partitionLease)
+    return leases.sort((a, b) => a.partition - b.partition)
+  }
+
+  /** Says for `ttlMs` that a node of the service lives at an address and works for these groups. A later call replaces both. */
+  async heartbeat(
+    service: string,
+    node: string,
+    address: string,
+    ttlMs: number,
+    groups: readonly string[] = [],
+  ): Promise<ServiceMember> {
+    checkNames({ service, node })
+    checkHeartbeat(address, ttlMs, groups)
+    const member = { node, address, groups: [...groups] }
+    const value = (): Uint8Array =>
+      encodeNodeRow({ ...member, ttlMs, writtenAt: wallNow(this.#client.services.runtime) })
+    await this.#call('heartbeat', service, (table, bound) =>
+      table.change({ kind: 'node', service, node }, this.#user, bound, () => value),
+    )
+    return member
+  }
+
+  /** Removes the node at once. It keeps the leases that it has not released. */
+  async leave(service: string, node: string): Promise<void> {
+    checkNames({ service, node })
+    await this.#call('leave', service, (table, bound) =>
+      table.change({ kind: 'node', service, node }, this.#user, bound, (live) => live && tombstone),
+    )
+  }
+
+  /** The live members, by node. */
+  async members(service: string): Promise<readonly ServiceMember[]> {
+    checkNames({ service })
+    const entries = await this.#call('members', service, async (table) => table.liveIn(service))
+    const members = entries.filter((entry) => entry.kind === 'node').map(serviceMember)
+    return members.sort((a, b) => (a.node < b.node ? -1 : 1))
+  }
+
+  /**
+   * Releases the leases and removes the nodes that this store was the last to write. The client stays open. Never rejects: if Kafka does not answer
+   * within the client's `requestTimeoutMs`, they run out instead.
+   */
+  close(): Promise<void> {
+    return this.#closeWithin(undefined)
+  }
+
+  /** Closes the store. */
+  async [Symbol.asyncDispose](): Promise<void> {
+    await this.close()
+  }
+
+  /** Runs a call on the table of a group or service, which has been read to its end. */
+  async #call<T>(name: string, scope: string, work: (table: Table, bound: Bound) => Promise<T>): Promise<T> {
+    return await this.#client.ask({ signal: this.#closing.signal }, `${name} of '${scope}'`, (bound) => {
+      const call = this.#tables.read(scope, bound).then((table) => work(table, bound))
+      this.#calls.add(call)
+      return call.finally(() => this.#calls.delete(call))
+    })
+  }
+
+  /** Undefined: the lease is not the owner's to write. `over`: it was written, and has run out or been replaced since. */
+  async #writeLease(
+    table: Table,
+    key: LeaseKey,
+    { owner, ttlMs, mayTake }: { readonly owner: string; readonly ttlMs: number; readonly mayTake: boolean },
+    bound: Bound,
+  ): Promise<HeldLease | 'over' | undefined> {
+    const { runtime } = this.#client.services
+    let sentAt = 0
+    let epoch: bigint | undefined
+    const offset = await table.change(key, this.#user, bound, (live) => {
+      const isOwn = live?.kind === 'lease' && live.owner === owner
+      if (live === undefined ? !mayTake : !isOwn) return undefined
+      epoch = isOwn ? live.epoch : undefined
+      return () => {
+        sentAt = runtime.monotonicNow()
+        // A shorter ttl counts for others even if this process never learns of the commit.
+        this.#held.limit(rowName(key), sentAt + ttlMs)
+        return encodeLeaseRow({ owner, epoch, ttlMs, writtenAt: wallNow(runtime) })
+      }
+    })
+    this.#closing.signal.throwIfAborted()
+    if (offset === undefined) return undefined
+    const live = table.live(key)
+    if (live?.kind !== 'lease' || live.epoch !== (epoch ?? offset)) return 'over'
+    return this.#held.hold(live, sentAt) ?? 'over'
+  }
+
+  readonly #closeWithin = (timeoutMs: number | undefined): Promise<void> => {
+    this.#closed ??= this.#close(timeoutMs ?? this.#client.services.settings.requestTimeoutMs)
+    return this.#closed
+  }
+
+  async #close(timeoutMs: number): Promise<void> {
+    this.#closing.abort(coordinationError('CLOSED', 'The lease store is closed; make a new one', {}))
+    this.#held.endAll(this.#closing.signal.reason)
+    try {
+      await this.#client.ask({ timeoutMs }, 'close', async (bound) => {
+        // Calls whose commits are under way still add rows.
+        await Promise.allSettled(this.#calls)
+        await this.#tables.removeRowsOf(this.#user, bound)
+      })
+    } catch (err) {
+      this.#client.services.diagnostics.warn(
+        { err },
+        'The lease store closed without releasing everything; the rest runs out',
+      )
+    }
+    this.#tables.detach(this.#user)
+    this.#client.closers.delete(this.#closeWithin)
+  }
+}

@@ -1,0 +1,142 @@
+/**
+ * Compare-and-swap on the rows of one partition. Each swap is a claim: it is appended, read back, and committed only if the row that it replaces is
+ * still the newest. So a late renewal or release cannot hide a new owner.
+ *
+ * A swap waits behind an open row of its key. If the writer of that row stands still, its transaction is aborted from here.
+ */
+import type { Services } from '../../client/services.js'
+import type { SettledRecord } from '../../cluster/markers.js'
+import type { Bound } from '../../cluster/schedule.js'
+import { Claims } from '../../fleet/claims/claims.js'
+import { keyText } from '../../fleet/claims/judge.js'
+import type { StoreKey } from '../../format/fleet/store-key.js'
+import { encodeStoreKey } from '../../format/fleet/store-key.js'
+import { sleep } from '../../runtime.js'
+import type { OwnRow, StoreLog } from './log.js'
+import { rowName } from './view.js'
+import type { Writer } from './writer.js'
+
+/** Makes the value of a row just before it is sent, again for each attempt. Null removes the row. */
+export type ValueMaker = () => Uint8Array | null
+
+interface Swap extends OwnRow {
+  readonly name: string
+  readonly key: Uint8Array
+  /** The offset of the row to replace; undefined = there is none. */
+  readonly expected: bigint | undefined
+  toString(): string
+}
+
+/** A time in which swaps wait without a break. Each has its own claims, so that past contention does not make its transactions small. */
+interface Burst {
+  readonly claims: Claims<Swap, 'replaced'>
+  readonly swaps: Set<Swap>
+  readonly over: AbortController
+}
+
+export class Swaps {
+  readonly #services: Services
+  readonly #log: StoreLog
+  readonly #writer: Writer
+  #burst: Burst | undefined
+
+  constructor(services: Services, log: StoreLog, writer: Writer) {
+    this.#services = services
+    this.#log = log
+    this.#writer = writer
+  }
+
+  /**
+   * Replaces the row that the view shows now, and resolves with the new row's offset. Undefined: another process was first. The caller runs one
+   * swap of a key at a time. Throws as `Claims.claim`.
+   */
+  async swap(key: StoreKey, value: ValueMaker, author: object | undefined, bound: Bound): Promise<bigint | undefined> {
+    const { ownRows, view } = this.#log
+    const name = rowName(key)
+    const expected = view.rows.newest.get(name)?.offset
+    const swap: Swap = {
+      name,
+      key: encodeStoreKey(key),
+      expected,
+      author,
+      committedAt: undefined,
+      toString: () => name,
+    }
+    const offsets: bigint[] = []
+    this.#burst ??= this.#beginBurst()
+    const { claims, swaps, over } = this.#burst
+    swaps.add(swap)
+    try {
+      await claims.claim(
+        swap,
+        () => this.#writer.record(swap.key, value()),
+        bound,
+        (offset) => {
+          offsets.push(offset)
+          ownRows.set(offset, swap)
+        },
+      )
+      return swap.committedAt
+    } finally {
+      for (const offset of offsets) ownRows.delete(offset)
+      swaps.delete(swap)
+      if (swaps.size === 0) {
+        over.abort()
+        this.#burst = undefined
+      }
+    }
+  }
+
+  #beginBurst(): Burst {
+    const log = this.#log
+    const { follower, partition } = log
+    const newest = (name: string): bigint | undefined => log.view.rows.newest.get(name)?.offset
+    const claims = new Claims<Swap, 'replaced'>({
+      role: this.#writer.transactionalId,
+      runtime: this.#services.runtime,
+      requestTimeoutMs: this.#services.settings.requestTimeoutMs,
+      transact: (job) => this.#writer.transact(job),
+      log: {
+        topic: follower.topic,
+        partition,
+        ownerOf: ({ name, expected }) => (newest(name) === expected ? undefined : 'replaced'),
+        newestOffsetOf: ({ name, committedAt }) => committedAt ?? newest(name) ?? log.view.rows.tombstones.get(name),
+        openRows: () => log.openRows(),
+        readTo: (offset, bound) => follower.readTo(partition, offset, bound),
+        readMarker: (producerId, offset, bound) => follower.readTo(partition, offset, bound, producerId),
+      },
+    })
+    const burst = { claims, swaps: new Set<Swap>(), over: new AbortController() }
+    void this.#clearTheWay(burst)
+    return burst
+  }
+
+  /** Brokers abort an abandoned transaction only after its timeout and up to 10 s more. */
+  async #clearTheWay({ swaps, over: { signal } }: Burst): Promise<void> {
+    const { runtime, settings, diagnostics } = this.#services
+    const patienceMs = settings.requestTimeoutMs / 2
+    let pauseMs = patienceMs / 10
+    while (!signal.aborted) {
+      try {
+        await sleep(runtime, pauseMs, signal)
+        const rows = this.#rowsInTheWay(swaps, runtime.monotonicNow() - patienceMs)
+        await Promise.all(rows.map((row) => this.#writer.abortTransactionOf(row)))
+      } catch (err) {
+        pauseMs = patienceMs
+        if (!signal.aborted)
+          diagnostics.warn({ err }, 'The lease store waits for an open transaction that it could not abort')
+      }
+    }
+  }
+
+  /** One row of each transaction that has been open since before `since` and has the key of a swap. */
+  #rowsInTheWay(swaps: ReadonlySet<Swap>, since: number): readonly SettledRecord[] {
+    const old = [...this.#log.openRows()].filter(
+      ({ receivedAt, producerId }) => receivedAt <= since && producerId !== this.#writer.producerId,
+    )
+    if (old.length === 0) return []
+    const keys = new Set([...swaps].map(({ key }) => keyText(key)))
+    const rows = old.filter(({ key }) => key !== null && keys.has(keyText(key)))
+    return [...new Map(rows.map((row) => [row.producerId, row])).values()]
+  }
+}

@@ -1,0 +1,94 @@
+/**
+ * The tables that the lease stores of one client share, each opened at first use.
+ *
+ * Stores with a writer each would fence one another, because a client has one transactional id for them.
+ */
+import { fleetTopicWish } from '../../client/fleet-topic.js'
+import type { Services } from '../../client/services.js'
+import { transportError } from '../../cluster/failures.js'
+import type { Follower } from '../../cluster/follower.js'
+import type { Bound } from '../../cluster/schedule.js'
+import { coordinationError } from '../../errors.js'
+import { fleetPartitions } from '../../format/fleet/topic.js'
+import { rolePartition } from '../../format/partition.js'
+import { withSignal } from '../../linked-signal.js'
+import type { RowListener } from './log.js'
+import { StoreLog } from './log.js'
+import { Table } from './table.js'
+import { Writer } from './writer.js'
+
+/** A store, as the listener to all rows and the author of its own. */
+export type TableUser = RowListener
+
+const tablesOfClients = new WeakMap<Services, Tables>()
+
+export class Tables {
+  readonly #services: Services
+  readonly #writer: Writer
+  readonly #users = new Set<TableUser>()
+  /** By partition of the topic. */
+  readonly #tables = new Map<number, Table>()
+  readonly #closed = new AbortController()
+  #following: Promise<Follower> | undefined
+
+  private constructor(services: Services) {
+    this.#services = services
+    this.#writer = new Writer(services, this.#closed.signal)
+  }
+
+  /** The tables of a client. They stay open until the last user has detached. */
+  static attach(services: Services, user: TableUser): Tables {
+    const tables = tablesOfClients.get(services) ?? new Tables(services)
+    tablesOfClients.set(services, tables)
+    tables.#users.add(user)
+    return tables
+  }
+
+  detach(user: TableUser): void {
+    if (!this.#users.delete(user) || this.#users.size > 0) return
+    tablesOfClients.delete(this.#services)
+    this.#closed.abort(coordinationError('CLOSED', 'The lease store is closed', {}))
+    this.#following?.then((follower) => follower.close()).catch(() => undefined)
+  }
+
+  /** The table of a group or service, read to its end. */
+  async read(scope: string, bound: Bound): Promise<Table> {
+    bound.signal?.throwIfAborted()
+    const follower = await withSignal(this.#follower(), bound.signal)
+    const partition = rolePartition(scope, fleetPartitions)
+    const table = this.#tables.get(partition) ?? this.#open(follower, partition)
+    await table.read(bound)
+    return table
+  }
+
+  async removeRowsOf(user: TableUser, bound: Bound): Promise<void> {
+    await Promise.all([...this.#tables.values()].map((table) => table.removeRowsOf(user, bound)))
+  }
+
+  #follower(): Promise<Follower> {
+    this.#following ??= this.#services
+      .follow(fleetTopicWish(this.#services.settings, true), 'fleet /leases', this.#writer.bound())
+      .then(
+        ({ follower }) => follower,
+        (error: unknown) => {
+          this.#following = undefined
+          throw transportError(error)
+        },
+      )
+    return this.#following
+  }
+
+  #open(follower: Follower, partition: number): Table {
+    const log = new StoreLog(this.#services, follower, partition, {
+      changed: (name, entry) => {
+        for (const user of this.#users) user.changed(name, entry)
+      },
+      ended: (error) => {
+        for (const user of this.#users) user.ended(error)
+      },
+    })
+    const table = new Table(this.#services, log, this.#writer)
+    this.#tables.set(partition, table)
+    return table
+  }
+}

@@ -1,0 +1,122 @@
+/**
+ * The leases and nodes in one partition of the fleets' topic, and until when each is live. No I/O and no clock.
+ *
+ * A row is live for its ttl from its receipt, on the reader's monotonic clock. A row that was in the log before the reader began may be older. Its
+ * age counts only as far as two measures agree: the reader's wall clock against the writer's, and the append times of the brokers. So no single
+ * wrong clock ends a lease early.
+ */
+import type { SettledRecord } from '../../cluster/markers.js'
+import type { RowsUnderWay } from '../../fleet/log/fleet-view.js'
+import { takeRow } from '../../fleet/log/fleet-view.js'
+import type { LeaseKey, NodeKey, StoreKey } from '../../format/fleet/store-key.js'
+import { scopeOf } from '../../format/fleet/store-key.js'
+import type { LeaseRow, NodeRow } from '../../format/fleet/store-rows.js'
+import { decodeLeaseRow, decodeNodeRow } from '../../format/fleet/store-rows.js'
+import type { Instant } from '../../runtime.js'
+
+interface Received {
+  readonly offset: bigint
+  readonly appendTime: bigint | undefined
+  /** The monotonic instant from which the ttl counts. It only ever moves back. */
+  seenAt: number
+  /** The store of this process that wrote the row. */
+  author: object | undefined
+}
+
+export type LeaseEntry = LeaseKey & LeaseRow & Received & { readonly epoch: bigint }
+export type NodeEntry = NodeKey & NodeRow & Received
+export type Entry = LeaseEntry | NodeEntry
+
+export interface StoreView {
+  /** By `rowName`. */
+  readonly rows: RowsUnderWay<string, Entry>
+  /** The readable rows of each group and service. */
+  readonly scopes: Map<string, Set<Entry>>
+  /** Rows from before the reader began, with the monotonic instant at which the wall clocks say that they were written. */
+  readonly undated: Map<Entry, number>
+}
+
+export function emptyStoreView(): StoreView {
+  return { rows: { newest: new Map(), tombstones: new Map() }, scopes: new Map(), undated: new Map() }
+}
+
+/** Tells a row from all others, in maps and in messages. */
+export function rowName(key: StoreKey): string {
+  return key.kind === 'lease'
+    ? `partition ${key.partition} of '${key.group}'`
+    : `node ${JSON.stringify(key.node)} of '${key.service}'`
+}
+
+/** The monotonic instant at which a row is no longer live. */
+export function endOf({ seenAt, ttlMs }: Entry): number {
+  return seenAt + ttlMs
+}
+
+export function entriesOf({ scopes }: StoreView): readonly Entry[] {
+  return [...scopes.values()].flatMap((entries) => [...entries])
+}
+
+/** Adds a committed record. Returns why its value cannot be read, if so. */
+export function takeStoreRecord(
+  view: StoreView,
+  key: StoreKey,
+  record: SettledRecord,
+  author: object | undefined,
+): string | undefined {
+  const name = rowName(key)
+  const before = view.rows.newest.get(name)?.row
+  const taken = takeRow(view.rows, name, record, (value) => entryOf(key, value, record, author))
+  if (taken === 'older') return undefined
+  const after = view.rows.newest.get(name)?.row
+  const entries = view.scopes.get(scopeOf(key)) ?? new Set()
+  if (before !== undefined) {
+    entries.delete(before)
+    view.undated.delete(before)
+  }
+  if (after !== undefined) entries.add(after)
+  if (entries.size > 0) view.scopes.set(scopeOf(key), entries)
+  else view.scopes.delete(scopeOf(key))
+  return taken?.reason
+}
+
+function entryOf(
+  key: StoreKey,
+  value: Uint8Array,
+  { offset, appendTime, receivedAt }: SettledRecord,
+  author: object | undefined,
+): Entry {
+  const received = { offset, appendTime, seenAt: receivedAt, author }
+  if (key.kind === 'node') return Object.assign(received, key, decodeNodeRow(value))
+  const row = decodeLeaseRow(value)
+  return Object.assign(received, key, row, { epoch: row.epoch ?? offset })
+}
+
+/** Completes a view that was read from the earliest offset. Rows that the `earlier` view had keep what was known of them. */
+export function finishRead(view: StoreView, earlier: StoreView, now: Instant): void {
+  for (const entry of entriesOf(view)) {
+    const known = earlier.rows.newest.get(rowName(entry))?.row
+    if (known?.offset === entry.offset) {
+      entry.seenAt = known.seenAt
+      entry.author = known.author
+      if (!earlier.undated.has(known)) continue
+    }
+    view.undated.set(entry, now.monotonic - (now.wall - Number(entry.writtenAt)))
+  }
+}
+
+/** Wall clocks and append times count whole milliseconds. */
+const roundingMs = 1
+
+/** Makes the undated rows as old as both the wall clocks and the append time of a later record say. */
+export function dateBy({ undated }: StoreView, { receivedAt, appendTime }: SettledRecord): void {
+  for (const [entry, byWallClocks] of undated) {
+    if (appendTime === undefined || entry.appendTime === undefined) continue
+    const byBrokers = receivedAt - Number(appendTime - entry.appendTime)
+    entry.seenAt = Math.min(entry.seenAt, Math.max(byWallClocks, byBrokers) + roundingMs)
+  }
+}
+
+/** Whether a row counts as live although the wall clocks say that it has run out. Only a new append time can settle that. */
+export function hasDoubt({ undated }: StoreView, now: number): boolean {
+  return [...undated].some(([entry, byWallClocks]) => byWallClocks + entry.ttlMs <= now && now < endOf(entry))
+}

@@ -1,0 +1,141 @@
+/**
+ * The transactions of a client's lease stores, one after the other, under the id `/leases/MEMBER`.
+ *
+ * The token only orders these transactions, and no lease depends on it. So the writer mints a new one after any doubt, and another process may
+ * mint the id to abort a transaction that stands in its way.
+ */
+import type { Services } from '../../client/services.js'
+import type { ProducedRecord } from '../../cluster/connection.js'
+import { refusalError } from '../../cluster/error-table.js'
+import { OperatingFailure, transportError } from '../../cluster/failures.js'
+import type { SettledRecord } from '../../cluster/markers.js'
+import type { LookAnswer, Turn } from '../../cluster/mint.js'
+import { mintExpecting } from '../../cluster/mint.js'
+import type { Bound } from '../../cluster/schedule.js'
+import type { ProducerEpoch } from '../../cluster/transaction.js'
+import { producerEpoch, Transaction, TransactionFailure } from '../../cluster/transaction.js'
+import { coordinationError, isCoordinationError } from '../../errors.js'
+import { storeTransactionalId, writerHeader } from '../../format/fleet/store-rows.js'
+import { memberBytes, memberOfBytes } from '../../format/names.js'
+import { sleep, wallNow } from '../../runtime.js'
+
+/** The default of the brokers' `transaction.max.timeout.ms`. */
+const longestTransactionMs = 900_000
+const unknownTopic = 3
+
+export class Writer {
+  readonly transactionalId: string
+  readonly #services: Services
+  readonly #closed: AbortSignal
+  readonly #timeoutMs: number
+  readonly #headers: ProducedRecord['headers']
+  #epoch: ProducerEpoch | undefined
+  #last: Promise<unknown> = Promise.resolve()
+
+  constructor(services: Services, closed: AbortSignal) {
+    const { memberId, requestTimeoutMs } = services.settings
+    this.transactionalId = storeTransactionalId(memberId)
+    this.#services = services
+    this.#closed = closed
+    this.#timeoutMs = Math.min(2 * requestTimeoutMs, longestTransactionMs)
+    this.#headers = [[writerHeader, memberBytes(memberId)]]
+  }
+
+  /** Undefined before the first transaction. */
+  get producerId(): bigint | undefined {
+    return this.#epoch?.pair.producerId
+  }
+
+  record(key: Uint8Array, value: Uint8Array | null): ProducedRecord {
+    return { key, value, headers: this.#headers, timestamp: wallNow(this.#services.runtime) }
+  }
+
+  /** The time for one step that several callers share, from now. */
+  bound(): Bound {
+    const deadline = this.#services.runtime.monotonicNow() + this.#timeoutMs
+    return { deadline, answersUntil: Number.POSITIVE_INFINITY, signal: this.#closed }
+  }
+
+  /**
+   * Runs a job in a transaction that is committed when the job returns, and aborted when it throws.
+   *
+   * @throws the job's error; `COMMIT_UNKNOWN`, `TRANSPORT`, `UNAUTHORIZED`, `CLOSED`.
+   */
+  transact<T>(job: (transaction: Transaction, bound: Bound) => Promise<T>): Promise<T> {
+    const bound = this.bound()
+    const outcome = this.#last.then(() => this.#run(job, bound))
+    this.#last = outcome.catch(() => undefined)
+    return outcome.catch((error: unknown) => Promise.reject(this.#errorOf(error)))
+  }
+
+  /** Aborts the transaction of another process, if it is still open. Only ids of lease stores are minted, whatever the record says. */
+  async abortTransactionOf({ headers, producerId, producerEpoch }: SettledRecord): Promise<void> {
+    const member = memberOfBytes(headers.find(([name]) => name === writerHeader)?.[1] ?? new Uint8Array(0))
+    if (member === undefined) return
+    const { coordinators, diagnostics } = this.#services
+    const transactionalId = storeTransactionalId(member)
+    const bound = this.bound()
+    await this.#afterLook(transactionalId, bound, async (turn, look) => {
+      if (look.state !== 'Ongoing' || look.producerId !== producerId || look.producerEpoch !== producerEpoch) return
+      diagnostics.warn({ transactionalId }, `Aborting a transaction that '${member}' has left open in the lease store`)
+      await turn.mint(this.#timeoutMs, coordinators.requestDeadline(bound))
+    })
+  }
+
+  async #run<T>(job: (transaction: Transaction, bound: Bound) => Promise<T>, bound: Bound): Promise<T> {
+    // Lets the other calls of this turn of the event loop join the transaction.
+    await sleep(this.#services.runtime, 0, bound.signal)
+    if (this.#epoch === undefined || this.#epoch.taint !== undefined) this.#epoch = await this.#mint(bound)
+    const epoch = this.#epoch
+    const transaction = new Transaction(this.#services.transactions, epoch)
+    const end = (committed: boolean): Promise<void> =>
+      transaction.end(committed, this.bound()).catch((error: unknown) => {
+        epoch.taint ??= 'a transaction was not ended'
+        if (committed) throw error
+      })
+    const result = await job(transaction, bound).catch(async (error: unknown) => {
+      if (error instanceof TransactionFailure) epoch.taint ??= error.message
+      await end(false)
+      throw error
+    })
+    await end(true)
+    return result
+  }
+
+  /** Two mints, for a token that no earlier process with this member id can have (I3). */
+  #mint(bound: Bound): Promise<ProducerEpoch> {
+    const { coordinators } = this.#services
+    const id = this.transactionalId
+    return this.#afterLook(id, bound, async (turn) => {
+      const first = await turn.mint(this.#timeoutMs, coordinators.requestDeadline(bound))
+      if (first.kind === 'failed') throw first.cause
+      const pair =
+        first.kind === 'minted' && (await mintExpecting(coordinators, id, first.pair, this.#timeoutMs, bound))
+      if (pair) return producerEpoch(id, pair)
+      throw new OperatingFailure(
+        `The transactional id '${id}' is busy; try again, and give each process its own memberId`,
+      )
+    })
+  }
+
+  async #afterLook<T>(id: string, bound: Bound, act: (turn: Turn, look: LookAnswer) => Promise<T>): Promise<T> {
+    const turn = await this.#services.minting.takeTurn(id, 'challenge', bound)
+    try {
+      return await act(turn, await turn.look(bound))
+    } finally {
+      turn.release()
+    }
+  }
+
+  #errorOf(error: unknown): unknown {
+    if (!(error instanceof TransactionFailure)) return transportError(error)
+    const { reason, message, cause } = error
+    if (reason.kind === 'commit-unknown')
+      return coordinationError('COMMIT_UNKNOWN', message, { role: this.transactionalId }, { cause })
+    const [refusal] = reason.kind === 'refused' ? reason.refusals : []
+    if (refusal === undefined) return isCoordinationError(cause) ? cause : transportError(error)
+    // A broker may not have heard yet of a topic that was made just now.
+    if (refusal.kafkaCode === unknownTopic) return transportError(error)
+    return refusalError('Produce', refusal.kafkaCode, { operation: 'Write', resource: `topic '${refusal.topic}'` })
+  }
+}

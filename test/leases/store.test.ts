@@ -1,0 +1,345 @@
+/** The lease store beyond the contract: signals, transactions, faults, the age of old rows, sweeping and closing. */
+import { describe, expect, test } from 'vitest'
+import { decodeStoreKey, encodeStoreKey } from '../../src/format/fleet/store-key.js'
+import { rolePartition } from '../../src/format/partition.js'
+import { LeaseStore } from '../../src/leases/index.js'
+import { aborted } from '../support/aborted.js'
+import type { World } from './memory-world.js'
+import { inWorld } from './memory-world.js'
+
+const topic = '__coordination_fleet'
+const place = rolePartition('g', 16)
+const ttl = 30_000
+const day = 86_400_000
+const upTo = (count: number): number[] => [...Array(count).keys()]
+const markers = ({ cluster }: World): number => cluster.batches(topic, place).filter(({ control }) => control).length
+
+async function signalOf(store: LeaseStore, partition = 0, owner = 'a'): Promise<AbortSignal> {
+  const lease = await store.acquire('g', partition, owner, ttl)
+  if (lease === undefined) throw new Error(`${owner} did not get partition ${partition}`)
+  return lease.signal
+}
+
+describe('the signal of a lease', () => {
+  test(
+    'lasts across renewals, and aborts before another owner begins',
+    inWorld(async (world) => {
+      const [a, b] = [world.start('a'), world.start('b')]
+      const signal = await signalOf(a.store)
+      await world.pass(20_000)
+      await b.store.owners('g')
+      world.cluster.rule({ api: 'EndTxn' }, { do: 'delay', ms: 2_000 })
+      expect((await a.store.renew('g', [0], 'a', ttl))[0]?.signal).toBe(signal)
+      a.link.cut()
+      await world.pass(27_000)
+      expect(signal.aborted).toBe(false)
+      while (!(await b.store.acquire('g', 0, 'b', ttl))) await world.pass(50)
+      expect(signal.reason).toMatchObject({ code: 'LEASE_EXPIRED', role: 'g/0', member: 'a' })
+    }),
+  )
+
+  test(
+    'tells a release from a loss and from a deleted topic',
+    inWorld(async (world) => {
+      const { store } = world.start('a')
+      const signals = await Promise.all(upTo(3).map((partition) => signalOf(store, partition)))
+      await store.release('g', 0, 'a')
+      await store.release('g', 2, 'another')
+      await world.start('b').store.release('g', 1, 'a')
+      await store.owners('g')
+      world.cluster.deleteTopic(topic)
+      await Promise.all(signals.map(aborted))
+      expect(signals.map(({ reason }) => reason.code)).toEqual(['RESIGNED', 'TERM_ENDED', 'TOPIC'])
+    }),
+  )
+
+  test(
+    'follows a shorter ttl whose commit is not confirmed',
+    inWorld(async (world) => {
+      const a = world.start('a')
+      const signal = await signalOf(a.store)
+      const held = a.holdNext('EndTxn')
+      const renewal = a.store.renew('g', [0], 'a', 1_000)
+      const go = await held
+      await world.pass(1_000)
+      expect(signal.aborted).toBe(true)
+      go()
+      expect(await renewal).toEqual([])
+    }),
+  )
+
+  test(
+    'is not part of its JSON',
+    inWorld(async (world) => {
+      const lease = await world.start('a').store.acquire('g', 3, 'a', ttl)
+      expect(JSON.stringify(lease)).toBe('{"group":"g","partition":3,"owner":"a","epoch":"0"}')
+    }),
+  )
+})
+
+describe('transactions', () => {
+  test(
+    'one holds 1,000 acquisitions or renewals, also after contention',
+    inWorld(async (world) => {
+      const [a, b] = [world.start('a').store, world.start('b').store]
+      await Promise.all(upTo(1_000).map((partition) => signalOf(a, partition)))
+      expect(markers(world)).toBe(1)
+      await signalOf(b, 1_001, 'b')
+      await Promise.all([b.acquire('g', 1_000, 'b', ttl), a.acquire('g', 1_000, 'a', ttl)])
+      const before = markers(world)
+      expect(await a.renew('g', upTo(1_000), 'a', ttl)).toHaveLength(1_000)
+      expect(markers(world)).toBe(before + 1)
+    }),
+  )
+
+  test(
+    'calls for one lease take effect in their order',
+    inWorld(async (world) => {
+      const { store } = world.start('a')
+      const [first, isReleased, second] = await Promise.all([
+        signalOf(store),
+        store.release('g', 0, 'a'),
+        signalOf(store, 0, 'b'),
+      ])
+      expect([first.reason?.code, isReleased, second.aborted]).toEqual(['RESIGNED', true, false])
+    }),
+  )
+
+  test(
+    'a release is reported although a new owner came before its answer',
+    inWorld(async (world) => {
+      const [a, b] = [world.start('a').store, world.start('b').store]
+      await signalOf(a)
+      world.cluster.rule({ api: 'EndTxn' }, { do: 'delayAnswer', ms: 2_000 })
+      const release = a.release('g', 0, 'a')
+      await world.pass(500)
+      await signalOf(b, 0, 'b')
+      expect(await release).toBe(true)
+    }),
+  )
+
+  for (const api of ['InitProducerId', 'AddPartitionsToTxn', 'Produce', 'EndTxn'] as const) {
+    test(
+      `a lost answer to ${api} fails no call`,
+      inWorld(async (world) => {
+        const { store } = world.start('a')
+        const rule = world.cluster.rule({ api }, { do: 'dropAnswer' })
+        await signalOf(store)
+        expect(rule.treated).toHaveLength(1)
+        expect(await store.release('g', 0, 'a')).toBe(true)
+      }),
+    )
+  }
+
+  test(
+    'that of a dead process holds up its own leases only, for less than 3 s',
+    inWorld(async (world) => {
+      const [a, b] = [world.start('a'), world.start('b')]
+      const held = a.holdNext('EndTxn')
+      a.store.acquire('g', 0, 'a', ttl).catch(() => undefined)
+      await held
+      const start = world.clock.monotonicNow()
+      const [blocked, other] = await Promise.all(
+        [0, 1].map((partition) => signalOf(b.store, partition, 'b').then(() => world.clock.monotonicNow() - start)),
+      )
+      expect(other).toBeLessThan(100)
+      expect(blocked).toBeLessThan(3_000)
+    }),
+  )
+
+  test(
+    'two processes with one member id still get each lease once',
+    inWorld(async (world) => {
+      const stores = [world.start('twin').store, world.start('twin').store]
+      for (const partition of upTo(5)) {
+        const leases = await Promise.all(stores.map((store, index) => store.acquire('g', partition, `o${index}`, ttl)))
+        expect(leases.filter(Boolean)).toHaveLength(1)
+      }
+    }),
+  )
+
+  for (const fault of ['cut', 'silence'] as const) {
+    test(
+      `all calls reject in time during a ${fault} of the network, and work after it`,
+      inWorld(async (world) => {
+        const { store, link } = world.start('a')
+        for (const partition of [0, 1]) {
+          link[fault]()
+          const start = world.clock.monotonicNow()
+          const outcomes = await Promise.allSettled([
+            store.acquire('g', 9, 'a', ttl),
+            store.renew('g', [0], 'a', ttl),
+            store.release('g', 0, 'a'),
+            store.owners('g'),
+            store.heartbeat('s', 'a', '', ttl),
+            store.leave('s', 'a'),
+            store.members('s'),
+          ])
+          expect(outcomes).toMatchObject(Array(7).fill({ reason: { code: 'TRANSPORT' } }))
+          expect(world.clock.monotonicNow() - start).toBeLessThanOrEqual(15_001)
+          link.heal()
+          await signalOf(store, partition)
+        }
+      }),
+    )
+  }
+})
+
+describe('a new process', () => {
+  test(
+    'knows how old the leases of a quiet log are',
+    inWorld(async (world) => {
+      await signalOf(world.start('a').store)
+      await world.pass(20_000)
+      const { store } = world.start('b')
+      expect(await store.owners('g')).toHaveLength(1)
+      expect(markers(world)).toBe(1)
+      await world.pass(10_100)
+      expect(await store.owners('g')).toEqual([])
+      await signalOf(world.start('c').store, 0, 'c')
+    }),
+  )
+
+  for (const wrong of ['writer', 'reader', 'brokers']) {
+    for (const ms of [day, -day]) {
+      test(
+        `respects a lease for its ttl if the clock of the ${wrong} is off by ${ms} ms`,
+        inWorld(async (world) => {
+          const a = world.start('a', wrong === 'writer' ? ms : 0).store
+          const signal = await signalOf(a)
+          world.brokersWall.aheadMs = wrong === 'brokers' ? ms : 0
+          await signalOf(a, 1)
+          const b = world.start('b', wrong === 'reader' ? ms : 0).store
+          await b.owners('g')
+          await world.pass(29_000)
+          expect([await b.acquire('g', 0, 'b', ttl), signal.aborted]).toEqual([undefined, false])
+          await world.pass(1_100)
+          await signalOf(b, 0, 'b')
+        }),
+      )
+    }
+  }
+})
+
+describe('the log', () => {
+  test(
+    'loses the rows of dead nodes and abandoned groups, and epochs still rise',
+    inWorld(async (world) => {
+      const abandoned =
+        upTo(200)
+          .map(String)
+          .find((name) => rolePartition(name, 16) === place) ?? ''
+      const { store, link } = world.start('a')
+      const [first] = await Promise.all(upTo(600).map((partition) => store.acquire(abandoned, partition, 'a', ttl)))
+      await store.heartbeat(abandoned, 'a', '', ttl)
+      await store.acquire('g', 7, 'a', day)
+      link.cut()
+      await world.pass(100_000)
+      const brief = world.start('b')
+      await signalOf(brief.store, 0, 'b')
+      await brief.client.close()
+      world.cluster.clean(topic, place)
+      const rows = world.cluster
+        .committed(topic)
+        .flatMap(({ key, value }) => (key && value ? [decodeStoreKey(key)] : []))
+      expect(rows).toEqual([{ kind: 'lease', group: 'g', partition: 7 }])
+      expect((await world.start('c').store.acquire(abandoned, 0, 'c', ttl))?.epoch).toBeGreaterThan(
+        first?.epoch ?? Number.NaN,
+      )
+    }),
+  )
+
+  test(
+    'may hold records of tools, which change nothing, and of later versions, which are left alone',
+    inWorld(async (world) => {
+      const { store, client } = world.start('a')
+      const signal = await signalOf(store)
+      const key = (partition: number) => Buffer.from(encodeStoreKey({ kind: 'lease', group: 'g', partition }))
+      world.cluster.append(topic, place, {
+        records: [key(0), null].map((one) => ({ key: one, value: null, headers: [], timestamp: 0n })),
+      })
+      const later = await client.acquire('later-version')
+      await later.send({ topic, messages: [{ partition: place, key: key(1), value: Buffer.of(0, 1) }] })
+      await world.pass(100)
+      expect(await store.acquire('g', 1, 'a', ttl)).toBeUndefined()
+      expect(await store.owners('g')).toMatchObject([{ partition: 0 }])
+      expect(signal.aborted).toBe(false)
+    }),
+  )
+})
+
+describe('close', () => {
+  test(
+    'removes what this store wrote last, and nothing of a successor or a sibling',
+    inWorld(async (world) => {
+      const { store, client } = world.start('a')
+      const sibling = new LeaseStore({ client })
+      const [signal] = await Promise.all([signalOf(store, 0), signalOf(store, 1), signalOf(sibling, 2)])
+      await store.heartbeat('s', 'a', '', ttl)
+      await signalOf(world.start('successor').store, 1)
+      await store.close()
+      expect(signal.reason).toMatchObject({ code: 'CLOSED' })
+      expect(await sibling.owners('g')).toMatchObject([{ partition: 1 }, { partition: 2 }])
+      expect(await sibling.members('s')).toEqual([])
+      await expect(store.owners('g')).rejects.toMatchObject({ code: 'CLOSED' })
+      await sibling.close()
+      await signalOf(new LeaseStore({ client }), 2, 'next')
+    }),
+  )
+
+  for (const api of ['ListOffsets', 'InitProducerId', 'Produce', 'EndTxn']) {
+    test(
+      `of the client during ${api} leaves no lease and no open transaction`,
+      inWorld(async (world) => {
+        const a = world.start('a')
+        const held = a.holdNext(api)
+        const call = a.store.acquire('g', 0, 'a', ttl).catch((error: unknown) => error)
+        const go = await held
+        const closed = a.client.close()
+        go()
+        await closed
+        expect(await call).toMatchObject({ code: 'CLOSED' })
+        await world.pass(100)
+        expect(world.cluster.transactionalId('/leases/a')?.state).not.toBe('Ongoing')
+        await signalOf(world.start('b').store, 0, 'b')
+      }),
+    )
+  }
+
+  test(
+    'ends in time without Kafka',
+    inWorld(async (world) => {
+      const { store, link } = world.start('a')
+      await signalOf(store)
+      link.silence()
+      const start = world.clock.monotonicNow()
+      await store.close()
+      expect(world.clock.monotonicNow() - start).toBeLessThanOrEqual(5_001)
+    }),
+  )
+})
+
+test(
+  'bad arguments are refused by name',
+  inWorld(async (world) => {
+    const { store, client } = world.start('a')
+    const calls: [string, () => Promise<unknown>][] = [
+      ['group', () => store.owners('')],
+      ['service', () => store.members(undefined as never)],
+      ['node', () => store.leave('s', '\ud800')],
+      ['owner', () => store.release('g', 0, 'x'.repeat(250))],
+      ['partition', () => store.acquire('g', '1' as never, 'a', ttl)],
+      ['ttlMs', () => store.acquire('g', 0, 'a', Number.NaN)],
+      ['partition', () => store.renew('g', [0, -1], 'a', ttl)],
+      ['partitions', () => store.renew('g', 64 as never, 'a', ttl)],
+      ['partitions', () => store.renew('g', Array(2 ** 31).keys(), 'a', ttl)],
+      ['address', () => store.heartbeat('s', 'a', 'x'.repeat(513), ttl)],
+      ['groups', () => store.heartbeat('s', 'a', '', ttl, 'g' as never)],
+      ['groups', () => store.heartbeat('s', 'a', '', ttl, Array(200).fill('g'.repeat(200)))],
+      ['options', async () => new LeaseStore(client as never)],
+      ['ttlMs', async () => new LeaseStore({ client, ttlMs: 1 } as never)],
+    ]
+    for (const [option, call] of calls) await expect(call()).rejects.toMatchObject({ code: 'CONFIG', option })
+    await expect(store.acquire('g', 0, 'a', 1)).rejects.toThrow('use a ttlMs above 1')
+  }),
+)
