@@ -3,7 +3,7 @@ import { setImmediate } from 'node:timers/promises'
 import { setFlagsFromString } from 'node:v8'
 import { runInNewContext } from 'node:vm'
 import { expect, test } from 'vitest'
-import { clock, failure, join, stageEachTest } from '../fleet/memory-stage.js'
+import { clock, join, record, stageEachTest } from '../fleet/memory-stage.js'
 import { rounds, tell } from '../support/form.js'
 import { processor, recordEachTest } from './recorded-spans.js'
 
@@ -18,7 +18,8 @@ function fail(): never {
 }
 
 test('the spans of failed calls end, and are freed', async () => {
-  const times = rounds(200, 10_000)
+  const times = rounds(100, 10_000)
+  const sideBySide = 20
   const { client, fleet } = await join('a', { start: fail })
   const leadership = await clock.settle(client.acquire('writer'))
   const begun: WeakRef<object>[] = []
@@ -28,21 +29,28 @@ test('the spans of failed calls end, and are freed', async () => {
     const key = `${name} ${String(attributes['error.type'] ?? attributes['mandate.outcome'])}`
     ended[key] = (ended[key] ?? 0) + 1
   }
-  for (let round = 0; round < times; round++) {
-    await failure(
-      Promise.allSettled([client.lead('job', fail), fleet.open(`tenant-${round}`), leadership.transact(fail)]),
-    )
+  const failOnce = (index: number) =>
+    Promise.allSettled([
+      client.lead(`job-${index}`, fail),
+      fleet.open(`tenant-${index}`),
+      leadership.transact(fail),
+      leadership.send({ ...record('1'), codec: { encode: fail } }),
+    ])
+  for (let round = 0; round < times; round += sideBySide) {
+    await clock.settle(Promise.all(Array.from({ length: sideBySide }, (_, index) => failOnce(index))))
+    await clock.advance(100)
   }
   await clock.advance(60_000)
   expect(ended).toEqual({
     'mandate.acquire won': times,
     'mandate.resign resigned': times,
+    'mandate.write BROKEN': times,
     'mandate.transact BROKEN': times,
     'mandate.entity.claim won': times,
     'mandate.entity.start BROKEN': times,
     'mandate.entity.release vacated': times,
   })
-  expect(begun).toHaveLength(6 * times)
+  expect(begun).toHaveLength(7 * times)
   await setImmediate()
   collectGarbage()
   const kept = begun.filter((span) => span.deref() !== undefined).length

@@ -29,7 +29,12 @@ export function tracedSend<Given extends Sendable, T>(
     if (Object.keys(headers).length === 0) return send(records)
     const copies = list.map((record) =>
       hasMessages(record)
-        ? { ...record, topic: record.topic, messages: record.messages.map((one) => withHeaders(one, headers)) }
+        ? {
+            ...record,
+            topic: record.topic,
+            ...('codec' in record && { codec: record.codec }),
+            messages: record.messages.map((one) => withHeaders(one, headers)),
+          }
         : record,
     )
     return send((Array.isArray(records) ? copies : copies[0]) as Given)
