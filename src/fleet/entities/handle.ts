@@ -1,8 +1,10 @@
 /** What users hold of an entity: an ownership while `start` runs, a handle afterwards. */
 // For the declarations of users whose `lib` does not name it.
 /// <reference lib="esnext.disposable" preserve="true" />
+
 import type { Leadership } from '../../client/term/leadership.js'
-import type { GuardedRecord, RecordPosition } from '../../client/write/records.js'
+import type { Sendable } from '../../client/write/codec.js'
+import type { RecordPosition } from '../../client/write/records.js'
 import type { SendOptions } from '../../client/write/send-call.js'
 import { coordinationError } from '../../errors.js'
 
@@ -31,10 +33,7 @@ export interface OwnedEntity<State> extends Ownership, AsyncDisposable {
 export interface HandleTools {
   readonly name: string
   readonly term: bigint
-  send(
-    records: GuardedRecord | readonly GuardedRecord[],
-    options: SendOptions | undefined,
-  ): Promise<readonly RecordPosition[]>
+  send(records: Sendable, options: SendOptions | undefined): Promise<readonly RecordPosition[]>
   renew(): Promise<void>
   remainingMs(): number
   closed(handle: Handle<unknown>): void
@@ -66,7 +65,7 @@ export class Handle<State> implements OwnedEntity<State> {
     return this.#controller.signal
   }
 
-  send(records: GuardedRecord | readonly GuardedRecord[], options?: SendOptions): Promise<readonly RecordPosition[]> {
+  send(records: Sendable, options?: SendOptions): Promise<readonly RecordPosition[]> {
     if (this.#closed !== undefined) return Promise.reject(this.#errorOf(this.#closed))
     return this.#tools.send(records, options)
   }

@@ -4,7 +4,8 @@
  * A term has one way out, taken once, and is over only when the user's functions have settled. An idle term holds no promise, timer or signal,
  * because a member may have 100,000 of them.
  */
-import type { GuardedRecord, RecordPosition } from '../../client/write/records.js'
+import type { Sendable } from '../../client/write/codec.js'
+import type { RecordPosition } from '../../client/write/records.js'
 import type { SendOptions } from '../../client/write/send-call.js'
 import type { Bound, Deferred, Waiting } from '../../cluster/schedule.js'
 import { backoffMs, deferred, waitWithin } from '../../cluster/schedule.js'
@@ -246,10 +247,7 @@ export class ServedEntity<State> implements HandleTools {
     for (const handle of [this.#ownership, this.#finishing, ...(this.#handles?.keys() ?? [])]) handle?.end(error)
   }
 
-  async send(
-    records: GuardedRecord | readonly GuardedRecord[],
-    options: SendOptions = {},
-  ): Promise<readonly RecordPosition[]> {
+  async send(records: Sendable, options: SendOptions = {}): Promise<readonly RecordPosition[]> {
     this.#sends += 1
     try {
       return await sendOfEntity(this.#keeper.membership, records, options, this)

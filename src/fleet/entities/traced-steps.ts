@@ -1,7 +1,9 @@
 /** Traces the steps and the sends of one term of an entity. */
+
 import type { TraceFields, TraceSubject } from '../../client/tracing.js'
 import { isTraced, traced } from '../../client/tracing.js'
-import type { GuardedRecord, RecordPosition } from '../../client/write/records.js'
+import type { Sendable } from '../../client/write/codec.js'
+import type { RecordPosition } from '../../client/write/records.js'
 import type { SendOptions } from '../../client/write/send-call.js'
 import { tracedSend } from '../../client/write/traced-send.js'
 import type { EntityTerm, Membership } from '../member/membership.js'
@@ -21,7 +23,7 @@ export function tracedStep<T>(
 /** One span covers the send in all terms of the member's role that it takes. */
 export function sendOfEntity(
   membership: Membership,
-  records: GuardedRecord | readonly GuardedRecord[],
+  records: Sendable,
   options: SendOptions,
   term: EntityTerm,
 ): Promise<readonly RecordPosition[]> {

@@ -1,6 +1,7 @@
 /** Checks, copies and stamps the records of an entity's `send`. A call may be written much later, when the caller has changed its objects. */
+
 import type { Services } from '../../client/services.js'
-import type { GuardedRecord } from '../../client/write/records.js'
+import type { Sendable } from '../../client/write/codec.js'
 import { prepareSend } from '../../client/write/records.js'
 import type { PreparedCall, SendOptions } from '../../client/write/send-call.js'
 import { prepareCall } from '../../client/write/send-call.js'
@@ -34,7 +35,7 @@ export class EntityRecords {
   }
 
   /** @throws `CONFIG` naming the field and its value. */
-  prepare(records: GuardedRecord | readonly GuardedRecord[], options: SendOptions, stamp: Stamp): PreparedCall {
+  prepare(records: Sendable, options: SendOptions, stamp: Stamp): PreparedCall {
     return prepareCall(records, options, (record) => {
       const prepared = prepareSend(record, stamp, this.#services.runtime)
       if (!this.#checkedTopics.has(prepared.topic)) this.#checkTopic(prepared.topic)

@@ -4,10 +4,12 @@
  * The session outlives single terms of the role `FLEET/MEMBER`, so an unanswered commit costs no entity. Its entities rest while the lease has run out by the
  * own clock. The session ends when another member has removed the row, or when this one leaves.
  */
+
 import type { ClientInternals } from '../../client/internals.js'
 import type { Leadership } from '../../client/term/leadership.js'
 import type { Observed } from '../../client/tracing.js'
-import type { GuardedRecord, RecordPosition } from '../../client/write/records.js'
+import type { Sendable } from '../../client/write/codec.js'
+import type { RecordPosition } from '../../client/write/records.js'
 import type { SendOptions } from '../../client/write/send-call.js'
 import type { ProducedRecord } from '../../cluster/connection.js'
 import { outcomeOf } from '../../cluster/outcome.js'
@@ -190,11 +192,7 @@ export class Member implements Membership {
     return this.#burials.isExpired(member)
   }
 
-  send(
-    records: GuardedRecord | readonly GuardedRecord[],
-    options: SendOptions,
-    term: EntityTerm,
-  ): Promise<readonly RecordPosition[]> {
+  send(records: Sendable, options: SendOptions, term: EntityTerm): Promise<readonly RecordPosition[]> {
     return this.#sends.send(records, options, term, this.#serving.signal)
   }
 

@@ -1,6 +1,8 @@
 /** What the entities of a fleet need of the member that serves them. `member.ts` implements it. */
+
 import type { Observed } from '../../client/tracing.js'
-import type { GuardedRecord, RecordPosition } from '../../client/write/records.js'
+import type { Sendable } from '../../client/write/codec.js'
+import type { RecordPosition } from '../../client/write/records.js'
 import type { SendOptions } from '../../client/write/send-call.js'
 import type { Bound } from '../../cluster/schedule.js'
 import type { CoordinationError } from '../../errors.js'
@@ -70,11 +72,7 @@ export interface Membership {
    *
    * @throws as `Leadership.send`; why the session ended.
    */
-  send(
-    records: GuardedRecord | readonly GuardedRecord[],
-    options: SendOptions,
-    term: EntityTerm,
-  ): Promise<readonly RecordPosition[]>
+  send(records: Sendable, options: SendOptions, term: EntityTerm): Promise<readonly RecordPosition[]>
   /** Resolves if the broker accepted the member's token after this call. Throws as `send`. */
   renew(): Promise<void>
   /** Whether the lease of another member has run out, as far as this one has seen. It may still be served by nobody else. */

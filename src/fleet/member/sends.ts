@@ -4,8 +4,10 @@
  * A call whose term ended before its commit is repeated in the next one. After a commit that was not answered the log tells what became of the records,
  * because the next mint of the role ends the old transaction for certain.
  */
+
 import type { Leadership } from '../../client/term/leadership.js'
-import type { GuardedRecord, RecordPosition } from '../../client/write/records.js'
+import type { Sendable } from '../../client/write/codec.js'
+import type { RecordPosition } from '../../client/write/records.js'
 import type { PreparedCall, SendOptions } from '../../client/write/send-call.js'
 import type { AppendedRecord, Outcome } from '../../cluster/outcome.js'
 import type { Deferred } from '../../cluster/schedule.js'
@@ -56,7 +58,7 @@ export class Sends {
 
   /** `signal` aborts when others may serve the entity. @throws as `Leadership.send`; the signal's reason */
   send(
-    given: GuardedRecord | readonly GuardedRecord[],
+    given: Sendable,
     options: SendOptions,
     term: EntityTerm,
     signal: AbortSignal,

@@ -47,6 +47,17 @@ describe.each<[string, () => Promise<Pick<Leadership, 'send'>>]>([
   })
 })
 
+test('an entity repeats a call in the next term with the value as it was at the call', async () => {
+  const entity = await open(await join('a'))
+  const value = { count: 1 }
+  await clock.settle(cluster.mint('tenants/a'))
+  const sent = entity.send({ topic, messages: [{ value }], codec })
+  value.count = 2
+  await clock.settle(sent)
+  await clock.advance(100)
+  expect(values()).toEqual(['count 1'])
+})
+
 test('a transaction takes a codec, which gives its values their type', async () => {
   const committed = (await acquire()).transact(async (transaction) => {
     await transaction.send({ topic, messages: [{ value: { count: 1 } }], codec })
