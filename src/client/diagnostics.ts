@@ -69,6 +69,13 @@ export interface DiagnosticMessages {
     readonly offset: string
     readonly reason: string
   }
+  'shard-waiting': {
+    readonly fleet: string
+    readonly shard: string
+    readonly topic: string
+    readonly reason: 'open-transaction' | 'undecided-offset' | 'consumers' | 'unavailable'
+    readonly state: 'began' | 'ended'
+  }
   reread: { readonly fleet?: string; readonly partition: number; readonly state: 'started' | 'caught-up' }
   transaction: TermFields & {
     /** `committed`, `aborted` or `unknown`. */
@@ -96,6 +103,7 @@ const levels: { readonly [Name in DiagnosticName]: keyof Logger } = {
   challenge: 'debug',
   'foreign-record': 'warn',
   'unreadable-record': 'warn',
+  'shard-waiting': 'debug',
   reread: 'debug',
   transaction: 'debug',
 }
@@ -118,7 +126,7 @@ export interface Diagnostics {
   tell<Name extends DiagnosticName>(name: Name, message: DiagnosticMessages[Name]): void
   warn(fields: object, message: string): void
   /** As `warn`. Without a logger it becomes a warning of the process, for what a program must not wait for in silence. */
-  alert(fields: { readonly err?: unknown; readonly role?: string }, message: string): void
+  alert(fields: { readonly err?: unknown; readonly role?: string; readonly fleet?: string }, message: string): void
 }
 
 /** Diagnostics that publish to the channels, and to `logger` where there is one. */

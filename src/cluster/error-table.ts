@@ -252,6 +252,11 @@ export function isCommitRefused(code: number): boolean {
   return code === 12 || code === 28
 }
 
+/** Whether an answer to OffsetFetch says that an open transaction may still change the offset. */
+export function isUndecidedOffset(code: number): boolean {
+  return code === 88
+}
+
 const logInRefusals: ReadonlySet<unknown> = new Set([33, 34, 58])
 
 /** Whether a broker refused the credentials or the SASL mechanism. */

@@ -5,6 +5,7 @@
 import type { AskOptions } from '../client/client.js'
 import type { ClientInternals } from '../client/internals.js'
 import { internalsOf } from '../client/internals.js'
+import { checkNames, checkSignal } from '../client/options.js'
 import { coordinationError } from '../errors.js'
 import type { Entities, OpenOptions } from './entities/entities.js'
 import type { OwnedEntity } from './entities/handle.js'
@@ -13,6 +14,8 @@ import type { FleetOptions, FleetSettings } from './options.js'
 import { fleetSettingsOf } from './options.js'
 import type { FleetHealth } from './participation.js'
 import { Participation } from './participation.js'
+import type { Shard } from './shards/shard.js'
+import { defineSet } from './shards/shard-set.js'
 
 /** Entities spread over many processes. Each has one owner at a time, and the broker refuses what a former owner sends. */
 export class Fleet<State = undefined> implements AsyncDisposable {
@@ -62,6 +65,26 @@ export class Fleet<State = undefined> implements AsyncDisposable {
       const entities = await this.#entities(signal)
       await entities.forget(entity, signal)
     })
+  }
+
+  /**
+   * Serves the shards of a set, together with all processes that call this. Each process gets its fair share. `shards` is how many there are; the topics
+   * that they read must have as many partitions.
+   *
+   * Runs `work` for each shard of this process. A `work` that throws or returns early is started again after a back-off; other shards go on. Resolves when
+   * the signal aborts, after every `work` has settled, and when this process has left the fleet.
+   *
+   * @throws as `join`; `CONFIG` if `read` or `table` gets a bad argument, or finds another number of partitions when it is called.
+   */
+  async lead(
+    set: string,
+    shards: number,
+    work: (shard: Shard) => Promise<void>,
+    options: { readonly signal?: AbortSignal | undefined } = {},
+  ): Promise<void> {
+    checkNames('lead', options, new Set(['signal']))
+    checkSignal(options.signal)
+    await this.#participation.lead(defineSet(this.#settings.fleet, set, shards, work), options.signal)
   }
 
   /** The state of this process in the fleet. No request is made, so a probe may call this as often as it likes. */

@@ -1,6 +1,6 @@
 /** The membership of this process in a fleet: it begins with `join` or the first `lead`, ends with `leave`, and may begin again. */
 import type { ClientInternals, FleetCensus } from '../client/internals.js'
-import { coordinationError } from '../errors.js'
+import { coordinationError, isCoordinationError } from '../errors.js'
 import { withSignal } from '../linked-signal.js'
 import { Entities } from './entities/entities.js'
 import { atSameAddress } from './log/fleet-view.js'
@@ -9,6 +9,8 @@ import { LeaveDeadline } from './member/leave-deadline.js'
 import { Member } from './member/member.js'
 import { checkRights } from './member/rights.js'
 import type { FleetSettings } from './options.js'
+import type { SetDefinition } from './shards/shard-set.js'
+import { Shards } from './shards/shards.js'
 
 /** The state of this process in its fleet. */
 export interface FleetHealth {
@@ -125,6 +127,20 @@ export class Participation<State> {
       deadline.limitTo(timeoutMs)
     } else if (timeoutMs !== undefined) this.#leaving.deadline.limitTo(timeoutMs)
     return this.#leaving.done
+  }
+
+  /** Serves a set of shards until the signal aborts or the membership ends. Throws as `Fleet.lead`. */
+  async lead(set: SetDefinition, signal: AbortSignal | undefined): Promise<void> {
+    this.#client.closing.throwIfAborted()
+    try {
+      const { member, workloads } = await this.enter(signal)
+      const shards =
+        [...workloads].find((workload) => workload instanceof Shards) ?? new Shards(member, this.#client.services)
+      workloads.add(shards)
+      await shards.lead(set, signal)
+    } catch (error) {
+      if (error !== signal?.reason && !isCoordinationError(error, 'CLOSED')) throw error
+    }
   }
 
   health(): FleetHealth {

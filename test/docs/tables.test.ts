@@ -74,6 +74,7 @@ const channelFields: { [Name in DiagnosticName]: Fields<DiagnosticMessages[Name]
   transaction: { ...termFields, outcome: true, records: true, guardedRecords: true, durationMs: true },
   'foreign-record': { role: true, fleet: true, partition: true, offset: true, reason: true },
   'unreadable-record': { role: true, fleet: true, partition: true, offset: true, reason: true },
+  'shard-waiting': { fleet: true, shard: true, topic: true, reason: true, state: true },
   reread: { fleet: true, partition: true, state: true },
 }
 

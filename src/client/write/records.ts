@@ -74,12 +74,17 @@ function namesOf(index: number): { readonly message: string; readonly key: strin
   return { message, key: `${message}.key`, value: `${message}.value` }
 }
 
+/** @throws `CONFIG` */
+export function checkTopicName(topic: unknown): void {
+  if (typeof topic !== 'string' || !topicName.test(topic))
+    throw badValueError('topic', topic, '1 to 249 of a-z A-Z 0-9 . _ -')
+}
+
 /** @throws `CONFIG` naming the field and its value. */
 export function prepareSend(record: GuardedRecord, stamp: readonly RecordHeader[], runtime: Runtime): PreparedSend {
   checkFields('record', record, recordFields)
   const { topic, messages } = record
-  if (typeof topic !== 'string' || !topicName.test(topic))
-    throw badValueError('topic', topic, '1 to 249 of a-z A-Z 0-9 . _ -')
+  checkTopicName(topic)
   // As with kafkajs, an empty list is no mistake. Its transaction carries the lease, so the broker checks the token all the same.
   if (!Array.isArray(messages)) throw badValueError('messages', messages, 'a list of messages')
   const now = wallNow(runtime)

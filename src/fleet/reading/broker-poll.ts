@@ -1,0 +1,142 @@
+/**
+ * The one Fetch that is under way at a broker, for all feeds whose partitions it leads. Full feeds are left out.
+ *
+ * A feed cannot join a Fetch that waits at the broker. So the wait is short after a feed has come or become full, and grows while nothing changes.
+ */
+import type { Services } from '../../client/services.js'
+import type { ApiRequest, Channel, CommittedPartition, Node } from '../../cluster/connection.js'
+import { dispositionOf } from '../../cluster/error-table.js'
+import type { Deferred } from '../../cluster/schedule.js'
+import { deferred } from '../../cluster/schedule.js'
+import { withSignal } from '../../linked-signal.js'
+import type { Feed } from './feed.js'
+import { checkAnswer, oneRequest } from './source.js'
+
+interface Polled {
+  readonly feed: Feed
+  readonly leaderEpoch: number
+  readonly answered: (partition: CommittedPartition) => void
+  readonly refusal: Deferred<CommittedPartition>
+}
+
+const sizes = { minBytes: 1, maxBytes: 8 * 1024 * 1024, partitionMaxBytes: 1024 * 1024 }
+const shortestWaitMs = 2
+const longestWaitMs = 500
+/** A new feed would rather dial again than wait for longer. */
+const longestJoinMs = 30
+
+export class BrokerPoll {
+  readonly #services: Services
+  readonly #node: Node
+  readonly #channel: Channel
+  /** In the order of the next request: a feed that got records goes last, so that each has its turn at `maxBytes`. */
+  readonly #polled = new Set<Polled>()
+  #changedAt = 0
+  #underWay: { readonly waitsUntil: number; isCancelled: boolean } | undefined
+  #isRunning = false
+
+  constructor(services: Services, node: Node, channel: Channel) {
+    this.#services = services
+    this.#node = node
+    this.#channel = channel
+  }
+
+  /**
+   * Fills the feed until the broker refuses its partition or its offset, and resolves with that answer.
+   *
+   * @throws the reason of the source's signal; why a request failed.
+   */
+  async fill(feed: Feed, leaderEpoch: number, answered: Polled['answered']): Promise<CommittedPartition> {
+    const polled = { feed, leaderEpoch, answered, refusal: deferred<CommittedPartition>() }
+    this.#polled.add(polled)
+    this.#changedAt = this.#services.runtime.monotonicNow()
+    if (this.#underWay?.isCancelled === false && this.#underWay.waitsUntil > this.#changedAt + longestJoinMs) {
+      this.#underWay.isCancelled = true
+      this.#services.connection.reset(this.#node, this.#channel)
+    }
+    feed.onRoom = () => void this.#run()
+    void this.#run()
+    try {
+      return await withSignal(polled.refusal.promise, feed.source.signal)
+    } finally {
+      this.#polled.delete(polled)
+    }
+  }
+
+  async #run(): Promise<void> {
+    if (this.#isRunning) return
+    this.#isRunning = true
+    // Feeds of the same tick share the first request.
+    await Promise.resolve()
+    for (let wanted = this.#wanted(); wanted.size > 0; wanted = this.#wanted()) await this.#fetch(wanted)
+    this.#isRunning = false
+  }
+
+  /** A request can name a partition once, so two feeds of one partition take turns. */
+  #wanted(): ReadonlyMap<string, Polled> {
+    const wanted = new Map<string, Polled>()
+    for (const polled of [...this.#polled]) {
+      if (polled.feed.isFull) continue
+      const key = keyOf(polled.feed.source.topic, polled.feed.source.partition)
+      const twin = wanted.get(key)
+      if (twin === undefined) wanted.set(key, polled)
+      else this.#moveToEnd(twin)
+    }
+    return wanted
+  }
+
+  async #fetch(wanted: ReadonlyMap<string, Polled>): Promise<void> {
+    const { connection, runtime } = this.#services
+    const now = runtime.monotonicNow()
+    const maxWaitMs = Math.min(Math.max(Math.round((now - this.#changedAt) / 2), shortestWaitMs), longestWaitMs)
+    const underWay = { waitsUntil: now + maxWaitMs, isCancelled: false }
+    this.#underWay = underWay
+    try {
+      const request = { api: 'FetchCommitted', ...sizes, maxWaitMs, topics: topicsOf(wanted.values()) } as const
+      const deadline = oneRequest(this.#services).deadline + maxWaitMs
+      const { errorCode, topics } = await connection.request(this.#node, this.#channel, request, { deadline })
+      checkAnswer('Fetch', errorCode, { operation: 'Read', resource: `broker ${this.#node.id}` })
+      for (const { topic, partitions } of topics) {
+        for (const answer of partitions) this.#deliver(wanted.get(keyOf(topic, answer.partition)), answer)
+      }
+    } catch (error) {
+      if (underWay.isCancelled) return
+      for (const polled of wanted.values()) if (this.#polled.delete(polled)) polled.refusal.reject(error)
+    } finally {
+      this.#underWay = undefined
+    }
+  }
+
+  #deliver(polled: Polled | undefined, answer: CommittedPartition): void {
+    if (polled === undefined || !this.#polled.has(polled)) return
+    if (dispositionOf('Fetch', answer.errorCode) !== 'ok' || answer.divergingEpoch !== undefined) {
+      this.#polled.delete(polled)
+      polled.refusal.resolve(answer)
+      return
+    }
+    polled.feed.add(answer)
+    polled.answered(answer)
+    if (answer.batches.length > 0) this.#moveToEnd(polled)
+    if (polled.feed.isFull) this.#changedAt = this.#services.runtime.monotonicNow()
+  }
+
+  #moveToEnd(polled: Polled): void {
+    this.#polled.delete(polled)
+    this.#polled.add(polled)
+  }
+}
+
+function keyOf(topic: string, partition: number): string {
+  return `${topic} ${partition}`
+}
+
+/** A topic may stand several times, which keeps the order of the feeds. */
+function topicsOf(wanted: Iterable<Polled>): ApiRequest<'FetchCommitted'>['topics'] {
+  const topics: { topic: string; partitions: ApiRequest<'Fetch'>['partitions'][number][] }[] = []
+  for (const { feed, leaderEpoch } of wanted) {
+    const { topic, partition } = feed.source
+    if (topics.at(-1)?.topic !== topic) topics.push({ topic, partitions: [] })
+    topics.at(-1)?.partitions.push({ partition, currentLeaderEpoch: leaderEpoch, ...feed.fetchFrom })
+  }
+  return topics
+}

@@ -1,0 +1,23 @@
+/** Picks the committed batches out of an answer at isolation 1. The broker sends aborted batches too, with a list of where they begin. */
+import type { CommittedPartition, PackedBatch } from '../../cluster/connection.js'
+
+export function committedBatches({
+  batches,
+  abortedTransactions,
+}: Pick<CommittedPartition, 'batches' | 'abortedTransactions'>): readonly PackedBatch[] {
+  // The broker lists transactions in the order in which they ended.
+  const latestFirst = [...abortedTransactions].sort((a, b) => Number(b.firstOffset - a.firstOffset))
+  const aborting = new Set<bigint>()
+  return batches.filter(({ lastOffset, producerId, transactional, control }) => {
+    for (
+      let next = latestFirst.at(-1);
+      next !== undefined && next.firstOffset <= lastOffset;
+      next = latestFirst.at(-1)
+    ) {
+      aborting.add(next.producerId)
+      latestFirst.pop()
+    }
+    if (control === 'abort') aborting.delete(producerId)
+    return control === undefined && !(transactional && aborting.has(producerId))
+  })
+}

@@ -1,0 +1,118 @@
+/** The queue between the fetches of one partition and its reader. Batches wait here packed, and are unpacked when the reader takes them. */
+import type { CommittedPartition, PackedBatch, UnpackedBatch } from '../../cluster/connection.js'
+import { coordinationError, isCoordinationError } from '../../errors.js'
+import { committedBatches } from './committed.js'
+import type { ReadRecord } from './messages.js'
+import type { Source } from './source.js'
+import { nameOf } from './source.js'
+
+/** A step forward in the log. Markers, aborted records and jumps make steps without a batch. */
+interface Step {
+  readonly batch?: PackedBatch
+  readonly to: bigint
+}
+
+/** Nothing is fetched while so much waits. */
+const fullBytes = 512 * 1024
+/** `take` unpacks no further batch when it has so much. */
+const enough = { bytes: 1024 * 1024, records: 5_000 }
+
+export class Feed {
+  readonly source: Source
+  /** Called when the reader has left room for a fetch. */
+  onRoom: () => void = () => undefined
+  readonly #onReady: () => void
+  readonly #steps: Step[] = []
+  #bytes = 0
+  #position: bigint
+  #fetchFrom: { readonly offset: bigint; readonly lastFetchedEpoch: number }
+  #failure: { readonly error: unknown } | undefined
+
+  constructor(source: Source, offset: bigint, onReady: () => void) {
+    this.source = source
+    this.#position = offset
+    this.#fetchFrom = { offset, lastFetchedEpoch: -1 }
+    this.#onReady = onReady
+  }
+
+  /** The offset behind everything that was taken. */
+  get position(): bigint {
+    return this.#position
+  }
+
+  get fetchFrom(): { readonly offset: bigint; readonly lastFetchedEpoch: number } {
+    return this.#fetchFrom
+  }
+
+  get isFull(): boolean {
+    return this.#bytes >= fullBytes
+  }
+
+  /** Whether `take` will move the position, or throw. */
+  get isReady(): boolean {
+    return this.#steps.length > 0 || this.#failure !== undefined
+  }
+
+  add(fetched: CommittedPartition): void {
+    const last = fetched.batches.at(-1)
+    if (last === undefined) return
+    for (const batch of committedBatches(fetched)) {
+      this.#steps.push({ batch, to: batch.lastOffset + 1n })
+      this.#bytes += batch.bytes
+    }
+    this.moveTo(last.lastOffset + 1n, last.partitionLeaderEpoch)
+  }
+
+  moveTo(offset: bigint, lastFetchedEpoch = -1): void {
+    if (this.#steps.at(-1)?.batch === undefined) this.#steps.pop()
+    this.#steps.push({ to: offset })
+    this.#fetchFrom = { offset, lastFetchedEpoch }
+    this.#onReady()
+  }
+
+  /** The reader gets the error after the records that wait. */
+  fail(error: unknown): void {
+    this.#failure = { error }
+    this.#onReady()
+  }
+
+  /** The next committed records. There are none where the position only steps over others. */
+  async take(): Promise<readonly ReadRecord[]> {
+    if (this.#steps.length === 0 && this.#failure !== undefined) throw this.#failure.error
+    const records: ReadRecord[] = []
+    let bytes = 0
+    for (let step = this.#steps[0]; step !== undefined; step = this.#steps[0]) {
+      if (step.batch !== undefined) {
+        if (bytes >= enough.bytes || records.length >= enough.records) break
+        let unpacked: UnpackedBatch
+        try {
+          unpacked = await step.batch.unpack()
+        } catch (error) {
+          if (records.length > 0) break
+          throw this.#unreadableError(error, step.to)
+        }
+        // The group's offset may lie within a batch.
+        for (const record of unpacked.records) if (record.offset >= this.#position) records.push(record)
+        bytes += unpacked.bytes
+        this.#bytes -= step.batch.bytes
+      }
+      this.#position = step.to
+      this.#steps.shift()
+    }
+    if (!this.isFull) this.onRoom()
+    return records
+  }
+
+  #unreadableError(cause: unknown, behind: bigint): Error {
+    const batch = `The batch at offset ${this.#position} of ${nameOf(this.source)}`
+    const message = `${batch} cannot be read: ${cause instanceof Error ? cause.message : String(cause)}`
+    return isCoordinationError(cause, 'UNSUPPORTED')
+      ? coordinationError('UNSUPPORTED', message, { wanted: cause.wanted }, { cause: cause.cause })
+      : coordinationError(
+          'FORMAT',
+          `${message}; the next batch begins at ${behind}`,
+          { part: 'record batch', offset: 0 },
+          { cause },
+        )
+  }
+}

@@ -1,0 +1,101 @@
+/** Keeps feeds filled: follows each partition from leader to leader, and finds the place to go on where an offset has left the log. */
+import type { Services } from '../../client/services.js'
+import type { Channel, CommittedPartition, Node } from '../../cluster/connection.js'
+import { dispositionOf } from '../../cluster/error-table.js'
+import { backoffMs } from '../../cluster/schedule.js'
+import { sleep } from '../../runtime.js'
+import { BrokerPoll } from './broker-poll.js'
+import type { Feed } from './feed.js'
+import type { Cause } from './holdups.js'
+import type { OldTransactions } from './old-transactions.js'
+import { checkAnswer, checkRetriable, leaderOf, nameOf, offsetAt, readingOf, unavailable } from './source.js'
+
+/** Hears in words that a feed does not go on where it was. */
+type OnJump = (text: string, to: bigint) => void
+
+export class Fetcher {
+  readonly #services: Services
+  readonly #channel: Channel
+  readonly #transactions: OldTransactions
+  readonly #polls = new Map<string, BrokerPoll>()
+
+  constructor(services: Services, channel: Channel, transactions: OldTransactions) {
+    this.#services = services
+    this.#channel = channel
+    this.#transactions = transactions
+  }
+
+  /** Fills the feed until the signal of its source aborts, or Kafka refuses for good. The feed then fails with the reason. */
+  follow(feed: Feed, onJump: OnJump): void {
+    this.#follow(feed, onJump).catch((error: unknown) => feed.fail(error))
+  }
+
+  async #follow(feed: Feed, onJump: OnJump): Promise<never> {
+    const { metadata, runtime } = this.#services
+    const { source } = feed
+    let topicId = this.#topicIdOf(feed)
+    let refusal: CommittedPartition | undefined
+    for (let attempt = 0; ; attempt++) {
+      const { node, leaderEpoch } = await leaderOf(this.#services, source)
+      const isNewTopic = topicId !== undefined && topicId !== this.#topicIdOf(feed)
+      topicId = this.#topicIdOf(feed)
+      if (isNewTopic || refusal !== undefined) await this.#jump(feed, isNewTopic ? 'new topic' : refusal, onJump)
+      try {
+        refusal = await this.#pollAt(node).fill(feed, leaderEpoch, (answer) => {
+          attempt = 0
+          source.noteHoldup(this.#openTransactionIn(answer, feed))
+        })
+        const isOutOfRange = dispositionOf('Fetch', refusal.errorCode) === 're-read'
+        if (!isOutOfRange) checkAnswer('Fetch', refusal.errorCode, readingOf(source))
+      } catch (error) {
+        checkRetriable(error, source)
+        refusal = undefined
+      }
+      source.noteHoldup(unavailable(source))
+      metadata.forget(source.topic, source.partition)
+      await sleep(runtime, backoffMs(runtime, attempt), source.signal)
+    }
+  }
+
+  /** Chooses so that no record that exists is skipped. */
+  async #jump(feed: Feed, cause: CommittedPartition | 'new topic' | undefined, onJump: OnJump): Promise<void> {
+    const { offset } = feed.fetchFrom
+    const start = await offsetAt(this.#services, feed.source, 'earliest')
+    const end = await offsetAt(this.#services, feed.source, 'latest')
+    const jump = (to: bigint, why: string): void => {
+      const bounds = `the log runs from ${start} to ${end}`
+      onJump(`offset ${offset} of ${nameOf(feed.source)} is gone, ${bounds}: ${why}`, to)
+      feed.moveTo(to)
+    }
+    const cutAt = cause === 'new topic' ? undefined : cause?.divergingEpoch?.endOffset
+    if (cause === 'new topic') jump(start, 'the topic was made again')
+    else if (offset < start) jump(start, `${start - offset} records were removed before they were read`)
+    else if (cutAt !== undefined && cutAt < offset) jump(cutAt, 'a new leader lacks records that were read')
+    else if (offset > end) jump(start, 'the topic was made again, or has lost its end')
+    else feed.moveTo(offset)
+  }
+
+  #openTransactionIn(
+    { lastStableOffset, highWatermark }: CommittedPartition,
+    { fetchFrom, source }: Feed,
+  ): Cause | undefined {
+    if (fetchFrom.offset < lastStableOffset || lastStableOffset >= highWatermark) return undefined
+    return {
+      reason: 'open-transaction',
+      text: `a transaction is open at offset ${lastStableOffset} of ${nameOf(source)}`,
+      inquire: () => this.#transactions.name(source.topic, source.partition),
+    }
+  }
+
+  #topicIdOf({ source }: Feed): string | undefined {
+    const found = this.#services.metadata.latestLook(source.topic)?.found
+    return found === 'absent' ? undefined : found?.topicId
+  }
+
+  #pollAt(node: Node): BrokerPoll {
+    const key = `${node.id} ${node.host} ${node.port}`
+    const poll = this.#polls.get(key) ?? new BrokerPoll(this.#services, node, this.#channel)
+    this.#polls.set(key, poll)
+    return poll
+  }
+}

@@ -1,0 +1,107 @@
+/**
+ * The consumer group that keeps the offsets of shards. No member of the fleet joins it.
+ *
+ * Kafka accepts the offsets of a shard while consumers of the group read the same partition. So reading begins only while the group has no members.
+ */
+import type { Services } from '../../client/services.js'
+import type { ApiRequest, ApiResponse } from '../../cluster/connection.js'
+import { isUndecidedOffset } from '../../cluster/error-table.js'
+import { backoffMs } from '../../cluster/schedule.js'
+import { sleep } from '../../runtime.js'
+import type { OldTransactions } from './old-transactions.js'
+import type { Source } from './source.js'
+import { checkAnswer, nameOf, oneRequest, persist, readingOf } from './source.js'
+
+interface GroupState {
+  readonly hasConsumers: boolean
+  readonly offsets: ApiResponse<'OffsetFetch'>['topics']
+}
+
+export class Group {
+  readonly id: string
+  readonly #services: Services
+  readonly #transactions: OldTransactions
+  /** The look that has not begun yet. A caller never shares one under way, which may be older than the last owner's commit. */
+  #nextLook: { readonly partitions: Map<string, Set<number>>; readonly state: Promise<GroupState> } | undefined
+  #lastLook: Promise<unknown> = Promise.resolve()
+
+  constructor(services: Services, id: string, transactions: OldTransactions) {
+    this.id = id
+    this.#services = services
+    this.#transactions = transactions
+  }
+
+  /** Waits until neither a consumer nor an open transaction can change the group's offset. Undefined = the group has none. */
+  async stableOffset(source: Source): Promise<bigint | undefined> {
+    const { runtime } = this.#services
+    for (let attempt = 0; ; attempt++) {
+      const offset = await persist(this.#services, source, async () => offsetIn(await this.#look(source), source))
+      if (typeof offset === 'bigint') return offset < 0n ? undefined : offset
+      source.noteHoldup(
+        offset === 'consumers'
+          ? { reason: offset, text: `consumers of the group '${this.id}' run; stop them` }
+          : {
+              reason: offset,
+              text: `an open transaction has an offset of the group '${this.id}' for ${nameOf(source)}`,
+              inquire: () => this.#transactions.name('__consumer_offsets'),
+            },
+      )
+      await sleep(runtime, backoffMs(runtime, attempt), source.signal)
+    }
+  }
+
+  async hasConsumers(): Promise<boolean> {
+    const { members } = await this.#ask<'DescribeGroups'>({ api: 'DescribeGroups', groupId: this.id })
+    return members.length > 0
+  }
+
+  #look({ topic, partition }: Source): Promise<GroupState> {
+    if (this.#nextLook === undefined) {
+      const partitions = new Map<string, Set<number>>()
+      const state = this.#lastLook.then(() => {
+        this.#nextLook = undefined
+        return this.#stateOf(partitions)
+      })
+      this.#nextLook = { partitions, state }
+      this.#lastLook = state.catch(() => undefined)
+    }
+    const { partitions, state } = this.#nextLook
+    partitions.set(topic, (partitions.get(topic) ?? new Set<number>()).add(partition))
+    return state
+  }
+
+  /** The members are asked for first, because a consumer commits before it leaves. */
+  async #stateOf(wanted: ReadonlyMap<string, ReadonlySet<number>>): Promise<GroupState> {
+    if (await this.hasConsumers()) return { hasConsumers: true, offsets: [] }
+    const topics = [...wanted].map(([topic, partitions]) => ({ topic, partitions: [...partitions] }))
+    const answer = await this.#ask<'OffsetFetch'>({ api: 'OffsetFetch', groupId: this.id, topics })
+    return { hasConsumers: false, offsets: answer.topics }
+  }
+
+  async #ask<A extends 'DescribeGroups' | 'OffsetFetch'>(
+    request: ApiRequest<A> & { readonly api: A },
+  ): Promise<ApiResponse<A>> {
+    const attempted = { operation: 'Read', resource: `group '${this.id}'` }
+    const key = { keyType: 'group', key: this.id } as const
+    const bound = oneRequest(this.#services)
+    const answer = await this.#services.coordinators.ask<A>(
+      key,
+      'work',
+      request,
+      ({ errorCode }) => errorCode,
+      attempted,
+      bound,
+    )
+    checkAnswer(request.api, answer.errorCode, attempted)
+    return answer.response
+  }
+}
+
+function offsetIn({ hasConsumers, offsets }: GroupState, source: Source): bigint | 'consumers' | 'undecided-offset' {
+  if (hasConsumers) return 'consumers'
+  const partitions = offsets.flatMap(({ topic, partitions }) => (topic === source.topic ? partitions : []))
+  const { errorCode = -1, offset = -1n } = partitions.find(({ partition }) => partition === source.partition) ?? {}
+  if (isUndecidedOffset(errorCode)) return 'undecided-offset'
+  checkAnswer('OffsetFetch', errorCode, readingOf(source))
+  return offset
+}

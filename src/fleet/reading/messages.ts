@@ -1,0 +1,51 @@
+/** The messages and batches that users get, in kafkajs's shape. */
+import type { GuardedOffsets } from '../../client/write/records.js'
+import type { UnpackedBatch } from '../../cluster/connection.js'
+
+/** Messages of one partition, in their order. There is at least one. */
+export interface Batch {
+  readonly topic: string
+  readonly messages: readonly ConsumedMessage[]
+  /** Give these to `send`, together with the results of the messages. Then each message has its effect in Kafka exactly once. */
+  readonly offsets: GuardedOffsets
+}
+
+/** A message in kafkajs's shape, so that the functions of a consumer take it as it is. */
+export interface ConsumedMessage {
+  readonly key: Buffer | null
+  readonly value: Buffer | null
+  /** A name that stands several times has a list. A header without a value is left out. */
+  readonly headers: { [name: string]: Buffer | Buffer[] | undefined }
+  readonly offset: string
+  readonly timestamp: string
+  readonly attributes: number
+}
+
+export type ReadRecord = UnpackedBatch['records'][number]
+
+export function messageOf({ key, value, headers, offset, timestamp }: ReadRecord): ConsumedMessage {
+  return {
+    key: key && bufferOf(key),
+    value: value && bufferOf(value),
+    headers: headers.length === 0 ? {} : headersOf(headers),
+    offset: offset.toString(),
+    timestamp: timestamp.toString(),
+    attributes: 0,
+  }
+}
+
+/** Collected in a map, because a header may be named `constructor` or `__proto__`. */
+function headersOf(headers: ReadRecord['headers']): ConsumedMessage['headers'] {
+  const named = new Map<string, Buffer | Buffer[]>()
+  for (const [name, value] of headers) {
+    if (value === null) continue
+    const earlier = named.get(name)
+    if (Array.isArray(earlier)) earlier.push(bufferOf(value))
+    else named.set(name, earlier === undefined ? bufferOf(value) : [earlier, bufferOf(value)])
+  }
+  return Object.fromEntries(named)
+}
+
+function bufferOf(bytes: Uint8Array): Buffer {
+  return Buffer.isBuffer(bytes) ? bytes : Buffer.from(bytes)
+}

@@ -1,0 +1,46 @@
+/** Names the transactions that hold up a reader, as far as this principal may describe them. */
+import type { Services } from '../../client/services.js'
+import type { TransactionDescription } from '../../cluster/connection.js'
+import type { Asked } from '../../cluster/survey.js'
+import { Survey } from '../../cluster/survey.js'
+import { patienceMs } from './holdups.js'
+import { oneRequest } from './source.js'
+
+export class OldTransactions {
+  readonly #services: Services
+  /** Readers that ask at the same time share the requests. */
+  #listing: Promise<readonly TransactionDescription[]> | undefined
+
+  constructor(services: Services) {
+    this.#services = services
+  }
+
+  /** A sentence about the old transactions in a partition, or in any partition of the topic. Never rejects. */
+  async name(topic: string, partition?: number): Promise<string> {
+    this.#listing ??= this.#list()
+      .catch(() => [])
+      .finally(() => {
+        this.#listing = undefined
+      })
+    const found = (await this.#listing)
+      .filter(({ topics }) =>
+        topics.some((one) => one.topic === topic && (partition === undefined || one.partitions.includes(partition))),
+      )
+      .map(({ transactionalId, timeoutMs }) => `'${transactionalId}' (timeout ${timeoutMs} ms)`)
+    return found.length === 0
+      ? '`kafka-transactions.sh list` shows the open transactions.'
+      : `Open in ${topic}: ${found.join(', ')}.`
+  }
+
+  async #list(): Promise<readonly TransactionDescription[]> {
+    const survey = new Survey(this.#services.transactions)
+    const bound = oneRequest(this.#services)
+    const brokers = answersIn([await survey.metadata([], bound)]).flatMap((answer) => answer.brokers)
+    const ids = await Promise.all(brokers.map((node) => survey.unfinishedTransactions(node, patienceMs / 2, bound)))
+    return answersIn((await survey.transactions(answersIn(ids).flat(), bound)).values())
+  }
+}
+
+function answersIn<T>(asked: Iterable<Asked<T>>): readonly T[] {
+  return [...asked].flatMap((one) => (one.kind === 'answered' ? [one.value] : []))
+}

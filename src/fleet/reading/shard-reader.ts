@@ -1,0 +1,170 @@
+/** `read` and `table` of one shard: the door of this folder. */
+import { partitionCountOf } from '../../client/write/partition-count.js'
+import type { GuardedOffsets } from '../../client/write/records.js'
+import { deferred } from '../../cluster/schedule.js'
+import { coordinationError } from '../../errors.js'
+import { linkedSignal, whenAborted, withSignal } from '../../linked-signal.js'
+import { sleep } from '../../runtime.js'
+import { Cursor } from './cursor.js'
+import { Feed } from './feed.js'
+import type { Group } from './group.js'
+import type { Batch } from './messages.js'
+import type { Reading } from './reading.js'
+import { mismatchOf } from './reading.js'
+import type { Source } from './source.js'
+import { offsetAt, oneRequest } from './source.js'
+
+export interface ReadShard {
+  readonly name: string
+  readonly number: number
+  /** The number of shards in its set. */
+  readonly shards: number
+  /** Ends every read with its reason. */
+  readonly signal: AbortSignal
+  /** Has to lead to `noteCommitted`. */
+  commit(offsets: GuardedOffsets): Promise<unknown>
+}
+
+/** Kafka forgets an offset after 7 days without a commit. The first one comes early, because a term may never last a day. */
+const refreshMs = { first: 60_000, later: 24 * 60 * 60_000 }
+
+export class ShardReader {
+  readonly #reading: Reading
+  readonly #shard: ReadShard
+  readonly #cursors = new Set<Cursor>()
+  /** Resolves when a loop may have something to do. */
+  #change = deferred<void>()
+
+  constructor(reading: Reading, shard: ReadShard) {
+    this.#reading = reading
+    this.#shard = shard
+  }
+
+  /** Ends only by a throw: the signal's reason, `CONFIG` for another number of partitions, or why Kafka refuses. */
+  async *read(topics: readonly string[], groupId: string): AsyncGenerator<Batch> {
+    const group = this.#reading.group(groupId)
+    const { signal, end } = this.#scope()
+    try {
+      const cursors = await Promise.all(topics.map((topic) => this.#openCursor(topic, group, signal)))
+      const consumersCame = (): void => {
+        const message = `Consumers have joined the group '${groupId}', and get the same messages as its shards; stop them`
+        end(coordinationError('TRANSPORT', message, { retriable: true }))
+      }
+      atEnd(signal, this.#reading.watch({ group, topics, shards: this.#shard.shards, consumersCame }))
+      this.#refresh(cursors, signal).catch(() => undefined)
+      for (;;) {
+        await this.#until(
+          () => cursors.some(({ feed, dueOffsets }) => feed.isReady || dueOffsets !== undefined),
+          signal,
+        )
+        for (const cursor of cursors) {
+          const batch = cursor.feed.isReady ? await cursor.take() : undefined
+          signal.throwIfAborted()
+          const { dueOffsets } = cursor
+          if (batch !== undefined) yield batch
+          else if (dueOffsets !== undefined) await this.#shard.commit(dueOffsets)
+        }
+      }
+    } finally {
+      end()
+    }
+  }
+
+  /** Throws as `read`. */
+  async table(topic: string): Promise<Map<string, Buffer>> {
+    const { services, fetcher } = this.#reading
+    const { signal, end } = this.#scope()
+    try {
+      const source = await this.#openSource(topic, signal)
+      // Another member's open transaction may hide records that the last owner has committed behind it. So the end is not the last stable offset.
+      const [first, last] = await Promise.all([
+        offsetAt(services, source, 'earliest'),
+        offsetAt(services, source, 'latest'),
+      ])
+      const feed = new Feed(source, first, () => this.#wake())
+      const jumped = (text: string): void =>
+        end(coordinationError('TRANSPORT', `The table cannot be read: ${text}`, { retriable: true }))
+      if (first < last) fetcher.follow(feed, jumped)
+      const table = new Map<string, Buffer>()
+      while (feed.position < last) {
+        await this.#until(() => feed.isReady, signal)
+        for (const { key, value } of await feed.take()) {
+          if (key === null) continue
+          const name = Buffer.from(key).toString()
+          table.delete(name)
+          // A copy, because a view would keep its whole batch in memory.
+          if (value !== null) table.set(name, Buffer.from(value))
+        }
+      }
+      signal.throwIfAborted()
+      return table
+    } finally {
+      end()
+    }
+  }
+
+  noteCommitted(offsets: GuardedOffsets): void {
+    for (const cursor of this.#cursors) cursor.noteCommitted(offsets)
+    this.#wake()
+  }
+
+  async #openCursor(topic: string, group: Group, signal: AbortSignal): Promise<Cursor> {
+    const { services, fetcher, fleet } = this.#reading
+    const source = await this.#openSource(topic, signal)
+    const stored = await group.stableOffset(source)
+    const feed = new Feed(source, stored ?? (await offsetAt(services, source, 'earliest')), () => this.#wake())
+    fetcher.follow(feed, (text, to) =>
+      services.diagnostics.alert({ fleet }, `Group '${group.id}': ${text}. Reading goes on at ${to}`),
+    )
+    const cursor = new Cursor(feed, group.id, { isStored: stored !== undefined })
+    this.#cursors.add(cursor)
+    atEnd(signal, () => this.#cursors.delete(cursor))
+    return cursor
+  }
+
+  async #openSource(topic: string, signal: AbortSignal): Promise<Source> {
+    const { services, holdups } = this.#reading
+    const { name, number, shards } = this.#shard
+    // Asking for more partitions than there can be gets a fresh count.
+    const counting = partitionCountOf(services, topic, Number.POSITIVE_INFINITY, { ...oneRequest(services), signal })
+    const mismatch = mismatchOf(topic, await withSignal(counting, signal), shards)
+    if (mismatch !== undefined) throw coordinationError('CONFIG', mismatch, { option: 'shards' })
+    const note = holdups.track(name, topic)
+    atEnd(signal, () => note(undefined))
+    return { topic, partition: number, signal, noteHoldup: (cause) => note(signal.aborted ? undefined : cause) }
+  }
+
+  async #refresh(cursors: readonly Cursor[], signal: AbortSignal): Promise<never> {
+    for (let ms = refreshMs.first; ; ms = refreshMs.later) {
+      await sleep(this.#reading.services.runtime, ms, signal)
+      for (const cursor of cursors) cursor.refresh()
+      this.#wake()
+    }
+  }
+
+  /** Everything that a call opens ends with this signal, also where the user abandons the loop. */
+  #scope(): { readonly signal: AbortSignal; readonly end: (reason?: Error) => void } {
+    const ending = new AbortController()
+    const { signal, unlink } = linkedSignal([this.#shard.signal, ending.signal])
+    atEnd(signal, () => {
+      unlink()
+      this.#wake()
+    })
+    return { signal, end: (reason) => ending.abort(reason) }
+  }
+
+  async #until(isMet: () => boolean, signal: AbortSignal): Promise<void> {
+    while (!signal.aborted && !isMet()) await this.#change.promise
+    signal.throwIfAborted()
+  }
+
+  #wake(): void {
+    this.#change.resolve()
+    this.#change = deferred()
+  }
+}
+
+function atEnd(signal: AbortSignal, close: () => void): void {
+  if (signal.aborted) close()
+  else whenAborted(signal, close)
+}

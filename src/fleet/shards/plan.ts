@@ -1,0 +1,65 @@
+/** Applies the fair share to a fleet's view: who takes part in a set, and which number of shards is in force. Pure. */
+import type { MemberRow } from '../../format/fleet/member.js'
+import type { EntityName } from '../../format/fleet/names.js'
+import type { MemberId } from '../../format/names.js'
+import type { FleetView } from '../log/fleet-view.js'
+import { ownerOf, sessionOf } from '../log/fleet-view.js'
+import { share } from './share.js'
+
+/** A member whose row lists the set. */
+export interface Participant {
+  readonly member: MemberId
+  readonly session: bigint
+  readonly row: MemberRow
+  readonly shards: number
+}
+
+export interface Plan {
+  /** Who should own each shard. Empty unless the number in force is that of the planner. */
+  readonly targets: readonly (MemberId | undefined)[]
+  /** The number of shards that may be served now. */
+  readonly inForce: number | undefined
+  readonly isAnyOwned: boolean
+}
+
+export interface PlanContext {
+  /** Leaves out members for reasons that the view does not show, such as an expired lease. */
+  isOut(member: MemberId): boolean
+  /** Whether a member has joined lately. Mixed versions are a deploy only then. */
+  readonly isJoinRecent: boolean
+}
+
+/** The oldest session comes first. */
+export function participantsIn(view: FleetView, set: string): readonly Participant[] {
+  const participants = [...view.members.newest].flatMap(([member, { row }]) => {
+    const session = sessionOf(view, member)
+    const shards = row?.shardSets.get(set)
+    return row === undefined || session === undefined || shards === undefined ? [] : [{ member, session, row, shards }]
+  })
+  return participants.sort((a, b) => Number(a.session - b.session))
+}
+
+export function planOf(
+  view: FleetView,
+  names: readonly EntityName[],
+  participants: readonly Participant[],
+  context: PlanContext,
+): Plan {
+  const owners = names.map((name) => ownerOf(view, name)?.member)
+  const owning = new Set(owners)
+  const isAnyOwned = owners.some((owner) => owner !== undefined)
+  // Owners decide, so a member with the old number that restarts during a deploy does not change the number in force.
+  const inForce = (participants.find(({ member }) => owning.has(member)) ?? participants[0])?.shards
+  if (inForce !== names.length) return { targets: [], inForce, isAnyOwned }
+  const taking = participants.filter(
+    ({ member, row, shards }) => shards === inForce && !row.isDraining && !context.isOut(member),
+  )
+  const isNew = ({ row }: Participant): boolean => row.programVersion === taking.at(-1)?.row.programVersion
+  const isDeploy = context.isJoinRecent && !taking.every(isNew)
+  const takers = taking.map((one) => ({
+    id: one.member,
+    weight: one.row.isSaturated ? one.row.weight / 2 : one.row.weight,
+    isNew: isDeploy ? isNew(one) : undefined,
+  }))
+  return { targets: share(owners, takers), inForce, isAnyOwned }
+}

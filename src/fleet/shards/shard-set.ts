@@ -1,0 +1,104 @@
+/** One set of shards as a call of `lead` names it, and its plan by the member's view and clock. */
+import { badValueError } from '../../client/config-errors.js'
+import { checkWork } from '../../client/options.js'
+import type { Services } from '../../client/services.js'
+import type { EntityName, FleetName } from '../../format/fleet/names.js'
+import { shardName } from '../../format/fleet/names.js'
+import type { MemberId } from '../../format/names.js'
+import type { Membership } from '../member/membership.js'
+import type { Plan } from './plan.js'
+import { participantsIn, planOf } from './plan.js'
+import type { Work } from './worker.js'
+
+export interface SetDefinition {
+  readonly name: string
+  /** The names of the shards, by their numbers. */
+  readonly shards: readonly EntityName[]
+  readonly work: Work
+}
+
+const mostShards = 10_000
+/** Members that start together find each other in this time, so that the first does not take everything. */
+export const coldStartMs = 1_000
+/** Versions that are still mixed so long after the last join are no deploy any more. */
+const longestDeployMs = 15 * 60_000
+
+/** @throws `CONFIG` */
+export function defineSet(fleet: FleetName, name: string, shards: number, work: Work): SetDefinition {
+  if (!Number.isInteger(shards) || shards < 1 || shards > mostShards) {
+    throw badValueError('shards', shards, `a whole number from 1 to ${mostShards}`)
+  }
+  checkWork(work)
+  return { name, work, shards: Array.from({ length: shards }, (_, number) => shardName(fleet, name, number)) }
+}
+
+export class ShardSet {
+  readonly definition: SetDefinition
+  /** Ends the call of `lead` with an error. */
+  readonly fail: (error: unknown) => void
+  readonly #membership: Membership
+  readonly #services: Services
+  readonly #beganAt: number
+  #lastJoin = { session: -1n, seenAt: 0 }
+  #inForce: number | undefined
+  #isStopped = false
+  #cachedPlan: Plan | undefined
+
+  constructor(definition: SetDefinition, membership: Membership, services: Services, fail: (error: unknown) => void) {
+    this.definition = definition
+    this.fail = fail
+    this.#membership = membership
+    this.#services = services
+    this.#beganAt = services.runtime.monotonicNow()
+  }
+
+  get isStopped(): boolean {
+    return this.#isStopped
+  }
+
+  /** The shards that this member should serve now. */
+  get wanted(): readonly EntityName[] {
+    const { targets, isAnyOwned } = this.#plan
+    if (!isAnyOwned && this.#services.runtime.monotonicNow() - this.#beganAt < coldStartMs) return []
+    return this.definition.shards.filter((_, number) => targets[number] === this.#membership.member)
+  }
+
+  targetOf(number: number): MemberId | undefined {
+    return this.#plan.targets[number]
+  }
+
+  /** Plans without this member from now on. */
+  stop(): void {
+    this.#isStopped = true
+    this.forgetPlan()
+  }
+
+  forgetPlan(): void {
+    this.#cachedPlan = undefined
+  }
+
+  get #plan(): Plan {
+    this.#cachedPlan ??= this.#makePlan()
+    return this.#cachedPlan
+  }
+
+  #makePlan(): Plan {
+    const membership = this.#membership
+    const { name, shards } = this.definition
+    const now = this.#services.runtime.monotonicNow()
+    const participants = participantsIn(membership.log.view, name)
+    const { session = -1n } = participants.at(-1) ?? {}
+    if (session > this.#lastJoin.session) this.#lastJoin = { session, seenAt: now }
+    const plan = planOf(membership.log.view, shards, participants, {
+      isOut: (member) => (member === membership.member ? this.#isStopped : membership.isExpired(member)),
+      isJoinRecent: now - this.#lastJoin.seenAt < longestDeployMs,
+    })
+    const { inForce = shards.length } = plan
+    if (inForce !== shards.length && inForce !== this.#inForce && !this.#isStopped) {
+      const message = `This process has ${shards.length} shards in the set '${name}', and others have ${inForce}. It begins when they have left`
+      this.#services.diagnostics.alert({ fleet: membership.fleet }, message)
+    }
+    this.#inForce = inForce
+    return plan
+  }
+}

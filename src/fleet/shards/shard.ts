@@ -1,0 +1,121 @@
+/** The handle that one call of the user's work gets. It ends with that call, so a call that has failed cannot write beside the next one. */
+import { badValueError } from '../../client/config-errors.js'
+import { checkNames } from '../../client/options.js'
+import { checkTopicName } from '../../client/write/records.js'
+import { isCoordinationError } from '../../errors.js'
+import { linkedSignal } from '../../linked-signal.js'
+import type { Ownership } from '../entities/handle.js'
+import type { Batch } from '../reading/messages.js'
+import type { Reading } from '../reading/reading.js'
+import { ShardReader } from '../reading/shard-reader.js'
+
+/** A shard that this process owns. Its name is `/SET/NUMBER`. */
+export interface Shard extends Ownership {
+  /** The shard's number, from 0. `read` and `table` read the partition of this number. */
+  readonly number: number
+  /**
+   * Reads the shard's partition of each topic: committed messages only, from the group's offset on. A new group begins with the oldest message. The loop
+   * ends when the shard is to move; return then. The loop throws when the shard was lost.
+   *
+   * Reading waits while consumers of the same group run.
+   */
+  read(topics: string | readonly string[], options: { readonly groupId: string }): AsyncIterable<Batch>
+  /**
+   * The newest value of each key in the shard's partition, in the order in which these values were written. Deleted keys are left out. The map has
+   * everything that earlier owners committed. The whole partition is read, so the topic should be compacted.
+   *
+   * @throws the reason of `signal` when the shard is to move, or was lost.
+   */
+  table(topic: string): Promise<Map<string, Buffer>>
+}
+
+/** One term of a shard. */
+export interface ShardTerm {
+  readonly ownership: Ownership
+  readonly number: number
+  readonly shards: number
+  readonly reading: Reading
+  /** Aborts when the shard is to move in order. */
+  readonly moving: AbortSignal
+  /** Hears of a mistake that no further call of the work can mend. */
+  misused(error: Error): void
+}
+
+const readOptionNames: ReadonlySet<string> = new Set(['groupId'])
+
+/** `close` resolves when the sends of the handle have settled. */
+export function openShard(term: ShardTerm): { readonly shard: Shard; close(reason: Error): Promise<unknown> } {
+  const { ownership, number, shards, moving } = term
+  const { name } = ownership
+  const closed = new AbortController()
+  const { signal, unlink } = linkedSignal([ownership.signal, moving, closed.signal])
+  const sends = new Set<Promise<unknown>>()
+  const reader = new ShardReader(term.reading, {
+    name,
+    number,
+    shards,
+    signal,
+    commit: (offsets) => shard.send([], { offsets }),
+  })
+  const failed = (error: unknown): never => {
+    if (isCoordinationError(error, 'CONFIG')) term.misused(error)
+    throw error
+  }
+  const shard: Shard = {
+    name,
+    number,
+    signal,
+    term: ownership.term,
+    renew: () => ownership.renew(),
+    remainingMs: () => ownership.remainingMs(),
+    toJSON: () => ({ ...ownership.toJSON(), number }),
+    async send(records, options) {
+      closed.signal.throwIfAborted()
+      const sending = ownership.send(records, options)
+      sends.add(sending)
+      const positions = await sending.finally(() => sends.delete(sending))
+      if (options?.offsets !== undefined) reader.noteCommitted(options.offsets)
+      return positions
+    },
+    async *read(topics, options) {
+      try {
+        // Offsets that are on their way decide where reading begins.
+        await Promise.allSettled(sends)
+        yield* reader.read(listOfTopics(topics), groupIdIn(options))
+      } catch (error) {
+        if (!moving.aborted || error !== moving.reason) failed(error)
+      }
+    },
+    async table(topic) {
+      try {
+        checkTopicName(topic)
+        return await reader.table(topic)
+      } catch (error) {
+        return failed(error)
+      }
+    },
+  }
+  return {
+    shard,
+    close(reason) {
+      closed.abort(reason)
+      unlink()
+      return Promise.allSettled(sends)
+    },
+  }
+}
+
+function listOfTopics(topics: string | readonly string[]): readonly string[] {
+  const list = typeof topics === 'string' ? [topics] : topics
+  if (!Array.isArray(list) || list.length === 0)
+    throw badValueError('topics', topics, 'the name of a topic, or a list of names')
+  for (const topic of list) checkTopicName(topic)
+  return [...new Set(list)]
+}
+
+function groupIdIn(options: { readonly groupId?: unknown } = {}): string {
+  checkNames('read', options, readOptionNames)
+  const { groupId } = options
+  if (typeof groupId === 'string' && groupId !== '') return groupId
+  throw badValueError('groupId', groupId, 'the name of the consumer group that keeps the offsets')
+}

@@ -1,0 +1,206 @@
+/**
+ * The shards of one member: it claims the vacant ones that the plan gives to it, and hands off those that the plan gives to others.
+ *
+ * A shard is an entity that never goes idle, so claims, handoffs and losses are those of `ServedEntities`. Members that plan differently cost a move,
+ * and never make two owners.
+ */
+import type { Services } from '../../client/services.js'
+import { deferred } from '../../cluster/schedule.js'
+import { coordinationError, isCoordinationError } from '../../errors.js'
+import type { EntityName } from '../../format/fleet/names.js'
+import type { MemberId } from '../../format/names.js'
+import { withSignal } from '../../linked-signal.js'
+import type { Timer } from '../../runtime.js'
+import type { Ownership } from '../entities/handle.js'
+import { ServedEntities } from '../entities/served-entities.js'
+import type { Member } from '../member/member.js'
+import { Reading } from '../reading/reading.js'
+import type { SetDefinition } from './shard-set.js'
+import { coldStartMs, ShardSet } from './shard-set.js'
+import { Worker } from './worker.js'
+
+export class Shards {
+  readonly #member: Member
+  readonly #services: Services
+  readonly #reading: Reading
+  readonly #terms: ServedEntities<void>
+  readonly #sets = new Map<string, ShardSet>()
+  /** Until the work has settled, which after a loss is later than the end of its term. */
+  readonly #workers = new Map<string, Worker>()
+  readonly #moving = new Set<EntityName>()
+  readonly #closed = new AbortController()
+  readonly #unlisten: readonly (() => void)[]
+  #nextRound: Timer | undefined
+  #isRoundQueued = false
+
+  constructor(member: Member, services: Services) {
+    const { fleet } = member
+    this.#member = member
+    this.#services = services
+    this.#reading = new Reading(services, fleet)
+    this.#unlisten = [
+      member.listen({ running: () => this.#replan(), lost: () => void this.#awaitSession() }),
+      member.log.listen({
+        changed: (keys) => {
+          if (keys?.every((key) => key.kind === 'entity' && !isShard(key.entity)) !== true) this.#replan()
+        },
+        hidden: () => undefined,
+        ended: () => undefined,
+      }),
+    ]
+    this.#terms = new ServedEntities<void>({
+      membership: member,
+      runtime: services.runtime,
+      idleMs: Number.POSITIVE_INFINITY,
+      includes: isShard,
+      hooks: { start: (ownership) => this.#start(ownership), finish: ({ name }) => this.#workers.get(name)?.settled },
+      warn: (entity, error, message) => services.diagnostics.warn({ fleet, entity, err: error }, message),
+      ended: ({ name, term }) => {
+        this.#moving.delete(name)
+        // A claim that has failed waits for the next regular round.
+        if (term >= 0n) this.#replan()
+      },
+    })
+  }
+
+  get longestWait(): { readonly entity: string; readonly ms: number } | undefined {
+    let longest: { readonly entity: string; readonly ms: number } | undefined = this.#terms.longestWait
+    for (const [entity, { failingMs: ms }] of this.#workers) if (ms > (longest?.ms ?? 0)) longest = { entity, ms }
+    return longest
+  }
+
+  get problem(): string | undefined {
+    return this.#reading.problem
+  }
+
+  /**
+   * Serves the set, and gives its shards away before it throws.
+   *
+   * @throws the signal's reason; `CLOSED` when the member has left; `CONFIG`; why the membership has ended for good.
+   */
+  async lead(definition: SetDefinition, signal: AbortSignal | undefined): Promise<void> {
+    const { name, shards } = definition
+    if (this.#sets.has(name)) {
+      throw coordinationError('CONFIG', `This process leads the set '${name}' already; call lead() once for each set`, {
+        option: 'set',
+      })
+    }
+    const failure = deferred<never>()
+    const set = new ShardSet(definition, this.#member, this.#services, failure.reject)
+    this.#sets.set(name, set)
+    this.#announce()
+    void this.#awaitSession()
+    try {
+      await withSignal(withSignal(failure.promise, this.#closed.signal), signal)
+    } finally {
+      set.stop()
+      this.#announce()
+      const ends = shards.flatMap((shard) =>
+        [this.#terms.get(shard)?.over ?? [], this.#workers.get(shard)?.settled ?? []].flat(),
+      )
+      await withSignal(Promise.all(ends), this.#closed.signal).catch(() => undefined)
+      this.#sets.delete(name)
+    }
+  }
+
+  async endAll(signal: AbortSignal): Promise<void> {
+    for (const set of this.#sets.values()) set.stop()
+    for (const worker of this.#workers.values()) worker.stop()
+    await this.#terms.leave((name) => this.#targetOf(name), signal, 0)
+  }
+
+  close(): void {
+    this.#closed.abort(coordinationError('CLOSED', `This process has left the fleet '${this.#member.fleet}'`, {}))
+    for (const unlisten of this.#unlisten) unlisten()
+    this.#nextRound?.cancel()
+    this.#terms.close()
+  }
+
+  get #isLeaving(): boolean {
+    return this.#terms.isLeaving || this.#closed.signal.aborted
+  }
+
+  /** Tells the other members which sets this one serves. */
+  #announce(): void {
+    if (this.#isLeaving) return
+    const served = [...this.#sets.values()].filter(({ isStopped }) => !isStopped)
+    void this.#member.tell({
+      shardSets: new Map(served.map(({ definition: { name, shards } }) => [name, shards.length])),
+    })
+    this.#replan()
+  }
+
+  async #awaitSession(): Promise<void> {
+    try {
+      await this.#member.joined(this.#closed.signal)
+    } catch (error) {
+      if (!isCoordinationError(error, 'CLOSED')) for (const set of this.#sets.values()) set.fail(error)
+    }
+  }
+
+  #replan(): void {
+    for (const set of this.#sets.values()) set.forgetPlan()
+    if (this.#isRoundQueued) return
+    this.#isRoundQueued = true
+    queueMicrotask(() => {
+      this.#isRoundQueued = false
+      if (!this.#isLeaving && this.#member.session !== undefined) this.#round()
+    })
+  }
+
+  /** Runs after each change of the view, and each second, because a plan also depends on the time. */
+  #round(): void {
+    this.#nextRound ??= this.#services.runtime.setTimer(coldStartMs, () => {
+      this.#nextRound = undefined
+      this.#replan()
+    })
+    const wanted = new Set([...this.#sets.values()].flatMap((set) => set.wanted))
+    for (const name of wanted) {
+      const isWithinReach = this.#terms.get(name) !== undefined || this.#member.log.ownerOf(name) === undefined
+      if (isWithinReach && !this.#moving.has(name)) this.#terms.serve(name, 'share')
+    }
+    this.#handOff([...this.#terms.values()].map(({ name }) => name).filter((name) => !wanted.has(name)))
+  }
+
+  #handOff(names: readonly EntityName[]): void {
+    const moves = names
+      .filter((name) => !this.#moving.has(name))
+      .map((entity) => ({ entity, to: () => this.#targetOf(entity) }))
+    for (const { entity } of moves) {
+      this.#moving.add(entity)
+      // All stop at once, so that their last sends share a transaction.
+      this.#workers.get(entity)?.stop()
+    }
+    if (moves.length > 0) void this.#terms.handOff(moves, { reason: 'share', graceMs: 0 })
+  }
+
+  async #start(ownership: Ownership): Promise<void> {
+    const name = ownership.name as EntityName
+    await this.#workers.get(name)?.settled
+    const { set, number } = this.#find(name)
+    if (ownership.signal.aborted || this.#moving.has(name)) return
+    // Another member may hand a shard over before it has heard that this one serves the set no more.
+    if (set?.targetOf(number) !== this.#member.member) return this.#handOff([name])
+    const { shards, work } = set.definition
+    const worker = new Worker(
+      { ownership, number, shards: shards.length, reading: this.#reading, misused: set.fail },
+      work,
+    )
+    this.#workers.set(name, worker)
+    void worker.settled.then(() => this.#workers.delete(name))
+  }
+
+  #targetOf(name: EntityName): MemberId | undefined {
+    const { set, number } = this.#find(name)
+    return set?.targetOf(number)
+  }
+
+  #find(name: EntityName): { readonly set: ShardSet | undefined; readonly number: number } {
+    const slash = name.lastIndexOf('/')
+    return { set: this.#sets.get(name.slice(1, slash)), number: Number(name.slice(slash + 1)) }
+  }
+}
+
+function isShard(name: EntityName): boolean {
+  return name.startsWith('/')
+}
