@@ -1,5 +1,6 @@
 /** The measures of the benchmark, in the order in which they run. */
 import { compressionMeasures } from './compression.js'
+import { entityMeasures } from './fleet/measures.js'
 import { latencyMeasures } from './latency.js'
 import type { Measure } from './measure.js'
 import { observingMeasures } from './observing.js'
@@ -11,6 +12,7 @@ import { writeMeasures } from './writes.js'
 export const measures: readonly Measure[] = [
   ...withRivals([...writeMeasures, ...latencyMeasures]),
   ...scaleMeasures,
+  ...entityMeasures,
   ...compressionMeasures,
   ...observingMeasures,
   ...rivalMeasures,

@@ -20,13 +20,22 @@ export async function placeOn(brokers: readonly string[]): Promise<Place> {
   const topic = freshName()
   await makeTopics(brokers, [{ topic }])
   const [leader] = await leadersOf(brokers, topic)
+  return { topic, transactionalId: await nameCoordinatedBy(brokers, leader) }
+}
+
+/** A fresh name that makes, behind `prefix`, a transactional id of this broker. */
+export async function nameCoordinatedBy(
+  brokers: readonly string[],
+  broker: number | undefined,
+  prefix = '',
+): Promise<string> {
   const connection = await WireConnection.open(brokers[0] ?? '')
   try {
     for (;;) {
-      const transactionalId = freshName()
-      const { errorCode, nodeId } = await findCoordinator(connection, 1, transactionalId)
+      const name = freshName()
+      const { errorCode, nodeId } = await findCoordinator(connection, 1, prefix + name)
       if (errorCode !== 0) throw new Error(`FindCoordinator answered ${errorCode}`)
-      if (nodeId === leader) return { topic, transactionalId }
+      if (nodeId === broker) return name
     }
   } finally {
     connection.close()
@@ -41,6 +50,6 @@ export async function compactedTopic(brokers: readonly string[], topic: string =
   return topic
 }
 
-function freshName(): string {
+export function freshName(): string {
   return `bench-${randomBytes(6).toString('hex')}`
 }

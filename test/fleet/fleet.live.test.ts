@@ -1,13 +1,14 @@
-/** Processes that share 1,000 entities on a real broker, stopped, killed and replaced while they write. */
+/** Processes that share entities on a real broker, stopped, killed and replaced while they write. */
 import { expect, test } from 'vitest'
 import { describeWithKafka, freshName } from '../brokers/suites.js'
-import { percentile, rounds, tell } from '../support/form.js'
+import { rounds, tell } from '../support/form.js'
 import { kindsByTurn } from '../support/kinds.js'
 import { makeTopics } from '../support/topics.js'
 import type { ServerTask } from './programs/server.js'
-import { allServed, checkWrites, endServersAfterEach, startServer, takeOverTimes } from './servers.js'
+import { allServed, checkWrites, endServersAfterEach, startServer } from './servers.js'
 
-const entities = 1_000
+/** In the long form the busiest of three members has at least 1,000. */
+const entities = rounds(1_000, 3_000)
 const leaseMs = 5_000
 
 for (const { name, kind } of kindsByTurn()) {
@@ -25,30 +26,24 @@ for (const { name, kind } of kindsByTurn()) {
       const task = await stage()
       const names = ['a', 'b', 'c']
       const servers = await Promise.all(names.map((name) => startServer(task(name))))
-      await allServed(servers, entities)
-      const times = rounds(2, 20)
-      const stops: { readonly memberId: string; readonly at: number; readonly leaseMs: number }[] = []
-      for (let round = 0; round < times; round++) {
-        const [asleep, ...others] = servers
-        if (asleep === undefined) throw new Error('no server')
-        asleep.stop()
-        stops.push({ memberId: names[round % names.length] ?? '', at: Date.now(), leaseMs })
-        await allServed(others, entities)
-        asleep.continue()
-        await asleep.next('pass')
-        await allServed(servers, entities)
-        servers.push(...servers.splice(0, 1))
+      const owned: number[] = []
+      for (let left = rounds(2, 20); left > 0; left--) {
+        const counts = await allServed(servers, entities)
+        const most = Math.max(...counts)
+        const asleep = servers[counts.indexOf(most)]
+        owned.push(most)
+        asleep?.stop()
+        await allServed(
+          servers.filter((server) => server !== asleep),
+          entities,
+        )
+        asleep?.continue()
+        await asleep?.next('rejoined')
       }
       for (const server of servers) expect(await server.kill('SIGTERM')).toEqual({ code: 0, signal: null })
       const { log, acknowledged } = await checkWrites(cluster().bootstrap, task('a').topic, servers)
-      tell(`${times} rounds: ${log.length} records committed, ${acknowledged} acknowledged, none late`)
-      for (const stop of stops) {
-        const waits = takeOverTimes(log, stop)
-        const [half, all] = [0.5, 1].map((share) => Math.round(percentile(waits, share)))
-        tell(
-          `${waits.length} entities of '${stop.memberId}': half were served ${half} ms after its lease, all ${all} ms`,
-        )
-      }
+      tell(`${owned.length} members were stopped, each with at least ${Math.min(...owned)} entities`)
+      tell(`${log.length} records committed, ${acknowledged} acknowledged, none late`)
     })
 
     test('loses and doubles nothing when its members are replaced one after the other', async () => {

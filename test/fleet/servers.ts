@@ -31,40 +31,18 @@ interface Pass extends ChildEvent {
 const passesOf = (server: Child): readonly Pass[] =>
   server.events.filter((event): event is Pass => event.event === 'pass')
 
-/** Resolves when these servers, and no other, have written for every entity after this call. */
-export async function allServed(servers: readonly Child[], entities: number): Promise<void> {
+/** Resolves when these servers, and no other, have written for every entity after this call, with the number of entities of each. */
+export async function allServed(servers: readonly Child[], entities: number): Promise<readonly number[]> {
   const seen = new Map(servers.map((server) => [server, passesOf(server).length]))
-  const served = new Set<string>()
+  const served = new Map<string, Child>()
   while (served.size < entities) {
     await Promise.race(servers.map((server) => server.next('pass')))
     for (const [server, from] of seen) {
       // A pass that was under way may have begun before this call.
-      for (const pass of passesOf(server).slice(from + 1)) for (const entity of pass.served) served.add(entity)
+      for (const pass of passesOf(server).slice(from + 1)) for (const entity of pass.served) served.set(entity, server)
     }
   }
-}
-
-/**
- * How long each entity that a server had when it was stopped was without an owner: from the end of the lease to the first record of another server, in
- * ms. A record's timestamp is that of its `send`.
- */
-export function takeOverTimes(
-  log: readonly RawRecord[],
-  stopped: { readonly memberId: string; readonly at: number; readonly leaseMs: number },
-): readonly number[] {
-  const isOfStopped = ({ value }: RawRecord): boolean => String(value).startsWith(`${stopped.memberId}-`)
-  const last = new Map<string, RawRecord>()
-  const times = new Map<string, number>()
-  for (const written of log) {
-    const entity = String(written.key)
-    const before = last.get(entity)
-    const isAfter = Number(written.timestamp) > stopped.at
-    if (!isAfter) last.set(entity, written)
-    else if (before !== undefined && isOfStopped(before) && !isOfStopped(written) && !times.has(entity)) {
-      times.set(entity, Number(written.timestamp) - stopped.at - stopped.leaseMs)
-    }
-  }
-  return [...times.values()]
+  return servers.map((server) => [...served.values()].filter((owner) => owner === server).length)
 }
 
 /** What was committed, and how many records were acknowledged. @throws where a record of an older term follows a newer one, or an acknowledged record is lost or doubled */
@@ -87,5 +65,6 @@ export async function checkWrites(
   for (const { value } of log) times.set(String(value), (times.get(String(value)) ?? 0) + 1)
   const acknowledged = servers.flatMap((server) => passesOf(server).flatMap(({ ids }) => ids))
   expect(acknowledged.filter((id) => times.get(id) !== 1)).toEqual([])
+  expect([...times].filter(([, count]) => count > 1)).toEqual([])
   return { log, acknowledged: acknowledged.length }
 }

@@ -74,18 +74,29 @@ async function serveAll(): Promise<void> {
   say({ event: 'pass', served, ids, codes })
 }
 
-let isLeaving = false
+let hasLeft = false
+// Callers go on coming while the member leaves.
 process.once('SIGTERM', () => {
-  isLeaving = true
+  void fleet.leave().then(() => {
+    hasLeft = true
+  })
+})
+let hasSlept = false
+process.on('SIGCONT', () => {
+  hasSlept = true
 })
 
 await fleet.join()
 say({ event: 'joined' })
-while (!isLeaving) {
+while (!hasLeft) {
+  const beganAfterSleep = hasSlept
   await serveAll()
+  if (beganAfterSleep && fleet.health().isReady) {
+    hasSlept = false
+    say({ event: 'rejoined' })
+  }
   // A process without entities is refused all of them without any I/O. In a tight loop it would never get to renew its lease.
   await new Promise((resolve) => setTimeout(resolve, 20))
 }
-await fleet.leave()
 say({ event: 'left', finished })
 await client.close()

@@ -1,0 +1,87 @@
+/** Another member of a subject's fleet, in a process of its own. It answers commands on its standard input. */
+import { createInterface } from 'node:readline'
+import { setTimeout as delay } from 'node:timers/promises'
+import { internalsOf } from '../../../src/client/internals.js'
+import type { Stage } from './stage.js'
+import { machineNow, memberOn, openAll, watchTransactions } from './stage.js'
+
+export type PeerCommand =
+  /** Answers with the ms that it took. */
+  | { readonly do: 'join' }
+  /** Takes entities. Those that it keeps in use are closed when they are to move. */
+  | { readonly do: 'own'; readonly prefix: string; readonly count: number; readonly isInUse: boolean }
+  /** Answers with the instant before the renewal. */
+  | { readonly do: 'renew' }
+  /** Answers with the number of its transactions, or with the instant at which the largest one was committed. */
+  | { readonly do: 'leave'; readonly tell: 'transactions' | 'committedAt' }
+  | { readonly do: 'count-requests'; readonly ms: number }
+  /** Answers with the MB of heap and buffers that the whole process has in use. */
+  | { readonly do: 'weigh' }
+  /** Writes a record, and is killed before the commit. */
+  | { readonly do: 'die-writing' }
+
+const stage: Stage = JSON.parse(process.argv[2] ?? '')
+const { client, fleet } = await memberOn(stage)
+const transactions = watchTransactions()
+
+let onRequest: (api: string) => void = () => undefined
+const { connection } = internalsOf(client).services
+const request = connection.request.bind(connection)
+connection.request = (node, channel, body, options) => {
+  onRequest(body.api)
+  return request(node, channel, body, options)
+}
+
+async function obey(command: PeerCommand): Promise<number> {
+  const calledAt = machineNow()
+  switch (command.do) {
+    case 'join':
+      await fleet.join()
+      return machineNow() - calledAt
+    case 'own':
+      for (const handle of await openAll(fleet, command.prefix, command.count)) {
+        if (command.isInUse) handle.signal.addEventListener('abort', () => void handle.close())
+        else await handle.close()
+      }
+      return command.count
+    case 'renew': {
+      await using handle = await fleet.open(client.memberId)
+      const before = machineNow()
+      await handle.renew()
+      return before
+    }
+    case 'leave': {
+      transactions.length = 0
+      await fleet.leave()
+      const [largest] = transactions.sort((a, b) => b.records - a.records)
+      return command.tell === 'transactions' ? transactions.length : (largest?.endedAt ?? Number.NaN)
+    }
+    case 'count-requests': {
+      let count = 0
+      onRequest = () => count++
+      await delay(command.ms)
+      return count
+    }
+    case 'weigh': {
+      // Buffers are freed only some time after a collection has found them.
+      globalThis.gc?.()
+      await delay(100)
+      globalThis.gc?.()
+      const { heapUsed, external } = process.memoryUsage()
+      return (heapUsed + external) / 1e6
+    }
+    case 'die-writing': {
+      const handle = await fleet.open(client.memberId)
+      await handle.renew()
+      onRequest = (api) => api === 'EndTxn' && process.kill(process.pid, 'SIGKILL')
+      await handle.send({ topic: stage.topic, messages: [{ value: 'never committed' }] })
+      throw new Error('The write was committed')
+    }
+  }
+}
+
+for await (const line of createInterface({ input: process.stdin })) {
+  const command: PeerCommand & { readonly id: number } = JSON.parse(line)
+  console.log(JSON.stringify({ event: 'answer', id: command.id, value: await obey(command) }))
+}
+process.exit()
