@@ -1,13 +1,14 @@
 /** Fleets on the cluster in memory, as programs use them. */
 import { describe, expect, test } from 'vitest'
 import { isCoordinationError } from '../../src/errors.js'
-import { clock, cluster, failure, join, open, record, stageEachTest, values } from './memory-stage.js'
+import { rounds } from '../support/form.js'
+import { clock, cluster, failure, join, open, pause, record, stageEachTest, use, values } from './memory-stage.js'
 
 stageEachTest()
 
 describe('an entity', () => {
   test('is started once for all callers, and writes in its own name', async () => {
-    const one = await join('one')
+    const one = await join('one', { start: () => pause(1_000).then(() => ({ owner: 'one' })) })
     const handles = await clock.settle(Promise.all(Array.from({ length: 50 }, () => one.fleet.open('acme'))))
     expect(one.starts).toEqual([{ name: 'acme', last: undefined }])
     expect(new Set(handles.map(({ state }) => state)).size).toBe(1)
@@ -62,11 +63,11 @@ describe('an entity', () => {
         return { owner: 'one' }
       },
       finish: async ({ name }) => {
-        await new Promise<void>((resolve) => clock.setTimer(200, resolve))
+        await pause(200)
         cache.delete(name)
       },
     })
-    for (let round = 0; round < 20; round++) {
+    for (let round = 0; round < rounds(20, 100); round++) {
       const handle = await clock.settle(one.fleet.open('acme', { exclusive: true }))
       await handle.close()
     }
@@ -134,10 +135,13 @@ describe('a member that leaves', () => {
   })
 
   test('finishes idle entities when its client is closed', async () => {
-    const one = await join('one')
-    for (let index = 0; index < 200; index++) await (await open(one, `t${index}`)).close()
+    const one = await join('one', { finish: () => 'saved' })
+    for (const handle of await use(one, 200)) await handle.close()
     await clock.settle(one.client.close())
     expect(one.finishes).toHaveLength(200)
+    const two = await join('two')
+    await use(two, 200)
+    expect(two.starts.filter(({ last }) => last?.isClean)).toHaveLength(200)
   })
 
   test('waits for a `finish` that hangs no longer than it was told', async () => {
@@ -145,15 +149,17 @@ describe('a member that leaves', () => {
       placement: 'here',
       finish: ({ name }) => (name === 't7' ? new Promise<undefined>(() => undefined) : undefined),
     })
-    for (let index = 0; index < 40; index++) await (await open(one, `t${index}`)).close()
+    await use(one, 200)
     const two = await join('two', { placement: 'here' })
     const from = clock.monotonicNow()
-    await clock.settle(one.fleet.leave({ timeoutMs: 8_000 }))
-    expect(clock.monotonicNow() - from).toBeLessThan(9_000)
+    const leaving = one.fleet.leave({ timeoutMs: 8_000 })
+    await clock.advance(500)
+    expect(two.starts).toHaveLength(199)
+    await clock.settle(leaving)
+    expect(clock.monotonicNow() - from).toBeLessThanOrEqual(8_000)
+    expect(one.warnings).toContainEqual(expect.stringContaining("'t7'"))
     await open(two, 't7')
     expect(two.starts.at(-1)?.last).toEqual({ memberId: 'one', isClean: false })
-    await open(two, 't8')
-    expect(two.starts.at(-1)?.last).toBeUndefined()
   })
 })
 

@@ -7,6 +7,7 @@ import { CoordinationClient } from '../../src/index.js'
 import { ManualClock } from '../../src/testing/clock.js'
 import { MemoryCluster } from '../../src/testing/memory/cluster.js'
 import type { MemoryLink } from '../../src/testing/memory/connection.js'
+import type { ArrivedRequest, Rule } from '../../src/testing/memory/fault-rules.js'
 
 export let clock: ManualClock
 export let cluster: MemoryCluster
@@ -26,6 +27,7 @@ export interface Process {
   readonly client: CoordinationClient
   readonly starts: { readonly name: string; readonly last: LastTerm | undefined }[]
   readonly finishes: string[]
+  readonly warnings: string[]
 }
 
 type Hooks = Partial<Pick<FleetOptions<{ readonly owner: string }>, 'start' | 'finish' | 'idleMs' | 'placement'>>
@@ -35,7 +37,10 @@ export async function join(
   hooks: Hooks = {},
   kafka: MemoryCluster | MemoryLink = cluster,
 ): Promise<Process> {
-  const client = new CoordinationClient({ kafka, runtime: clock, memberId })
+  const warnings: string[] = []
+  const ignore = (): void => undefined
+  const logger = { debug: ignore, info: ignore, error: ignore, warn: (_: object, text: string) => warnings.push(text) }
+  const client = new CoordinationClient({ kafka, runtime: clock, memberId, logger })
   const starts: Process['starts'] = []
   const finishes: string[] = []
   const { start, finish, ...options } = hooks
@@ -54,7 +59,7 @@ export async function join(
     ...options,
   })
   await clock.settle(fleet.join())
-  return { fleet, client, starts, finishes }
+  return { fleet, client, starts, finishes, warnings }
 }
 
 export const open = ({ fleet }: Process, entity = 'acme'): Promise<OwnedEntity<{ readonly owner: string }>> =>
@@ -77,3 +82,19 @@ export async function written(topic = 'orders'): Promise<ReturnType<MemoryCluste
 }
 /** The values that committed readers see. */
 export const values = (): readonly string[] => cluster.committed('orders').map(({ value }) => String(value))
+
+export const pause = (ms: number): Promise<void> => new Promise((resolve) => clock.setTimer(ms, resolve))
+
+/** Opens `t0`, `t1` and so on. Each handle is closed when its entity is to move. */
+export async function use({ fleet }: Process, count: number): Promise<readonly OwnedEntity<unknown>[]> {
+  const handles = await clock.settle(Promise.all(Array.from({ length: count }, (_, index) => fleet.open(`t${index}`))))
+  for (const handle of handles) handle.signal.addEventListener('abort', () => void handle.close())
+  return handles
+}
+
+/** The member's next commit meets the fault, and its repetition an answer that tells nothing. */
+export function leaveInDoubt(fault: 'drop' | 'dropAnswer', memberId: string): Rule {
+  const when = ({ request }: ArrivedRequest) => request.api === 'EndTxn' && request.transactionalId === `tenants/${memberId}`
+  cluster.rule({ when }, { do: fault })
+  return cluster.rule({ when }, { do: 'answer', errorCode: 90 })
+}

@@ -10,6 +10,8 @@ import { parseMemberId } from '../../src/format/names.js'
 import { rolePartition } from '../../src/format/partition.js'
 import { CoordinationClient } from '../../src/index.js'
 import type { ArrivedRequest } from '../../src/testing/memory/fault-rules.js'
+import { MemoryCluster } from '../../src/testing/memory/cluster.js'
+import { rounds } from '../support/form.js'
 import { fleet } from './fleet-member.js'
 import { clock, cluster, failure, join, open, record, stageEachTest, values } from './memory-stage.js'
 
@@ -60,6 +62,8 @@ test('of two processes with one member id the later one stays', async () => {
   expect(handle.signal.reason).toMatchObject({ code: 'SUPERSEDED' })
   expect(earlier.fleet.health().isReady).toBe(false)
   expect(await failure(earlier.fleet.open('another'))).toMatchObject({ code: 'SUPERSEDED' })
+  expect(await failure(earlier.fleet.join())).toMatchObject({ code: 'SUPERSEDED' })
+  expect(earlier.fleet.health().isHealthy).toBe(false)
   await open(later)
   await clock.advance(60_000)
   expect(later.fleet.health().isReady).toBe(true)
@@ -142,4 +146,70 @@ test('a process that may not bury other members is no member', async () => {
   })
   const two = await join('two')
   await open(two)
+})
+
+describe("the fleets' topic", () => {
+  const topic = '__coordination_fleet'
+
+  test('is named when it is missing and may not be made', async () => {
+    const client = new CoordinationClient({ kafka: cluster, runtime: clock, createTopic: false })
+    const joining = new Fleet({ client, name: 'tenants', address: 'http://one:3000' }).join()
+    expect(await failure(joining)).toMatchObject({ code: 'TOPIC', topic })
+  })
+
+  test('is named when it has wrong settings', async () => {
+    cluster.createTopic(topic, { partitions: 3 })
+    expect(await failure(join('one'))).toMatchObject({ code: 'TOPIC', topic, setting: expect.any(String) })
+  })
+
+  test('ends all handles when it is deleted', async () => {
+    const one = await join('one')
+    const handle = await open(one)
+    cluster.deleteTopic(topic)
+    await clock.advanceUntil(() => handle.signal.aborted, 30_000)
+    expect(handle.signal.reason).toMatchObject({ code: 'TOPIC', topic })
+    expect(await failure(one.fleet.open('acme'))).toMatchObject({ code: 'TOPIC' })
+    expect(one.fleet.health()).toMatchObject({ isReady: false, problem: expect.stringContaining(topic) })
+  })
+
+  test('takes no records of an entity', async () => {
+    const handle = await open(await join('one'))
+    expect(await failure(handle.send({ topic, messages: [{ value: 'x' }] }))).toMatchObject({ code: 'CONFIG' })
+  })
+})
+
+test('a topic with one replica is reported at the first write', async () => {
+  const three = new MemoryCluster({ runtime: clock, brokers: 3 })
+  three.createTopic('poor', { partitions: 1, replicationFactor: 1 })
+  three.createTopic('sound', { partitions: 1, replicationFactor: 3 })
+  const one = await join('one', {}, three)
+  const handle = await open(one)
+  for (const topic of ['sound', 'poor', 'poor']) await clock.settle(handle.send({ topic, messages: [{ value: 'x' }] }))
+  expect(one.warnings).toEqual([expect.stringContaining("Topic 'poor' has one replica")])
+})
+
+test('names that differ in case or escapes stay different entities over restarts', async () => {
+  const names = ['a b', 'a/b', 'a%2Fb', 'a?b#c', 'A', 'a', 'ä']
+  for (let restart = 0; restart <= 3; restart++) {
+    const one = await join('one', { finish: ({ name }) => name })
+    for (const name of names) await (await open(one, name)).close()
+    expect(one.starts.map(({ name, last }) => (restart === 0 ? name : last?.note))).toEqual(names)
+    await clock.settle(one.client.close())
+  }
+})
+
+test.each(['here', 'count'] as const)('six members that open one entity as they join start it once (%s)', async (placement) => {
+  for (let round = 0; round < rounds(1, 30); round++) {
+    const started: string[] = []
+    const clients = [...'abcdef'].map((memberId) => new CoordinationClient({ kafka: cluster, runtime: clock, memberId }))
+    const opens = clients.map(async (client) => {
+      const start = () => started.push(client.memberId)
+      const member = new Fleet({ client, name: `round-${round}`, address: `http://${client.memberId}`, placement, start })
+      await member.join()
+      return await member.open('main').then(() => 'opened', (error: unknown) => Object(error).code)
+    })
+    expect((await clock.settle(Promise.all(opens))).sort()).toEqual([...Array(5).fill('NOT_OWNER'), 'opened'])
+    expect(started).toHaveLength(1)
+    await clock.settle(Promise.all(clients.map((client) => client.close())))
+  }
 })

@@ -299,6 +299,8 @@ export class Claims<Name, Owner> {
   #giveUp(claim: Claim<Name, Owner>, reason: unknown): void {
     claim.givenUp ??= { reason }
     if (!claim.isDecided) this.#fail(claim, reason)
+    // While no broker answers, no transaction takes claims out of the queue.
+    if (this.#queue.length > 2 * this.#claims.size) this.#queue = this.#queue.filter(({ givenUp }) => !givenUp)
   }
 
   #tellIfOwned(claim: Claim<Name, Owner>): boolean {

@@ -47,6 +47,7 @@ export class ServedEntities<State> {
   readonly #finishes: Throttle
   readonly #graces = new Set<IdleList<ServedEntity<State>>>()
   readonly #unlisten: readonly (() => void)[]
+  #unreported = 0
   #isLeaving = false
 
   constructor(options: ServedEntitiesOptions<State>) {
@@ -164,6 +165,10 @@ export class ServedEntities<State> {
     const endDormant = (): Promise<void> => end([...this.values()].filter(({ phase }) => phase === 'dormant'))
     const passes = [end([...this.values()]), this.#options.membership.handoffsArrived(signal).then(endDormant)]
     await withSignal(Promise.all(passes).then(endDormant), signal).catch(() => undefined)
+    const entity = this.longestWait?.entity
+    if (entity === undefined) return
+    const message = `The time to leave is up. Entities that are released without a clean end: ${this.#served.size}, such as '${entity}'`
+    this.#options.warn(entity, undefined, message)
   }
 
   /** Stops listening and cancels all timers. */
@@ -200,7 +205,20 @@ export class ServedEntities<State> {
     this.#served.set(name, served)
     if (this.#isLeaving) return
     if (isHandoff || (isResumed && former.isHandedOff)) void this.#starts.run(() => served.wake())
-    else this.#idle.add(served)
+    else {
+      this.#idle.add(served)
+      void this.#reportDormant(name, row?.since)
+    }
+  }
+
+  /** One warning for all that become dormant in the same tick: after a loss these are all entities of the member. */
+  async #reportDormant(name: EntityName, since: bigint | undefined): Promise<void> {
+    if (this.#unreported++ > 0) return
+    await Promise.resolve()
+    const example = `such as '${name}', owned since ${new Date(Number(since)).toJSON()}`
+    const message = `This member owns entities that it does not serve: ${this.#unreported}, ${example}. Each starts when it is next opened`
+    this.#unreported = 0
+    this.#options.warn(name, undefined, message)
   }
 
   #takeUpAll(): void {

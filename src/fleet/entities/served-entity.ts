@@ -82,6 +82,7 @@ export class ServedEntity<State> implements HandleTools {
   #finishing: Handle<State> | undefined
   #handles: Map<Handle<unknown>, HandleKind> | undefined
   #holds = 0
+  /** The handle of the last exclusive opener. A term that had one has no idle time. */
   #exclusive: Handle<unknown> | undefined
   #waiters: Set<Waiting<void>> | undefined
   #sends = 0
@@ -267,12 +268,10 @@ export class ServedEntity<State> implements HandleTools {
 
   closed(handle: Handle<unknown>): void {
     if (this.#handles?.get(handle) === 'hold') this.#holds -= 1
-    const wasExclusive = handle === this.#exclusive
-    if (wasExclusive) this.#exclusive = undefined
     if (this.#handles?.delete(handle) !== true || this.#handles.size > 0) return
     this.#handles = undefined
     if (this.isEnding) this.#quiet?.resolve()
-    else if (wasExclusive) this.end(unused)
+    else if (this.#exclusive !== undefined) this.end(unused)
     else this.#keeper.unused(this)
   }
 

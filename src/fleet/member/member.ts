@@ -72,6 +72,7 @@ export class Member implements Membership {
   #leaseEnd: Timer | undefined
   /** Why the last term of the role ended, or why none follows. */
   #lastEnd: CoordinationError | undefined
+  #hasSentRow = false
   #isOver = false
 
   /** Begins to lead the member's role. */
@@ -223,19 +224,19 @@ export class Member implements Membership {
    */
   async leave(signal?: AbortSignal): Promise<void> {
     const reason = coordinationError('CLOSED', `This process has left the fleet '${this.fleet}'`, {})
-    const leadership = this.session === undefined ? undefined : this.#terms.leadership
+    // After a loss the others bury this member anyway.
+    const hasRow = this.#hasSentRow && !this.#serving.signal.aborted
     // The broker accepts this member's writes until it resigns, so all handles end before its row goes.
     this.#end(reason)
-    if (leadership !== undefined) await withSignal(this.#removeRow(leadership), signal).catch(() => undefined)
+    if (hasRow) await withSignal(this.#removeRow(), signal).catch(() => undefined)
     await withSignal(Promise.all([this.#burials.stop(), this.#terms.stop(reason)]), signal).catch(() => undefined)
   }
 
-  async #removeRow(leadership: Leadership): Promise<void> {
+  async #removeRow(): Promise<void> {
     const { topic, partition } = this.log
     await this.#sends.settled()
-    await leadership.runTransaction((transaction, bound) =>
-      transaction.send([{ topic, partition, records: [this.#rows.member(this.member, undefined)] }], bound),
-    )
+    const entries = [{ topic, partition, records: [this.#rows.member(this.member, undefined)] }]
+    await this.#terms.run((leadership) => leadership.runTransaction((transaction, bound) => transaction.send(entries, bound)))
   }
 
   /** After a loss the next session writes the row. */
@@ -253,6 +254,7 @@ export class Member implements Membership {
 
   async #writeRow(leadership: Leadership): Promise<bigint> {
     const facts = this.#facts
+    this.#hasSentRow = true
     const row: MemberRow = { ...facts, session: this.#session, isGone: false }
     const offset = await this.#commit(leadership, { records: () => [this.#rows.member(this.member, row)] })
     this.#toldFacts = facts
@@ -266,12 +268,13 @@ export class Member implements Membership {
     // Others may have buried this member before the mint. So nothing is written before the log was read to an end asked for after it.
     await this.log.readToEnd(bound)
     if (this.log.view.members.newest.get(this.member)?.row?.isGone === true) throw this.#decommissionedError()
+    if (this.#isOver) return
     if (this.#session === undefined || sessionOf(this.log.view, this.member) !== this.#session) {
       this.#lose(this.#overError())
       this.#session = undefined
       this.#session = await this.#writeRow(leadership)
     }
-    while (this.#toldFacts !== this.#facts) await this.#writeRow(leadership)
+    while (this.#toldFacts !== this.#facts && !this.#isOver) await this.#writeRow(leadership)
   }
 
   #serve(): void {
@@ -340,17 +343,8 @@ export class Member implements Membership {
     return offset
   }
 
-  /** Runs a call in the running term, and again in the next one where it threw because the term ended. */
-  async #inSession<T>(call: (leadership: Leadership) => Promise<T>): Promise<T> {
-    const { signal } = this.#serving
-    for (;;) {
-      const leadership = await withSignal(this.#terms.next(), signal)
-      try {
-        return await call(leadership)
-      } catch (error) {
-        if (leadership.ended === undefined) throw error
-      }
-    }
+  #inSession<T>(call: (leadership: Leadership) => Promise<T>): Promise<T> {
+    return this.#terms.run(call, this.#serving.signal)
   }
 
   /** Writes rows of this member again that compaction would drop, because somebody wrote their keys outside a transaction. */

@@ -11,7 +11,7 @@ import { isPermanent } from '../../client/term-errors.js'
 import { isCoordinationError } from '../../errors.js'
 import type { Role } from '../../format/names.js'
 import type { FencingToken } from '../../format/token.js'
-import { whenAborted } from '../../linked-signal.js'
+import { whenAborted, withSignal } from '../../linked-signal.js'
 
 export interface TermUser {
   /** Called after each mint. Where it throws, the role is led again after a pause; a permanent error ends it for good. */
@@ -43,7 +43,7 @@ export class RoleTerms {
     this.#client = client
     this.#role = role
     this.#user = user
-    this.#settled = this.#run()
+    this.#settled = this.#lead()
   }
 
   /** The running term; undefined between two terms. */
@@ -64,13 +64,26 @@ export class RoleTerms {
     return new Promise((resolve, reject) => this.#waiters.push({ resolve, reject }))
   }
 
+  /** Runs a call in the running term, and again in the next one where it threw because the term ended. */
+  async run<T>(call: (leadership: Leadership) => Promise<T>, signal?: AbortSignal): Promise<T> {
+    for (;;) {
+      signal?.throwIfAborted()
+      const leadership = await withSignal(this.next(), signal)
+      try {
+        return await call(leadership)
+      } catch (error) {
+        if (leadership.ended === undefined) throw error
+      }
+    }
+  }
+
   /** Gives the role up. Resolves when no request is under way. */
   async stop(reason: unknown): Promise<void> {
     this.#stop(reason)
     await this.#settled
   }
 
-  async #run(): Promise<void> {
+  async #lead(): Promise<void> {
     const { services, campaigns } = this.#client
     const warn = (error: unknown): void =>
       services.diagnostics.warn(
