@@ -62,6 +62,7 @@ export class Participation<State> {
   #entry: Entry<State> | undefined
   #seat: Seat<State> | undefined
   #leaving: { readonly done: Promise<void>; readonly deadline: LeaveDeadline } | undefined
+  #lastMember: Member | undefined
   readonly #lingering = new Map<string, Promise<void>>()
 
   constructor(client: ClientInternals, settings: FleetSettings<State>, source: LogSource) {
@@ -167,9 +168,12 @@ export class Participation<State> {
     const { services } = this.#client
     const { runtime, diagnostics, settings } = services
     const { fleet, facts, hooks, idleMs, placement } = this.#settings
+    // A `leave` whose time was up may still be giving up the member's role.
+    await this.#lastMember?.leave(signal)
     await checkRights(services, fleet, { deadline: runtime.monotonicNow() + settings.requestTimeoutMs, signal })
     const log = await this.#source.create(signal)
     const member = new Member(this.#client, log, fleet, { ...facts, isJoined })
+    this.#lastMember = member
     const entities = new Entities<State>({
       membership: member,
       runtime,

@@ -9,8 +9,8 @@ import { parseEntityName } from '../../src/format/fleet/names.js'
 import { parseMemberId } from '../../src/format/names.js'
 import { rolePartition } from '../../src/format/partition.js'
 import { CoordinationClient } from '../../src/index.js'
-import type { ArrivedRequest } from '../../src/testing/memory/fault-rules.js'
 import { MemoryCluster } from '../../src/testing/memory/cluster.js'
+import type { ArrivedRequest } from '../../src/testing/memory/fault-rules.js'
 import { rounds } from '../support/form.js'
 import { fleet } from './fleet-member.js'
 import { clock, cluster, failure, join, open, record, stageEachTest, values } from './memory-stage.js'
@@ -198,18 +198,32 @@ test('names that differ in case or escapes stay different entities over restarts
   }
 })
 
-test.each(['here', 'count'] as const)('six members that open one entity as they join start it once (%s)', async (placement) => {
-  for (let round = 0; round < rounds(1, 30); round++) {
-    const started: string[] = []
-    const clients = [...'abcdef'].map((memberId) => new CoordinationClient({ kafka: cluster, runtime: clock, memberId }))
-    const opens = clients.map(async (client) => {
-      const start = () => started.push(client.memberId)
-      const member = new Fleet({ client, name: `round-${round}`, address: `http://${client.memberId}`, placement, start })
-      await member.join()
-      return await member.open('main').then(() => 'opened', (error: unknown) => Object(error).code)
-    })
-    expect((await clock.settle(Promise.all(opens))).sort()).toEqual([...Array(5).fill('NOT_OWNER'), 'opened'])
-    expect(started).toHaveLength(1)
-    await clock.settle(Promise.all(clients.map((client) => client.close())))
-  }
-})
+test.each(['here', 'count'] as const)(
+  'six members that open one entity as they join start it once (%s)',
+  async (placement) => {
+    for (let round = 0; round < rounds(1, 30); round++) {
+      const started: string[] = []
+      const clients = [...'abcdef'].map(
+        (memberId) => new CoordinationClient({ kafka: cluster, runtime: clock, memberId }),
+      )
+      const opens = clients.map(async (client) => {
+        const start = () => started.push(client.memberId)
+        const member = new Fleet({
+          client,
+          name: `round-${round}`,
+          address: `http://${client.memberId}`,
+          placement,
+          start,
+        })
+        await member.join()
+        return await member.open('main').then(
+          () => 'opened',
+          (error: unknown) => Object(error).code,
+        )
+      })
+      expect((await clock.settle(Promise.all(opens))).sort()).toEqual([...Array(5).fill('NOT_OWNER'), 'opened'])
+      expect(started).toHaveLength(1)
+      await clock.settle(Promise.all(clients.map((client) => client.close())))
+    }
+  },
+)

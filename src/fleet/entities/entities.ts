@@ -148,6 +148,7 @@ export class Entities<State> {
   /** The term to open or to wait for. @throws `NOT_OWNER` if the entity is another member's, or should become that */
   #termFor(entity: EntityName, isPlacedHere: boolean): ServedEntity<State> {
     const { membership } = this.#options
+    if (membership.ended !== undefined && !this.#terms.isLeaving) throw membership.ended
     const served = this.#terms.get(entity)
     if (served?.isLost === false || membership.termOf(entity) !== undefined) return this.#terms.serve(entity)
     const owner = membership.log.ownerOf(entity)

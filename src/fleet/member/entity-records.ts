@@ -74,15 +74,22 @@ export class EntityRecords {
     void this.#warnOfOneReplica(topic)
   }
 
+  /** Silent where the fleets' topic has one replica too, as on a cluster of one broker: the member depends on that anyway. */
   async #warnOfOneReplica(topic: string): Promise<void> {
-    const { metadata, runtime, settings, diagnostics } = this.#services
-    const deadline = runtime.monotonicNow() + settings.requestTimeoutMs
-    const look = await metadata.look(topic, { deadline }).catch(() => undefined)
-    if (look?.kind !== 'found') this.#checkedTopics.delete(topic)
-    else if (look.topic.partitions.some(({ replicas }) => replicas.length === 1)) {
+    const { settings, diagnostics } = this.#services
+    const hasOne = await this.#hasOneReplica(topic)
+    if (hasOne === undefined) this.#checkedTopics.delete(topic)
+    else if (hasOne && !(await this.#hasOneReplica(fleetTopic(settings.topic)))) {
       const message = `Topic '${topic}' has one replica. While its broker is away, all entities of a member that wrote to it can stand still; give it 3 replicas, or write to it from another fleet`
       diagnostics.warn({ fleet: this.#fleet, topic }, message)
     }
+  }
+
+  async #hasOneReplica(topic: string): Promise<boolean | undefined> {
+    const { metadata, runtime, settings } = this.#services
+    const deadline = runtime.monotonicNow() + settings.requestTimeoutMs
+    const look = await metadata.look(topic, { deadline }).catch(() => undefined)
+    return look?.kind === 'found' ? look.topic.partitions.some(({ replicas }) => replicas.length === 1) : undefined
   }
 }
 

@@ -137,7 +137,6 @@ export class Member implements Membership {
     await withSignal(this.#terms.next(), signal)
   }
 
-  /** Why this process is no member any more. */
   get ended(): CoordinationError | undefined {
     return this.#isOver ? this.#overError() : undefined
   }
@@ -236,7 +235,9 @@ export class Member implements Membership {
     const { topic, partition } = this.log
     await this.#sends.settled()
     const entries = [{ topic, partition, records: [this.#rows.member(this.member, undefined)] }]
-    await this.#terms.run((leadership) => leadership.runTransaction((transaction, bound) => transaction.send(entries, bound)))
+    await this.#terms.run((leadership) =>
+      leadership.runTransaction((transaction, bound) => transaction.send(entries, bound)),
+    )
   }
 
   /** After a loss the next session writes the row. */

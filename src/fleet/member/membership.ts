@@ -44,6 +44,8 @@ export interface Membership {
   readonly leaseMs: number
   /** The session by which this member owns entities. Undefined before the first one, and after a loss until the next one runs. */
   readonly session: bigint | undefined
+  /** Why this process is no member any more. */
+  readonly ended: CoordinationError | undefined
 
   /**
    * Claims an entity that is vacant. Claims that wait at the same time share a transaction.

@@ -9,7 +9,19 @@ import { parseMemberId } from '../../../src/format/names.js'
 import { rolePartition } from '../../../src/format/partition.js'
 import { CoordinationClient } from '../../../src/index.js'
 import { fleet } from '../fleet-member.js'
-import { clock, cluster, failure, join, leaveInDoubt, open, pause, record, stageEachTest, use, values } from '../memory-stage.js'
+import {
+  clock,
+  cluster,
+  failure,
+  join,
+  leaveInDoubt,
+  open,
+  pause,
+  record,
+  stageEachTest,
+  use,
+  values,
+} from '../memory-stage.js'
 
 stageEachTest()
 
@@ -56,17 +68,20 @@ describe('a member that leaves', () => {
     expect(two.starts).toHaveLength(4)
   })
 
-  test.each(['Produce', 'EndTxn'] as const)('loses no note to a target that leaves during the %s of the handoff', async (api) => {
-    const one = await join('one', { finish: () => 'saved' })
-    await use(one, 1)
-    const two = await join('two')
-    const slow = cluster.rule({ api, skip: 1 }, { do: 'delay', ms: 500 })
-    await clock.settle(Promise.all([one.fleet.leave(), slow.hit().then(() => two.fleet.leave())]))
-    const three = await join('three')
-    await open(three, 't0')
-    expect(two.starts).toEqual([])
-    expect(three.starts).toEqual([{ name: 't0', last: saved }])
-  })
+  test.each(['Produce', 'EndTxn'] as const)(
+    'loses no note to a target that leaves during the %s of the handoff',
+    async (api) => {
+      const one = await join('one', { finish: () => 'saved' })
+      await use(one, 1)
+      const two = await join('two')
+      const slow = cluster.rule({ api, skip: 1 }, { do: 'delay', ms: 500 })
+      await clock.settle(Promise.all([one.fleet.leave(), slow.hit().then(() => two.fleet.leave())]))
+      const three = await join('three')
+      await open(three, 't0')
+      expect(two.starts).toEqual([])
+      expect(three.starts).toEqual([{ name: 't0', last: saved }])
+    },
+  )
 
   test('claims nothing more, and names another member', async () => {
     const one = await join('one', { placement: 'here' })
@@ -101,7 +116,13 @@ describe('a handoff to a named member', () => {
   async function giver() {
     const client = new CoordinationClient({ kafka: cluster, runtime: clock, memberId: 'one' })
     const lasts: unknown[] = []
-    const settings = fleetSettingsOf({ client, name: fleet, address: 'http://one:3000', start: (_, last) => void lasts.push(last), finish: () => 'saved' })
+    const settings = fleetSettingsOf({
+      client,
+      name: fleet,
+      address: 'http://one:3000',
+      start: (_, last) => void lasts.push(last),
+      finish: () => 'saved',
+    })
     const internals = internalsOf(client)
     const participation = new Participation(internals, settings, logSourceOf(internals.services, fleet))
     const { entities, member } = await clock.settle(participation.enter(undefined, true))

@@ -1,7 +1,19 @@
 /** Terms that end, and terms that go on although the member's token has changed. On the cluster in memory. */
 import { describe, expect, test } from 'vitest'
 import type { Ownership } from '../../../src/fleet/index.js'
-import { clock, cluster, failure, join, leaveInDoubt, open, pause, record, stageEachTest, use, values } from '../memory-stage.js'
+import {
+  clock,
+  cluster,
+  failure,
+  join,
+  leaveInDoubt,
+  open,
+  pause,
+  record,
+  stageEachTest,
+  use,
+  values,
+} from '../memory-stage.js'
 
 stageEachTest()
 
@@ -100,25 +112,31 @@ describe('after its lease ran out, a member', () => {
     expect(one.finishes).toEqual([])
   })
 
-  test.each(['start', 'finish'])('writes nothing for a `%s` that was still running, and names the new owner', async (hook) => {
-    const link = cluster.link()
-    let late: Promise<unknown> = Promise.resolve()
-    const slow = async (entity: Ownership): Promise<never> => {
-      late = pause(60_000).then(() => entity.send(record('late')))
-      throw await late
-    }
-    const one = await join('one', { [hook]: slow, idleMs: 0 }, link)
-    one.fleet.open('acme').then((handle) => handle.close()).catch(() => undefined)
-    await clock.advance(100)
-    const two = await join('two')
-    link.cut()
-    await clock.advance(35_000)
-    await open(two)
-    link.heal()
-    await clock.advanceUntil(() => one.fleet.health().isReady, 20_000)
-    expect(await failure(one.fleet.open('acme'))).toMatchObject({ code: 'NOT_OWNER', owner: 'two' })
-    expect(await failure(late)).toMatchObject({ code: 'LEASE_EXPIRED' })
-  })
+  test.each(['start', 'finish'])(
+    'writes nothing for a `%s` that was still running, and names the new owner',
+    async (hook) => {
+      const link = cluster.link()
+      let late: Promise<unknown> = Promise.resolve()
+      const slow = async (entity: Ownership): Promise<never> => {
+        late = pause(60_000).then(() => entity.send(record('late')))
+        throw await late
+      }
+      const one = await join('one', { [hook]: slow, idleMs: 0 }, link)
+      one.fleet
+        .open('acme')
+        .then((handle) => handle.close())
+        .catch(() => undefined)
+      await clock.advance(100)
+      const two = await join('two')
+      link.cut()
+      await clock.advance(35_000)
+      await open(two)
+      link.heal()
+      await clock.advanceUntil(() => one.fleet.health().isReady, 20_000)
+      expect(await failure(one.fleet.open('acme'))).toMatchObject({ code: 'NOT_OWNER', owner: 'two' })
+      expect(await failure(late)).toMatchObject({ code: 'LEASE_EXPIRED' })
+    },
+  )
 })
 
 describe('a commit that nobody answers', () => {

@@ -1,7 +1,18 @@
 /** `leave` in each state of a membership, on the cluster in memory. */
 import { expect, test } from 'vitest'
 import type { Ownership } from '../../../src/fleet/index.js'
-import { clock, cluster, failure, join, leaveInDoubt, open, pause, record, stageEachTest, use } from '../memory-stage.js'
+import {
+  clock,
+  cluster,
+  failure,
+  join,
+  leaveInDoubt,
+  open,
+  pause,
+  record,
+  stageEachTest,
+  use,
+} from '../memory-stage.js'
 
 stageEachTest()
 
@@ -13,17 +24,20 @@ async function msOf(promise: Promise<unknown>): Promise<number> {
   return Math.round(clock.monotonicNow() - from)
 }
 
-test.each(['cut', 'silence'] as const)('keeps its time after a %s of the network, and the process can join again', async (fault) => {
-  const link = cluster.link()
-  const one = await join('one', {}, link)
-  const handle = await open(one)
-  link[fault]()
-  expect(await msOf(one.fleet.leave({ timeoutMs: 2_000 }))).toBeLessThanOrEqual(2_000)
-  expect(await failure(handle.send(record('late')))).toMatchObject({ code: 'CLOSED' })
-  link.heal()
-  await clock.settle(one.fleet.join())
-  await open(one)
-})
+test.each(['cut', 'silence'] as const)(
+  'keeps its time after a %s of the network, and the process can join again',
+  async (fault) => {
+    const link = cluster.link()
+    const one = await join('one', {}, link)
+    const handle = await open(one)
+    link[fault]()
+    expect(await msOf(one.fleet.leave({ timeoutMs: 2_000 }))).toBeLessThanOrEqual(2_000)
+    expect(await failure(handle.send(record('late')))).toMatchObject({ code: 'CLOSED' })
+    link.heal()
+    await clock.settle(one.fleet.join())
+    await open(one)
+  },
+)
 
 test('ends a join that no broker answers', async () => {
   const link = cluster.link()
