@@ -9,6 +9,7 @@ import type { EntityReason } from '../../format/fleet/entity.js'
 import type { EntityName } from '../../format/fleet/names.js'
 import type { MemberId } from '../../format/names.js'
 import { withSignal } from '../../linked-signal.js'
+import { wallNow } from '../../runtime.js'
 import { IdleList } from './idle-list.js'
 import { lastTermIn } from './last-term.js'
 import { Barrier, Throttle } from './pacing.js'
@@ -212,10 +213,10 @@ export class ServedEntities<State> {
   }
 
   /** One warning for all that become dormant in the same tick: after a loss these are all entities of the member. */
-  async #reportDormant(name: EntityName, since: bigint | undefined): Promise<void> {
+  async #reportDormant(name: EntityName, since = 0n): Promise<void> {
     if (this.#unreported++ > 0) return
     await Promise.resolve()
-    const example = `such as '${name}', owned since ${new Date(Number(since)).toJSON()}`
+    const example = `such as '${name}', owned for ${(wallNow(this.#options.runtime) - since) / 1_000n} s`
     const message = `This member owns entities that it does not serve: ${this.#unreported}, ${example}. Each starts when it is next opened`
     this.#unreported = 0
     this.#options.warn(name, undefined, message)

@@ -104,7 +104,7 @@ describe('after its lease ran out, a member', () => {
     expect((await open(one, 't0')).term).toBe(lost?.term)
     const last = { memberId: 'one', isClean: false }
     expect(one.starts.slice(2)).toEqual([{ name: 't0', last }])
-    expect(one.warnings).toContainEqual(expect.stringMatching(/does not serve: 2, such as 't0', owned since \d{4}-/))
+    expect(one.warnings).toContainEqual(expect.stringMatching(/does not serve: 2, such as 't0', owned for 3\d s/))
     await clock.advance(31_000)
     const two = await join('two')
     await open(two, 't1')

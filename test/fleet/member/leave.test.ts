@@ -75,7 +75,7 @@ test("removes the member's row in the next term if that commit is not answered",
 })
 
 test.each([-1, Number.NaN, '5s', null])('reports a timeoutMs of %j, and leaves in order', async (timeoutMs) => {
-  const one = await join('one', { finish: () => pause(1_000).then(() => 'saved') })
+  const one = await join('one', { finish: () => pause(1_000).then<string, never>(() => 'saved') })
   await use(one, 1)
   const two = await join('two')
   await clock.settle(one.fleet.leave({ timeoutMs: timeoutMs as number }))
