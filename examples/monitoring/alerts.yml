@@ -44,3 +44,9 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: "An entity of {{ $labels.fleet }} waits for {{ $labels.instance }}. The fleet's health() names it."
+      - alert: MandateShardHeldUp
+        expr: sum by (job, fleet, reason) (mandate_shard_readers_waiting) > 0
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "Shards of {{ $labels.fleet }} cannot read: {{ $labels.reason }}. The fleet's health() has details."

@@ -1,4 +1,4 @@
-/** The gauges. Each scrape reads them from the clients' memory, so a series ends with its role, fleet or client. */
+/** The gauges of state. Each scrape reads them from the clients' memory, so a series ends with its role, fleet or client. */
 import { Gauge, type Registry } from 'prom-client'
 import type { RoleHealth } from '../client/health.js'
 import type { FleetCensus } from '../client/internals.js'

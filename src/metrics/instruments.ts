@@ -1,5 +1,5 @@
-/** The counters and histograms. Their names and labels are under semver; `observer.ts` feeds them. */
-import { Counter, exponentialBuckets, Histogram, type Registry, type RegistryContentType } from 'prom-client'
+/** The metrics that events change. Their names and labels are under semver; `observer.ts` feeds them. */
+import { Counter, exponentialBuckets, Gauge, Histogram, type Registry, type RegistryContentType } from 'prom-client'
 
 /** A registry of either text format. */
 export type AnyRegistry = Registry<RegistryContentType>
@@ -10,6 +10,7 @@ export interface Instruments {
   readonly lateRenewals: Counter<'role'>
   readonly writes: Counter<'role' | 'outcome'>
   readonly entitySteps: Counter<'fleet' | 'step' | 'outcome'>
+  readonly waitingReaders: Gauge<'fleet' | 'reason'>
   readonly renewalSeconds: Histogram<'role'>
   readonly handoverSeconds: Histogram<'role'>
   readonly failoverSeconds: Histogram<'role'>
@@ -33,6 +34,12 @@ export function registerInstruments(registry: AnyRegistry): Instruments {
     lateRenewals: counter('mandate_late_renewals_total', ['role'], 'Times that half a lease passed without a renewal.'),
     writes: counter('mandate_guarded_writes_total', ['role', 'outcome'], 'Calls of send and transact that settled.'),
     entitySteps: counter('mandate_entity_steps_total', ['fleet', 'step', 'outcome'], 'Steps of entities that ended.'),
+    waitingReaders: new Gauge({
+      name: 'mandate_shard_readers_waiting',
+      help: 'Readers of shards that are held up.',
+      labelNames: ['fleet', 'reason'],
+      registers,
+    }),
     renewalSeconds: histogram('mandate_renewal_duration_seconds', ['role'], 'Time of a transaction that renewed.'),
     handoverSeconds: histogram('mandate_handover_duration_seconds', ['role'], 'From a resignation to the next term.'),
     failoverSeconds: histogram(

@@ -32,6 +32,8 @@ export function observerFor(instruments: Instruments, labelOf: (role: string) =>
     instruments.writes.inc({ role, outcome: settled.status === 'fulfilled' ? 'committed' : failureOf(settled) })
     if (settled.status === 'fulfilled') instruments.writeSeconds.observe({ role }, seconds)
   }
+  /** A wait may have begun before the metrics were collected. Its end must not count. */
+  const waits = new Set<string>()
   const recorders: Recorders = {
     acquire(subject, settled) {
       const outcome = traceOutcome('acquire', settled) ?? failureOf(settled)
@@ -61,6 +63,12 @@ export function observerFor(instruments: Instruments, labelOf: (role: string) =>
         instruments.renewalSeconds.observe({ role: labelOf(role) }, durationMs / 1_000),
       'renewal-late': ({ role }) => instruments.lateRenewals.inc({ role: labelOf(role) }),
       lost: ({ role, code }) => instruments.losses.inc({ role: labelOf(role), reason: code.toLowerCase() }),
+      'shard-waiting'({ fleet, shard, topic, reason, state }) {
+        const [wait, before] = [JSON.stringify([fleet, shard, topic, reason]), waits.size]
+        if (state === 'began') waits.add(wait)
+        else waits.delete(wait)
+        instruments.waitingReaders.inc({ fleet, reason }, waits.size - before)
+      },
       transaction({ role, outcome, guardedRecords }) {
         if (outcome !== 'committed' || guardedRecords === 0) return
         instruments.transactionRecords.observe({ role: labelOf(role) }, guardedRecords)

@@ -61,7 +61,9 @@ function bridge(tracer: Tracer, name: TraceName, tracesBackground: boolean): () 
     // Only these run the application's code. The others start timers and shared transactions, which must not inherit the span.
     if (name === 'transact' || operation.step === 'start' || operation.step === 'finish') {
       const { around = (run) => run() } = operation
-      operation.around = (run) => context.with(within, () => around(run))
+      // The start of a shard launches its work, which would make one trace of weeks.
+      const active = operation.entity?.startsWith('/') === true ? ROOT_CONTEXT : within
+      operation.around = (run) => context.with(active, () => around(run))
     }
   })
   const ended = subscriber((operation) => {

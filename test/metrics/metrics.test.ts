@@ -4,19 +4,27 @@ import { beforeEach, describe, expect, test } from 'vitest'
 import { type ClientOptions, CoordinationClient } from '../../src/index.js'
 import { collectMetrics, type MetricsOptions } from '../../src/metrics/index.js'
 import { clock, cluster, failure, join, open, record, stageEachTest } from '../fleet/memory-stage.js'
+import { copy, createTopics, lead, openTransaction } from '../fleet/shards/stage.js'
 import { scrape } from './scrape.js'
 
 stageEachTest()
 
 let registry: Registry
+let events: object[]
 let warnings: string[]
 beforeEach(() => {
   registry = new Registry()
+  events = []
   warnings = []
 })
 
 function member(memberId: string, options: Partial<MetricsOptions> = {}, kafka: ClientOptions['kafka'] = cluster) {
-  const logger = { debug() {}, info() {}, error() {}, warn: (_: object, message: string) => warnings.push(message) }
+  const logger = {
+    debug: (fields: object) => events.push(fields),
+    info() {},
+    error() {},
+    warn: (_: object, message: string) => warnings.push(message),
+  }
   const client = new CoordinationClient({ kafka, runtime: clock, memberId, logger, leaseMs: 6_000 })
   collectMetrics({ client, registry, ...options })
   return client
@@ -78,6 +86,7 @@ describe('a role', () => {
     await failure(leadership.transact(() => Promise.reject(Object.assign(new Error('no'), { code: 'ORDER_17' }))))
     cluster.rule({ api: 'EndTxn', times: 100 }, { do: 'dropAnswer' })
     await failure(leadership.send(record('5')))
+    expect(events).toContainEqual(expect.objectContaining({ event: 'transaction', outcome: 'unknown' }))
     expect(await scrape(registry)).toMatchObject({
       'mandate_guarded_writes_total{role="r",outcome="committed"}': 4,
       'mandate_guarded_writes_total{role="r",outcome="error"}': 1,
@@ -105,6 +114,18 @@ test('a fleet shows its entities and the oldest unserved one, and names neither 
   expect(await registry.metrics()).not.toMatch(/pod-7|acme|stuck/)
   await clock.settle(pod.fleet.leave({ timeoutMs: 1_000 }))
   expect(await registry.metrics()).not.toMatch(/^mandate_fleet/m)
+})
+
+test('the reader of a shard counts as waiting while a transaction holds it up', async () => {
+  createTopics(1)
+  const end = await openTransaction('other', { partition: 0, values: ['1'] })
+  collectMetrics({ client: lead('reader', 1, copy).client, registry })
+  await clock.advance(20_000)
+  const series = 'mandate_shard_readers_waiting{fleet="billing",reason="open-transaction"}'
+  expect((await scrape(registry))[series]).toBe(1)
+  await end(true)
+  await clock.advance(2_000)
+  expect((await scrape(registry))[series]).toBe(0)
 })
 
 describe('the label of roles', () => {

@@ -8,6 +8,7 @@ import { expect, onTestFinished, test } from 'vitest'
 import { collectMetrics } from '../../src/metrics/index.js'
 import { tableOf, unquoted } from '../docs/pages.js'
 import { clock, join, open, record, stageEachTest } from '../fleet/memory-stage.js'
+import { copy, createTopics, lead, openTransaction } from '../fleet/shards/stage.js'
 import { describeUnless } from '../support/describe-unless.js'
 import { projectPath } from '../support/project-root.js'
 import { scrape } from './scrape.js'
@@ -36,6 +37,12 @@ const alerts = [
   ],
   ['MandateCommitUnknown', 'mandate_guarded_writes_total{role="r",outcome="commit_unknown"}', '0x15 1x4', '1x20'],
   ['MandateEntityUnserved', 'mandate_fleet_oldest_unserved_seconds{fleet="tenants"}', '0x15 20+60x4', '5x15 40 0x3'],
+  [
+    'MandateShardHeldUp',
+    'mandate_shard_readers_waiting{fleet="billing",reason="open-transaction"}',
+    '0x10 1x9',
+    '0x10 1x2 0x6',
+  ],
 ] as const
 
 stageEachTest()
@@ -48,6 +55,10 @@ async function busyRegistry(): Promise<Registry> {
   await clock.settle((await open(pod)).send(record('1')))
   for (const role of ['r', 'a "quoted" \\ rôle'])
     await clock.settle((await clock.settle(pod.client.acquire(role))).renew())
+  createTopics(1)
+  await openTransaction('other', { partition: 0, values: ['1'] })
+  collectMetrics({ client: lead('reader', 1, copy).client, registry })
+  await clock.advance(20_000)
   return registry
 }
 
