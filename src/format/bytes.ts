@@ -19,6 +19,12 @@ const encoder = new TextEncoder()
 // A byte order mark is part of a name, so it is kept (`ignoreBOM`); TextDecoder drops it by default.
 const decoder = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true })
 const loneSurrogate = /\p{Surrogate}/u
+/**
+ * V8 keeps an array of up to so many bytes on its heap until somebody asks for its `buffer`, as `TextEncoder` and `DataView` do. Such an array is many
+ * times cheaper, so short names and rows are written without these two.
+ */
+const smallBytes = 64
+const scratch = new DataView(new ArrayBuffer(8))
 
 /** Whether `text` has an encoding in UTF-8, which a lone surrogate has not. */
 export function isWellFormed(text: string): boolean {
@@ -27,7 +33,14 @@ export function isWellFormed(text: string): boolean {
 
 /** `text` in UTF-8. A lone surrogate turns into U+FFFD: ask `isWellFormed` first. */
 export function utf8(text: string): Uint8Array {
-  return encoder.encode(text)
+  if (text.length > smallBytes) return encoder.encode(text)
+  const bytes = new Uint8Array(text.length)
+  for (let index = 0; index < text.length; index++) {
+    const code = text.charCodeAt(index)
+    if (code > 0x7f) return encoder.encode(text)
+    bytes[index] = code
+  }
+  return bytes
 }
 
 /** The text of `bytes`, or undefined where they are not UTF-8. Overlong forms and surrogates are not UTF-8. */
@@ -132,26 +145,29 @@ export function expectEnd(reader: ByteReader, field = 'end'): void {
 /** Bytes of a size known beforehand that are filled from the front. */
 export interface ByteWriter {
   readonly bytes: Uint8Array
-  readonly view: DataView
   offset: number
 }
 
 /** A writer over `size` fresh bytes. */
 export function byteWriter(size: number): ByteWriter {
-  const bytes = new Uint8Array(size)
-  return { bytes, view: new DataView(bytes.buffer), offset: 0 }
+  return { bytes: new Uint8Array(size), offset: 0 }
+}
+
+function writeScratch(writer: ByteWriter, size: number): void {
+  if (writer.offset + size > writer.bytes.length) throw new RangeError('a writer was made too small')
+  for (let index = 0; index < size; index++) writer.bytes[writer.offset++] = scratch.getUint8(index)
 }
 
 /** Writes a signed 16-bit integer, which the caller has checked to be one. */
 export function writeInt16(writer: ByteWriter, value: number): void {
-  writer.view.setInt16(writer.offset, value)
-  writer.offset += 2
+  scratch.setInt16(0, value)
+  writeScratch(writer, 2)
 }
 
 /** Writes a signed 32-bit integer, which the caller has checked to be one. */
 export function writeInt32(writer: ByteWriter, value: number): void {
-  writer.view.setInt32(writer.offset, value)
-  writer.offset += 4
+  scratch.setInt32(0, value)
+  writeScratch(writer, 4)
 }
 
 /** Writes a signed 64-bit integer. Throws `CONFIG` naming `field` for one outside the range, which would wrap silently. */
@@ -161,8 +177,8 @@ export function writeInt64(writer: ByteWriter, field: string, value: bigint): vo
       option: field,
     })
   }
-  writer.view.setBigInt64(writer.offset, value)
-  writer.offset += 8
+  scratch.setBigInt64(0, value)
+  writeScratch(writer, 8)
 }
 
 /** Writes bytes as they are. */

@@ -57,7 +57,7 @@ interface Claim<Name, Owner> {
   readonly resolve: (outcome: ClaimOutcome<Owner>) => void
   readonly reject: (error: unknown) => void
   /** The key of its row, once it was made. */
-  key: string | undefined
+  key: Uint8Array | null
   /** Its transaction is being committed, so it can no longer be taken back. */
   isDecided: boolean
   /** Why its caller no longer wants it. */
@@ -128,7 +128,7 @@ export class Claims<Name, Owner> {
       deadline,
       resolve,
       reject,
-      key: undefined,
+      key: null,
       isDecided: false,
       givenUp: undefined,
     }
@@ -148,6 +148,12 @@ export class Claims<Name, Owner> {
     }
   }
 
+  /** Takes a claim back as its signal would. A signal for each claim costs more than the claim itself. */
+  giveUp(name: Name, reason: unknown): void {
+    const claim = this.#claims.get(name)
+    if (claim !== undefined) this.#giveUp(claim, reason)
+  }
+
   async #run(): Promise<void> {
     if (this.#isRunning) return
     this.#isRunning = true
@@ -162,7 +168,7 @@ export class Claims<Name, Owner> {
   /** Whether all that wait are known to stand behind the open rows of others, so that a transaction would be empty. */
   #areAllContested(): boolean {
     const openOffsets = firstOpenOffsets(this.#options.log.openRows(), this.#producerId)
-    return this.#queue.every(({ key }) => key !== undefined && openOffsets.has(key))
+    return this.#queue.every((claim) => firstOpenOffsetOf(claim, openOffsets) !== undefined)
   }
 
   /** Runs one transaction. Returns whether the claims of others stood in the way. */
@@ -199,7 +205,7 @@ export class Claims<Name, Owner> {
     let seen = 0
     for (const claim of this.#queue) {
       const record = this.#recordOf(claim)
-      if (record !== undefined && openOffsets.has(claim.key ?? '')) contested.push(claim)
+      if (record !== undefined && firstOpenOffsetOf(claim, openOffsets) !== undefined) contested.push(claim)
       else if (record !== undefined) {
         bytes += recordBytes(record)
         if (written.length >= this.#mostRows || (written.length > 0 && bytes > mostBatchBytes)) break
@@ -216,7 +222,7 @@ export class Claims<Name, Owner> {
     if (claim.givenUp !== undefined || this.#tellIfOwned(claim)) return undefined
     try {
       const record = claim.write()
-      claim.key ??= keyText(record.key ?? new Uint8Array(0))
+      claim.key = record.key
       return record
     } catch (error) {
       this.#fail(claim, error)
@@ -245,7 +251,7 @@ export class Claims<Name, Owner> {
       one.objection = objectionTo(one.offset, {
         isVacant: log.ownerOf(name) === undefined,
         newestOffset: log.newestOffsetOf(name),
-        firstOpenOffset: openOffsets.get(one.claim.key ?? ''),
+        firstOpenOffset: firstOpenOffsetOf(one.claim, openOffsets),
       })
     }
     if (written.some(({ claim, objection }) => objection !== undefined || claim.givenUp !== undefined)) {
@@ -324,6 +330,13 @@ export class Claims<Name, Owner> {
   #forget(claim: Claim<Name, Owner>): void {
     if (this.#claims.get(claim.name) === claim) this.#claims.delete(claim.name)
   }
+}
+
+function firstOpenOffsetOf(
+  { key }: Pick<OpenRow, 'key'>,
+  openOffsets: ReadonlyMap<string, bigint>,
+): bigint | undefined {
+  return key === null || openOffsets.size === 0 ? undefined : openOffsets.get(keyText(key))
 }
 
 function lastOffset(written: readonly { readonly offset: bigint }[]): bigint {

@@ -65,6 +65,9 @@ export type Phase = 'claiming' | 'dormant' | 'starting' | 'serving' | 'ending' |
 /** `hold`: a request that was let in. While it is open the term gives handles even though it is ending, so the request can be served. */
 export type HandleKind = 'shared' | 'exclusive' | 'hold'
 
+/** Not an error for callers that have come since: they claim the entity again. */
+const takenBack = Symbol('the claim was taken back')
+
 export class ServedEntity<State> implements HandleTools {
   readonly name: EntityName
   readonly #keeper: TermKeeper<State>
@@ -86,7 +89,6 @@ export class ServedEntity<State> implements HandleTools {
   #exclusive: Handle<unknown> | undefined
   #waiters: Set<Waiting<void>> | undefined
   #sends = 0
-  #claim: AbortController | undefined
   /** Resolved by the last handle that closes, and by the last send that settles. */
   #quiet: Deferred<void> | undefined
   #over: Deferred<void> | undefined
@@ -162,13 +164,11 @@ export class ServedEntity<State> implements HandleTools {
   async claim(reason: EntityReason): Promise<void> {
     const { membership, runtime } = this.#keeper
     this.#enter('claiming')
-    this.#claim = new AbortController()
-    const bound = { deadline: runtime.monotonicNow() + membership.leaseMs, signal: this.#claim.signal }
+    const bound = { deadline: runtime.monotonicNow() + membership.leaseMs }
     const claiming = this.#traced('claim', () => membership.claim(this.name, bound, reason), reason === 'placement')
     const claimed = await claiming.catch((error: unknown) => {
-      if (!bound.signal.aborted) this.#rejectWaiters(error)
+      if (error !== takenBack) this.#rejectWaiters(error)
     })
-    this.#claim = undefined
     if (claimed?.kind !== 'won') {
       void this.#ending?.handoff?.rows.arrive()
       return this.#enter('over')
@@ -228,7 +228,8 @@ export class ServedEntity<State> implements HandleTools {
       return
     }
     this.#ending = ending
-    if (ending.isForgotten !== true) this.#claim?.abort(ending.why)
+    if (this.#phase === 'claiming' && ending.isForgotten !== true)
+      this.#keeper.membership.giveUpClaim(this.name, takenBack)
     if (this.#phase === 'dormant' || this.#phase === 'serving') void this.#windUp(ending)
     else this.#ownership?.askToStop(this.#lost ?? ending.why)
   }

@@ -6,6 +6,7 @@
  */
 import type { SettledRecord } from '../../cluster/markers.js'
 import { isCoordinationError } from '../../errors.js'
+import { isSameBytes } from '../../format/bytes.js'
 import type { EntityRow } from '../../format/fleet/entity.js'
 import { decodeEntityRow } from '../../format/fleet/entity.js'
 import type { FleetKey } from '../../format/fleet/key.js'
@@ -95,6 +96,7 @@ export interface FleetFold extends FleetView {
   readonly members: RowsUnderWay<MemberId, MemberRow>
   readonly entities: RowsUnderWay<EntityName, EntityRow>
   readonly owned: Map<bigint, number>
+  lastEntityRow?: { readonly bytes: Uint8Array; readonly row: EntityRow }
 }
 
 /** What became of a record. */
@@ -129,13 +131,21 @@ export function takeRecord(fold: FleetFold, record: SettledRecord): TakenRecord 
 function takeEntity(fold: FleetFold, entity: EntityName, record: SettledRecord): ReturnType<typeof takeRow> {
   const { newest } = fold.entities
   const before = newest.get(entity)?.row?.owner?.session
-  const taken = takeRow(fold.entities, entity, record, decodeEntityRow)
+  const taken = takeRow(fold.entities, entity, record, (bytes) => sharedEntityRow(fold, bytes))
   const after = newest.get(entity)?.row?.owner?.session
   if (before !== after) {
     if (before !== undefined) count(fold.owned, before, -1)
     if (after !== undefined) count(fold.owned, after, 1)
   }
   return taken
+}
+
+/** The claims or handoffs of one transaction mostly have equal rows. One object for all saves most of their time and memory. */
+function sharedEntityRow(fold: FleetFold, bytes: Uint8Array): EntityRow {
+  if (fold.lastEntityRow === undefined || !isSameBytes(fold.lastEntityRow.bytes, bytes)) {
+    fold.lastEntityRow = { bytes: new Uint8Array(bytes), row: decodeEntityRow(bytes) }
+  }
+  return fold.lastEntityRow.row
 }
 
 function count(counts: Map<bigint, number>, session: bigint, difference: number): void {

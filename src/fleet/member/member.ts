@@ -166,6 +166,10 @@ export class Member implements Membership {
     }
   }
 
+  giveUpClaim(entity: EntityName, reason: unknown): void {
+    this.#claims.giveUp(entity, reason)
+  }
+
   change(entity: EntityName, row: () => EntityRow | undefined): Promise<void> {
     return this.#changes.write(entity, row)
   }

@@ -53,6 +53,8 @@ export interface Membership {
    * @throws the signal's reason; `TRANSPORT` at the deadline; why the member has no session any more.
    */
   claim(entity: EntityName, bound: Bound, reason?: EntityReason): Promise<Claimed>
+  /** Takes a claim back, which then rejects with `reason`. A claim that is being committed is won or lost all the same. */
+  giveUpClaim(entity: EntityName, reason: unknown): void
   /**
    * Writes the row of an entity that this member owns. Resolves when the log shows the row. Changes that wait at the same time share a transaction,
    * which holds nothing else. An unanswered commit is followed up in the log, and repeated only if it did not happen. `row` is called for each attempt;

@@ -25,19 +25,22 @@ export interface SendsOptions {
   readonly outcomeOf: (record: AppendedRecord) => Promise<Outcome>
 }
 
+type Positions = readonly RecordPosition[]
+
 interface Call {
   readonly prepared: PreparedCall
   readonly term: EntityTerm
   readonly signal: AbortSignal
   /** Rises with each call. */
   readonly number: number
-  readonly resolve: (positions: readonly RecordPosition[]) => void
-  readonly reject: (error: unknown) => void
   /** Where the last attempt put the records. */
-  appended: readonly RecordPosition[]
+  appended: Positions
   /** The `COMMIT_UNKNOWN` of an attempt that may have been committed. */
   doubt: Error | undefined
 }
+
+/** A call between two attempts. */
+interface HeldCall extends Call, Deferred<Positions> {}
 
 export class Sends {
   readonly #options: SendsOptions
@@ -47,9 +50,9 @@ export class Sends {
   #underWay = 0
   #settled: Deferred<void> | undefined
   /** Calls for the next term. */
-  #waiting: Call[] = []
+  #waiting: HeldCall[] = []
   /** The calls of the one transaction whose commit was not answered. */
-  readonly #inDoubt: Call[] = []
+  readonly #inDoubt: HeldCall[] = []
   #isResuming = false
 
   constructor(options: SendsOptions) {
@@ -57,23 +60,19 @@ export class Sends {
   }
 
   /** `signal` aborts when others may serve the entity. @throws as `Leadership.send`; the signal's reason */
-  send(
-    given: Sendable,
-    options: SendOptions,
-    term: EntityTerm,
-    signal: AbortSignal,
-  ): Promise<readonly RecordPosition[]> {
-    return new Promise((resolve, reject) => {
+  send(given: Sendable, options: SendOptions, term: EntityTerm, signal: AbortSignal): Promise<Positions> {
+    try {
       const { records, terms } = this.#options
       const { leadership, lastToken } = terms
       signal.throwIfAborted()
       if (lastToken === undefined) throw new Error(`'${term.name}' sends before its member has joined`)
       const prepared = records.prepare(given, options, records.stampOf(term, lastToken))
-      const call = { prepared, term, signal, number: this.#calls++, resolve, reject, appended: [], doubt: undefined }
+      const call = { prepared, term, signal, number: this.#calls++, appended: [], doubt: undefined }
       const isInOrder = !this.#isResuming && (leadership === this.#leadership || this.#underWay === 0)
-      if (leadership !== undefined && isInOrder) this.#write(leadership, call, prepared)
-      else this.#hold(call)
-    })
+      return leadership !== undefined && isInOrder ? this.#write(leadership, call, prepared) : this.#postpone(call)
+    } catch (error) {
+      return Promise.reject(error)
+    }
   }
 
   /** Rejects the calls that wait for a term and whose signal has aborted. */
@@ -89,29 +88,35 @@ export class Sends {
     await this.#settled.promise
   }
 
-  #write(leadership: Leadership, call: Call, prepared: PreparedCall): void {
-    const noteAppended = (positions: readonly RecordPosition[]): void => {
+  #write(leadership: Leadership, call: Call, prepared: PreparedCall): Promise<Positions> {
+    const noteAppended = (positions: Positions): void => {
       call.appended = positions
     }
     this.#leadership = leadership
     this.#underWay += 1
-    leadership
+    return leadership
       .sendPrepared(() => prepared, noteAppended)
       .then(
         (positions) => {
-          call.resolve(positions)
           this.#noteSettled()
+          return positions
         },
         (error: unknown) => {
-          if (leadership.ended === undefined) call.reject(call.doubt ?? error)
-          else if (isCoordinationError(error, 'COMMIT_UNKNOWN')) {
-            call.doubt = error
-            this.#inDoubt.push(call)
-            void this.#resume()
-          } else this.#hold(call)
           this.#noteSettled()
+          if (leadership.ended === undefined) throw call.doubt ?? error
+          return this.#postpone(call, isCoordinationError(error, 'COMMIT_UNKNOWN') ? error : undefined)
         },
       )
+  }
+
+  async #postpone(call: Call, doubt?: Error): Promise<Positions> {
+    const held: HeldCall = { ...call, doubt: doubt ?? call.doubt, ...deferred<Positions>() }
+    if (doubt === undefined) this.#hold(held)
+    else {
+      this.#inDoubt.push(held)
+      void this.#resume()
+    }
+    return await held.promise
   }
 
   #noteSettled(): void {
@@ -121,7 +126,7 @@ export class Sends {
     this.#settled = undefined
   }
 
-  #hold(call: Call): void {
+  #hold(call: HeldCall): void {
     const { signal } = call
     if (signal.aborted) {
       call.reject(call.doubt ?? signal.reason)
@@ -140,7 +145,7 @@ export class Sends {
       const leadership = await this.#options.terms.next()
       for (const call of this.#waiting.splice(0).sort((a, b) => a.number - b.number)) {
         const stamp = this.#options.records.stampOf(call.term, leadership.token)
-        this.#write(leadership, call, restamped(call.prepared, stamp))
+        this.#write(leadership, call, restamped(call.prepared, stamp)).then(call.resolve, call.reject)
       }
     } catch (error) {
       for (const { reject, doubt } of this.#waiting.splice(0)) reject(doubt ?? error)
@@ -149,7 +154,7 @@ export class Sends {
   }
 
   /** Settles or repeats the calls of a transaction whose commit was not answered. */
-  async #inquire({ token }: Leadership, calls: readonly Call[]): Promise<void> {
+  async #inquire({ token }: Leadership, calls: readonly HeldCall[]): Promise<void> {
     const { producerId, producerEpoch } = token
     // Any record tells the outcome of all calls, but this process may lack READ on some topics.
     const byTopic = new Map(calls.flatMap(({ appended }) => appended.map((position) => [position.topic, position])))

@@ -26,10 +26,11 @@ export const maxTextBytes = 512
 
 /** The bytes of the list. The place of a field is its tag; undefined leaves it out. */
 export function encodeTaggedFields(fields: readonly (Uint8Array | undefined)[]): Uint8Array {
-  const present = fields.flatMap((bytes, tag) => (bytes === undefined ? [] : [{ tag, bytes }]))
-  const writer = byteWriter(present.reduce((size, { bytes }) => size + 4 + bytes.byteLength, 2))
+  const present = fields.filter((bytes) => bytes !== undefined)
+  const writer = byteWriter(present.reduce((size, bytes) => size + 4 + bytes.byteLength, 2))
   writeInt16(writer, present.length)
-  for (const { tag, bytes } of present) {
+  for (const [tag, bytes] of fields.entries()) {
+    if (bytes === undefined) continue
     writeInt16(writer, tag)
     writeString(writer, bytes)
   }
