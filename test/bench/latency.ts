@@ -204,8 +204,13 @@ const failOver: Measure = {
     ),
     library(async (role, client, _, dead) => {
       await dead.meet(role)
-      const writtenAt = await dead.lease(await dead.mint(role), lostLeaseMs)
-      const leadership = await client.acquire(role)
+      const term = await dead.mint(role)
+      await dead.lease(term, leaseMs)
+      // A lease counts from its receipt, so the next member has to wait already when the last one is written.
+      const next = client.acquire(role)
+      await untilWaiting(client, role)
+      const writtenAt = await dead.lease(term, lostLeaseMs)
+      const leadership = await next
       const took = performance.now() - writtenAt - lostLeaseMs
       await leadership.resign()
       return took
