@@ -133,6 +133,10 @@ export class Follower {
     return this.#options.topic
   }
 
+  get topicId(): string | undefined {
+    return this.#options.identity.topicId
+  }
+
   get isClosed(): boolean {
     return this.#closed.signal.aborted
   }
@@ -164,6 +168,11 @@ export class Follower {
     reader.started()
     this.#identity.start()
     this.#assign(followed)
+  }
+
+  /** The next offset to be read, once it is known. */
+  positionOf(partition: number): bigint | undefined {
+    return this.#followed.get(partition)?.position
   }
 
   /** Monotonic instant of the partition's last error, if it ever gave one. */

@@ -2,18 +2,29 @@
 // For the declarations of users whose `lib` does not name it.
 /// <reference lib="esnext.disposable" preserve="true" />
 
+import type { IncomingMessage, ServerResponse } from 'node:http'
 import type { AskOptions } from '../client/client.js'
+import { badValueError } from '../client/config-errors.js'
 import type { ClientInternals } from '../client/internals.js'
 import { internalsOf } from '../client/internals.js'
-import { checkNames, checkSignal } from '../client/options.js'
+import { checkNames, checkSignal, checkWatchOptions } from '../client/options.js'
 import { coordinationError } from '../errors.js'
+import { parseEntityName } from '../format/fleet/names.js'
 import type { Entities, OpenOptions } from './entities/entities.js'
 import type { OwnedEntity } from './entities/handle.js'
+import type { LogSource } from './log/log-source.js'
 import { logSourceOf } from './log/log-source.js'
+import { describeEntity, describeMembers, parseObservedName } from './observe/describe.js'
+import type { EntityStatus, MemberStatus } from './observe/status.js'
+import { EntityWatch } from './observe/watch.js'
 import type { FleetOptions, FleetSettings } from './options.js'
 import { fleetSettingsOf } from './options.js'
 import type { FleetHealth } from './participation.js'
 import { Participation } from './participation.js'
+import { fetchFromOwner } from './routing/fetch.js'
+import type { Forwarder, ForwardOptions } from './routing/forward.js'
+import { forward } from './routing/forward.js'
+import { Router } from './routing/router.js'
 import type { Shard } from './shards/shard.js'
 import { defineSet } from './shards/shard-set.js'
 
@@ -22,13 +33,21 @@ export class Fleet<State = undefined> implements AsyncDisposable {
   readonly #client: ClientInternals
   readonly #settings: FleetSettings<State>
   readonly #participation: Participation<State>
+  readonly #source: LogSource
+  readonly #forwarder: Forwarder
 
   /** @throws `CONFIG` for a bad option */
   constructor(options: FleetOptions<State>) {
     this.#settings = fleetSettingsOf(options)
     this.#client = internalsOf(options.client)
-    const source = logSourceOf(this.#client.services, this.#settings.fleet)
-    this.#participation = new Participation(this.#client, this.#settings, source)
+    const { fleet, placement } = this.#settings
+    this.#source = logSourceOf(this.#client.services, fleet)
+    this.#participation = new Participation(this.#client, this.#settings, this.#source)
+    this.#forwarder = {
+      fleet,
+      router: new Router(this.#client, this.#source, placement),
+      hold: (entity) => this.#participation.hold(entity),
+    }
   }
 
   /**
@@ -42,10 +61,38 @@ export class Fleet<State = undefined> implements AsyncDisposable {
 
   /**
    * Moves everything to other members and ends the membership, within `timeoutMs` (default 15000). Never throws. Call it before your server stops, for
-   * requests still come meanwhile.
+   * requests still come meanwhile. `forward` works afterwards.
    */
   async leave({ timeoutMs }: { readonly timeoutMs?: number | undefined } = {}): Promise<void> {
     await this.#participation.leave(timeoutMs)
+  }
+
+  /**
+   * Brings an HTTP request to the owner of the entity. Call it before anything reads the request's body. It needs no membership.
+   *
+   * - False: this process is the owner. Serve the request. `open` gives the entity at once until `response` has closed.
+   * - True: the request was answered. The answer is the owner's, or 503 with `Retry-After` if nobody serves the entity now, or 502 if the owner broke
+   *   off, or 400 for a name that no entity can have. A request is sent again only if no other process has begun with it.
+   *
+   * @throws what `start` threw; `CONFIG` if the body was read; `TOPIC`, `UNAUTHORIZED`.
+   */
+  async forward(
+    entity: string,
+    request: IncomingMessage,
+    response: ServerResponse,
+    options: ForwardOptions = {},
+  ): Promise<boolean> {
+    return await forward(this.#forwarder, entity, { request, response }, options)
+  }
+
+  /**
+   * Sends an HTTP request to the owner of the entity, as the global `fetch` does, except that `redirect` is `manual` by default. It needs no membership.
+   *
+   * @throws `TRANSPORT`, which is `retriable` if no process has begun with the request; the signal's reason; `CONFIG`, `TOPIC`, `UNAUTHORIZED`, `CLOSED`.
+   */
+  async fetch(entity: string, path: string, init: RequestInit = {}): Promise<Response> {
+    const { fleet, router } = this.#forwarder
+    return await fetchFromOwner(router, parseEntityName(fleet, entity), path, init)
   }
 
   /**
@@ -90,6 +137,31 @@ export class Fleet<State = undefined> implements AsyncDisposable {
   /** The state of this process in the fleet. No request is made, so a probe may call this as often as it likes. */
   health(): FleetHealth {
     return this.#participation.health()
+  }
+
+  /** Tells where an entity or a shard is, and why. @throws as `describe` of the client */
+  async describe(entity: string, options: AskOptions = {}): Promise<EntityStatus> {
+    const name = parseObservedName(this.#settings.fleet, entity)
+    return await this.#client.ask(options, `describe('${entity}')`, (bound) =>
+      describeEntity(this.#client, this.#source, name, bound),
+    )
+  }
+
+  /** The members, in the order of their ids. @throws as `describe` */
+  async members(options: AskOptions = {}): Promise<readonly MemberStatus[]> {
+    return await this.#client.ask(options, 'members()', (bound) => describeMembers(this.#client, this.#source, bound))
+  }
+
+  /** The state of each named entity, or of all that have an owner, and then every change. A slow reader gets the newest state alone. */
+  watch(
+    entities?: string | readonly string[],
+    options: { readonly signal?: AbortSignal | undefined } = {},
+  ): AsyncIterableIterator<EntityStatus> {
+    checkWatchOptions(options)
+    const names = entities === undefined ? undefined : [entities].flat()
+    if (names?.length === 0) throw badValueError('entities', entities, 'at least one entity, or nothing for all')
+    const named = names && new Set(names.map((name) => parseObservedName(this.#settings.fleet, name)))
+    return new EntityWatch(this.#client, this.#source, named, options.signal)
   }
 
   /** Leaves. */

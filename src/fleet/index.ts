@@ -1,9 +1,12 @@
 /** The public list of `mandate/fleet`: named exports only. */
-export type { OpenOptions, Placement } from './entities/entities.js'
+export type { OpenOptions } from './entities/entities.js'
 export type { OwnedEntity, Ownership } from './entities/handle.js'
 export type { LastTerm } from './entities/last-term.js'
 export { Fleet } from './fleet.js'
+export type { EntityStatus, MemberStatus } from './observe/status.js'
 export type { FleetOptions } from './options.js'
 export type { FleetHealth } from './participation.js'
+export type { Placement } from './placement/placement.js'
 export type { Batch, ConsumedMessage } from './reading/messages.js'
+export type { ForwardOptions } from './routing/forward.js'
 export type { Shard } from './shards/shard.js'

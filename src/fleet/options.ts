@@ -4,18 +4,19 @@ import { badValueError, unknownNameError } from '../client/config-errors.js'
 import type { FleetName } from '../format/fleet/names.js'
 import { memberRole, parseFleetName } from '../format/fleet/names.js'
 import { parseMemberId } from '../format/names.js'
-import type { Placement } from './entities/entities.js'
 import type { OwnedEntity, Ownership } from './entities/handle.js'
 import type { LastTerm } from './entities/last-term.js'
 import type { EntityHooks } from './entities/served-entity.js'
 import type { MemberFacts } from './member/member.js'
+import type { Placement } from './placement/placement.js'
+import { originOf } from './routing/trail.js'
 
 export interface FleetOptions<State> {
   /** After a crash, entities wait for the client's `leaseMs`. Closing the client leaves the fleet first. */
   readonly client: CoordinationClient
   /** Processes that give the same name share their entities. A slash is not allowed. */
   readonly name: string
-  /** Where other processes reach this one, such as `http://10.0.0.7:3000`. */
+  /** Where other processes reach this one, such as `http://10.0.0.7:3000`. Without it, no request can be forwarded to this member. */
   readonly address?: string | undefined
   /**
    * Called when this process becomes the owner of an entity. The value that it returns is the entity's `state`. `last` tells how the term before
@@ -37,9 +38,9 @@ export interface FleetOptions<State> {
   readonly weight?: number | undefined
   /** Where this member runs, such as a zone. Shown to operators. */
   readonly location?: string | undefined
-  /** The version of your program. */
+  /** The version of your program. During a deploy, entities go to the version that joined last, so that each moves once. */
   readonly version?: string | undefined
-  /** An entity without an owner goes to the member with the fewest entities, or to the one that was asked first. Default `count`. */
+  /** How the member for an entity without an owner is chosen. Give all processes the same. Default `load`. */
   readonly placement?: Placement | undefined
 }
 
@@ -88,22 +89,26 @@ export function fleetSettingsOf<State>(options: FleetOptions<State>): FleetSetti
       throw badValueError(option, value, 'a text of 1 to 512 bytes')
     }
   }
-  if (placement !== undefined && placement !== 'count' && placement !== 'here') {
-    throw badValueError('placement', placement, "'count' or 'here'")
+  if (placement !== undefined && !['load', 'count', 'here'].includes(placement)) {
+    throw badValueError('placement', placement, "'load', 'count' or 'here'")
   }
   const flags = { protocolLevel: 0, isJoined: true, isDraining: false, isSaturated: false, shardSets: new Map() }
   return {
     fleet,
     hooks: { start: start ?? (() => undefined as State), finish: finish ?? (() => undefined) },
     idleMs,
-    placement: placement ?? 'count',
+    placement: placement ?? 'load',
     facts: { ...flags, address, location, weight, programVersion: version },
   }
 }
 
 function checkAddress(address: unknown): void {
   const wanted = 'the address at which other processes reach this one, such as http://10.0.0.7:3000'
-  const url = typeof address === 'string' && URL.canParse(address) ? new URL(address) : undefined
-  if (url === undefined || !/^https?:$/.test(url.protocol)) throw badValueError('address', address, wanted)
-  if (wildcards.has(url.hostname)) throw badValueError('address', address, `${wanted}; nobody can call a wildcard`)
+  const origin = typeof address === 'string' ? originOf(address) : undefined
+  if (origin === undefined) throw badValueError('address', address, wanted)
+  const { hostname, href, username, password } = new URL(String(address))
+  if (wildcards.has(hostname)) throw badValueError('address', address, `${wanted}; nobody can call a wildcard`)
+  if (hostname === 'undefined') throw badValueError('address', address, `${wanted}; the host's variable is not set`)
+  if (username + password !== '') throw badValueError('address', origin, `${wanted}, without a user or password`)
+  if (href !== `${origin}/`) throw badValueError('address', address, `${wanted}, without a path or query`)
 }

@@ -1,13 +1,17 @@
 /** The membership of this process in a fleet: it begins with `join` or the first `lead`, ends with `leave`, and may begin again. */
 import type { ClientInternals, FleetCensus } from '../client/internals.js'
+import { withinTime } from '../cluster/schedule.js'
 import { coordinationError, isCoordinationError } from '../errors.js'
+import type { EntityName } from '../format/fleet/names.js'
 import { withSignal } from '../linked-signal.js'
 import { Entities } from './entities/entities.js'
+import type { OwnedEntity } from './entities/handle.js'
 import { atSameAddress } from './log/fleet-view.js'
 import type { LogSource } from './log/log-source.js'
 import { LeaveDeadline } from './member/leave-deadline.js'
 import { Member } from './member/member.js'
 import { checkRights } from './member/rights.js'
+import { orphansIn } from './observe/peers.js'
 import type { FleetSettings } from './options.js'
 import type { SetDefinition } from './shards/shard-set.js'
 import { Shards } from './shards/shards.js'
@@ -16,7 +20,7 @@ import { Shards } from './shards/shards.js'
 export interface FleetHealth {
   /** For a readiness probe: this process is a member, and is not leaving. It may own nothing yet. */
   readonly isReady: boolean
-  /** For an alert: nothing that this process should serve has waited for longer than a lease. */
+  /** For an alert: nothing that this process should serve has waited for longer than a lease, and neither have the entities of a dead member. */
   readonly isHealthy: boolean
   /** The longest time for which an entity has waited for this process to serve it, in ms. 0 if none waits. */
   readonly unservedMs: number
@@ -79,6 +83,17 @@ export class Participation<State> {
   /** Waits for an entry that is under way. Undefined = this process is no member. */
   async seated(signal: AbortSignal | undefined): Promise<Seat<State> | undefined> {
     return this.#entry === undefined ? undefined : await withSignal(this.#entry.seat, signal)
+  }
+
+  /** As `Entities.hold`. Undefined = this process is no member. */
+  async hold(entity: EntityName): Promise<OwnedEntity<State> | undefined> {
+    if (this.#seat === undefined && this.#entry !== undefined) {
+      // Others route to this member as soon as they have read its row, which may be before it has.
+      const { runtime, settings } = this.#client.services
+      const deadline = runtime.monotonicNow() + settings.requestTimeoutMs
+      await withinTime(runtime, this.#entry.seat, { deadline }).catch(() => undefined)
+    }
+    return await this.#seat?.entities.hold(entity, undefined)
   }
 
   /** Makes this process a member, unless it is one. Placement gives it entities only with `isJoined`. Throws as `Fleet.join`. */
@@ -153,7 +168,9 @@ export class Participation<State> {
     const problem =
       unservedMs > this.#client.services.settings.policy.leaseMs
         ? `'${longest?.entity}' has waited for ${Math.round(unservedMs)} ms to be served`
-        : (ended?.message ?? workloads.find((workload) => workload.problem !== undefined)?.problem)
+        : (ended?.message ??
+          workloads.find((workload) => workload.problem !== undefined)?.problem ??
+          orphansIn(this.#source.log))
     return { isReady, isHealthy: problem === undefined, unservedMs, ...(problem !== undefined && { problem }) }
   }
 

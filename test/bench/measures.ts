@@ -6,6 +6,7 @@ import type { Measure } from './measure.js'
 import { observingMeasures } from './observing.js'
 import { rivalMeasures } from './rivals/measures.js'
 import { withRivals } from './rivals/rows.js'
+import { routingMeasures } from './routing.js'
 import { scaleMeasures } from './scale.js'
 import { writeMeasures } from './writes.js'
 
@@ -14,6 +15,7 @@ export const measures: readonly Measure[] = [
   ...scaleMeasures,
   ...entityMeasures,
   ...compressionMeasures,
+  ...routingMeasures,
   ...observingMeasures,
   ...rivalMeasures,
 ]

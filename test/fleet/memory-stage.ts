@@ -47,6 +47,7 @@ export async function join(
   const fleet = new Fleet<{ readonly owner: string }>({
     client,
     name: 'tenants',
+    placement: 'count',
     address: `http://${memberId}:3000`,
     start: async (entity, last) => {
       starts.push({ name: entity.name, last })

@@ -10,11 +10,11 @@ import { parseEntityName } from '../../format/fleet/names.js'
 import type { MemberId } from '../../format/names.js'
 import { withSignal } from '../../linked-signal.js'
 import type { EntityOwner } from '../log/fleet-view.js'
+import type { Candidate, Placement, PlacementContext } from '../placement/placement.js'
+import { placed } from '../placement/placement.js'
 import type { OwnedEntity } from './handle.js'
 import { IdleList } from './idle-list.js'
 import { isTurnedDown } from './last-term.js'
-import type { Candidate } from './placement.js'
-import { fewestEntities, placed } from './placement.js'
 import type { HandoffOptions, Move } from './served-entities.js'
 import { ServedEntities } from './served-entities.js'
 import type { EntityContext, HandleKind, ServedEntity } from './served-entity.js'
@@ -26,9 +26,6 @@ export interface OpenOptions {
   /** Ends the handle of an earlier exclusive opener. When this handle is closed, the entity has no idle time. Default false. */
   readonly exclusive?: boolean | undefined
 }
-
-/** Who may take an entity that nobody owns. `here`: the member that was asked. */
-export type Placement = 'count' | 'here'
 
 export interface EntitiesOptions<State> extends EntityContext<State> {
   readonly placement: Placement
@@ -121,15 +118,13 @@ export class Entities<State> {
 
   /** Hands off the entities in use and releases the others. Resolves when all are over, or when the signal aborts. */
   async endAll(signal: AbortSignal, graceMs: number): Promise<void> {
-    const { membership } = this.#options
-    // Moves under way count as done. Otherwise all entities would go to one member.
-    const owned = new Map(membership.log.view.owned)
-    const next = (): MemberId | undefined => {
-      const successor = fewestEntities({ ...membership.log.view, owned }, (member) => this.#cannotReceive(member))
-      if (successor !== undefined) owned.set(successor.session, (owned.get(successor.session) ?? 0) + 1)
+    const underWay = new Map<MemberId, number>()
+    const next = (entity: EntityName): MemberId | undefined => {
+      const successor = placed(this.#options.membership.log.view, entity, { ...this.#amongOthers(), underWay })
+      if (successor !== undefined) underWay.set(successor.member, (underWay.get(successor.member) ?? 0) + 1)
       return successor?.member
     }
-    await this.#terms.leave((_entity, wasInUse) => (wasInUse ? next() : undefined), signal, graceMs)
+    await this.#terms.leave((entity, wasInUse) => (wasInUse ? next(entity) : undefined), signal, graceMs)
   }
 
   close(): void {
@@ -158,25 +153,30 @@ export class Entities<State> {
     if (isPlacedHere && !isUnfit && !this.#terms.isLeaving) return this.#terms.serve(entity)
     const placed = this.#placed(entity, isUnfit)
     if (placed === undefined) throw this.#notOwner(entity, 'full')
-    if (placed.member !== membership.member) throw this.#notOwner(entity, 'served', placed)
+    if (placed.member !== membership.member)
+      throw this.#notOwner(entity, 'served', { member: placed.member, address: placed.row.address })
     return this.#terms.serve(entity)
   }
 
   /** The member that takes a vacant entity. With `isUnfit` this one takes it only if no other can. */
   #placed(entity: EntityName, isUnfit: boolean): Candidate | undefined {
-    const { membership, placement } = this.#options
+    const { membership } = this.#options
     const { member: self, log } = membership
     if (this.#terms.isLeaving || isUnfit) {
-      const other = fewestEntities(log.view, (member) => this.#cannotReceive(member))
+      const other = placed(log.view, entity, this.#amongOthers())
       if (other !== undefined || this.#terms.isLeaving) return other
     }
     // Placement might name the member that has turned the entity down, which would send the caller back.
-    const isHere = placement === 'here' || isTurnedDown(log.view.entities.newest.get(entity)?.row)
-    return placed(log.view, self, (member) => member !== self && (isHere || membership.isExpired(member)))
+    const isNamed = isTurnedDown(log.view.entities.newest.get(entity)?.row)
+    const isOut = (member: MemberId): boolean => member !== self && membership.isExpired(member)
+    return placed(log.view, entity, { ...this.#amongOthers(), isNamed, isOut })
   }
 
-  #cannotReceive(member: MemberId): boolean {
-    return this.#options.membership.receivingSessionOf(member) === undefined
+  /** Placement among the members that can take an entity from this one. */
+  #amongOthers(): PlacementContext {
+    const { membership, placement, runtime } = this.#options
+    const isOut = (member: MemberId): boolean => membership.receivingSessionOf(member) === undefined
+    return { policy: placement, asked: membership.member, isOut, wallNow: runtime.wallNow() }
   }
 
   #ownedElsewhere(entity: EntityName, { member }: EntityOwner): CoordinationError {

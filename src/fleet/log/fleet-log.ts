@@ -26,6 +26,12 @@ export interface OpenRow {
   readonly producerId: bigint
 }
 
+/** How far a process has read. Offsets of two topics cannot be compared, so it names the topic's id; empty where the broker tells none. */
+export interface LogPosition {
+  readonly topicId: string
+  readonly offset: bigint
+}
+
 /** Each is called in the tick in which records were read. It must not throw and must not wait. */
 export interface FleetListener {
   /** These rows changed; undefined = the log was read anew, and any may have. */
@@ -74,6 +80,7 @@ export class FleetLog {
   #shown: FleetFold
   /** The view that records are added to. */
   #fold: FleetFold
+  #ended: CoordinationError | undefined
 
   /** Made by `openFleetLog`. */
   constructor(follower: Follower, fleet: FleetName, diagnostics: Diagnostics) {
@@ -90,6 +97,21 @@ export class FleetLog {
   /** What the settled rows say, as far as they were read. Another object after the log was read anew. */
   get view(): FleetView {
     return this.#shown
+  }
+
+  get position(): LogPosition {
+    return { topicId: this.#follower.topicId ?? '', offset: this.#follower.positionOf(this.partition) ?? 0n }
+  }
+
+  /** Whether the position lies in this log, beyond what was read. */
+  isBefore({ topicId, offset }: LogPosition): boolean {
+    const own = this.position
+    return own.topicId === topicId && own.offset < offset
+  }
+
+  /** @throws `TOPIC` once the topic is no longer the one that was read, because the view stands still then. */
+  throwIfEnded(): void {
+    if (this.#ended !== undefined) throw this.#ended
   }
 
   /** The owner of an entity by the settled rows; undefined = vacant. */
@@ -157,6 +179,7 @@ export class FleetLog {
         for (const listener of [...this.#listeners]) listener.changed(undefined)
       },
       topicChanged: (error) => {
+        this.#ended = error
         for (const listener of [...this.#listeners]) listener.ended(error)
       },
       undecodable: (offset, reason) => this.#tell('unreadable-record', offset, reason),

@@ -35,8 +35,12 @@ export interface FleetView {
   readonly fleet: FleetName
   readonly members: Rows<MemberId, MemberRow>
   readonly entities: Rows<EntityName, EntityRow>
-  /** How many entities name each session as their owner. */
+  /** How many entities and shards name each session as their owner. */
   readonly owned: ReadonlyMap<bigint, number>
+  /** How many of those are shards. */
+  readonly ownedShards: ReadonlyMap<bigint, number>
+  /** When each member's session began, in ms since 1970 by the broker's clock. After compaction it is the time of a later row. */
+  readonly joinedAt: ReadonlyMap<MemberId, number>
 }
 
 /** Who has an entity. */
@@ -97,6 +101,8 @@ export interface FleetFold extends FleetView {
   readonly entities: RowsUnderWay<EntityName, EntityRow>
   readonly owned: Map<bigint, number>
   lastEntityRow?: { readonly bytes: Uint8Array; readonly row: EntityRow }
+  readonly ownedShards: Map<bigint, number>
+  readonly joinedAt: Map<MemberId, number>
 }
 
 /** What became of a record. */
@@ -111,7 +117,7 @@ export type TakenRecord =
 
 export function emptyFleetFold(fleet: FleetName): FleetFold {
   const rows = () => ({ newest: new Map(), tombstones: new Map() })
-  return { fleet, members: rows(), entities: rows(), owned: new Map() }
+  return { fleet, members: rows(), entities: rows(), owned: new Map(), ownedShards: new Map(), joinedAt: new Map() }
 }
 
 /** Adds a settled record. */
@@ -120,12 +126,18 @@ export function takeRecord(fold: FleetFold, record: SettledRecord): TakenRecord 
   if (key === undefined) return { kind: 'unreadable', reason }
   if (key.kind === 'unknown' || key.fleet !== fold.fleet) return { kind: 'skipped' }
   if (!record.transactional) return { kind: 'foreign', key }
-  const taken =
-    key.kind === 'member'
-      ? takeRow(fold.members, key.member, record, decodeMemberRow)
-      : takeEntity(fold, key.entity, record)
+  const taken = key.kind === 'member' ? takeMember(fold, key.member, record) : takeEntity(fold, key.entity, record)
   if (taken === 'older') return { kind: 'skipped' }
   return taken === undefined ? { kind: 'taken', key } : { kind: 'unreadable', key, reason: taken.reason }
+}
+
+function takeMember(fold: FleetFold, member: MemberId, record: SettledRecord): ReturnType<typeof takeRow> {
+  const before = sessionOf(fold, member)
+  const taken = takeRow(fold.members, member, record, decodeMemberRow)
+  const after = sessionOf(fold, member)
+  if (after === undefined) fold.joinedAt.delete(member)
+  else if (after !== before) fold.joinedAt.set(member, Number(record.appendTime ?? 0))
+  return taken
 }
 
 function takeEntity(fold: FleetFold, entity: EntityName, record: SettledRecord): ReturnType<typeof takeRow> {
@@ -133,9 +145,10 @@ function takeEntity(fold: FleetFold, entity: EntityName, record: SettledRecord):
   const before = newest.get(entity)?.row?.owner?.session
   const taken = takeRow(fold.entities, entity, record, (bytes) => sharedEntityRow(fold, bytes))
   const after = newest.get(entity)?.row?.owner?.session
-  if (before !== after) {
-    if (before !== undefined) count(fold.owned, before, -1)
-    if (after !== undefined) count(fold.owned, after, 1)
+  if (before === after) return taken
+  for (const counts of entity.startsWith('/') ? [fold.owned, fold.ownedShards] : [fold.owned]) {
+    if (before !== undefined) count(counts, before, -1)
+    if (after !== undefined) count(counts, after, 1)
   }
   return taken
 }

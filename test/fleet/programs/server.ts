@@ -33,6 +33,7 @@ let finished = 0
 const fleet = new Fleet({
   client,
   name: task.fleet,
+  placement: 'count',
   idleMs: 600_000,
   finish: () => {
     finished += 1

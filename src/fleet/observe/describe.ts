@@ -1,0 +1,61 @@
+/** Answers `describe` and `members` from logs that were read to ends asked for after the call. It must not write. */
+import type { ClientInternals } from '../../client/internals.js'
+import { describeRole, statusOf } from '../../client/observe/describe.js'
+import { lookAtAll } from '../../cluster/looks.js'
+import type { Bound } from '../../cluster/schedule.js'
+import { isCoordinationError } from '../../errors.js'
+import type { EntityName, FleetName } from '../../format/fleet/names.js'
+import { memberRole, parseEntityName, shardName } from '../../format/fleet/names.js'
+import { parseRole } from '../../format/names.js'
+import type { LogSource } from '../log/log-source.js'
+import type { EntityStatus, MemberStatus } from './status.js'
+import { entityStatus, memberStatus, vacantStatus } from './status.js'
+
+/** The name of an entity, or that of a shard as `/SET/NUMBER`. @throws `CONFIG` */
+export function parseObservedName(fleet: FleetName, text: string): EntityName {
+  const [, set, shard] = /^\/(.+)\/(\d{1,9})$/s.exec(text) ?? []
+  return set === undefined ? parseEntityName(fleet, text) : shardName(fleet, set, Number(shard))
+}
+
+export async function describeEntity(
+  client: ClientInternals,
+  source: LogSource,
+  entity: EntityName,
+  bound: Bound,
+): Promise<EntityStatus> {
+  const log = await source.find(bound.signal)
+  if (log === undefined) return vacantStatus(entity)
+  await log.readToEnd(bound)
+  for (;;) {
+    const member = log.ownerOf(entity)?.member
+    if (member === undefined) return entityStatus(log.view, entity, 'unknown')
+    const { state } = await describeRole(client.services, memberRole(source.fleet, member), bound)
+    if (log.ownerOf(entity)?.member === member) return entityStatus(log.view, entity, state)
+  }
+}
+
+/** The members in the order of their ids. */
+export async function describeMembers(
+  { services }: ClientInternals,
+  source: LogSource,
+  bound: Bound,
+): Promise<readonly MemberStatus[]> {
+  const log = await source.find(bound.signal)
+  await log?.readToEnd(bound)
+  const members = [...(log?.view.members.newest.keys() ?? [])].sort()
+  if (log === undefined || members.length === 0) return []
+  const roles = members.map((member) => memberRole(source.fleet, member))
+  const leases = await services.log(bound)
+  await leases.readAllToEnd(roles, bound)
+  for (const [role, look] of await lookAtAll(services, roles, bound)) {
+    if (isCoordinationError(look)) throw look
+    leases.applyLook(parseRole(role), look)
+  }
+  return members
+    .filter((member) => log.view.members.newest.has(member))
+    .map((member) => {
+      const role = memberRole(source.fleet, member)
+      const status = statusOf(services, leases, role, { state: leases.stateOf(role), authority: 'unknown' })
+      return memberStatus(log.view, member, status)
+    })
+}

@@ -1,0 +1,138 @@
+/**
+ * Follows the lease of each member of a fleet, for routing and for watches. Gateways have no other way to tell a dead owner from a live one.
+ *
+ * A lease counts as expired only after its partition was read to the end. So a process that is cut off from Kafka goes on routing by what it knows.
+ */
+import type { ClientInternals } from '../../client/internals.js'
+import { Watch } from '../../client/observe/watch.js'
+import type { LeadershipState } from '../../election/status.js'
+import { memberRole } from '../../format/fleet/names.js'
+import type { MemberId } from '../../format/names.js'
+import { sleep } from '../../runtime.js'
+import type { FleetLog } from '../log/fleet-log.js'
+import { sessionOf } from '../log/fleet-view.js'
+
+/** One session of a member. */
+interface Peer {
+  readonly session: bigint
+  readonly over: AbortController
+  silent: AbortController
+  state: LeadershipState | undefined
+  /** Monotonic ms at which `state` began. */
+  since: number
+}
+
+const peersByLog = new WeakMap<FleetLog, Peers>()
+
+/** Begins to follow at the first call, and ends with the client. */
+export function peersOf(client: ClientInternals, log: FleetLog): Peers {
+  const known = peersByLog.get(log)
+  if (known !== undefined) return known
+  const peers = new Peers(client, log)
+  peersByLog.set(log, peers)
+  return peers
+}
+
+/** Tells of entities that nobody has taken from a dead member for a whole lease, if this process follows the leases. */
+export function orphansIn(log: FleetLog | undefined): string | undefined {
+  return log === undefined ? undefined : peersByLog.get(log)?.orphans()
+}
+
+export class Peers {
+  readonly #client: ClientInternals
+  readonly #log: FleetLog
+  readonly #peers = new Map<MemberId, Peer>()
+  readonly #listeners = new Set<(member: MemberId) => void>()
+
+  constructor(client: ClientInternals, log: FleetLog) {
+    this.#client = client
+    this.#log = log
+    const updateAll = (): void => {
+      for (const member of [...this.#peers.keys(), ...log.view.members.newest.keys()]) this.#update(member)
+    }
+    log.listen({
+      changed: (keys) => {
+        if (keys === undefined) updateAll()
+        else for (const key of keys) if (key.kind === 'member') this.#update(key.member)
+      },
+      hidden: () => undefined,
+      ended: () => undefined,
+    })
+    updateAll()
+  }
+
+  /** The state of the member's lease; undefined until it has been read. */
+  stateOf(member: MemberId): LeadershipState | undefined {
+    const peer = this.#peers.get(member)
+    return peer === undefined ? 'unknown' : peer.state
+  }
+
+  /** Aborts when no answer of the member is to be expected any more: its lease has run out, or its session ended a lease ago. */
+  silenceOf(member: MemberId): AbortSignal | undefined {
+    return this.#peers.get(member)?.silent.signal
+  }
+
+  /** Calls `listener` when a member's session ends or the state of its lease changes. Returns how to stop listening. */
+  listen(listener: (member: MemberId) => void): () => void {
+    this.#listeners.add(listener)
+    return () => void this.#listeners.delete(listener)
+  }
+
+  orphans(): string | undefined {
+    const { runtime, settings } = this.#client.services
+    const count = [...this.#peers.values()]
+      .filter(({ state, since }) => state === 'expired' && runtime.monotonicNow() - since > settings.policy.leaseMs)
+      .reduce((sum, { session }) => sum + (this.#log.view.owned.get(session) ?? 0), 0)
+    return count === 0 ? undefined : `Dead members own ${count} of the entities, and no member has taken over`
+  }
+
+  #update(member: MemberId): void {
+    const session = sessionOf(this.#log.view, member)
+    const known = this.#peers.get(member)
+    if (known?.session === session) return
+    this.#peers.delete(member)
+    known?.over.abort()
+    if (session !== undefined) {
+      const peer = { session, over: new AbortController(), silent: new AbortController(), state: undefined, since: 0 }
+      this.#peers.set(member, peer)
+      void this.#follow(member, peer)
+    }
+    if (known === undefined) return
+    void this.#outlast(known)
+    this.#tell(member)
+  }
+
+  async #follow(member: MemberId, peer: Peer): Promise<void> {
+    const { services, closing } = this.#client
+    const { fleet } = this.#log.view
+    try {
+      const statuses = new Watch(services, new Set([memberRole(fleet, member)]), [peer.over.signal, closing])
+      for await (const { state } of statuses) this.#note(member, peer, state)
+    } catch (error) {
+      if (peer.over.signal.aborted || closing.aborted) return
+      services.diagnostics.warn({ fleet, member, err: error }, 'The lease of a member cannot be followed')
+      this.#note(member, peer, 'unknown')
+    }
+  }
+
+  #note(member: MemberId, peer: Peer, state: LeadershipState): void {
+    // A burial removes the lease and the member's row, and this process may read them in either order.
+    if (state === peer.state || (state === 'vacant' && peer.state === 'expired')) return
+    peer.state = state
+    peer.since = this.#client.services.runtime.monotonicNow()
+    if (state === 'expired') peer.silent.abort(new Error('its lease has run out'))
+    else if (peer.silent.signal.aborted) peer.silent = new AbortController()
+    this.#tell(member)
+  }
+
+  /** A process that has left in order still finishes the requests that it has. */
+  async #outlast(peer: Peer): Promise<void> {
+    const { services, closing } = this.#client
+    await sleep(services.runtime, services.settings.policy.leaseMs, closing).catch(() => undefined)
+    peer.silent.abort(new Error('it is no member any more'))
+  }
+
+  #tell(member: MemberId): void {
+    for (const listener of this.#listeners) listener(member)
+  }
+}

@@ -1,0 +1,91 @@
+/** The statuses of entities and members, from the view and the members' leases: pure. They may be out of date when they are read, so they fence nothing. */
+import type { LeadershipState, LeadershipStatus } from '../../election/status.js'
+import type { EntityReason } from '../../format/fleet/entity.js'
+import type { MemberRow } from '../../format/fleet/member.js'
+import type { EntityName } from '../../format/fleet/names.js'
+import type { WithJson } from '../../format/json.js'
+import { newWithJson } from '../../format/json.js'
+import type { MemberId } from '../../format/names.js'
+import type { FleetView } from '../log/fleet-view.js'
+import { ownerOf, sessionOf } from '../log/fleet-view.js'
+
+interface EntityFields {
+  readonly entity: string
+  /** `vacant` if it has no owner, else the state of the owner's lease. */
+  readonly state: LeadershipState
+  readonly owner?: string
+  readonly address?: string
+  readonly term?: bigint
+  /** When the owner got the entity, in ms since 1970. */
+  readonly since?: number
+  /** The reason why this owner has it. */
+  readonly reason?: EntityReason
+}
+
+/** Where an entity is, and why. Prints as JSON, the term as text. */
+export type EntityStatus = WithJson<EntityFields>
+
+export interface MemberStatus {
+  readonly memberId: string
+  /** `unproven`: nothing shows that the member lives, and this process has not yet seen its lease run out. `gone`: its id is barred. */
+  readonly state: 'live' | 'draining' | 'unproven' | 'expired' | 'gone'
+  readonly address?: string
+  readonly location?: string
+  readonly version?: string
+  readonly weight: number
+  /** The number of entities and shards that the member owns. */
+  readonly owned: number
+  /** When the member last renewed its lease, in ms since 1970 by its own clock. */
+  readonly heardAt?: number
+}
+
+export function vacantStatus(entity: EntityName): EntityStatus {
+  return newWithJson<EntityFields>({ entity, state: 'vacant' })
+}
+
+/** `lease` is the state of the owner's lease. */
+export function entityStatus(view: FleetView, entity: EntityName, lease: LeadershipState): EntityStatus {
+  const owner = ownerOf(view, entity)
+  if (owner === undefined) return vacantStatus(entity)
+  const row = view.entities.newest.get(entity)?.row
+  if (owner.member === undefined || row === undefined) return newWithJson<EntityFields>({ entity, state: 'unreadable' })
+  const address = view.members.newest.get(owner.member)?.row?.address
+  return newWithJson<EntityFields>({
+    entity,
+    // A member keeps its entities between two terms of its role.
+    state: lease === 'vacant' ? 'unknown' : lease,
+    owner: owner.member,
+    ...(address !== undefined && { address }),
+    term: owner.term,
+    since: Number(row.since),
+    ...(row.reason !== undefined && { reason: row.reason }),
+  })
+}
+
+/** `role` is the status of the role `FLEET/MEMBER`. */
+export function memberStatus(view: FleetView, memberId: MemberId, role: LeadershipStatus): MemberStatus {
+  const row = view.members.newest.get(memberId)?.row
+  const session = sessionOf(view, memberId)
+  return {
+    memberId,
+    state: memberState(row, role),
+    ...(row?.address !== undefined && { address: row.address }),
+    ...(row?.location !== undefined && { location: row.location }),
+    ...(row?.programVersion !== undefined && { version: row.programVersion }),
+    weight: row?.weight ?? 1,
+    owned: session === undefined ? 0 : (view.owned.get(session) ?? 0),
+    ...(role.lease !== undefined && { heardAt: Number(role.lease.grantedAt) }),
+  }
+}
+
+function memberState(
+  row: MemberRow | undefined,
+  { state, lease, observedAt }: LeadershipStatus,
+): MemberStatus['state'] {
+  if (row?.isGone === true) return 'gone'
+  if (state === 'expired') return 'expired'
+  // A process that has just started has seen no renewal, so it goes by the wall clocks.
+  const isLive = state === 'held' || (lease !== undefined && lease.deadline > observedAt)
+  if (!isLive) return 'unproven'
+  return row?.isDraining === true ? 'draining' : 'live'
+}

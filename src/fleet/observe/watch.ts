@@ -1,0 +1,124 @@
+/**
+ * The iterator of `Fleet.watch`: the first state of each entity, then each change of owner, state or term.
+ *
+ * It keeps the names that have changed and not their changes, so a slow reader needs no more memory.
+ */
+import type { ClientInternals } from '../../client/internals.js'
+import { deferred } from '../../cluster/schedule.js'
+import type { EntityName } from '../../format/fleet/names.js'
+import type { MemberId } from '../../format/names.js'
+import { linkedSignal, whenAborted, withSignal } from '../../linked-signal.js'
+import { sleep } from '../../runtime.js'
+import type { FleetLog } from '../log/fleet-log.js'
+import type { LogSource } from '../log/log-source.js'
+import { lookAgainMs } from '../log/log-source.js'
+import { peersOf } from './peers.js'
+import type { EntityStatus } from './status.js'
+import { entityStatus, vacantStatus } from './status.js'
+
+/** Reports the named entities, or all that have an owner (undefined). The cluster is asked from the first `next` on. */
+export class EntityWatch implements AsyncIterableIterator<EntityStatus> {
+  readonly #client: ClientInternals
+  readonly #named: ReadonlySet<EntityName> | undefined
+  readonly #returned = new AbortController()
+  readonly #statuses: AsyncGenerator<EntityStatus, undefined>
+  readonly #changed = new Set<EntityName>()
+  readonly #reported = new Map<EntityName, EntityStatus>()
+  #news = deferred<void>()
+
+  constructor(
+    client: ClientInternals,
+    source: LogSource,
+    named: ReadonlySet<EntityName> | undefined,
+    signal: AbortSignal | undefined,
+  ) {
+    this.#client = client
+    this.#named = named
+    this.#statuses = this.#run(source, signal)
+  }
+
+  [Symbol.asyncIterator](): this {
+    return this
+  }
+
+  next(): Promise<IteratorResult<EntityStatus, undefined>> {
+    return this.#statuses.next()
+  }
+
+  /** A generator alone would keep this call waiting behind a `next` that has no news. */
+  return(): Promise<IteratorResult<EntityStatus, undefined>> {
+    this.#returned.abort()
+    return this.#statuses.return(undefined)
+  }
+
+  async *#run(source: LogSource, callers: AbortSignal | undefined): AsyncGenerator<EntityStatus, undefined> {
+    const { signal, unlink } = linkedSignal([callers, this.#client.closing, this.#returned.signal])
+    try {
+      let log = await source.find(signal)
+      if (log === undefined) for (const entity of this.#named ?? []) yield* this.#report(entity, vacantStatus(entity))
+      while (log === undefined) {
+        await sleep(this.#client.services.runtime, lookAgainMs, signal)
+        log = await source.find(signal)
+      }
+      await log.readToEnd({ deadline: Number.POSITIVE_INFINITY, signal })
+      yield* this.#follow(log, signal)
+    } catch (error) {
+      if (!this.#returned.signal.aborted) throw error
+    } finally {
+      this.#returned.abort()
+      unlink()
+    }
+  }
+
+  async *#follow(log: FleetLog, signal: AbortSignal): AsyncGenerator<EntityStatus, never> {
+    signal.throwIfAborted()
+    const peers = peersOf(this.#client, log)
+    const all = (): EntityName[] => [...(this.#named ?? log.view.entities.newest.keys()), ...this.#reported.keys()]
+    const members = new Set<MemberId | undefined>()
+    const unlistenLog = log.listen({
+      changed: (keys) => this.#mark(log, keys?.flatMap((key) => (key.kind === 'entity' ? key.entity : [])) ?? all()),
+      hidden: () => undefined,
+      ended: () => this.#news.resolve(),
+    })
+    const unlistenPeers = peers.listen((member) => {
+      members.add(member)
+      this.#news.resolve()
+    })
+    for (const unlisten of [unlistenLog, unlistenPeers]) whenAborted(signal, unlisten)
+    this.#mark(log, all())
+    for (;;) {
+      this.#news = deferred()
+      log.throwIfEnded()
+      // No entity's row changes with the lease or the session of its owner.
+      const isConcerned = (entity: EntityName) => members.has(log.view.entities.newest.get(entity)?.row?.owner?.member)
+      if (members.size > 0) this.#mark(log, all().filter(isConcerned))
+      members.clear()
+      for (const entity of [...this.#changed]) {
+        signal.throwIfAborted()
+        this.#changed.delete(entity)
+        const member = log.ownerOf(entity)?.member
+        const lease = member === undefined ? 'unknown' : peers.stateOf(member)
+        if (lease !== undefined) yield* this.#report(entity, entityStatus(log.view, entity, lease))
+      }
+      await withSignal(this.#news.promise, signal)
+    }
+  }
+
+  #mark(log: FleetLog, entities: readonly EntityName[]): void {
+    for (const entity of entities) {
+      const isWatched = this.#named?.has(entity) ?? (this.#reported.has(entity) || log.ownerOf(entity) !== undefined)
+      if (isWatched) this.#changed.add(entity)
+      else this.#changed.delete(entity)
+    }
+    this.#news.resolve()
+  }
+
+  /** Gives the status unless the reader has it already. */
+  *#report(entity: EntityName, status: EntityStatus): Generator<EntityStatus> {
+    const last = this.#reported.get(entity)
+    if (last?.state === status.state && last.term === status.term) return
+    if (this.#named !== undefined || status.state !== 'vacant') this.#reported.set(entity, status)
+    else if (!this.#reported.delete(entity)) return
+    yield status
+  }
+}

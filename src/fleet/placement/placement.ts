@@ -1,0 +1,111 @@
+/**
+ * Chooses the member for an entity that has no owner, or whose owner leaves: pure rules over the view.
+ *
+ * Placement only spreads the work. Two processes that disagree cost a hop or a lost claim, and never make two owners.
+ */
+import type { MemberRow } from '../../format/fleet/member.js'
+import type { EntityName } from '../../format/fleet/names.js'
+import type { MemberId } from '../../format/names.js'
+import type { FleetView } from '../log/fleet-view.js'
+import { sessionOf } from '../log/fleet-view.js'
+import { hashOf, rendezvousScore } from './rendezvous.js'
+
+/** `load`: by the hash of the entity's name and the weights. `count`: the member with the fewest entities for its weight. `here`: the member that was asked. */
+export type Placement = 'load' | 'count' | 'here'
+
+/** A member that may take entities. */
+export interface Candidate {
+  readonly member: MemberId
+  readonly session: bigint
+  readonly row: MemberRow
+  readonly entities: number
+}
+
+export interface PlacementContext {
+  readonly policy: Placement
+  /** The member that the caller has reached. */
+  readonly asked: MemberId
+  /** Another process has chosen `asked` already. Choosing again could send the caller to and fro. */
+  readonly isNamed?: boolean
+  /** Leaves out members for reasons that the view does not show, such as an expired lease. */
+  isOut(member: MemberId): boolean
+  /** Milliseconds since 1970. */
+  readonly wallNow: number
+  /** The number of entities on their way to each member, which the view does not show yet. */
+  readonly underWay?: ReadonlyMap<MemberId, number>
+}
+
+/** With `count`, the member that was asked keeps the entity up to this multiple of the fewest. So members that are about equal save the hop. */
+const mostAboveFewest = 1.5
+/** Versions that are still mixed so long after the last join are no deploy any more. */
+const longestDeployMs = 15 * 60_000
+
+/** Undefined = no member may take the entity. */
+export function placed(view: FleetView, entity: EntityName, context: PlacementContext): Candidate | undefined {
+  const { policy, asked, isNamed } = context
+  const eligible = eligibleIn(view, context)
+  const own = eligible.find(({ member }) => member === asked)
+  if (own !== undefined && (isNamed === true || policy === 'here')) return own
+  const candidates = preferredVersion(view, eligible, context.wallNow)
+  if (policy !== 'count') {
+    const entityHash = hashOf(entity)
+    return highest(candidates, (one) => rendezvousScore(entityHash, memberHashOf(one), one.row.weight))
+  }
+  const fewest = highest(candidates, (one) => -shareOf(one))
+  if (own === undefined || fewest === undefined || !candidates.includes(own)) return fewest
+  return shareOf(own) <= shareOf(fewest) * mostAboveFewest ? own : fewest
+}
+
+/** Saturated members count only where there is no other. */
+function eligibleIn(view: FleetView, context: PlacementContext): readonly Candidate[] {
+  const joined: Candidate[] = []
+  for (const [member, { row }] of view.members.newest) {
+    const session = sessionOf(view, member)
+    if (row === undefined || session === undefined || !row.isJoined || row.isDraining || context.isOut(member)) continue
+    const entities = (view.owned.get(session) ?? 0) - (view.ownedShards.get(session) ?? 0)
+    joined.push({ member, session, row, entities: entities + (context.underWay?.get(member) ?? 0) })
+  }
+  const unsaturated = joined.filter(({ row }) => !row.isSaturated)
+  return unsaturated.length > 0 ? unsaturated : joined
+}
+
+/**
+ * During a deploy or a rollback, entities go to the version that joined last, so that each moves once. Members above the mean are not preferred, or
+ * the first new pod would get everything.
+ */
+function preferredVersion(view: FleetView, eligible: readonly Candidate[], wallNow: number): readonly Candidate[] {
+  const newest = highest(eligible, ({ session }) => Number(session))
+  if (newest === undefined || wallNow - (view.joinedAt.get(newest.member) ?? 0) > longestDeployMs) return eligible
+  const ofVersion = eligible.filter(({ row }) => row.programVersion === newest.row.programVersion)
+  if (ofVersion.length === eligible.length) return eligible
+  const mean =
+    eligible.reduce((sum, { entities }) => sum + entities, 0) / eligible.reduce((sum, { row }) => sum + row.weight, 0)
+  const preferred = ofVersion.filter((one) => shareOf(one) <= mean)
+  return preferred.length > 0 ? preferred : eligible
+}
+
+function shareOf({ entities, row }: Candidate): number {
+  return entities / row.weight
+}
+
+/** Of equal candidates the first by name, because views list the members in different orders. */
+function highest(candidates: readonly Candidate[], scoreOf: (candidate: Candidate) => number): Candidate | undefined {
+  let best: Candidate | undefined
+  let bestScore = 0
+  for (const candidate of candidates) {
+    const score = scoreOf(candidate)
+    if (best === undefined || score > bestScore || (score === bestScore && candidate.member < best.member)) {
+      best = candidate
+      bestScore = score
+    }
+  }
+  return best
+}
+
+const memberHashes = new WeakMap<MemberRow, number>()
+
+function memberHashOf({ member, row }: Candidate): number {
+  const hash = memberHashes.get(row) ?? hashOf(member)
+  memberHashes.set(row, hash)
+  return hash
+}

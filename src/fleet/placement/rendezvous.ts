@@ -1,0 +1,21 @@
+/** Weighted rendezvous hashing: all processes rank the members alike for an entity, and a member that comes or goes changes no other's rank. */
+import { utf8 } from '../../format/bytes.js'
+import { keyPartition } from '../../format/partition.js'
+
+const hashes = 2 ** 31
+
+export function hashOf(name: string): number {
+  return keyPartition(utf8(name), hashes)
+}
+
+/** A member has the highest score for a part of all entities that is proportional to its weight. */
+export function rendezvousScore(entityHash: number, memberHash: number, weight: number): number {
+  return -weight / Math.log((mixed(entityHash ^ memberHash) + 0.5) / 2 ** 32)
+}
+
+/** The finalizer of MurmurHash3. With it each name is hashed once, and not each pair of names. */
+function mixed(bits: number): number {
+  const once = Math.imul(bits ^ (bits >>> 16), 0x85ebca6b)
+  const twice = Math.imul(once ^ (once >>> 13), 0xc2b2ae35)
+  return (twice ^ (twice >>> 16)) >>> 0
+}

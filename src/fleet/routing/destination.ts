@@ -1,0 +1,79 @@
+/** Decides where a request for an entity goes next: a pure rule over the view. */
+import type { MemberRow } from '../../format/fleet/member.js'
+import type { EntityName } from '../../format/fleet/names.js'
+import type { MemberId } from '../../format/names.js'
+import type { FleetView } from '../log/fleet-view.js'
+import { ownerOf, sessionOf } from '../log/fleet-view.js'
+import type { Placement } from '../placement/placement.js'
+import { placed } from '../placement/placement.js'
+import type { Trail } from './trail.js'
+import { originOf } from './trail.js'
+
+export interface Target {
+  readonly kind: 'member'
+  readonly member: MemberId
+  readonly session: bigint
+  /** Undefined where the member has no HTTP address. */
+  readonly url: URL | undefined
+}
+
+/** No process has begun with the request. `why` goes to any caller, so it names no member and no address. */
+export interface Unserved {
+  readonly kind: 'unserved'
+  readonly why: string
+}
+
+export interface RouteContext {
+  readonly self: MemberId
+  readonly policy: Placement
+  readonly trail: Trail
+  /** Members that did not take the request from this process. */
+  readonly tried: readonly MemberId[]
+  isExpired(member: MemberId): boolean
+  readonly wallNow: number
+}
+
+export function unserved(why: string): Unserved {
+  return { kind: 'unserved', why }
+}
+
+export function destinationOf(view: FleetView, entity: EntityName, context: RouteContext): Target | Unserved {
+  const owner = ownerOf(view, entity)
+  if (owner === undefined) return placeOf(view, entity, context)
+  const { member, session } = owner
+  if (member === undefined || session === undefined) return unserved('its owner cannot be read from the log')
+  if (context.isExpired(member)) return unserved("its owner's lease has run out")
+  const url = urlOf(view, member)
+  if (!context.tried.includes(member)) return { kind: 'member', member, session, url }
+  if (member === context.self) return unserved('it is being started or handed over')
+  return unserved(url === undefined ? 'its owner has joined without an address' : 'its owner cannot be reached')
+}
+
+function placeOf(view: FleetView, entity: EntityName, context: RouteContext): Target | Unserved {
+  const { self, policy, trail, tried, wallNow } = context
+  const isReported = (member: MemberId): boolean =>
+    member !== self && trail.unreachable.some((origin) => origin === urlOf(view, member)?.origin)
+  const taker = placed(view, entity, {
+    policy,
+    asked: self,
+    // After one connection has failed, the caller is not made to wait for another.
+    isNamed: trail.named === sessionOf(view, self) || tried.length > 0,
+    isOut: (member) => tried.includes(member) || context.isExpired(member) || isReported(member),
+    wallNow,
+  })
+  if (taker === undefined) return unserved('no member can take it')
+  return { kind: 'member', member: taker.member, session: taker.session, url: urlOf(view, taker.member) }
+}
+
+/** Each address is parsed once, and not for each request. */
+const urls = new WeakMap<MemberRow, URL | undefined>()
+
+function urlOf(view: FleetView, member: MemberId): URL | undefined {
+  const row = view.members.newest.get(member)?.row
+  if (row === undefined) return undefined
+  if (!urls.has(row)) {
+    const origin = originOf(row.address)
+    urls.set(row, origin === undefined ? undefined : new URL(origin))
+  }
+  return urls.get(row)
+}

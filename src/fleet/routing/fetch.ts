@@ -1,0 +1,69 @@
+/** `Fleet.fetch`: the global `fetch`, sent to the member that serves an entity. */
+import { badValueError } from '../../client/config-errors.js'
+import type { CoordinationError } from '../../errors.js'
+import { coordinationError } from '../../errors.js'
+import type { EntityName } from '../../format/fleet/names.js'
+import { withSignal } from '../../linked-signal.js'
+import type { Hop, Router } from './router.js'
+import { noTrail, routeField, unreachableField } from './trail.js'
+
+export async function fetchFromOwner(
+  router: Router,
+  entity: EntityName,
+  path: string,
+  init: RequestInit,
+): Promise<Response> {
+  // Any other text behind the member's address could name another host.
+  if (typeof path !== 'string' || !path.startsWith('/')) {
+    throw badValueError('path', path, 'a path that begins with a slash, such as /tenants/acme')
+  }
+  const signal = init.signal ?? undefined
+  signal?.throwIfAborted()
+  const delivery = await router.deliver(entity, noTrail, { there: (hop) => send(entity, hop, path, init) }, signal)
+  if (delivery.kind === 'unserved') throw unservedError(entity, delivery.why)
+  return delivery.result
+}
+
+/** Undefined = the member took no connection, and the request can go elsewhere. */
+async function send(entity: EntityName, hop: Hop, path: string, init: RequestInit): Promise<Response | undefined> {
+  const { redirect = 'manual', body } = init
+  const { origin } = hop.url
+  const headers = new Headers(init.headers)
+  headers.set(routeField, hop.route)
+  if (hop.unreachable !== '') headers.set(unreachableField, hop.unreachable)
+  const answer = fetch(origin + path, { ...init, headers, redirect })
+  try {
+    return await withSignal(answer, hop.silence)
+  } catch (error) {
+    answer.then((late) => late.body?.cancel()).catch(() => undefined)
+    init.signal?.throwIfAborted()
+    const cause = error === hop.silence?.reason ? error : networkFailureIn(error)
+    if (!(cause instanceof Error)) throw error
+    // With `follow`, the connection that failed may be one after the owner's answer.
+    if (!isConnectFailure(cause) || redirect === 'follow') {
+      const message = `The request for '${entity}' to ${origin} broke off: ${cause.message}. Its outcome is unknown, so it was not sent again`
+      throw coordinationError('TRANSPORT', message, { retriable: false }, { cause })
+    }
+    if (typeof body === 'object' && body !== null && Symbol.asyncIterator in body) {
+      throw unservedError(entity, `${origin} cannot be reached, and a stream is not sent twice`)
+    }
+    return undefined
+  }
+}
+
+/** `fetch` rejects with a TypeError both for bad arguments and for the network. */
+function networkFailureIn(error: unknown): Error | undefined {
+  const cause = error instanceof Error ? error.cause : undefined
+  if (!(cause instanceof Error)) return undefined
+  return ['InvalidArgumentError', 'NotSupportedError'].includes(cause.name) ? undefined : cause
+}
+
+function isConnectFailure(error: NodeJS.ErrnoException): boolean {
+  if (error instanceof AggregateError) return error.errors.every(isConnectFailure)
+  return error.syscall === 'connect' || error.syscall === 'getaddrinfo' || error.code === 'UND_ERR_CONNECT_TIMEOUT'
+}
+
+function unservedError(entity: EntityName, why: string): CoordinationError {
+  const message = `Nobody serves the entity '${entity}' now: ${why}. The request was not sent; try again`
+  return coordinationError('TRANSPORT', message, { retriable: true })
+}

@@ -1,0 +1,119 @@
+/** `Fleet.forward`: lets a request in if this process serves its entity, and answers it otherwise. */
+import { badValueError } from '../../client/config-errors.js'
+import { coordinationError, isCoordinationError } from '../../errors.js'
+import type { EntityName, FleetName } from '../../format/fleet/names.js'
+import { parseEntityName } from '../../format/fleet/names.js'
+import type { Exchange } from './exchange.js'
+import { isOver, reply, whenOver } from './exchange.js'
+import { hasBody } from './headers.js'
+import { relay } from './relay.js'
+import type { Hop, Router } from './router.js'
+import { routeField, trailOf, withRoute } from './trail.js'
+
+export interface ForwardOptions {
+  /** Answers 307 with the owner's address instead of forwarding, for callers that can reach it. Default false. */
+  readonly redirect?: boolean | undefined
+}
+
+/** The parts of a fleet that `forward` works with. */
+export interface Forwarder {
+  readonly fleet: FleetName
+  readonly router: Router
+  /** Keeps the entity in this process until `close`, and claims it if it is vacant. Undefined = this process is no member. */
+  hold(entity: EntityName): Promise<{ close(): Promise<void> } | undefined>
+}
+
+type Outcome = 'let-in' | 'answered'
+
+/** These say that this process cannot serve the entity now. Any other error is the program's to handle. */
+const passingCodes = new Set([
+  'NOT_OWNER',
+  'TRANSPORT',
+  'CLOSED',
+  'FENCED',
+  'LEASE_EXPIRED',
+  'TERM_ENDED',
+  'SUPERSEDED',
+  'COMMIT_UNKNOWN',
+])
+
+/** Resolves with whether the request was answered. */
+export async function forward(
+  forwarder: Forwarder,
+  name: string,
+  exchange: Exchange,
+  { redirect = false }: ForwardOptions,
+): Promise<boolean> {
+  checkCall(name, exchange, redirect)
+  const entity = entityOrRefusal(forwarder.fleet, name, exchange)
+  if (entity === undefined) return true
+  const { url = '/', headers } = exchange.request
+  // A request that was forwarded comes from a caller that may not reach the members.
+  const mayRedirect = redirect && url.startsWith('/') && headers[routeField] === undefined
+  try {
+    const delivery = await forwarder.router.deliver<Outcome>(entity, trailOf(url, headers), {
+      here: () => letIn(forwarder, entity, exchange),
+      there: async (hop) => {
+        if (mayRedirect) redirectTo(hop, url, exchange)
+        return isOver(exchange) || (await relay(exchange, hop)) ? 'answered' : undefined
+      },
+    })
+    if (delivery.kind === 'delivered') return delivery.result === 'answered'
+    replyUnserved(exchange, delivery.why)
+  } catch (error) {
+    if (!isCoordinationError(error, 'CLOSED')) throw error
+    replyUnserved(exchange, 'this process is stopping')
+  }
+  return true
+}
+
+async function letIn(forwarder: Forwarder, entity: EntityName, exchange: Exchange): Promise<Outcome | undefined> {
+  try {
+    const hold = await forwarder.hold(entity)
+    if (hold === undefined) return undefined
+    if (isOver(exchange)) {
+      await hold.close()
+      return 'answered'
+    }
+    whenOver(exchange, () => void hold.close())
+    return 'let-in'
+  } catch (error) {
+    if (isCoordinationError(error) && passingCodes.has(error.code)) return undefined
+    throw error
+  }
+}
+
+function redirectTo(hop: Hop, url: string, exchange: Exchange): void {
+  reply(exchange, 307, 'Another member serves the entity.', { location: hop.url.origin + withRoute(url, hop.route) })
+}
+
+function replyUnserved(exchange: Exchange, why: string): void {
+  reply(exchange, 503, `Nobody serves the entity now: ${why}. The request had no effect.`, { 'retry-after': '1' })
+}
+
+/** The name comes from the request, so a bad one is the caller's mistake and not the program's. */
+function entityOrRefusal(fleet: FleetName, name: string, exchange: Exchange): EntityName | undefined {
+  try {
+    return parseEntityName(fleet, name)
+  } catch (error) {
+    if (!isCoordinationError(error, 'CONFIG')) throw error
+    reply(exchange, 400, error.message)
+    return undefined
+  }
+}
+
+/** The owner checks too, so that a mistake shows on a developer's single process. */
+function checkCall(name: unknown, { request, response }: Exchange, redirect: unknown): void {
+  if (typeof name !== 'string') throw badValueError('entity', name, 'the name of an entity, as a text')
+  if (typeof redirect !== 'boolean') throw badValueError('redirect', redirect, 'true or false')
+  if (request?.httpVersionMajor !== 1 || typeof response?.writeHead !== 'function') {
+    const message =
+      'forward takes an HTTP/1 request and its response from node:http; in Fastify they are request.raw and reply.raw'
+    throw coordinationError('CONFIG', message, { option: 'request' })
+  }
+  if ((request.readableDidRead || request.readableFlowing === true) && hasBody(request)) {
+    const message =
+      'The body of the request was read before forward; call forward before any body parser, in Fastify in an onRequest hook'
+    throw coordinationError('CONFIG', message, { option: 'request' })
+  }
+}

@@ -1,0 +1,95 @@
+/**
+ * Streams one request to another member, and its answer back.
+ *
+ * Nothing is sent, and nothing of the body is read, before the connection stands. So a request that found no connection can still go elsewhere. Any
+ * later failure is final, because the member may have begun with the request.
+ */
+import type { ClientRequest, IncomingMessage, OutgoingMessage } from 'node:http'
+import http from 'node:http'
+import https from 'node:https'
+import { whenAborted } from '../../linked-signal.js'
+import type { Exchange } from './exchange.js'
+import { reply, whenOver } from './exchange.js'
+import { answerHeaders, hasBody, requestHeaders } from './headers.js'
+import type { Hop } from './router.js'
+
+/**
+ * `timeout` limits both connecting and the idle time of a connection. Node's servers close idle connections after 5 s, and a request that crosses
+ * with that has an unknown outcome. Idle connections do not keep the process alive.
+ */
+const pooling = { keepAlive: true, timeout: 2_000 }
+const plain = { request: http.request, agent: new http.Agent(pooling), connected: 'connect' }
+const secure = { request: https.request, agent: new https.Agent(pooling), connected: 'secureConnect' }
+
+/** Resolves with true when the exchange is over, and with false if the member took no connection. */
+export function relay(exchange: Exchange, hop: Hop): Promise<boolean> {
+  const { request } = exchange
+  const { protocol, hostname, port } = hop.url
+  const transport = protocol === 'https:' ? secure : plain
+  const upstream = transport.request({
+    agent: transport.agent,
+    host: hostname.startsWith('[') ? hostname.slice(1, -1) : hostname,
+    port,
+    method: request.method,
+    path: request.url,
+    headers: requestHeaders(request, hop),
+  })
+  return new Promise((resolve) => {
+    let phase: 'connecting' | 'sent' | 'answered' = 'connecting'
+    const unlink = hop.silence && whenAborted(hop.silence, () => upstream.destroy(hop.silence?.reason))
+    const send = (): void => {
+      phase = 'sent'
+      if (hasBody(request)) stream(request, upstream)
+      else upstream.end()
+    }
+    upstream.on('socket', (socket) => (upstream.reusedSocket ? send() : socket.once(transport.connected, send)))
+    upstream.on('timeout', () => phase === 'connecting' && upstream.destroy())
+    upstream.on('response', (answer) => {
+      phase = 'answered'
+      passBack(answer, exchange)
+    })
+    // `close` follows each error.
+    upstream.on('error', () => undefined)
+    upstream.on('close', () => {
+      unlink?.()
+      if (phase === 'connecting') resolve(false)
+      else if (phase === 'sent') replyBroken(exchange)
+    })
+    whenOver(exchange, () => {
+      release(request, upstream)
+      resolve(true)
+    })
+  })
+}
+
+function passBack(answer: IncomingMessage, exchange: Exchange): void {
+  const { response } = exchange
+  answer.on('error', () => replyBroken(exchange))
+  try {
+    response.writeHead(answer.statusCode ?? 502, answerHeaders(answer))
+    stream(answer, response)
+  } catch {
+    // The server has answered meanwhile, or Node refuses to send what it has read.
+    replyBroken(exchange)
+  }
+}
+
+function stream(from: IncomingMessage, to: OutgoingMessage): void {
+  if (from.headers['content-length'] === undefined) {
+    // The first chunk of a stream may come much later than its headers.
+    to.flushHeaders()
+    from.once('end', () => to.addTrailers(from.trailers))
+  }
+  from.pipe(to)
+}
+
+/** The owner may answer before it has the whole body. The rest is dropped, so that the caller's connection stays usable. */
+function release(request: IncomingMessage, upstream: ClientRequest): void {
+  // This does nothing to a connection that is back in the pool.
+  upstream.destroy()
+  if (!request.readableEnded) request.unpipe(upstream).resume()
+}
+
+function replyBroken(exchange: Exchange): void {
+  reply(exchange, 502, 'The owner broke off. It is unknown whether the request took effect.')
+}

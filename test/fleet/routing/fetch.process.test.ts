@@ -1,0 +1,75 @@
+/** `Fleet.fetch` of a process that never joins. */
+import { expect, test } from 'vitest'
+import { clock, stageEachTest } from '../memory-stage.js'
+import { driven, gateway, leaseMs, member, nextRequest, ownerAndOther, stopListening, tenants } from './http-stage.js'
+
+stageEachTest()
+
+const stage = async () => ({ ...(await ownerAndOther()), fleet: (await gateway('gate')).fleet })
+const notSent = { code: 'TRANSPORT', retriable: true }
+const unknown = { code: 'TRANSPORT', retriable: false, message: expect.stringContaining('outcome is unknown') }
+
+test('goes straight to the owner with all headers, and streams the answer until the signal aborts', async () => {
+  const { owner, other, fleet } = await stage()
+  const headers = { 'idempotency-key': 'k1', cookie: 'a=1', accept: 'text/event-stream' }
+  const stop = new AbortController()
+  const answer = fleet.fetch('acme', '/acme', { method: 'POST', headers, signal: stop.signal })
+  const { incoming, response } = await driven(nextRequest(owner))
+  expect([incoming.headers, other.seen]).toMatchObject([headers, []])
+  response.flushHeaders()
+  const reader = (await answer).body?.getReader()
+  for (const event of '12345') {
+    response.write(event)
+    expect(new TextDecoder().decode((await reader?.read())?.value)).toBe(event)
+  }
+  stop.abort(new Error('enough'))
+  await expect(reader?.read()).rejects.toThrow('enough')
+})
+
+test('does not repeat a request that broke off', async () => {
+  const { owner, fleet } = await stage()
+  owner.serve = (_, response) => response.destroy()
+  await expect(driven(fleet.fetch('acme', '/acme', { method: 'POST', body: 'x' }))).rejects.toMatchObject(unknown)
+  expect(owner.seen).toHaveLength(1)
+})
+
+test('fails as retriable while the owner takes no connection, and gives vacant entities to others', async () => {
+  const { owner, fleet } = await stage()
+  stopListening(owner.server)
+  await expect(driven(fleet.fetch('acme', '/acme'))).rejects.toMatchObject(notSent)
+  const stream = { method: 'POST', body: new Blob(['x']).stream(), duplex: 'half' } as const
+  await expect(driven(fleet.fetch('acme', '/acme', stream))).rejects.toThrow('a stream is not sent twice')
+  const bodies = tenants.map(async (name) =>
+    (await fleet.fetch(name, `/${name}`, { method: 'POST', body: 'x' })).text(),
+  )
+  expect(await driven(Promise.all(bodies))).toEqual(tenants.map((name) => `other:${name}:x`))
+})
+
+test("does not take a failure behind the owner's redirect for a request that was never sent", async () => {
+  const { owner, other, fleet } = await stage()
+  stopListening(other.server)
+  owner.serve = (_, response) => response.writeHead(303, { location: other.address }).end()
+  expect((await driven(fleet.fetch('acme', '/acme'))).status).toBe(303)
+  await expect(driven(fleet.fetch('acme', '/acme', { redirect: 'follow' }))).rejects.toMatchObject(unknown)
+})
+
+test('gives up a frozen owner with its lease, and sends it nothing more', async () => {
+  const owner = await member('owner')
+  const { fleet } = await gateway('gate')
+  const stuck = fleet.fetch('acme', '/acme').catch((error: unknown) => error)
+  await driven(nextRequest(owner))
+  owner.link.cut()
+  await clock.advance(leaseMs + 1_000)
+  expect(await stuck).toMatchObject(unknown)
+  await expect(fleet.fetch('acme', '/acme')).rejects.toMatchObject(notSent)
+  expect(owner.seen).toHaveLength(1)
+})
+
+test('refuses bad arguments before any request', async () => {
+  const { owner, other, fleet } = await stage()
+  await expect(fleet.fetch('acme', other.address)).rejects.toMatchObject({ code: 'CONFIG', option: 'path' })
+  await expect(fleet.fetch('x'.repeat(300), '/')).rejects.toThrow('241')
+  await expect(driven(fleet.fetch('acme', '/', { body: 'for a GET' }))).rejects.toThrow(TypeError)
+  await expect(driven(fleet.fetch('acme', '/', { headers: { upgrade: 'x' } }))).rejects.toThrow(TypeError)
+  expect([...owner.seen, ...other.seen]).toEqual([])
+})

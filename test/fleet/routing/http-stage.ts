@@ -1,0 +1,110 @@
+/** Processes of a fleet with real HTTP servers on the loopback, on the cluster in memory. Time moves only while a test waits with `driven`. */
+import { once } from 'node:events'
+import type { IncomingMessage, RequestOptions, Server, ServerResponse } from 'node:http'
+import { createServer, request } from 'node:http'
+import type { AddressInfo } from 'node:net'
+import { text } from 'node:stream/consumers'
+import { onTestFinished } from 'vitest'
+import type { FleetOptions } from '../../../src/fleet/index.js'
+import { Fleet } from '../../../src/fleet/index.js'
+import { CoordinationClient } from '../../../src/index.js'
+import { nextTurn } from '../../../src/runtime.js'
+import type { MemoryLink } from '../../../src/testing/index.js'
+import { ownLoopback } from '../../support/own-loopback.js'
+import { clock, cluster } from '../memory-stage.js'
+
+export const leaseMs = 30_000
+
+export interface Pod {
+  readonly fleet: Fleet
+  readonly client: CoordinationClient
+  readonly link: MemoryLink
+  readonly server: Server
+  readonly address: string
+  /** Every request that reached the server. */
+  readonly seen: IncomingMessage[]
+  /** Serves the requests that `forward` lets in. By default it answers with the pod's name, the entity's, and the body. */
+  serve: (request: IncomingMessage, response: ServerResponse) => unknown
+}
+
+type PodOptions = Partial<FleetOptions<undefined>> & { readonly redirect?: boolean }
+
+/** A process that has not joined. The first part of a request's path is its entity. */
+export async function gateway(memberId: string, { redirect, ...options }: PodOptions = {}): Promise<Pod> {
+  const entityOf = ({ url = '' }: IncomingMessage): string => decodeURIComponent(url.split(/[/?]/)[1] ?? '')
+  const server = createServer((incoming, response) => {
+    pod.seen.push(incoming)
+    fleet
+      .forward(entityOf(incoming), incoming, response, { redirect })
+      .then((isAnswered) => isAnswered || pod.serve(incoming, response))
+      .catch((error: unknown) => response.writeHead(500).end(String(error)))
+  })
+  const address = await listen(server)
+  const link = cluster.link()
+  const silent = { debug() {}, info() {}, warn() {}, error() {} }
+  const client = new CoordinationClient({ kafka: link, runtime: clock, memberId, logger: silent })
+  const fleet = new Fleet({ client, name: 'tenants', address, idleMs: 3_600_000, ...options })
+  async function serve(incoming: IncomingMessage, response: ServerResponse): Promise<void> {
+    const body = await text(incoming)
+    await using entity = await fleet.open(entityOf(incoming))
+    response.end(`${memberId}:${entity.name}:${body}`)
+  }
+  const pod: Pod = { fleet, client, link, server, address, seen: [], serve }
+  return pod
+}
+
+export async function member(memberId: string, options: PodOptions = {}): Promise<Pod> {
+  const pod = await gateway(memberId, options)
+  await clock.settle(pod.fleet.join())
+  await clock.advance(10)
+  return pod
+}
+
+/** Two members, of which the first owns `acme`. */
+export async function ownerAndOther(options: PodOptions = {}): Promise<{ owner: Pod; other: Pod }> {
+  const owner = await member('owner', options)
+  await (await clock.settle(owner.fleet.open('acme'))).close()
+  return { owner, other: await member('other', options) }
+}
+
+export async function listen(server: Server): Promise<string> {
+  const host = ownLoopback()
+  await once(server.listen(0, host), 'listening')
+  onTestFinished(() => stopListening(server))
+  return `http://${host}:${(server.address() as AddressInfo).port}`
+}
+
+export function stopListening(server: Server): void {
+  server.close()
+  server.closeAllConnections()
+}
+
+/** Moves the clock by a millisecond for each turn of the sockets, until the promise settles. */
+export async function driven<T>(promise: Promise<T>): Promise<T> {
+  let isSettled = false
+  void Promise.allSettled([promise]).then(() => {
+    isSettled = true
+  })
+  while (!isSettled) await Promise.all([clock.advance(1), nextTurn()])
+  return await promise
+}
+
+export interface Answer extends Pick<IncomingMessage, 'headers' | 'trailers'> {
+  readonly status: number | undefined
+  readonly body: string
+}
+
+/** One request on a connection of its own. Unlike `fetch` it sends any header. */
+export async function call(url: string, options: RequestOptions = {}, body?: string): Promise<Answer> {
+  const [answer] = await once(request(url, { agent: false, ...options }).end(body), 'response')
+  return { body: await text(answer), status: answer.statusCode, headers: answer.headers, trailers: answer.trailers }
+}
+
+/** Makes the pod leave its next request to the test. */
+export function nextRequest(pod: Pod): Promise<{ incoming: IncomingMessage; response: ServerResponse }> {
+  return new Promise((resolve) => {
+    pod.serve = (incoming, response) => resolve({ incoming, response })
+  })
+}
+
+export const tenants: readonly string[] = Array.from({ length: 12 }, (_, index) => `tenant-${index}`)
