@@ -18,6 +18,7 @@ import type { DeposeFlags } from './verbs/depose.js'
 import type { DescribeFlags } from './verbs/describe.js'
 import type { DevBrokerFlags } from './verbs/dev-broker.js'
 import type { DoctorFlags } from './verbs/doctor.js'
+import type { FleetShowFlags } from './verbs/fleet.js'
 import type { InitFlags } from './verbs/init.js'
 import type { RunFlags } from './verbs/run.js'
 import type { VectorsFlags } from './verbs/vectors.js'
@@ -30,6 +31,8 @@ export interface Verbs {
   watch(roles: readonly string[], flags: WatchFlags): Promise<number>
   checkToken(role: string, token: string, flags: CheckTokenFlags): Promise<number>
   depose(role: string, flags: DeposeFlags): Promise<number>
+  showFleet(fleet: string, entity: string | undefined, flags: FleetShowFlags): Promise<number>
+  watchFleet(fleet: string, entities: readonly string[], flags: WatchFlags): Promise<number>
   init(flags: InitFlags): Promise<number>
   doctor(flags: DoctorFlags): Promise<number>
   openConsole(flags: ConsoleFlags): Promise<ExitStatus>
@@ -209,6 +212,28 @@ export function programOf(
     flags: { yes: given('do not ask'), ...clusterFlags, output, timeoutMs: timeoutMs(15_000) },
     example: 'mandate depose orders --yes',
     act: ([role = ''], flags) => verbs.depose(role, flags),
+  })
+
+  const fleet = program
+    .command('fleet')
+    .summary('show the members of a fleet and the owners of its entities')
+    .description('Looks at a fleet without joining it.')
+    .addHelpText('after', '\nExample:\n  mandate fleet show tenants')
+  add<FleetShowFlags>(fleet, 'show', {
+    summary: 'show the members, or where an entity is and why',
+    description: 'Shows the members, or the owner of an entity. Ends with 3 where no live member serves it.',
+    operands: { '<fleet>': 'the name of the fleet', '[entity]': 'an entity, or a shard as /SET/NUMBER' },
+    flags: { ...clusterFlags, output, timeoutMs: timeoutMs(15_000) },
+    example: 'mandate fleet show tenants acme',
+    act: ([name = '', entity], flags) => verbs.showFleet(name, entity, flags),
+  })
+  add<WatchFlags>(fleet, 'watch', {
+    summary: 'print each change of owner, state or term',
+    description: 'Prints the state of the named entities, or of all that have an owner, and then each change.',
+    operands: { '<fleet>': 'the name of the fleet', '[entity...]': 'entities; none for all' },
+    flags: { ...clusterFlags, output },
+    example: 'mandate fleet watch tenants -o ndjson',
+    act: ([name = '', ...entities], flags) => verbs.watchFleet(name, entities, flags),
   })
 
   add<InitFlags>(program, 'init', {

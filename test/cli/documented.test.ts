@@ -10,6 +10,12 @@ import { tableOf, unquoted } from '../docs/pages.js'
 const page = 'docs/command-line.md'
 // No verb is called.
 const { commands } = programOf('0.0.0', {} as Verbs, [], () => undefined)
+/** `fleet` has no flags of its own, only its verbs have. */
+const verbsWithFlags = commands.flatMap((command): (readonly [string, Command])[] =>
+  command.name() === 'fleet'
+    ? command.commands.map((verb) => [`fleet ${verb.name()}`, verb])
+    : [[command.name(), command]],
+)
 const withoutKafka = ['dev-broker', 'vectors']
 
 interface FlagRow {
@@ -21,12 +27,12 @@ interface FlagRow {
 
 /** The names in code of a cell. */
 function namesIn(cell: string | undefined): readonly string[] {
-  return [...(cell ?? '').matchAll(/`([\w-]+)`/g)].map(([, name = '']) => name)
+  return [...(cell ?? '').matchAll(/`([\w -]+)`/g)].map(([, name = '']) => name)
 }
 
 const flagRows: readonly FlagRow[] = [
   ...tableOf(page, '## Flags').map(([flag, byDefault = '']) => {
-    const verbs = commands.map((command) => command.name()).filter((name) => !withoutKafka.includes(name))
+    const verbs = verbsWithFlags.map(([name]) => name).filter((name) => !withoutKafka.includes(name))
     return { verbs, flag: namesIn(flag).toReversed().join(', '), byDefault }
   }),
   ...tableOf(page, '### Flags of single verbs').map(([flag, verbs, byDefault = '']) => {
@@ -44,7 +50,7 @@ describe('the page of the command line', () => {
     expect(told).toEqual(commands.map((command) => command.name()))
   })
 
-  test.each(commands.map((command) => [command.name(), command] as const))('has every flag of %s', (name, command) => {
+  test.each(verbsWithFlags)('has every flag of %s', (name, command) => {
     const rows = flagRows.filter(({ verbs }) => verbs.includes(name))
     expect(rows.map(({ flag }) => flag).toSorted()).toEqual(flagsOf(command))
     for (const { flag, byDefault } of rows) {

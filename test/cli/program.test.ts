@@ -20,6 +20,8 @@ async function typed(words: readonly string[]): Promise<{ readonly code: unknown
     watch: verb('watch'),
     checkToken: verb('checkToken'),
     depose: verb('depose'),
+    showFleet: verb('showFleet'),
+    watchFleet: verb('watchFleet'),
     init: verb('init'),
     doctor: verb('doctor'),
     openConsole: verb('openConsole'),

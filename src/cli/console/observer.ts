@@ -2,14 +2,15 @@
  * Observes the cluster for the console, and keeps the `RoleBook` up to date.
  *
  * It watches all roles for as long as the console runs, which shows each change at once. It also lists all roles every two seconds while a page is
- * open, and for each request. The list adds what a watch does not report: renewals, the queue, the coordinator's answer about each token, and
- * whether the cluster answers at all.
+ * open, and for each request. The list adds what a watch does not report: renewals, the queue, the coordinator's answer about each token, the
+ * members of fleets, and whether the cluster answers at all.
  */
 import type { CoordinationClient } from '../../client/client.js'
 import { isCoordinationError } from '../../errors.js'
 import { whenAborted } from '../../linked-signal.js'
 import type { Runtime } from '../../runtime.js'
 import { sleep } from '../../runtime.js'
+import type { FleetBook } from './fleet-book.js'
 import type { RoleBook } from './role-book.js'
 
 /** The part of a client that the console uses. */
@@ -33,6 +34,7 @@ const watchAgainMs = 5_000
 export class Observer {
   readonly #client: ConsoleClient
   readonly #book: RoleBook
+  readonly #fleets: FleetBook
   readonly #runtime: Runtime
   readonly #signal: AbortSignal
   readonly #clusterChanged: () => void
@@ -46,10 +48,12 @@ export class Observer {
   constructor(
     client: ConsoleClient,
     book: RoleBook,
+    fleets: FleetBook,
     options: { readonly runtime: Runtime; readonly signal: AbortSignal; readonly clusterChanged: () => void },
   ) {
     this.#client = client
     this.#book = book
+    this.#fleets = fleets
     this.#runtime = options.runtime
     this.#signal = options.signal
     this.#clusterChanged = options.clusterChanged
@@ -81,7 +85,7 @@ export class Observer {
 
   /** Resolves when the newest list is at most two seconds old, or when listing failed. */
   async refreshed(): Promise<void> {
-    if (this.#runtime.monotonicNow() - this.#listedAt < listIntervalMs) return
+    if (this.#listing === undefined && this.#runtime.monotonicNow() - this.#listedAt < listIntervalMs) return
     this.#listing ??= this.#list().finally(() => {
       this.#listing = undefined
     })
@@ -123,6 +127,8 @@ export class Observer {
       this.#book.putListed(statuses, askedAt)
       this.#listedAt = this.#runtime.monotonicNow()
       if (this.#watchProblem === undefined) this.#noteCluster({ state: 'reachable', heardAt: this.#runtime.wallNow() })
+      silence.cancel()
+      await this.#fleets.refresh(this.#book.statuses(), { signal: this.#signal, timeoutMs: silenceMs })
     } catch (error) {
       if (!this.#signal.aborted) this.#noteAway(messageOf(error))
     } finally {

@@ -99,6 +99,10 @@ export class RoleBook {
     return this.#entries.keys()
   }
 
+  statuses(): readonly LeadershipStatus[] {
+    return [...this.#entries.values()].map(({ view }) => view.status)
+  }
+
   view(role: string): RoleView | undefined {
     return this.#entries.get(role)?.view
   }

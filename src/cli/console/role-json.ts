@@ -1,21 +1,26 @@
 /**
- * Writes a role for the console's JSON: the fields of its status as the command line prints them, `changedAt` and `findings`.
+ * Writes a role for the console's JSON: the fields of its status as the command line prints them, `changedAt`, `findings`, and its place in a fleet.
  */
+import type { FleetBook } from './fleet-book.js'
 import type { RoleView } from './role-book.js'
 
 /** The JSON fields of a role at monotonic instant `now`. A role that was forgotten has its name and `isGone`. */
-export function roleJson(role: string, view: RoleView | undefined, now: number): object {
+export function roleJson(role: string, view: RoleView | undefined, fleets: FleetBook, now: number): object {
   if (view === undefined) return { role, isGone: true }
   const { status, putAt, changedAt, findings, isOutdated } = view
   const { lease, ...fields } = status.toJSON()
   const { expiresInMs, ...times } = lease ?? {}
   const left =
     expiresInMs === undefined || isOutdated ? {} : { expiresInMs: Math.max(0, Math.round(expiresInMs - (now - putAt))) }
+  const place = fleets.placeOf(status)
   return {
     ...fields,
     ...(lease === undefined ? {} : { lease: { ...times, ...left } }),
     ...(changedAt === undefined ? {} : { changedAt }),
-    findings,
+    ...place,
+    ...(isOutdated && place?.member !== undefined ? { member: { ...place.member, state: 'unproven' } } : {}),
+    // Nobody waits for the role of a member: the other members take its entities.
+    findings: place === undefined ? findings : findings.filter(({ code }) => code !== 'no-standby'),
     // The holder stays: it is the last one that was known.
     ...(isOutdated ? { state: 'unknown', authority: 'unknown', current: false, findings: [] } : {}),
   }

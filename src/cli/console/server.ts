@@ -13,6 +13,8 @@ import type { Runtime } from '../../runtime.js'
 import { systemRuntime } from '../../runtime.js'
 import { answerTo } from './answers.js'
 import { EventStreams } from './event-streams.js'
+import type { MembersOf } from './fleet-book.js'
+import { FleetBook } from './fleet-book.js'
 import { Histories } from './histories.js'
 import { hostName } from './host-check.js'
 import type { ConsoleClient } from './observer.js'
@@ -23,6 +25,8 @@ import { roleJson } from './role-json.js'
 
 export interface ConsoleOptions {
   readonly client: ConsoleClient
+  /** Default: there are no fleets. */
+  readonly membersOf?: MembersOf
   /** Name or address to listen on, such as `127.0.0.1`. */
   readonly host: string
   /** 0 takes a free port. */
@@ -48,13 +52,18 @@ export interface RunningConsole {
  * @throws `CONFIG` if it cannot listen on that host and port; the reason of the signal.
  */
 export async function startConsole(options: ConsoleOptions): Promise<RunningConsole> {
-  const { client, host, port, allowedHosts = [], runtime = systemRuntime } = options
+  const { client, membersOf = async () => [], host, port, allowedHosts = [], runtime = systemRuntime } = options
   options.signal.throwIfAborted()
   const own = new AbortController()
   const { signal, unlink } = linkedSignal([options.signal, own.signal])
   const book = new RoleBook(runtime, (role) => streams.changed(role))
-  const observer = new Observer(client, book, { runtime, signal, clusterChanged: () => streams.clusterChanged() })
-  const jsonOf = (role: string): object => roleJson(role, book.view(role), runtime.monotonicNow())
+  const fleets = new FleetBook(membersOf, (role) => streams.changed(role))
+  const observer = new Observer(client, book, fleets, {
+    runtime,
+    signal,
+    clusterChanged: () => streams.clusterChanged(),
+  })
+  const jsonOf = (role: string): object => roleJson(role, book.view(role), fleets, runtime.monotonicNow())
   const streams = new EventStreams(
     {
       roles: () => book.roles(),

@@ -6,7 +6,7 @@
  */
 import { usageError } from '../exit-codes.js'
 import { printable, printableJson } from './printable.js'
-import { writeOutput } from './standard-output.js'
+import { whenOutputLost, writeOutput } from './standard-output.js'
 
 /** Raise this when a field changes its meaning or is removed, not when a field is added. */
 const schemaVersion = 1
@@ -50,6 +50,20 @@ export function openOutput(asked: string | undefined, forPrograms: 'json' | 'ndj
       else for (const line of lines ?? [document]) write(printableJson(JSON.stringify(versioned(line))))
     },
     stream: (line, text) => write(format === 'table' ? text : printableJson(JSON.stringify(versioned(line)))),
+  }
+}
+
+/** Prints each entry of a watch. Resolves when nobody reads the output any more, as under `head`. */
+export async function streamUntilUnread<T>(
+  watch: (signal: AbortSignal) => AsyncIterable<T>,
+  print: (entry: T) => void,
+): Promise<void> {
+  const unread = new AbortController()
+  whenOutputLost(() => unread.abort())
+  try {
+    for await (const entry of watch(unread.signal)) print(entry)
+  } catch (error) {
+    if (!unread.signal.aborted) throw error
   }
 }
 

@@ -5,7 +5,15 @@ import type { LeadershipStatus } from '../../election/status.js'
 import { printable } from './printable.js'
 import { tableText } from './results.js'
 
-const nothing = '-'
+export const nothing = '-'
+
+let timeFormat: Intl.DateTimeFormat | undefined
+
+/** Milliseconds since 1970 as the local day and time. */
+export function localTime(ms: number): string {
+  timeFormat ??= new Intl.DateTimeFormat(undefined, { dateStyle: 'short', timeStyle: 'medium' })
+  return timeFormat.format(ms)
+}
 
 /** A table with one row for each role. */
 export function rolesTable(statuses: readonly LeadershipStatus[]): string {
@@ -38,7 +46,7 @@ export function statusBlock(status: LeadershipStatus): string {
 
 /** One change of a role on one line. */
 export function changeLine(status: LeadershipStatus): string {
-  const at = new Intl.DateTimeFormat(undefined, { dateStyle: 'short', timeStyle: 'medium' }).format(status.observedAt)
+  const at = localTime(status.observedAt)
   const holder = status.holder === undefined ? '' : ` by ${printable(status.holder)}`
   const term = status.term === undefined ? '' : `, term ${termOf(status)}, token ${status.token}`
   return `${at}  ${printable(status.role)}  ${stateOf(status)}${holder}${term}`

@@ -1,4 +1,6 @@
 /** `mandate console`: serves a page of who leads until a signal ends it. */
+import { Fleet } from '../../fleet/index.js'
+import type { MembersOf } from '../console/fleet-book.js'
 import { hostName } from '../console/host-check.js'
 import { startConsole } from '../console/server.js'
 import type { ExitStatus } from '../exit-codes.js'
@@ -21,7 +23,8 @@ export async function openConsole({ host, port, allowHost, ...flags }: ConsoleFl
   const { endRequested } = Signals.take()
   try {
     return await withSession(flags, { client: { createTopic: false }, signal: endRequested }, async ({ client }) => {
-      const { url, closed } = await startConsole({ client, host, port, allowedHosts, signal: endRequested })
+      const membersOf: MembersOf = (name, ask) => new Fleet({ client, name }).members(ask)
+      const { url, closed } = await startConsole({ client, membersOf, host, port, allowedHosts, signal: endRequested })
       writeOutput(`${url}\n`)
       tell('The console is open; Ctrl-C ends it.')
       await closed

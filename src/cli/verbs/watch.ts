@@ -1,7 +1,6 @@
 /** `mandate watch`: prints the state of roles, and then each change, until a signal ends it. */
 import { exitCodes } from '../exit-codes.js'
-import { openOutput } from '../output/results.js'
-import { whenOutputLost } from '../output/standard-output.js'
+import { openOutput, streamUntilUnread } from '../output/results.js'
 import { changeLine } from '../output/status-text.js'
 import type { ClusterFlags } from '../session.js'
 import { withSession } from '../session.js'
@@ -13,17 +12,11 @@ export interface WatchFlags extends ClusterFlags {
 /** Ends with 0 when nobody reads its output any more, as under `head`. */
 export async function watch(roles: readonly string[], flags: WatchFlags): Promise<number> {
   const output = openOutput(flags.output, 'ndjson')
-  const unread = new AbortController()
-  const { signal } = unread
-  whenOutputLost(() => unread.abort())
   return await withSession(flags, { client: { createTopic: false }, roles }, async ({ client }) => {
-    try {
-      for await (const status of client.watch(roles.length === 0 ? undefined : roles, { signal })) {
-        output.stream(status, changeLine(status))
-      }
-    } catch (error) {
-      if (!signal.aborted) throw error
-    }
+    await streamUntilUnread(
+      (signal) => client.watch(roles.length === 0 ? undefined : roles, { signal }),
+      (status) => output.stream(status, changeLine(status)),
+    )
     return exitCodes.ok
   })
 }

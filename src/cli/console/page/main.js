@@ -1,6 +1,7 @@
 /**
  * Starts the page. Shows the part that the address names and the state of the connection, and announces errors to screen readers.
  */
+import { Fleets } from './fleets.js'
 import { Model } from './model.js'
 import { byId, Overview, setText } from './overview.js'
 import { RolePage } from './role-page.js'
@@ -12,6 +13,7 @@ const mostSaid = 3
 
 const model = new Model({
   changed(roles) {
+    fleets.update(roles)
     overview.update(roles)
     rolePage.update(roles)
     announce(roles)
@@ -22,6 +24,7 @@ const model = new Model({
     rolePage.update([])
   },
 })
+const fleets = new Fleets(model)
 const overview = new Overview(model)
 const rolePage = new RolePage(model)
 

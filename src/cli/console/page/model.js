@@ -9,11 +9,16 @@
 /**
  * @typedef {{ readonly code: string, readonly severity: 'error' | 'warning' | 'info' }} Finding
  * @typedef {{
+ *   readonly memberId: string, readonly state: string, readonly owned: number, readonly weight: number, readonly address?: string,
+ *   readonly version?: string, readonly location?: string, readonly heardAt?: number,
+ * }} Member
+ * @typedef {{
  *   readonly role: string, readonly state: string, readonly holder?: string, readonly token?: string, readonly term?: string,
  *   readonly termExact: boolean, readonly authority: string,
  *   readonly lease?: { readonly grantedAt: string, readonly deadline: string, readonly expiresInMs?: number },
  *   readonly roster: readonly { readonly memberId: string, readonly rank: number }[],
  *   readonly observedAt: number, readonly changedAt?: number, readonly findings: readonly Finding[],
+ *   readonly fleet?: string, readonly member?: Member,
  * }} RoleStatus
  * @typedef {{ readonly status: RoleStatus, readonly receivedAt: number }} Known `receivedAt` is in ms of `performance.now()`.
  * @typedef {{ readonly state: 'starting' | 'reachable' | 'away', readonly heardAt: number, readonly problem?: string }} Cluster

@@ -90,7 +90,7 @@ export class Overview {
     for (const role of roles) {
       const known = this.#model.roles.get(role)
       const row = this.#rows.get(role)
-      if (known === undefined) this.#remove(role)
+      if (known === undefined || known.status.fleet !== undefined) this.#remove(role)
       else if (row === undefined) added.push(role)
       else this.#show(row, known)
     }
@@ -187,6 +187,7 @@ export class Overview {
     const empty = byId('empty')
     empty.hidden = shown > 0
     if (all > 0) setText(empty, 'No role fits the filter.')
+    else if (this.#model.roles.size > 0) setText(empty, 'There is no role outside of fleets.')
     else setText(empty, this.#model.isSettled ? 'The coordination topic holds no role yet.' : 'Reading …')
   }
 

@@ -1,0 +1,34 @@
+/** Writes the members and entities of a fleet for people. */
+import type { EntityStatus, MemberStatus } from '../../fleet/index.js'
+import { systemRuntime } from '../../runtime.js'
+import { printable } from './printable.js'
+import { tableText } from './results.js'
+import { localTime, nothing } from './status-text.js'
+
+export function membersTable(members: readonly MemberStatus[]): string {
+  if (members.length === 0) return 'The fleet has no member.'
+  const now = systemRuntime.wallNow()
+  return tableText({
+    columns: ['MEMBER', 'STATE', 'OWNS', 'WEIGHT', 'ADDRESS', 'VERSION', 'LOCATION', 'HEARD'],
+    rows: members.map(({ memberId, state, owned, weight, address, version, location, heardAt }) => {
+      const heard = heardAt && `${Math.max(0, Math.round((now - heardAt) / 1_000))} s ago`
+      return cells(memberId, state, owned, weight, address, version, location, heard)
+    }),
+  })
+}
+
+export function entityTable({ entity, state, owner, address, term, since, reason }: EntityStatus): string {
+  return tableText({
+    columns: ['ENTITY', 'STATE', 'OWNER', 'ADDRESS', 'TERM', 'SINCE', 'REASON'],
+    rows: [cells(entity, state, owner, address, term, since && localTime(since), reason)],
+  })
+}
+
+export function entityChangeLine({ entity, state, owner, term, reason }: EntityStatus): string {
+  const owned = owner === undefined ? '' : `, owner ${printable(owner)}, term ${term}, reason ${reason ?? nothing}`
+  return `${localTime(systemRuntime.wallNow())}  ${printable(entity)}  ${state}${owned}`
+}
+
+function cells(...values: readonly (string | number | bigint | undefined)[]): readonly string[] {
+  return values.map((value) => String(value ?? nothing))
+}
