@@ -2,6 +2,7 @@
 import { compressionMeasures } from './compression.js'
 import { entityMeasures } from './fleet/measures.js'
 import { latencyMeasures } from './latency.js'
+import { leaseMeasures } from './leases.js'
 import type { Measure } from './measure.js'
 import { observingMeasures } from './observing.js'
 import { rivalMeasures } from './rivals/measures.js'
@@ -14,6 +15,7 @@ export const measures: readonly Measure[] = [
   ...withRivals([...writeMeasures, ...latencyMeasures]),
   ...scaleMeasures,
   ...entityMeasures,
+  ...leaseMeasures,
   ...compressionMeasures,
   ...routingMeasures,
   ...observingMeasures,
