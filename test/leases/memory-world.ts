@@ -1,4 +1,5 @@
 /** Processes with lease stores on a cluster in memory. They share a monotonic clock; each has a wall clock of its own, and so have the brokers. */
+import { pino } from 'pino'
 import { CoordinationClient } from '../../src/index.js'
 import { LeaseStore } from '../../src/leases/index.js'
 import type { Runtime } from '../../src/runtime.js'
@@ -38,7 +39,12 @@ export class World {
       holds.delete(api)
       return hold === undefined ? pass() : new Promise<void>(hold).then(pass)
     })
-    const client = new CoordinationClient({ kafka, memberId, runtime: this.#runtime(wall) })
+    const client = new CoordinationClient({
+      kafka,
+      memberId,
+      logger: pino({ enabled: false }),
+      runtime: this.#runtime(wall),
+    })
     return {
       store: new LeaseStore({ client }),
       client,

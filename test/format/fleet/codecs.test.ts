@@ -8,6 +8,9 @@ import { decodeEntityRow, type EntityRow, encodeEntityRow } from '../../../src/f
 import { decodeFleetKey, encodeFleetKey, type FleetKey } from '../../../src/format/fleet/key.js'
 import { decodeMemberRow, encodeMemberRow, type MemberRow } from '../../../src/format/fleet/member.js'
 import { parseEntityName, parseFleetName, shardName } from '../../../src/format/fleet/names.js'
+import { decodeStoreKey, encodeStoreKey, type StoreKey } from '../../../src/format/fleet/store-key.js'
+import type { LeaseRow, NodeRow } from '../../../src/format/fleet/store-rows.js'
+import { decodeLeaseRow, decodeNodeRow, encodeLeaseRow, encodeNodeRow } from '../../../src/format/fleet/store-rows.js'
 import { parseMemberId } from '../../../src/format/names.js'
 import { rounds } from '../../support/form.js'
 
@@ -200,6 +203,39 @@ suite({
   values: entities,
   encode: encodeEntityRow,
   decode: decodeEntityRow,
+})
+
+suite<StoreKey>({
+  thing: 'store-key',
+  parts: ['version', 'kind', 'group', 'partition', 'service', 'node', 'end'],
+  values: fc.oneof(
+    fc.record({ kind: fc.constant('lease' as const), group: name, partition: fc.nat() }, plain),
+    fc.record({ kind: fc.constant('node' as const), service: name, node: name }, plain),
+  ),
+  encode: encodeStoreKey,
+  decode: decodeStoreKey,
+})
+
+suite<LeaseRow>({
+  thing: 'store-lease',
+  parts: ['version', 'ttl', 'written_at', 'owner', 'tags', 'epoch', 'end'],
+  values: fc.record(
+    { ttlMs: positive, writtenAt: offset, owner: name, epoch: fc.option(offset, { nil: undefined }) },
+    plain,
+  ),
+  encode: encodeLeaseRow,
+  decode: decodeLeaseRow,
+})
+
+suite<NodeRow>({
+  thing: 'store-node',
+  parts: ['version', 'ttl', 'written_at', 'address', 'tags', 'groups', 'end'],
+  values: fc.record(
+    { ttlMs: positive, writtenAt: offset, address: name, groups: fc.array(name, { maxLength: 3 }) },
+    plain,
+  ),
+  encode: encodeNodeRow,
+  decode: decodeNodeRow,
 })
 
 describe('encoders refuse what no decoder would read', () => {
