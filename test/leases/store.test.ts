@@ -158,6 +158,28 @@ describe('transactions', () => {
     }),
   )
 
+  // Coordinators that load, are missing or have moved; a topic that is not known yet; a transaction that is not known any more.
+  const passing = [
+    ['DescribeTransactions', 14],
+    ['InitProducerId', 14],
+    ['InitProducerId', 15],
+    ['InitProducerId', 16],
+    ['AddPartitionsToTxn', 3],
+    ['Produce', 3],
+    ['EndTxn', 16],
+    ['EndTxn', 48],
+  ] as const
+  for (const [api, errorCode] of passing) {
+    test(
+      `error ${errorCode} of ${api} fails no call`,
+      inWorld(async (world) => {
+        const rule = world.cluster.rule({ api }, { do: 'answer', errorCode })
+        await signalOf(world.start('a').store)
+        expect(rule.treated).toHaveLength(1)
+      }),
+    )
+  }
+
   for (const fault of ['cut', 'silence'] as const) {
     test(
       `all calls reject in time during a ${fault} of the network, and work after it`,

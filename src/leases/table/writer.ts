@@ -5,6 +5,7 @@
  * mint the id to abort a transaction that stands in its way.
  */
 import type { Services } from '../../client/services.js'
+import { isPermanent } from '../../client/term-errors.js'
 import type { ProducedRecord } from '../../cluster/connection.js'
 import { refusalError } from '../../cluster/error-table.js'
 import { OperatingFailure, transportError } from '../../cluster/failures.js'
@@ -14,7 +15,7 @@ import { mintExpecting } from '../../cluster/mint.js'
 import type { Bound } from '../../cluster/schedule.js'
 import type { ProducerEpoch } from '../../cluster/transaction.js'
 import { producerEpoch, Transaction, TransactionFailure } from '../../cluster/transaction.js'
-import { coordinationError, isCoordinationError } from '../../errors.js'
+import { coordinationError } from '../../errors.js'
 import { storeTransactionalId, writerHeader } from '../../format/fleet/store-rows.js'
 import { memberBytes, memberOfBytes } from '../../format/names.js'
 import { sleep, wallNow } from '../../runtime.js'
@@ -108,7 +109,8 @@ export class Writer {
     const id = this.transactionalId
     return this.#afterLook(id, bound, async (turn) => {
       const first = await turn.mint(this.#timeoutMs, coordinators.requestDeadline(bound))
-      if (first.kind === 'failed') throw first.cause
+      if (first.kind === 'failed')
+        throw new OperatingFailure(`'${id}' was not minted: ${String(first.cause)}`, { cause: first.cause })
       const pair =
         first.kind === 'minted' && (await mintExpecting(coordinators, id, first.pair, this.#timeoutMs, bound))
       if (pair) return producerEpoch(id, pair)
@@ -133,7 +135,8 @@ export class Writer {
     if (reason.kind === 'commit-unknown')
       return coordinationError('COMMIT_UNKNOWN', message, { role: this.transactionalId }, { cause })
     const [refusal] = reason.kind === 'refused' ? reason.refusals : []
-    if (refusal === undefined) return isCoordinationError(cause) ? cause : transportError(error)
+    // A new token may overcome any other failure, such as a transaction that the coordinator no longer knows.
+    if (refusal === undefined) return isPermanent(cause) ? cause : transportError(error)
     // A broker may not have heard yet of a topic that was made just now.
     if (refusal.kafkaCode === unknownTopic) return transportError(error)
     return refusalError('Produce', refusal.kafkaCode, { operation: 'Write', resource: `topic '${refusal.topic}'` })
