@@ -1,4 +1,5 @@
 /** Spreads the partitions of a group over the members of a service, with as few moves as possible. Pure. */
+import { share } from '../fleet/shards/share.js'
 import { checkInteger, checkList, checkNames, mostPartitions } from './arguments.js'
 import type { PartitionLease, ServiceMember } from './results.js'
 
@@ -29,22 +30,14 @@ export function fairShare(
     leases.filter((lease) => lease.group === group).map(({ partition, owner }) => [partition, owner]),
   )
   const own = [...owners.keys()].filter((partition) => owners.get(partition) === node).sort((a, b) => a - b)
-  const counts = new Map(members.filter(({ groups }) => groups.includes(group)).map((member) => [member.node, 0]))
-  const free: number[] = []
-  for (let partition = 0; partition < partitions; partition++) {
-    const owner = owners.get(partition)
-    if (owner === undefined) free.push(partition)
-    else if (counts.has(owner)) counts.set(owner, (counts.get(owner) ?? 0) + 1)
+  const nodes = new Set(members.filter(({ groups }) => groups.includes(group)).map((member) => member.node))
+  const all = [...Array(partitions).keys()]
+  const targets = share(
+    all.map((partition) => owners.get(partition)),
+    [...nodes].sort().map((id) => ({ id, weight: 1 })),
+  )
+  return {
+    release: own.filter((partition) => targets[partition] !== node),
+    acquire: all.filter((partition) => targets[partition] === node && !owners.has(partition)),
   }
-
-  // The larger shares go to the nodes that hold most, so that these release less.
-  const ranking = [...counts].sort(([a, ofA], [b, ofB]) => ofB - ofA || (a < b ? -1 : 1))
-  let dealt = 0
-  for (const [rank, [name, count]] of ranking.entries()) {
-    const share = Math.floor(partitions / ranking.length) + (rank < partitions % ranking.length ? 1 : 0)
-    const kept = Math.min(count, share)
-    if (name === node) return { release: own.slice(kept), acquire: free.slice(dealt, dealt + share - kept) }
-    dealt += share - kept
-  }
-  return { release: own, acquire: [] }
 }

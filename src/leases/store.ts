@@ -13,9 +13,9 @@ import { checkHeartbeat, checkInteger, checkNames, checkStoreOptions, distinctPa
 import { HeldLeases } from './held-leases.js'
 import type { HeldLease, PartitionLease, ServiceMember } from './results.js'
 import { partitionLease, serviceMember } from './results.js'
+import type { RowListener } from './table/log.js'
 import type { Table } from './table/table.js'
 import { tombstone } from './table/table.js'
-import type { TableUser } from './table/tables.js'
 import { Tables } from './table/tables.js'
 import { rowName } from './table/view.js'
 
@@ -33,7 +33,8 @@ export interface LeaseStoreOptions {
 export class LeaseStore implements AsyncDisposable {
   readonly #client: ClientInternals
   readonly #held: HeldLeases
-  readonly #user: TableUser
+  /** Stands for this store in the tables: the listener to all rows, and the author of its own. */
+  readonly #user: RowListener
   readonly #tables: Tables
   readonly #calls = new Set<Promise<unknown>>()
   readonly #closing = new AbortController()

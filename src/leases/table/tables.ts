@@ -17,15 +17,12 @@ import { StoreLog } from './log.js'
 import { Table } from './table.js'
 import { Writer } from './writer.js'
 
-/** A store, as the listener to all rows and the author of its own. */
-export type TableUser = RowListener
-
 const tablesOfClients = new WeakMap<Services, Tables>()
 
 export class Tables {
   readonly #services: Services
   readonly #writer: Writer
-  readonly #users = new Set<TableUser>()
+  readonly #users = new Set<RowListener>()
   /** By partition of the topic. */
   readonly #tables = new Map<number, Table>()
   readonly #closed = new AbortController()
@@ -37,14 +34,14 @@ export class Tables {
   }
 
   /** The tables of a client. They stay open until the last user has detached. */
-  static attach(services: Services, user: TableUser): Tables {
+  static attach(services: Services, user: RowListener): Tables {
     const tables = tablesOfClients.get(services) ?? new Tables(services)
     tablesOfClients.set(services, tables)
     tables.#users.add(user)
     return tables
   }
 
-  detach(user: TableUser): void {
+  detach(user: RowListener): void {
     if (!this.#users.delete(user) || this.#users.size > 0) return
     tablesOfClients.delete(this.#services)
     this.#closed.abort(coordinationError('CLOSED', 'The lease store is closed', {}))
@@ -61,7 +58,7 @@ export class Tables {
     return table
   }
 
-  async removeRowsOf(user: TableUser, bound: Bound): Promise<void> {
+  async removeRowsOf(user: RowListener, bound: Bound): Promise<void> {
     await Promise.all([...this.#tables.values()].map((table) => table.removeRowsOf(user, bound)))
   }
 
