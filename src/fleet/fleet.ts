@@ -7,7 +7,6 @@ import type { AskOptions } from '../client/client.js'
 import { badValueError } from '../client/config-errors.js'
 import type { ClientInternals } from '../client/internals.js'
 import { internalsOf } from '../client/internals.js'
-import { checkNames, checkSignal, checkWatchOptions } from '../client/options.js'
 import { coordinationError } from '../errors.js'
 import { parseEntityName } from '../format/fleet/names.js'
 import type { Entities, OpenOptions } from './entities/entities.js'
@@ -18,7 +17,7 @@ import { describeEntity, describeMembers, parseObservedName } from './observe/de
 import type { EntityStatus, MemberStatus } from './observe/status.js'
 import { EntityWatch } from './observe/watch.js'
 import type { FleetOptions, FleetSettings } from './options.js'
-import { fleetSettingsOf } from './options.js'
+import { checkOptions, fleetSettingsOf } from './options.js'
 import type { FleetHealth } from './participation.js'
 import { Participation } from './participation.js'
 import { fetchFromOwner } from './routing/fetch.js'
@@ -27,6 +26,10 @@ import { forward } from './routing/forward.js'
 import { Router } from './routing/router.js'
 import type { Shard } from './shards/shard.js'
 import { defineSet } from './shards/shard-set.js'
+
+const signalAlone = new Set(['signal'])
+const openOptions = new Set(['signal', 'exclusive'])
+const forwardOptions = new Set(['redirect'])
 
 /** Entities spread over many processes. Each has one owner at a time, and the broker refuses what a former owner sends. */
 export class Fleet<State = undefined> implements AsyncDisposable {
@@ -55,8 +58,9 @@ export class Fleet<State = undefined> implements AsyncDisposable {
    *
    * @throws the signal's reason; `DECOMMISSIONED`, `SUPERSEDED`, `CONFIG`, `TOPIC`, `UNAUTHORIZED`, `UNSUPPORTED`, `CLOSED`.
    */
-  async join({ signal }: { readonly signal?: AbortSignal | undefined } = {}): Promise<void> {
-    await this.#participation.join(signal)
+  async join(options: { readonly signal?: AbortSignal | undefined } = {}): Promise<void> {
+    checkOptions('join', options, signalAlone)
+    await this.#participation.join(options.signal)
   }
 
   /**
@@ -82,6 +86,7 @@ export class Fleet<State = undefined> implements AsyncDisposable {
     response: ServerResponse,
     options: ForwardOptions = {},
   ): Promise<boolean> {
+    checkOptions('forward', options, forwardOptions)
     return await forward(this.#forwarder, entity, { request, response }, options)
   }
 
@@ -102,6 +107,7 @@ export class Fleet<State = undefined> implements AsyncDisposable {
    * @throws what `start` threw; `NOT_OWNER`; the signal's reason.
    */
   async open(entity: string, options: OpenOptions = {}): Promise<OwnedEntity<State>> {
+    checkOptions('open', options, openOptions)
     const entities = await this.#entities(options.signal)
     return await entities.open(entity, options)
   }
@@ -129,8 +135,7 @@ export class Fleet<State = undefined> implements AsyncDisposable {
     work: (shard: Shard) => Promise<void>,
     options: { readonly signal?: AbortSignal | undefined } = {},
   ): Promise<void> {
-    checkNames('lead', options, new Set(['signal']))
-    checkSignal(options.signal)
+    checkOptions('lead', options, signalAlone)
     await this.#participation.lead(defineSet(this.#settings.fleet, set, shards, work), options.signal)
   }
 
@@ -157,7 +162,7 @@ export class Fleet<State = undefined> implements AsyncDisposable {
     entities?: string | readonly string[],
     options: { readonly signal?: AbortSignal | undefined } = {},
   ): AsyncIterableIterator<EntityStatus> {
-    checkWatchOptions(options)
+    checkOptions('watch', options, signalAlone)
     const names = entities === undefined ? undefined : [entities].flat()
     if (names?.length === 0) throw badValueError('entities', entities, 'at least one entity, or nothing for all')
     const named = names && new Set(names.map((name) => parseObservedName(this.#settings.fleet, name)))

@@ -1,9 +1,10 @@
 /** The options of a fleet: what they mean, their defaults, and what is refused before any request. */
 import type { CoordinationClient } from '../client/client.js'
-import { badValueError, unknownNameError } from '../client/config-errors.js'
+import { badValueError } from '../client/config-errors.js'
+import { internalsOf } from '../client/internals.js'
+import { checkNames, checkSignal } from '../client/options.js'
 import type { FleetName } from '../format/fleet/names.js'
 import { memberRole, parseFleetName } from '../format/fleet/names.js'
-import { parseMemberId } from '../format/names.js'
 import type { OwnedEntity, Ownership } from './entities/handle.js'
 import type { LastTerm } from './entities/last-term.js'
 import type { EntityHooks } from './entities/served-entity.js'
@@ -69,13 +70,10 @@ const wildcards: ReadonlySet<string> = new Set(['0.0.0.0', '[::]', '*'])
 
 /** @throws `CONFIG` naming the option and its value. */
 export function fleetSettingsOf<State>(options: FleetOptions<State>): FleetSettings<State> {
-  if (typeof options !== 'object' || options === null) throw badValueError('options', options, 'an object of Fleet')
-  for (const name of Object.keys(options)) {
-    if (!names.has(name)) throw unknownNameError(name, 'the options of Fleet', names)
-  }
+  checkNames('Fleet', options, names)
   const { client, name, address, start, finish, idleMs = 30_000, weight = 1, location, version, placement } = options
   const fleet = parseFleetName(name)
-  memberRole(fleet, parseMemberId(client.memberId))
+  memberRole(fleet, internalsOf(client).services.settings.memberId)
   if (address !== undefined) checkAddress(address)
   for (const [option, value] of Object.entries({ start, finish })) {
     if (value !== undefined && typeof value !== 'function') throw badValueError(option, value, 'a function')
@@ -99,6 +97,15 @@ export function fleetSettingsOf<State>(options: FleetOptions<State>): FleetSetti
     idleMs,
     placement: placement ?? 'load',
     facts: { ...flags, address, location, weight, programVersion: version },
+  }
+}
+
+/** Checks the options of a call, which are a signal and switches. @throws `CONFIG` */
+export function checkOptions(call: string, options: object, known: ReadonlySet<string>): void {
+  checkNames(call, options, known)
+  for (const [name, value] of Object.entries(options)) {
+    if (name === 'signal') checkSignal(value)
+    else if (value !== undefined && typeof value !== 'boolean') throw badValueError(name, value, 'true or false')
   }
 }
 

@@ -44,7 +44,7 @@ export async function forward(
   exchange: Exchange,
   { redirect = false }: ForwardOptions,
 ): Promise<boolean> {
-  checkCall(name, exchange, redirect)
+  checkCall(name, exchange)
   const entity = entityOrRefusal(forwarder.fleet, name, exchange)
   if (entity === undefined) return true
   const { url = '/', headers } = exchange.request
@@ -103,9 +103,8 @@ function entityOrRefusal(fleet: FleetName, name: string, exchange: Exchange): En
 }
 
 /** The owner checks too, so that a mistake shows on a developer's single process. */
-function checkCall(name: unknown, { request, response }: Exchange, redirect: unknown): void {
+function checkCall(name: unknown, { request, response }: Exchange): void {
   if (typeof name !== 'string') throw badValueError('entity', name, 'the name of an entity, as a text')
-  if (typeof redirect !== 'boolean') throw badValueError('redirect', redirect, 'true or false')
   if (request?.httpVersionMajor !== 1 || typeof response?.writeHead !== 'function') {
     const message =
       'forward takes an HTTP/1 request and its response from node:http; in Fastify they are request.raw and reply.raw'

@@ -218,3 +218,11 @@ test('an address that nobody can call is refused at construction', async () => {
   expect(at('http://me:secret@pod')).toThrow(/^(?!.*secret).*without a user/)
   expect(at('https://[::1]:3000/')).not.toThrow()
 })
+
+test('a slip in the options of a call is named', async () => {
+  const { fleet } = await member('a')
+  await expect(fleet.open('acme', { exclusiv: true } as never)).rejects.toThrow('exclusiv')
+  await expect(fleet.open('acme', { exclusive: 'no' } as never)).rejects.toThrow('true or false')
+  await expect(fleet.join({ signal: 5 } as never)).rejects.toThrow('AbortSignal')
+  expect(() => new Fleet({ name: 'tenants' } as never)).toThrow('no CoordinationClient')
+})
