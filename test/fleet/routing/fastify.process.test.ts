@@ -47,6 +47,7 @@ test('a tenant is counted on one pod, moves with its count, and is deleted throu
   expect((await b.post('no JSON')).status).toBe(400)
   await clock.settle(a.fleet.leave())
   expect((await a.post('[3]')).body).toBe('b 3')
+  await clock.advance(10)
   expect(values()).toEqual(['[1]', '[2]', '[3]'])
   expect((await driven(call(`${a.address}/acme`, { method: 'DELETE' }))).status).toBe(204)
   expect((await a.post()).body).toBe('b 1')

@@ -1,0 +1,36 @@
+/** A member behind a plain `node:http` server. It answers `/ENTITY` with its name; before that a POST writes its body to the fleet's namesake topic, and a PATCH renews the lease. */
+import { once } from 'node:events'
+import type { IncomingMessage, ServerResponse } from 'node:http'
+import { createServer } from 'node:http'
+import type { AddressInfo } from 'node:net'
+import { text } from 'node:stream/consumers'
+import { Kafka, logLevel } from 'kafkajs'
+import { Fleet } from '../../../src/fleet/index.js'
+import { CoordinationClient } from '../../../src/index.js'
+import { ownLoopback } from '../../support/own-loopback.js'
+import type { PodTask } from '../routing/pods.js'
+
+const { brokers, name, memberId, leaseMs }: PodTask = JSON.parse(process.argv[2] ?? '')
+const server = createServer((request, response) => {
+  serve(request, response).catch((error: unknown) => response.writeHead(500).end(String(error)))
+})
+const host = ownLoopback()
+await once(server.listen(0, host), 'listening')
+const address = `http://${host}:${(server.address() as AddressInfo).port}`
+const kafka = new Kafka({ brokers: [...brokers], logLevel: logLevel.NOTHING })
+const client = new CoordinationClient({ kafka, memberId, leaseMs })
+const fleet = new Fleet({ client, name, address, idleMs: 3_600_000, finish: () => memberId })
+
+async function serve(request: IncomingMessage, response: ServerResponse): Promise<void> {
+  const key = decodeURIComponent(request.url?.slice(1) ?? '')
+  if (await fleet.forward(key, request, response)) return
+  await using entity = await fleet.open(key)
+  if (request.method === 'POST') await entity.send({ topic: name, messages: [{ key, value: await text(request) }] })
+  if (request.method === 'PATCH') await entity.renew()
+  response.end(memberId)
+}
+
+process.once('SIGTERM', () => void fleet.leave().then(() => console.log(JSON.stringify({ event: 'left' }))))
+process.stdin.resume().once('end', () => process.exit())
+await fleet.join()
+console.log(JSON.stringify({ event: 'listening', address }))
