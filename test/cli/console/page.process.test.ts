@@ -7,6 +7,7 @@ import { createRequire } from 'node:module'
 import { type AddressInfo, connect, createServer } from 'node:net'
 import { pipeline } from 'node:stream'
 import { afterAll, afterEach, beforeAll, expect, test } from 'vitest'
+import type { MembersOf } from '../../../src/cli/console/fleet-book.js'
 import { startConsole } from '../../../src/cli/console/server.js'
 import { FencingToken } from '../../../src/format/token.js'
 import type { Page, View } from './chromium.js'
@@ -34,9 +35,9 @@ describeWithChromium('the page', () => {
   })
   afterAll(() => chromium.close())
 
-  async function start(client: FakeClient) {
+  async function start(client: FakeClient, membersOf: MembersOf = async () => []) {
     const stop = new AbortController()
-    const { url, closed } = await startConsole({ client, host: '127.0.0.1', port: 0, signal: stop.signal })
+    const { url, closed } = await startConsole({ client, membersOf, host: '127.0.0.1', port: 0, signal: stop.signal })
     const end = async (): Promise<void> => {
       stop.abort()
       await closed
@@ -301,7 +302,8 @@ describeWithChromium('the page', () => {
     { name: 'all roles, on a phone', path: '', ...phone },
   ])('satisfies axe-core: $name', async ({ path, ...view }) => {
     const client = variety()
-    const { url } = await start(client)
+    client.set('tenants/pod', { holder: 'pod', roster: [] })
+    const { url } = await start(client, async () => [{ memberId: 'pod', state: 'live', weight: 1, owned: 7 }])
     const page = await open(`${url}${path}`, view)
     await page.until(path === '' ? `${rows} === 9` : "document.querySelectorAll('#role-terms tr').length > 0")
     await page.evaluate(readFileSync(createRequire(import.meta.url).resolve('axe-core/axe.min.js'), 'utf8'))
