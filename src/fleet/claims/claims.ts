@@ -8,8 +8,8 @@
 
 import { recordBytes } from '../../cluster/batches.js'
 import type { ProducedRecord } from '../../cluster/connection.js'
+import { Deadlines } from '../../cluster/deadlines.js'
 import type { Bound } from '../../cluster/schedule.js'
-import { deferred } from '../../cluster/schedule.js'
 import type { Transaction } from '../../cluster/transaction.js'
 import { coordinationError, isCoordinationError } from '../../errors.js'
 import { whenAborted } from '../../linked-signal.js'
@@ -56,6 +56,7 @@ interface Claim<Name, Owner> {
   readonly deadline: number
   readonly resolve: (outcome: ClaimOutcome<Owner>) => void
   readonly reject: (error: unknown) => void
+  readonly unlink: (() => void) | undefined
   /** The key of its row, once it was made. */
   key: Uint8Array | null
   /** Its transaction is being committed, so it can no longer be taken back. */
@@ -88,6 +89,7 @@ export class Claims<Name, Owner> {
   readonly #claims = new Map<Name, Claim<Name, Owner>>()
   /** Those that are to be written, in this order. */
   #queue: Claim<Name, Owner>[] = []
+  readonly #deadlines: Deadlines<Claim<Name, Owner>>
   #mostRows = mostRows
   /** Of the last transaction, whose rows may still be open. */
   #producerId = -1n
@@ -95,6 +97,10 @@ export class Claims<Name, Owner> {
 
   constructor(options: ClaimsOptions<Name, Owner>) {
     this.#options = options
+    this.#deadlines = new Deadlines(options.runtime, (claim) => {
+      const message = `It was not decided in time who gets ${claim.name}; try again`
+      this.#giveUp(claim, coordinationError('TRANSPORT', message, { retriable: true }))
+    })
   }
 
   /**
@@ -108,44 +114,35 @@ export class Claims<Name, Owner> {
    * @throws the signal's reason; `TRANSPORT` at the deadline; what `transact` or `write` threw; `COMMIT_UNKNOWN` where the log does not show in
    * time what became of the claim.
    */
-  async claim(
+  claim(
     name: Name,
     write: () => ProducedRecord,
     { deadline, signal }: Bound,
     onDecided: (offset: bigint) => void = () => undefined,
   ): Promise<ClaimOutcome<Owner>> {
-    const { runtime } = this.#options
-    signal?.throwIfAborted()
-    if (this.#claims.has(name)) throw new Error(`${name} is being claimed already`)
-    if (this.#claims.size >= mostClaims) {
-      throw coordinationError('TRANSPORT', `${mostClaims} claims wait already; try again later`, { retriable: true })
-    }
-    const { promise, resolve, reject } = deferred<ClaimOutcome<Owner>>()
-    const claim = {
-      name,
-      write,
-      onDecided,
-      deadline,
-      resolve,
-      reject,
-      key: null,
-      isDecided: false,
-      givenUp: undefined,
-    }
-    const timer = runtime.setTimer(deadline - runtime.monotonicNow(), () => {
-      const message = `It was not decided in time who gets ${name}; try again`
-      this.#giveUp(claim, coordinationError('TRANSPORT', message, { retriable: true }))
+    return new Promise((resolve, reject) => {
+      signal?.throwIfAborted()
+      if (this.#claims.has(name)) throw new Error(`${name} is being claimed already`)
+      if (this.#claims.size >= mostClaims) {
+        throw coordinationError('TRANSPORT', `${mostClaims} claims wait already; try again later`, { retriable: true })
+      }
+      const claim: Claim<Name, Owner> = {
+        name,
+        write,
+        onDecided,
+        deadline,
+        resolve,
+        reject,
+        unlink: signal && whenAborted(signal, () => this.#giveUp(claim, signal.reason)),
+        key: null,
+        isDecided: false,
+        givenUp: undefined,
+      }
+      this.#deadlines.add(claim)
+      this.#claims.set(name, claim)
+      this.#queue.push(claim)
+      void this.#run()
     })
-    const unlink = signal && whenAborted(signal, () => this.#giveUp(claim, signal.reason))
-    this.#claims.set(name, claim)
-    this.#queue.push(claim)
-    void this.#run()
-    try {
-      return await promise
-    } finally {
-      timer.cancel()
-      unlink?.()
-    }
   }
 
   /** Takes a claim back as its signal would. A signal for each claim costs more than the claim itself. */
@@ -328,6 +325,8 @@ export class Claims<Name, Owner> {
 
   /** The name may have been claimed again since the caller gave up. */
   #forget(claim: Claim<Name, Owner>): void {
+    this.#deadlines.delete(claim)
+    claim.unlink?.()
     if (this.#claims.get(claim.name) === claim) this.#claims.delete(claim.name)
   }
 }

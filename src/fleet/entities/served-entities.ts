@@ -4,6 +4,7 @@
  * While a session runs, every name that the log gives to it has a term here. A name has one term at a time, so no `start` begins before the last
  * `finish` has settled. Where an entity should be is not decided here.
  */
+import { Deadlines } from '../../cluster/deadlines.js'
 import type { CoordinationError } from '../../errors.js'
 import type { EntityReason } from '../../format/fleet/entity.js'
 import type { EntityName } from '../../format/fleet/names.js'
@@ -59,6 +60,7 @@ export class ServedEntities<State> {
     this.#finishes = new Throttle(runtime)
     this.#keeper = {
       ...options,
+      deadlines: new Deadlines(runtime, (waiter) => waiter.settle({ error: waiter.late() })),
       used: (served) => this.#idle.delete(served),
       unused: (served) => this.#idle.add(served),
       over: (served) => this.#remove(served),

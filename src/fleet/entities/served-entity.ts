@@ -7,12 +7,14 @@
 import type { Sendable } from '../../client/write/codec.js'
 import type { RecordPosition } from '../../client/write/records.js'
 import type { SendOptions } from '../../client/write/send-call.js'
-import type { Bound, Deferred, Waiting } from '../../cluster/schedule.js'
-import { backoffMs, deferred, waitWithin } from '../../cluster/schedule.js'
+import type { Deadlines } from '../../cluster/deadlines.js'
+import type { Bound, Deferred } from '../../cluster/schedule.js'
+import { backoffMs, deferred } from '../../cluster/schedule.js'
 import type { CoordinationError } from '../../errors.js'
 import type { EntityReason, EntityRow } from '../../format/fleet/entity.js'
 import type { EntityName } from '../../format/fleet/names.js'
 import type { MemberId } from '../../format/names.js'
+import { whenAborted } from '../../linked-signal.js'
 import type { Runtime } from '../../runtime.js'
 import { sleep, wallNow } from '../../runtime.js'
 import type { Membership } from '../member/membership.js'
@@ -37,8 +39,16 @@ export interface EntityContext<State> {
   warn(entity: EntityName, error: unknown, message: string): void
 }
 
+/** A caller of `changed`. */
+export interface Waiter {
+  readonly deadline: number
+  readonly late: () => unknown
+  settle(failure?: { readonly error: unknown }): void
+}
+
 /** The table that holds a term, and hears of its changes in the same tick. */
 export interface TermKeeper<State> extends EntityContext<State> {
+  readonly deadlines: Deadlines<Waiter>
   used(served: ServedEntity<State>): void
   unused(served: ServedEntity<State>): void
   over(served: ServedEntity<State>): void
@@ -87,7 +97,7 @@ export class ServedEntity<State> implements HandleTools {
   #holds = 0
   /** The handle of the last exclusive opener. A term that had one has no idle time. */
   #exclusive: Handle<unknown> | undefined
-  #waiters: Set<Waiting<void>> | undefined
+  #waiters: Set<Waiter> | undefined
   #sends = 0
   /** Resolved by the last handle that closes, and by the last send that settles. */
   #quiet: Deferred<void> | undefined
@@ -175,7 +185,7 @@ export class ServedEntity<State> implements HandleTools {
     }
     this.#term = claimed.term
     this.#last = lastTermIn(claimed.replaced)
-    await (this.#ending === undefined ? this.#start() : this.#windUp(this.#ending))
+    void (this.#ending === undefined ? this.#start() : this.#windUp(this.#ending))
   }
 
   /** Starts a dormant entity. Never rejects: callers of `changed` get the error. */
@@ -188,17 +198,24 @@ export class ServedEntity<State> implements HandleTools {
    *
    * @throws what `start` threw; why the claim failed; the signal's reason; the error of `late` at the deadline.
    */
-  async changed(bound: Bound, late: () => unknown): Promise<void> {
-    const waiter = waitWithin<void>(this.#keeper.runtime, bound, late)
-    this.#waiters ??= new Set()
-    const waiters = this.#waiters.add(waiter)
-    try {
-      await waiter.ended
-    } finally {
-      waiters.delete(waiter)
-      if (waiters.size === 0) this.#waiters = undefined
-      if (waiters.size === 0 && this.#phase === 'claiming') this.end(unused)
-    }
+  changed({ deadline, signal }: Bound, late: () => unknown): Promise<void> {
+    return new Promise((resolve, reject) => {
+      signal?.throwIfAborted()
+      const unlink = signal && whenAborted(signal, () => waiter.settle({ error: signal.reason }))
+      const waiter: Waiter = {
+        deadline,
+        late,
+        settle: (failure) => {
+          unlink?.()
+          if (failure === undefined) resolve()
+          else reject(failure.error)
+          this.#dismiss(waiter)
+        },
+      }
+      this.#waiters ??= new Set()
+      this.#waiters.add(waiter)
+      this.#keeper.deadlines.add(waiter)
+    })
   }
 
   /** A new handle; undefined unless the entity is being served. */
@@ -372,7 +389,7 @@ export class ServedEntity<State> implements HandleTools {
     this.#phase = phase
     if (phase === 'serving' || phase === 'over') {
       this.#waitingSince = undefined
-      for (const { resolve } of this.#waiters ?? []) resolve()
+      for (const waiter of this.#waiters ?? []) waiter.settle()
     } else this.#waitingSince ??= this.#keeper.runtime.monotonicNow()
     if (phase === 'serving') this.#keeper.unused(this)
     else this.#keeper.used(this)
@@ -389,7 +406,14 @@ export class ServedEntity<State> implements HandleTools {
   }
 
   #rejectWaiters(error: unknown): void {
-    for (const { reject } of this.#waiters ?? []) reject(error)
+    for (const waiter of this.#waiters ?? []) waiter.settle({ error })
+  }
+
+  #dismiss(waiter: Waiter): void {
+    this.#keeper.deadlines.delete(waiter)
+    if (this.#waiters?.delete(waiter) !== true || this.#waiters.size > 0) return
+    this.#waiters = undefined
+    if (this.#phase === 'claiming') this.end(unused)
   }
 
   #traced<T>(step: Step, operation: () => Promise<T>, hasCaller = false): Promise<T> {

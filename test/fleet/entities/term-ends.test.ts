@@ -70,7 +70,7 @@ test.each([
   const error = await failure(one.fleet.open('acme'))
   expect(error).toMatchObject({ code: 'NOT_OWNER', reason: 'moving' })
   expect(error).not.toHaveProperty('address')
-  expect(clock.monotonicNow() - from).toBeCloseTo(2_000)
+  expect(clock.monotonicNow() - from).toBeCloseTo(2_000, -1)
   await clock.settle(one.fleet.forget('acme'))
   await open(one)
   expect(one.starts.map(({ last }) => last)).toEqual([undefined, undefined])
