@@ -109,7 +109,7 @@ export class Fleet<State = undefined> implements AsyncDisposable {
   async open(entity: string, options: OpenOptions = {}): Promise<OwnedEntity<State>> {
     checkOptions('open', options, openOptions)
     const entities = await this.#entities(options.signal)
-    return await entities.open(entity, options)
+    return entities.open(entity, options)
   }
 
   /** Ends the entity without `finish` and removes its note: for a tenant that was deleted. @throws as `open` */

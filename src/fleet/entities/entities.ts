@@ -74,26 +74,12 @@ export class Entities<State> {
 
   async open(text: string, { signal, exclusive = false }: OpenOptions): Promise<OwnedEntity<State>> {
     const entity = this.#terms.get(text as EntityName)?.name ?? parseEntityName(this.#options.membership.fleet, text)
-    return await this.#open(entity, exclusive ? 'exclusive' : 'shared', signal)
+    return this.#open(entity, exclusive ? 'exclusive' : 'shared', signal)
   }
 
   /** As `open`, for a request that was routed here: placement is not asked again, and `open` gives handles at once until this one is closed. */
   hold(entity: EntityName, signal: AbortSignal | undefined): Promise<OwnedEntity<State>> {
     return this.#open(entity, 'hold', signal)
-  }
-
-  async #open(entity: EntityName, kind: HandleKind, signal: AbortSignal | undefined): Promise<OwnedEntity<State>> {
-    const { membership, runtime } = this.#options
-    const calledAt = runtime.monotonicNow()
-    for (;;) {
-      signal?.throwIfAborted()
-      const served = this.#termFor(entity, kind === 'hold')
-      const handle = served.open(kind)
-      if (handle !== undefined) return handle
-      const moveMs = signal === undefined ? movingMs : Number.POSITIVE_INFINITY
-      const deadline = calledAt + (served.isEnding ? moveMs : membership.leaseMs)
-      await served.changed({ deadline, ...(signal && { signal }) }, () => this.#notOwner(entity, 'moving'))
-    }
   }
 
   /** Ends the entity without `finish`, and removes its note. */
@@ -130,14 +116,26 @@ export class Entities<State> {
   close(): void {
     const { lingering } = this.#options
     for (const { name, over } of this.#terms.values()) {
-      if (!lingering.has(name))
-        lingering.set(
-          name,
-          over.finally(() => lingering.delete(name)),
-        )
+      if (lingering.has(name)) continue
+      lingering.set(name, over)
+      void over.then(() => lingering.delete(name))
     }
     this.#terms.close()
     this.#turnedDown.clear()
+  }
+
+  async #open(entity: EntityName, kind: HandleKind, signal: AbortSignal | undefined): Promise<OwnedEntity<State>> {
+    const { membership, runtime } = this.#options
+    const calledAt = runtime.monotonicNow()
+    for (;;) {
+      signal?.throwIfAborted()
+      const served = this.#termFor(entity, kind === 'hold')
+      const handle = served.open(kind)
+      if (handle !== undefined) return handle
+      const moveMs = signal === undefined ? movingMs : Number.POSITIVE_INFINITY
+      const deadline = calledAt + (served.isEnding ? moveMs : membership.leaseMs)
+      await served.changed({ deadline, ...(signal && { signal }) }, () => this.#notOwner(entity, 'moving'))
+    }
   }
 
   /** The term to open or to wait for. @throws `NOT_OWNER` if the entity is another member's, or should become that */

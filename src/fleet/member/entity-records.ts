@@ -53,7 +53,7 @@ export class EntityRecords {
     }
     const known = this.#stamps.get(term)
     if (known !== undefined) return known
-    const headers = stampHeaders({ role: entityRole(this.#fleet, term.name), term: term.term, token })
+    const headers: Stamp = stampHeaders({ role: entityRole(this.#fleet, term.name), term: term.term, token })
     const [first = headers] = this.#stamps.values()
     // All stamps share the header of the token.
     const stamp = Object.freeze(headers.slice(0, -1).concat(first.slice(-1)))
