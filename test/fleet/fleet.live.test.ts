@@ -26,12 +26,11 @@ for (const { name, kind } of kindsByTurn()) {
       const task = await stage()
       const names = ['a', 'b', 'c']
       const servers = await Promise.all(names.map((name) => startServer(task(name))))
-      const owned: number[] = []
       for (let left = rounds(2, 20); left > 0; left--) {
         const counts = await allServed(servers, entities)
         const most = Math.max(...counts)
         const asleep = servers[counts.indexOf(most)]
-        owned.push(most)
+        tell(`stopping a member that writes for ${most} entities`)
         asleep?.stop()
         await allServed(
           servers.filter((server) => server !== asleep),
@@ -42,7 +41,6 @@ for (const { name, kind } of kindsByTurn()) {
       }
       for (const server of servers) expect(await server.kill('SIGTERM')).toEqual({ code: 0, signal: null })
       const { log, acknowledged } = await checkWrites(cluster().bootstrap, task('a').topic, servers)
-      tell(`${owned.length} members were stopped, each with at least ${Math.min(...owned)} entities`)
       tell(`${log.length} records committed, ${acknowledged} acknowledged, none late`)
     })
 

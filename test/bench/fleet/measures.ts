@@ -15,7 +15,7 @@ import { clientOf, machineNow, memberOn, openAll, stageOn, startPeer, watchTrans
 
 const bytes = 200
 const value = randomBytes(bytes)
-const shortLeaseMs = 4_000
+const shortLeaseMs = 6_000
 
 const recordFor = ({ topic }: Stage): GuardedRecord => ({ topic, messages: [{ value }] })
 const ask = async (peer: Child, command: PeerCommand): Promise<number> => Number((await peer.ask(command)).value)
@@ -136,9 +136,7 @@ function idle(name: string, count: number, probe: (owner: Child, stage: Stage) =
   const open = async (stage: Stage): Promise<OpenSubject> => {
     const owner = startPeer(stage)
     await ask(owner, { do: 'join' })
-    for (let left = count; left > 0; left -= 2_000) {
-      await ask(owner, { do: 'own', prefix: freshName(), count: Math.min(left, 2_000), isInUse: false })
-    }
+    await ask(owner, { do: 'own', prefix: freshName(), count, isInUse: false })
     return { round: async () => [await probe(owner, stage)], close: async () => void (await owner.kill()) }
   }
   return subject(`mandate, ${name}${entities(count)}`, open, 30_000)
@@ -273,6 +271,6 @@ export const entityMeasures: readonly Measure[] = [
     title: 'From the death of a member in a transaction until committed readers get past it',
     ...inMs,
     rounds: 2,
-    subjects: [subject('mandate, lease of 4 s', holdingReaders, shortLeaseMs)],
+    subjects: [subject('mandate, lease of 6 s', holdingReaders, shortLeaseMs)],
   },
 ]

@@ -39,9 +39,11 @@ async function obey(command: PeerCommand): Promise<number> {
       await fleet.join()
       return machineNow() - calledAt
     case 'own':
-      for (const handle of await openAll(fleet, command.prefix, command.count)) {
-        if (command.isInUse) handle.signal.addEventListener('abort', () => void handle.close())
-        else await handle.close()
+      for (let from = 0; from < command.count; from += 1_000) {
+        for (const handle of await openAll(fleet, command.prefix, Math.min(1_000, command.count - from), from)) {
+          if (command.isInUse) handle.signal.addEventListener('abort', () => void handle.close())
+          else await handle.close()
+        }
       }
       return command.count
     case 'renew': {

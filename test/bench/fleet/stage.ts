@@ -61,9 +61,9 @@ export function startPeer(stage: Stage): Child {
   return Child.start('test/bench/fleet/peer.js', { arguments: [JSON.stringify(stage)], nodeArguments: ['--expose-gc'] })
 }
 
-/** Opens the entities `PREFIX-0`, `PREFIX-1` and so on at once. */
-export function openAll(fleet: Fleet<void>, prefix: string, count: number): Promise<OwnedEntity<void>[]> {
-  return Promise.all(Array.from({ length: count }, (_, index) => fleet.open(`${prefix}-${index}`)))
+/** Opens `count` entities named `PREFIX-NUMBER` at once. */
+export function openAll(fleet: Fleet<void>, prefix: string, count: number, from = 0): Promise<OwnedEntity<void>[]> {
+  return Promise.all(Array.from({ length: count }, (_, index) => fleet.open(`${prefix}-${from + index}`)))
 }
 
 /** Ms on a clock that all processes of the machine share. */

@@ -56,7 +56,8 @@ async function serve(entity: string): Promise<{ readonly wrote?: string; readonl
   }
 }
 
-async function serveAll(): Promise<void> {
+/** Resolves with the number of entities that this process wrote for. */
+async function serveAll(): Promise<number> {
   const names = Array.from({ length: task.entities }, (_, index) => `e${index}`)
   const served: string[] = []
   const ids: string[] = []
@@ -73,6 +74,7 @@ async function serveAll(): Promise<void> {
   }
   await Promise.all(Array.from({ length: sideBySide }, next))
   say({ event: 'pass', served, ids, codes })
+  return served.length
 }
 
 let hasLeft = false
@@ -91,13 +93,13 @@ await fleet.join()
 say({ event: 'joined' })
 while (!hasLeft) {
   const beganAfterSleep = hasSlept
-  await serveAll()
+  const count = await serveAll()
   if (beganAfterSleep && fleet.health().isReady) {
     hasSlept = false
     say({ event: 'rejoined' })
   }
   // A process without entities is refused all of them without any I/O. In a tight loop it would never get to renew its lease.
-  await new Promise((resolve) => setTimeout(resolve, 20))
+  await new Promise((resolve) => setTimeout(resolve, count === 0 ? 250 : 20))
 }
 say({ event: 'left', finished })
 await client.close()
