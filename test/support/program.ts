@@ -20,12 +20,17 @@ export class Program {
   #stderr = ''
 
   /** `brokers` is its KAFKA_BROKERS; undefined = the environment names no cluster. */
-  constructor(path: string, brokers: readonly string[] | undefined, args: readonly string[] = []) {
+  constructor(
+    path: string,
+    brokers: readonly string[] | undefined,
+    args: readonly string[] = [],
+    variables: Readonly<Record<string, string>> = {},
+  ) {
     const { KAFKA_BROKERS: _named, KAFKA_BOOTSTRAP_SERVERS: _alsoNamed, ...environment } = process.env
     this.#process = spawn(process.execPath, [...strictNode, projectPath(path), ...args], {
       cwd: projectRoot,
       stdio: ['ignore', 'pipe', 'pipe'],
-      env: brokers === undefined ? environment : { ...environment, KAFKA_BROKERS: brokers.join(',') },
+      env: { ...environment, ...(brokers && { KAFKA_BROKERS: brokers.join(',') }), ...variables },
     })
     const { stdout, stderr } = this.#process
     stderr?.setEncoding('utf8').on('data', (text: string) => {

@@ -17,6 +17,15 @@ export async function makeTopics(bootstrap: readonly string[], topics: readonly 
   for (const broker of bootstrap) for (const { topic } of topics) await untilKnown(broker, topic)
 }
 
+export async function deleteTopics(bootstrap: readonly string[], topics: readonly string[]): Promise<void> {
+  const admin = new Kafka({ brokers: [...bootstrap], logLevel: logLevel.NOTHING }).admin()
+  try {
+    await admin.deleteTopics({ topics: [...topics], timeout: 30_000 })
+  } finally {
+    await admin.disconnect()
+  }
+}
+
 /** Resolves when the broker names a leader for each partition of the topic. */
 async function untilKnown(broker: string, topic: string): Promise<void> {
   const connection = await WireConnection.open(broker)
