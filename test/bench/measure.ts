@@ -56,3 +56,8 @@ export interface Bench {
 export async function loadLibrary(folder: string): Promise<typeof import('../../src/index.js')> {
   return await import(pathToFileURL(join(folder, 'dist', 'index.js')).href)
 }
+
+/** As `loadLibrary`, for `mandate/fleet`. */
+export async function loadFleet(folder: string): Promise<typeof import('../../src/fleet/index.js')> {
+  return await import(pathToFileURL(join(folder, 'dist', 'fleet', 'index.js')).href)
+}

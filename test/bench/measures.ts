@@ -9,6 +9,8 @@ import { rivalMeasures } from './rivals/measures.js'
 import { withRivals } from './rivals/rows.js'
 import { routingMeasures } from './routing.js'
 import { scaleMeasures } from './scale.js'
+import { shardPause } from './shard-pause.js'
+import { shardThroughput } from './shard-throughput.js'
 import { writeMeasures } from './writes.js'
 
 export const measures: readonly Measure[] = [
@@ -16,6 +18,8 @@ export const measures: readonly Measure[] = [
   ...scaleMeasures,
   ...entityMeasures,
   ...leaseMeasures,
+  shardThroughput,
+  shardPause,
   ...compressionMeasures,
   ...routingMeasures,
   ...observingMeasures,

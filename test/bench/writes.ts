@@ -121,20 +121,27 @@ function batchesOf({ inFlight, bytes }: Load): readonly number[] {
   return Array.from({ length: count }, (_, index) => Math.min(most, inFlight - index * most))
 }
 
+export function missingJava(): string | undefined {
+  const availability = brokersAvailability()
+  return availability.available ? undefined : availability.missing
+}
+
+/** Runs a Java program of this folder, with Kafka's clients on its classpath. */
+export async function startJava(name: string, setup: object): Promise<Child> {
+  const { java, classpath } = await kafkaArtifacts(defaultKafkaVersion)
+  const program = projectPath('test', 'bench', `${name}.java`)
+  const silent = '-Dorg.slf4j.simpleLogger.defaultLogLevel=warn'
+  return Child.run(name, java, [silent, '-cp', classpath, program, JSON.stringify(setup)])
+}
+
 function javaClient(load: Load): Subject {
   return {
     name: `Java client${transactionsOf(load)}`,
-    missing() {
-      const availability = brokersAvailability()
-      return availability.available ? undefined : availability.missing
-    },
+    missing: missingJava,
     async open({ brokers }) {
       const { topic, transactionalId } = await placeOn(brokers)
-      const { java, classpath } = await kafkaArtifacts(defaultKafkaVersion)
-      const program = projectPath('test', 'bench', 'TransactionalWriter.java')
       const setup = { bootstrap: brokers.join(), topic, transactionalId, ...load, batchBytes }
-      const silent = '-Dorg.slf4j.simpleLogger.defaultLogLevel=warn'
-      const child = Child.run('TransactionalWriter', java, [silent, '-cp', classpath, program, JSON.stringify(setup)])
+      const child = await startJava('TransactionalWriter', setup)
       const write: Writer = async (ms) => {
         const { value } = await child.ask({ ms })
         if (Array.isArray(value)) return value
@@ -169,12 +176,12 @@ function requestsAlone(load: Load): Subject {
   }
 }
 
-function kafkaOf(brokers: Bench['brokers'], retry: RetryOptions = {}): Kafka {
+export function kafkaOf(brokers: Bench['brokers'], retry: RetryOptions = {}): Kafka {
   return new Kafka({ brokers: [...brokers], logLevel: logLevel.NOTHING, retry })
 }
 
 /** kafkajs asks again after 300 ms by default, and each transaction is refused once while the one before is being finished. */
-const quickRetries: RetryOptions = { initialRetryTime: 1, retries: 20 }
+export const quickRetries: RetryOptions = { initialRetryTime: 1, retries: 20 }
 
 const clients = (load: Load): readonly Subject[] => [
   javaClient(load),

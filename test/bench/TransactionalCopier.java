@@ -1,0 +1,65 @@
+import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.ObjectMapper;
+import java.io.BufferedReader;
+import java.io.InputStreamReader;
+import java.time.Duration;
+import java.util.List;
+import java.util.Map;
+import org.apache.kafka.clients.consumer.ConsumerRecord;
+import org.apache.kafka.clients.consumer.ConsumerRecords;
+import org.apache.kafka.clients.consumer.KafkaConsumer;
+import org.apache.kafka.clients.producer.KafkaProducer;
+import org.apache.kafka.clients.producer.ProducerRecord;
+import org.apache.kafka.common.TopicPartition;
+import org.apache.kafka.common.serialization.ByteArrayDeserializer;
+import org.apache.kafka.common.serialization.ByteArraySerializer;
+
+/** Kafka's own Java clients as a subject of shard-throughput.ts: one pass over the input for each JSON line. */
+public final class TransactionalCopier {
+  public static void main(String[] arguments) throws Exception {
+    ObjectMapper json = new ObjectMapper();
+    JsonNode setup = json.readTree(arguments[0]);
+    String bootstrap = setup.get("bootstrap").asText();
+    String output = setup.get("output").asText();
+    List<TopicPartition> input = List.of(new TopicPartition(setup.get("input").asText(), 0));
+    Map<String, Object> reading = Map.of(
+        "bootstrap.servers", bootstrap,
+        "group.id", output,
+        "isolation.level", "read_committed",
+        "enable.auto.commit", false,
+        "max.poll.records", setup.get("transactionRecords").asInt());
+    Map<String, Object> writing = Map.of(
+        "bootstrap.servers", bootstrap,
+        "transactional.id", setup.get("transactionalId").asText(),
+        "batch.size", 900_000,
+        "retry.backoff.ms", 1);
+    try (var consumer = new KafkaConsumer<>(reading, new ByteArrayDeserializer(), new ByteArrayDeserializer());
+        var producer = new KafkaProducer<>(writing, new ByteArraySerializer(), new ByteArraySerializer())) {
+      producer.initTransactions();
+      consumer.assign(input);
+      BufferedReader commands = new BufferedReader(new InputStreamReader(System.in));
+      for (String line = commands.readLine(); line != null; line = commands.readLine()) {
+        consumer.seekToBeginning(input);
+        int records = 0;
+        int transactions = 0;
+        long startedAt = 0;
+        while (records < setup.get("inputRecords").asInt()) {
+          ConsumerRecords<byte[], byte[]> batch = consumer.poll(Duration.ofSeconds(1));
+          if (batch.isEmpty()) continue;
+          if (records == 0) startedAt = System.nanoTime();
+          producer.beginTransaction();
+          for (ConsumerRecord<byte[], byte[]> record : batch) {
+            record.value()[0] = 1;
+            producer.send(new ProducerRecord<>(output, record.value()));
+          }
+          producer.sendOffsetsToTransaction(batch.nextOffsets(), consumer.groupMetadata());
+          producer.commitTransaction();
+          records += batch.count();
+          transactions++;
+        }
+        Map<String, Object> pass = Map.of("records", records, "transactions", transactions, "ms", (System.nanoTime() - startedAt) / 1e6);
+        System.out.println(json.writeValueAsString(Map.of("event", "answer", "id", json.readTree(line).get("id").asInt(), "value", pass)));
+      }
+    }
+  }
+}
