@@ -6,7 +6,7 @@
 import type { CoordinationError } from '../../errors.js'
 import { coordinationError } from '../../errors.js'
 import type { EntityName } from '../../format/fleet/names.js'
-import { parseEntityName } from '../../format/fleet/names.js'
+import { isShard, parseEntityName } from '../../format/fleet/names.js'
 import type { MemberId } from '../../format/names.js'
 import { withSignal } from '../../linked-signal.js'
 import type { EntityOwner } from '../log/fleet-view.js'
@@ -61,7 +61,7 @@ export class Entities<State> {
           return await hooks.start(entity, last)
         },
       },
-      includes: (name) => !name.startsWith('/'),
+      includes: (name) => !isShard(name),
       ended: (served) => {
         if (served.isTurnedDown && !served.isLost) this.#turnedDown.add(served.name)
       },

@@ -14,6 +14,7 @@ import { decodeFleetKey } from '../../format/fleet/key.js'
 import type { MemberRow } from '../../format/fleet/member.js'
 import { decodeMemberRow } from '../../format/fleet/member.js'
 import type { EntityName, FleetName } from '../../format/fleet/names.js'
+import { isShard } from '../../format/fleet/names.js'
 import type { MemberId } from '../../format/names.js'
 import { isTombstone } from '../../format/tombstone.js'
 
@@ -146,7 +147,7 @@ function takeEntity(fold: FleetFold, entity: EntityName, record: SettledRecord):
   const taken = takeRow(fold.entities, entity, record, (bytes) => sharedEntityRow(fold, bytes))
   const after = newest.get(entity)?.row?.owner?.session
   if (before === after) return taken
-  for (const counts of entity.startsWith('/') ? [fold.owned, fold.ownedShards] : [fold.owned]) {
+  for (const counts of isShard(entity) ? [fold.owned, fold.ownedShards] : [fold.owned]) {
     if (before !== undefined) count(counts, before, -1)
     if (after !== undefined) count(counts, after, 1)
   }

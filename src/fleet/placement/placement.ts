@@ -38,7 +38,7 @@ export interface PlacementContext {
 /** With `count`, the member that was asked keeps the entity up to this multiple of the fewest. So members that are about equal save the hop. */
 const mostAboveFewest = 1.5
 /** Versions that are still mixed so long after the last join are no deploy any more. */
-const longestDeployMs = 15 * 60_000
+export const longestDeployMs: number = 15 * 60_000
 
 /** Undefined = no member may take the entity. */
 export function placed(view: FleetView, entity: EntityName, context: PlacementContext): Candidate | undefined {

@@ -15,7 +15,7 @@ export interface Participant {
 }
 
 export interface Plan {
-  /** Who should own each shard. Empty unless the number in force is that of the planner. */
+  /** The owner that each shard should have. Empty unless the number in force is that of the planner. */
   readonly targets: readonly (MemberId | undefined)[]
   /** The number of shards that may be served now. */
   readonly inForce: number | undefined

@@ -6,6 +6,7 @@ import type { EntityName, FleetName } from '../../format/fleet/names.js'
 import { shardName } from '../../format/fleet/names.js'
 import type { MemberId } from '../../format/names.js'
 import type { Membership } from '../member/membership.js'
+import { longestDeployMs } from '../placement/placement.js'
 import type { Plan } from './plan.js'
 import { participantsIn, planOf } from './plan.js'
 import type { Work } from './worker.js'
@@ -20,8 +21,6 @@ export interface SetDefinition {
 const mostShards = 10_000
 /** Members that start together find each other in this time, so that the first does not take everything. */
 export const coldStartMs = 1_000
-/** Versions that are still mixed so long after the last join are no deploy any more. */
-const longestDeployMs = 15 * 60_000
 
 /** @throws `CONFIG` */
 export function defineSet(fleet: FleetName, name: string, shards: number, work: Work): SetDefinition {

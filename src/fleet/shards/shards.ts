@@ -8,6 +8,7 @@ import type { Services } from '../../client/services.js'
 import { deferred } from '../../cluster/schedule.js'
 import { coordinationError, isCoordinationError } from '../../errors.js'
 import type { EntityName } from '../../format/fleet/names.js'
+import { isShard } from '../../format/fleet/names.js'
 import type { MemberId } from '../../format/names.js'
 import { withSignal } from '../../linked-signal.js'
 import type { Timer } from '../../runtime.js'
@@ -18,6 +19,9 @@ import { Reading } from '../reading/reading.js'
 import type { SetDefinition } from './shard-set.js'
 import { coldStartMs, ShardSet } from './shard-set.js'
 import { Worker } from './worker.js'
+
+/** The first regular round ends the wait of a cold start. */
+const roundIntervalMs = coldStartMs
 
 export class Shards {
   readonly #member: Member
@@ -150,7 +154,7 @@ export class Shards {
 
   /** Runs after each change of the view, and each second, because a plan also depends on the time. */
   #round(): void {
-    this.#nextRound ??= this.#services.runtime.setTimer(coldStartMs, () => {
+    this.#nextRound ??= this.#services.runtime.setTimer(roundIntervalMs, () => {
       this.#nextRound = undefined
       this.#replan()
     })
@@ -199,8 +203,4 @@ export class Shards {
     const slash = name.lastIndexOf('/')
     return { set: this.#sets.get(name.slice(1, slash)), number: Number(name.slice(slash + 1)) }
   }
-}
-
-function isShard(name: EntityName): boolean {
-  return name.startsWith('/')
 }

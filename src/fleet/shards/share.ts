@@ -1,5 +1,5 @@
 /**
- * The fair share: who should own each shard of a set. A pure function, which every member computes from its own view.
+ * The fair share names the owner that each shard of a set should have. A pure function, which every member computes from its own view.
  *
  * Members carry out their parts at different times. So the answer stays the same when any of its moves have been made.
  */

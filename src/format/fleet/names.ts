@@ -63,6 +63,10 @@ export function shardName(fleet: FleetName, set: string, shard: number): EntityN
   return name
 }
 
+export function isShard(name: EntityName): boolean {
+  return name.startsWith('/')
+}
+
 /** The role that fences a member: `FLEET/MEMBER`. Throws `CONFIG` where that has more than 249 bytes. */
 export function memberRole(fleet: FleetName, member: MemberId): Role {
   bytesInFleet(fleet, 'member', member)
