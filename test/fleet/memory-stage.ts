@@ -13,10 +13,10 @@ export let clock: ManualClock
 export let cluster: MemoryCluster
 
 /** Gives each test of a file a clock and a cluster of its own. */
-export function stageEachTest(): void {
+export function stageEachTest({ brokers = 1 }: { readonly brokers?: number } = {}): void {
   beforeEach(() => {
     clock = new ManualClock()
-    cluster = new MemoryCluster({ runtime: clock, timings: { markerMs: 3, replicationMs: 1 } })
+    cluster = new MemoryCluster({ runtime: clock, brokers, timings: { markerMs: 3, replicationMs: 1 } })
     cluster.createTopic('orders', { partitions: 1 })
   })
 }

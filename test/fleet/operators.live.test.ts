@@ -12,11 +12,12 @@ import { describeWithOwnKafka } from '../brokers/suites.js'
 import { readCommittedLog } from '../support/raw-log.js'
 import { makeTopics } from '../support/topics.js'
 import { fleet } from './fleet-member.js'
+import { eventually, LiveStage } from './shards/live-stage.js'
 
 const withRights: KafkaClusterOptions = {
   nodes: 1,
   transactionVersion: 2,
-  saslUsers: { app: 's' },
+  saslUsers: { reader: 's', app: 's' },
   overrides: {
     'authorizer.class.name': 'org.apache.kafka.metadata.authorizer.StandardAuthorizer',
     'super.users': 'User:ANONYMOUS',
@@ -84,5 +85,35 @@ describeWithOwnKafka('a fleet on a cluster with ACLs', withRights, (cluster) => 
       await client.close()
       await Promise.all([admin.disconnect(), tool.disconnect()])
     }
+  })
+
+  test('lets a shard name each right that it lacks, and read with the documented ones', async () => {
+    const { bootstrap, nodes } = cluster()
+    await using stage = await LiveStage.open(bootstrap, 1)
+    const { TOPIC, GROUP, TRANSACTIONAL_ID } = AclResourceTypes
+    const { READ, WRITE, ALL } = AclOperationTypes
+    const grant = {
+      principal: 'User:reader',
+      host: '*',
+      permissionType: AclPermissionTypes.ALLOW,
+      resourcePatternType: ResourcePatternTypes.PREFIXED,
+    }
+    const allow = async (operation: AclOperationTypes, resourceType: AclResourceTypes, resourceName: string) => {
+      const acl = { ...grant, operation, resourceType, resourceName }
+      await stage.admin.createAcls({ acl: [acl] })
+      await eventually(async () => (await stage.admin.describeAcls(acl)).resources.length > 0)
+    }
+    await allow(ALL, TOPIC, '__coordination')
+    await allow(WRITE, TRANSACTIONAL_ID, `${stage.groupId}/`)
+    await allow(WRITE, TOPIC, stage.output)
+    await stage.write(['0'])
+    const sasl = { mechanism: 'plain', username: 'reader', password: 's' } as const
+    stage.lead(undefined, { brokers: [`127.0.0.1:${nodes[0]?.saslPort}`], sasl })
+    await stage.warned(/topic '.*\.in'.*TOPIC_AUTHORIZATION_FAILED/)
+    await allow(READ, TOPIC, stage.input)
+    await stage.warned(/Read on group .* is not allowed/)
+    await allow(READ, GROUP, stage.groupId)
+    await eventually(async () => (await stage.copied()).length > 0)
+    expect(await stage.copied()).toEqual(['0'])
   })
 })

@@ -3,6 +3,7 @@ import { badValueError } from '../../client/config-errors.js'
 import { checkNames } from '../../client/options.js'
 import { checkTopicName } from '../../client/write/records.js'
 import { isCoordinationError } from '../../errors.js'
+import { maxInt16 } from '../../format/bytes.js'
 import { linkedSignal } from '../../linked-signal.js'
 import type { Ownership } from '../entities/handle.js'
 import type { Batch } from '../reading/messages.js'
@@ -116,6 +117,10 @@ function listOfTopics(topics: string | readonly string[]): readonly string[] {
 function groupIdIn(options: { readonly groupId?: unknown } = {}): string {
   checkNames('read', options, readOptionNames)
   const { groupId } = options
-  if (typeof groupId === 'string' && groupId !== '') return groupId
-  throw badValueError('groupId', groupId, 'the name of the consumer group that keeps the offsets')
+  if (typeof groupId === 'string' && groupId !== '' && Buffer.byteLength(groupId) <= maxInt16) return groupId
+  throw badValueError(
+    'groupId',
+    groupId,
+    `the name of the consumer group that keeps the offsets, 1 to ${maxInt16} bytes`,
+  )
 }

@@ -4,6 +4,7 @@ import { describe, expect, onTestFinished, test, vi } from 'vitest'
 import type { Batch, Shard } from '../../../src/fleet/index.js'
 import { sleep } from '../../../src/runtime.js'
 import type { RequestMatch } from '../../../src/testing/memory/fault-rules.js'
+import { Partition } from '../../../src/testing/memory/partition.js'
 import { aborted } from '../../support/aborted.js'
 import { clock, cluster, failure, stageEachTest } from '../memory-stage.js'
 import {
@@ -287,6 +288,22 @@ describe("the group's offset", () => {
     write(0, numbers(5, 2))
     await until(() => offsetOf(0) === 5n)
     expect(copied()).toEqual(numbers(7))
+  })
+
+  test('goes back to the cut when a new leader lacks records that were read', async () => {
+    createTopics(1)
+    write(0, numbers(5))
+    const a = lead('a', 1, copy)
+    await until(() => offsetOf(0) === 5n)
+    // The cluster in memory has no unclean election, so the records behind the cut stand for new ones.
+    const divergence = vi.spyOn(Partition.prototype, 'divergence').mockImplementation(function (this: Partition) {
+      if (this.topic !== 'in') return undefined
+      divergence.mockRestore()
+      return { epoch: 0, endOffset: 3n }
+    })
+    await until(() => copied().length > 5)
+    expect(copied().slice(5)).toEqual(['3', '4'])
+    expect(a.warnings.join()).toContain('a new leader lacks records that were read. Reading goes on at 3')
   })
 
   test('may lie in a hole, and a partition may be empty (kafka4beam/brod#263)', async () => {

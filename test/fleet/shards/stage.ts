@@ -2,7 +2,7 @@
 import type { ProducedRecord } from '../../../src/cluster/connection.js'
 import type { Shard } from '../../../src/fleet/index.js'
 import { Fleet } from '../../../src/fleet/index.js'
-import { CoordinationClient } from '../../../src/index.js'
+import { CoordinationClient, type Logger } from '../../../src/index.js'
 import type { MemoryLink } from '../../../src/testing/memory/connection.js'
 import type { ServedName, ServedRequest, ServedResponse } from '../../../src/testing/memory/served.js'
 import { clock, cluster } from '../memory-stage.js'
@@ -15,7 +15,6 @@ export interface Leader {
   /** The shards whose work runs now. */
   readonly serving: Set<number>
   readonly starts: number[]
-  /** Each warning, with the message of its error. */
   readonly warnings: string[]
 }
 
@@ -29,6 +28,13 @@ interface LeaderOptions {
 export const leaseMs = 10_000
 export const group = { groupId: 'billing' }
 
+/** Collects each warning, with the message of its error. */
+export function warningsTo(warnings: string[]): Logger {
+  const warn = ({ err }: { err?: Error }, message: string): void =>
+    void warnings.push(`${message} ${err?.message ?? ''}`)
+  return { debug() {}, info() {}, warn, error: warn }
+}
+
 export function lead(
   memberId: string,
   shards: number,
@@ -36,9 +42,7 @@ export function lead(
   { signal, weight, version, ...lease }: LeaderOptions = {},
 ): Leader {
   const warnings: string[] = []
-  const warn = ({ err }: { err?: Error }, message: string): void =>
-    void warnings.push(`${message} ${err?.message ?? ''}`)
-  const logger = { debug() {}, info() {}, warn, error: warn }
+  const logger = warningsTo(warnings)
   const link = cluster.link()
   const client = new CoordinationClient({ kafka: link, runtime: clock, memberId, leaseMs, logger, ...lease })
   const fleet = new Fleet({ client, name: 'billing', weight, version })

@@ -1,0 +1,186 @@
+/** Shards beside stock kafkajs, on the dev broker and on real brokers. `test/examples/billing` kills and freezes processes. */
+import { execFile } from 'node:child_process'
+import { delimiter, join } from 'node:path'
+import { promisify } from 'node:util'
+import { afterAll, beforeAll, describe, expect, test } from 'vitest'
+import type { Shard } from '../../../src/fleet/index.js'
+import { type DevBroker, startDevBroker } from '../../../src/testing/index.js'
+import { defaultKafkaVersion, kafkaArtifacts } from '../../brokers/artifacts.js'
+import { describeWithKafka, describeWithOwnKafka } from '../../brokers/suites.js'
+import { aborted } from '../../support/aborted.js'
+import { isLongForm, rounds, tell, testWhere } from '../../support/form.js'
+import { kindsByTurn } from '../../support/kinds.js'
+import { projectPath } from '../../support/project-root.js'
+import { eventually, LiveStage } from './live-stage.js'
+import { numbers } from './stage.js'
+
+/** Writes to the input until the story is over, and expects each value once in the output. */
+async function underLoad(stage: LiveStage, story: (flows: () => Promise<unknown>) => Promise<void>): Promise<void> {
+  let written = 0
+  let isOver = false
+  const load = eventually(async () => {
+    await stage.write(numbers(12, written))
+    written += 12
+    return isOver
+  })
+  const flows = (wanted = written + 12) => eventually(async () => (await stage.copied()).length >= wanted)
+  await story(flows).finally(() => {
+    isOver = true
+  })
+  await load
+  await eventually(() => stage.hasNoLag())
+  await flows(written)
+  expect(await stage.copied()).toEqual(numbers(written))
+}
+
+function stories(brokers: () => readonly string[]): void {
+  test.concurrent('take over from a running kafkajs consumer, and go through a deploy', async () => {
+    await using stage = await LiveStage.open(brokers(), 6)
+    const consumer = stage.kafka.consumer({ groupId: stage.groupId, maxWaitTimeInMs: 100 })
+    await consumer.subscribe({ topic: stage.input, fromBeginning: true })
+    await consumer.run({
+      async eachBatch({ batch }) {
+        await stage.producer.send({
+          topic: stage.output,
+          messages: batch.messages.map(({ value }) => ({ value, partition: 0 })),
+        })
+      },
+    })
+    await underLoad(stage, async (flows) => {
+      await flows()
+      const members = [stage.lead(), stage.lead()]
+      await stage.warned(/consumers of the group .* run/)
+      await consumer.disconnect()
+      for (let pod = 0; pod < rounds(2, 10); pod++) {
+        members.push(stage.lead())
+        await flows()
+        await members.shift()?.close()
+      }
+    })
+  })
+
+  test.concurrent("name the transactions that hold them up, and skip the aborted ones' records", async () => {
+    await using stage = await LiveStage.open(brokers(), 2)
+    const [first, second, reader] = await Promise.all([
+      stage.transaction('first'),
+      stage.transaction('second'),
+      stage.transaction('reader'),
+    ])
+    for (const transaction of [first, second]) await stage.write(['aborted'], transaction)
+    await stage.write(['0', 'read by another', '1', '2'])
+    await second.abort()
+    await reader.sendOffsets({
+      consumerGroupId: stage.groupId,
+      topics: [{ topic: stage.input, partitions: [{ partition: 1, offset: '1' }] }],
+    })
+    stage.lead()
+    await stage.warned(/open at offset 0 of .*in-0.*\.first' \(timeout 900000 ms\)/)
+    await stage.warned(/offset of the group .*in-1.*\.reader'/)
+    await Promise.all([first.abort(), reader.commit()])
+    await eventually(async () => (await stage.hasNoLag()) && (await stage.copied()).length >= 3)
+    expect(await stage.copied()).toEqual(numbers(3))
+  })
+
+  test.concurrent("find the last owner's last write in their table", async () => {
+    await using stage = await LiveStage.open(brokers(), 1, [{ name: 'cleanup.policy', value: 'compact' }])
+    const found: string[] = []
+    const count = async (shard: Shard): Promise<void> => {
+      const owners = String((await shard.table(stage.input)).get('owners') ?? 0)
+      found.push(owners)
+      await aborted(shard.signal)
+      await shard.send({ topic: stage.input, messages: [{ key: 'owners', value: String(Number(owners) + 1) }] })
+    }
+    let owner = stage.lead(count)
+    for (let term = 1; term <= rounds(3, 10); term++) {
+      await eventually(() => found.length === term)
+      const next = stage.lead(count)
+      await eventually(async () => (await next.describe(`${stage.groupId}/${next.memberId}`)).state !== 'vacant')
+      await owner.close()
+      owner = next
+    }
+    expect(found).toEqual(numbers(found.length))
+  })
+
+  test.concurrent("go on at the log's start where the group's offset lies outside", async () => {
+    await using stage = await LiveStage.open(brokers(), 2)
+    await stage.write(['removed', '0', 'removed', '1', '2'])
+    const transaction = await stage.transaction('reader')
+    const partitions = ['1', '5000'].map((offset, partition) => ({ partition, offset }))
+    await transaction.sendOffsets({ consumerGroupId: stage.groupId, topics: [{ topic: stage.input, partitions }] })
+    await transaction.commit()
+    // kafkajs deletes records only of a topic that it has asked about.
+    await stage.admin.fetchTopicMetadata({ topics: [stage.input] })
+    await stage.admin.deleteTopicRecords({ topic: stage.input, partitions: [{ partition: 0, offset: '2' }] })
+    stage.lead()
+    await eventually(async () => (await stage.copied()).length >= 3)
+    expect(await stage.copied()).toEqual(numbers(3))
+    expect(stage.warnings.filter((warning) => /offset \d+ of .* is gone/.test(warning))).toHaveLength(2)
+  })
+}
+
+describe('shards on the dev broker', () => {
+  let broker: DevBroker
+  beforeAll(async () => {
+    broker = await startDevBroker()
+  })
+  afterAll(() => broker.close())
+  stories(() => broker.bootstrap)
+})
+
+for (const { name, kind } of [...(isLongForm ? kindsByTurn() : []), ...kindsByTurn({ nodes: 3 })]) {
+  describeWithKafka(`shards on ${name}`, kind, (cluster) => {
+    stories(() => cluster().bootstrap)
+
+    testWhere(isLongForm && kind.nodes === 1, 'show their offsets and lag in kafka-consumer-groups.sh', async () => {
+      await using stage = await LiveStage.open(cluster().bootstrap, 2)
+      const [committed, dropped] = await Promise.all([stage.transaction('committed'), stage.transaction('dropped')])
+      await stage.write(['0', '1'], committed).then(() => committed.commit())
+      await stage.write(['aborted'], dropped).then(() => dropped.abort())
+      const member = stage.lead()
+      await eventually(() => stage.hasNoLag())
+      await member.close()
+      await stage.write(['unread'])
+      const table = await describeGroup(cluster().bootstrap, stage.groupId)
+      tell(table)
+      expect(table).toMatch(/\.in +0 +4 +5 +1 /)
+      expect(table).toMatch(/\.in +1 +2 +2 +0 /)
+    })
+  })
+}
+
+if (isLongForm) {
+  describeWithOwnKafka('shards on brokers that fail', { nodes: 3, transactionVersion: 2 }, (cluster) => {
+    test('copy each record once through the crash of a broker', async () => {
+      await using stage = await LiveStage.open(cluster().bootstrap, 6)
+      stage.lead()
+      stage.lead()
+      await underLoad(stage, async (flows) => {
+        await flows()
+        await cluster().nodes[2]?.kill()
+        await cluster().nodes[2]?.start()
+        await flows()
+      })
+    })
+  })
+}
+
+/** Runs the class behind `kafka-consumer-groups.sh`. */
+async function describeGroup(brokers: readonly string[], groupId: string): Promise<string> {
+  const run = promisify(execFile)
+  const folder = projectPath('build', 'kafka-tools')
+  const artifact = `-Dartifact=org.apache.kafka:kafka-tools:${defaultKafkaVersion}`
+  await run('mvn', [
+    '-q',
+    '-B',
+    '-f',
+    projectPath('test', 'brokers', 'pom.xml'),
+    'dependency:copy',
+    artifact,
+    `-DoutputDirectory=${folder}`,
+  ])
+  const { java, classpath } = await kafkaArtifacts(defaultKafkaVersion)
+  const jars = [join(folder, `kafka-tools-${defaultKafkaVersion}.jar`), classpath].join(delimiter)
+  const command = 'org.apache.kafka.tools.consumer.group.ConsumerGroupCommand'
+  const flags = ['--bootstrap-server', brokers.join(), '--describe', '--group', groupId, '--timeout', '60000']
+  return (await run(java, ['-cp', jars, command, ...flags])).stdout
+}
