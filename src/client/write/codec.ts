@@ -20,7 +20,7 @@ export interface CodecRecord<Value> {
   readonly codec: Codec<Value>
 }
 
-export type AnyRecord<Value = unknown> = GuardedRecord | CodecRecord<Value>
+export type AnyRecord = GuardedRecord | CodecRecord<unknown>
 
 /** The first argument of `send`. The records of a list may have different codecs. */
 export type Sendable<Value = unknown> =
@@ -34,13 +34,17 @@ export type Sendable<Value = unknown> =
  * @throws what the codec throws; `CONFIG` for a bad codec.
  */
 export function encoded(record: AnyRecord): GuardedRecord {
-  if (typeof record !== 'object' || record === null || !('codec' in record)) return record
+  if (!hasCodec(record)) return record
   const { codec, topic, messages, ...unknownFields } = record
   if (typeof codec?.encode !== 'function') {
     throw badValueError('codec', codec, 'an object with encode(value), such as `await registry.codec(subject)`')
   }
   if (!Array.isArray(messages)) throw badValueError('messages', messages, 'a list of messages')
   return { ...unknownFields, topic, messages: messages.map((message) => encodedMessage(message, codec)) }
+}
+
+function hasCodec(record: AnyRecord): record is CodecRecord<unknown> {
+  return typeof record === 'object' && record !== null && 'codec' in record && record.codec !== undefined
 }
 
 function encodedMessage(message: GuardedMessage, codec: Codec<unknown>): GuardedMessage {

@@ -17,7 +17,7 @@ describe.each<[string, () => Promise<Pick<Leadership, 'send'>>]>([
     const writer = await start()
     const sends = [
       writer.send({ topic, messages: [{ key: 'k', value: { count: 1 } }, { value: null }], codec }),
-      writer.send(record('plain')),
+      writer.send(Object.assign(record('plain'), { codec: undefined })),
       writer.send([{ topic, messages: [{ value: 0 }], codec: { encode: JSON.stringify } }, record('last')]),
     ]
     await clock.settle(Promise.all(sends))
