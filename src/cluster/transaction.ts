@@ -192,7 +192,8 @@ export class Transaction {
   }
 
   #expect(waiting: readonly (readonly PartitionBatch[])[]): void {
-    this.#dependencies.connection.expect?.(waiting.flatMap(([next]) => next?.batch ?? []))
+    const next = waiting.map((batches) => batches[0]?.batch).filter((batch) => batch !== undefined)
+    if (next.length > 0) this.#dependencies.connection.expect?.(next)
   }
 
   /** Produces the batches of each entry one after the other, and those of different entries together. */

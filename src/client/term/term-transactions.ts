@@ -97,13 +97,15 @@ export class TermTransactions {
   async #runOnce<T>(until: number, fill: Fill<T>, meanwhile?: (result: T) => void): Promise<T> {
     const { runtime, settings, transactions, diagnostics } = this.#services
     const { epoch } = this.#won
+    // Named one by one, because a spread with further fields is slow.
+    const { role, member, token, term } = this.#state.fields
     const startedAt = runtime.monotonicNow()
     const transaction = new Transaction(transactions, epoch)
     const partition = this.#partition
     let outcome = 'aborted'
     try {
       const result = await fill(transaction, {
-        ...this.wholeLease,
+        replicationTimeoutMs: replicationTimeoutMs(settings, this.#won.policy),
         deadline: Math.min(until, this.#clock.deadline),
         answersUntil: this.#clock.answersDeadline,
       })
@@ -126,7 +128,7 @@ export class TermTransactions {
         this.#clock.confirm(leaseSentAt, startedAt)
         const durationMs = runtime.monotonicNow() - startedAt
         const { remainingMs } = this.#clock
-        diagnostics.tell('renewed', { ...this.#state.fields, durationMs, remainingMs })
+        diagnostics.tell('renewed', { role, member, token, term, durationMs, remainingMs })
       }
       return result
     } catch (error) {
@@ -135,7 +137,10 @@ export class TermTransactions {
     } finally {
       const leases = transaction.lastOffset(settings.topic, partition) === undefined ? 0 : 1
       diagnostics.tell('transaction', {
-        ...this.#state.fields,
+        role,
+        member,
+        token,
+        term,
         outcome,
         records: transaction.recordCount,
         guardedRecords: transaction.recordCount - leases,
