@@ -38,9 +38,9 @@ async function inTurn<T>(all: readonly T[], everyMs: number, work: (one: T) => P
   await Promise.all(begun)
 }
 
-/** Renews each lease twice to warm up. Each round then renews the next ones, and answers the CPU time of a renewal in µs. */
+/** Renews each lease once to warm up. Each round then renews the next ones, and answers the CPU time of a renewal in µs. */
 async function renewing<T>(all: readonly T[], renew: (one: T) => Promise<unknown>): Promise<OpenSubject['round']> {
-  for (const one of [...all, ...all]) await renew(one)
+  for (let from = 0; from < all.length; from += 10) await Promise.all(all.slice(from, from + 10).map(renew))
   const queue = [...all]
   return async () => {
     const next = queue.splice(0, renewalsOfRound)
