@@ -12,7 +12,6 @@ import { Claims } from '../../src/fleet/claims/claims.js'
 import type { FleetLog } from '../../src/fleet/log/fleet-log.js'
 import { openFleetLog } from '../../src/fleet/log/fleet-log.js'
 import type { EntityOwner } from '../../src/fleet/log/fleet-view.js'
-import { sessionOf } from '../../src/fleet/log/fleet-view.js'
 import { encodeEntityRow } from '../../src/format/fleet/entity.js'
 import { encodeFleetKey } from '../../src/format/fleet/key.js'
 import { encodeMemberRow } from '../../src/format/fleet/member.js'
@@ -63,9 +62,8 @@ export class FleetMember {
   readonly client: CoordinationClient
   readonly log: FleetLog
   readonly claims: Claims<EntityName, EntityOwner>
-  /** The term in which the member writes. Until the member has resumed, it is the one that ended. */
-  leadership: Leadership
-  session: bigint
+  readonly leadership: Leadership
+  readonly session: bigint
 
   private constructor(client: CoordinationClient, log: FleetLog, leadership: Leadership, session: bigint) {
     const { runtime, settings } = internalsOf(client).services
@@ -87,18 +85,6 @@ export class FleetMember {
     const log = await openFleetLog(internalsOf(client).services, fleet, { create: true }, boundOf(client))
     const session = await writeRows(client, log, leadership, [memberRecord(client)])
     return new FleetMember(client, log, leadership, session)
-  }
-
-  /** Leads the role again after a lost term. Returns whether the session goes on, with everything that it owns. */
-  async resume(): Promise<boolean> {
-    const { client, log, bound } = this
-    const leadership = await client.acquire(this.leadership.role)
-    // Somebody may have buried the member before this mint. What was read earlier does not show it.
-    await log.readToEnd(bound)
-    const goesOn = sessionOf(log.view, memberOf(client)) === this.session
-    if (!goesOn) this.session = await writeRows(client, log, leadership, [memberRecord(client)])
-    this.leadership = leadership
-    return goesOn
   }
 
   get bound(): Bound {

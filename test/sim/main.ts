@@ -1,6 +1,6 @@
 /**
- * `npm run test:sim`: seeds from `SEED` on (default 1), `RUNS` of them (default 1000), until one fails. `WORLD=fleet` simulates members of a fleet
- * that claim entities, in place of members that lead roles.
+ * `npm run test:sim`: seeds from `SEED` on (default 1), `RUNS` of them (default 1000), until one fails. `WORLD=fleet` simulates services
+ * that use a `Fleet`, in place of members that lead roles.
  *
  * A failing seed prints the one command that replays it; with one run the story is printed, line by line. `KEEP_GOING=1` goes on after a
  * failure. From 250 seeds on, a fault or a state that came too rarely fails the run.

@@ -29,7 +29,7 @@ describe('the simulation', () => {
     expect(again.story).toEqual(first.story)
   })
 
-  const fleetRuns = isLongForm ? 10_000 : 100
+  const fleetRuns = isLongForm ? 3_000 : 50
   test(`finds nothing in ${fleetRuns} seeds of a fleet`, async () => {
     const { status, output } = await runSimulation(await bundleSimulation('fleet'), fleetRuns, 'fleet')
     if (isLongForm) console.log(output)

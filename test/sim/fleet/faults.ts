@@ -1,5 +1,6 @@
 /** What may happen to a fleet: each fault begins, and ends by itself, so that the world is whole afterwards. */
-import { type FleetWorld, fleetTopic } from './world.js'
+import { fleetName } from './names.js'
+import type { FleetWorld } from './world.js'
 
 /** Begins a fault that lasts about `ms`; returns how it ends, or undefined where nothing could happen. */
 type Fault = (world: FleetWorld, ms: number) => (() => void) | undefined
@@ -11,7 +12,7 @@ function oneOf<T>(world: FleetWorld, choices: readonly T[]): T | undefined {
 }
 
 const stop: Fault = (world, ms) => {
-  const running = world.processes.filter(({ process }) => process.isRunning)
+  const running = world.running.filter(({ process }) => process.isRunning)
   const found = oneOf(world, running)
   if (found === undefined) return undefined
   found.process.stop()
@@ -24,35 +25,35 @@ const stopAtRequest: Fault = (world, ms) => {
   const api = oneOf(world, ['EndTxn', 'Produce', 'ListOffsets'] as const)
   const life = oneOf(world, world.living)
   if (api === undefined || life === undefined) return undefined
-  const role = `tenants/${life.options.client.memberId}`
+  const role = `${fleetName}/${life.client.memberId}`
   const isOwn = (request: object): boolean => !('transactionalId' in request) || request.transactionalId === role
   const rule = world.cluster.rule({ api, when: ({ request }) => isOwn(request) }, { do: 'delay', ms: ms / 2 })
   void rule.hit().then(() => {
-    life.options.process.stop()
+    life.process.stop()
     world.tell(`${life.name} is stopped with its ${api}, which arrives ${(ms / 2).toFixed(0)} ms later`)
     world.counts.note(`fault: stopped at ${api}`)
   })
   return () => {
     rule.remove()
-    life.options.process.continue()
+    life.process.continue()
   }
 }
 
 const kill: Fault = (world) => {
   const life = oneOf(world, world.living)
   if (life === undefined) return undefined
-  life.options.process.kill()
+  life.process.kill()
   world.tell(`${life.name} is killed`)
-  const { memberId } = life.options.client
-  return () => world.bear(world.random() < 0.7 ? memberId : `${memberId}x`)
+  const { memberId } = life.client
+  return () => world.bear(world.random() < 0.7 ? memberId : `m${world.lives.length + 1}`)
 }
 
 const storm: Fault = (world, ms) => {
   const weather = { breaks: 0.02 + world.random() * 0.1, late: world.random() * 0.1 }
-  for (const { network } of world.processes) Object.assign(network.weather, weather)
+  for (const { network } of world.running) Object.assign(network.weather, weather)
   world.tell(`a storm for ${ms.toFixed(0)} ms`)
   return () => {
-    for (const { network } of world.processes) Object.assign(network.weather, { breaks: 0, late: 0 })
+    for (const { network } of world.running) Object.assign(network.weather, { breaks: 0, late: 0 })
   }
 }
 
@@ -71,7 +72,7 @@ const unanswered: Fault = (world) => {
 
 /** What some processes read of the fleet's log comes late. */
 const lateReaders: Fault = (world, ms) => {
-  const late = world.processes.filter(() => world.random() < 0.5)
+  const late = world.running.filter(() => world.random() < 0.5)
   for (const { network } of late) network.weather.fleetPollMs = 50 + world.random() * 400
   world.tell(`${late.map(({ process }) => process.name).join(' ')} read late for ${ms.toFixed(0)} ms`)
   return () => {
@@ -79,26 +80,66 @@ const lateReaders: Fault = (world, ms) => {
   }
 }
 
-/** A process is stopped until others have buried it, and reads that late when it goes on. */
+/**
+ * A process stands still until others have buried it, and reads that late when it goes on. If its machine was frozen with both clocks, only the
+ * broker can stop it.
+ */
 const sleeper: Fault = (world) => {
   const life = oneOf(world, world.living)
-  if (life?.options.process.isRunning !== true) return undefined
-  const { process, network } = life.options
-  process.stop()
-  network.weather.fleetPollMs = 1_500
-  world.tell(`${life.name} is stopped for long`)
+  if (life?.process.isRunning !== true) return undefined
+  const { process, network } = life
+  const isFrozen = world.random() < 0.6
+  const wallBefore = process.wallNow()
+  if (isFrozen) process.suspend()
+  else process.stop()
+  network.weather.fleetPollMs = 400
+  world.tell(`${life.name} is ${isFrozen ? 'frozen with its clocks' : 'stopped for long'}`)
   return () => {
-    process.continue()
+    world.tell(`${life.name} wakes`)
+    if (isFrozen) {
+      process.stepWall(wallBefore - process.wallNow())
+      process.wake()
+    } else process.continue()
     world.clock.setTimer(3_000, () => {
       network.weather.fleetPollMs = 0
     })
   }
 }
 
+/** A member hands its entities off while requests still come. Then it joins again, or a new process takes its place. */
+const leave: Fault = (world) => {
+  const life = oneOf(world, world.living)
+  if (life?.process.isRunning !== true) return undefined
+  world.tell(`${life.name} leaves`)
+  life.isRetired = world.random() < 0.5
+  if (life.isRetired) world.bear(`m${world.lives.length + 1}`)
+  void life.leave().then(() => life.join())
+  return nothing
+}
+
+/** A second process starts with the id of a member. Either may stay, so a third one replaces both in the end. */
+const twin: Fault = (world) => {
+  const first = oneOf(world, world.living)
+  if (first === undefined) return undefined
+  const twins = [first, world.bear(first.client.memberId)]
+  for (const life of twins) life.isRetired = true
+  return () => {
+    for (const { process } of twins) process.kill()
+    world.bear(first.client.memberId)
+  }
+}
+
+const stepClock: Fault = (world) => {
+  const life = oneOf(world, world.running)
+  if (life === undefined) return undefined
+  const ms = (world.random() - 0.5) * (world.random() < 0.5 ? 10_000 : 7_200_000)
+  life.process.stepWall(ms)
+  world.tell(`the wall clock of ${life.name} steps by ${ms.toFixed(0)} ms`)
+  return nothing
+}
+
 const compact: Fault = (world) => {
-  world.logs.gather()
-  world.cluster.clean(fleetTopic, world.partition)
-  world.tell('the log is compacted')
+  world.compact()
   return nothing
 }
 
@@ -117,13 +158,16 @@ export const faults: readonly {
   readonly begin: Fault
   readonly leases?: number
 }[] = [
-  { name: 'process stopped', weight: 6, begin: stop },
+  { name: 'process stopped', weight: 3, begin: stop },
   { name: 'stop awaited', weight: 6, begin: stopAtRequest },
   { name: 'process killed', weight: 4, begin: kill },
   { name: 'storm', weight: 3, begin: storm },
   { name: 'loss awaited', weight: 6, begin: unanswered },
   { name: 'readers late', weight: 8, begin: lateReaders },
-  { name: 'process asleep', weight: 4, begin: sleeper, leases: 2 },
+  { name: 'process asleep', weight: 6, begin: sleeper, leases: 2 },
+  { name: 'member leaves', weight: 16, begin: leave },
+  { name: 'twin born', weight: 2, begin: twin },
+  { name: 'wall clock set', weight: 3, begin: stepClock },
   { name: 'log compacted', weight: 2, begin: compact },
   { name: 'broker away', weight: 1, begin: brokerDown },
 ]

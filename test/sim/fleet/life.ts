@@ -1,225 +1,210 @@
 /**
- * One life of a member: a whole client in a simulated process that claims entities, writes under them and gives them up, and notes what it was told.
+ * One life of a service: a `Fleet` in a simulated process, used through its public API alone.
  *
- * It serves an entity while it has a handle on it. By the rules of the fleet, it takes up what the log says to be its own, and leads again after a
- * lost term. Faults come from outside.
+ * The users are careless in every way that the API allows: they give up, ignore signals, leave sends unawaited, and throw in `start` and `finish`.
  */
-import { internalsOf } from '../../../src/client/internals.js'
-import type { FleetLog } from '../../../src/fleet/log/fleet-log.js'
-import { openFleetLog } from '../../../src/fleet/log/fleet-log.js'
-import { sessionOf } from '../../../src/fleet/log/fleet-view.js'
-import type { EntityName } from '../../../src/format/fleet/names.js'
-import { memberRole } from '../../../src/format/fleet/names.js'
+import type { LastTerm, OwnedEntity, Ownership } from '../../../src/fleet/index.js'
+import { Fleet } from '../../../src/fleet/index.js'
 import type { CoordinationClient } from '../../../src/index.js'
 import { isCoordinationError } from '../../../src/index.js'
 import { sleep } from '../../../src/runtime.js'
-import { burialRecord, FleetMember, fleet } from '../../fleet/fleet-member.js'
 import { aborted } from '../../support/aborted.js'
-import type { Counts } from '../counts.js'
 import type { SimulatedNetwork } from '../simulated-network.js'
 import type { SimulatedProcess } from '../simulated-process.js'
+import type { Write } from './history.js'
+import { dataTopic, fleetName } from './names.js'
+import type { FleetWorld } from './world.js'
 
-export const dataTopic = 'documents'
+/** Thrown by a user. */
+class UserError extends Error {}
 
-/** A claim, as the process that asked for it knows it. */
-export interface ClaimAttempt {
-  /** Stands in the claim's row. */
-  readonly id: bigint
-  readonly entity: EntityName
-  readonly life: string
-  outcome: 'under-way' | 'won' | 'lost' | 'refused' | 'unknown'
-  /** Of a claim that was won. */
-  offset?: bigint
-}
-
-export interface LifeOptions {
+export class FleetLife {
   readonly client: CoordinationClient
   readonly process: SimulatedProcess
   readonly network: SimulatedNetwork
-  readonly entities: readonly EntityName[]
-  readonly counts: Counts
-  readonly attempts: ClaimAttempt[]
-  readonly tell: (line: string) => void
-}
+  readonly fleet: Fleet
+  /** Calls of the API that have no answer yet. */
+  readonly unsettled: Set<{ readonly verb: string }> = new Set()
+  /** The process leaves for good, or a later one has its member id. */
+  isRetired = false
+  readonly #world: FleetWorld
+  /** Entities whose `start` or `finish` runs. */
+  readonly #inHook = new Set<string>()
+  readonly #exclusive = new Map<string, Ownership>()
 
-export interface Handle {
-  readonly term: bigint
-  readonly writes: Set<Promise<unknown>>
-}
-
-const gaveUp = new Error('the caller went away')
-
-export class FleetLife {
-  readonly options: LifeOptions
-  member: FleetMember | undefined
-  /** What it serves. */
-  readonly handles: Map<EntityName, Handle> = new Map()
-  /** What it claims or gives up. */
-  readonly #busy = new Set<EntityName>()
-  /** Gives nothing up any more; set when the world is whole. */
-  keeps = false
-
-  constructor(options: LifeOptions) {
-    this.options = options
+  constructor(world: FleetWorld, client: CoordinationClient, process: SimulatedProcess, network: SimulatedNetwork) {
+    this.#world = world
+    this.client = client
+    this.process = process
+    this.network = network
+    this.fleet = new Fleet({
+      client,
+      name: fleetName,
+      address: `http://${client.memberId}.invalid`,
+      idleMs: world.setting.idleMs,
+      placement: world.setting.placement,
+      start: (entity, last) => this.#alone(entity, () => this.#start(entity, last)),
+      finish: (entity) => this.#alone(entity, () => this.#finish(entity)),
+    })
   }
 
   get name(): string {
-    return this.options.process.name
+    return this.process.name
   }
 
-  /** Until the process ends. */
+  /** Joins, and takes requests until the world is whole. */
   async live(): Promise<void> {
-    const { process, client, counts, tell } = this.options
-    for (;;) {
-      try {
-        if (this.member === undefined) this.member = await FleetMember.join(client)
-        else if (await this.member.resume()) counts.note('state: a session went on')
-        else this.handles.clear()
-        tell(`${this.name} leads with session ${this.member.session}`)
-        const { signal } = this.member.leadership
-        for (const work of [this.#claim, this.#write, this.#release]) void this.#repeat(work, signal)
-        await aborted(signal)
-        const code = codeOf(signal.reason)
-        counts.note(`state: ended ${code}`)
-        // Others may serve its entities by now. Until then its session, and so its handles, outlive a term.
-        if (code === 'LEASE_EXPIRED') this.handles.clear()
-      } catch (error) {
-        counts.note(`join: ${codeOf(error)}`)
-      }
-      await sleep(process, 50)
+    const { entities, setting } = this.#world
+    await this.join()
+    while (!this.#world.isWhole) {
+      const entity = entities[Math.floor(this.process.random() * entities.length)] ?? ''
+      void (this.#happens(0.03) ? this.#forget(entity) : this.#request(entity))
+      await this.#pause(setting.requestMs)
     }
   }
 
-  async #repeat(work: () => Promise<void>, term: AbortSignal): Promise<void> {
-    const { process, counts } = this.options
-    while (!term.aborted) {
-      await sleep(process, process.random() * 300)
-      if (term.aborted) return
-      await work.call(this).catch((error: unknown) => counts.note(`${work.name.slice(1)}: ${codeOf(error)}`))
-    }
+  async join(): Promise<void> {
+    while (!this.isRetired && (await this.#call('join', this.fleet.join())) instanceof Error) await this.#pause(200)
   }
 
-  /** Claims a few entities, whatever the log says of them, and takes up what it owns without a handle. */
-  async #claim(): Promise<void> {
-    const { process, entities, client } = this.options
-    const { log, session } = this.#joined
-    for (const entity of entities) {
-      const owner = log.ownerOf(entity)
-      const isOwn = owner?.member === client.memberId && owner.session === session
-      if (isOwn && !this.handles.has(entity) && !this.#busy.has(entity)) this.#serve(entity, owner.term)
-    }
-    const wanted = entities.filter(
-      (entity) => !this.handles.has(entity) && !this.#busy.has(entity) && process.random() < 0.4,
-    )
-    await Promise.all(wanted.map((entity) => this.#claimOne(entity)))
+  /** Opens all that it can first, because only entities in use are handed off. */
+  async leave(): Promise<void> {
+    const answers = await Promise.all(this.#world.entities.map((entity) => this.open(entity)))
+    for (const answer of answers) if (!(answer instanceof Error)) void this.#useGrace(answer)
+    await this.#call('leave', this.fleet.leave(this.#happens(0.2) ? { timeoutMs: 300 } : {}))
   }
 
-  async #claimOne(entity: EntityName): Promise<void> {
-    const { process, attempts, counts } = this.options
-    const member = this.#joined
-    const attempt: ClaimAttempt = { id: BigInt(attempts.length), entity, life: this.name, outcome: 'under-way' }
-    attempts.push(attempt)
-    this.#busy.add(entity)
+  async close(): Promise<void> {
+    this.isRetired = true
+    await this.#call('close', this.client.close())
+  }
+
+  open(entity: string, options: Parameters<Fleet['open']>[1] = {}): Promise<OwnedEntity<undefined> | Error> {
+    return this.#call('open', this.fleet.open(entity, options))
+  }
+
+  /** Resolves with whether the record was acknowledged. */
+  async send(owned: Ownership): Promise<boolean> {
+    const { history, entities } = this.#world
+    const write: Write = { entity: owned.name, term: owned.term, life: this.name, outcome: 'unknown' }
+    const messages = [{ value: String(history.writes.push(write) - 1), partition: entities.indexOf(owned.name) }]
+    const answer = await this.#call('send', owned.send({ topic: dataTopic, messages }))
+    if (!isCoordinationError(answer, 'COMMIT_UNKNOWN')) write.outcome = answer instanceof Error ? 'refused' : 'acked'
+    return write.outcome === 'acked'
+  }
+
+  async #request(entity: string): Promise<void> {
+    const exclusive = this.#happens(0.2)
+    const handle = await this.open(entity, { exclusive, signal: this.#happens(0.2) ? this.#impatience() : undefined })
+    if (handle instanceof Error) return
+    if (exclusive) this.#noteExclusive(handle)
+    const heedsSignal = this.#happens(0.5)
+    do {
+      const sending = this.send(handle)
+      if (this.#happens(0.7)) await sending
+      await this.#pause(this.#world.setting.holdMs)
+    } while (this.#happens(0.5) && !(heedsSignal && handle.signal.aborted))
+    await handle.close()
+  }
+
+  async #useGrace(handle: OwnedEntity<undefined>): Promise<void> {
+    await aborted(handle.signal)
+    await this.#pause(600)
+    void this.send(handle)
+    await handle.close()
+  }
+
+  async #forget(entity: string): Promise<void> {
+    this.#world.history.forgets.push({ entity, member: this.client.memberId })
+    this.#world.tell(`${this.name} forgets ${entity}`)
+    await this.#call('forget', this.fleet.forget(entity))
+  }
+
+  #impatience(): AbortSignal {
     const caller = new AbortController()
-    const timer = process.setTimer(process.random() * 2_000, () => caller.abort(gaveUp))
+    this.process.setTimer(this.process.random() ** 3 * 500, () => caller.abort(new UserError('given up')))
+    return caller.signal
+  }
+
+  #noteExclusive(handle: Ownership): void {
+    if (handle.signal.aborted) return
+    if (this.#exclusive.get(handle.name)?.signal.aborted === false) {
+      this.#world.history.violations.push(`${this.name} has two exclusive handles on ${handle.name}`)
+    }
+    this.#exclusive.set(handle.name, handle)
+  }
+
+  async #start(owned: Ownership, last: LastTerm | undefined): Promise<undefined> {
+    const { history, cluster, entities, counts } = this.#world
+    const { name: entity, term } = owned
+    const readableBelow = cluster.position(dataTopic, entities.indexOf(entity)).highWatermark
+    history.starts.push({ entity, term, life: this.name, last, readableBelow })
+    this.#world.tell(`${this.name} starts ${entity} in term ${term} after ${JSON.stringify(last)}`)
+    if (last?.note !== undefined) counts.note('start: with a note')
+    if (last?.isClean === false) counts.note('start: after a crash')
+    await this.#dawdle('start')
+    if (this.#happens(0.3)) void this.send(owned)
+    // A timer that the user forgot to stop.
+    if (this.#happens(0.3)) {
+      owned.signal.addEventListener('abort', () => void this.#pause(100).then(() => this.send(owned)))
+    }
+  }
+
+  async #finish(owned: Ownership): Promise<string | undefined> {
+    const { finishes } = this.#world.history
+    const { name: entity, term } = owned
+    await this.#dawdle('finish')
+    const sending = this.#happens(0.7) ? this.send(owned) : undefined
+    if (this.#happens(0.5)) await sending
+    const note = this.#happens(0.7) ? `note ${finishes.length}` : undefined
+    finishes.push({ entity, term, life: this.name, note })
+    this.#world.tell(`${this.name} finishes ${entity} in term ${term} with ${note}`)
+    return note
+  }
+
+  async #dawdle(hook: string): Promise<void> {
+    if (this.#happens(0.2)) await this.#pause(200)
+    if (!this.#happens(0.08)) return
+    this.#world.counts.note(`${hook}: threw`)
+    this.#world.tell(`${hook} throws in ${this.name}`)
+    throw new UserError(`${hook} threw`)
+  }
+
+  async #alone<T>({ name }: Ownership, hook: () => Promise<T>): Promise<T> {
+    if (this.#inHook.has(name)) this.#world.history.violations.push(`${this.name} runs two hooks of ${name} at once`)
+    this.#inHook.add(name)
     try {
-      const bound = { deadline: process.monotonicNow() + 1_500, signal: caller.signal }
-      const outcome = await member.claim(entity, bound, attempt.id)
-      attempt.outcome = outcome.kind
-      if (outcome.kind === 'won') {
-        attempt.offset = outcome.offset
-        this.#serve(entity, outcome.offset)
-      }
-    } catch (error) {
-      attempt.outcome = isCoordinationError(error, 'COMMIT_UNKNOWN') ? 'unknown' : 'refused'
-      counts.note(error === gaveUp ? 'claim: given up' : `claim: ${codeOf(error)}`)
+      return await hook()
     } finally {
-      timer.cancel()
-      this.#busy.delete(entity)
-    }
-    counts.note(`claim: ${attempt.outcome}`)
-  }
-
-  #serve(entity: EntityName, term: bigint): void {
-    this.options.tell(`${this.name} serves ${entity} in term ${term}`)
-    this.handles.set(entity, { term, writes: new Set() })
-  }
-
-  /** Writes something for each entity that it serves. */
-  async #write(): Promise<void> {
-    const { entities, counts } = this.options
-    for (const [entity, { term, writes }] of this.handles) {
-      const value = JSON.stringify({ entity, term: String(term), life: this.name })
-      const partition = entities.indexOf(entity) % 2
-      const write = this.#joined.leadership
-        .send({ topic: dataTopic, messages: [{ value, partition }] })
-        .then(
-          () => counts.note('write: acked'),
-          (error: unknown) => counts.note(`write: ${codeOf(error)}`),
-        )
-        .finally(() => writes.delete(write))
-      writes.add(write)
+      this.#inHook.delete(name)
     }
   }
 
-  /** Ends the handle, waits for its last write, and only then says so in the log. */
-  async #release(): Promise<void> {
-    const { process, counts, tell } = this.options
-    const [entity, handle] = [...this.handles][Math.floor(process.random() * this.handles.size * 3)] ?? []
-    if (entity === undefined || handle === undefined || this.keeps) return
-    this.handles.delete(entity)
-    this.#busy.add(entity)
-    const { leadership } = this.#joined
+  /** Resolves with the call's value or its error. */
+  async #call<T>(verb: string, answer: Promise<T>): Promise<T | Error> {
+    const { counts, history } = this.#world
+    const call = { verb }
+    this.unsettled.add(call)
     try {
-      await Promise.all(handle.writes)
-      // The member may have resumed meanwhile, with another session.
-      if (leadership !== this.#joined.leadership) return
-      tell(`${this.name} gives ${entity} up`)
-      await this.#joined.release(entity)
-      counts.note('state: released')
+      const value = await answer
+      counts.note(`${verb}: done`)
+      return value
     } catch (error) {
-      // The log cannot be believed in what concerns this row before another mint.
-      if (!isCoordinationError(error, 'TRANSACTION_ABORTED')) await leadership.resign()
-      throw error
+      if (isCoordinationError(error)) counts.note(`${verb}: ${error.code}`)
+      else if (error instanceof UserError) counts.note(`${verb}: ${error.message}`)
+      else history.violations.push(`${verb} of ${this.name} rejected without a code: ${error}`)
+      return error instanceof Error ? error : new Error(String(error))
     } finally {
-      this.#busy.delete(entity)
+      this.unsettled.delete(call)
     }
   }
 
-  get #joined(): FleetMember {
-    if (this.member === undefined) throw new Error(`${this.name} has not joined`)
-    return this.member
+  /** Nothing happens by chance once the world is whole. */
+  #happens(chance: number): boolean {
+    return !this.#world.isWhole && this.process.random() < chance
   }
-}
 
-/** Buries members whose lease has run out, for as long as the process lives: leads their role for a moment and removes their row. */
-export async function buryTheDead({ client, process, counts, tell }: LifeOptions): Promise<void> {
-  const { campaigns, services } = internalsOf(client)
-  const bound = () => ({ deadline: process.monotonicNow() + 10_000 })
-  let log: FleetLog | undefined
-  for (;;) {
-    await sleep(process, 300 + process.random() * 700)
-    try {
-      log ??= await openFleetLog(services, fleet, { create: true }, bound())
-      for (const member of log.view.members.newest.keys()) {
-        const session = sessionOf(log.view, member)
-        const leadership = await campaigns.tryAcquire(memberRole(fleet, member), {})
-        if (leadership === undefined) continue
-        await log.readToEnd(bound())
-        if (session !== undefined && sessionOf(log.view, member) === session) {
-          const entry = { topic: log.topic, partition: log.partition, records: [burialRecord(member)] }
-          await leadership.runTransaction((transaction, within) => transaction.send([entry], within))
-          counts.note('state: buried')
-          tell(`${process.name} buries ${member} with session ${session}`)
-        }
-        await leadership.resign()
-      }
-    } catch (error) {
-      counts.note(`burial: ${codeOf(error)}`)
-    }
+  #pause(mostMs: number): Promise<void> {
+    return sleep(this.process, this.process.random() * mostMs)
   }
-}
-
-function codeOf(error: unknown): string {
-  return isCoordinationError(error) ? error.code : String(error)
 }

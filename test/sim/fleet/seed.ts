@@ -1,36 +1,29 @@
 /** One seed of a fleet: a phase of faults, then one in which every entity must find an owner who serves it. */
 import type { Verdict } from '../seed.js'
+import { comeToRest } from './calm.js'
 import { violationsOf } from './checkers.js'
 import { faults } from './faults.js'
 import { FleetWorld } from './world.js'
 
-/** After the last fault every entity is served within this time: some leases, because dead members are buried one after the other. */
-const restMs = 40_000
-const stepMs = 500
-
 export async function runFleetSeed(seed: number): Promise<Verdict> {
   const world = new FleetWorld(seed)
-  const { setting, clock, counts, entities } = world
+  const { setting, clock, counts } = world
   world.tell(JSON.stringify(setting))
   for (let member = 1; member <= setting.members; member += 1) world.bear(`m${member}`)
-  world.bearUndertaker()
   const endings = schedule(world)
   await clock.advance(setting.faultMs)
   for (const end of endings) end()
+  for (const { network } of world.lives) network.weather.fleetPollMs = 0
   world.tell('the world is whole again')
-  for (const life of world.living) life.keeps = true
-
-  const violations: string[] = []
-  const isServed = (): boolean =>
-    entities.every((entity) => world.living.filter(({ handles }) => handles.has(entity)).length === 1)
-  let waitedMs = 0
-  for (; !isServed() && waitedMs < restMs; waitedMs += stepMs) await clock.advance(stepMs)
-  if (waitedMs >= restMs) violations.push(`not every entity is served ${restMs} ms after the last fault`)
-  // The last transactions get their markers, and everybody reads them.
-  await clock.advance(5_000)
-  violations.push(...violationsOf(world))
+  world.isWhole = true
+  await comeToRest(world)
+  // The last transactions get their markers.
+  await clock.advance(2_000)
+  const ledger = world.ledger()
+  counts.add(ledger.counts)
+  const violations = violationsOf(world, ledger)
   for (const violation of violations) world.tell(`VIOLATION ${violation}`)
-  for (const { process } of world.processes) process.kill()
+  for (const { process } of world.lives) process.kill()
   return { seed, violations, counts, story: world.story }
 }
 

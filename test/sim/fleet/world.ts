@@ -1,29 +1,24 @@
 /**
- * The world of one seed of a fleet: a cluster in memory, members that want the same entities, and one that buries the dead.
+ * The world of one seed of a fleet: a cluster in memory, and members that want the same entities.
  *
  * It does what it is told and judges nothing.
  */
-import type { EntityName } from '../../../src/format/fleet/names.js'
-import { parseEntityName } from '../../../src/format/fleet/names.js'
-import { rolePartition } from '../../../src/format/partition.js'
+import { fleetPartitions } from '../../../src/format/fleet/topic.js'
 import { CoordinationClient } from '../../../src/index.js'
 import { ManualClock } from '../../../src/testing/clock.js'
 import { MemoryCluster } from '../../../src/testing/memory/cluster.js'
 import { MemoryConnection } from '../../../src/testing/memory/connection.js'
 import { seededRandom } from '../../../src/testing/seeded-random.js'
-import { fleet } from '../../fleet/fleet-member.js'
 import { Counts } from '../counts.js'
 import { LogCopy } from '../log-copy.js'
 import { SimulatedNetwork } from '../simulated-network.js'
 import { SimulatedProcess } from '../simulated-process.js'
-import type { ClaimAttempt, LifeOptions } from './life.js'
-import { buryTheDead, dataTopic, FleetLife } from './life.js'
-
-export const fleetTopic = '__coordination_fleet'
-const fleetPartitions = 16
+import type { FleetHistory } from './history.js'
+import { Ledger } from './ledger.js'
+import { FleetLife } from './life.js'
+import { dataTopic, fleetPartition, fleetTopic } from './names.js'
 
 const ignore = (): void => undefined
-const silentLogger = { debug: ignore, info: ignore, warn: ignore, error: ignore }
 
 export interface FleetSetting {
   readonly seed: number
@@ -37,6 +32,14 @@ export interface FleetSetting {
   readonly faults: number
   /** The longest time that a commit marker may take. */
   readonly markerMs: number
+  /** How late the first process reads the fleet's log, until a fault changes that. Stale views make claims collide. */
+  readonly lateReaderMs: number
+  readonly placement: 'count' | 'here'
+  readonly idleMs: number
+  /** The longest time between two requests to one process. */
+  readonly requestMs: number
+  /** The longest time for which a request keeps its handle after a write. */
+  readonly holdMs: number
 }
 
 export class FleetWorld {
@@ -46,12 +49,12 @@ export class FleetWorld {
   readonly cluster: MemoryCluster
   readonly counts: Counts = new Counts()
   readonly logs: LogCopy
-  readonly entities: readonly EntityName[]
-  readonly attempts: ClaimAttempt[] = []
+  readonly entities: readonly string[]
+  readonly history: FleetHistory = { writes: [], starts: [], finishes: [], forgets: [], violations: [] }
   readonly lives: FleetLife[] = []
   readonly story: string[] = []
-  /** The processes of all lives, and of the one that buries. */
-  readonly processes: { readonly process: SimulatedProcess; readonly network: SimulatedNetwork }[] = []
+  /** The faults are over. */
+  isWhole = false
 
   constructor(seed: number) {
     const random = seededRandom(seed)
@@ -66,10 +69,15 @@ export class FleetWorld {
       leaseMs: 3_000,
       requestTimeoutMs: pick(500, 1_000),
       faultMs: 10_000,
-      faults: 1 + Math.floor(random() * 6),
+      faults: 2 + Math.floor(random() * 6),
       markerMs: pick(1, 20, 200),
+      lateReaderMs: pick(0, 200, 400),
+      placement: pick('count', 'here', 'here'),
+      idleMs: pick(0, 100, 2_000),
+      requestMs: pick(500, 1_000),
+      holdMs: pick(10, 300, 1_000),
     }
-    const { brokers, transactionVersion, markerMs } = this.setting
+    const { brokers, transactionVersion, markerMs, entities } = this.setting
     const upTo = (most: number) => () => random() * most
     this.clock = new ManualClock({ seed: seed ^ 0x5bd1e995 })
     this.cluster = new MemoryCluster({
@@ -87,57 +95,67 @@ export class FleetWorld {
         timeoutScanMs: () => 1_000,
       },
     })
-    const configs = { 'cleanup.policy': 'compact', 'message.timestamp.type': 'LogAppendTime' }
+    const configs = {
+      'cleanup.policy': 'compact',
+      'message.timestamp.type': 'LogAppendTime',
+      'compression.type': 'uncompressed',
+    }
     this.cluster.createTopic(fleetTopic, { partitions: fleetPartitions, configs })
     this.cluster.createTopic('__coordination_state', { partitions: 2, configs })
-    this.cluster.createTopic(dataTopic, { partitions: 2 })
+    this.cluster.createTopic(dataTopic, { partitions: entities })
     this.logs = new LogCopy(this.cluster, [
       { topic: fleetTopic, partitions: fleetPartitions },
-      { topic: dataTopic, partitions: 2 },
+      { topic: dataTopic, partitions: entities },
     ])
-    this.entities = Array.from({ length: this.setting.entities }, (_, index) => parseEntityName(fleet, `e${index}`))
+    this.entities = Array.from({ length: entities }, (_, index) => `e${index}`)
   }
 
-  get partition(): number {
-    return rolePartition(fleet, fleetPartitions)
+  /** The lives whose process was not killed. */
+  get running(): readonly FleetLife[] {
+    return this.lives.filter(({ process }) => !process.isDead)
   }
 
+  /** The lives that want to be members. */
   get living(): readonly FleetLife[] {
-    return this.lives.filter(({ options }) => !options.process.isDead)
+    return this.running.filter(({ isRetired }) => !isRetired)
   }
 
-  /** A new process that is a member. */
-  bear(memberId: string): void {
-    const life = new FleetLife(this.#process(memberId))
-    this.lives.push(life)
-    this.tell(`${life.name} is born`)
-    void life.live()
+  ledger(): Ledger {
+    this.logs.gather()
+    return new Ledger(this.logs.of(fleetTopic, fleetPartition))
   }
 
-  /** A process that looks after the others. */
-  bearUndertaker(): void {
-    void buryTheDead(this.#process('undertaker'))
+  compact(): void {
+    this.logs.gather()
+    this.cluster.clean(fleetTopic, fleetPartition)
+    this.tell('the log is compacted')
   }
 
   tell(line: string): void {
     this.story.push(`${this.clock.monotonicNow().toFixed(3)} ${line}`)
   }
 
-  #process(memberId: string): LifeOptions {
-    const { clock, cluster, random, counts, entities, attempts } = this
-    const born = this.processes.length
+  /** Starts a process that joins the fleet. */
+  bear(memberId: string): FleetLife {
+    const { clock, cluster, random, counts } = this
+    const born = this.lives.length
     const seed = (this.setting.seed * 1_000 + born) | 0
     const process = new SimulatedProcess(`${memberId}/${born}`, clock, { seed, wallOffsetMs: 0 })
     const weather = { latencyMs: [0.1, 1.5], breaks: 0, late: 0, lateMs: 2_000, pollMs: 0, fleetPollMs: 0 } as const
     const network = new SimulatedNetwork({ clock, cluster, process, random, counts, weather: { ...weather } })
-    this.processes.push({ process, network })
+    if (born === 0) network.weather.fleetPollMs = this.setting.lateReaderMs
+    const warn = (_fields: object, message: string): void => this.tell(`${process.name} warns: ${message}`)
     const { leaseMs, requestTimeoutMs } = this.setting
     const client = new CoordinationClient({
       kafka: { connectCluster: () => new MemoryConnection({ cluster, network, runtime: process }) },
       runtime: process,
-      logger: silentLogger,
+      logger: { debug: ignore, info: ignore, warn, error: warn },
       ...{ memberId, leaseMs, requestTimeoutMs },
     })
-    return { client, process, network, entities, counts, attempts, tell: (line) => this.tell(line) }
+    const life = new FleetLife(this, client, process, network)
+    this.lives.push(life)
+    this.tell(`${life.name} is born`)
+    void life.live()
+    return life
   }
 }
