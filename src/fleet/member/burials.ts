@@ -214,7 +214,7 @@ export class Burials {
     const bound = untilVacant(services)
     coordination.nameProducer(role, pair.producerId)
     await Promise.all([coordination.readToEnd(role, bound), log.readToEnd(bound)])
-    // Rows that are open after a mint hang. The commit of the tombstone would commit them too, so the next attempt buries.
+    // Rows that are open after a mint hang. After the commit of the tombstone, compaction would keep them as true. The next attempt buries.
     if ([...log.openRows()].some(({ producerId }) => producerId === pair.producerId)) {
       await abortHanging(services.transactions, role, pair, [log], bound)
       return

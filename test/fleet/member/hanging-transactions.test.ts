@@ -65,5 +65,6 @@ test("a burial does not commit the dead member's hanging rows", async () => {
   a.link.cut()
   await clock.advance(leaseMs + 2_000)
   expect(await failure(b.fleet.open('a'))).toBeUndefined()
-  expect(await failure((await joinWatched('c')).fleet.open('b'))).toMatchObject({ code: 'NOT_OWNER', owner: 'b' })
+  const tombstones = cluster.committed('__coordination_fleet').filter(({ value }) => value === null)
+  expect(tombstones, "that of the member's row alone").toHaveLength(1)
 })
