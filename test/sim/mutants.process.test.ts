@@ -42,6 +42,7 @@ describe('a known fault is found by the simulation', () => {
       const { status, failure } = await runSimulation(program, seedsToFind, worldOf(name))
       if (isLongForm) console.log(`${name}: seed ${failure?.seed}: ${failure?.violation}`)
       expect(failure, `not found within ${seedsToFind} seeds`).toBeDefined()
+      expect(failure?.violation, 'the patch is outdated').not.toMatch(/TypeError|ReferenceError/)
       expect(status).toBe(1)
     },
     1_200_000,
