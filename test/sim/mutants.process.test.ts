@@ -13,6 +13,8 @@ const foundSoon: readonly string[] = [
   'claim-of-the-owned',
   'coordinator-never-forgotten',
   'first-offset-kept',
+  'handoff-before-the-handles-end',
+  'last-records-with-the-handoff',
   'newest-first',
   'no-look',
   'offsets-left-out',
