@@ -5,6 +5,8 @@ import { setTimeout as delay } from 'node:timers/promises'
 const orderEveryMs = 2_000
 const retryAfterMs = 500
 const firstTimeoutMs = 3_000
+/** Further callers wait for their turn, so that the load fits the machine. */
+const mostInFlight = 128
 const giveUpMs = 180_000
 
 export class Callers {
@@ -14,6 +16,8 @@ export class Callers {
   #failures = new Map()
   #isStopped = false
   #loops
+  #inFlight = 0
+  #waiting = []
 
   constructor(address, tenants) {
     printRow('callers saw', 'orders', 'median ms', 'slowest ms', 'repeated after')
@@ -46,10 +50,19 @@ export class Callers {
     return this.#confirmed
   }
 
+  async #inTurn(call) {
+    if (this.#inFlight < mostInFlight) this.#inFlight += 1
+    else await new Promise((resolve) => this.#waiting.push(resolve))
+    const outcome = await call()
+    if (this.#waiting.length > 0) this.#waiting.shift()()
+    else this.#inFlight -= 1
+    return outcome
+  }
+
   async #untilConfirmed(url) {
     const startedAt = performance.now()
     for (let timeoutMs = firstTimeoutMs; ; ) {
-      const outcome = await put(url, timeoutMs)
+      const outcome = await this.#inTurn(() => put(url, timeoutMs))
       if (outcome === 200) break
       // On an overloaded machine a fixed time-out would let no request finish.
       if (outcome === 'time-out') timeoutMs *= 2
