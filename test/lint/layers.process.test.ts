@@ -189,6 +189,18 @@ const cases: Readonly<Record<string, { readonly refused: readonly string[]; read
       ...use('../../format/names.js', '../../errors.js', '../../runtime.js'),
     ],
   },
+  'src/fleet/placement/any.ts': {
+    refused: [...clock, ...use('../log/fleet-log.js', '../../runtime.js', 'node:http')],
+    passed: use('./other.js', '../log/fleet-view.js', '../../format/names.js'),
+  },
+  'src/fleet/observe/any.ts': {
+    refused: [...clock, ...use('../member/a.js', '../routing/a.js', '../../client/write/a.js')],
+    passed: use('./other.js', '../log/a.js', '../../client/observe/a.js'),
+  },
+  'src/fleet/routing/any.ts': {
+    refused: [...clock, ...use('../member/a.js', '../entities/a.js', ...timeOfNode)],
+    passed: use('./other.js', '../observe/peers.js', '../placement/placement.js', 'node:http'),
+  },
   'src/fleet/claims/any.ts': {
     refused: [
       ...clock,
