@@ -44,6 +44,7 @@ async function send(entity: EntityName, hop: Hop, path: string, init: RequestIni
       const message = `The request for '${entity}' to ${origin} broke off: ${cause.message}. Its outcome is unknown, so it was not sent again`
       throw coordinationError('TRANSPORT', message, { retriable: false }, { cause })
     }
+    hop.warnUnreachable(cause)
     if (typeof body === 'object' && body !== null && Symbol.asyncIterator in body) {
       throw unservedError(entity, `${origin} cannot be reached, and a stream is not sent twice`)
     }

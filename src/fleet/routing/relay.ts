@@ -9,7 +9,7 @@ import http from 'node:http'
 import https from 'node:https'
 import { whenAborted } from '../../linked-signal.js'
 import type { Exchange } from './exchange.js'
-import { reply, whenOver } from './exchange.js'
+import { isOver, reply, whenOver } from './exchange.js'
 import { answerHeaders, hasBody, requestHeaders } from './headers.js'
 import type { Hop } from './router.js'
 
@@ -36,20 +36,20 @@ export function relay(exchange: Exchange, hop: Hop): Promise<boolean> {
   })
   return new Promise((resolve) => {
     let phase: 'connecting' | 'sent' | 'answered' = 'connecting'
-    const unlink = hop.silence && whenAborted(hop.silence, () => upstream.destroy(hop.silence?.reason))
+    const giveUp = (): void => (phase === 'connecting' ? void upstream.destroy() : replyBroken(exchange))
+    const unlink = hop.silence && whenAborted(hop.silence, giveUp)
     const send = (): void => {
       phase = 'sent'
       if (hasBody(request)) stream(request, upstream)
       else upstream.end()
     }
     upstream.on('socket', (socket) => (upstream.reusedSocket ? send() : socket.once(transport.connected, send)))
-    upstream.on('timeout', () => phase === 'connecting' && upstream.destroy())
+    upstream.on('timeout', () => phase === 'connecting' && upstream.destroy(new Error('connecting timed out')))
     upstream.on('response', (answer) => {
       phase = 'answered'
       passBack(answer, exchange)
     })
-    // `close` follows each error.
-    upstream.on('error', () => undefined)
+    upstream.on('error', (error) => phase === 'connecting' && !isOver(exchange) && hop.warnUnreachable(error))
     upstream.on('close', () => {
       unlink?.()
       if (phase === 'connecting') resolve(false)

@@ -26,6 +26,8 @@ export interface Hop {
   readonly unreachable: string
   /** Aborts when the member counts as dead. */
   readonly silence: AbortSignal | undefined
+  /** Logs why the member took no connection. Callers are not told. */
+  warnUnreachable(error: Error): void
 }
 
 /** Each resolves with undefined only if no process has begun with the request. */
@@ -38,6 +40,7 @@ export interface Carrier<T> {
 export type Delivery<T> = { readonly kind: 'delivered'; readonly result: T } | Unserved
 
 const mostAttempts = 5
+const warnEveryMs = 10_000
 /** A request waits so long for the end of the log. Then the view decides as it is. */
 const catchUpMs = 1_000
 
@@ -45,6 +48,7 @@ export class Router {
   readonly #client: ClientInternals
   readonly #source: LogSource
   readonly #policy: Placement
+  #warnedAt = Number.NEGATIVE_INFINITY
   #lastRead: Promise<unknown> = Promise.resolve()
   #nextRead: Promise<unknown> | undefined
 
@@ -86,6 +90,7 @@ export class Router {
           route,
           unreachable: unreachable.join(),
           silence: peers.silenceOf(member),
+          warnUnreachable: (error) => this.#warnUnreachable(member, url, error),
         })
         if (result !== undefined) return { kind: 'delivered', result }
         unreachable.unshift(url.origin)
@@ -94,6 +99,14 @@ export class Router {
       }
     }
     return unserved(`${mostAttempts} members cannot be reached`)
+  }
+
+  #warnUnreachable(member: MemberId, { origin }: URL, error: Error): void {
+    const { runtime, diagnostics } = this.#client.services
+    if (runtime.monotonicNow() < this.#warnedAt + warnEveryMs) return
+    this.#warnedAt = runtime.monotonicNow()
+    const message = `The member '${member}' takes no connection at ${origin}: ${error.message}`
+    diagnostics.warn({ fleet: this.#source.fleet, member, err: error }, message)
   }
 
   async #findLog(signal: AbortSignal | undefined): Promise<FleetLog | Unserved> {

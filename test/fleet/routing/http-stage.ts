@@ -23,6 +23,7 @@ export interface Pod {
   readonly address: string
   /** Every request that reached the server. */
   readonly seen: IncomingMessage[]
+  readonly warnings: readonly string[]
   /** Serves the requests that `forward` lets in. By default it answers with the pod's name, the entity's, and the body. */
   serve: (request: IncomingMessage, response: ServerResponse) => unknown
 }
@@ -41,15 +42,21 @@ export async function gateway(memberId: string, { redirect, ...options }: PodOpt
   })
   const address = await listen(server)
   const link = cluster.link()
-  const silent = { debug() {}, info() {}, warn() {}, error() {} }
-  const client = new CoordinationClient({ kafka: link, runtime: clock, memberId, logger: silent })
+  const warnings: string[] = []
+  const logger = {
+    debug() {},
+    info() {},
+    warn: (_: object, message: string) => void warnings.push(message),
+    error() {},
+  }
+  const client = new CoordinationClient({ kafka: link, runtime: clock, memberId, logger })
   const fleet = new Fleet({ client, name: 'tenants', address, idleMs: 3_600_000, ...options })
   async function serve(incoming: IncomingMessage, response: ServerResponse): Promise<void> {
     const body = await text(incoming)
     await using entity = await fleet.open(entityOf(incoming))
     response.end(`${memberId}:${entity.name}:${body}`)
   }
-  const pod: Pod = { fleet, client, link, server, address, seen: [], serve }
+  const pod: Pod = { fleet, client, link, server, address, seen: [], warnings, serve }
   return pod
 }
 

@@ -102,6 +102,24 @@ test('a time-out of the forwarding server ends the request at the owner', async 
   expect((await answer).status).toBe(504)
 })
 
+test('connecting has a time limit, and a slow answer has none', async () => {
+  const mute = createServer().removeAllListeners('connection')
+  const sockets = once(mute, 'connection')
+  const { owner, other } = await ownerAndOther()
+  const { fleet } = await member('mute', { address: (await listen(mute)).replace('http', 'https'), placement: 'here' })
+  await driven(fleet.open('behind-tls'))
+  const slow = call(`${other.address}/acme`)
+  const { response } = await driven(nextRequest(owner))
+  const refused = call(`${other.address}/behind-tls`)
+  const [socket] = await sockets
+  await once(socket.resume(), 'end')
+  socket.destroy()
+  expect((await driven(refused)).status).toBe(503)
+  expect(other.warnings).toEqual([expect.stringContaining('connecting timed out')])
+  response.end('late')
+  expect((await slow).body).toBe('late')
+})
+
 test('pipelined requests whose caller has gone do not keep the entity', async () => {
   const finished = deferred<void>()
   const pod = await member('a', { idleMs: 1, finish: () => finished.resolve() })
