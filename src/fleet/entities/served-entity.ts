@@ -266,14 +266,13 @@ export class ServedEntity<State> implements HandleTools {
     for (const handle of [this.#ownership, this.#finishing, ...(this.#handles?.keys() ?? [])]) handle?.end(error)
   }
 
-  async send(records: Sendable, options: SendOptions = {}): Promise<readonly RecordPosition[]> {
-    this.#sends += 1
-    try {
-      return await sendOfEntity(this.#keeper.membership, records, options, this)
-    } finally {
-      this.#sends -= 1
-      if (this.#sends === 0) this.#quiet?.resolve()
-    }
+  send(records: Sendable, options: SendOptions = {}): Promise<readonly RecordPosition[]> {
+    return sendOfEntity(this.#keeper.membership, records, options, this)
+  }
+
+  countSends(difference: 1 | -1): void {
+    this.#sends += difference
+    if (this.#sends === 0) this.#quiet?.resolve()
   }
 
   renew(): Promise<void> {

@@ -18,16 +18,18 @@ import type { EntityTerm } from './membership.js'
 type Stamp = readonly RecordHeader[]
 
 const noStamp: Stamp = Object.freeze([])
-/** A stamp costs more to encode than a small record, and more memory than the rest of an idle entity. So stamps are kept, but not for long. */
+/** A stamp costs more to encode than a small record, and more memory than the rest of an idle entity. So stamps are kept, while they are used. */
 const stampLifeMs = 10_000
 
 export class EntityRecords {
   readonly #services: Services
   readonly #fleet: FleetName
   readonly #checkedTopics = new Set<string>()
-  readonly #stamps = new Map<EntityTerm, Stamp>()
+  readonly #stamps = new Map<EntityTerm, { readonly stamp: Stamp; isUsed: boolean }>()
   #stampedToken: FencingToken | undefined
-  #stampsEnd: Timer | undefined
+  /** Shared by all stamps. */
+  #tokenHeader: Stamp | undefined
+  #sweep: Timer | undefined
 
   constructor(services: Services, fleet: FleetName) {
     this.#services = services
@@ -44,27 +46,40 @@ export class EntityRecords {
   }
 
   stampOf(term: EntityTerm, token: FencingToken): Stamp {
-    const { settings, runtime } = this.#services
-    if (!settings.stampRecords) return noStamp
+    if (!this.#services.settings.stampRecords) return noStamp
     if (token !== this.#stampedToken) {
       this.forgetStamps()
       this.#stampedToken = token
-      this.#stampsEnd = runtime.setTimer(stampLifeMs, () => this.forgetStamps())
+      this.#sweepLater()
     }
     const known = this.#stamps.get(term)
-    if (known !== undefined) return known
+    if (known !== undefined) {
+      known.isUsed = true
+      return known.stamp
+    }
     const headers: Stamp = stampHeaders({ role: entityRole(this.#fleet, term.name), term: term.term, token })
-    const [first = headers] = this.#stamps.values()
-    // All stamps share the header of the token.
-    const stamp = Object.freeze(headers.slice(0, -1).concat(first.slice(-1)))
-    this.#stamps.set(term, stamp)
+    this.#tokenHeader ??= headers.slice(-1)
+    const stamp = Object.freeze(headers.slice(0, -1).concat(this.#tokenHeader))
+    this.#stamps.set(term, { stamp, isUsed: true })
     return stamp
   }
 
   forgetStamps(): void {
-    this.#stampsEnd?.cancel()
+    this.#sweep?.cancel()
     this.#stampedToken = undefined
+    this.#tokenHeader = undefined
     this.#stamps.clear()
+  }
+
+  #sweepLater(): void {
+    this.#sweep = this.#services.runtime.setTimer(stampLifeMs, () => {
+      for (const [term, known] of this.#stamps) {
+        if (known.isUsed) known.isUsed = false
+        else this.#stamps.delete(term)
+      }
+      if (this.#stamps.size > 0) this.#sweepLater()
+      else this.forgetStamps()
+    })
   }
 
   #checkTopic(topic: string): void {

@@ -20,6 +20,8 @@ export type MemberFacts = Omit<MemberRow, 'session' | 'isGone'>
 export interface EntityTerm {
   readonly name: EntityName
   readonly term: bigint
+  /** Between two ticks the sum is 0 only if all sends have settled. Awaiting each send instead would cost throughput. */
+  countSends?(difference: 1 | -1): void
 }
 
 /** What came of a claim. */

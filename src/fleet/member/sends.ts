@@ -94,15 +94,16 @@ export class Sends {
     }
     this.#leadership = leadership
     this.#underWay += 1
+    call.term.countSends?.(1)
     return leadership
       .sendPrepared(() => prepared, noteAppended)
       .then(
         (positions) => {
-          this.#noteSettled()
+          this.#noteSettled(call)
           return positions
         },
         (error: unknown) => {
-          this.#noteSettled()
+          this.#noteSettled(call)
           if (leadership.ended === undefined) throw call.doubt ?? error
           return this.#postpone(call, isCoordinationError(error, 'COMMIT_UNKNOWN') ? error : undefined)
         },
@@ -116,10 +117,12 @@ export class Sends {
       this.#inDoubt.push(held)
       void this.#resume()
     }
-    return await held.promise
+    call.term.countSends?.(1)
+    return await held.promise.finally(() => call.term.countSends?.(-1))
   }
 
-  #noteSettled(): void {
+  #noteSettled({ term }: Call): void {
+    term.countSends?.(-1)
     this.#underWay -= 1
     if (this.#underWay > 0) return
     this.#settled?.resolve()

@@ -1,6 +1,7 @@
 /** Terms that end, and terms that go on although the member's token has changed. On the cluster in memory. */
 import { describe, expect, test } from 'vitest'
 import type { Ownership } from '../../../src/fleet/index.js'
+import type { ArrivedRequest } from '../../../src/testing/memory/fault-rules.js'
 import {
   clock,
   cluster,
@@ -173,6 +174,19 @@ describe('a commit that nobody answers', () => {
     expect(values()).toEqual(['buffered', 'next'])
     const [repeated, next] = cluster.committed('orders')
     expect(repeated?.headers).toEqual(next?.headers)
+  })
+
+  test('keeps the term from ending until its records are committed', async () => {
+    const one = await join('one')
+    const handle = await clock.settle(one.fleet.open('acme', { exclusive: true }))
+    leaveInDoubt('drop', 'one')
+    const when = ({ request }: ArrivedRequest) => request.api === 'Fetch' && request.topics[0]?.topic === 'orders'
+    cluster.rule({ when }, { do: 'delay', ms: 1_000 })
+    const sent = handle.send(record('last'))
+    await handle.close()
+    await clock.advanceUntil(() => cluster.committed('__coordination_fleet').at(-1)?.value === null, 30_000)
+    expect(values()).toEqual(['last'])
+    await sent
   })
 
   test('fails no `open` that waits behind it', async () => {
