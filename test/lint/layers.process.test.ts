@@ -102,9 +102,9 @@ const cases: Readonly<Record<string, { readonly refused: readonly string[]; read
   'src/kafka/bytes/any.ts': {
     refused: [
       ...clock,
-      ...use('../protocol/fetch.js', '../channel.js', '../../errors.js', 'node:net', 'kafkajs', ...timeOfNode),
+      ...use('../protocol/fetch.js', '../channel.js', '../../runtime.js', 'node:net', 'kafkajs', ...timeOfNode),
     ],
-    passed: use('./reader.js', '../../cluster/connection.js', 'crc-32/crc32c.js', 'node:zlib'),
+    passed: use('./reader.js', '../../cluster/connection.js', '../../errors.js', 'crc-32/crc32c.js', 'node:zlib'),
   },
   'src/client/client.ts': {
     refused: [
@@ -200,6 +200,14 @@ const cases: Readonly<Record<string, { readonly refused: readonly string[]; read
   'src/fleet/routing/any.ts': {
     refused: [...clock, ...use('../member/a.js', '../entities/a.js', ...timeOfNode)],
     passed: use('./other.js', '../observe/peers.js', '../placement/placement.js', 'node:http'),
+  },
+  'src/fleet/reading/any.ts': {
+    refused: [...clock, ...use('../shards/shard.js', '../member/member.js', '../../kafka/link.js', 'kafkajs')],
+    passed: use('./other.js', '../../client/services.js', '../../cluster/connection.js'),
+  },
+  'src/fleet/shards/any.ts': {
+    refused: [...clock, ...use('../reading/feed.js', '../fleet.js', '../../cluster/connection.js', 'kafkajs')],
+    passed: use('./other.js', '../reading/shard-reader.js', '../entities/served-entities.js'),
   },
   'src/fleet/claims/any.ts': {
     refused: [
