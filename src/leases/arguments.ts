@@ -1,5 +1,6 @@
 /** The checks of what callers give to the lease store. Each throws `CONFIG`, before any request is sent. */
-import { badValueError, unknownNameError } from '../client/config-errors.js'
+import { badValueError } from '../client/config-errors.js'
+import { checkNames as checkOptionNames } from '../client/options.js'
 import { maxInt32 } from '../format/bytes.js'
 import { storeNameBytes } from '../format/fleet/store-key.js'
 import { encodeNodeRow } from '../format/fleet/store-rows.js'
@@ -11,8 +12,7 @@ export function checkStoreOptions(options: unknown): void {
   if (typeof options !== 'object' || options === null || !('client' in options)) {
     throw badValueError('options', options, '{ client }, with a CoordinationClient')
   }
-  const unknown = Object.keys(options).find((name) => name !== 'client')
-  if (unknown !== undefined) throw unknownNameError(unknown, 'the options of LeaseStore', new Set(['client']))
+  checkOptionNames('LeaseStore', options, new Set(['client']))
 }
 
 export function checkNames(names: Partial<Record<'group' | 'owner' | 'service' | 'node', string>>): void {
@@ -26,14 +26,21 @@ export function checkInteger(name: string, value: number, least: number, most: n
   throw badValueError(name, value, `an integer from ${least} to ${most}`)
 }
 
-export function checkList(name: string, value: unknown, wanted: string): void {
-  if (!Array.isArray(value)) throw badValueError(name, value, wanted)
+export function checkList<Item>(
+  name: string,
+  list: readonly Item[],
+  wanted: string,
+  fits: (item: Item) => boolean,
+): void {
+  if (!Array.isArray(list)) throw badValueError(name, list, wanted)
+  const index = list.findIndex((item) => !fits(item))
+  if (index >= 0) throw badValueError(`${name}[${index}]`, list[index], `an item of ${wanted}`)
 }
 
 export function checkHeartbeat(address: string, ttlMs: number, groups: readonly string[]): void {
   if (typeof address !== 'string') throw badValueError('address', address, 'a text, such as http://10.0.0.7:3000')
   checkInteger('ttlMs', ttlMs, 1)
-  checkList('groups', groups, 'a list of the names of groups')
+  checkList('groups', groups, 'a list of the names of groups', (group) => typeof group === 'string')
   encodeNodeRow({ address, ttlMs, groups: [...groups], writtenAt: 0n })
 }
 

@@ -24,8 +24,8 @@ export function fairShare(
 ): FairShare {
   checkNames({ node, group })
   checkInteger('partitions', partitions, 0, mostPartitions)
-  checkList('members', members, 'the list that members() resolves with')
-  checkList('leases', leases, 'the list that owners() resolves with')
+  checkList('members', members, 'the list that members() resolves with', (member) => Array.isArray(member?.groups))
+  checkList('leases', leases, 'the list that owners() resolves with', (lease) => typeof lease?.group === 'string')
   const owners = new Map(
     leases.filter((lease) => lease.group === group).map(({ partition, owner }) => [partition, owner]),
   )

@@ -1,4 +1,5 @@
 /** `fairShare`, followed by all nodes from any state. */
+import assert from 'node:assert/strict'
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { fairShare } from '../../src/leases/index.js'
@@ -20,9 +21,9 @@ test('two rounds make the shares even, and no partition is released twice or wan
         for (const node of nodes) {
           const members = living.map((name) => member(name))
           const share = fairShare(node, 'g', owners.length, members, leases)
-          expect(fairShare(node, 'g', owners.length, members.toReversed(), leases.toReversed())).toEqual(share)
-          expect(share.release.filter((partition) => round > 0 || owners[partition] !== node)).toEqual([])
-          expect(share.acquire.filter((partition) => owners[partition] !== undefined)).toEqual([])
+          assert.deepEqual(fairShare(node, 'g', owners.length, members.toReversed(), leases.toReversed()), share)
+          assert.ok(share.release.every((partition) => round === 0 && owners[partition] === node))
+          assert.ok(share.acquire.every((partition) => owners[partition] === undefined))
           for (const partition of share.release) owners[partition] = undefined
           for (const partition of share.acquire) owners[partition] = node
         }
@@ -49,4 +50,7 @@ test('other groups do not count, and partitions beyond the number are released',
 test('bad arguments are named', () => {
   expect(() => fairShare('a', 'g', 1e9, [], [])).toThrow('partitions is 1000000000, wanted an integer from 0 to 100000')
   expect(() => fairShare('a', 'g', 1, Promise.resolve([]) as never, [])).toThrow('members is an object')
+  expect(() => fairShare('a', 'g', 1, ['a'] as never, [])).toThrow('members[0] is "a"')
+  expect(() => fairShare('a', 'g', 1, [], [undefined] as never)).toThrow('leases[0] is undefined')
+  expect(() => fairShare('a', 'g', 1, [], [member('a')] as never)).toThrow('leases[0] is an object')
 })
