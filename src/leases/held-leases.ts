@@ -30,6 +30,8 @@ export class HeldLeases {
   readonly #runtime: Runtime
   /** By `rowName`. */
   readonly #holdings = new Map<string, Holding>()
+  /** The epochs of leases whose signals have aborted while their rows are still in the log, by `rowName`. */
+  readonly #stopped = new Map<string, bigint>()
 
   constructor(runtime: Runtime) {
     this.#runtime = runtime
@@ -43,11 +45,17 @@ export class HeldLeases {
       this.#end(name, 'LEASE_EXPIRED')
       return undefined
     }
+    this.#stopped.delete(name)
     const known = this.#holdings.get(name)
     const controller = known?.controller ?? new AbortController()
     const lease = known?.lease ?? heldLease(entry, controller.signal)
     this.#keepUntil(name, { lease, controller }, deadline)
     return lease
+  }
+
+  /** Whether the signal of this lease has aborted, and none has been given out since. */
+  isStopped(entry: LeaseEntry): boolean {
+    return this.#stopped.get(rowName(entry)) === entry.epoch
   }
 
   /** Lets a lease end at `deadline` at the latest. */
@@ -60,6 +68,7 @@ export class HeldLeases {
   noteRow(name: string, entry: Entry | undefined): void {
     if (entry?.kind === 'lease' && entry.epoch === this.#holdings.get(name)?.lease.epoch) this.limit(name, endOf(entry))
     else this.#end(name, 'TERM_ENDED')
+    if (entry?.kind !== 'lease' || entry.epoch !== this.#stopped.get(name)) this.#stopped.delete(name)
   }
 
   release(key: LeaseKey, owner: string): void {
@@ -83,6 +92,7 @@ export class HeldLeases {
     const holding = this.#remove(name)
     if (holding === undefined) return
     const { group, partition, owner, epoch } = holding.lease
+    this.#stopped.set(name, epoch)
     const message = `The lease of '${owner}' on ${name} ${endings[code]}; stop its work, and acquire it again to go on`
     holding.controller.abort(
       coordinationError(code, message, { role: `${group}/${partition}`, member: owner, token: '', term: epoch }),

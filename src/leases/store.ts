@@ -8,7 +8,7 @@ import type { Bound } from '../cluster/schedule.js'
 import { coordinationError } from '../errors.js'
 import type { LeaseKey } from '../format/fleet/store-key.js'
 import { encodeLeaseRow, encodeNodeRow } from '../format/fleet/store-rows.js'
-import { wallNow } from '../runtime.js'
+import { longestTimeoutMs, wallNow } from '../runtime.js'
 import { checkHeartbeat, checkInteger, checkNames, checkStoreOptions, distinctPartitions } from './arguments.js'
 import { HeldLeases } from './held-leases.js'
 import type { HeldLease, PartitionLease, ServiceMember } from './results.js'
@@ -17,7 +17,7 @@ import type { RowListener } from './table/log.js'
 import type { Table } from './table/table.js'
 import { tombstone } from './table/table.js'
 import { Tables } from './table/tables.js'
-import { rowName } from './table/view.js'
+import { type LeaseEntry, rowName } from './table/view.js'
 
 export interface LeaseStoreOptions {
   /** Gives the store its connection, its topic and its timeouts. Closing the client closes the store. */
@@ -82,7 +82,10 @@ export class LeaseStore implements AsyncDisposable {
     const keys = distinctPartitions(partitions).map((partition): LeaseKey => ({ kind: 'lease', group, partition }))
     return await this.#call('renew', group, async (table, bound) => {
       const wish = { owner, ttlMs, mayTake: false }
-      const outcomes = await Promise.all(keys.map((key) => this.#writeLease(table, key, wish, bound)))
+      const writes = keys.map((key) => this.#writeLease(table, key, wish, bound))
+      // `close` waits for this call, so no write may outlast it.
+      await Promise.allSettled(writes)
+      const outcomes = await Promise.all(writes)
       return outcomes.filter((outcome) => typeof outcome === 'object').filter(({ signal }) => !signal.aborted)
     })
   }
@@ -181,8 +184,10 @@ export class LeaseStore implements AsyncDisposable {
     const { runtime } = this.#client.services
     let sentAt = 0
     let epoch: bigint | undefined
+    // Renewals would otherwise keep a partition for ever whose work has stopped with its signal.
+    const mayHold = (entry: LeaseEntry): boolean => entry.owner === owner && (mayTake || !this.#held.isStopped(entry))
     const offset = await table.change(key, this.#user, bound, (live) => {
-      const isOwn = live?.kind === 'lease' && live.owner === owner
+      const isOwn = live?.kind === 'lease' && mayHold(live)
       if (live === undefined ? !mayTake : !isOwn) return undefined
       epoch = isOwn ? live.epoch : undefined
       return () => {
@@ -195,7 +200,7 @@ export class LeaseStore implements AsyncDisposable {
     this.#closing.signal.throwIfAborted()
     if (offset === undefined) return undefined
     const live = table.live(key)
-    if (live?.kind !== 'lease' || live.epoch !== (epoch ?? offset)) return 'over'
+    if (live?.kind !== 'lease' || live.epoch !== (epoch ?? offset) || !mayHold(live)) return 'over'
     return this.#held.hold(live, sentAt) ?? 'over'
   }
 
@@ -208,11 +213,16 @@ export class LeaseStore implements AsyncDisposable {
     this.#closing.abort(coordinationError('CLOSED', 'The lease store is closed; make a new one', {}))
     this.#held.endAll(this.#closing.signal.reason)
     try {
-      await this.#client.ask({ timeoutMs }, 'close', async (bound) => {
-        // Calls whose commits are under way still add rows.
-        await Promise.allSettled(this.#calls)
-        await this.#tables.removeRowsOf(this.#user, bound)
-      })
+      // The client's `close` takes 0 and Infinity, and `ask` takes neither.
+      await this.#client.ask(
+        { timeoutMs: Math.min(Math.max(timeoutMs, 1), longestTimeoutMs) },
+        'close',
+        async (bound) => {
+          // Calls whose commits are under way still add rows.
+          await Promise.allSettled(this.#calls)
+          await this.#tables.removeRowsOf(this.#user, bound)
+        },
+      )
     } catch (err) {
       this.#client.services.diagnostics.warn(
         { err },

@@ -69,6 +69,32 @@ describe('the signal of a lease', () => {
   )
 
   test(
+    'is not replaced by renewals once it has aborted, but by acquire',
+    inWorld(async (world) => {
+      const { store } = world.start('a')
+      const first = await store.acquire('g', 0, 'a', 1_000)
+      world.cluster.rule({ api: 'EndTxn' }, { do: 'delay', ms: 2_000 })
+      expect(await store.renew('g', [0], 'a', ttl)).toEqual([])
+      expect(first?.signal.aborted).toBe(true)
+      const before = markers(world)
+      expect(await store.renew('g', [0], 'a', ttl)).toEqual([])
+      expect(markers(world)).toBe(before)
+      const second = await store.acquire('g', 0, 'a', ttl)
+      expect([second?.epoch, second?.signal.aborted]).toEqual([first?.epoch, false])
+      expect((await store.renew('g', [0], 'a', ttl))[0]).toBe(second)
+    }),
+  )
+
+  test(
+    'is not replaced by a renewal that a release has overtaken',
+    inWorld(async (world) => {
+      const { store } = world.start('a')
+      await signalOf(store)
+      expect(await Promise.all([store.renew('g', [0], 'a', ttl), store.release('g', 0, 'a')])).toEqual([[], true])
+    }),
+  )
+
+  test(
     'is not part of its JSON',
     inWorld(async (world) => {
       const lease = await world.start('a').store.acquire('g', 3, 'a', ttl)
@@ -327,6 +353,35 @@ describe('close', () => {
       }),
     )
   }
+
+  test(
+    'releases the leases of a renewal that is committed in part',
+    inWorld(async (world) => {
+      const [a, b] = [world.start('a'), world.start('b')]
+      await Promise.all([signalOf(a.store, 0), signalOf(a.store, 1)])
+      const inTheWay = b.holdNext('EndTxn')
+      const released = b.store.release('g', 1, 'a')
+      const commitRelease = await inTheWay
+      const held = a.holdNext('EndTxn')
+      const renewal = a.store.renew('g', [0, 1], 'a', ttl).catch(() => undefined)
+      const commitRenewal = await held
+      const closed = a.store.close()
+      commitRelease()
+      commitRenewal()
+      await Promise.all([released, renewal, closed])
+      expect(await b.store.owners('g')).toEqual([])
+    }),
+  )
+
+  test(
+    'of the client without a time limit releases the leases',
+    inWorld(async (world) => {
+      const { store, client } = world.start('a')
+      await signalOf(store)
+      await client.close({ timeoutMs: Number.POSITIVE_INFINITY })
+      expect(await world.start('b').store.owners('g')).toEqual([])
+    }),
+  )
 
   test(
     'ends in time without Kafka',

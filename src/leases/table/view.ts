@@ -118,5 +118,6 @@ export function dateBy({ undated }: StoreView, { receivedAt, appendTime }: Settl
 
 /** Whether a row counts as live although the wall clocks say that it has run out. Only a new append time can settle that. */
 export function hasDoubt({ undated }: StoreView, now: number): boolean {
-  return [...undated].some(([entry, byWallClocks]) => byWallClocks + entry.ttlMs <= now && now < endOf(entry))
+  for (const [entry, byWallClocks] of undated) if (byWallClocks + entry.ttlMs <= now && now < endOf(entry)) return true
+  return false
 }
