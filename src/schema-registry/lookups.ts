@@ -1,5 +1,5 @@
 /**
- * The only file that knows `@kafkajs/confluent-schema-registry`. The package knows the routes, follows references and compiles schemas.
+ * The only file that imports `@kafkajs/confluent-schema-registry`. The package knows the routes, follows references and compiles schemas.
  *
  * Its requests are made by `requests.ts`: its own have no deadline, report a network failure as status 400, and share one set of retry options
  * among all instances of the process. Each look-up gets a new instance, because the package's cache has no bound.
@@ -7,12 +7,10 @@
 import { SchemaRegistry as Client } from '@kafkajs/confluent-schema-registry'
 import type { Bound } from '../cluster/schedule.js'
 import { coordinationError, isCoordinationError } from '../errors.js'
+import { jsonOptions, withDefaultId } from './json-options.js'
 import type { CodecOptions, RegistrySettings } from './options.js'
 import { requestSchema } from './requests.js'
 import { avroSchema, type CompiledAvro, type CompiledSchema, jsonSchema, type Schema } from './schemas.js'
-
-/** Registries take keywords, formats and drafts that Ajv does not know, and have checked the schema already. */
-const lenientJson = { strict: false, validateSchema: false, logger: false } as const
 
 /** @throws `REGISTRY`, `UNSUPPORTED`; the signal's reason. */
 export function lookUpId(settings: RegistrySettings, subject: string, options: CodecOptions): Promise<number> {
@@ -37,16 +35,21 @@ export async function lookUpSchema(settings: RegistrySettings, id: number): Prom
 function clientOf(settings: RegistrySettings, signal?: AbortSignal): Client {
   const { url: host, avro, json, runtime, timeoutMs } = settings
   const bound: Bound = { deadline: runtime.monotonicNow() + timeoutMs, ...(signal !== undefined && { signal }) }
-  const respond = async (url: string): Promise<never> => {
+  const respond = async (url: string, referenceName: unknown): Promise<never> => {
     const answer = await requestSchema(settings, url, bound)
     checkType(url, answer.schemaType ?? 'AVRO')
+    const isJsonReference = answer.schemaType === 'JSON' && typeof referenceName === 'string'
+    const schema = isJsonReference ? withDefaultId(answer.schema, referenceName) : answer.schema
     // The package reads nothing else of a response, and does not export its class.
-    return { data: () => answer } as never
+    return { data: () => ({ ...answer, schema }) } as never
   }
   return new Client(
-    { host, middlewares: [() => ({ response: (_next, _renew, request) => respond(request.url()) })] },
+    {
+      host,
+      middlewares: [() => ({ response: (_next, _renew, request) => respond(request.url(), request.params().name) })],
+    },
     // avsc adds each named type to `registry`, and would refuse the next version of the same name.
-    { AVRO: { ...avro, registry: { ...avro?.registry } }, JSON: { ...lenientJson, ...json } },
+    { AVRO: { ...avro, registry: { ...avro?.registry } }, JSON: jsonOptions(json) },
   )
 }
 

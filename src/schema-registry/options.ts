@@ -73,9 +73,13 @@ export function checkCodecArguments(subject: string, options: CodecOptions): voi
 
 function urlOf(text: unknown): URL {
   const url = typeof text === 'string' && URL.canParse(text) ? new URL(text) : undefined
-  if (url?.protocol === 'http:' || url?.protocol === 'https:') return url
-  const shown = typeof text === 'string' ? text.slice(text.lastIndexOf('@') + 1) : text
-  throw badValueError('url', shown, "one address with http or https, as in { url: 'http://registry:8081' }")
+  const isHttp = url?.protocol === 'http:' || url?.protocol === 'https:'
+  // A password with / ? or # ends the host early, and its rest would be sent and shown as the path.
+  if (isHttp && !url.host.includes(',') && !(url.pathname + url.search + url.hash).includes('@')) return url
+  const wanted = "one address with http or https, as in { url: 'http://registry:8081' }"
+  if (typeof text !== 'string' || !text.includes('@')) throw badValueError('url', text, wanted)
+  const shown = `***${text.slice(text.lastIndexOf('@'))}`
+  throw badValueError('url', shown, `${wanted}; percent-encode the credentials, or give them in the option auth`)
 }
 
 function credentialsOf({ username, password }: URL): SchemaRegistryOptions['auth'] {
@@ -84,11 +88,18 @@ function credentialsOf({ username, password }: URL): SchemaRegistryOptions['auth
 
 function authorizationOf(auth: SchemaRegistryOptions['auth']): RegistrySettings['authorization'] {
   if (auth === undefined) return async () => undefined
-  // A token that was read from a file often ends with a line break.
-  if (typeof auth === 'function') return async () => `Bearer ${await auth()}`.trimEnd()
+  if (typeof auth === 'function') return async () => `Bearer ${tokenOf(await auth())}`
   if (typeof auth?.username !== 'string' || typeof auth.password !== 'string') {
     const message = 'auth is neither { username, password }, both as text, nor a function that gives a bearer token'
     throw coordinationError('CONFIG', message, { option: 'auth' })
   }
   return async () => `Basic ${Buffer.from(`${auth.username}:${auth.password}`).toString('base64')}`
+}
+
+function tokenOf(given: unknown): string {
+  // A token that was read from a file often ends with a line break.
+  const token = typeof given === 'string' ? given.trim() : ''
+  if (/^[!-~]+$/.test(token)) return token
+  const message = `auth gave no bearer token (${typeof given}); return the token alone, as ASCII text without spaces`
+  throw coordinationError('CONFIG', message, { option: 'auth' })
 }

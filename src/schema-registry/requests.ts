@@ -21,7 +21,7 @@ const remedies: Readonly<Record<number, string>> = {
   404: '; register the schema first, or check the option url',
 }
 
-/** @throws `REGISTRY`; the reason of the bound's signal. */
+/** @throws `REGISTRY`; `CONFIG` for a bad token; the reason of the bound's signal. */
 export async function requestSchema(settings: RegistrySettings, url: string, bound: Bound): Promise<SchemaAnswer> {
   const { runtime, timeoutMs } = settings
   const over = new AbortController()
@@ -31,6 +31,7 @@ export async function requestSchema(settings: RegistrySettings, url: string, bou
       try {
         return await requestOnce(settings, url, over.signal)
       } catch (error) {
+        if (isCoordinationError(error, 'CONFIG')) throw error
         if (isCoordinationError(error, 'REGISTRY') && !error.retriable) throw error
         failure = isCoordinationError(error, 'REGISTRY') ? error : unreachableError(url, error)
       }

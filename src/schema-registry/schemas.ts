@@ -62,7 +62,7 @@ export function avroSchema(id: number, avro: CompiledAvro): Schema {
 
 export function jsonSchema(id: number, compiled: CompiledSchema): Schema {
   const parse = (text: string): unknown => {
-    const value: unknown = JSON.parse(text)
+    const value = parseJson(text)
     compiled.isValid(value, { errorHook: throwJsonMisfit })
     return value
   }
@@ -76,6 +76,15 @@ export function jsonSchema(id: number, compiled: CompiledSchema): Schema {
       return Buffer.from(text)
     },
     read: (bytes) => parse(bytes.toString()),
+  }
+}
+
+/** The error of `JSON.parse` quotes the text. */
+function parseJson(text: string): unknown {
+  try {
+    return JSON.parse(text)
+  } catch {
+    throw new Misfit([], 'is no JSON')
   }
 }
 

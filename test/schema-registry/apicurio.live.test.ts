@@ -33,7 +33,10 @@ async function stage(brokers: readonly string[]) {
   await makeTopics(brokers, [{ topic, numPartitions: 1 }])
   const client = new CoordinationClient({ kafka: new Kafka({ brokers: [...brokers], logLevel: logLevel.NOTHING }) })
   onTestFinished(() => client.close())
-  const values = async () => (await readCommittedLog(brokers, topic)).map(({ value }) => Buffer.from(value ?? []))
+  const values = async () =>
+    (await readCommittedLog(brokers, topic))
+      .filter(({ outcome }) => outcome === 'committed')
+      .map(({ value }) => Buffer.from(value ?? []))
   return { topic, client, values, leadership: await client.acquire(freshName('shop')) }
 }
 

@@ -150,6 +150,7 @@ test('credentials and the agent are used, and no error shows a password', async 
 
 test.each([
   ['url', 'me:secret@registry:8081'],
+  ['url', 'http://one,http://two'],
   ['url', undefined],
   ['auth', 'me:secret'],
   ['timeoutMs', 0],
@@ -163,4 +164,19 @@ test.each([
 test('a bad subject or version is refused', async () => {
   await expect(stub.client().codec('')).rejects.toMatchObject({ option: 'subject' })
   await expect(stub.client().codec('orders', { version: 0 })).rejects.toMatchObject({ option: 'version' })
+})
+
+test.each(['a/secret', '/secret', '#secret', '1?secret'])(
+  'the password %s in a url is refused with a remedy',
+  (password) => {
+    expect(() => stub.client({ url: stub.url.replace('//', `//me:${password}@`) })).toThrow(
+      /^(?!.*secret).*option auth/,
+    )
+  },
+)
+
+test.each([undefined, '', { access_token: 'secret' }, 'secret\nsecret'])('%j is not sent as a token', async (token) => {
+  const refusal = { code: 'CONFIG', option: 'auth', message: expect.not.stringContaining('secret') }
+  await expect(stub.client({ auth: () => token as string }).codec('orders')).rejects.toMatchObject(refusal)
+  expect(stub.requests).toEqual([])
 })

@@ -16,6 +16,8 @@ export class StubRegistry {
   readonly #schemas: { readonly subject: string; readonly answer: object }[] = []
   readonly #server = createServer((request, response) => {
     this.requests.push(request)
+    // A kept socket could time out just as it is used again, and a client whose clock stands still never retries.
+    response.setHeader('connection', 'close')
     if (this.fault === undefined) this.#answer(request, response)
     else this.fault(response)
   })
@@ -34,13 +36,13 @@ export class StubRegistry {
   }
 
   /** Ids count from 1. */
-  register(subject: string, schema: unknown, schemaType?: string): void {
-    const answer = { id: this.#schemas.length + 1, schema: JSON.stringify(schema), schemaType }
+  register(subject: string, schema: unknown, schemaType?: string, references?: readonly object[]): void {
+    const answer = { id: this.#schemas.length + 1, schema: JSON.stringify(schema), schemaType, references }
     this.#schemas.push({ subject, answer })
   }
 
   #answer({ url = '' }: IncomingMessage, response: ServerResponse): void {
-    const [, route, name, id, version] = url.split('/').map(decodeURIComponent)
+    const [, route, name, id, version] = new URL(url, this.url).pathname.split('/').map(decodeURIComponent)
     const versions = this.#schemas.filter(({ subject }) => subject === name)
     const index = version === 'latest' ? -1 : Number(version) - 1
     const found = route === 'schemas' ? this.#schemas[Number(id) - 1] : versions.at(index)

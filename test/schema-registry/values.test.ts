@@ -1,4 +1,6 @@
 /** Encoding and decoding while the registry works. */
+import { createRequire } from 'node:module'
+import { inspect } from 'node:util'
 import avsc from 'avsc'
 import { beforeEach, describe, expect, test } from 'vitest'
 import { fakeLeadership } from '../../src/testing/index.js'
@@ -108,4 +110,36 @@ test.each(['PROTOBUF', 'AVRO'])('a message of Protobuf is unsupported as %s', as
   stub.register('orders', 'message Order {}', type)
   await expect(stub.client().codec('orders')).rejects.toMatchObject({ code: 'UNSUPPORTED' })
   await expect(stub.client().decode(Buffer.of(0, 0, 0, 0, 1))).rejects.toMatchObject({ code: 'UNSUPPORTED' })
+})
+
+test('an error does not show the text of a record that is no JSON', async () => {
+  stub.register('orders', jsonOrder, 'JSON')
+  const shown = await stub.client().decode(Buffer.from('\0\0\0\0\x01secret')).catch(inspect)
+  expect(shown).not.toContain('secret')
+  expect(shown).toContain('the value is no JSON')
+})
+
+test("the application's Ajv compiles versions with one $id and one reference, and keeps its own schemas", async () => {
+  const ofPackage = createRequire(createRequire(import.meta.url).resolve('@kafkajs/confluent-schema-registry'))
+  const ajvInstance = new (ofPackage('ajv').default)({ schemas: [{ $id: 'own', type: 'string' }] })
+  const registry = stub.client({ json: { ajvInstance } })
+  for (const [version, type, zip] of [
+    [1, 'number', 4109],
+    [2, 'string', '04109'],
+  ] as const) {
+    stub.register('zip', { $id: 'zip', type }, 'JSON')
+    const schema = { $id: 'address', ...jsonObject({ zip: { $ref: 'zip' }, town: { $ref: 'own' } }) }
+    stub.register('address', schema, 'JSON', [{ name: 'zip', subject: 'zip', version }])
+    const codec = await registry.codec('address')
+    expect(await codec.decode(codec.encode({ zip, town: 'L' }))).toEqual({ zip, town: 'L' })
+    expect(() => codec.encode({ zip: null, town: 'L' })).toThrow(`be ${type}`)
+  }
+})
+
+test('a JSON Schema without $id is found by the name of its reference', async () => {
+  stub.register('zip', { type: 'string' }, 'JSON')
+  const references = [{ name: 'zip.json', subject: 'zip', version: 1 }]
+  stub.register('address', jsonObject({ zip: { $ref: 'zip.json' } }), 'JSON', references)
+  const codec = await stub.client().codec('address')
+  expect(() => codec.encode({ zip: 4109 })).toThrow(/zip \w+ be string/)
 })
