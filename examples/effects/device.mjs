@@ -9,7 +9,12 @@ import { load, save } from './state-file.mjs'
 const [topic, file] = process.argv.slice(2)
 const guard = new StaleTermGuard(load(file)?.guard)
 
-const kafka = new Kafka({ brokers: process.env.KAFKA_BROKERS.split(','), logLevel: logLevel.NOTHING })
+// A new cluster may need more than the default retries to make the topic of its consumer groups.
+const kafka = new Kafka({
+  brokers: process.env.KAFKA_BROKERS.split(','),
+  logLevel: logLevel.NOTHING,
+  retry: { retries: 10 },
+})
 const consumer = kafka.consumer({ groupId: `device-${randomUUID()}`, maxWaitTimeInMs: 500 })
 await consumer.connect()
 await consumer.subscribe({ topic, fromBeginning: true })

@@ -18,7 +18,9 @@ export async function fenced(database, { role, term }, work) {
       [role, term],
     )
     if (rowCount === 1) await work()
-    await database.query('COMMIT')
+    const { command } = await database.query('COMMIT')
+    // After a failed statement PostgreSQL answers COMMIT with ROLLBACK and no error, even if `work` caught the failure.
+    if (command !== 'COMMIT') throw new Error('The transaction was rolled back, because one of its statements failed')
     return rowCount === 1
   } catch (error) {
     await database.query('ROLLBACK').catch(() => {})

@@ -9,6 +9,10 @@ import { Program } from '../support/program.js'
 import { projectPath } from '../support/project-root.js'
 import { missingServer, postgresql, type Server, startServer } from '../support/servers.js'
 
+interface Database {
+  query(text: string): Promise<unknown>
+}
+
 const takeOvers = rounds(1, 20)
 
 /** Runs a story, checks each of its rounds, and answers its output. */
@@ -59,13 +63,22 @@ describeUnless(missingServer(postgresql), 'PostgreSQL', () => {
     })
   }
 
+  test('reports no commit for work that caught the failure of a statement', async () => {
+    const { connected, fenced, tables } = await import(projectPath('examples/effects/postgres-controller.mjs'))
+    const outcome = connected(process.env.DATABASE_URL, async (database: Database) => {
+      await database.query(tables)
+      return await fenced(database, { role: 'fan', term: 1n }, () => database.query('SELECT 1/0').catch(() => {}))
+    })
+    await expect(outcome).rejects.toThrow('rolled back')
+  })
+
   test('lets the successor in while a leader stands still inside its transaction', async () => {
     const { connected, fenced, setValve, tables } = await import(
       projectPath('examples/effects/postgres-controller.mjs')
     )
     const url = process.env.DATABASE_URL
     const [inside, woken] = [deferred<void>(), deferred<void>()]
-    const late = connected(url, async (database: { query(text: string): Promise<unknown> }) => {
+    const late = connected(url, async (database: Database) => {
       await database.query(tables)
       await fenced(database, { role: 'pump', term: 1n }, () => {
         inside.resolve()

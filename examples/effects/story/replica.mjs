@@ -17,7 +17,7 @@ async function leadAndWrite() {
     try {
       if (await setValve(leadership, address, position)) return leadership
     } catch (error) {
-      if (!['TRANSACTION_ABORTED', 'TRANSPORT'].includes(error.code)) throw error
+      if (!['COMMIT_UNKNOWN', 'TRANSACTION_ABORTED', 'TRANSPORT'].includes(error.code)) throw error
     }
     await leadership.resign()
   }
