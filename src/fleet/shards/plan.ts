@@ -1,6 +1,7 @@
 /** Applies the fair share to a fleet's view: who takes part in a set, and which number of shards is in force. Pure. */
 import type { MemberRow } from '../../format/fleet/member.js'
 import type { EntityName } from '../../format/fleet/names.js'
+import { isShard } from '../../format/fleet/names.js'
 import type { MemberId } from '../../format/names.js'
 import type { FleetView } from '../log/fleet-view.js'
 import { ownerOf, sessionOf } from '../log/fleet-view.js'
@@ -37,6 +38,19 @@ export function participantsIn(view: FleetView, set: string): readonly Participa
     return row === undefined || session === undefined || shards === undefined ? [] : [{ member, session, row, shards }]
   })
   return participants.sort((a, b) => Number(a.session - b.session))
+}
+
+export function parseShardName(name: EntityName): { readonly set: string; readonly number: number } {
+  const slash = name.lastIndexOf('/')
+  return { set: name.slice(1, slash), number: Number(name.slice(slash + 1)) }
+}
+
+/** Whether a shard of the set has an owner that does not list the set with this number. A member stops listing a set before its work has ended. */
+export function isOwnedUnderOtherNumber(view: FleetView, set: string, shards: number): boolean {
+  return [...view.entities.newest.keys()].some((name) => {
+    const owner = isShard(name) && parseShardName(name).set === set ? ownerOf(view, name)?.member : undefined
+    return owner !== undefined && view.members.newest.get(owner)?.row?.shardSets.get(set) !== shards
+  })
 }
 
 export function planOf(

@@ -8,7 +8,7 @@ import type { MemberId } from '../../format/names.js'
 import type { Membership } from '../member/membership.js'
 import { longestDeployMs } from '../placement/placement.js'
 import type { Plan } from './plan.js'
-import { participantsIn, planOf } from './plan.js'
+import { isOwnedUnderOtherNumber, participantsIn, planOf } from './plan.js'
 import type { Work } from './worker.js'
 
 export interface SetDefinition {
@@ -97,6 +97,8 @@ export class ShardSet {
       const message = `This process has ${shards.length} shards in the set '${name}', and others have ${inForce}. It begins when they have left`
       this.#services.diagnostics.alert({ fleet: membership.fleet }, message)
     }
+    const comesIntoForce = inForce === shards.length && inForce !== (this.#inForce ?? inForce)
+    if (comesIntoForce && isOwnedUnderOtherNumber(membership.log.view, name, inForce)) return { ...plan, targets: [] }
     this.#inForce = inForce
     return plan
   }

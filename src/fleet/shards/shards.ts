@@ -16,6 +16,7 @@ import type { Ownership } from '../entities/handle.js'
 import { ServedEntities } from '../entities/served-entities.js'
 import type { Member } from '../member/member.js'
 import { Reading } from '../reading/reading.js'
+import { parseShardName } from './plan.js'
 import type { SetDefinition } from './shard-set.js'
 import { coldStartMs, ShardSet } from './shard-set.js'
 import { Worker } from './worker.js'
@@ -200,7 +201,7 @@ export class Shards {
   }
 
   #find(name: EntityName): { readonly set: ShardSet | undefined; readonly number: number } {
-    const slash = name.lastIndexOf('/')
-    return { set: this.#sets.get(name.slice(1, slash)), number: Number(name.slice(slash + 1)) }
+    const { set, number } = parseShardName(name)
+    return { set: this.#sets.get(set), number }
   }
 }

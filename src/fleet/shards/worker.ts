@@ -1,6 +1,6 @@
 /** Runs the user's work for one term of a shard, and again after each throw or early return. */
 import { backoffMs } from '../../cluster/schedule.js'
-import { coordinationError, isCoordinationError } from '../../errors.js'
+import { coordinationError } from '../../errors.js'
 import { linkedSignal } from '../../linked-signal.js'
 import { sleep } from '../../runtime.js'
 import type { Shard, ShardTerm } from './shard.js'
@@ -24,7 +24,7 @@ export class Worker {
   constructor(term: Omit<ShardTerm, 'moving'>, work: Work) {
     const misused = (error: Error): void => {
       term.misused(error)
-      this.stop()
+      this.#moving.abort(error)
     }
     this.#term = { ...term, misused, moving: this.#moving.signal }
     this.settled = this.#run(work)
@@ -52,7 +52,8 @@ export class Worker {
       const thrown = await this.#call(work)
       const fields = { fleet: reading.fleet, ...thrown }
       if (signal.aborted) {
-        if (thrown !== undefined && !isStop(thrown.err)) diagnostics.warn(fields, `${subject} threw while it stopped`)
+        if (thrown !== undefined && !isStop(thrown.err, signal))
+          diagnostics.warn(fields, `${subject} threw while it stopped`)
         break
       }
       const { count = 0, since = runtime.monotonicNow() } = (this.failingMs > 0 && this.#failures) || {}
@@ -82,6 +83,6 @@ export class Worker {
 }
 
 /** Node's functions wrap the reason of their signal in an `AbortError`. */
-function isStop(error: unknown): boolean {
-  return isCoordinationError(error) || (error instanceof Error && isCoordinationError(error.cause))
+function isStop(error: unknown, { reason }: AbortSignal): boolean {
+  return error === reason || (error instanceof Error && error.cause === reason)
 }

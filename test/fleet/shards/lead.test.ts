@@ -104,9 +104,29 @@ describe('the share', () => {
     await clock.settle(restarted.client.close())
     await until(() => fresh.serving.size === shards, 100)
   })
+
+  test.each([2, 6])('of %i shards waits for the work of a member with 4 whose signal has aborted', async (shards) => {
+    const stop = new AbortController()
+    const slowly = (shard: Shard) => idle(shard).then(() => sleep(clock, shard.number === 3 ? 3_000 : 0))
+    const a = lead('a', 4, slowly, { signal: stop.signal })
+    await until(() => sizes(a) === '4')
+    const fresh = lead('fresh', shards, idle)
+    await clock.advance(1_500)
+    stop.abort()
+    await clock.advance(2_900)
+    expect(sizes(a, fresh)).toBe('1 0')
+    await until(() => fresh.serving.size === shards, 500)
+  })
 })
 
 describe('the work', () => {
+  test('is reported where its last send fails while the shard moves', async () => {
+    const a = lead('a', 1, (shard) => idle(shard).then(() => shard.send({ topic: 'missing', messages: [] })))
+    await until(() => sizes(a) === '1')
+    await clock.settle(a.client.close())
+    expect(a.warnings.join()).toContain("threw while it stopped Topic 'missing' does not exist")
+  })
+
   test('starts again with growing pauses after a throw or an early return, while other shards go on', async () => {
     const handles: Shard[] = []
     let isBroken = true
