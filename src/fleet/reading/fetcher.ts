@@ -77,9 +77,10 @@ export class Fetcher {
 
   #openTransactionIn(
     { lastStableOffset, highWatermark }: CommittedPartition,
-    { fetchFrom, source }: Feed,
+    { fetchFrom, isFull, source }: Feed,
   ): Cause | undefined {
-    if (fetchFrom.offset < lastStableOffset || lastStableOffset >= highWatermark) return undefined
+    // A full feed waits for the work, and gets no answer that would tell of the transaction's end.
+    if (isFull || fetchFrom.offset < lastStableOffset || lastStableOffset >= highWatermark) return undefined
     return {
       reason: 'open-transaction',
       text: `a transaction is open at offset ${lastStableOffset} of ${nameOf(source)}`,

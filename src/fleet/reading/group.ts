@@ -7,6 +7,7 @@ import type { Services } from '../../client/services.js'
 import type { ApiRequest, ApiResponse } from '../../cluster/connection.js'
 import { isUndecidedOffset } from '../../cluster/error-table.js'
 import { backoffMs } from '../../cluster/schedule.js'
+import { coordinationError } from '../../errors.js'
 import { sleep } from '../../runtime.js'
 import type { OldTransactions } from './old-transactions.js'
 import type { Source } from './source.js'
@@ -21,6 +22,7 @@ export class Group {
   readonly id: string
   readonly #services: Services
   readonly #transactions: OldTransactions
+  readonly #reserved = new Set<string>()
   /** The look that has not begun yet. A caller never shares one under way, which may be older than the last owner's commit. */
   #nextLook: { readonly partitions: Map<string, Set<number>>; readonly state: Promise<GroupState> } | undefined
   #lastLook: Promise<unknown> = Promise.resolve()
@@ -29,6 +31,17 @@ export class Group {
     this.id = id
     this.#services = services
     this.#transactions = transactions
+  }
+
+  /** Keeps other loops of this process from the partition. Returns how to release it. @throws `CONFIG` */
+  reserve(source: Source): () => void {
+    const name = nameOf(source)
+    if (this.#reserved.has(name)) {
+      const message = `Two loops read ${name} with the group '${this.id}', and would get the same messages; end the first, or give each its own groupId`
+      throw coordinationError('CONFIG', message, { option: 'groupId' })
+    }
+    this.#reserved.add(name)
+    return () => this.#reserved.delete(name)
   }
 
   /** Waits until neither a consumer nor an open transaction can change the group's offset. Undefined = the group has none. */

@@ -2,17 +2,19 @@
 import { partitionCountOf } from '../../client/write/partition-count.js'
 import type { GuardedOffsets } from '../../client/write/records.js'
 import { deferred } from '../../cluster/schedule.js'
+import type { GroupOffsets } from '../../cluster/transaction.js'
 import { coordinationError } from '../../errors.js'
 import { linkedSignal, whenAborted, withSignal } from '../../linked-signal.js'
 import { sleep } from '../../runtime.js'
 import { Cursor } from './cursor.js'
 import { Feed } from './feed.js'
 import type { Group } from './group.js'
-import type { Batch } from './messages.js'
+import type { Batch, ReadRecord } from './messages.js'
 import type { Reading } from './reading.js'
 import { mismatchOf } from './reading.js'
 import type { Source } from './source.js'
-import { offsetAt, oneRequest } from './source.js'
+import { nameOf, offsetAt, oneRequest } from './source.js'
+import { tableOf } from './table.js'
 
 export interface ReadShard {
   readonly name: string
@@ -21,8 +23,10 @@ export interface ReadShard {
   readonly shards: number
   /** Ends every read with its reason. */
   readonly signal: AbortSignal
-  /** Has to lead to `noteCommitted`. */
+  /** Calls `noteSettled`, as every send with offsets does. */
   commit(offsets: GuardedOffsets): Promise<unknown>
+  /** Resolves when the sends that are under way now have settled. */
+  sendsSettled(): Promise<unknown>
 }
 
 /** Kafka forgets an offset after 7 days without a commit. The first one comes early, because a term may never last a day. */
@@ -40,7 +44,7 @@ export class ShardReader {
     this.#shard = shard
   }
 
-  /** Ends only by a throw: the signal's reason, `CONFIG` for another number of partitions, or why Kafka refuses. */
+  /** Ends only by a throw: the signal's reason, `CONFIG` for a wrong use, `TRANSACTION_ABORTED` after a failed send, or why Kafka refuses. */
   async *read(topics: readonly string[], groupId: string): AsyncGenerator<Batch> {
     const group = this.#reading.group(groupId)
     const { signal, end } = this.#scope()
@@ -53,13 +57,12 @@ export class ShardReader {
       atEnd(signal, this.#reading.watch({ group, topics, shards: this.#shard.shards, consumersCame }))
       this.#refresh(cursors, signal).catch(() => undefined)
       for (;;) {
-        await this.#until(
-          () => cursors.some(({ feed, dueOffsets }) => feed.isReady || dueOffsets !== undefined),
-          signal,
-        )
+        await this.#until(() => cursors.some(({ isReady }) => isReady), signal)
         for (const cursor of cursors) {
           const batch = cursor.feed.isReady ? await cursor.take() : undefined
+          await this.#shard.sendsSettled()
           signal.throwIfAborted()
+          for (const each of cursors) this.#throwIfSendFailed(each)
           const { dueOffsets } = cursor
           if (batch !== undefined) yield batch
           else if (dueOffsets !== undefined) await this.#shard.commit(dueOffsets)
@@ -85,32 +88,39 @@ export class ShardReader {
       const jumped = (text: string): void =>
         end(coordinationError('TRANSPORT', `The table cannot be read: ${text}`, { retriable: true }))
       if (first < last) fetcher.follow(feed, jumped)
-      const table = new Map<string, Buffer>()
-      while (feed.position < last) {
-        await this.#until(() => feed.isReady, signal)
-        for (const { key, value } of await feed.take()) {
-          if (key === null) continue
-          const name = Buffer.from(key).toString()
-          table.delete(name)
-          // A copy, because a view would keep its whole batch in memory.
-          if (value !== null) table.set(name, Buffer.from(value))
-        }
-      }
-      signal.throwIfAborted()
-      return table
+      return await tableOf(this.#recordsUpTo(last, feed), nameOf(source))
     } finally {
       end()
     }
   }
 
-  noteCommitted(offsets: GuardedOffsets): void {
-    for (const cursor of this.#cursors) cursor.noteCommitted(offsets)
+  noteSettled(offsets: GroupOffsets, failure?: { readonly error: unknown }): void {
+    for (const cursor of this.#cursors) cursor.noteSettled(offsets, failure)
     this.#wake()
+  }
+
+  #throwIfSendFailed({ failedSend, feed }: Cursor): void {
+    if (failedSend === undefined) return
+    const { error: cause } = failedSend
+    const message =
+      `A send with the offsets of ${nameOf(feed.source)} has failed, so reading on would skip its messages. ` +
+      `To skip them, call send([], { offsets }). The failure: ${cause instanceof Error ? cause.message : String(cause)}`
+    throw coordinationError('TRANSACTION_ABORTED', message, { role: this.#shard.name }, { cause })
+  }
+
+  async *#recordsUpTo(end: bigint, feed: Feed): AsyncGenerator<readonly ReadRecord[]> {
+    const { signal } = feed.source
+    while (feed.position < end) {
+      await this.#until(() => feed.isReady, signal)
+      yield await feed.take()
+    }
+    signal.throwIfAborted()
   }
 
   async #openCursor(topic: string, group: Group, signal: AbortSignal): Promise<Cursor> {
     const { services, fetcher, fleet } = this.#reading
     const source = await this.#openSource(topic, signal)
+    atEnd(signal, group.reserve(source))
     const stored = await group.stableOffset(source)
     const feed = new Feed(source, stored ?? (await offsetAt(services, source, 'earliest')), () => this.#wake())
     fetcher.follow(feed, (text, to) =>
@@ -125,6 +135,9 @@ export class ShardReader {
   async #openSource(topic: string, signal: AbortSignal): Promise<Source> {
     const { services, holdups } = this.#reading
     const { name, number, shards } = this.#shard
+    // Sends under way decide where a loop begins, and what a table has.
+    await this.#shard.sendsSettled()
+    signal.throwIfAborted()
     // Asking for more partitions than there can be gets a fresh count.
     const counting = partitionCountOf(services, topic, Number.POSITIVE_INFINITY, { ...oneRequest(services), signal })
     const mismatch = mismatchOf(topic, await withSignal(counting, signal), shards)

@@ -1,7 +1,7 @@
 /** The handle that one call of the user's work gets. It ends with that call, so a call that has failed cannot write beside the next one. */
 import { badValueError } from '../../client/config-errors.js'
 import { checkNames } from '../../client/options.js'
-import { checkTopicName } from '../../client/write/records.js'
+import { checkTopicName, prepareOffsets } from '../../client/write/records.js'
 import { isCoordinationError } from '../../errors.js'
 import { maxInt16 } from '../../format/bytes.js'
 import { linkedSignal } from '../../linked-signal.js'
@@ -18,6 +18,7 @@ export interface Shard extends Ownership {
    * Reads the shard's partition of each topic: committed messages only, from the group's offset on. A new group begins with the oldest message. The loop
    * ends when the shard is to move; return then. The loop throws when the shard was lost.
    *
+   * The next batch comes when the shard's sends have settled. The loop throws instead if a send with its offsets has failed, and no later one has committed them.
    * Reading waits while consumers of the same group run.
    */
   read(topics: string | readonly string[], options: { readonly groupId: string }): AsyncIterable<Batch>
@@ -25,7 +26,7 @@ export interface Shard extends Ownership {
    * The newest value of each key in the shard's partition, in the order in which these values were written. Deleted keys are left out. The map has
    * everything that earlier owners committed. The whole partition is read, so the topic should be compacted.
    *
-   * @throws the reason of `signal` when the shard is to move, or was lost.
+   * @throws the reason of `signal` when the shard is to move, or was lost; `FORMAT` for a key that is not UTF-8.
    */
   table(topic: string): Promise<Map<string, Buffer>>
 }
@@ -51,16 +52,33 @@ export function openShard(term: ShardTerm): { readonly shard: Shard; close(reaso
   const closed = new AbortController()
   const { signal, unlink } = linkedSignal([ownership.signal, moving, closed.signal])
   const sends = new Set<Promise<unknown>>()
+  const sendsSettled = (): Promise<unknown> => Promise.allSettled(sends)
+  let hasLoopEndedForMove = false
   const reader = new ShardReader(term.reading, {
     name,
     number,
     shards,
     signal,
+    sendsSettled,
     commit: (offsets) => shard.send([], { offsets }),
   })
   const failed = (error: unknown): never => {
     if (isCoordinationError(error, 'CONFIG')) term.misused(error)
     throw error
+  }
+  const sendAndNote: Shard['send'] = async (records, options) => {
+    if (options?.offsets === undefined) return await ownership.send(records, options)
+    const offsets = prepareOffsets(options.offsets)
+    try {
+      const positions = await ownership.send(records, options)
+      reader.noteSettled(offsets)
+      return positions
+    } catch (error) {
+      // A second send might double the batch. The next call of the work learns the outcome from the group's offset.
+      if (isCoordinationError(error, 'COMMIT_UNKNOWN')) closed.abort(error)
+      reader.noteSettled(offsets, { error })
+      throw error
+    }
   }
   const shard: Shard = {
     name,
@@ -72,19 +90,18 @@ export function openShard(term: ShardTerm): { readonly shard: Shard; close(reaso
     toJSON: () => ({ ...ownership.toJSON(), number }),
     async send(records, options) {
       closed.signal.throwIfAborted()
-      const sending = ownership.send(records, options)
+      const sending = sendAndNote(records, options)
       sends.add(sending)
-      const positions = await sending.finally(() => sends.delete(sending))
-      if (options?.offsets !== undefined) reader.noteCommitted(options.offsets)
-      return positions
+      return await sending.finally(() => sends.delete(sending))
     },
     async *read(topics, options) {
+      // A work that reads again and again would spin, and block the process.
+      if (hasLoopEndedForMove) throw moving.reason
       try {
-        // Offsets that are on their way decide where reading begins.
-        await Promise.allSettled(sends)
         yield* reader.read(listOfTopics(topics), groupIdIn(options))
       } catch (error) {
         if (!moving.aborted || error !== moving.reason) failed(error)
+        hasLoopEndedForMove = true
       }
     },
     async table(topic) {
@@ -101,7 +118,7 @@ export function openShard(term: ShardTerm): { readonly shard: Shard; close(reaso
     close(reason) {
       closed.abort(reason)
       unlink()
-      return Promise.allSettled(sends)
+      return sendsSettled()
     },
   }
 }

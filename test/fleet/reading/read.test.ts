@@ -437,3 +437,40 @@ test('a table has the newest values in their order, also those behind an open tr
   await end(false)
   expect(tables).toEqual([[], ['c=c', 'a=new']])
 })
+
+test('a table has the sends that were not awaited', async () => {
+  createTopics(1)
+  let table: Map<string, Buffer> | undefined
+  lead('a', 1, async (shard) => {
+    void shard.send({ topic: 'in', messages: [{ key: 'a', value: '1' }] })
+    table = await shard.table('in')
+  })
+  await until(() => table !== undefined)
+  expect(table?.size).toBe(1)
+})
+
+test('a table does not merge keys that are no text, and can be read when they are deleted', async () => {
+  createTopics(1)
+  const put = (value: string | null) =>
+    cluster.append('in', 0, { records: [0x80, 0x81].map((byte) => ({ ...recordOf(value), key: Buffer.of(byte) })) })
+  put('value')
+  const sizes: number[] = []
+  const a = lead('a', 1, async (shard) => sizes.push((await shard.table('in')).size))
+  await until(() => a.warnings.join().includes('The key 0x80 in in-0 is not UTF-8'))
+  put(null)
+  await until(() => sizes.length > 0)
+  expect(sizes).toEqual([0])
+})
+
+test('slow work is not blamed on a transaction that has ended', async () => {
+  createTopics(1)
+  write(0, ['0'])
+  const a = lead('a', 1, (shard) => copy(shard, () => aborted(shard.signal)))
+  await clock.advance(1_500)
+  const first = await openTransaction('first', { partition: 0, values: ['x'.repeat(600_000)] })
+  const second = await openTransaction('second', { partition: 0, values: ['1'] })
+  await first(true)
+  await second(true)
+  await clock.advance(6_000)
+  expect(a.fleet.health().problem).toBeUndefined()
+})
