@@ -52,6 +52,22 @@ export function headerText(record: RawRecord, name: string): string | undefined 
  * @throws a plain `Error` that names the topic, partition and Kafka's code.
  */
 export async function readCommittedLog(bootstrap: readonly string[], topic: string): Promise<readonly RawRecord[]> {
+  for (const deadline = performance.now() + leaderPatienceMs; ; await delay(pollMs)) {
+    try {
+      return await readOnce(bootstrap, topic)
+    } catch (error) {
+      if (!(error instanceof LeaderNotReady) || performance.now() > deadline) throw error
+    }
+  }
+}
+
+/** Metadata names the leader of a new partition before that broker has opened the log. */
+class LeaderNotReady extends Error {}
+const leaderPatienceMs = 30_000
+/** LEADER_NOT_AVAILABLE, NOT_LEADER_OR_FOLLOWER */
+const leaderNotReadyCodes: ReadonlySet<number | undefined> = new Set([5, 6])
+
+async function readOnce(bootstrap: readonly string[], topic: string): Promise<readonly RawRecord[]> {
   const leaders = await findLeaders(bootstrap, topic)
   const connections = new Map<string, WireConnection>()
   try {
@@ -62,7 +78,7 @@ export async function readCommittedLog(bootstrap: readonly string[], topic: stri
       connections.set(address, connection)
       const end = await endOf(connection, topic, partition, settledBy)
       const entries = await readEntries(connection, topic, partition, end)
-      records.push(...settled(entries).filter(({ offset }) => offset < end))
+      for (const record of settled(entries)) if (record.offset < end) records.push(record)
     }
     return records
   } finally {
@@ -166,8 +182,9 @@ async function listEnd(
     reader.int64() // Timestamp.
     return { code, offset: reader.int64() }
   })
-  if (found === undefined || found.code !== 0) throw new Error(`End of ${topic}-${partition}: code ${found?.code}`)
-  return found.offset
+  if (found?.code === 0) return found.offset
+  const message = `End of ${topic}-${partition}: code ${found?.code}`
+  throw leaderNotReadyCodes.has(found?.code) ? new LeaderNotReady(message) : new Error(message)
 }
 
 type Unsettled = Omit<RawRecord, 'outcome'>

@@ -10,7 +10,7 @@ export async function makeTopics(bootstrap: readonly string[], topics: readonly 
   const admin = new Kafka({ brokers: [...bootstrap], logLevel: logLevel.NOTHING }).admin()
   await admin.connect()
   try {
-    await admin.createTopics({ topics: [...topics], waitForLeaders: false })
+    await admin.createTopics({ topics: [...topics], waitForLeaders: false, timeout: 30_000 })
   } finally {
     await admin.disconnect()
   }

@@ -100,7 +100,12 @@ class Shop implements AsyncDisposable {
   private constructor(brokers: readonly string[], name: string) {
     this.name = name
     this.#brokers = brokers
-    this.#kafka = new Kafka({ brokers: [...brokers], logLevel: logLevel.NOTHING })
+    this.#kafka = new Kafka({
+      brokers: [...brokers],
+      logLevel: logLevel.NOTHING,
+      connectionTimeout: 20_000,
+      retry: { retries: 30, maxRetryTime: 2_000 },
+    })
     this.#ordering = this.#order()
     // `stopOrdering` throws the error.
     this.#ordering.catch(() => undefined)

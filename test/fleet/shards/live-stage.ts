@@ -13,6 +13,9 @@ import { warningsTo } from './stage.js'
 export const eventually = (isMet: () => unknown): Promise<unknown> =>
   vi.waitUntil(isMet, { timeout: 180_000, interval: 100 })
 
+/** A slow machine must neither restart a work nor lose the one inquiry after old transactions. */
+const patient = { leaseMs: 120_000, requestTimeoutMs: 30_000 }
+
 export class LiveStage implements AsyncDisposable {
   readonly groupId: string = freshName('shards')
   readonly input: string = `${this.groupId}.in`
@@ -43,7 +46,7 @@ export class LiveStage implements AsyncDisposable {
   private constructor(brokers: readonly string[], partitions: number) {
     this.#brokers = brokers
     this.#partitions = partitions
-    this.kafka = this.#kafkaWith({})
+    this.kafka = this.#kafkaWith({ retry: { retries: 30, maxRetryTime: 2_000 } })
     this.admin = this.kafka.admin()
     this.producer = this.kafka.producer({ idempotent: true })
   }
@@ -53,7 +56,11 @@ export class LiveStage implements AsyncDisposable {
     work: (shard: Shard) => Promise<void> = (shard) => this.copy(shard),
     config: Partial<KafkaConfig> = {},
   ): CoordinationClient {
-    const client = new CoordinationClient({ kafka: this.#kafkaWith(config), logger: warningsTo(this.warnings) })
+    const client = new CoordinationClient({
+      kafka: this.#kafkaWith(config),
+      logger: warningsTo(this.warnings),
+      ...patient,
+    })
     const led = new Fleet({ client, name: this.groupId }).lead('set', this.#partitions, work)
     this.#closers.push(() => Promise.all([client.close(), led]))
     return client

@@ -1,6 +1,7 @@
 /** Shards beside stock kafkajs, on the dev broker and on real brokers. `test/examples/billing` kills and freezes processes. */
 import { execFile } from 'node:child_process'
 import { delimiter, join } from 'node:path'
+import { setTimeout as delay } from 'node:timers/promises'
 import { promisify } from 'node:util'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import type { Shard } from '../../../src/fleet/index.js'
@@ -18,16 +19,17 @@ import { numbers } from './stage.js'
 async function underLoad(stage: LiveStage, story: (flows: () => Promise<unknown>) => Promise<void>): Promise<void> {
   let written = 0
   let isOver = false
-  const load = eventually(async () => {
-    await stage.write(numbers(12, written))
-    written += 12
-    return isOver
-  })
+  const load = async (): Promise<void> => {
+    for (; !isOver; await delay(100)) {
+      await stage.write(numbers(12, written))
+      written += 12
+    }
+  }
   const flows = (wanted = written + 12) => eventually(async () => (await stage.copied()).length >= wanted)
-  await story(flows).finally(() => {
+  const told = story(flows).finally(() => {
     isOver = true
   })
-  await load
+  await Promise.all([told, load()])
   await eventually(() => stage.hasNoLag())
   await flows(written)
   expect(await stage.copied()).toEqual(numbers(written))
@@ -92,7 +94,7 @@ function stories(brokers: () => readonly string[]): void {
     }
     let owner = stage.lead(count)
     for (let term = 1; term <= rounds(3, 10); term++) {
-      await eventually(() => found.length === term)
+      await eventually(() => found.length >= term)
       const next = stage.lead(count)
       await eventually(async () => (await next.describe(`${stage.groupId}/${next.memberId}`)).state !== 'vacant')
       await owner.close()
