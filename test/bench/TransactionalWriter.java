@@ -25,7 +25,8 @@ public final class TransactionalWriter {
     Map<String, Object> settings = Map.of(
         "bootstrap.servers", setup.get("bootstrap").asText(),
         "transactional.id", setup.get("transactionalId").asText(),
-        "batch.size", setup.get("batchBytes").asInt());
+        "batch.size", setup.get("batchBytes").asInt(),
+        "retry.backoff.ms", 1);
     ByteArraySerializer bytes = new ByteArraySerializer();
     try (KafkaProducer<byte[], byte[]> producer = new KafkaProducer<>(settings, bytes, bytes)) {
       producer.initTransactions();

@@ -34,7 +34,8 @@ const inputRecords = 30_000
 /** The default of every client here is to fetch 1 MiB of a partition. */
 const transactionRecords = 1_000
 const longestPassMs = 1_000
-const warmUpMs = 2_000
+/** Long enough for the JVM, which compiles later than V8. */
+const warmUpMs = 4_000
 
 function transform({ value }: { readonly value: Buffer | null }): { readonly value: Buffer | null } {
   value?.writeInt8(1)
