@@ -16,7 +16,7 @@ import { whenAborted } from '../../linked-signal.js'
 import type { Runtime } from '../../runtime.js'
 import { sleep } from '../../runtime.js'
 import type { Objection, OpenRow } from './judge.js'
-import { firstOpenOffsets, keyText, objectionTo } from './judge.js'
+import { firstOpenOffsets, hasHangingRows, keyText, objectionTo } from './judge.js'
 
 /** `won`: the row at `offset` is the newest of the name. `lost`: somebody else has it. */
 export type ClaimOutcome<Owner> =
@@ -44,6 +44,8 @@ export interface ClaimsOptions<Name, Owner> {
   readonly role: string
   readonly runtime: Runtime
   readonly requestTimeoutMs: number
+  /** The least time for which the marker of a commit is awaited, even past the claim's deadline. Default `requestTimeoutMs`. */
+  readonly markerWaitMs?: number
   readonly log: ClaimedLog<Name, Owner>
   /** Runs a job in a transaction that is committed when the job returns, and aborted when it throws; its error is rethrown. */
   readonly transact: <T>(job: (transaction: Transaction, bound: Bound) => Promise<T>) => Promise<T>
@@ -237,6 +239,7 @@ export class Claims<Name, Owner> {
     // The other writes of this member wait meanwhile.
     const deadline = Math.min(bound.deadline, runtime.monotonicNow() + requestTimeoutMs)
     await log.readTo(lastOffset(written), { ...bound, deadline })
+    if (hasHangingRows(log.openRows(), transaction.producerId, offsets[0] ?? -1n)) throw new Withdrawn()
   }
 
   /** Throws unless all may be committed. */
@@ -273,8 +276,8 @@ export class Claims<Name, Owner> {
 
   /** Tells each caller what the log shows once the marker was read, since only then the view is right about these names. */
   async #tellOutcomes(written: readonly Written<Name, Owner>[], unknown: unknown): Promise<void> {
-    const { log, runtime, requestTimeoutMs } = this.#options
-    const deadline = Math.max(runtime.monotonicNow() + requestTimeoutMs, ...written.map(({ claim }) => claim.deadline))
+    const { log, runtime, requestTimeoutMs, markerWaitMs = requestTimeoutMs } = this.#options
+    const deadline = Math.max(runtime.monotonicNow() + markerWaitMs, ...written.map(({ claim }) => claim.deadline))
     try {
       await log.readMarker(this.#producerId, lastOffset(written), { deadline })
     } catch (error) {

@@ -49,6 +49,15 @@ export function firstOpenOffsets(rows: Iterable<OpenRow>, ownProducerId: bigint)
   return first
 }
 
+/**
+ * Whether Kafka has lost the marker of the producer's earlier rows, judged by a log that was read up to the first row of its running transaction.
+ * A commit would commit those rows too, even a claim that was lost. An abort ends them.
+ */
+export function hasHangingRows(rows: Iterable<OpenRow>, producerId: bigint, firstOffset: bigint): boolean {
+  for (const row of rows) if (row.producerId === producerId && row.offset < firstOffset) return true
+  return false
+}
+
 /** A key as a text that tells it from all others. */
 export function keyText(key: Uint8Array): string {
   return Buffer.from(key.buffer, key.byteOffset, key.byteLength).toString('latin1')

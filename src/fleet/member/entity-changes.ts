@@ -6,7 +6,7 @@
  */
 import { recordBytes } from '../../cluster/batches.js'
 import type { ProducedRecord } from '../../cluster/connection.js'
-import type { Bound, Deferred } from '../../cluster/schedule.js'
+import type { Deferred } from '../../cluster/schedule.js'
 import { backoffMs, deferred } from '../../cluster/schedule.js'
 import type { EntityRow } from '../../format/fleet/entity.js'
 import type { EntityName } from '../../format/fleet/names.js'
@@ -20,8 +20,8 @@ import type { RowWriter } from './rows.js'
 export interface RowCommit {
   /** Called when the transaction has begun. */
   records(): readonly ProducedRecord[]
-  /** Called with the offset of the last row. The transaction is aborted if it throws. */
-  check?(offset: bigint, bound: Bound): Promise<void>
+  /** Called when the log was read up to the last row. The transaction is aborted if it throws. */
+  check?(): void
 }
 
 export interface EntityChangesOptions {
@@ -99,7 +99,7 @@ export class EntityChanges {
         if (written.length === 0) throw new Withdrawn()
         return written.map(({ record }) => record)
       },
-      check: (offset, bound) => this.#checkTargets(written, offset, bound),
+      check: () => this.#checkTargets(written),
     })
     for (const { entity, change } of written) this.#take(entity, change).resolve()
   }
@@ -123,15 +123,13 @@ export class EntityChanges {
   }
 
   /**
-   * A note is lost with a session that ends without having seen it. So a handoff is withdrawn if its target began to leave below it in the log. A
-   * target that begins above it sees the handoff, and waits for its marker (`handoffsArrived`).
+   * Withdraws a handoff whose target has begun to leave, because the note would be lost with the target's session. A target that begins to leave
+   * later sees these rows in the log, and waits for their marker (`handoffsArrived`).
    */
-  async #checkTargets(written: readonly Written[], offset: bigint, bound: Bound): Promise<void> {
+  #checkTargets(written: readonly Written[]): void {
     const { membership } = this.#options
     const targets = new Map(written.flatMap(({ owner }) => (owner ? [[owner.member, owner.session]] : [])))
     targets.delete(membership.member)
-    if (targets.size === 0) return
-    await membership.log.readTo(offset, bound)
     for (const [member, session] of targets) {
       if (membership.receivingSessionOf(member) !== session) throw new Withdrawn()
     }

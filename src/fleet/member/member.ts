@@ -26,7 +26,8 @@ import type { MemberId } from '../../format/names.js'
 import { withSignal } from '../../linked-signal.js'
 import type { Timer } from '../../runtime.js'
 import { sleep, wallNow } from '../../runtime.js'
-import { Claims } from '../claims/claims.js'
+import { Claims, Withdrawn } from '../claims/claims.js'
+import { hasHangingRows } from '../claims/judge.js'
 import type { FleetLog } from '../log/fleet-log.js'
 import type { EntityOwner } from '../log/fleet-view.js'
 import { sessionOf } from '../log/fleet-view.js'
@@ -104,6 +105,8 @@ export class Member implements Membership {
       role: memberRole(fleet, this.member),
       runtime,
       requestTimeoutMs: settings.requestTimeoutMs,
+      // A claim that may be won holds the only copy of the last owner's note. Callers of `open` have deadlines of their own.
+      markerWaitMs: Number.POSITIVE_INFINITY,
       log,
       transact: async (job) => await (await this.#terms.next()).runTransaction(job),
     })
@@ -226,7 +229,7 @@ export class Member implements Membership {
    * rejects: where no broker answers, the others find out when the lease runs out.
    */
   async leave(signal?: AbortSignal): Promise<void> {
-    const reason = coordinationError('CLOSED', `This process has left the fleet '${this.fleet}'`, {})
+    const reason = leftError(this.fleet)
     // After a loss the others bury this member anyway.
     const hasRow = this.#hasSentRow && !this.#serving.signal.aborted
     // The broker accepts this member's writes until it resigns, so all handles end before its row goes.
@@ -236,12 +239,9 @@ export class Member implements Membership {
   }
 
   async #removeRow(): Promise<void> {
-    const { topic, partition } = this.log
     await this.#sends.settled()
-    const entries = [{ topic, partition, records: [this.#rows.member(this.member, undefined)] }]
-    await this.#terms.run((leadership) =>
-      leadership.runTransaction((transaction, bound) => transaction.send(entries, bound)),
-    )
+    const records = (): readonly ProducedRecord[] => [this.#rows.member(this.member, undefined)]
+    await this.#terms.run((leadership) => this.#transact(leadership, { records }))
   }
 
   /** After a loss the next session writes the row. */
@@ -330,14 +330,11 @@ export class Member implements Membership {
   async #commit(leadership: Leadership, rows: RowCommit): Promise<bigint> {
     const { runtime, settings } = this.#client.services
     const { topic, partition } = this.log
-    const { producerId, offset } = await leadership.runTransaction(async (transaction, bound) => {
+    const records = (): readonly ProducedRecord[] => {
       if (this.#isOver) throw this.#overError()
-      const [offsets] = await transaction.send([{ topic, partition, records: rows.records() }], bound)
-      const last = offsets?.at(-1) ?? -1n
-      const deadline = Math.min(bound.deadline, runtime.monotonicNow() + settings.requestTimeoutMs)
-      await rows.check?.(last, { ...bound, deadline })
-      return { producerId: transaction.producerId, offset: last }
-    })
+      return rows.records()
+    }
+    const { producerId, offset } = await this.#transact(leadership, { ...rows, records })
     try {
       await this.log.readMarker(producerId, offset, { deadline: runtime.monotonicNow() + settings.requestTimeoutMs })
     } catch (error) {
@@ -346,6 +343,29 @@ export class Member implements Membership {
       throw error
     }
     return offset
+  }
+
+  /** Appends rows, reads up to them, and commits. Behind hanging rows of this member it aborts instead, and begins again. */
+  async #transact(leadership: Leadership, rows: RowCommit): Promise<{ producerId: bigint; offset: bigint }> {
+    const { runtime, settings } = this.#client.services
+    const { topic, partition } = this.log
+    let isBehindHanging = false
+    try {
+      return await leadership.runTransaction(async (transaction, bound) => {
+        const { producerId } = transaction
+        const [offsets = []] = await transaction.send([{ topic, partition, records: rows.records() }], bound)
+        const offset = offsets.at(-1) ?? -1n
+        const deadline = Math.min(bound.deadline, runtime.monotonicNow() + settings.requestTimeoutMs)
+        await this.log.readTo(offset, { ...bound, deadline })
+        isBehindHanging = hasHangingRows(this.log.openRows(), producerId, offsets[0] ?? -1n)
+        if (isBehindHanging) throw new Withdrawn()
+        rows.check?.()
+        return { producerId, offset }
+      })
+    } catch (error) {
+      if (!isBehindHanging) throw error
+      return await this.#transact(leadership, rows)
+    }
   }
 
   #inSession<T>(call: (leadership: Leadership) => Promise<T>): Promise<T> {
@@ -372,6 +392,10 @@ export class Member implements Membership {
   #overError(): CoordinationError {
     return this.#lastEnd ?? coordinationError('CLOSED', `This process is no member of the fleet '${this.fleet}'`, {})
   }
+}
+
+export function leftError(fleet: FleetName): CoordinationError {
+  return coordinationError('CLOSED', `This process has left the fleet '${fleet}'`, {})
 }
 
 /** Whether a term of the member's role that ended with this error leaves its lease standing. */
