@@ -7,9 +7,8 @@ import type { AskOptions } from '../client/client.js'
 import { badValueError } from '../client/config-errors.js'
 import type { ClientInternals } from '../client/internals.js'
 import { internalsOf } from '../client/internals.js'
-import { coordinationError } from '../errors.js'
 import { parseEntityName } from '../format/fleet/names.js'
-import type { Entities, OpenOptions } from './entities/entities.js'
+import type { OpenOptions } from './entities/entities.js'
 import type { OwnedEntity } from './entities/handle.js'
 import type { LogSource } from './log/log-source.js'
 import { logSourceOf } from './log/log-source.js'
@@ -104,18 +103,18 @@ export class Fleet<State = undefined> implements AsyncDisposable {
    * Gives a handle on the entity if this process is the owner. An entity without an owner is taken if placement names this process. An entity that is
    * moving is waited for.
    *
-   * @throws what `start` threw; `NOT_OWNER`; the signal's reason.
+   * @throws what `start` threw; `NOT_OWNER`, also after `leave`; the signal's reason; `CONFIG` before `join`; as `send` if Kafka takes no claim.
    */
   async open(entity: string, options: OpenOptions = {}): Promise<OwnedEntity<State>> {
     checkOptions('open', options, openOptions)
-    const entities = await this.#entities(options.signal)
+    const entities = await this.#participation.entities(options.signal)
     return entities.open(entity, options)
   }
 
   /** Ends the entity without `finish` and removes its note: for a tenant that was deleted. @throws as `open` */
   async forget(entity: string, options: AskOptions = {}): Promise<void> {
     await this.#client.ask(options, `forget('${entity}')`, async ({ signal }) => {
-      const entities = await this.#entities(signal)
+      const entities = await this.#participation.entities(signal)
       await entities.forget(entity, signal)
     })
   }
@@ -172,12 +171,5 @@ export class Fleet<State = undefined> implements AsyncDisposable {
   /** Leaves. */
   async [Symbol.asyncDispose](): Promise<void> {
     await this.leave()
-  }
-
-  async #entities(signal: AbortSignal | undefined): Promise<Entities<State>> {
-    const seat = await this.#participation.seated(signal)
-    if (seat !== undefined) return seat.entities
-    const message = `This process is no member of the fleet '${this.#settings.fleet}'; call join() first`
-    throw coordinationError('CONFIG', message, { option: 'fleet' })
   }
 }

@@ -21,7 +21,7 @@ export interface FleetOptions<State> {
   readonly address?: string | undefined
   /**
    * Called when this process becomes the owner of an entity. The value that it returns is the entity's `state`. `last` tells how the term before
-   * ended; it is undefined for a new entity and after a clean end without a note.
+   * ended; it is undefined for a new entity and for one that was released without a note.
    *
    * Write `start` before `finish`, or TypeScript does not know the type of the state.
    */

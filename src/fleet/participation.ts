@@ -1,5 +1,6 @@
 /** The membership of this process in a fleet: it begins with `join` or the first `lead`, ends with `leave`, and may begin again. */
 import type { ClientInternals, FleetCensus } from '../client/internals.js'
+import { OperatingFailure } from '../cluster/failures.js'
 import { withinTime } from '../cluster/schedule.js'
 import { coordinationError, isCoordinationError } from '../errors.js'
 import type { EntityName } from '../format/fleet/names.js'
@@ -9,7 +10,7 @@ import type { OwnedEntity } from './entities/handle.js'
 import { atSameAddress } from './log/fleet-view.js'
 import type { LogSource } from './log/log-source.js'
 import { LeaveDeadline } from './member/leave-deadline.js'
-import { Member } from './member/member.js'
+import { leftError, Member } from './member/member.js'
 import { checkRights } from './member/rights.js'
 import { orphansIn } from './observe/peers.js'
 import type { FleetSettings } from './options.js'
@@ -20,7 +21,7 @@ import { Shards } from './shards/shards.js'
 export interface FleetHealth {
   /** For a readiness probe: this process is a member, and is not leaving. It may own nothing yet. */
   readonly isReady: boolean
-  /** For an alert: nothing that this process should serve has waited for longer than a lease, and neither have the entities of a dead member. */
+  /** For an alert: the own lease has not run out, nothing that this process should serve has waited for longer than a lease, and neither have the entities of a dead member. */
   readonly isHealthy: boolean
   /** The longest time for which an entity has waited for this process to serve it, in ms. 0 if none waits. */
   readonly unservedMs: number
@@ -66,6 +67,8 @@ export class Participation<State> {
   #entry: Entry<State> | undefined
   #seat: Seat<State> | undefined
   #leaving: { readonly done: Promise<void>; readonly deadline: LeaveDeadline } | undefined
+  #leaveCalls = 0
+  #leftEntities: Entities<State> | undefined
   #lastMember: Member | undefined
   readonly #lingering = new Map<string, Promise<void>>()
 
@@ -75,14 +78,26 @@ export class Participation<State> {
     this.#source = source
   }
 
-  /** The running membership, also while it is being left. */
-  get seat(): Seat<State> | undefined {
-    return this.#seat
-  }
-
-  /** Waits for an entry that is under way. Undefined = this process is no member. */
-  async seated(signal: AbortSignal | undefined): Promise<Seat<State> | undefined> {
-    return this.#entry === undefined ? undefined : await withSignal(this.#entry.seat, signal)
+  /**
+   * The entities of the running membership. After `leave` they are those of the last one, which send callers to other members. An entry under way
+   * is awaited for one lease.
+   */
+  async entities(signal: AbortSignal | undefined): Promise<Entities<State>> {
+    if (this.#seat !== undefined) return this.#seat.entities
+    const { runtime, settings } = this.#client.services
+    const noMember = `This process is no member of the fleet '${this.#settings.fleet}'`
+    this.#client.closing.throwIfAborted()
+    if (this.#entry === undefined) {
+      if (this.#leftEntities !== undefined) return this.#leftEntities
+      throw coordinationError('CONFIG', `${noMember}; call join() first`, { option: 'fleet' })
+    }
+    const deadline = runtime.monotonicNow() + settings.policy.leaseMs
+    try {
+      return (await withinTime(runtime, this.#entry.seat, { deadline, ...(signal && { signal }) })).entities
+    } catch (error) {
+      if (!(error instanceof OperatingFailure)) throw error
+      throw coordinationError('TRANSPORT', `${noMember} yet: join() still waits; try again`, { retriable: true })
+    }
   }
 
   /** As `Entities.hold`. Undefined = this process is no member. */
@@ -99,7 +114,9 @@ export class Participation<State> {
   /** Makes this process a member, unless it is one. Placement gives it entities only with `isJoined`. Throws as `Fleet.join`. */
   async enter(signal: AbortSignal | undefined, isJoined = false): Promise<Seat<State>> {
     signal?.throwIfAborted()
+    const leaveCalls = this.#leaveCalls
     if (this.#leaving !== undefined) await withSignal(this.#leaving.done, signal)
+    if (this.#leaveCalls > leaveCalls) throw leftError(this.#settings.fleet)
     this.#entry ??= this.#beginEntry(isJoined)
     const entry = this.#entry
     entry.callers += 1
@@ -109,7 +126,8 @@ export class Participation<State> {
       return seat
     } finally {
       entry.callers -= 1
-      if (entry.callers === 0 && this.#seat === undefined && this.#entry === entry) void this.leave()
+      const isUnwanted = entry.callers === 0 && this.#seat === undefined && this.#entry === entry
+      if (isUnwanted && this.#leaving === undefined) void this.leave()
     }
   }
 
@@ -129,6 +147,7 @@ export class Participation<State> {
 
   /** A second call can only shorten the time. Never throws. */
   leave(timeoutMs?: number): Promise<void> {
+    this.#leaveCalls += 1
     if (this.#leaving === undefined) {
       const deadline = new LeaveDeadline(this.#client.services)
       const done = this.#leave(deadline).finally(() => {
@@ -164,11 +183,14 @@ export class Participation<State> {
     const workloads = [...(this.#seat?.workloads ?? [])]
     const [longest] = workloads.flatMap(({ longestWait }) => longestWait ?? []).sort((a, b) => b.ms - a.ms)
     const unservedMs = longest?.ms ?? 0
-    const ended = this.#leaving === undefined ? this.#seat?.member.ended : undefined
+    const member = this.#leaving === undefined ? this.#seat?.member : undefined
+    const lapse =
+      member !== undefined && !isReady ? 'The lease of this member has run out, so it serves nothing' : undefined
     const problem =
       unservedMs > this.#client.services.settings.policy.leaseMs
         ? `'${longest?.entity}' has waited for ${Math.round(unservedMs)} ms to be served`
-        : (ended?.message ??
+        : (member?.ended?.message ??
+          lapse ??
           workloads.find((workload) => workload.problem !== undefined)?.problem ??
           orphansIn(this.#source.log))
     return { isReady, isHealthy: problem === undefined, unservedMs, ...(problem !== undefined && { problem }) }
@@ -212,10 +234,12 @@ export class Participation<State> {
   }
 
   async #leave(deadline: LeaveDeadline): Promise<void> {
-    const { fleet } = this.#settings
-    this.#entry?.unwanted.abort(coordinationError('CLOSED', `This process has left the fleet '${fleet}'`, {}))
-    const seat = await this.seated(deadline.forMembership).catch(() => undefined)
+    const entry = this.#entry
+    if (entry === undefined) return
+    entry.unwanted.abort(leftError(this.#settings.fleet))
+    const seat = await withSignal(entry.seat, deadline.forMembership).catch(() => undefined)
     if (seat === undefined) return
+    this.#leftEntities = seat.entities
     // The row is queued before those of the entities, so nothing has to wait for it.
     void seat.member.tell({ isDraining: true })
     await Promise.all([...seat.workloads].map((workload) => workload.endAll(deadline.forWork, deadline.graceMs)))

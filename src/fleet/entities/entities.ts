@@ -86,15 +86,19 @@ export class Entities<State> {
   async forget(text: string, signal: AbortSignal): Promise<void> {
     const { membership } = this.#options
     const entity = parseEntityName(membership.fleet, text)
-    for (;;) {
+    const bound = { deadline: Number.POSITIVE_INFINITY, signal }
+    const hasRow = (): boolean => membership.log.view.entities.newest.has(entity)
+    if (this.#terms.get(entity) === undefined) await membership.log.readToEnd(bound)
+    // A caller of `open` may claim the entity as soon as its row has gone. That new term stays.
+    do {
       signal.throwIfAborted()
       const owner = membership.log.ownerOf(entity)
       if (this.#terms.get(entity) === undefined) {
         if (owner !== undefined) throw this.#ownedElsewhere(entity, owner)
-        if (!membership.log.view.entities.newest.has(entity)) return
+        if (!hasRow()) return
       }
-      await this.#terms.forget(entity).changed({ deadline: Number.POSITIVE_INFINITY, signal }, () => undefined)
-    }
+      await this.#terms.forget(entity).changed(bound, () => undefined)
+    } while (hasRow())
   }
 
   /** As `ServedEntities.handOff`. */

@@ -305,10 +305,11 @@ export class ServedEntity<State> implements HandleTools {
       const start = async (): Promise<State> => await hooks.start(ownership, last)
       if (!this.isEnding) this.#started = { state: await this.#traced('start', start, hasCaller) }
     } catch (error) {
-      if (this.#waiters === undefined) this.#warn(error, '`start` failed, so the entity is released')
-      this.#hasFailed = true
+      // A `start` may throw because its signal has aborted. Its callers then wait for the next owner.
+      this.#hasFailed = !this.isEnding
       this.#ending ??= { why: '`start` has failed' }
-      this.#rejectWaiters(error)
+      if (this.#hasFailed && this.#waiters !== undefined) this.#rejectWaiters(error)
+      else this.#warn(error, '`start` failed, so the entity is released')
     }
     if (this.#started !== undefined) this.#last = { memberId: membership.member, isClean: false }
     if (this.#ending === undefined) this.#enter('serving')

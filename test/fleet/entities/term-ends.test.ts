@@ -99,6 +99,7 @@ describe('after its lease ran out, a member', () => {
     link.cut()
     await clock.advance(31_000)
     expect(lost?.signal.reason).toMatchObject({ code: 'LEASE_EXPIRED' })
+    expect(one.fleet.health()).toMatchObject({ isHealthy: false, problem: expect.stringContaining('lease') })
     expect(await failure(one.fleet.open('t0'))).toMatchObject({ code: 'NOT_OWNER', reason: 'expired' })
     link.heal()
     await clock.advanceUntil(() => one.fleet.health().isReady, 30_000)
@@ -196,4 +197,11 @@ describe('a commit that nobody answers', () => {
     const [, other] = await clock.settle(Promise.all([handle.send(record('first')), one.fleet.open('other')]))
     expect(other.name).toBe('other')
   })
+})
+
+test.each(['', '\uFEFFä\0🙂'])('the note %j reaches the next owner as it is', async (note) => {
+  const one = await join('one', { finish: () => note })
+  await (await clock.settle(one.fleet.open('acme', { exclusive: true }))).close()
+  await open(one)
+  expect(one.starts[1]?.last?.note).toBe(note)
 })
