@@ -8,6 +8,11 @@ export interface Exchange {
   readonly response: ServerResponse
 }
 
+/** The path and query as the caller sent them. Mounted routers of Express and `rewriteUrl` of Fastify change `url`, and will do so again on the owner. */
+export function sentUrl(request: IncomingMessage & { readonly originalUrl?: string }): string {
+  return request.originalUrl ?? request.url ?? '/'
+}
+
 /** Whether the caller has gone, or has been answered by somebody else, such as a time-out of the server. */
 export function isOver({ request, response }: Exchange): boolean {
   return response.destroyed || response.writableEnded || request.socket.destroyed

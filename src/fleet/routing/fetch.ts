@@ -1,9 +1,10 @@
 /** `Fleet.fetch`: the global `fetch`, sent to the member that serves an entity. */
+import { finished } from 'node:stream'
 import { badValueError } from '../../client/config-errors.js'
 import type { CoordinationError } from '../../errors.js'
 import { coordinationError } from '../../errors.js'
 import type { EntityName } from '../../format/fleet/names.js'
-import { withSignal } from '../../linked-signal.js'
+import { linkedSignal } from '../../linked-signal.js'
 import type { Hop, Router } from './router.js'
 import { noTrail, routeField, unreachableField } from './trail.js'
 
@@ -31,11 +32,15 @@ async function send(entity: EntityName, hop: Hop, path: string, init: RequestIni
   const headers = new Headers(init.headers)
   headers.set(routeField, hop.route)
   if (hop.unreachable !== '') headers.set(unreachableField, hop.unreachable)
-  const answer = fetch(origin + path, { ...init, headers, redirect })
+  const { signal, unlink } = linkedSignal([init.signal ?? undefined, hop.silence])
   try {
-    return await withSignal(answer, hop.silence)
+    const answer = await fetch(origin + path, { ...init, headers, redirect, signal })
+    if (answer.body === null) unlink()
+    // Node takes a web stream here without locking it, though its types do not say so.
+    else finished(answer.body as unknown as NodeJS.ReadableStream, unlink)
+    return answer
   } catch (error) {
-    answer.then((late) => late.body?.cancel()).catch(() => undefined)
+    unlink()
     init.signal?.throwIfAborted()
     const cause = error === hop.silence?.reason ? error : networkFailureIn(error)
     if (!(cause instanceof Error)) throw error

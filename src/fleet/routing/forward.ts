@@ -4,7 +4,7 @@ import { coordinationError, isCoordinationError } from '../../errors.js'
 import type { EntityName, FleetName } from '../../format/fleet/names.js'
 import { parseEntityName } from '../../format/fleet/names.js'
 import type { Exchange } from './exchange.js'
-import { isOver, reply, whenOver } from './exchange.js'
+import { isOver, reply, sentUrl, whenOver } from './exchange.js'
 import { hasBody } from './headers.js'
 import { relay } from './relay.js'
 import type { Hop, Router } from './router.js'
@@ -35,6 +35,7 @@ const passingCodes = new Set([
   'TERM_ENDED',
   'SUPERSEDED',
   'COMMIT_UNKNOWN',
+  'TRANSACTION_ABORTED',
 ])
 
 /** Resolves with whether the request was answered. */
@@ -47,7 +48,8 @@ export async function forward(
   checkCall(name, exchange)
   const entity = entityOrRefusal(forwarder.fleet, name, exchange)
   if (entity === undefined) return true
-  const { url = '/', headers } = exchange.request
+  const url = sentUrl(exchange.request)
+  const { headers } = exchange.request
   // A request that was forwarded comes from a caller that may not reach the members.
   const mayRedirect = redirect && url.startsWith('/') && headers[routeField] === undefined
   try {

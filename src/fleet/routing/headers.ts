@@ -8,7 +8,7 @@ const hopByHop = ['connection', 'keep-alive', 'proxy-connection', 'te', 'trailer
 const notInRequests = new Set([...hopByHop, 'expect', 'x-forwarded-for', routeField, unreachableField])
 const notInAnswers = new Set([...hopByHop, 'transfer-encoding'])
 /** `Connection` cannot remove these. Without its framing, the owner would read a body as a further request. */
-const essential = new Set(['host', 'content-length', 'transfer-encoding'])
+const essential = new Set(['host', 'transfer-encoding'])
 
 export function hasBody({ headers }: IncomingMessage): boolean {
   return headers['transfer-encoding'] !== undefined || Number(headers['content-length'] ?? 0) > 0
@@ -50,6 +50,9 @@ function forEachEndToEnd(
   for (let index = 0; index < rawHeaders.length; index += 2) {
     const name = rawHeaders[index] ?? ''
     const key = name.toLowerCase()
+    if (key === 'content-length') continue
     if (!leftOut.has(key) && (!listed.has(key) || essential.has(key))) take(name, rawHeaders[index + 1] ?? '')
   }
+  // The length goes last, because Node recodes a `Content-Disposition` that follows it.
+  if (headers['content-length'] !== undefined) take('content-length', headers['content-length'])
 }

@@ -9,7 +9,7 @@ import http from 'node:http'
 import https from 'node:https'
 import { whenAborted } from '../../linked-signal.js'
 import type { Exchange } from './exchange.js'
-import { isOver, reply, whenOver } from './exchange.js'
+import { isOver, reply, sentUrl, whenOver } from './exchange.js'
 import { answerHeaders, hasBody, requestHeaders } from './headers.js'
 import type { Hop } from './router.js'
 
@@ -20,6 +20,8 @@ import type { Hop } from './router.js'
 const pooling = { keepAlive: true, timeout: 2_000 }
 const plain = { request: http.request, agent: new http.Agent(pooling), connected: 'connect' }
 const secure = { request: https.request, agent: new https.Agent(pooling), connected: 'secureConnect' }
+/** Browsers accept this much, and Node 16 KiB by default. */
+const mostAnswerHeaderBytes = 256 * 1024
 
 /** Resolves with true when the exchange is over, and with false if the member took no connection. */
 export function relay(exchange: Exchange, hop: Hop): Promise<boolean> {
@@ -31,7 +33,8 @@ export function relay(exchange: Exchange, hop: Hop): Promise<boolean> {
     host: hostname.startsWith('[') ? hostname.slice(1, -1) : hostname,
     port,
     method: request.method,
-    path: request.url,
+    path: sentUrl(request),
+    maxHeaderSize: mostAnswerHeaderBytes,
     headers: requestHeaders(request, hop),
   })
   return new Promise((resolve) => {
@@ -76,6 +79,8 @@ function passBack(answer: IncomingMessage, exchange: Exchange): void {
 
 function stream(from: IncomingMessage, to: OutgoingMessage): void {
   if (from.headers['content-length'] === undefined) {
+    // Node reads headers as Latin-1, but `flushHeaders` writes them as UTF-8.
+    if (from.rawHeaders.some((text) => /[\x80-\xff]/.test(text))) to.write('', 'latin1')
     // The first chunk of a stream may come much later than its headers.
     to.flushHeaders()
     from.once('end', () => to.addTrailers(from.trailers))

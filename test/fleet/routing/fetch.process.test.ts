@@ -1,4 +1,5 @@
 /** `Fleet.fetch` of a process that never joins. */
+import { getEventListeners } from 'node:events'
 import { expect, test } from 'vitest'
 import { clock, stageEachTest } from '../memory-stage.js'
 import { driven, gateway, leaseMs, member, nextRequest, ownerAndOther, stopListening, tenants } from './http-stage.js'
@@ -63,6 +64,26 @@ test('gives up a frozen owner with its lease, and sends it nothing more', async 
   expect(await stuck).toMatchObject(unknown)
   await expect(fleet.fetch('acme', '/acme')).rejects.toMatchObject(notSent)
   expect(owner.seen).toHaveLength(1)
+})
+
+test('cuts off the answer of an owner that freezes in the middle of it', async () => {
+  const { owner, fleet } = await stage()
+  owner.serve = (_, response) => response.write('half')
+  const answer = await driven(fleet.fetch('acme', '/acme'))
+  const body = answer.text().catch((error: unknown) => error)
+  // The gateway sees a renewal, so the lease ends for it when it does for the members.
+  await clock.advance(leaseMs)
+  owner.link.cut()
+  await clock.advance(leaseMs + 1_000)
+  expect(await body).toBeInstanceOf(Error)
+})
+
+test.each(['GET', 'HEAD'])("lets go of the caller's signal when the answer to a %s was read", async (method) => {
+  const { fleet } = await stage()
+  const { signal } = new AbortController()
+  await (await driven(fleet.fetch('acme', '/acme', { method, signal }))).text()
+  await clock.advance(0)
+  expect(getEventListeners(signal, 'abort')).toEqual([])
 })
 
 test('refuses bad arguments before any request', async () => {

@@ -4,11 +4,11 @@ import type { IncomingMessage, RequestOptions, Server, ServerResponse } from 'no
 import { createServer, request } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { text } from 'node:stream/consumers'
+import { setTimeout as delay } from 'node:timers/promises'
 import { onTestFinished } from 'vitest'
 import type { FleetOptions } from '../../../src/fleet/index.js'
 import { Fleet } from '../../../src/fleet/index.js'
 import { CoordinationClient } from '../../../src/index.js'
-import { nextTurn } from '../../../src/runtime.js'
 import type { MemoryLink } from '../../../src/testing/index.js'
 import { ownLoopback } from '../../support/own-loopback.js'
 import { clock, cluster } from '../memory-stage.js'
@@ -75,6 +75,8 @@ export async function ownerAndOther(options: PodOptions = {}): Promise<{ owner: 
 }
 
 export async function listen(server: Server): Promise<string> {
+  // On a busy machine a request could cross with the end of its idle connection.
+  server.keepAliveTimeout = 0
   const host = ownLoopback()
   await once(server.listen(0, host), 'listening')
   onTestFinished(() => stopListening(server))
@@ -86,13 +88,13 @@ export function stopListening(server: Server): void {
   server.closeAllConnections()
 }
 
-/** Moves the clock by a millisecond for each turn of the sockets, until the promise settles. */
+/** Moves the clock until the promise settles. It never runs faster than real time, or deadlines would pass while the kernel holds a packet. */
 export async function driven<T>(promise: Promise<T>): Promise<T> {
   let isSettled = false
   void Promise.allSettled([promise]).then(() => {
     isSettled = true
   })
-  while (!isSettled) await Promise.all([clock.advance(1), nextTurn()])
+  while (!isSettled) await Promise.all([clock.advance(1), delay(1)])
   return await promise
 }
 

@@ -41,6 +41,38 @@ test.each([
   expect(body).toHaveLength('owner:acme:'.length + length)
 })
 
+test.each([{ 'content-length': '2' }, { 'transfer-encoding': 'chunked' }])(
+  'headers keep their bytes beyond ASCII, both ways, with %j',
+  async (framing) => {
+    const { owner, other } = await ownerAndOther()
+    const bytes = Buffer.from('März 角色').toString('latin1')
+    const kept = { 'x-user': bytes, 'content-disposition': `attachment; filename="${bytes}"` }
+    const lines = Object.entries({ ...framing, ...kept }).map(([name, value]) => `${name}: ${value}\r\n`)
+    const rest = `${lines.join('')}connection: close\r\n\r\n${'content-length' in framing ? 'ok' : '0\r\n\r\n'}`
+    owner.serve = ({ socket }) => socket.end(`HTTP/1.1 200 OK\r\n${rest}`, 'latin1')
+    const answer = await driven(text(sendRaw(other.address, `PUT /acme HTTP/1.1\r\nhost: a\r\n${rest}`)))
+    expect(owner.seen[0]?.headers).toMatchObject(kept)
+    expect(answer.match(/März 角色/g)).toHaveLength(2)
+  },
+)
+
+test('an answer may have more headers than Node accepts by default', async () => {
+  const { owner, other } = await ownerAndOther()
+  owner.serve = (_, response) => response.setHeader('set-cookie', Array(5).fill(`a=${'x'.repeat(4_000)}`)).end()
+  const { headers } = await driven(call(`${other.address}/acme`, { maxHeaderSize: 32_000 }))
+  expect(headers['set-cookie']).toHaveLength(5)
+})
+
+test.each([false, true])('the owner gets the path that a mounted router has cut (redirect: %s)', async (redirect) => {
+  const { owner, other } = await ownerAndOther({ redirect })
+  for (const { server } of [owner, other]) {
+    server.prependListener('request', (incoming) =>
+      Object.assign(incoming, { originalUrl: incoming.url, url: incoming.url?.slice('/api'.length) }),
+    )
+  }
+  expect(await (await driven(fetch(`${other.address}/api/acme`))).text()).toBe('owner:acme:')
+})
+
 test('requests share a connection to the owner, those of HEAD and of HTTP/1.0 too', async () => {
   const { owner, other } = await ownerAndOther()
   owner.serve = (_, response) => response.writeHead(200, { 'content-length': 2 }).end('ok')
@@ -145,6 +177,6 @@ test('a body that was read is refused, by the owner too', async () => {
 function sendRaw(address: string, bytes: string) {
   const { hostname, port } = new URL(address)
   const socket = connect(Number(port), hostname)
-  socket.write(bytes)
+  socket.write(bytes, 'latin1')
   return socket
 }

@@ -1,6 +1,8 @@
 /** Where `forward` sends requests while members come, leave, lag and die. */
+import { once } from 'node:events'
 import { describe, expect, test } from 'vitest'
 import { Fleet } from '../../../src/fleet/index.js'
+import type { ArrivedRequest } from '../../../src/testing/memory/fault-rules.js'
 import { clock, cluster, stageEachTest } from '../memory-stage.js'
 import type { Answer, Pod } from './http-stage.js'
 import {
@@ -81,7 +83,10 @@ test('a gateway that loses Kafka goes on routing, and one that never reached it 
   for (const { link } of [early, late]) link.cut()
   await clock.advance(leaseMs + 1_000)
   expect((await driven(ask(early))).body).toBe('owner:acme:hello')
-  expect(await driven(ask(late))).toMatchObject(unserved('not been read'))
+  const answer = ask(late)
+  await once(late.server, 'request')
+  await clock.advance(leaseMs)
+  expect(await answer).toMatchObject(unserved('not been read'))
 })
 
 test('a member that lags reads as far as the sender before it judges', async () => {
@@ -205,6 +210,17 @@ test('any text names an entity, through three restarts of its owner', async () =
 test("the error of start is the program's to answer", async () => {
   await member('a', { start: () => Promise.reject(new Error('no database')) })
   expect(await driven(ask(await gateway('gate')))).toMatchObject({ status: 500, body: 'Error: no database' })
+})
+
+test('a claim that Kafka does not take is answered with 503', async () => {
+  const pod = await member('a')
+  const when = ({ request }: ArrivedRequest) =>
+    request.api === 'Produce' && request.topics[0]?.topic === '__coordination_fleet'
+  const refusal = cluster.rule({ when, times: Number.POSITIVE_INFINITY }, { do: 'answer', errorCode: 19 })
+  const answer = ask(pod)
+  await driven(refusal.hit())
+  await clock.advance(leaseMs)
+  expect(await answer).toMatchObject(unserved(''))
 })
 
 test('an owner without an address is reported as such', async () => {
