@@ -25,6 +25,7 @@ for (const { name, kind } of kindsByTurn({ nodes: 3 })) {
 
       const leaders = await leadersOf(bootstrap, transactionState)
       const coordinator = nodes.find(({ id }) => id === leaders[coordinatorPartition(`${topic}/a`)])
+      expect(coordinator).toBeDefined()
       const from = performance.now()
       await coordinator?.kill()
       await allServed(servers, entities)

@@ -42,7 +42,7 @@ describeWithChromium('the console', () => {
     expect(await page.evaluate(texts('.fleet a'))).toEqual(['pod-c', markup, 'pod-b'])
     expect(await page.evaluate(texts('summary'))).toContain('tenants Members: 2 live. Entities and shards: 300.')
     await leaves.leave()
-    await page.until(`${texts('.fleet a')}.length === 2`)
+    await page.until(`${texts('.fleet a')}.length === 2 && ${texts('#rows a')}.length === 2`)
     expect(await page.evaluate(texts('#rows a'))).toEqual(['jobs/worker', 'tenants/nightly'])
     expect(page.complaints).toEqual([])
   })

@@ -68,7 +68,7 @@ describe.each(kindsByTurn())('on $name', ({ kind }) => {
       const operator = new CoordinationClient({ kafka, topic, memberId: 'operator' })
       await operator.depose(`${fleet}/m0`)
       await operator.close()
-      won.push(...(await told).flat().filter(([, outcome]) => outcome === 'won'), ...(await lastWord))
+      won.push(...[...(await told), await lastWord].flat().filter(([, outcome]) => outcome === 'won'))
 
       const log = await readCommittedLog(cluster().bootstrap, fleetTopic(topic))
       const claims = judge(log)

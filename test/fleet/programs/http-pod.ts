@@ -14,6 +14,8 @@ const { brokers, name, memberId, leaseMs }: PodTask = JSON.parse(process.argv[2]
 const server = createServer((request, response) => {
   serve(request, response).catch((error: unknown) => response.writeHead(500).end(String(error)))
 })
+// On a busy machine a request could cross with the end of its idle connection.
+server.keepAliveTimeout = 0
 const host = ownLoopback()
 await once(server.listen(0, host), 'listening')
 const address = `http://${host}:${(server.address() as AddressInfo).port}`
