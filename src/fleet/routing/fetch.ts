@@ -1,5 +1,4 @@
 /** `Fleet.fetch`: the global `fetch`, sent to the member that serves an entity. */
-import { finished } from 'node:stream'
 import { badValueError } from '../../client/config-errors.js'
 import type { CoordinationError } from '../../errors.js'
 import { coordinationError } from '../../errors.js'
@@ -7,6 +6,9 @@ import type { EntityName } from '../../format/fleet/names.js'
 import { linkedSignal } from '../../linked-signal.js'
 import type { Hop, Router } from './router.js'
 import { noTrail, routeField, unreachableField } from './trail.js'
+
+/** Signals stay linked to a body while it can be read. A body that the caller ignores never ends, so only the garbage collector can tell. */
+const bodies = new FinalizationRegistry<() => void>((unlink) => unlink())
 
 export async function fetchFromOwner(
   router: Router,
@@ -36,8 +38,7 @@ async function send(entity: EntityName, hop: Hop, path: string, init: RequestIni
   try {
     const answer = await fetch(origin + path, { ...init, headers, redirect, signal })
     if (answer.body === null) unlink()
-    // Node takes a web stream here without locking it, though its types do not say so.
-    else finished(answer.body as unknown as NodeJS.ReadableStream, unlink)
+    else bodies.register(answer.body, unlink)
     return answer
   } catch (error) {
     unlink()

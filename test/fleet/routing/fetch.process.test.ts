@@ -1,6 +1,8 @@
 /** `Fleet.fetch` of a process that never joins. */
 import { getEventListeners } from 'node:events'
-import { expect, test } from 'vitest'
+import { setFlagsFromString } from 'node:v8'
+import { runInNewContext } from 'node:vm'
+import { expect, test, vi } from 'vitest'
 import { clock, stageEachTest } from '../memory-stage.js'
 import { driven, gateway, leaseMs, member, nextRequest, ownerAndOther, stopListening, tenants } from './http-stage.js'
 
@@ -78,13 +80,20 @@ test('cuts off the answer of an owner that freezes in the middle of it', async (
   expect(await body).toBeInstanceOf(Error)
 })
 
-test.each(['GET', 'HEAD'])("lets go of the caller's signal when the answer to a %s was read", async (method) => {
-  const { fleet } = await stage()
-  const { signal } = new AbortController()
-  await (await driven(fleet.fetch('acme', '/acme', { method, signal }))).text()
-  await clock.advance(0)
-  expect(getEventListeners(signal, 'abort')).toEqual([])
-})
+test.each(['GET', 'HEAD'])(
+  "lets go of the caller's signal when the answer to a %s is dropped unread",
+  async (method) => {
+    const { fleet } = await stage()
+    const { signal } = new AbortController()
+    await driven(fleet.fetch('acme', '/acme', { method, signal }).then(() => undefined))
+    setFlagsFromString('--expose-gc')
+    const isUnlinked = (): void => {
+      runInNewContext('gc()')
+      expect(getEventListeners(signal, 'abort')).toEqual([])
+    }
+    await vi.waitFor(isUnlinked, 60_000)
+  },
+)
 
 test('refuses bad arguments before any request', async () => {
   const { owner, other, fleet } = await stage()
