@@ -153,11 +153,20 @@ function isPartition(value: unknown): value is number {
   return Number.isSafeInteger(value) && Number(value) >= 0 && Number(value) <= 2 ** 31 - 1
 }
 
-function headersOf(where: string, headers: NonNullable<GuardedMessage['headers']>): readonly RecordHeader[] {
+type NamedHeaders = NonNullable<GuardedMessage['headers']>
+
+/** Callers without types may give a `Map` or the `Headers` of a request, whose entries are no properties. */
+export function plainHeaders(headers: NamedHeaders): NamedHeaders {
+  const kind: unknown = Reflect.get(headers, Symbol.toStringTag)
+  if (kind !== 'Map' && kind !== 'Headers') return headers
+  return Object.fromEntries(headers as NamedHeaders & Iterable<[string, HeaderValue]>)
+}
+
+function headersOf(where: string, headers: NamedHeaders): readonly RecordHeader[] {
   if (typeof headers !== 'object' || headers === null || Array.isArray(headers)) {
     throw badValueError(where, headers, 'an object of names and values')
   }
-  return Object.entries(headers).flatMap(([name, value]): RecordHeader[] => {
+  return Object.entries(plainHeaders(headers)).flatMap(([name, value]): RecordHeader[] => {
     if (value === undefined) return []
     const values: readonly HeaderValue[] = isList(value) ? value : [value]
     return values.map((one) => [name, bytesOf(`${where}.${name}`, one)])

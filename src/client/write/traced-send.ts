@@ -9,6 +9,7 @@ import type { Observed, TraceSubject } from '../tracing.js'
 import { isTraced, traced } from '../tracing.js'
 import type { Sendable } from './codec.js'
 import type { GuardedMessage, GuardedRecord } from './records.js'
+import { plainHeaders } from './records.js'
 
 export function tracedSend<Given extends Sendable, T>(
   observed: Observed,
@@ -50,8 +51,10 @@ function withHeaders(message: GuardedMessage, added: Readonly<Record<string, str
   if (!isObject(message)) return message
   // Fields are read by name, because a spread leaves out the getters of a class.
   const { key, value, partition, timestamp, headers = {} } = message
-  if (!isObject(headers) || Object.keys(added).some((name) => headers[name] !== undefined)) return message
-  return { ...message, key, value, partition, timestamp, headers: { ...headers, ...added } }
+  if (!isObject(headers)) return message
+  const own = plainHeaders(headers)
+  if (Object.keys(added).some((name) => own[name] !== undefined)) return message
+  return { ...message, key, value, partition, timestamp, headers: { ...own, ...added } }
 }
 
 function isObject(value: unknown): boolean {

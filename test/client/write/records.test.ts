@@ -1,8 +1,10 @@
 /** What callers send: every bad field refused before any I/O, nothing of theirs changed, partitions as Java chooses them. */
 
 import { describe, expect, test } from 'vitest'
+import type { TraceObserver } from '../../../src/client/tracing.js'
 import { checkPartitions, layOut, positionsOf } from '../../../src/client/write/layout.js'
 import { prepareOffsets, prepareSend } from '../../../src/client/write/records.js'
+import { tracedSend } from '../../../src/client/write/traced-send.js'
 import { ManualClock } from '../../../src/testing/clock.js'
 
 const runtime = new ManualClock()
@@ -17,6 +19,26 @@ function partitionsOf(record: unknown, partitionCount: number, fallback: number)
 }
 
 describe('a record', () => {
+  test.each([new Map([['own', '1']]), new Headers({ own: '1' })])(
+    'keeps the headers of %s, also beside those of a trace',
+    async (headers) => {
+      const record = { topic: 't', messages: [{ value: 'x', headers: headers as never }] }
+      const namesIn = async (given: unknown) => prepare(given).messages[0]?.record.headers.map(([name]) => name)
+      const tracer: TraceObserver = {
+        began(_name, fields) {
+          if ('headers' in fields) fields.headers.traceparent = '2'
+          return () => undefined
+        },
+      }
+      expect(await namesIn(record)).toEqual(['own', 'mandate-role'])
+      expect(await tracedSend({ observers: new Set([tracer]) }, { member: 'a' }, record, namesIn)).toEqual([
+        'own',
+        'traceparent',
+        'mandate-role',
+      ])
+    },
+  )
+
   test.each<[string, unknown]>([
     ['no object', 'text'],
     ['nothing', null],
