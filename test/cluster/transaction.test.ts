@@ -560,3 +560,12 @@ describe('TxnOffsetCommit (I9)', () => {
     ])
   })
 })
+
+test('a batch that was made ahead and never sent uses no sequence number up', async () => {
+  const cluster = begin()
+  const { connection, dependencies, epoch, transaction } = cluster
+  connection.next('AddPartitionsToTxn', addAnswer(29), addAnswer(0)).next('Produce', produceAnswer(0))
+  await failed(transaction.send([entry], bound))
+  await new Transaction(dependencies, epoch).send([entry], bound)
+  expect(sequencesOf(cluster)).toEqual([0])
+})
