@@ -1,12 +1,13 @@
 // One caller for each tenant. It sends an order every two seconds, and repeats it until it is confirmed.
 import { request } from 'node:http'
 import { setTimeout as delay } from 'node:timers/promises'
+import { flags } from './flags.mjs'
 
 const orderEveryMs = 2_000
 const retryAfterMs = 500
-const firstTimeoutMs = 3_000
+const firstTimeoutMs = 2 * flags.leaseMs
 /** Further callers wait for their turn, so that the load fits the machine. */
-const mostInFlight = 128
+const mostInFlight = 64
 const giveUpMs = 180_000
 
 export class Callers {
