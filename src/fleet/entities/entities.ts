@@ -162,7 +162,7 @@ export class Entities<State> {
 
   /** The member that takes a vacant entity. With `isUnfit` this one takes it only if no other can. */
   #placed(entity: EntityName, isUnfit: boolean): Candidate | undefined {
-    const { membership } = this.#options
+    const { membership, placement, runtime } = this.#options
     const { member: self, log } = membership
     if (this.#terms.isLeaving || isUnfit) {
       const other = placed(log.view, entity, this.#amongOthers())
@@ -171,7 +171,8 @@ export class Entities<State> {
     // Placement might name the member that has turned the entity down, which would send the caller back.
     const isNamed = isTurnedDown(log.view.entities.newest.get(entity)?.row)
     const isOut = (member: MemberId): boolean => member !== self && membership.isExpired(member)
-    return placed(log.view, entity, { ...this.#amongOthers(), isNamed, isOut })
+    // A spread of `#amongOthers()` would take longer than the placement, for each entity of a take-over.
+    return placed(log.view, entity, { policy: placement, asked: self, isNamed, isOut, wallNow: runtime.wallNow() })
   }
 
   /** Placement among the members that can take an entity from this one. */

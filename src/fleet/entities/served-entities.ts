@@ -5,6 +5,7 @@
  * `finish` has settled. Where an entity should be is not decided here.
  */
 import { Deadlines } from '../../cluster/deadlines.js'
+import { withinTime } from '../../cluster/schedule.js'
 import type { CoordinationError } from '../../errors.js'
 import type { EntityReason } from '../../format/fleet/entity.js'
 import type { EntityName } from '../../format/fleet/names.js'
@@ -37,6 +38,9 @@ export interface HandoffOptions {
   /** For how long open handles may still be used, in ms. */
   readonly graceMs: number
 }
+
+/** The part of its grace for which a leaving member goes on serving, if Kafka is slow to take its draining row. */
+const noticePartOfGrace = 1 / 20
 
 export class ServedEntities<State> {
   readonly #options: ServedEntitiesOptions<State>
@@ -152,21 +156,32 @@ export class ServedEntities<State> {
   /**
    * Ends every term and starts none any more. Call it after the member has begun to tell that it is draining. Resolves when all terms are over, or when the
    * signal aborts. `successorOf` is called as `Move.to` is.
+   *
+   * No handoff is written before the draining row. So terms are served until the log shows that row, and end right after the call of `stopWork`.
    */
   async leave(
     successorOf: (entity: EntityName, wasInUse: boolean) => MemberId | undefined,
     signal: AbortSignal,
     graceMs: number,
+    stopWork?: () => void,
   ): Promise<void> {
+    const { membership, runtime } = this.#options
     this.#isLeaving = true
+    const moveOf = (served: ServedEntity<State>): Move => {
+      const { name, isInUse } = served
+      // A caller that has come meanwhile would have to claim a released entity, which takes one more transaction.
+      return { entity: name, to: () => successorOf(name, isInUse || served.isInUse) }
+    }
     const end = (terms: readonly ServedEntity<State>[]): Promise<void> =>
-      this.handOff(
-        terms.map(({ name, isInUse }) => ({ entity: name, to: () => successorOf(name, isInUse) })),
-        { reason: 'drain', graceMs },
-      )
+      this.handOff(terms.map(moveOf), { reason: 'drain', graceMs })
     // These were handed to this member meanwhile, or their rows could not be written.
     const endDormant = (): Promise<void> => end([...this.values()].filter(({ phase }) => phase === 'dormant'))
-    const passes = [end([...this.values()]), this.#options.membership.handoffsArrived(signal).then(endDormant)]
+    const arrived = membership.handoffsArrived(signal)
+    void end([...this.values()].filter(({ phase }) => phase !== 'serving'))
+    const deadline = runtime.monotonicNow() + graceMs * noticePartOfGrace
+    await withinTime(runtime, arrived, { deadline, signal }).catch(() => undefined)
+    stopWork?.()
+    const passes = [end([...this.values()]), arrived.then(endDormant)]
     await withSignal(Promise.all(passes).then(endDormant), signal).catch(() => undefined)
     const entity = this.longestWait?.entity
     if (entity === undefined) return

@@ -108,10 +108,12 @@ export class Shards {
     }
   }
 
-  async endAll(signal: AbortSignal): Promise<void> {
+  async endAll(signal: AbortSignal, graceMs: number): Promise<void> {
     for (const set of this.#sets.values()) set.stop()
-    for (const worker of this.#workers.values()) worker.stop()
-    await this.#terms.leave((name) => this.#targetOf(name), signal, 0)
+    const stopWork = (): void => {
+      for (const worker of this.#workers.values()) worker.stop()
+    }
+    await this.#terms.leave((name) => this.#targetOf(name), signal, graceMs, stopWork)
   }
 
   close(): void {

@@ -83,6 +83,33 @@ describe('a member that leaves', () => {
     },
   )
 
+  test.each([
+    [100, 99, 120],
+    [3_000, 249, 251],
+  ])('whose draining row takes %i ms serves at %i ms, and has stopped at %i ms', async (ms, servesAt, stoppedAt) => {
+    const one = await join('one')
+    await use(one, 1)
+    cluster.rule({ api: 'EndTxn' }, { do: 'delay', ms })
+    const leaving = one.fleet.leave()
+    await clock.advance(servesAt)
+    expect(one.finishes).toEqual([])
+    await (await one.fleet.open('t0')).close()
+    await clock.advance(stoppedAt - servesAt)
+    expect(one.finishes).toEqual(['t0'])
+    await clock.settle(leaving)
+  })
+
+  test('hands an idle entity off if a caller comes during its `finish`, which saves the claim', async () => {
+    const one = await join('one', { finish: () => pause(200) })
+    for (const handle of await use(one, 2)) await handle.close()
+    const two = await join('two')
+    const leaving = one.fleet.leave()
+    await clock.advance(100)
+    expect(await failure(one.fleet.open('t1'))).toMatchObject({ code: 'NOT_OWNER', owner: 'two' })
+    await clock.settle(leaving)
+    expect(two.starts.map(({ name }) => name)).toEqual(['t1'])
+  })
+
   test('claims nothing more, and names another member', async () => {
     const one = await join('one', { placement: 'here' })
     await join('two')

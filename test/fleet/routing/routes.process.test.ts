@@ -105,6 +105,8 @@ describe('a member that leaves', () => {
     const first = ask(owner)
     const { incoming, response } = await driven(nextRequest(owner))
     const left = owner.fleet.leave()
+    // The entity is served until the log shows that the member leaves.
+    await clock.advance(250)
     const second = ask(owner)
     expect(new Set(await ownersVia(owner))).toEqual(new Set(['other']))
     serve(incoming, response)
