@@ -32,19 +32,22 @@ export const routingMeasures: readonly Measure[] = [
     name: 'route-leave',
     title: "A tenant's slowest request while its pod leaves; 1,000 tenants on three pods",
     ...inMs,
-    rounds: 3,
+    rounds: 2,
     subjects: [
       onThirdPod('nobody leaves, a request each 500 ms', 30_000, (scene) => slowestRequests(scene, 500, false)),
       onThirdPod('a request each 500 ms', 30_000, (scene) => slowestRequests(scene, 500, true)),
       onThirdPod('nobody leaves, all tenants at once', 30_000, (scene) => slowestRequests(scene, 0, false)),
       onThirdPod('all tenants at once', 30_000, (scene) => slowestRequests(scene, 0, true)),
+      onThirdPod('10 tenants ask, each 50 ms; the others are idle', 30_000, (scene) =>
+        slowestRequests({ ...scene, tenants: scene.tenants.slice(0, 10) }, 50, true),
+      ),
     ],
   },
   {
     name: 'route-crash',
     title: `From kill -9 right after a renewal to a tenant's next answer; a lease of ${crashLeaseMs} ms`,
     ...inMs,
-    rounds: 3,
+    rounds: 2,
     subjects: [
       onThirdPod('one tenant', crashLeaseMs, (scene) =>
         timesAfterCrash({ ...scene, tenants: scene.tenants.slice(0, 1) }),
@@ -84,7 +87,7 @@ function hop(name: string, to: 'owner' | 'other', hasProxy: boolean): Subject {
       const proxy = hasProxy ? Child.start('test/bench/plain-proxy.js', { arguments: [pod.address] }) : undefined
       const address = String(((await proxy?.next('listening')) ?? pod).address)
       await timesOf(5_000, address, 'acme')
-      return { round: () => timesOf(500, address, 'acme'), close: () => killAll([proxy, pod.child, owner.child]) }
+      return { round: () => timesOf(150, address, 'acme'), close: () => killAll([proxy, pod.child, owner.child]) }
     },
   }
 }
@@ -128,6 +131,8 @@ async function slowestRequests(
   everyMs: number,
   leaves: boolean,
 ): Promise<readonly number[]> {
+  // The third pod is new, and a pod that leaves has usually compiled its code long before.
+  await Promise.all(tenants.slice(0, 10).map(({ tenant, via }) => timesOf(100, via, tenant)))
   if (leaves) process.kill(third.child.pid, 'SIGTERM')
   const slowest = await Promise.all(
     tenants.map(async ({ tenant, via }, index) => {

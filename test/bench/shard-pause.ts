@@ -1,6 +1,6 @@
 /**
  * One of three processes leaves in order, under load. Each of its partitions gives a sample: the time from its last batch there to its first batch in
- * another process. This includes the wait for the next record.
+ * another process. This includes the send of that last batch, and the wait for the next record.
  */
 import { randomUUID } from 'node:crypto'
 import { setTimeout as delay } from 'node:timers/promises'
@@ -18,16 +18,12 @@ function ask(members: readonly Child[], command: string): Promise<BatchTimes[]> 
   return Promise.all(members.map(async (member) => (await member.ask({ do: command })).times as BatchTimes))
 }
 
-async function untilSettled(members: readonly Child[], signal: AbortSignal): Promise<void> {
+async function untilSettled(members: readonly Child[], busy: number, signal: AbortSignal): Promise<void> {
   for (;;) {
     await ask(members, 'forget')
     await delay(1_000, undefined, { signal })
     const read = (await ask(members, 'tell')).map((times) => Object.keys(times))
-    if (
-      read.every(({ length }) => length > 0) &&
-      read.flat().length === partitions &&
-      new Set(read.flat()).size === partitions
-    )
+    if (read.every(({ length }) => length > 0) && read.flat().length === busy && new Set(read.flat()).size === busy)
       return
   }
 }
@@ -44,7 +40,8 @@ async function pausesAtLeave(leaver: Child, others: readonly Child[], signal: Ab
   }
 }
 
-function subject(name: string, client: MemberSetup['client']): Subject {
+/** `busy` partitions get records, evenly spread over all. */
+function subject(name: string, client: MemberSetup['client'], busy = partitions): Subject {
   return {
     name,
     usesLibrary: client === 'mandate',
@@ -60,7 +57,10 @@ function subject(name: string, client: MemberSetup['client']): Subject {
       const kafka = kafkaOf(bench.brokers)
       const producer = kafka.producer()
       await producer.connect()
-      const messages = Array.from({ length: partitions }, (_, partition) => ({ partition, value: Buffer.alloc(200) }))
+      const messages = Array.from({ length: busy }, (_, index) => ({
+        partition: (index * partitions) / busy,
+        value: Buffer.alloc(200),
+      }))
       const round = async (): Promise<readonly number[]> => {
         const signal = AbortSignal.timeout(longestRoundMs)
         const leaver = start()
@@ -70,7 +70,7 @@ function subject(name: string, client: MemberSetup['client']): Subject {
         }
         const measure = async (): Promise<readonly number[]> => {
           try {
-            await untilSettled([leaver, ...staying], signal)
+            await untilSettled([leaver, ...staying], busy, signal)
             return await pausesAtLeave(leaver, staying, signal)
           } finally {
             isLoaded = false
@@ -97,9 +97,10 @@ export const shardPause: Measure = {
   title: "Pause of a partition's reader when one of three processes leaves, 100 partitions, 2,000 records/s",
   unit: 'ms',
   better: 'lower',
-  rounds: 8,
+  rounds: 3,
   subjects: [
     subject('mandate', 'mandate'),
+    subject('mandate, a fifth of the load: 20 partitions get records', 'mandate', 20),
     subject('stock kafkajs, no transactions, heartbeats each 100 ms', 'kafkajs'),
   ],
 }

@@ -91,9 +91,9 @@ async function fill({ brokers }: Bench, topic: string): Promise<void> {
   await producer.disconnect()
 }
 
-async function mandate({ brokers, library, input, output }: Setup): Promise<Copier> {
+async function mandate({ brokers, library, input, output }: Setup, stampRecords = true): Promise<Copier> {
   const [{ CoordinationClient }, { Fleet }] = await Promise.all([loadLibrary(library), loadFleet(library)])
-  const client = new CoordinationClient({ kafka: kafkaOf(brokers) })
+  const client = new CoordinationClient({ kafka: kafkaOf(brokers), stampRecords })
   const owned = deferred<Shard>()
   new Fleet({ client, name: output })
     .lead('copies', 1, (shard) => {
@@ -175,10 +175,11 @@ export const shardThroughput: Measure = {
   title: 'Read, transform and write records of 1,000 bytes, 1,000 a transaction',
   unit: 'records/s',
   better: 'higher',
-  rounds: 8,
+  rounds: 5,
   subjects: [
     { ...subject('Java client, retries after 1 ms', java), missing: missingJava },
     { ...subject('mandate', mandate), usesLibrary: true },
+    subject('mandate, stampRecords: false', (setup) => mandate(setup, false)),
     subject('stock kafkajs, retries after 1 ms', (setup) => kafkajs(setup, quickRetries)),
     subject('stock kafkajs, default retries', (setup) => kafkajs(setup, {})),
   ],

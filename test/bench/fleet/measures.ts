@@ -98,7 +98,12 @@ function handingOff(name: string, count: number, tell: 'transactions' | 'committ
       for (const handle of await openAll(fleet, prefix, count)) await handle.close()
       return [tell === 'transactions' ? told : Math.min(...writtenAt) - told]
     }
-    if (tell === 'committedAt') for (let left = 5; left > 0; left--) await round()
+    if (tell === 'committedAt') {
+      // The baseline has written as often before its first sample.
+      await using handle = await fleet.open('warm-up')
+      for (let left = 100; left > 0; left--) await handle.send(recordFor(stage))
+      for (let left = 5; left > 0; left--) await round()
+    }
     return { round, close: () => peer.kill().then(() => client.close()) }
   })
 }

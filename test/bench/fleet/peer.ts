@@ -12,7 +12,7 @@ export type PeerCommand =
   | { readonly do: 'own'; readonly prefix: string; readonly count: number; readonly isInUse: boolean }
   /** Answers with the instant before the renewal. */
   | { readonly do: 'renew' }
-  /** Answers with the number of its transactions, or with the instant at which the largest one was committed. */
+  /** Answers with the number of its transactions, or with the instant at which its first handoff was committed. */
   | { readonly do: 'leave'; readonly tell: 'transactions' | 'committedAt' }
   | { readonly do: 'count-requests'; readonly ms: number }
   /** Answers with the MB of heap and buffers that the whole process has in use. */
@@ -55,8 +55,8 @@ async function obey(command: PeerCommand): Promise<number> {
     case 'leave': {
       transactions.length = 0
       await fleet.leave()
-      const [largest] = transactions.sort((a, b) => b.records - a.records)
-      return command.tell === 'transactions' ? transactions.length : (largest?.endedAt ?? Number.NaN)
+      const [_drainingRow, handoff] = transactions
+      return command.tell === 'transactions' ? transactions.length : (handoff?.endedAt ?? Number.NaN)
     }
     case 'count-requests': {
       let count = 0

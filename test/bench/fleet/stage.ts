@@ -72,10 +72,10 @@ export function machineNow(): number {
 }
 
 /** A list that grows with each transaction that this process ends. */
-export function watchTransactions(): { readonly records: number; readonly endedAt: number }[] {
-  const ended: { records: number; endedAt: number }[] = []
-  subscribe(diagnosticChannelName('transaction'), (event) => {
-    ended.push({ records: Object(event).records, endedAt: machineNow() })
+export function watchTransactions(): { readonly endedAt: number }[] {
+  const ended: { endedAt: number }[] = []
+  subscribe(diagnosticChannelName('transaction'), () => {
+    ended.push({ endedAt: machineNow() })
   })
   return ended
 }
