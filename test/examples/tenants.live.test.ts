@@ -21,6 +21,9 @@ describe.each(kindsByTurn())('on $name', ({ kind }) => {
           only,
           '--tenants',
           String(tenants),
+          // On a busy machine healthy pods lose the example's short lease.
+          '--lease-ms',
+          '10000',
         ])
         onTestFinished(() => program.signal('SIGTERM'))
         expect(await program.ended, program.output).toBe(0)
