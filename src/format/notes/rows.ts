@@ -1,0 +1,169 @@
+/**
+ * The values on the topic of notes: `version i16 = 0 | member string | term i64 | body | tagged fields`.
+ *
+ * golden-vectors/notes.md has the body of each kind. Ask `isTombstone` before decoding. Decoders throw `FORMAT`.
+ */
+import { coordinationError } from '../../errors.js'
+import type { ByteReader } from '../bytes.js'
+import {
+  byteReader,
+  byteWriter,
+  expectEnd,
+  formatError,
+  isWellFormed,
+  readBytes,
+  readInt16,
+  readInt32,
+  readInt64,
+  utf8,
+  utf8Text,
+  writeBytes,
+} from '../bytes.js'
+import {
+  atLeast,
+  contentOf,
+  encodeTaggedFields,
+  int16Field,
+  int32Field,
+  offsetField,
+  readTaggedFields,
+} from '../fleet/tagged-fields.js'
+import type { MemberId } from '../names.js'
+import { memberBytes, readMember } from '../names.js'
+import { formatVersion, readVersion } from '../version.js'
+
+export interface Author {
+  readonly memberId: MemberId
+  readonly term: bigint
+}
+
+export interface NoteRow extends Author {
+  readonly text: string
+}
+
+/** The next due time of the author's schedule. */
+export interface DueRow extends Author {
+  /** Milliseconds since 1970 by the broker's clock, as all times of a run. */
+  readonly dueAt: number
+}
+
+export type RunOutcome = 'running' | 'done' | 'failed' | 'interrupted' | 'skipped'
+
+/** Why a due time was missed: nobody led, the run before was still going on, or the leader stood still. */
+export type MissReason = 'no-leader' | 'overlap' | 'late'
+
+/** One attempt at a due time, or a stretch of due times that were left out. */
+export interface RunRow extends DueRow {
+  /** Counts the role's runs from 0. The row that ends a run has the number of the row that began it. */
+  readonly number: number
+  readonly attempt: number
+  readonly outcome: RunOutcome
+  readonly beganAt?: number | undefined
+  readonly endedAt?: number | undefined
+  readonly lastDueAt?: number | undefined
+  readonly reason?: MissReason | undefined
+}
+
+const maxNoteBytes = 65_536
+/** The last instant of a `Date`. */
+const maxNumber = 8_640_000_000_000_000n
+const outcomes: readonly RunOutcome[] = ['running', 'done', 'failed', 'interrupted', 'skipped']
+const reasons: readonly MissReason[] = ['no-leader', 'overlap', 'late']
+const runTags = ['began_at', 'ended_at', 'last_due_at', 'reason'] as const
+
+/** @throws `CONFIG` for a text that does not fit. */
+export function encodeNoteRow(row: NoteRow): Uint8Array {
+  const refuse = (why: string): Error =>
+    coordinationError('CONFIG', `The note ${why}; use at most ${maxNoteBytes} bytes of well-formed text`, {
+      option: 'text',
+    })
+  if (!isWellFormed(row.text)) throw refuse('has a lone surrogate, which UTF-8 cannot hold')
+  const text = utf8(row.text)
+  if (text.byteLength > maxNoteBytes) throw refuse(`is ${text.byteLength} bytes long`)
+  return encodeRow(row, [int32Field(text.byteLength), text], [])
+}
+
+export function decodeNoteRow(bytes: Uint8Array): NoteRow {
+  const reader = byteReader('note', bytes)
+  const author = readAuthor(reader)
+  const start = reader.offset
+  const size = readInt32(reader, 'text')
+  if (size < 0 || size > maxNoteBytes) throw formatError(reader, 'text', start, `length ${size} is out of range`)
+  const text = utf8Text(readBytes(reader, 'text', size))
+  if (text === undefined) throw formatError(reader, 'text', start + 4, 'invalid UTF-8')
+  readTaggedFields(reader, [])
+  expectEnd(reader)
+  return { text, ...author }
+}
+
+export function encodeDueRow(row: DueRow): Uint8Array {
+  return encodeRow(row, [numberField(row.dueAt)], [])
+}
+
+export function decodeDueRow(bytes: Uint8Array): DueRow {
+  const reader = byteReader('due', bytes)
+  const row = { ...readAuthor(reader), dueAt: readNumber(reader, 'due_at') }
+  readTaggedFields(reader, [])
+  expectEnd(reader)
+  return row
+}
+
+export function encodeRunRow(row: RunRow): Uint8Array {
+  const outcome = int16Field(outcomes.indexOf(row.outcome))
+  const times = [row.beganAt, row.endedAt, row.lastDueAt].map((at) => (at === undefined ? at : numberField(at)))
+  return encodeRow(
+    row,
+    [numberField(row.dueAt), numberField(row.number), int32Field(row.attempt), outcome],
+    [...times, row.reason && int16Field(reasons.indexOf(row.reason))],
+  )
+}
+
+export function decodeRunRow(bytes: Uint8Array): RunRow {
+  const reader = byteReader('run', bytes)
+  const head = {
+    ...readAuthor(reader),
+    dueAt: readNumber(reader, 'due_at'),
+    number: readNumber(reader, 'number'),
+    attempt: atLeast<number>(1, readInt32)(reader, 'attempt'),
+  }
+  const outcome = outcomes[readInt16(reader, 'outcome')]
+  if (outcome === undefined) throw formatError(reader, 'outcome', reader.offset - 2, 'unknown outcome')
+  const fields = readTaggedFields(reader, runTags)
+  expectEnd(reader)
+  return {
+    ...head,
+    outcome,
+    beganAt: contentOf(fields, 'began_at', readNumber),
+    endedAt: contentOf(fields, 'ended_at', readNumber),
+    lastDueAt: contentOf(fields, 'last_due_at', readNumber),
+    reason: reasons[contentOf(fields, 'reason', readInt16) ?? -1],
+  }
+}
+
+function encodeRow(
+  author: Author,
+  body: readonly Uint8Array[],
+  tagged: readonly (Uint8Array | undefined)[],
+): Uint8Array {
+  const member = memberBytes(author.memberId)
+  const head = [int16Field(formatVersion), int16Field(member.byteLength), member, offsetField('term', author.term)]
+  const parts = [...head, ...body, encodeTaggedFields(tagged)]
+  const writer = byteWriter(parts.reduce((size, part) => size + part.byteLength, 0))
+  for (const part of parts) writeBytes(writer, part)
+  return writer.bytes
+}
+
+function readAuthor(reader: ByteReader): Author {
+  readVersion(reader)
+  return { memberId: readMember(reader, 'member'), term: atLeast<bigint>(0n, readInt64)(reader, 'term') }
+}
+
+function numberField(value: number): Uint8Array {
+  return offsetField('time', BigInt(value))
+}
+
+function readNumber(reader: ByteReader, field: string): number {
+  const value = readInt64(reader, field)
+  if (value < 0n || value > maxNumber) throw formatError(reader, field, reader.offset - 8, `${value} is out of range`)
+  return Number(value)
+}
