@@ -1,11 +1,14 @@
 /**
  * The public list: everything a user may import from `mandate`, by name.
  */
-export type { AskOptions, DeposeOptions, PrepareTopicOptions } from './client/client.js'
+export type { AskOptions, DeposeOptions, DescribeOptions, PrepareTopicOptions } from './client/client.js'
 export { CoordinationClient } from './client/client.js'
 export type { AcquireSplit, DiagnosticMessages, DiagnosticName, Logger } from './client/diagnostics.js'
 export { diagnosticChannelName } from './client/diagnostics.js'
 export type { ClientHealth, RoleActivity, RoleHealth } from './client/health.js'
+export type { DueRun, PastRun } from './client/jobs/runs.js'
+export type { ScheduleOptions } from './client/jobs/schedule.js'
+export type { RoleNote, StatusWithNote } from './client/notes-view.js'
 export type { PaddingProgress, PreparedTopic } from './client/operate/prepare-topic.js'
 export type { AcquireOptions, ClientOptions, LeadOptions, LeaseOptions } from './client/options.js'
 export type { Admission, ConsumedHeaders, SavedTerms } from './client/stale-term-guard.js'

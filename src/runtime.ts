@@ -48,6 +48,11 @@ export function wallNow(runtime: Runtime): bigint {
   return lastWall.asBigint
 }
 
+/** Reads no clock. */
+export function dateOf(msSince1970: number): Date {
+  return new Date(msSince1970)
+}
+
 export function instantOf(runtime: Runtime): Instant {
   return { monotonic: runtime.monotonicNow(), wall: runtime.wallNow() }
 }

@@ -22,6 +22,12 @@ import { connect } from './connect.js'
 import { diagnosticsTo } from './diagnostics.js'
 import type { ClientHealth } from './health.js'
 import { lendInternals } from './internals.js'
+import type { DueRun, PastRun } from './jobs/runs.js'
+import { runsOf } from './jobs/runs.js'
+import type { ScheduleOptions } from './jobs/schedule.js'
+import { scheduledWork } from './jobs/schedule.js'
+import type { StatusWithNote } from './notes-view.js'
+import { withNote } from './notes-view.js'
 import { checkTokenOf, describeAll, describeRole } from './observe/describe.js'
 import { historyOf } from './observe/history.js'
 import { Watch } from './observe/watch.js'
@@ -32,10 +38,12 @@ import type { AcquireOptions, ClientOptions, LeadOptions } from './options.js'
 import {
   checkAskOptions,
   checkCloseOptions,
+  checkDescribeOptions,
   checkLeadOptions,
   checkPrepareOptions,
   checkWatchOptions,
   checkWork,
+  leaseOptionsOf,
   listOfRoles,
   settingsOf,
 } from './options.js'
@@ -60,6 +68,12 @@ export interface AskOptions {
 /** Asks the cluster until the bound ends. */
 export type Question<T> = (bound: Bound & { readonly signal: AbortSignal }) => Promise<T>
 
+/** Options of `describe`. */
+export interface DescribeOptions extends AskOptions {
+  /** Reads the role's note too. Default false. */
+  readonly notes?: boolean | undefined
+}
+
 /** Options of `depose`. */
 export interface DeposeOptions extends AskOptions {
   /**
@@ -72,6 +86,8 @@ export interface DeposeOptions extends AskOptions {
 export interface PrepareTopicOptions extends AskOptions {
   /** Makes and checks the topic of fleets too. Default false. */
   readonly fleet?: boolean | undefined
+  /** Makes and checks the topic of notes and runs too. Default false. */
+  readonly notes?: boolean | undefined
   /** Every later term will be greater than this one. Default: the terms go on as they are. */
   readonly aboveTerm?: bigint | undefined
   /** Called as padding records are written. */
@@ -172,13 +188,48 @@ export class CoordinationClient implements AsyncDisposable {
   }
 
   /**
+   * Leads the role and runs `work` at each due time, one run at a time. `cron` has five fields, such as `0 3 * * *`, or six with the seconds
+   * first. A run whose end is recorded is never repeated, whatever the members' clocks say. A `work` that throws fails its own run only; if
+   * `leadership.signal` had aborted, the run counts as cut off. Resolves when the signal aborts or the client is closed.
+   *
+   * @throws as `acquire`; `REFUSED` where the broker refuses the records of runs.
+   */
+  async schedule(
+    role: string,
+    cron: string,
+    work: (leadership: Leadership, run: DueRun) => Promise<void>,
+    options: ScheduleOptions = {},
+  ): Promise<void> {
+    this.#throwIfClosed()
+    const scheduled = await scheduledWork(this.#services, cron, work, options)
+    await this.#leads.run(parseRole(role), scheduled, { ...leaseOptionsOf(options), signal: options.signal })
+  }
+
+  /**
+   * The last 32 runs of a role, newest first. While a leader has a schedule for the role, the run that is due next stands before them.
+   *
+   * @throws as `describe`.
+   */
+  async runs(role: string, options: AskOptions = {}): Promise<readonly PastRun[]> {
+    const parsed = parseRole(role)
+    return await this.#ask(options, `runs('${role}')`, (bound) => runsOf(this.#services, parsed, bound))
+  }
+
+  /**
    * Who holds the role now, by the coordination topic and the transaction coordinator.
    *
    * @throws the signal's reason; `TOPIC`, `UNAUTHORIZED`, `UNSUPPORTED`, `CLOSED`; `TRANSPORT` where the cluster does not answer.
    */
-  async describe(role: string, options: AskOptions = {}): Promise<LeadershipStatus> {
+  async describe(role: string, options: DescribeOptions = {}): Promise<StatusWithNote> {
     const parsed = parseRole(role)
-    return await this.#ask(options, `describe('${role}')`, (bound) => describeRole(this.#services, parsed, bound))
+    checkDescribeOptions(options)
+    const { notes, ...ask } = options
+    return await this.#ask(ask, `describe('${role}')`, async (bound) => {
+      const status = await describeRole(this.#services, parsed, bound)
+      if (notes !== true) return status
+      await this.#services.notes.readIfPresent([parsed], bound)
+      return withNote(status, this.#services.notes.rowsOf(parsed).note)
+    })
   }
 
   /**
@@ -206,18 +257,18 @@ export class CoordinationClient implements AsyncDisposable {
    * Watches a role, some roles, or all of them: gives the state of each first, then every change of holder, state or term. A slow reader gets
    * the newest state of a role and misses those in between. Terms of a role never go back. While the cluster is away, the watch waits.
    * `authority` is `unknown` as soon as the lease has changed since the coordinator was asked; `describe` asks it again. Nothing is opened
-   * before the first iteration; breaking out of the loop frees everything.
+   * before the first iteration; breaking out of the loop frees everything. With `notes` a status has the role's note, and a new note is a change.
    *
    * @throws `CONFIG`, `CLOSED` at once; the iteration rejects with the signal's reason, `TOPIC`, `UNAUTHORIZED`, `UNSUPPORTED`, `CLOSED`.
    */
   watch(
     roles?: string | readonly string[],
-    options: { readonly signal?: AbortSignal | undefined } = {},
-  ): AsyncIterableIterator<LeadershipStatus> {
+    options: { readonly signal?: AbortSignal | undefined; readonly notes?: boolean | undefined } = {},
+  ): AsyncIterableIterator<StatusWithNote> {
     this.#throwIfClosed()
     checkWatchOptions(options)
     const watched = roles === undefined ? undefined : new Set(listOfRoles(roles).map(parseRole))
-    return new Watch(this.#services, watched, [options.signal, this.#closing.signal])
+    return new Watch(this.#services, watched, [options.signal, this.#closing.signal], options.notes)
   }
 
   /**
@@ -270,10 +321,10 @@ export class CoordinationClient implements AsyncDisposable {
    */
   async prepareTopic(options: PrepareTopicOptions = {}): Promise<PreparedTopic> {
     checkPrepareOptions(options)
-    const { fleet: withFleet = false, aboveTerm, onProgress, ...ask } = options
+    const { fleet: withFleet = false, notes: withNotes = false, aboveTerm, onProgress, ...ask } = options
     const padding = aboveTerm === undefined ? undefined : { aboveTerm, onProgress }
     return await this.#ask(ask, 'prepareTopic()', (bound) =>
-      prepareCoordinationTopic(this.#services, { withFleet, padding }, bound),
+      prepareCoordinationTopic(this.#services, { withFleet, withNotes, padding }, bound),
     )
   }
 

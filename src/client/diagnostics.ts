@@ -76,6 +76,19 @@ export interface DiagnosticMessages {
     readonly reason: 'open-transaction' | 'undecided-offset' | 'consumers' | 'unavailable'
     readonly state: 'began' | 'ended'
   }
+  /** A run has begun, has ended or was left out. The fields are those of `PastRun`. */
+  run: {
+    readonly role: string
+    readonly member: string
+    readonly term: string
+    readonly outcome: string
+    readonly dueAt: number
+    readonly attempt: number
+    readonly beganAt?: number | undefined
+    readonly endedAt?: number | undefined
+    readonly lastDueAt?: number | undefined
+    readonly reason?: string | undefined
+  }
   reread: { readonly fleet?: string; readonly partition: number; readonly state: 'started' | 'caught-up' }
   transaction: TermFields & {
     /** `committed`, `aborted` or `unknown`. */
@@ -104,6 +117,7 @@ const levels: { readonly [Name in DiagnosticName]: keyof Logger } = {
   'foreign-record': 'warn',
   'unreadable-record': 'warn',
   'shard-waiting': 'debug',
+  run: 'info',
   reread: 'debug',
   transaction: 'debug',
 }

@@ -1,7 +1,8 @@
-/** What a client wants of the fleets' topic, whoever looks for it. */
+/** What a client wants of the fleets' topic and of the topic of notes, whoever looks for them. */
 import type { TopicWish } from '../cluster/topic.js'
 import { coordinationError } from '../errors.js'
 import { fleetPartitions, fleetTopic } from '../format/fleet/topic.js'
+import { notesPartitions, notesTopic } from '../format/notes/topic.js'
 import type { Settings } from './options.js'
 
 /** Kafka's limit for names of topics. */
@@ -13,19 +14,35 @@ const mostTopicCharacters = 249
  * @throws `CONFIG` for a coordination topic whose name leaves no room for that of fleets.
  */
 export function fleetTopicWish(settings: Settings, create: boolean): Required<TopicWish> {
-  const topic = fleetTopic(settings.topic)
+  return wishBeside(settings, { of: 'fleets', topic: fleetTopic(settings.topic), partitions: fleetPartitions, create })
+}
+
+/** @throws as `fleetTopicWish`. */
+export function notesTopicWish(settings: Settings): Required<TopicWish> {
+  return wishBeside(settings, {
+    of: 'notes',
+    topic: notesTopic(settings.topic),
+    partitions: notesPartitions,
+    create: true,
+  })
+}
+
+function wishBeside(
+  settings: Settings,
+  { of, topic, partitions, create }: Pick<TopicWish, 'topic' | 'partitions' | 'create'> & { readonly of: string },
+): Required<TopicWish> {
   const excess = topic.length - mostTopicCharacters
   if (excess > 0) {
     throw coordinationError(
       'CONFIG',
-      `topic '${settings.topic}' is too long for fleets, whose topic would be '${topic}'; use at most ${settings.topic.length - excess} characters`,
+      `topic '${settings.topic}' is too long for ${of}, whose topic would be '${topic}'; use at most ${settings.topic.length - excess} characters`,
       { option: 'topic' },
     )
   }
   return {
     topic,
     create: create && settings.createTopic,
-    partitions: fleetPartitions,
+    partitions,
     partitionsAreFixed: true,
     replicationFactor: settings.replicationFactor,
     needsAppendTime: true,

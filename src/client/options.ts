@@ -116,7 +116,7 @@ const optionNames: ReadonlySet<string> = new Set([
   'logger',
 ])
 
-const acquireOptionNames: ReadonlySet<string> = new Set([
+export const acquireOptionNames: ReadonlySet<string> = new Set([
   'signal',
   'leaseMs',
   'renewIntervalMs',
@@ -128,8 +128,15 @@ const leadOptionNames: ReadonlySet<string> = new Set([...acquireOptionNames, 'on
 
 const closeOptionNames: ReadonlySet<string> = new Set(['timeoutMs'])
 const askOptionNames: ReadonlySet<string> = new Set(['signal', 'timeoutMs'])
-const prepareOptionNames: ReadonlySet<string> = new Set([...askOptionNames, 'fleet', 'aboveTerm', 'onProgress'])
-const watchOptionNames = new Set(['signal'])
+const prepareOptionNames: ReadonlySet<string> = new Set([
+  ...askOptionNames,
+  'fleet',
+  'notes',
+  'aboveTerm',
+  'onProgress',
+])
+const watchOptionNames = new Set(['signal', 'notes'])
+const describeOptionNames: ReadonlySet<string> = new Set([...askOptionNames, 'notes'])
 
 const sendOptionNames: ReadonlySet<string> = new Set(['offsets'])
 const transactOptionNames: ReadonlySet<string> = new Set(['timeoutMs'])
@@ -195,7 +202,7 @@ export function checkLeadOptions(options: { readonly signal?: unknown; readonly 
 
 /** @throws `CONFIG` for an unknown option, a value that is no AbortSignal, or a bad `timeoutMs`. */
 export function checkAskOptions(options: { readonly signal?: unknown; readonly timeoutMs?: unknown }): void {
-  checkNames('describe, roles, history, depose, checkToken and verify', options, askOptionNames)
+  checkNames('roles, history, runs, depose, checkToken and verify', options, askOptionNames)
   checkSignal(options.signal)
   checkTimeout(options.timeoutMs)
 }
@@ -212,12 +219,14 @@ export function checkCloseOptions(options: { readonly timeoutMs?: unknown }): vo
 /** @throws `CONFIG` for an unknown option or a bad `aboveTerm`. */
 export function checkPrepareOptions(options: {
   readonly fleet?: unknown
+  readonly notes?: unknown
   readonly aboveTerm?: unknown
   readonly onProgress?: unknown
 }): void {
   checkNames('prepareTopic', options, prepareOptionNames)
   const { fleet, aboveTerm, onProgress } = options
   flag('fleet', fleet, false)
+  flag('notes', options.notes, false)
   if (aboveTerm !== undefined && (typeof aboveTerm !== 'bigint' || aboveTerm < 0n)) {
     throw badValueError('aboveTerm', aboveTerm, 'a term, such as 4711n')
   }
@@ -227,9 +236,16 @@ export function checkPrepareOptions(options: {
 }
 
 /** @throws `CONFIG` for an unknown option or a value that is no AbortSignal. */
-export function checkWatchOptions(options: { readonly signal?: unknown }): void {
+export function checkWatchOptions(options: { readonly signal?: unknown; readonly notes?: unknown }): void {
   checkNames('watch', options, watchOptionNames)
   checkSignal(options.signal)
+  flag('notes', options.notes, false)
+}
+
+/** @throws `CONFIG` for an unknown option or a bad `notes`. */
+export function checkDescribeOptions(options: { readonly notes?: unknown }): void {
+  checkNames('describe', options, describeOptionNames)
+  flag('notes', options.notes, false)
 }
 
 /** @throws `CONFIG` for anything but a name or a list of names. */

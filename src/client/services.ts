@@ -20,6 +20,7 @@ import { closableConnection } from './closable-connection.js'
 import { CoordinationLog } from './coordination-log.js'
 import type { Diagnostics } from './diagnostics.js'
 import { HealthBook } from './health.js'
+import { NotesLog } from './notes-log.js'
 import type { Settings } from './options.js'
 import { RequestFailures } from './request-failures.js'
 import type { RoleMemory } from './role-memory.js'
@@ -38,6 +39,7 @@ export interface Services {
   readonly health: HealthBook
   readonly transactions: TransactionDependencies
   readonly memory: RoleMemory
+  readonly notes: NotesLog
   /** The log of the coordination topic, found, made and checked at first use. */
   log(bound: Bound): Promise<CoordinationLog>
   /** Finds a topic, makes it where the wish says so, checks it, and gives a follower of it, which closes with the client. */
@@ -107,6 +109,7 @@ export function openServices(settings: Settings, cluster: ClusterConnection, dia
     health: new HealthBook(runtime, longPollMs + requestTimeoutMs),
     transactions: { connection, metadata, runtime, requestTimeoutMs, coordinators },
     memory: emptyRoleMemory(),
+    notes: new NotesLog({ settings, metadata, diagnostics, follow }),
     log(bound) {
       // Shared by every caller, so one caller's signal must not end it for the others.
       opening ??= openLog({ deadline: runtime.monotonicNow() + 2 * requestTimeoutMs }).catch((error: unknown) => {

@@ -19,10 +19,11 @@ export interface Node {
  * - `poll` carries the long-poll Fetch of the coordination topic and nothing else,
  * - `fleet NAME` carries that of a fleet, because a broker answers the requests of a connection one after the other,
  * - `read NAME` carries the Fetch for the shards of a fleet,
+ * - `notes` carries the long-poll Fetch of the topic of notes,
  * - `mint` carries looks, mints and seals, one request at a time (I10),
  * - `work` carries all other requests.
  */
-export type Channel = 'poll' | `fleet ${string}` | `read ${string}` | 'work' | 'mint'
+export type Channel = 'poll' | `fleet ${string}` | `read ${string}` | 'notes' | 'work' | 'mint'
 
 /** A record header: its key and its value. */
 export type RecordHeader = readonly [key: string, value: Uint8Array | null]

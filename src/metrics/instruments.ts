@@ -9,6 +9,7 @@ export interface Instruments {
   readonly losses: Counter<'role' | 'reason'>
   readonly lateRenewals: Counter<'role'>
   readonly writes: Counter<'role' | 'outcome'>
+  readonly runs: Counter<'role' | 'outcome' | 'reason'>
   readonly entitySteps: Counter<'fleet' | 'step' | 'outcome'>
   readonly waitingReaders: Gauge<'fleet' | 'reason'>
   readonly renewalSeconds: Histogram<'role'>
@@ -33,6 +34,7 @@ export function registerInstruments(registry: AnyRegistry): Instruments {
     losses: counter('mandate_losses_total', ['role', 'reason'], 'Terms that ended without a resignation.'),
     lateRenewals: counter('mandate_late_renewals_total', ['role'], 'Times that half a lease passed without a renewal.'),
     writes: counter('mandate_guarded_writes_total', ['role', 'outcome'], 'Calls of send and transact that settled.'),
+    runs: counter('mandate_runs_total', ['role', 'outcome', 'reason'], 'Scheduled runs that ended or were left out.'),
     entitySteps: counter('mandate_entity_steps_total', ['fleet', 'step', 'outcome'], 'Steps of entities that ended.'),
     waitingReaders: new Gauge({
       name: 'mandate_shard_readers_waiting',

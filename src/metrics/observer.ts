@@ -13,6 +13,10 @@ type Recorders = {
 }
 
 const usualLosses: readonly ErrorCode[] = ['FENCED', 'LEASE_EXPIRED', 'TERM_ENDED', 'SUPERSEDED']
+const rareRuns = [
+  ...['failed', 'interrupted'].map((outcome) => ({ outcome, reason: 'none' })),
+  ...['no-leader', 'overlap', 'late'].map((reason) => ({ outcome: 'skipped', reason })),
+]
 
 /** Starts the series of rare events at zero: `increase` misses the event with which a series begins. */
 export function zeroRole(instruments: Instruments, role: string): void {
@@ -63,6 +67,10 @@ export function observerFor(instruments: Instruments, labelOf: (role: string) =>
         instruments.renewalSeconds.observe({ role: labelOf(role) }, durationMs / 1_000),
       'renewal-late': ({ role }) => instruments.lateRenewals.inc({ role: labelOf(role) }),
       lost: ({ role, code }) => instruments.losses.inc({ role: labelOf(role), reason: code.toLowerCase() }),
+      run({ role, outcome, reason = 'none' }) {
+        for (const rare of rareRuns) instruments.runs.inc({ role: labelOf(role), ...rare }, 0)
+        if (outcome !== 'running') instruments.runs.inc({ role: labelOf(role), outcome, reason })
+      },
       'shard-waiting'({ fleet, shard, topic, reason, state }) {
         const [wait, before] = [JSON.stringify([fleet, shard, topic, reason]), waits.size]
         if (state === 'began') waits.add(wait)

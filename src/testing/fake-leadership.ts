@@ -21,6 +21,7 @@ import type { CoordinationError, TermDetails } from '../errors.js'
 import { isCoordinationError } from '../errors.js'
 import type { MemberId, Role } from '../format/names.js'
 import { parseRole } from '../format/names.js'
+import { notesPartitions, notesTopic } from '../format/notes/topic.js'
 import { FencingToken } from '../format/token.js'
 import { instantOf } from '../runtime.js'
 import { ManualClock } from './clock.js'
@@ -49,7 +50,7 @@ export type LossCode = (typeof lossCodes)[number]
 
 /** A `Leadership` whose term a test can end and whose writes it can read. */
 export type FakeLeadership = Leadership & {
-  /** The committed records, in the order in which they were written. */
+  /** The committed records, in the order in which they were written. Notes are not among them: ask `lastNote`. */
   readonly committed: readonly CommittedRecord[]
   /** Consumer offsets that were committed, in order. */
   readonly committedOffsets: readonly CommittedGroupOffsets[]
@@ -88,6 +89,8 @@ export function fakeLeadership(options: FakeLeadershipOptions): FakeLeadership {
   cluster.assumeTransactionalId(role, fencing)
   const connection = new RecordedConnection(cluster.connectCluster(clock), cluster, partitions)
   const settings = settingsOf({ kafka: cluster, runtime: clock, memberId })
+  const configs = { 'cleanup.policy': 'compact', 'message.timestamp.type': 'LogAppendTime' }
+  cluster.createTopic(notesTopic(settings.topic), { partitions: notesPartitions, configs })
   const services = openServices(settings, connection, diagnosticsTo(undefined))
   return new FakeTerm(services, cluster, connection, {
     role,
@@ -124,7 +127,7 @@ class FakeTerm extends Leadership {
   }
 
   get committed(): readonly CommittedRecord[] {
-    return this.#connection.committed.filter(({ topic }) => topic !== this.#topic)
+    return this.#connection.committed.filter(({ topic }) => topic !== this.#topic && topic !== notesTopic(this.#topic))
   }
 
   get committedOffsets(): readonly CommittedGroupOffsets[] {

@@ -75,6 +75,18 @@ const channelFields: { [Name in DiagnosticName]: Fields<DiagnosticMessages[Name]
   'foreign-record': { role: true, fleet: true, partition: true, offset: true, reason: true },
   'unreadable-record': { role: true, fleet: true, partition: true, offset: true, reason: true },
   'shard-waiting': { fleet: true, shard: true, topic: true, reason: true, state: true },
+  run: {
+    role: true,
+    member: true,
+    term: true,
+    outcome: true,
+    dueAt: true,
+    attempt: true,
+    beganAt: true,
+    endedAt: true,
+    lastDueAt: true,
+    reason: true,
+  },
   reread: { fleet: true, partition: true, state: true },
 }
 

@@ -74,7 +74,7 @@ test('the main entry loads no other entry and no optional package', () => {
   const loaded = run('main.mjs', code)
   expect(loaded).toContain('/mandate/dist/client/client.js')
   const optional = [
-    ...optionalPackages.map((name) => `/node_modules/${name}/`),
+    ...[...optionalPackages, 'croner'].map((name) => `/node_modules/${name}/`),
     ...entries.map(({ source }) => `/mandate/dist/${basename(dirname(source))}/`),
   ]
   expect(optional.filter((path) => loaded.includes(path))).toEqual([])

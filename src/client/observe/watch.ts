@@ -21,7 +21,10 @@ import type { MemberId, Role } from '../../format/names.js'
 import type { FencingToken } from '../../format/token.js'
 import { linkedSignal, whenAborted, withSignal } from '../../linked-signal.js'
 import type { Timer } from '../../runtime.js'
+import { sleep } from '../../runtime.js'
 import type { CoordinationLog } from '../coordination-log.js'
+import type { RoleNote, StatusWithNote } from '../notes-view.js'
+import { withNote } from '../notes-view.js'
 import type { Services } from '../services.js'
 import { isPermanent } from '../term-errors.js'
 import { statusOf } from './describe.js'
@@ -32,13 +35,18 @@ interface Reported {
   readonly holder: MemberId | undefined
   readonly token: FencingToken | undefined
   readonly term: bigint | undefined
+  readonly note: RoleNote | undefined
 }
+
+/** How often a watch with notes asks whether their topic has been made. */
+const notesTopicPollMs = 2_000
 
 /** Reports the changes of some roles, or of all (undefined). The cluster is asked from the first `next` on. */
 export class Watch implements AsyncIterableIterator<LeadershipStatus> {
   readonly #services: Services
   readonly #roles: ReadonlySet<Role> | undefined
   readonly #sources: readonly (AbortSignal | undefined)[]
+  readonly #withNotes: boolean
   readonly #own = new AbortController()
   /** Roles that may have changed, in that order. */
   readonly #changed = new Set<Role>()
@@ -62,7 +70,13 @@ export class Watch implements AsyncIterableIterator<LeadershipStatus> {
   #turn: Promise<unknown> = Promise.resolve()
   #state: 'open' | 'returned' | 'failed' = 'open'
 
-  constructor(services: Services, roles: ReadonlySet<Role> | undefined, sources: readonly (AbortSignal | undefined)[]) {
+  constructor(
+    services: Services,
+    roles: ReadonlySet<Role> | undefined,
+    sources: readonly (AbortSignal | undefined)[],
+    withNotes = false,
+  ) {
+    this.#withNotes = withNotes
     this.#services = services
     this.#roles = roles
     this.#sources = sources
@@ -148,8 +162,21 @@ export class Watch implements AsyncIterableIterator<LeadershipStatus> {
       return state !== undefined && (state.lease?.kind === 'lease' || wantsLook(state))
     })
     await this.#persist((bound) => this.#lookAt(log, led, bound))
+    if (this.#withNotes) await this.#followNotes(log)
     for (const role of roles) this.#note(log, role)
     return log
+  }
+
+  async #followNotes(log: CoordinationLog): Promise<void> {
+    const { notes, runtime } = this.#services
+    const fail = (error: unknown): void => this.#own.abort(error)
+    this.#finally(notes.listen({ changed: (role) => this.#note(log, role), topicChanged: fail }))
+    const read = (): Promise<boolean> => this.#persist((bound) => notes.readIfPresent(this.#roles, bound))
+    const awaitTopic = async (): Promise<void> => {
+      do await sleep(runtime, notesTopicPollMs, this.#signal)
+      while (!(await read()))
+    }
+    if (!(await read())) awaitTopic().catch(fail)
   }
 
   /** Repeats a step until it succeeds, because a watch waits for a cluster that is away. @throws permanent errors */
@@ -208,7 +235,8 @@ export class Watch implements AsyncIterableIterator<LeadershipStatus> {
       return undefined
     const known = this.#authorities.get(role)
     const authority = known !== undefined && known.offset === state?.lease?.offset ? known.authority : 'unknown'
-    const status = statusOf(this.#services, log, role, { state, authority })
+    const note = this.#withNotes ? this.#services.notes.rowsOf(role).note : undefined
+    const status = withNote(statusOf(this.#services, log, role, { state, authority }), note)
     const { holder, token, term } = status
     if (reported !== undefined && isSame(reported, status)) return undefined
     const highest = this.#highestTerms.get(role)
@@ -216,7 +244,7 @@ export class Watch implements AsyncIterableIterator<LeadershipStatus> {
       if (highest !== undefined && term < highest) return undefined
       this.#highestTerms.set(role, term)
     }
-    this.#reported.set(role, { state: status.state, holder, token, term })
+    this.#reported.set(role, { state: status.state, holder, token, term, note })
     return status
   }
 
@@ -337,7 +365,8 @@ export class Watch implements AsyncIterableIterator<LeadershipStatus> {
   }
 }
 
-function isSame(reported: Reported, { state, holder, token, term }: LeadershipStatus): boolean {
+function isSame(reported: Reported, { state, holder, token, term, note }: StatusWithNote): boolean {
+  if (reported.note?.text !== note?.text || reported.note?.term !== note?.term) return false
   const isSameToken =
     reported.token === token || (reported.token !== undefined && token !== undefined && reported.token.equals(token))
   return reported.state === state && reported.holder === holder && reported.term === term && isSameToken

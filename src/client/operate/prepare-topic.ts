@@ -17,7 +17,7 @@ import { parseMemberId, parseRole } from '../../format/names.js'
 import { rolePartition } from '../../format/partition.js'
 import { wallNow } from '../../runtime.js'
 import { registrationTombstone } from '../coordination-records.js'
-import { fleetTopicWish } from '../fleet-topic.js'
+import { fleetTopicWish, notesTopicWish } from '../fleet-topic.js'
 import type { Services } from '../services.js'
 
 /** The coordination topic as `prepareTopic` left it. */
@@ -26,6 +26,8 @@ export interface PreparedTopic {
   readonly partitions: number
   /** The topic of fleets, where it was asked for. */
   readonly fleetTopic?: string
+  /** The topic of notes and runs, where it was asked for. */
+  readonly notesTopic?: string
   /** Records that were written to lengthen partitions. */
   readonly paddingRecords: number
 }
@@ -56,30 +58,43 @@ interface Lengthening {
 }
 
 /**
- * Finds or makes the topic, `withFleet` that of fleets too; with `padding`, lengthens what it found.
+ * Finds or makes the topic, `withFleet` that of fleets and `withNotes` that of notes too; with `padding`, lengthens those whose offsets are terms.
  *
  * @throws `CONFIG` where that would take too many records.
  */
 export async function prepareCoordinationTopic(
   services: Services,
-  { withFleet, padding }: { readonly withFleet: boolean; readonly padding: Padding | undefined },
+  {
+    withFleet,
+    withNotes,
+    padding,
+  }: { readonly withNotes: boolean; readonly withFleet: boolean; readonly padding: Padding | undefined },
   bound: Bound,
 ): Promise<PreparedTopic> {
   const { settings, runtime, transactions, diagnostics } = services
   const { topic } = settings
   const fleetWish = withFleet ? fleetTopicWish(settings, true) : undefined
+  const notesWish = withNotes ? notesTopicWish(settings) : undefined
   const { partitions } = await services.log(bound)
   const all = lengtheningsOf(topic, partitions, (partition) =>
     registrationTombstone(paddingRole(partition, partitions), parseMemberId('-'), runtime),
   )
+  for (const wish of [fleetWish, notesWish].filter((one) => one !== undefined)) {
+    const { warnings } = await ensureTopic(transactions, wish, bound)
+    for (const warning of warnings) diagnostics.warn({ topic: wish.topic }, warning)
+  }
   if (fleetWish !== undefined) {
-    const { warnings } = await ensureTopic(transactions, fleetWish, bound)
-    for (const warning of warnings) diagnostics.warn({ topic: fleetWish.topic }, warning)
     const record = { key: paddingKey, value: null, headers: [], timestamp: wallNow(runtime) }
     all.push(...lengtheningsOf(fleetWish.topic, fleetWish.partitions, () => record))
   }
   const paddingRecords = padding === undefined ? 0 : await pad(services, all, padding, bound)
-  return { topic, partitions, ...(fleetWish === undefined ? {} : { fleetTopic: fleetWish.topic }), paddingRecords }
+  return {
+    topic,
+    partitions,
+    ...(fleetWish === undefined ? {} : { fleetTopic: fleetWish.topic }),
+    ...(notesWish === undefined ? {} : { notesTopic: notesWish.topic }),
+    paddingRecords,
+  }
 }
 
 /** A record for each partition, to begin with. */

@@ -14,10 +14,13 @@ import type { Transaction } from '../../cluster/transaction.js'
 import type { CoordinationError } from '../../errors.js'
 import { coordinationError } from '../../errors.js'
 import type { MemberId, Role } from '../../format/names.js'
+import { encodeNoteRow } from '../../format/notes/rows.js'
 import { stampHeaders } from '../../format/stamp.js'
 import type { FencingToken } from '../../format/token.js'
 import { withCallerLines } from '../caller-lines.js'
+import { badValueError } from '../config-errors.js'
 import type { TermHealth } from '../health.js'
+import type { RoleNote } from '../notes-view.js'
 import { checkTransactOptions, checkWork } from '../options.js'
 import { isCalledWithin, trackCallback } from '../reentrancy.js'
 import { rememberEndedToken } from '../role-memory.js'
@@ -42,6 +45,8 @@ import { lossError } from './fence-inquiry.js'
 import { LeaseClock } from './lease-clock.js'
 import { Renewals } from './renewals.js'
 import { seal, vacateSealed } from './resignation.js'
+import type { TermNotes } from './term-notes.js'
+import { termNotes } from './term-notes.js'
 import { TermState } from './term-state.js'
 import { TermTransactions } from './term-transactions.js'
 import { WedgeDetector } from './wedge-detector.js'
@@ -249,6 +254,34 @@ export class Leadership implements AsyncDisposable {
     } catch (error) {
       throw withCallerLines(error, this.ended)
     }
+  }
+
+  /**
+   * Stores a text of at most 64 KiB for the role, in place of the last one. The broker refuses the note of a deposed leader. Resolves when
+   * readers can see the note. A call that rejects while it waits for that has stored the note all the same.
+   *
+   * @throws as `send`; `TOPIC`, `UNAUTHORIZED` for the topic of notes.
+   */
+  async note(text: string): Promise<void> {
+    this.#throwIfClosed('note')
+    if (typeof text !== 'string') throw badValueError('text', text, 'a string, such as JSON.stringify gives')
+    const { role, memberId, term } = this
+    await this.notes.write([[{ kind: 'note', role }, encodeNoteRow({ memberId, term, text })]])
+  }
+
+  /**
+   * The role's newest note, whoever wrote it.
+   *
+   * @throws the reason of the term's end; `TOPIC`, `UNAUTHORIZED`, `TRANSPORT`.
+   */
+  async lastNote(): Promise<RoleNote | undefined> {
+    this.#state.throwIfEnded()
+    return (await this.notes.read()).note
+  }
+
+  /** @internal The role's rows in the topic of notes. */
+  get notes(): TermNotes {
+    return termNotes(this.#services, this.#won, (fill) => this.runTransaction(fill), this.#over.signal)
   }
 
   /**

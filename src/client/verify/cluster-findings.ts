@@ -15,6 +15,7 @@ import type { Asked } from '../../cluster/survey.js'
 import { operations } from '../../cluster/survey.js'
 import { isBeingFinished } from '../../election/look.js'
 import { fleetPartitions } from '../../format/fleet/topic.js'
+import { notesPartitions } from '../../format/notes/topic.js'
 import type { Judgement, VerifySeverity } from './finding.js'
 import { notChecked } from './finding.js'
 
@@ -169,27 +170,33 @@ export function judgeTopic(check: TopicCheck, wanted: TopicWanted): readonly Jud
   return [...findings, ...judgeTopicSettings(name, settings.value, topicRules)]
 }
 
-/** The topic of fleets. A cluster without fleets has none, and no finding about it. */
-export function judgeFleetTopic(check: TopicCheck): readonly Judgement[] {
+const optionalTopics = {
+  fleets: { count: fleetPartitions, users: 'the fleets', flag: '--fleet' },
+  notes: { count: notesPartitions, users: 'the members that use notes or schedules', flag: '--notes' },
+}
+
+/** The topic of fleets or of notes. A cluster without them has none, and no finding about it. */
+export function judgeOptionalTopic(of: 'fleets' | 'notes', check: TopicCheck): readonly Judgement[] {
+  const { count, users, flag } = optionalTopics[of]
   const { name, topic, settings } = check
   if (topic.kind !== 'answered') return []
   const { partitions } = topic.value
   const findings: Judgement[] = []
-  if (partitions.length !== fleetPartitions) {
+  if (partitions.length !== count) {
     findings.push({
       code: 'partition-count',
       severity: 'error',
       found: `${partitions.length} partitions`,
-      wanted: `${fleetPartitions}, as every topic of fleets has`,
-      remedy: 'stop the fleets, delete the topic, and make it anew by `mandate init --fleet`',
+      wanted: `${count}, as every topic of ${of} has`,
+      remedy: `stop ${users}, delete the topic, and make it anew by \`mandate init ${flag}\``,
       topic: name,
     })
   }
   findings.push(...judgeReplication(check, topic.value, 'topic-replication'))
   if (settings.kind !== 'answered') {
-    return [...findings, notChecked("the settings of the fleets' topic", settings, { topic: name })]
+    return [...findings, notChecked(`the settings of the ${of}' topic`, settings, { topic: name })]
   }
-  return [...findings, ...judgeTopicSettings(name, settings.value, fleetTopicRules)]
+  return [...findings, ...judgeTopicSettings(name, settings.value, optionalTopicRules)]
 }
 
 function missing(topic: string, { create, partitions }: TopicWanted): Judgement {
@@ -306,9 +313,9 @@ const topicRules: readonly SettingRule[] = [
   },
 ]
 
-const fleetTopicRules: readonly SettingRule[] = topicRules.map((rule) =>
+const optionalTopicRules: readonly SettingRule[] = topicRules.map((rule) =>
   rule.setting === 'message.timestamp.type'
-    ? { ...rule, severity: 'error', because: 'members of fleets refuse the topic without it' }
+    ? { ...rule, severity: 'error', because: 'members refuse the topic without it' }
     : rule,
 )
 

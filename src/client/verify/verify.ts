@@ -17,13 +17,14 @@ import { byLeader, mayRead, Survey } from '../../cluster/survey.js'
 import { isBeingFinished } from '../../election/look.js'
 import { coordinationError } from '../../errors.js'
 import { fleetTopic } from '../../format/fleet/topic.js'
+import { notesTopic } from '../../format/notes/topic.js'
 import { wallNow } from '../../runtime.js'
 import { sentVersions } from '../connect.js'
 import type { Services } from '../services.js'
 import type { BrokerFacts, TopicCheck } from './cluster-findings.js'
 import {
   judgeBrokers,
-  judgeFleetTopic,
+  judgeOptionalTopic,
   judgeProducers,
   judgeRoleRights,
   judgeTopic,
@@ -56,18 +57,20 @@ export async function verifyCluster(services: Services, bound: Bound): Promise<r
   const within = (share: number): Bound => ({ ...bound, deadline: bound.deadline - totalMs * (1 - share) })
 
   const fleets = fleetTopic(topic)
-  const metadata = await survey.metadata([topic, transactionLog, fleets], within(0.9))
+  const notes = notesTopic(topic)
+  const metadata = await survey.metadata([topic, transactionLog, fleets, notes], within(0.9))
   if (metadata.kind !== 'answered') {
     if (metadata.kind === 'forbidden') throw unauthorized(metadata)
     throw coordinationError('TRANSPORT', `No broker could be asked: ${metadata.reason}`, { retriable: true })
   }
   const { brokers } = metadata.value
   const coordination = topicIn(metadata.value, topic)
-  const [facts, topicCheck, logCheck, fleetCheck, rights, log, unfinished] = await Promise.all([
+  const [facts, topicCheck, logCheck, fleetCheck, notesCheck, rights, log, unfinished] = await Promise.all([
     brokerFacts(survey, brokers, within(0.7)),
     topicFacts(survey, coordination, topic, brokers.length, within(0.7)),
     topicFacts(survey, topicIn(metadata.value, transactionLog), transactionLog, brokers.length, within(0.7)),
     topicFacts(survey, topicIn(metadata.value, fleets), fleets, brokers.length, within(0.7)),
+    topicFacts(survey, topicIn(metadata.value, notes), notes, brokers.length, within(0.7)),
     topicRights(survey, coordination, within(0.7)),
     readLog(services, coordination, brokers, within(0.6)),
     unfinishedTransactions(survey, brokers, within(0.7)),
@@ -85,7 +88,8 @@ export async function verifyCluster(services: Services, bound: Bound): Promise<r
       partitionsAreFixed: settings.partitionsAreFixed,
     }),
     ...judgeTransactionLog(logCheck, settingOf(facts, 'transaction.state.log.replication.factor')),
-    ...judgeFleetTopic(fleetCheck),
+    ...judgeOptionalTopic('fleets', fleetCheck),
+    ...judgeOptionalTopic('notes', notesCheck),
     ...rights,
     ...unfinished.findings,
     ...producers,

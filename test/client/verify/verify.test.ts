@@ -7,7 +7,7 @@ import { sentVersions } from '../../../src/client/connect.js'
 import type { BrokerFacts, TopicCheck } from '../../../src/client/verify/cluster-findings.js'
 import {
   judgeBrokers,
-  judgeFleetTopic,
+  judgeOptionalTopic,
   judgeProducers,
   judgeRoleRights,
   judgeTopic,
@@ -223,13 +223,13 @@ describe('topics', () => {
       checkOf(forbidden),
       checkOf(silent),
     ]) {
-      expect(judgeFleetTopic(check)).toEqual([])
+      expect(judgeOptionalTopic('fleets', check)).toEqual([])
     }
-    expect(told(judgeFleetTopic(checkOf(three)))).toEqual(['error partition-count: 1 partitions'])
-    const byProducers = judgeFleetTopic(checkOf(sixteen, { 'message.timestamp.type': 'CreateTime' }))
+    expect(told(judgeOptionalTopic('fleets', checkOf(three)))).toEqual(['error partition-count: 1 partitions'])
+    const byProducers = judgeOptionalTopic('fleets', checkOf(sixteen, { 'message.timestamp.type': 'CreateTime' }))
     expect(told(byProducers)).toEqual(['error topic-setting: message.timestamp.type = CreateTime'])
-    expect(told(judgeFleetTopic(checkOf(sixteen, { 'cleanup.policy': 'delete' })))).toHaveLength(1)
-    expect(told(judgeFleetTopic({ ...checkOf(sixteen), settings: forbidden }))).toEqual([
+    expect(told(judgeOptionalTopic('fleets', checkOf(sixteen, { 'cleanup.policy': 'delete' })))).toHaveLength(1)
+    expect(told(judgeOptionalTopic('fleets', { ...checkOf(sixteen), settings: forbidden }))).toEqual([
       "info not-checked: the settings of the fleets' topic could not be looked at: DescribeConfigs answered CLUSTER_AUTHORIZATION_FAILED (31)",
     ])
   })

@@ -1,0 +1,42 @@
+/** Turns a cron expression into due times. The only file that knows croner, whose timers are not used. */
+
+import type * as Croner from 'croner'
+import { dateOf } from '../../runtime.js'
+import { badValueError } from '../config-errors.js'
+
+/** The first due time after an instant, both in ms since 1970. Due times are whole seconds. */
+export type NextDue = (after: number) => number
+
+/** Kept, because a ManualClock runs on during an `import()`. */
+let croner: typeof Croner | undefined
+
+/** @throws `CONFIG` for an expression that cannot be read or is never due, and for an unknown time zone. */
+export async function parseCron(cron: string, timeZone = 'UTC'): Promise<NextDue> {
+  const wanted = "five fields such as '0 3 * * *', or six with the seconds first"
+  // croner takes a text with a colon for a single date.
+  if (typeof cron !== 'string' || cron.includes(':')) throw badValueError('cron', cron, wanted)
+  const zone = timeZone === 'UTC' ? { utcOffset: 0 } : { timezone: checkedZone(timeZone) }
+  croner ??= await import('croner')
+  const { Cron } = croner
+  let times: Croner.Cron
+  try {
+    times = new Cron(cron.trim(), { ...zone, mode: '5-or-6-parts', fixedTimeRule: 'no-wildcard' })
+  } catch (error) {
+    throw badValueError('cron', cron, `${wanted} (${error instanceof Error ? error.message : String(error)})`)
+  }
+  const nextDue: NextDue = (after) => {
+    const next = times.nextRun(dateOf(after))
+    if (next === null) throw badValueError('cron', cron, 'a day that the calendar has')
+    return next.getTime()
+  }
+  nextDue(0)
+  return nextDue
+}
+
+function checkedZone(timeZone: string): string {
+  try {
+    return new Intl.DateTimeFormat('en', { timeZone }).resolvedOptions().timeZone
+  } catch {
+    throw badValueError('timeZone', timeZone, "an IANA name, such as 'Europe/Berlin'")
+  }
+}

@@ -1,0 +1,116 @@
+/**
+ * The runs of a role as its leader records them during one term, and the broker's clock.
+ *
+ * A run is committed as `running` before its work begins, so only the holder of the newest token can begin one. Time is the append time of the
+ * leader's own records plus monotonic time: no member's wall clock decides anything.
+ */
+import { backoffMs } from '../../cluster/schedule.js'
+import { coordinationError, isCoordinationError } from '../../errors.js'
+import { runSlots } from '../../format/notes/key.js'
+import type { DueRow, RunRow } from '../../format/notes/rows.js'
+import { encodeDueRow, encodeRunRow } from '../../format/notes/rows.js'
+import { notesTopic } from '../../format/notes/topic.js'
+import { sleep } from '../../runtime.js'
+import type { RoleRows } from '../notes-view.js'
+import { newestRunsFirst, noRows } from '../notes-view.js'
+import type { Services } from '../services.js'
+import type { Leadership } from '../term/leadership.js'
+import type { NotesRecord } from '../term/term-notes.js'
+
+/** A run before it has its number and author. */
+export type NewRun = Pick<RunRow, 'dueAt' | 'lastDueAt' | 'reason'> & { readonly attempt?: number }
+
+export class Journal {
+  readonly #services: Services
+  readonly #leadership: Leadership
+  #rows: RoleRows = noRows
+  /** The broker's clock minus the monotonic clock. */
+  #offsetMs = Number.NEGATIVE_INFINITY
+  #nextNumber = 0
+
+  private constructor(services: Services, leadership: Leadership) {
+    this.#services = services
+    this.#leadership = leadership
+  }
+
+  /** Reads what earlier leaders left, and ends the run that they left open: as `unrecorded` says if that is its end, else as interrupted. */
+  static async open(services: Services, leadership: Leadership, unrecorded?: RunRow): Promise<Journal> {
+    const journal = new Journal(services, leadership)
+    journal.#rows = await journal.#persist(() => leadership.notes.read())
+    const { last } = journal
+    journal.#nextNumber = (last?.number ?? -1) + 1
+    // The write also tells the time.
+    if (last?.outcome !== 'running') await journal.record([])
+    else if (unrecorded?.number === last.number && unrecorded.term === last.term) await journal.record([unrecorded])
+    else await journal.record([{ ...last, outcome: 'interrupted' }])
+    return journal
+  }
+
+  get last(): RunRow | undefined {
+    return newestRunsFirst(this.#rows)[0]
+  }
+
+  get due(): DueRow | undefined {
+    return this.#rows.due
+  }
+
+  /** The broker's time, in ms since 1970. */
+  now(): number {
+    return Math.floor(this.#services.runtime.monotonicNow() + this.#offsetMs)
+  }
+
+  /** The next row, which the caller has to record. */
+  newRow(outcome: 'running' | 'skipped', run: NewRun): RunRow {
+    const { memberId, term } = this.#leadership
+    const beganAt = outcome === 'running' ? this.now() : undefined
+    return { attempt: 1, ...run, memberId, term, number: this.#nextNumber++, outcome, beganAt }
+  }
+
+  /** Commits the runs together with the next due time, which by default stays as it is. Tries for as long as the term lasts. */
+  async record(runs: readonly RunRow[], nextDueAt?: number): Promise<void> {
+    const { runtime, diagnostics } = this.#services
+    const { role, memberId, term, notes } = this.#leadership
+    const due = nextDueAt === undefined ? this.due : { memberId, term, dueAt: nextDueAt }
+    const records = runs.map(
+      (run): NotesRecord => [{ kind: 'run', role, slot: run.number % runSlots }, encodeRunRow(run)],
+    )
+    records.push([{ kind: 'due', role }, due === undefined ? null : encodeDueRow(due)])
+    const sentAt = runtime.monotonicNow()
+    this.#rows = await this.#persist(() => notes.write(records))
+    this.#setClock(sentAt)
+    for (const { memberId: member, term: ofTerm, number: _, ...run } of runs) {
+      diagnostics.tell('run', { role, member, term: String(ofTerm), ...run })
+    }
+    // No job may begin in a process that has stood still for its lease since the commit.
+    if (this.#leadership.remainingMs() === 0) await this.#persist(() => this.#leadership.renew())
+  }
+
+  /** The newest record was appended between `sentAt` and its receipt. An estimate within these bounds stays, so a slow answer does not set the clock back. */
+  #setClock(sentAt: number): void {
+    const { receipt } = this.#rows
+    if (receipt?.appendTime === undefined) {
+      const topic = notesTopic(this.#services.settings.topic)
+      const message = `Records of topic '${topic}' lack the broker's time; set message.timestamp.type = LogAppendTime`
+      throw coordinationError('TOPIC', message, { topic })
+    }
+    const appendedAt = Number(receipt.appendTime)
+    const isAhead = this.#offsetMs > appendedAt + 1 - sentAt
+    const least = appendedAt - receipt.receivedAt
+    this.#offsetMs = isAhead ? least : Math.max(this.#offsetMs, least)
+  }
+
+  /** A row that is written twice replaces itself, so each step may be repeated. */
+  async #persist<T>(step: () => Promise<T>): Promise<T> {
+    const { runtime, diagnostics } = this.#services
+    const { role } = this.#leadership
+    for (let attempt = 0; ; attempt++) {
+      try {
+        return await step()
+      } catch (error) {
+        if (!isCoordinationError(error, 'TRANSPORT') && !isCoordinationError(error, 'TRANSACTION_ABORTED')) throw error
+        if (attempt === 0) diagnostics.alert({ role, err: error }, `The runs of '${role}' wait for the topic of notes`)
+        await sleep(runtime, backoffMs(runtime, attempt))
+      }
+    }
+  }
+}

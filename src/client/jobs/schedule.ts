@@ -1,0 +1,99 @@
+/** The work that `schedule` gives to `lead`: waits for each due time, and runs the job between two records of the journal. */
+import type { RunRow } from '../../format/notes/rows.js'
+import { dateOf, sleep } from '../../runtime.js'
+import { badValueError } from '../config-errors.js'
+import type { AcquireOptions } from '../options.js'
+import { acquireOptionNames, checkNames, checkSignal, checkWork } from '../options.js'
+import type { Services } from '../services.js'
+import type { Leadership } from '../term/leadership.js'
+import { parseCron } from './cron.js'
+import { Journal } from './journal.js'
+import { firstDueAt, planFrom } from './plan.js'
+import type { DueRun } from './runs.js'
+
+/** Options of `schedule`. */
+export interface ScheduleOptions extends AcquireOptions {
+  /** An IANA name, such as `Europe/Berlin`. Default `UTC`. */
+  readonly timeZone?: string | undefined
+  /** Due times may pass while nobody leads, or during a run. With `run`, one run makes up for all of them. With `skip`, they are left out. Default `run`. */
+  readonly missed?: 'run' | 'skip' | undefined
+  /** A crash may cut off a run. With `run`, the next leader runs it again. With `skip`, it is left out. Default `run`. */
+  readonly interrupted?: 'run' | 'skip' | undefined
+}
+
+const optionNames: ReadonlySet<string> = new Set([...acquireOptionNames, 'timeZone', 'missed', 'interrupted'])
+
+/** The broker's clock is read again after this time, because the monotonic clock drifts, and stands still while the machine is suspended. */
+const longestWaitMs = 600_000
+
+/** @throws `CONFIG` for a bad argument. */
+export async function scheduledWork(
+  services: Services,
+  cron: string,
+  job: (leadership: Leadership, run: DueRun) => Promise<void>,
+  options: ScheduleOptions,
+): Promise<(leadership: Leadership) => Promise<never>> {
+  checkWork(job)
+  checkNames('schedule', options, optionNames)
+  checkSignal(options.signal)
+  const { missed = 'run', interrupted = 'run' } = options
+  for (const [name, value] of Object.entries({ missed, interrupted })) {
+    if (value !== 'run' && value !== 'skip') throw badValueError(name, value, "'run' or 'skip'")
+  }
+  const nextDue = await parseCron(cron, options.timeZone)
+  const { runtime, diagnostics } = services
+  /** The term may end while this row is written. If this process leads next, the run is then not repeated. */
+  let lastEnd: RunRow | undefined
+
+  /** Runs the job of a row that is recorded as running. Returns when the job ended. */
+  async function run(leadership: Leadership, journal: Journal, row: RunRow): Promise<number> {
+    const { role, signal } = leadership
+    let outcome: RunRow['outcome'] = 'done'
+    try {
+      await job(leadership, { dueAt: row.dueAt, attempt: row.attempt })
+    } catch (error) {
+      outcome = signal.aborted ? 'interrupted' : 'failed'
+      const message = `The run of '${role}' that was due at ${dateOf(row.dueAt).toISOString()} failed`
+      if (outcome === 'failed') diagnostics.alert({ role, err: error }, message)
+    }
+    if (leadership.ended !== undefined) throw leadership.ended
+    const ended = runtime.monotonicNow()
+    lastEnd = { ...row, outcome, endedAt: journal.now() }
+    await journal.record([lastEnd])
+    // The record may have corrected the clock.
+    return journal.now() - (runtime.monotonicNow() - ended)
+  }
+
+  return async (leadership) => {
+    const { signal } = leadership
+    const journal = await Journal.open(services, leadership, lastEnd)
+    const { last, due } = journal
+    const leadsSince = journal.now()
+    let idleSince = leadsSince
+    let dueAt = firstDueAt(nextDue, leadsSince, due, last)
+    signal.throwIfAborted()
+    if (last?.outcome === 'interrupted' && interrupted === 'run') {
+      const again = journal.newRow('running', { dueAt: last.dueAt, attempt: last.attempt + 1 })
+      await journal.record([again], dueAt)
+      idleSince = await run(leadership, journal, again)
+    } else await journal.record([], dueAt)
+    for (;;) {
+      signal.throwIfAborted()
+      const now = journal.now()
+      if (now < dueAt) {
+        await sleep(runtime, Math.min(dueAt - now, longestWaitMs), signal)
+        if (dueAt - now > longestWaitMs) await journal.record([])
+        continue
+      }
+      const plan = planFrom(nextDue, dueAt, { now, leadsSince, idleSince }, missed)
+      const skipped = plan.skipped && journal.newRow('skipped', plan.skipped)
+      const running = plan.run && journal.newRow('running', plan.run)
+      dueAt = plan.nextDueAt
+      await journal.record(
+        [skipped, running].filter((row) => row !== undefined),
+        dueAt,
+      )
+      if (running !== undefined) idleSince = await run(leadership, journal, running)
+    }
+  }
+}

@@ -1,0 +1,55 @@
+/**
+ * Folds the records of the topic of notes into each role's note, next due time and runs. No I/O.
+ *
+ * All rows of a role are written under one transactional id, so they settle in the order of their offsets.
+ */
+import type { SettledRecord } from '../cluster/markers.js'
+import type { LeadershipStatus } from '../election/status.js'
+import type { WithJson } from '../format/json.js'
+import { newWithJson } from '../format/json.js'
+import type { NotesKey } from '../format/notes/key.js'
+import type { DueRow, RunRow } from '../format/notes/rows.js'
+import { decodeDueRow, decodeNoteRow, decodeRunRow } from '../format/notes/rows.js'
+import { isTombstone } from '../format/tombstone.js'
+
+/** A role's note, and the leader that wrote it. Prints as JSON, the term as text. */
+export type RoleNote = WithJson<{ readonly text: string; readonly memberId: string; readonly term: bigint }>
+
+/** A note outlives its term. It is the present leader's if `note.term` equals `term`. */
+export type StatusWithNote = LeadershipStatus & { readonly note?: RoleNote }
+
+export interface RoleRows {
+  readonly note?: RoleNote | undefined
+  readonly due?: DueRow | undefined
+  /** By slot. */
+  readonly runs: readonly (RunRow | undefined)[]
+  /** Of the role's newest record. */
+  readonly receipt?: Pick<SettledRecord, 'appendTime' | 'receivedAt'>
+}
+
+export const noRows: RoleRows = { runs: [] }
+
+/** @throws `FORMAT`. */
+export function withRecord(rows: RoleRows, key: NotesKey, { value, appendTime, receivedAt }: SettledRecord): RoleRows {
+  const bytes = isTombstone(value) ? undefined : value
+  const receipt = { appendTime, receivedAt }
+  switch (key.kind) {
+    case 'note':
+      return { ...rows, receipt, note: bytes && newWithJson(decodeNoteRow(bytes)) }
+    case 'due':
+      return { ...rows, receipt, due: bytes && decodeDueRow(bytes) }
+    case 'run': {
+      const runs = [...rows.runs]
+      runs[key.slot] = bytes && decodeRunRow(bytes)
+      return { ...rows, receipt, runs }
+    }
+  }
+}
+
+export function newestRunsFirst({ runs }: RoleRows): readonly RunRow[] {
+  return runs.filter((run) => run !== undefined).sort((a, b) => b.number - a.number)
+}
+
+export function withNote(status: LeadershipStatus, note: RoleNote | undefined): StatusWithNote {
+  return note === undefined ? status : newWithJson({ ...status, note })
+}

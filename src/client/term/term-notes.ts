@@ -1,0 +1,68 @@
+/**
+ * A leader's reads and writes of its role's rows in the topic of notes.
+ *
+ * The mint of a term is answered only after the last transaction of the term before has its markers. So a read to the end has all that earlier
+ * leaders committed, and they can add nothing.
+ */
+import type { Bound } from '../../cluster/schedule.js'
+import type { Transaction } from '../../cluster/transaction.js'
+import type { NotesKey } from '../../format/notes/key.js'
+import { encodeNotesKey, runSlots } from '../../format/notes/key.js'
+import { notesPartitions } from '../../format/notes/topic.js'
+import { rolePartition } from '../../format/partition.js'
+import { wallNow } from '../../runtime.js'
+import type { RoleRows } from '../notes-view.js'
+import type { Services } from '../services.js'
+import type { WonTerm } from './won-term.js'
+
+/** A null value removes the row. */
+export type NotesRecord = readonly [key: NotesKey, value: Uint8Array | null]
+
+export interface TermNotes {
+  read(): Promise<RoleRows>
+  /** Commits the records in one transaction, and reads them back: a commit is answered before readers can see it. */
+  write(records: readonly NotesRecord[]): Promise<RoleRows>
+  /** Removes all rows of the role. */
+  forget(): Promise<void>
+}
+
+type Transact = <T>(fill: (transaction: Transaction, bound: Bound) => Promise<T>) => Promise<T>
+
+/** `signal` aborts when the term has ended. */
+export function termNotes(
+  { notes, runtime, settings }: Services,
+  { role, token }: WonTerm,
+  transact: Transact,
+  signal: AbortSignal,
+): TermNotes {
+  const partition = rolePartition(role, notesPartitions)
+  const soon = (): Bound => ({
+    deadline: runtime.monotonicNow() + 3 * settings.requestTimeoutMs,
+    answersUntil: Number.POSITIVE_INFINITY,
+    signal,
+  })
+  return {
+    async read() {
+      const follower = await notes.open(partition, soon())
+      await follower.readToEnd(partition, soon())
+      return notes.rowsOf(role)
+    },
+    async write(given) {
+      const follower = await notes.open(partition, soon())
+      const { topic } = follower
+      const timestamp = wallNow(runtime)
+      const records = given.map(([key, value]) => ({ key: encodeNotesKey(key), value, headers: [], timestamp }))
+      const offset = await transact(async (transaction, bound) => {
+        await transaction.send([{ topic, partition, records }], bound)
+        return transaction.lastOffset(topic, partition)
+      })
+      if (offset !== undefined) await follower.readTo(partition, offset, soon(), token.producerId)
+      return notes.rowsOf(role)
+    },
+    async forget() {
+      const runs = Array.from({ length: runSlots }, (_, slot): NotesKey => ({ kind: 'run', role, slot }))
+      const keys: readonly NotesKey[] = [{ kind: 'note', role }, { kind: 'due', role }, ...runs]
+      await this.write(keys.map((key) => [key, null]))
+    },
+  }
+}

@@ -1,0 +1,292 @@
+/** What goes wrong in other schedulers, tried on whole clients and a cluster in memory. Long waits are steps of all wall clocks. */
+import { Registry } from 'prom-client'
+import { afterEach, beforeAll, beforeEach, expect, test, vi } from 'vitest'
+import { internalsOf } from '../../src/client/internals.js'
+import { parseCron } from '../../src/client/jobs/cron.js'
+import { runOncePer } from '../../src/client/jobs/once.js'
+import { planFrom } from '../../src/client/jobs/plan.js'
+import type { Leadership, ScheduleOptions } from '../../src/index.js'
+import { rolePartition } from '../../src/index.js'
+import { collectMetrics } from '../../src/metrics/index.js'
+import { sleep } from '../../src/runtime.js'
+import { Stage } from '../known-failures/stage.js'
+import { rounds } from '../support/form.js'
+
+vi.setConfig({ testTimeout: 300_000 })
+
+const minute = 60_000
+const eachMinute = '* * * * *'
+let stage: Stage
+let ran: { readonly due: string; readonly attempt: number; readonly by: string; readonly lateMs: number }[]
+
+const msOf = (time: string): number => Date.parse(`2026-${time}Z`)
+const textOf = (ms: number): string => new Date(ms).toISOString().slice(5, 16)
+const setTime = (time: string): void => stage.clock.stepWall(msOf(time) - stage.clock.wallNow())
+const until = (time: string): Promise<void> => stage.clock.advance(msOf(time) - stage.clock.wallNow())
+const dues = (): string[] => ran.map(({ due }) => due)
+const runs = () => stage.settle(stage.member('observer').client.runs('job'))
+
+interface Replica extends ScheduleOptions {
+  readonly wallOffsetMs?: number
+  readonly job?: (leadership: Leadership, wait: (ms: number) => Promise<void>) => Promise<unknown>
+}
+
+function start(by: string, cron: string, { wallOffsetMs = 0, job, ...options }: Replica = {}) {
+  const member = stage.member(by, { wallOffsetMs })
+  void member.client.schedule(
+    'job',
+    cron,
+    async (leadership, { dueAt, attempt }) => {
+      ran.push({ due: textOf(dueAt), attempt, by, lateMs: stage.clock.wallNow() - dueAt })
+      await job?.(leadership, (ms) => sleep(member.process, ms))
+    },
+    options,
+  )
+  return member
+}
+
+beforeAll(async () => void (await parseCron(eachMinute)))
+beforeEach(() => {
+  stage = new Stage()
+  ran = []
+  setTime('10-02T09:59:50')
+})
+afterEach(() => stage.close())
+
+test.each([
+  ['0 2 * * *', '10-23T12:00', ['10-24T00:00', '10-25T00:00', '10-26T01:00', '10-27T01:00']],
+  ['0,30 2 * * *', '10-24T12:00', ['10-25T00:00', '10-25T00:30', '10-26T01:00']],
+  ['30 2 * * *', '10-25T01:10', ['10-26T01:30']],
+  ['0 * * * *', '10-24T23:30', ['10-25T00:00', '10-25T01:00', '10-25T02:00']],
+  ['30 2 * * *', '03-28T00:00', ['03-28T01:30', '03-29T01:00', '03-30T00:30']],
+])('%s in Berlin from %s follows daylight saving', async (cron, from, wanted) => {
+  const nextDue = await parseCron(cron, 'Europe/Berlin')
+  expect([from, ...wanted.slice(0, -1)].map((time) => textOf(nextDue(msOf(time))))).toEqual(wanted)
+})
+
+test('a new leader does not repeat the job in the hour that comes twice', async () => {
+  for (const time of ['10-24T23:59:50', '10-25T00:59:50', '10-26T00:59:50']) {
+    setTime(time)
+    const { client } = start(time, '0 2 * * *', { timeZone: 'Europe/Berlin' })
+    await stage.clock.advance(20_000)
+    await stage.settle(client.close())
+  }
+  expect(dues()).toEqual(['10-25T00:00', '10-26T01:00'])
+})
+
+test.each([
+  ['0 4 1 * *', '2026-11-01T04:00Z'],
+  ['0 0 29 2 *', '2028-02-29T00:00Z'],
+])('%s waits longer than a timer of Node can', async (cron, due) => {
+  const timers = vi.spyOn(start('a', cron, { leaseMs: 900_000 }).process, 'setTimer')
+  await stage.clock.advance(minute)
+  stage.clock.stepWall(Date.parse(due) - 11 * minute - stage.clock.wallNow())
+  await stage.clock.advance(11 * minute - 1)
+  expect(ran).toEqual([])
+  await stage.clock.advance(1_000)
+  expect(dues()).toEqual([textOf(Date.parse(due))])
+  expect(Math.max(...timers.mock.calls.map(([ms]) => ms).filter(Number.isFinite))).toBeLessThan(2 ** 31)
+})
+
+test('sixty days of missed minutes take a few steps to plan', async () => {
+  const nextDue = vi.fn(await parseCron(eachMinute))
+  const now = msOf('12-01T10:00:30')
+  const plan = planFrom(nextDue, msOf('10-02T10:00'), { now, leadsSince: now, idleSince: now }, 'run')
+  expect(plan).toMatchObject({ skipped: { lastDueAt: msOf('12-01T09:59') }, run: { dueAt: msOf('12-01T10:00') } })
+  expect(nextDue.mock.calls.length).toBeLessThan(60)
+})
+
+test.each([
+  [eachMinute, 'run', '10-02T22:00:30', ['10-02T22:00', '10-02T22:01'], '10-02T21:59'],
+  [eachMinute, 'skip', '12-01T10:00:30', ['12-01T10:01'], '12-01T10:00'],
+  ['0 10 * * *', 'run', '10-02T10:52', ['10-02T10:00'], undefined],
+  ['0 10 * * *', 'skip', '10-02T10:52', [], '10-02T10:00'],
+  ['0 10 * * *', 'run', '10-05T10:52', ['10-05T10:00'], '10-04T10:00'],
+  ['0 10 * * *', 'skip', '10-05T09:59:30', ['10-05T10:00'], '10-04T10:00'],
+] as const)('%s, missed: %s, when all members are down until %s', async (cron, missed, back, wanted, lastSkipped) => {
+  const { client } = start('a', cron)
+  await until('10-02T09:59:55')
+  await stage.settle(client.close())
+  setTime(back)
+  start('b', cron, { missed })
+  await stage.clock.advance(minute)
+  expect(dues()).toEqual(wanted)
+  const how = lastSkipped === undefined ? { outcome: 'done' } : { outcome: 'skipped', lastDueAt: msOf(lastSkipped) }
+  expect((await runs()).at(-1)).toMatchObject({ dueAt: msOf('10-02T10:00'), reason: 'no-leader', ...how })
+})
+
+test('each minute runs once, with clocks 3 min apart and leaders killed 500 ms before it', async () => {
+  const replica = (index: number) =>
+    start(String(index), eachMinute, { wallOffsetMs: ((index % 3) - 1) * 3 * minute, job: (_, wait) => wait(50) })
+  const members = [0, 1, 2].map(replica)
+  await until('10-02T09:59:59.500')
+  const kills = rounds(2, 10)
+  for (let kill = 0; kill < kills; kill++) {
+    await stage.clock.advance(3 * minute)
+    for (const member of members) if (member.client.memberId === ran.at(-1)?.by) stage.kill(member)
+    members.push(replica(members.length))
+    await stage.clock.advance(3 * minute)
+  }
+  const wanted = Array.from({ length: 6 * kills }, (_, index) => textOf(msOf('10-02T10:00') + index * minute))
+  expect(dues()).toEqual(wanted)
+  expect(new Set(ran.map(({ by }) => by)).size).toBe(kills + 1)
+  expect(ran.filter(({ lateMs }) => lateMs < 0 || lateMs > 40_000)).toEqual([])
+})
+
+test('compaction leaves the last 32 runs', async () => {
+  start('a', '* * * * * *')
+  await until('10-02T10:00:31.500')
+  stage.cluster.clean('__coordination_notes', rolePartition('job', 16))
+  expect((await runs()).map(({ dueAt }) => (dueAt - msOf('10-02T10:00')) / 1_000)).toEqual(
+    [...Array(33).keys()].reverse(),
+  )
+})
+
+test.each([-5, -1_000, 6_000])(
+  'a timer that is off by %i ms gives one run, and the log has the delay',
+  async (offMs) => {
+    const { process } = start('a', eachMinute, { missed: 'skip' })
+    const setTimer = process.setTimer.bind(process)
+    process.setTimer = (ms, callback) => setTimer(ms > 50_000 ? ms + offMs : ms, callback)
+    await until('10-02T10:01:30')
+    expect(dues()).toEqual(['10-02T10:00', '10-02T10:01'])
+    expect((await runs())[1]?.beganAt).toBe(msOf('10-02T10:01') + Math.max(0, offMs))
+  },
+)
+
+test("a run is not repeated after the broker's clock was set back", async () => {
+  const { client } = start('a', eachMinute)
+  await until('10-02T10:00:10')
+  await stage.settle(client.close())
+  setTime('10-02T09:59:30')
+  start('b', eachMinute)
+  await until('10-02T10:01:10')
+  expect(dues()).toEqual(['10-02T10:00', '10-02T10:01'])
+})
+
+test("during a deploy the leader's schedule counts, and the new one makes up for nothing", async () => {
+  setTime('10-02T10:14')
+  const { client } = start('old', '25 * * * *')
+  await until('10-02T10:14:30')
+  start('new', '*/15 * * * *')
+  await until('10-02T10:16')
+  await stage.settle(client.close())
+  await until('10-02T10:31')
+  expect(dues()).toEqual(['10-02T10:30'])
+})
+
+test('a job that is gone from the code has no next due time, even while its role is led', async () => {
+  const { client } = start('a', eachMinute)
+  await until('10-02T10:00:10')
+  await stage.settle(client.close())
+  expect(await runs()).toMatchObject([{ outcome: 'done' }])
+  await stage.settle(stage.member('b').client.acquire('job'))
+  expect(await runs()).toMatchObject([{ outcome: 'done' }])
+})
+
+test.each(['run', 'skip'] as const)(
+  'a job outlives its lease unless it blocks; interrupted: %s',
+  async (interrupted) => {
+    const ends: unknown[] = []
+    stage.cluster.createTopic('commands', { partitions: 1 })
+    const { process } = start('a', eachMinute, {
+      leaseMs: 3_000,
+      async job(leadership, wait) {
+        await wait(10_000)
+        await leadership.send({ topic: 'commands', messages: [{ value: 'sent' }] }).catch(() => undefined)
+        ends.push(leadership.signal.aborted)
+      },
+    })
+    await until('10-02T09:59:55')
+    const registry = new Registry()
+    collectMetrics({ client: start('b', eachMinute, { interrupted }).client, registry })
+    await until('10-02T10:01:01')
+    process.stop()
+    await until('10-02T10:01:11')
+    process.continue()
+    await until('10-02T10:01:20')
+    expect([ends, stage.written()]).toEqual([[false, true], ['sent']])
+    expect(ran.slice(2)).toMatchObject(interrupted === 'run' ? [{ by: 'b', due: '10-02T10:01', attempt: 2 }] : [])
+    expect((await runs()).slice(-2)).toMatchObject([{ outcome: 'interrupted', memberId: 'a' }, { outcome: 'done' }])
+    expect(await registry.metrics()).toContain('mandate_runs_total{role="job",outcome="interrupted",reason="none"} 1')
+  },
+)
+
+test.each([
+  ['10-03T00:05', 'skip', { outcome: 'due' }],
+  ['10-03T23:30', 'run', { outcome: 'done', reason: 'overlap' }],
+  ['10-03T23:30', 'skip', { outcome: 'skipped', reason: 'overlap' }],
+] as const)('the run of 23:00 ends at %s, missed: %s', async (end, missed, wanted) => {
+  setTime('10-02T22:59:50')
+  start('a', '0 23 * * *', { missed, job: async () => setTime(end) })
+  await stage.clock.advance(20_000)
+  expect((await runs()).at(-2)).toMatchObject({ dueAt: msOf('10-03T23:00'), ...wanted })
+})
+
+test('a job that throws fails its own run only, and the metric tells each outcome and reason', async () => {
+  const registry = new Registry()
+  const job: Replica['job'] = (_, wait) => (ran.length === 1 ? Promise.reject(new Error('no')) : wait(70_000))
+  collectMetrics({ client: start('a', eachMinute, { missed: 'skip', job }).client, registry })
+  await until('10-02T10:02:30')
+  expect((await registry.metrics()).match(/(?<=^mandate_runs_total\{role="job",).* 1$/gm)?.sort()).toEqual([
+    'outcome="done",reason="none"} 1',
+    'outcome="failed",reason="none"} 1',
+    'outcome="skipped",reason="overlap"} 1',
+  ])
+})
+
+test.each([true, false])('at a shutdown a job is repeated only if it throws: %s', async (throws) => {
+  const { client } = start('a', eachMinute, {
+    job: ({ signal }) => sleep(stage.clock, 5_000, throws ? signal : undefined),
+  })
+  await until('10-02T10:00:01')
+  start('b', eachMinute)
+  await stage.settle(client.close())
+  await until('10-02T10:00:30')
+  expect(ran.map(({ attempt }) => attempt)).toEqual(throws ? [1, 2] : [1])
+})
+
+test.each(['drop', 'dropAnswer', 'cut'] as const)(
+  'a run is not repeated when the commit of its end meets a %s',
+  async (fault) => {
+    start('a', '0 10 * * *', { job: async () => stage.cluster.rule({ api: 'EndTxn' }, { do: fault }) })
+    await until('10-02T10:02')
+    expect(await runs()).toMatchObject([{ outcome: 'due' }, { outcome: 'done', attempt: 1 }])
+  },
+)
+
+test('once an hour holds for starts around the full hour, long waits and runs that were cut off', async () => {
+  const { client } = stage.member('a')
+  const { services } = internalsOf(client)
+  const attemptAt = async (time: string, outcome: 'done' | 'interrupted' = 'done', waitedMs = 0) => {
+    setTime(time)
+    const once = {
+      periodMs: 60 * minute,
+      startedAt: services.runtime.monotonicNow() - waitedMs,
+      interrupted: 'run',
+    } as const
+    const led = client.lead('job', (leadership) =>
+      runOncePer(services, leadership, once, async (run) => ({ ...run, outcome })),
+    )
+    return (await stage.settle(led))?.attempt
+  }
+  expect(await attemptAt('10-02T09:59:59')).toBe(1)
+  expect(await attemptAt('10-02T10:00:00.500')).toBeUndefined()
+  expect(await attemptAt('10-02T10:58', 'done', 58 * minute)).toBeUndefined()
+  expect(await attemptAt('10-02T10:59:57', 'interrupted')).toBe(1)
+  expect(await attemptAt('10-02T11:00:01')).toBe(2)
+})
+
+test.each([
+  ['cron', '0 3 * *', {}],
+  ['cron', '', {}],
+  ['cron', '61 * * * *', {}],
+  ['cron', '0 0 30 2 *', {}],
+  ['cron', '2030-01-01T00:00:00', {}],
+  ['timeZone', eachMinute, { timeZone: 'Berlin' }],
+  ['timezone', eachMinute, { timezone: 'UTC' }],
+  ['missed', eachMinute, { missed: 'all' }],
+])('a bad %s is refused at once: %s %j', async (option, cron, options) => {
+  const scheduled = stage.member('a').client.schedule('job', cron, async () => undefined, options as ScheduleOptions)
+  await expect(scheduled).rejects.toMatchObject({ code: 'CONFIG', option })
+})
