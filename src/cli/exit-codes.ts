@@ -22,6 +22,7 @@ export const exitCodes = {
   wedged: 9,
   warnings: 10,
   errors: 11,
+  alreadyRun: 12,
   notExecutable: 126,
   notFound: 127,
 } as const

@@ -40,6 +40,28 @@ export function wholeNumber(placeholder: string, help: string): Flag<number> {
   return { placeholder, help, parse: parseWholeNumber }
 }
 
+export function oneOf<const Word extends string>(words: readonly Word[], help: string): Flag<Word> {
+  const parse = (value: string): Word => {
+    const word = words.find((one) => one === value)
+    if (word === undefined) throw new InvalidArgumentError(`Wanted ${words.join(' or ')}.`)
+    return word
+  }
+  return { placeholder: `<${words.join('|')}>`, help, parse }
+}
+
+const unitMs: Readonly<Record<string, number>> = { s: 1_000, m: 60_000, h: 3_600_000, d: 86_400_000 }
+
+/** A length of time with its unit. The value is in ms. */
+export function duration(help: string): Flag<number> {
+  const parse = (value: string): number => {
+    const [, count = '0', unit = ''] = /^(\d{1,7})([smhd])$/.exec(value) ?? []
+    const ms = Number(count) * (unitMs[unit] ?? 0)
+    if (ms === 0) throw new InvalidArgumentError('Wanted a whole number from 1 with s, m, h or d, such as 90m.')
+    return ms
+  }
+  return { placeholder: '<period>', help, parse }
+}
+
 /** A flag without a value: it is given, or it is not. */
 export function given(help: string): Flag<boolean> {
   return { help, parse: () => true }

@@ -16,6 +16,7 @@ import { callVerb } from './program.js'
 
 const verbs: Verbs = {
   run: async (...typed) => (await import('./verbs/run.js')).run(...typed),
+  forget: async (...typed) => (await import('./verbs/forget.js')).forget(...typed),
   describe: async (...typed) => (await import('./verbs/describe.js')).describe(...typed),
   watch: async (...typed) => (await import('./verbs/watch.js')).watch(...typed),
   checkToken: async (...typed) => (await import('./verbs/check-token.js')).checkToken(...typed),

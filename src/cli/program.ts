@@ -11,6 +11,7 @@ import { addFlags, given, text, wholeNumber } from './flags.js'
 import { printableLines } from './output/printable.js'
 import { writeError } from './output/standard-error.js'
 import { writeOutput } from './output/standard-output.js'
+import { jobFlags } from './run/job-flags.js'
 import type { ClusterFlags } from './session.js'
 import type { CheckTokenFlags } from './verbs/check-token.js'
 import type { ConsoleFlags } from './verbs/console.js'
@@ -27,6 +28,7 @@ import type { WatchFlags } from './verbs/watch.js'
 /** What each verb does. All resolve with how this process is to end. */
 export interface Verbs {
   run(role: string, command: readonly string[], flags: RunFlags): Promise<ExitStatus>
+  forget(role: string, flags: ClusterFlags): Promise<number>
   describe(roles: readonly string[], flags: DescribeFlags): Promise<number>
   watch(roles: readonly string[], flags: WatchFlags): Promise<number>
   checkToken(role: string, token: string, flags: CheckTokenFlags): Promise<number>
@@ -64,6 +66,7 @@ const runFlags: FlagTable<RunFlags> = {
   graceMs: wholeNumber('<ms>', 'how long the command has between TERM and KILL (default: a sixth of the lease)'),
   waitMs: wholeNumber('<ms>', 'give up after waiting so long for the role; 0 = one attempt (default: wait)'),
   restart: given('wait for the role again after a loss, and start the command anew'),
+  ...jobFlags,
   ...clusterFlags,
 }
 
@@ -78,6 +81,7 @@ const initFlags: FlagTable<InitFlags> = {
   partitions: wholeNumber('<count>', 'partitions to make it with (default: 16)'),
   replicationFactor: wholeNumber('<count>', 'replication to make it with (default: 3, or the number of brokers)'),
   fleet: given('make the topic of fleets too'),
+  notes: given('make the topic of notes and runs too'),
   minOffset: text('<term>', 'lengthen the partitions until every later term is above this one'),
   ...clusterFlags,
   output,
@@ -161,7 +165,7 @@ export function programOf(
   add<RunFlags>(program, 'run', {
     summary: 'run a command while this process leads a role',
     description:
-      'Waits for the role, runs the command without a shell, and resigns when it has ended. If the role is lost, the command gets TERM and then KILL. Its environment has MANDATE_ROLE, MANDATE_MEMBER, MANDATE_TERM and MANDATE_TOKEN.',
+      'Waits for the role, runs the command without a shell, and resigns when it has ended. If the role is lost, the command gets TERM and then KILL. Its environment has MANDATE_ROLE, MANDATE_MEMBER, MANDATE_TERM and MANDATE_TOKEN. With --cron or --once-per it also has MANDATE_DUE and MANDATE_ATTEMPT.',
     operands: { '<role>': 'the role to lead' },
     flags: runFlags,
     example: 'mandate run nightly-report --wait-ms 0 -- node report.js --all',
@@ -203,6 +207,15 @@ export function programOf(
     flags: { ...clusterFlags, output, timeoutMs: timeoutMs(15_000) },
     example: 'mandate check-token orders "$MANDATE_TOKEN" && ./ship',
     act: ([role = '', token = ''], flags) => verbs.checkToken(role, token, flags),
+  })
+
+  add<ClusterFlags>(program, 'forget', {
+    summary: 'remove the note and the runs of a role',
+    description: 'Removes the note and the runs of a role that is no longer used. Ends with 4 if a member holds it.',
+    operands: { '<role>': 'the role' },
+    flags: clusterFlags,
+    example: 'mandate forget nightly-report',
+    act: ([role = ''], flags) => verbs.forget(role, flags),
   })
 
   add<DeposeFlags>(program, 'depose', {

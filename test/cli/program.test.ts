@@ -16,6 +16,7 @@ async function typed(words: readonly string[]): Promise<{ readonly code: unknown
     }
   const code = await callVerb(words, '0.0.0', {
     run: verb('run'),
+    forget: verb('forget'),
     describe: verb('describe'),
     watch: verb('watch'),
     checkToken: verb('checkToken'),

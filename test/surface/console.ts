@@ -7,7 +7,7 @@ import { startConsole } from '../../src/cli/console/server.js'
 import { FakeClient, pastTerm } from '../cli/console/fake-client.js'
 import type { PromiseLine } from './promise-line.js'
 
-const paths = ['/healthz', '/api/roles', '/api/roles/orders', '/api/roles?role=orders']
+const paths = ['/healthz', '/api/roles', '/api/roles/orders', '/api/roles?role=orders', '/api/runs?role=orders']
 
 /** The promises of the console. */
 export async function promisesOfConsole(): Promise<readonly PromiseLine[]> {

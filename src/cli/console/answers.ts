@@ -6,6 +6,7 @@
  */
 import type { IncomingMessage, ServerResponse } from 'node:http'
 import { versioned } from '../output/results.js'
+import type { ReadableRuns } from '../readable-runs.js'
 import type { EventStreams } from './event-streams.js'
 import type { Histories } from './histories.js'
 import { timelineOf } from './histories.js'
@@ -24,6 +25,7 @@ export interface AnswerServices {
   readonly observer: Observer
   readonly streams: EventStreams
   readonly histories: Histories
+  readonly runsOf: (role: string) => Promise<ReadableRuns>
   readonly files: ReadonlyMap<string, PageFile>
   /** Ms since 1970. */
   readonly startedAt: number
@@ -72,6 +74,7 @@ export function answerTo(
       void observer.refreshed()
       return answerHealth(response, { ...client.health().toJSON(), cluster: observer.cluster })
     }
+    if (path === '/api/runs') return await answerRuns(response, new URLSearchParams(query).get('role'))
     if (path === '/api/events') return follow(request, response)
     if (path === '/api/roles' || path.startsWith(oneRole)) {
       const role = roleIn(path, query)
@@ -99,6 +102,11 @@ export function answerTo(
     const timeline = timelineOf(terms, book.terms(role))
     const history = { startedAt, ...(problem === undefined ? {} : { problem }), terms: timeline }
     send(response, 200, json, textOf({ ...roleJson(role), cluster: observer.cluster, history }))
+  }
+
+  async function answerRuns(response: ServerResponse, role: string | null): Promise<void> {
+    if (role === null) return refuse(response, 400, 'name the role, as in /api/runs?role=nightly-report')
+    send(response, 200, json, textOf({ role, ...(await services.runsOf(role)) }))
   }
 
   function follow(request: IncomingMessage, response: ServerResponse): void {

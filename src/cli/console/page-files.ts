@@ -20,6 +20,7 @@ const names: Readonly<Record<string, string>> = {
   'model.js': javascript,
   'overview.js': javascript,
   'role-page.js': javascript,
+  'runs.js': javascript,
   'text.js': javascript,
 }
 

@@ -11,6 +11,7 @@ import { coordinationError } from '../../errors.js'
 import { linkedSignal, whenAborted } from '../../linked-signal.js'
 import type { Runtime } from '../../runtime.js'
 import { systemRuntime } from '../../runtime.js'
+import type { ReadableRuns } from '../readable-runs.js'
 import { answerTo } from './answers.js'
 import { EventStreams } from './event-streams.js'
 import type { MembersOf } from './fleet-book.js'
@@ -33,6 +34,8 @@ export interface ConsoleOptions {
   readonly port: number
   /** Names beside `host` under which browsers call the console, such as that of a proxy in front of it. */
   readonly allowedHosts?: readonly string[]
+  /** Default: no role has runs. */
+  readonly runsOf?: (role: string) => Promise<ReadableRuns>
   /** Ends the console. */
   readonly signal: AbortSignal
   /** Default the clock and timers of the system. */
@@ -80,6 +83,7 @@ export async function startConsole(options: ConsoleOptions): Promise<RunningCons
     observer,
     streams,
     histories: new Histories(client, runtime, signal),
+    runsOf: options.runsOf ?? (async () => ({ runs: [] })),
     files: pageFiles(),
     startedAt: runtime.wallNow(),
   })

@@ -7,6 +7,7 @@ import type { ExitStatus } from '../exit-codes.js'
 import { usageError } from '../exit-codes.js'
 import { writeOutput } from '../output/standard-output.js'
 import { tell } from '../output/tell.js'
+import { readableRuns } from '../readable-runs.js'
 import { EndedBySignal, Signals } from '../run/signals.js'
 import type { ClusterFlags } from '../session.js'
 import { withSession } from '../session.js'
@@ -17,6 +18,8 @@ export interface ConsoleFlags extends ClusterFlags {
   readonly allowHost?: string
 }
 
+const longestRunsMs = 10_000
+
 /** Dies of the signal that ends it. */
 export async function openConsole({ host, port, allowHost, ...flags }: ConsoleFlags): Promise<ExitStatus> {
   const allowedHosts = namesIn(allowHost ?? '')
@@ -24,7 +27,16 @@ export async function openConsole({ host, port, allowHost, ...flags }: ConsoleFl
   try {
     return await withSession(flags, { client: { createTopic: false }, signal: endRequested }, async ({ client }) => {
       const membersOf: MembersOf = (name, ask) => new Fleet({ client, name }).members(ask)
-      const { url, closed } = await startConsole({ client, membersOf, host, port, allowedHosts, signal: endRequested })
+      const runsOf = (role: string) => readableRuns(client, role, longestRunsMs)
+      const { url, closed } = await startConsole({
+        client,
+        membersOf,
+        runsOf,
+        host,
+        port,
+        allowedHosts,
+        signal: endRequested,
+      })
       writeOutput(`${url}\n`)
       tell('The console is open; Ctrl-C ends it.')
       await closed

@@ -1,10 +1,15 @@
 /** `mandate describe` and `mandate roles`: print who holds the named roles, or all of them. */
 import type { LeadershipStatus } from '../../election/status.js'
+import { newWithJson } from '../../format/json.js'
+import type { CoordinationClient, PastRun } from '../../index.js'
 import { sleep, systemRuntime } from '../../runtime.js'
 import { exitCodes } from '../exit-codes.js'
 import { showProgress } from '../output/progress.js'
 import { openOutput } from '../output/results.js'
+import { runsBlock } from '../output/runs-text.js'
 import { rolesTable, statusBlock } from '../output/status-text.js'
+import { tell } from '../output/tell.js'
+import { readableRuns } from '../readable-runs.js'
 import type { ClusterFlags } from '../session.js'
 import { withSession } from '../session.js'
 
@@ -13,6 +18,8 @@ export interface DescribeFlags extends ClusterFlags {
   readonly output?: string
   readonly timeoutMs: number
 }
+
+type StatusWithRuns = LeadershipStatus & { readonly runs?: readonly PastRun[] }
 
 const askAgainMs = 500
 
@@ -27,7 +34,7 @@ export async function describe(roles: readonly string[], flags: DescribeFlags): 
         : await Promise.all(roles.map((role) => client.describe(role, { timeoutMs })))
     let doing = 'reading the coordination topic'
     const stop = showProgress(() => doing)
-    let statuses: readonly LeadershipStatus[]
+    let statuses: readonly StatusWithRuns[]
     try {
       const waitUntil = systemRuntime.monotonicNow() + waitMs
       statuses = await ask()
@@ -36,14 +43,29 @@ export async function describe(roles: readonly string[], flags: DescribeFlags): 
         await sleep(systemRuntime, askAgainMs)
         statuses = await ask()
       }
+      if (roles.length > 0) statuses = await Promise.all(statuses.map((status) => withRuns(client, status, timeoutMs)))
     } finally {
       stop()
     }
-    const text = roles.length === 0 ? rolesTable(statuses) : statuses.map(statusBlock).join('\n')
-    output.print({ document: { roles: statuses }, lines: statuses, text })
+    const text =
+      roles.length === 0
+        ? rolesTable(statuses)
+        : statuses.map((status) => statusBlock(status) + runsBlock(status.runs)).join('\n')
+    const lines: readonly LeadershipStatus[] = statuses
+    output.print({ document: { roles: lines }, lines, text })
     const areHeld = statuses.every((status) => isHeld(status) && (waitMs === 0 || isProven(status)))
     return roles.length === 0 || areHeld ? exitCodes.ok : exitCodes.notHeld
   })
+}
+
+async function withRuns(
+  client: CoordinationClient,
+  status: LeadershipStatus,
+  timeoutMs: number,
+): Promise<StatusWithRuns> {
+  const { runs, problem } = await readableRuns(client, status.role, timeoutMs)
+  if (problem !== undefined) tell(`The runs of ${JSON.stringify(status.role)} could not be read: ${problem}`)
+  return runs.length === 0 ? status : newWithJson({ ...status, runs })
 }
 
 /** A lease that was there before this process is proven by its renewal, or refuted when its length has passed without one. */

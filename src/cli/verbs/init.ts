@@ -11,6 +11,7 @@ export interface InitFlags extends ClusterFlags {
   readonly partitions?: number
   readonly replicationFactor?: number
   readonly fleet?: boolean
+  readonly notes?: boolean
   readonly timeoutMs: number
 }
 
@@ -42,18 +43,20 @@ export async function init(flags: InitFlags): Promise<number> {
       .prepareTopic({
         timeoutMs: flags.timeoutMs,
         fleet,
+        notes: flags.notes,
         ...(aboveTerm === undefined ? {} : { aboveTerm }),
         onProgress: ({ writtenRecords, wantedRecords }) => {
           written = `lengthening the partitions: ${writtenRecords} of ${wantedRecords} records`
         },
       })
       .finally(stop)
-    const { topic, partitions: count, fleetTopic, paddingRecords } = prepared
+    const { topic, partitions: count, fleetTopic, notesTopic, paddingRecords } = prepared
     const withFleet = fleetTopic === undefined ? '' : ` So is '${fleetTopic}', the topic of fleets.`
+    const withNotes = notesTopic === undefined ? '' : ` So is '${notesTopic}', the topic of notes.`
     const padded = aboveTerm === undefined ? '' : ` Every later term is above ${aboveTerm} (${paddingRecords} records).`
     output.print({
       document: prepared,
-      text: `Topic '${topic}' is there, with ${count} partitions and the settings that it needs.${withFleet}${padded}\n\n${runbook}`,
+      text: `Topic '${topic}' is there, with ${count} partitions and the settings that it needs.${withFleet}${withNotes}${padded}\n\n${runbook}`,
     })
     return exitCodes.ok
   })

@@ -15,6 +15,9 @@ import { exitCodes, signalExitCode, usageError } from '../exit-codes.js'
 import { showProgress } from '../output/progress.js'
 import { tell } from '../output/tell.js'
 import { Command, checkCommand } from '../run/command.js'
+import type { JobFlags } from '../run/job-flags.js'
+import type { CommandEnd, Job } from '../run/jobs.js'
+import { checkJobFlags, runOnSchedule, runUnlessDone } from '../run/jobs.js'
 import type { Ending } from '../run/lease-guard.js'
 import { untilEnding } from '../run/lease-guard.js'
 import { isSilent, waitForRole } from '../run/role-wait.js'
@@ -22,19 +25,12 @@ import { EndedBySignal, isEndSignal, Signals } from '../run/signals.js'
 import type { ClusterFlags } from '../session.js'
 import { withSession } from '../session.js'
 
-export interface RunFlags extends ClusterFlags {
+export interface RunFlags extends ClusterFlags, JobFlags {
   readonly memberId?: string
   readonly leaseMs?: number
   readonly graceMs?: number
   readonly waitMs?: number
   readonly restart?: boolean
-}
-
-/** How a command ended. */
-interface CommandEnd {
-  readonly status: ExitStatus
-  /** Set if the command had to end because the role was lost, or because its lease could not be renewed in time. */
-  readonly ending: Ending | undefined
 }
 
 /** A wait for the role is not cut below this because Kafka came late. */
@@ -55,7 +51,8 @@ export async function run(role: string, words: readonly string[], flags: RunFlag
   const [name, ...rest] = words
   if (name === undefined) throw usageError('run needs a command behind --, as in: mandate run orders -- node worker.js')
   checkCommand(name)
-  const { memberId, leaseMs } = flags
+  await checkJobFlags(flags)
+  const { memberId, leaseMs, cron, oncePer, interrupted = 'run' } = flags
   const lease: LeaseOptions = leaseMs === undefined ? {} : { leaseMs }
   const policy = leasePolicy(lease)
   const graceMs = graceOf(flags.graceMs, policy)
@@ -76,6 +73,12 @@ export async function run(role: string, words: readonly string[], flags: RunFlag
         },
       },
       async ({ client, logger }) => {
+        const execute: Job['execute'] = (leadership, variables) => {
+          logger.info({ role, term: leadership.term.toString() }, 'starting the command')
+          return runUnder(leadership, [name, ...rest], variables, { policy, graceMs, signals })
+        }
+        const job = { client, endRequested, execute }
+        if (cron !== undefined) return await runOnSchedule(job, role, cron, flags)
         let { waitMs } = flags
         // What was spent on waiting for Kafka is taken off, but not so much that a role could not be won.
         if (waitMs)
@@ -88,8 +91,10 @@ export async function run(role: string, words: readonly string[], flags: RunFlag
           let end: CommandEnd
           try {
             endRequested.throwIfAborted()
-            logger.info({ role, term: leadership.term.toString() }, 'starting the command')
-            end = await runUnder(leadership, [name, ...rest], { policy, graceMs, signals })
+            end =
+              oncePer === undefined
+                ? await execute(leadership, {})
+                : await runUnlessDone(job, leadership, { periodMs: oncePer, startedAt: beganAt, interrupted })
           } finally {
             await resign(leadership)
           }
@@ -117,9 +122,11 @@ function ofCommand(status: ExitStatus): ExitStatus {
 async function runUnder(
   leadership: Leadership,
   [name, ...words]: readonly [string, ...string[]],
+  variables: Readonly<Record<string, string>>,
   { policy, graceMs, signals }: { readonly policy: LeasePolicy; readonly graceMs: number; readonly signals: Signals },
 ): Promise<CommandEnd> {
   const command = Command.start(name, words, {
+    ...variables,
     MANDATE_ROLE: leadership.role,
     MANDATE_MEMBER: leadership.memberId,
     MANDATE_TOKEN: leadership.token.toString(),

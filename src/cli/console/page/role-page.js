@@ -2,6 +2,7 @@
  * The page of one role: its state, who waits, and who led when. It requests the past terms when it is opened, and after each change of the role.
  */
 import { byId, cell, make, setText, showLease } from './overview.js'
+import { showRuns } from './runs.js'
 import { clock, duration, endingWords, findingWords, shownName, stateMeanings } from './text.js'
 
 /** @typedef {import('./model.js').Model} Model */
@@ -44,6 +45,7 @@ export class RolePage {
   show(role) {
     if (role === this.#role) return
     this.#role = role
+    showRuns(role)
     this.#history = undefined
     this.#factsFor = ''
     clearTimeout(this.#asking)

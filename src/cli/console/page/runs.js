@@ -1,0 +1,65 @@
+/** The runs on the page of a role. They change while the role does not, so they are requested again and again. */
+import { byId, cell, make, setText } from './overview.js'
+import { clock, shownName } from './text.js'
+
+/**
+ * @typedef {{
+ *   readonly dueAt: number, readonly attempt: number, readonly outcome: string, readonly memberId?: string, readonly beganAt?: number,
+ *   readonly endedAt?: number, readonly lastDueAt?: number, readonly reason?: string,
+ * }} Run
+ */
+
+const askAgainMs = 2_000
+/** @type {Readonly<Record<string, string>>} */
+const reasonWords = {
+  'no-leader': 'nobody led at the due time',
+  overlap: 'due during the run before',
+  late: 'the leader was held up',
+}
+
+let shown = new AbortController()
+
+/** Shows the runs of the role, or nothing. @param {string | undefined} role */
+export function showRuns(role) {
+  shown.abort()
+  shown = new AbortController()
+  byId('runs').hidden = true
+  if (role !== undefined) void follow(role, shown.signal)
+}
+
+/** @param {string} role @param {AbortSignal} signal */
+async function follow(role, signal) {
+  for (let last = ''; !signal.aborted; await new Promise((resolve) => setTimeout(resolve, askAgainMs))) {
+    if (document.hidden) continue
+    // The banner of the page tells when the console is away.
+    const text = await fetch(`/api/runs?role=${encodeURIComponent(role)}`)
+      .then((response) => (response.ok ? response.text() : last))
+      .catch(() => last)
+    if (text !== last && !signal.aborted) render(JSON.parse(text))
+    last = text
+  }
+}
+
+/** @param {{ readonly runs: readonly Run[], readonly problem?: string }} answer */
+function render({ runs, problem }) {
+  const next = runs.find(({ outcome }) => outcome === 'due')
+  const due = next === undefined ? 'No leader has a schedule for this role now.' : `Next due: ${clock(next.dueAt)}.`
+  byId('runs').hidden = runs.length === 0 && problem === undefined
+  setText(byId('runs-note'), problem === undefined ? due : `The runs could not be read: ${problem}.`)
+  byId('runs-rows').replaceChildren(...runs.filter((run) => run !== next).map(runRow))
+}
+
+/** @param {Run} run */
+function runRow({ dueAt, lastDueAt = dueAt, beganAt, endedAt, memberId = '', outcome, attempt, reason = '' }) {
+  const row = make('tr')
+  row.setAttribute('role', 'row')
+  const texts = {
+    Due: lastDueAt > dueAt ? `${clock(dueAt)} to ${clock(lastDueAt)}` : clock(dueAt),
+    Outcome: [outcome, attempt > 1 && `attempt ${attempt}`, reasonWords[reason]].filter(Boolean).join(', '),
+    Began: beganAt === undefined ? '–' : clock(beganAt),
+    Ended: endedAt === undefined ? '–' : clock(endedAt),
+    By: shownName(memberId),
+  }
+  for (const [label, text] of Object.entries(texts)) setText(row.appendChild(cell(label)), text)
+  return row
+}

@@ -1,0 +1,20 @@
+/** The runs of a role for `describe` and the console, which must work without the topic of notes. */
+import { isCoordinationError } from '../errors.js'
+import type { CoordinationClient, PastRun } from '../index.js'
+
+export interface ReadableRuns {
+  readonly runs: readonly PastRun[]
+  readonly problem?: string
+}
+
+export async function readableRuns(client: CoordinationClient, role: string, timeoutMs: number): Promise<ReadableRuns> {
+  try {
+    return { runs: await client.runs(role, { timeoutMs }) }
+  } catch (error) {
+    if (!isCoordinationError(error)) throw error
+    // Kafka refuses a principal without rights also where the topic does not exist, and a name that is refused has no runs.
+    return error.code === 'UNAUTHORIZED' || error.code === 'CONFIG'
+      ? { runs: [] }
+      : { runs: [], problem: error.message }
+  }
+}

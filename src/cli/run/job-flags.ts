@@ -1,0 +1,20 @@
+/** The flags that make the command of `run` a job with recorded runs. */
+import type { FlagTable } from '../flags.js'
+import { duration, oneOf, text } from '../flags.js'
+
+export interface JobFlags {
+  readonly cron?: string
+  readonly timeZone?: string
+  readonly missed?: 'run' | 'skip'
+  /** In ms. */
+  readonly oncePer?: number
+  readonly interrupted?: 'run' | 'skip'
+}
+
+export const jobFlags: FlagTable<JobFlags> = {
+  cron: text('<expression>', "keep the role and run the command at each due time, such as '0 3 * * *'"),
+  timeZone: text('<name>', 'the time zone of --cron, such as Europe/Berlin (default: UTC)'),
+  missed: oneOf(['run', 'skip'], 'whether one run makes up for missed due times (default: run)'),
+  oncePer: duration('end with 12 if the command has run in this period, such as 90s, 15m, 1h or 7d'),
+  interrupted: oneOf(['run', 'skip'], 'whether a run that was cut off is repeated (default: run)'),
+}

@@ -1,0 +1,83 @@
+/** `run --cron` and `run --once-per`: turns the ends of a command into the outcomes of runs. */
+import { internalsOf } from '../../client/internals.js'
+import { parseCron } from '../../client/jobs/cron.js'
+import type { OncePer } from '../../client/jobs/once.js'
+import { runOncePer } from '../../client/jobs/once.js'
+import type { CoordinationClient, DueRun, Leadership } from '../../index.js'
+import { whenAborted } from '../../linked-signal.js'
+import { dateOf } from '../../runtime.js'
+import type { ExitStatus } from '../exit-codes.js'
+import { exitCodes, usageError } from '../exit-codes.js'
+import type { JobFlags } from './job-flags.js'
+import type { Ending } from './lease-guard.js'
+
+/** How a command ended. */
+export interface CommandEnd {
+  readonly status: ExitStatus
+  /** Set if the command had to end because the role was lost, or because its lease could not be renewed in time. */
+  readonly ending: Ending | undefined
+}
+
+export interface Job {
+  readonly client: CoordinationClient
+  readonly endRequested: AbortSignal
+  /** Runs the command to its end, with these variables beside those of the term. */
+  execute(leadership: Leadership, variables: Readonly<Record<string, string>>): Promise<CommandEnd>
+}
+
+/** @throws an error of usage, before any broker is asked. */
+export async function checkJobFlags(flags: JobFlags & { readonly waitMs?: number }): Promise<void> {
+  const { cron, timeZone, missed, oncePer, interrupted, waitMs } = flags
+  if (cron !== undefined) {
+    if ((oncePer ?? waitMs) !== undefined)
+      throw usageError('--cron runs until it is ended; leave out --once-per and --wait-ms')
+    await parseCron(cron, timeZone)
+  } else if ((timeZone ?? missed) !== undefined) throw usageError('--time-zone and --missed need --cron')
+  else if (interrupted !== undefined && oncePer === undefined)
+    throw usageError('--interrupted needs --cron or --once-per')
+}
+
+/** Runs the command at each due time. @throws the reason of `endRequested`. */
+export async function runOnSchedule(job: Job, role: string, cron: string, flags: JobFlags): Promise<never> {
+  const { client, endRequested } = job
+  const { timeZone, missed, interrupted } = flags
+  const stop = new AbortController()
+  let isRunning = false
+  // A command that runs gets the signal itself. An aborted leadership would send it a second one.
+  const stopIfAsked = (): void => {
+    if (endRequested.aborted && !isRunning) stop.abort(endRequested.reason)
+  }
+  const work = async (leadership: Leadership, run: DueRun): Promise<void> => {
+    isRunning = true
+    try {
+      const { status, ending } = await execute(job, leadership, run)
+      if (ending !== undefined) leadership.abandonInDoubt('its lease could not be renewed in time', ending.error)
+      if (status !== exitCodes.ok) throw new Error(`The command ended with ${status}`)
+    } finally {
+      isRunning = false
+      stopIfAsked()
+    }
+  }
+  endRequested.throwIfAborted()
+  const unlink = whenAborted(endRequested, stopIfAsked)
+  await client.schedule(role, cron, work, { timeZone, missed, interrupted, signal: stop.signal }).finally(unlink)
+  throw endRequested.reason
+}
+
+export async function runUnlessDone(job: Job, leadership: Leadership, once: OncePer): Promise<CommandEnd> {
+  const end = await runOncePer(internalsOf(job.client).services, leadership, once, async (run) => {
+    const { status, ending } = await execute(job, leadership, run)
+    const outcome = status === exitCodes.ok ? 'done' : 'failed'
+    const isCutOff = ending !== undefined || (outcome === 'failed' && job.endRequested.aborted)
+    return { status, ending, outcome: isCutOff ? 'interrupted' : outcome } as const
+  })
+  return end ?? { status: exitCodes.alreadyRun, ending: undefined }
+}
+
+function execute(job: Job, leadership: Leadership, { dueAt, attempt }: DueRun): Promise<CommandEnd> {
+  job.endRequested.throwIfAborted()
+  return job.execute(leadership, {
+    MANDATE_DUE: dateOf(dueAt).toISOString(),
+    MANDATE_ATTEMPT: String(attempt),
+  })
+}

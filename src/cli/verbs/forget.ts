@@ -1,0 +1,19 @@
+/** `mandate forget`: removes the note and the runs of a role. It leads the role for that, because only a leader's records count. */
+import { leasePolicy } from '../../election/policy.js'
+import { systemRuntime } from '../../runtime.js'
+import { exitCodes } from '../exit-codes.js'
+import { tell } from '../output/tell.js'
+import { waitForRole } from '../run/role-wait.js'
+import type { ClusterFlags } from '../session.js'
+import { withSession } from '../session.js'
+
+/** Ends with 4 if a member holds the role. */
+export async function forget(role: string, flags: ClusterFlags): Promise<number> {
+  return await withSession(flags, { client: { createTopic: false }, roles: [role] }, async ({ client }) => {
+    const wait = { role, waitMs: 0, leaseMs: leasePolicy({}).leaseMs, signal: new AbortController().signal, tell }
+    const leadership = await waitForRole(systemRuntime, client, wait)
+    await leadership.notes.forget()
+    tell(`The note and the runs of ${JSON.stringify(role)} are removed`)
+    return exitCodes.ok
+  })
+}

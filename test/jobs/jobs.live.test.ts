@@ -1,0 +1,72 @@
+/** Notes, and the jobs of the command line, on brokers. */
+import { Kafka, logLevel } from 'kafkajs'
+import { expect, test } from 'vitest'
+import { CoordinationClient } from '../../src/index.js'
+import { freshName } from '../brokers/suites.js'
+import { describeOnClusters } from '../cli/clusters.js'
+import { endRunningAfterEach, startMandate } from '../cli/mandate.js'
+
+describeOnClusters('notes and jobs', (cluster) => {
+  endRunningAfterEach()
+  const topic = freshName('coordination')
+  const start = (verb: string, ...words: string[]) =>
+    startMandate([verb, '--brokers', cluster().bootstrap.join(), '--topic', topic, ...words])
+
+  test('init makes the topic', async () => {
+    expect(JSON.parse((await start('init', '--notes').finished).stdout)).toMatchObject({ notesTopic: `${topic}_notes` })
+  })
+
+  test('the next leader has a note of 64 KiB, and the broker refuses that of a fenced one', async () => {
+    const kafka = new Kafka({ brokers: [...cluster().bootstrap], logLevel: logLevel.NOTHING })
+    const [role, text] = [freshName('role'), 'é'.repeat(32_768)]
+    await using client = new CoordinationClient({ kafka, topic })
+    await using other = new CoordinationClient({ kafka, topic })
+    const first = await client.acquire(role)
+    await first.note(text)
+    // A bare mint leaves no record from which the leader could learn of it.
+    const producer = kafka.producer({ transactionalId: role })
+    await producer.connect()
+    await producer.transaction()
+    await producer.disconnect()
+    await expect(first.note('stale')).rejects.toMatchObject({ code: 'FENCED' })
+    await other.depose(role)
+    expect(await (await other.acquire(role)).lastNote()).toEqual({ text, memberId: client.memberId, term: first.term })
+  })
+
+  test('--once-per runs one of two starts, and again after forget', async () => {
+    const role = freshName('role')
+    const once = () => start('run', role, '--once-per', '1h', '--', 'printenv', 'MANDATE_ATTEMPT').finished
+    const ends = await Promise.all([once(), once()])
+    expect(ends.map(({ code, stdout }) => `${code} ${stdout}`).sort()).toEqual(['0 1\n', '12 '])
+    const late = await once()
+    // On a slow machine `run` tells that it waits.
+    expect([late.code, late.stdout, late.stderr.replace(/.*(wait|answer).*\n/gi, '')]).toEqual([12, '', ''])
+    expect(await start('forget', role).finished).toMatchObject({ code: 0 })
+    expect(await once()).toMatchObject({ code: 0 })
+  })
+
+  test('--cron repeats a command that TERM cut off, goes on after a failure, and describe shows it', async () => {
+    const role = freshName('role')
+    const script = 'echo $MANDATE_DUE $MANDATE_ATTEMPT; [ $MANDATE_ATTEMPT = 1 ] && exec sleep 300'
+    const replica = (id: string) =>
+      start('run', role, '--member-id', id, '--cron', '* * * * * *', '--', 'sh', '-c', script)
+    const first = replica('a')
+    const [due = ''] = (await first.line(() => true)).split(' ')
+    const second = replica('b')
+    first.process.kill('SIGTERM')
+    expect(await first.finished).toMatchObject({ signal: 'SIGTERM' })
+    expect(await second.line(() => true)).toBe(`${due} 2`)
+    await second.line(() => true)
+    const { runs } = JSON.parse((await start('describe', role).finished).stdout).roles[0]
+    expect([...runs.slice(0, 2), ...runs.slice(-2)]).toMatchObject([
+      { outcome: 'due' },
+      { outcome: 'running' },
+      { outcome: 'failed', memberId: 'b', dueAt: Date.parse(due) },
+      { outcome: 'interrupted', memberId: 'a', dueAt: Date.parse(due) },
+    ])
+    expect((await start('describe', role, '-o', 'table').finished).stdout).toMatch(/ b +failed, attempt 2/)
+    expect(await start('forget', role).finished).toMatchObject({ code: 4 })
+    second.process.kill('SIGTERM')
+    await second.finished
+  })
+})

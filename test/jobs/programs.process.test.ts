@@ -1,0 +1,53 @@
+/** Runs in the console, the flags of jobs, and the verifier of the vectors. */
+import { execFileSync } from 'node:child_process'
+import { expect, onTestFinished, test } from 'vitest'
+import { startConsole } from '../../src/cli/console/server.js'
+import { readableRuns } from '../../src/cli/readable-runs.js'
+import { CoordinationClient } from '../../src/index.js'
+import { MemoryCluster } from '../../src/testing/index.js'
+import { findProgram } from '../brokers/requirements.js'
+import { Chromium, describeWithChromium } from '../cli/console/chromium.js'
+import { mandate } from '../cli/mandate.js'
+import { describeUnless } from '../support/describe-unless.js'
+import { projectPath } from '../support/project-root.js'
+
+describeWithChromium('the console', () => {
+  test('shows the runs of a role, and the next due time while there is one', async () => {
+    await using client = new CoordinationClient({ kafka: new MemoryCluster(), memberId: '<img src=x>' })
+    const [job, stop] = [new AbortController(), new AbortController()]
+    onTestFinished(() => stop.abort())
+    void client.schedule('a+b', '* * * * * *', async () => undefined, { signal: job.signal })
+    const runsOf = (role: string) => readableRuns(client, role, 60_000)
+    const { url } = await startConsole({ client, runsOf, host: '127.0.0.1', port: 0, signal: stop.signal })
+    const chromium = await Chromium.start()
+    onTestFinished(() => chromium.close())
+    const page = await chromium.open(`${url}?role=a%2Bb`)
+    await page.until('/Next due.*done.*<img src=x>/s.test(document.body.innerText)', 120_000)
+    job.abort()
+    await page.until('/No leader has a schedule.*done/s.test(document.body.innerText)', 120_000)
+    expect(page.complaints).toEqual([])
+  })
+})
+
+test.each([
+  [['--cron', '0 25 * * *'], '"0 25 * * *"'],
+  [['--cron', '@daily', '--once-per', '1h'], 'leave out --once-per'],
+  [['--once-per', '60'], 'such as 90m'],
+  [['--missed', 'skip'], 'need --cron'],
+])('run %j is refused before a broker is needed', async (flags, message) => {
+  expect(await mandate(['run', 'job', ...flags, '--', 'true'])).toMatchObject({
+    code: 2,
+    stderr: expect.stringContaining(message),
+  })
+})
+
+describeUnless(
+  findProgram('python3') === undefined ? 'python3 is not installed' : undefined,
+  'the verifier in Python',
+  () => {
+    test('agrees with the vectors', () => {
+      const verifier = projectPath('golden-vectors', 'verify', 'notes_vectors.py')
+      expect(execFileSync('python3', [verifier], { encoding: 'utf8' })).toBe('11 of 11 agree\n')
+    })
+  },
+)
