@@ -64,6 +64,17 @@ test.each([
   expect([from, ...wanted.slice(0, -1)].map((time) => textOf(nextDue(msOf(time))))).toEqual(wanted)
 })
 
+test.each([
+  ['0 0 * * Sunday', '10-04T00:00'],
+  ['0 0 * * TUESDAY-thursday', '10-06T00:00'],
+  ['0 0 1 June,December *', '12-01T00:00'],
+  ['0 5/15 * * * ?', '10-02T10:20'],
+  ['0 0 7 * 1', '10-05T00:00'],
+  ['0 0 7 * +1', '12-07T00:00'],
+])('%s, as other schedulers write it, is due at %s', async (cron, wanted) => {
+  expect(textOf((await parseCron(cron))(msOf('10-02T10:10')))).toBe(wanted)
+})
+
 test('a new leader does not repeat the job in the hour that comes twice', async () => {
   for (const time of ['10-24T23:59:50', '10-25T00:59:50', '10-26T00:59:50']) {
     setTime(time)
@@ -244,6 +255,46 @@ test.each([true, false])('at a shutdown a job is repeated only if it throws: %s'
   await stage.settle(client.close())
   await until('10-02T10:00:30')
   expect(ran.map(({ attempt }) => attempt)).toEqual(throws ? [1, 2] : [1])
+})
+
+test.each([
+  ['run', 'b'],
+  ['skip', 'a'],
+] as const)(
+  'a shutdown while the beginning is committed, interrupted: %s, leaves the run to %s',
+  async (interrupted, by) => {
+    const { client } = start('a', eachMinute, { interrupted, leaseMs: 900_000 })
+    await until('10-02T09:59:59')
+    stage.cluster.rule({ api: 'EndTxn' }, { do: 'delayAnswer', ms: 1_000 })
+    await until('10-02T10:00:00.500')
+    await stage.settle(client.close())
+    start('b', eachMinute, { interrupted })
+    await until('10-02T10:00:30')
+    expect(ran).toMatchObject([{ due: '10-02T10:00', by }])
+  },
+)
+
+test('a signal ends a start that waits for the topic of notes', async () => {
+  const { client } = stage.member('a')
+  const { services } = internalsOf(client)
+  const leadership = await stage.settle(client.acquire('job'))
+  stage.cluster.rule({ api: 'CreateTopics', times: 1_000_000 }, { do: 'answer', errorCode: 41 })
+  const stop = new AbortController()
+  const once = { periodMs: minute, startedAt: 0, interrupted: 'run', signal: stop.signal } as const
+  const ended = vi.fn()
+  runOncePer(services, leadership, once, async () => ({ outcome: 'done' as const })).then(ended, ended)
+  await stage.clock.advance(20_000)
+  stop.abort('TERM')
+  await stage.clock.advance(20_000)
+  expect(ended.mock.calls).toEqual([['TERM']])
+})
+
+test('a second job of a client under the same role is refused', async () => {
+  const { client } = start('a', eachMinute)
+  await until('10-02T09:59:55')
+  await expect(stage.settle(client.schedule('job', '@daily', async () => undefined))).rejects.toMatchObject({
+    code: 'CONFIG',
+  })
 })
 
 test.each(['drop', 'dropAnswer', 'cut'] as const)(

@@ -65,7 +65,8 @@ export async function runOnSchedule(job: Job, role: string, cron: string, flags:
 }
 
 export async function runUnlessDone(job: Job, leadership: Leadership, once: OncePer): Promise<CommandEnd> {
-  const end = await runOncePer(internalsOf(job.client).services, leadership, once, async (run) => {
+  const { services } = internalsOf(job.client)
+  const end = await runOncePer(services, leadership, { ...once, signal: job.endRequested }, async (run) => {
     const { status, ending } = await execute(job, leadership, run)
     const outcome = status === exitCodes.ok ? 'done' : 'failed'
     const isCutOff = ending !== undefined || (outcome === 'failed' && job.endRequested.aborted)

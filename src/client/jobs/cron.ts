@@ -7,6 +7,10 @@ import { badValueError } from '../config-errors.js'
 /** The first due time after an instant, both in ms since 1970. Due times are whole seconds. */
 export type NextDue = (after: number) => number
 
+/** node-cron takes whole names, and croner only their first three letters. */
+const longNames =
+  /\b(?:(?:sun|mon|tues|wednes|thurs|fri|satur)day|january|february|march|april|june|july|august|(?:septem|octo|novem|decem)ber)\b/gi
+
 /** Kept, because a ManualClock runs on during an `import()`. */
 let croner: typeof Croner | undefined
 
@@ -18,9 +22,11 @@ export async function parseCron(cron: string, timeZone = 'UTC'): Promise<NextDue
   const zone = timeZone === 'UTC' ? { utcOffset: 0 } : { timezone: checkedZone(timeZone) }
   croner ??= await import('croner')
   const { Cron } = croner
+  const pattern = cron.trim().replace(longNames, (name) => name.slice(0, 3))
   let times: Croner.Cron
   try {
-    times = new Cron(cron.trim(), { ...zone, mode: '5-or-6-parts', fixedTimeRule: 'no-wildcard' })
+    // `sloppyRanges` allows steps such as 0/15.
+    times = new Cron(pattern, { ...zone, sloppyRanges: true, mode: '5-or-6-parts', fixedTimeRule: 'no-wildcard' })
   } catch (error) {
     throw badValueError('cron', cron, `${wanted} (${error instanceof Error ? error.message : String(error)})`)
   }

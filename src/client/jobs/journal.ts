@@ -20,22 +20,34 @@ import type { NotesRecord } from '../term/term-notes.js'
 /** A run before it has its number and author. */
 export type NewRun = Pick<RunRow, 'dueAt' | 'lastDueAt' | 'reason'> & { readonly attempt?: number }
 
+interface JournalOptions {
+  readonly unrecorded?: RunRow | undefined
+  /** Once it has aborted, a read or write that fails is not tried again. */
+  readonly signal?: AbortSignal | undefined
+}
+
 export class Journal {
   readonly #services: Services
   readonly #leadership: Leadership
+  readonly #signal: AbortSignal | undefined
   #rows: RoleRows = noRows
   /** The broker's clock minus the monotonic clock. */
   #offsetMs = Number.NEGATIVE_INFINITY
   #nextNumber = 0
 
-  private constructor(services: Services, leadership: Leadership) {
+  private constructor(services: Services, leadership: Leadership, signal: AbortSignal | undefined) {
     this.#services = services
     this.#leadership = leadership
+    this.#signal = signal
   }
 
   /** Reads what earlier leaders left, and ends the run that they left open: as `unrecorded` says if that is its end, else as interrupted. */
-  static async open(services: Services, leadership: Leadership, unrecorded?: RunRow): Promise<Journal> {
-    const journal = new Journal(services, leadership)
+  static async open(
+    services: Services,
+    leadership: Leadership,
+    { unrecorded, signal }: JournalOptions,
+  ): Promise<Journal> {
+    const journal = new Journal(services, leadership, signal)
     journal.#rows = await journal.#persist(() => leadership.notes.read())
     const { last } = journal
     journal.#nextNumber = (last?.number ?? -1) + 1
@@ -109,7 +121,7 @@ export class Journal {
       } catch (error) {
         if (!isCoordinationError(error, 'TRANSPORT') && !isCoordinationError(error, 'TRANSACTION_ABORTED')) throw error
         if (attempt === 0) diagnostics.alert({ role, err: error }, `The runs of '${role}' wait for the topic of notes`)
-        await sleep(runtime, backoffMs(runtime, attempt))
+        await sleep(runtime, backoffMs(runtime, attempt), this.#signal)
       }
     }
   }

@@ -10,6 +10,8 @@ export interface OncePer {
   /** Monotonic instant of this start. The wait for the role must not carry a start into the next period. */
   readonly startedAt: number
   readonly interrupted: MakeUp
+  /** Ends the wait for the topic of notes, with its reason. */
+  readonly signal?: AbortSignal
 }
 
 /**
@@ -22,16 +24,17 @@ const periodShare = 0.9
 export async function runOncePer<End extends { readonly outcome: 'done' | 'failed' | 'interrupted' }>(
   services: Services,
   leadership: Leadership,
-  { periodMs, startedAt, interrupted }: OncePer,
+  { periodMs, startedAt, interrupted, signal }: OncePer,
   job: (run: DueRun) => Promise<End>,
 ): Promise<End | undefined> {
-  const journal = await Journal.open(services, leadership)
+  const journal = await Journal.open(services, leadership, { signal })
   const { last } = journal
   let run: DueRun = { dueAt: journal.now() - Math.floor(services.runtime.monotonicNow() - startedAt), attempt: 1 }
   if (last !== undefined && last.outcome !== 'skipped' && run.dueAt - last.dueAt < periodShare * periodMs) {
     if (last.outcome !== 'interrupted' || interrupted === 'skip') return undefined
     run = { dueAt: last.dueAt, attempt: last.attempt + 1 }
   }
+  signal?.throwIfAborted()
   const row = journal.newRow('running', run)
   await journal.record([row])
   const end = await job(run)

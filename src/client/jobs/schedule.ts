@@ -50,6 +50,8 @@ export async function scheduledWork(
     const { role, signal } = leadership
     let outcome: RunRow['outcome'] = 'done'
     try {
+      // A job that sees the signal may return at once, and would count as done. With `skip` this call is its only chance.
+      if (interrupted === 'run') signal.throwIfAborted()
       await job(leadership, { dueAt: row.dueAt, attempt: row.attempt })
     } catch (error) {
       outcome = signal.aborted ? 'interrupted' : 'failed'
@@ -66,7 +68,7 @@ export async function scheduledWork(
 
   return async (leadership) => {
     const { signal } = leadership
-    const journal = await Journal.open(services, leadership, lastEnd)
+    const journal = await Journal.open(services, leadership, { unrecorded: lastEnd })
     const { last, due } = journal
     const leadsSince = journal.now()
     let idleSince = leadsSince
