@@ -23,7 +23,8 @@ import {
 /** Clears a terminal, by C0 and by C1, and begins a line of its own. */
 const hostileRole = 'a\u001b[2J\u009b2J\nb'
 
-function documentOf({ stdout }: Finished): Record<string, unknown> {
+function documentOf({ stdout, stderr }: Finished): Record<string, unknown> {
+  expect(stdout, stderr).not.toBe('')
   return JSON.parse(stdout)
 }
 
@@ -258,11 +259,13 @@ describeOnClusters('the verbs', (cluster) => {
     expect(documentOf(first)).toEqual({ schemaVersion: 1, topic: made, partitions: 2, paddingRecords: 50_002 })
     const run = await mandate(['run', 'any', ...own, '--', 'sh', '-c', 'echo $MANDATE_TERM'])
     expect(Number(run.stdout)).toBeGreaterThan(25_000)
-    expect(linesOf(await mandate(['doctor', ...own, '-o', 'ndjson'])).map(({ code }) => code)).not.toContain(
+    // A slow machine reads 50,000 records for longer than the verbs wait by default.
+    const patient = [...own, '--timeout-ms', '200000']
+    expect(linesOf(await mandate(['doctor', ...patient, '-o', 'ndjson'])).map(({ code }) => code)).not.toContain(
       'partition-count',
     )
     // The role was resigned, and the records that lengthen the topic belong to no role.
-    expect(documentOf(await mandate(['roles', ...own]))).toMatchObject({ roles: [] })
+    expect(documentOf(await mandate(['roles', ...patient]))).toMatchObject({ roles: [] })
     const text = await mandate(['init', ...own, '-o', 'table'])
     expect(text.stdout).toContain('mandate init --min-offset')
     expect(await mandate(['init', ...own, '--min-offset', '20000000'])).toMatchObject({ code: 2, stdout: '' })

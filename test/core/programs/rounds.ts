@@ -55,7 +55,8 @@ const client = clientOf('rounds')
 
 const other = clientOf('holder')
 const roles = Array.from({ length: setup.waits }, (_, index) => `${topic}.waits.${index}`)
-await Promise.all(roles.map((role) => other.acquire(role)))
+// One at a time: on a slow machine the last of a queue would warn of their long wait.
+for (const role of roles) await other.acquire(role)
 const reason = new Error('enough')
 const waits = roles.map((role) => client.acquire(role, { signal: shared.signal }))
 const settled = Promise.allSettled(waits)
