@@ -4,6 +4,7 @@ import { expect, onTestFinished, test } from 'vitest'
 import { decodeNotesKey } from '../../src/format/notes/key.js'
 import type { RunRow } from '../../src/format/notes/rows.js'
 import { decodeRunRow } from '../../src/format/notes/rows.js'
+import { notesPartitions } from '../../src/format/notes/topic.js'
 import { describeWithKafka, freshName } from '../brokers/suites.js'
 import { Child } from '../support/child.js'
 import { describeUnless } from '../support/describe-unless.js'
@@ -20,6 +21,13 @@ const ways: Record<Way, string> = {
   key: 'node-cron, a Redis key for each due time',
 }
 
+/** The verdict needs every row. With the library's settings, compaction begins after ten minutes. */
+const keptWhole = [
+  { name: 'cleanup.policy', value: 'compact' },
+  { name: 'message.timestamp.type', value: 'LogAppendTime' },
+  { name: 'min.compaction.lag.ms', value: '3600000' },
+]
+
 describeWithKafka('a job each second on three replicas', { nodes: 1, transactionVersion: 2 }, (cluster) => {
   describeUnless(missingServer(redis), 'beside node-cron behind Redis', () => {
     test('no ended run is repeated, and the log accounts for each due time', { timeout: 900_000 }, async () => {
@@ -27,7 +35,10 @@ describeWithKafka('a job each second on three replicas', { nodes: 1, transaction
       const name = freshName('jobs')
       const server = await startServer(redis)
       onTestFinished(() => server.stop())
-      await makeTopics(brokers, [{ topic: `${name}-executions`, numPartitions: 1 }])
+      await makeTopics(brokers, [
+        { topic: `${name}-executions`, numPartitions: 1 },
+        { topic: `${name}_notes`, numPartitions: notesPartitions, configEntries: keptWhole },
+      ])
       await harass({ brokers, redis: server.address, name, leaseMs: 3_000 })
 
       const lines = new Set((await readCommittedLog(brokers, `${name}-executions`)).map(({ value }) => String(value)))
