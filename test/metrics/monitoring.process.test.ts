@@ -4,7 +4,7 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join as joinPath } from 'node:path'
 import { Registry } from 'prom-client'
-import { expect, onTestFinished, test } from 'vitest'
+import { expect, onTestFinished, test, vi } from 'vitest'
 import { collectMetrics } from '../../src/metrics/index.js'
 import { tableOf, unquoted } from '../docs/pages.js'
 import { clock, join, open, record, stageEachTest } from '../fleet/memory-stage.js'
@@ -58,6 +58,9 @@ async function busyRegistry(): Promise<Registry> {
   createTopics(1)
   await openTransaction('other', { partition: 0, values: ['1'] })
   collectMetrics({ client: lead('reader', 1, copy).client, registry })
+  void pod.client.schedule('job', '*/5 * * * * *', async () => {})
+  // The parser of cron loads in real time.
+  await vi.dynamicImportSettled()
   await clock.advance(20_000)
   return registry
 }
