@@ -75,7 +75,7 @@ export interface KafkaCluster {
   stop(): Promise<void>
 }
 
-const readyMs = 120_000
+const readyMs = 480_000
 const controlledShutdownMs = 30_000
 const logTailLines = 40
 

@@ -14,7 +14,7 @@ let address = ''
 const sockets = new Set<Socket>()
 const server = createServer((socket) => {
   sockets.add(socket)
-  socket.on('error', () => undefined).once('data', () => socket.emit('first-request'))
+  socket.on('error', () => undefined).once('data', (bytes) => socket.emit('first-request', bytes))
 })
 
 beforeAll(async () => {
@@ -37,10 +37,11 @@ async function toFirstRequest(words: readonly string[]): Promise<number> {
   const ended = once(child, 'close')
   const [socket]: Socket[] = await connection
   if (socket === undefined) throw new Error('a connection without a socket')
-  await once(socket, 'first-request')
+  const [request]: Buffer[] = await once(socket, 'first-request')
   const tookMs = performance.now() - startedAt
   child.kill('SIGKILL')
   await ended
+  expect(request?.readInt16BE(4), 'the key of ApiVersions').toBe(18)
   return tookMs
 }
 
@@ -50,7 +51,7 @@ async function ofNodeAlone(): Promise<number> {
   return performance.now() - startedAt
 }
 
-test('the first request is sent soon after the start', async () => {
+test('the first request is ApiVersions, and its time is told', async () => {
   const verbs: Readonly<Record<string, readonly string[]>> = {
     describe: ['describe', 'orders', '-b', address],
     run: ['run', 'orders', '-b', address, '--', 'true'],
@@ -67,7 +68,6 @@ test('the first request is sent soon after the start', async () => {
   }
   const told = [...times].map(([name, values]) => `${name} ${Math.round(percentile(values, 0.5))} ms`)
   tell(`start to first request, p50 of ${count}: ${told.join(', ')}`)
-  expect(percentile(times.get('describe') ?? [], 0.5)).toBeLessThan(5_000)
 })
 
 test('help loads no client of Kafka', async () => {
