@@ -25,14 +25,20 @@ export function start(name, file, args) {
     tell: (line) => child.stdin.write(`${line}\n`),
     /** Prints the program's lines up to the first that matches, and resolves with the match. */
     async until(pattern) {
-      const timer = setTimeout(() => child.kill('SIGKILL'), patienceMs)
+      let isLate = false
+      const timer = setTimeout(() => {
+        isLate = true
+        child.kill('SIGKILL')
+      }, patienceMs)
       try {
         for (let line = await lines.next(); !line.done; line = await lines.next()) {
           console.log(`${name} ${line.value}`)
           const match = pattern.exec(line.value)
           if (match !== null) return match
         }
-        throw new Error(`${name} ended, or was silent for ${patienceMs} ms, before a line like ${pattern}`)
+        const [code, signal] = await ended
+        const how = isLate ? `was silent for ${patienceMs} ms` : `ended with ${signal ?? code}`
+        throw new Error(`${name} ${how} before a line like ${pattern}`)
       } finally {
         clearTimeout(timer)
       }
