@@ -34,8 +34,13 @@ if (collectGarbage === undefined) throw new Error('start node with --expose-gc')
 const say = (event: string, fields: object): void => console.log(JSON.stringify({ event, ...fields }))
 process.on('warning', ({ name, message }) => say('warning', { name, message }))
 
-const clientOf = (memberId: string): CoordinationClient =>
-  new CoordinationClient({ kafka: new Kafka({ brokers: [...brokers], logLevel: logLevel.NOTHING }), topic, memberId })
+const clientOf = (memberId: string, leaseMs?: number): CoordinationClient =>
+  new CoordinationClient({
+    kafka: new Kafka({ brokers: [...brokers], logLevel: logLevel.NOTHING }),
+    topic,
+    memberId,
+    leaseMs,
+  })
 
 function holding(round: number): Holding {
   collectGarbage?.()
@@ -53,7 +58,8 @@ function holding(round: number): Holding {
 const shared = new AbortController()
 const client = clientOf('rounds')
 
-const other = clientOf('holder')
+// Frequent renewals of so many roles would take all of a slow machine.
+const other = clientOf('holder', 600_000)
 const roles = Array.from({ length: setup.waits }, (_, index) => `${topic}.waits.${index}`)
 // One at a time: on a slow machine the last of a queue would warn of their long wait.
 for (const role of roles) await other.acquire(role)
