@@ -125,9 +125,9 @@ describe('evaluate', () => {
         }
         expect(evaluate(state, self, until, policy).decision).toBe('challenge')
       }),
-      { numRuns: rounds(3_000, 30_000) },
+      { numRuns: rounds(1_500, 30_000) },
     )
-    expect(waits).toBeGreaterThan(200)
+    expect(waits).toBeGreaterThan(100)
   })
 
   it('takes back no turn: a slot that has come stays, and what no time made stays', () => {

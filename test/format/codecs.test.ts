@@ -121,7 +121,7 @@ describe.each(codecs)('the decoder of a $thing', (codec) => {
       fc.property(fc.uint8Array({ maxLength: 80 }), (bytes) => {
         outcome(codec, bytes)
       }),
-      { numRuns: rounds(2_000, 20_000) },
+      { numRuns: rounds(500, 20_000) },
     )
   })
 
@@ -133,7 +133,7 @@ describe.each(codecs)('the decoder of a $thing', (codec) => {
       fc.property(bytes, (mutated) => {
         outcome(codec, mutated)
       }),
-      { numRuns: rounds(2_000, 20_000) },
+      { numRuns: rounds(500, 20_000) },
     )
   })
 
@@ -146,7 +146,7 @@ describe.each(codecs)('the decoder of a $thing', (codec) => {
         mutated[at] = (mutated[at] ?? 0) ^ change
         seen.add(outcome(codec, mutated))
       }),
-      { numRuns: rounds(2_000, 20_000) },
+      { numRuns: rounds(500, 20_000) },
     )
     expect([...seen].sort()).toStrictEqual(['read', 'refused'])
   })

@@ -132,7 +132,7 @@ test('the offsets that a kafkajs consumer has not committed are committed with t
   const kafka = new Kafka({ brokers: [...broker.bootstrap], logLevel: logLevel.NOTHING })
   await leadership.send({ topic: 'measurements', messages: ['1', '2', '3'].map((value) => ({ value })) })
   const consumerGroupId = 'controller'
-  const consumer = kafka.consumer({ groupId: consumerGroupId })
+  const consumer = kafka.consumer({ groupId: consumerGroupId, maxWaitTimeInMs: 50 })
   cleanUps.push(() => consumer.disconnect())
   await consumer.subscribe({ topic: 'measurements', fromBeginning: true })
   const places: unknown[] = []
