@@ -43,7 +43,8 @@ TITLE = "fleet-vectors"
 INT32_MAX = 2**31 - 1
 MAX_TEXT_BYTES = 512
 
-KINDS = ("member", "entity")
+KINDS = ("member", "entity", "load")
+AXES = ("event_loop", "cpu", "sends", "custom")
 STATES = ("member", "gone")
 REASONS = ("placement", "load", "drain", "operator", "share")
 
@@ -169,7 +170,7 @@ def decode_key(data):
     cursor = Fields("key", data)
     cursor.version()
     kind = cursor.int16("kind")
-    if kind not in (0, 1):
+    if kind not in range(len(KINDS)):
         return (kind,)
     start = cursor.at
     fleet = cursor.name_in("fleet", MAX_NAME_BYTES - 2)
@@ -243,6 +244,21 @@ def encode_entity(fields):
             ),
         ]
     )
+
+
+def decode_load(data):
+    cursor = Fields("load", data)
+    cursor.version()
+    fields = {field: cursor.at_least(0, cursor.int64, field) for field in ("session", "bytes", "records")}
+    fields.update({axis: min(cursor.at_least(0, cursor.int16, axis), 1000) for axis in AXES})
+    fields.update(cursor.tagged([("stranded", text_field)]))
+    cursor.end()
+    return fields
+
+
+def encode_load(fields):
+    numbers = (fields[field] for field in ("session", "bytes", "records", *AXES))
+    return struct.pack(">h3q4h", 0, *numbers) + tagged(text_bytes(fields.get("stranded")))
 
 
 def decode_store_key(data):
@@ -323,6 +339,7 @@ DECODERS = {
     "key": decode_key,
     "member": decode_member,
     "entity": decode_entity,
+    "load": decode_load,
     "store-key": decode_store_key,
     "lease-key": partial(store_key_fields, "lease", ("group", "partition")),
     "node-key": partial(store_key_fields, "node", ("service", "node")),
@@ -332,6 +349,7 @@ DECODERS = {
 ENCODERS = {
     "member": encode_member,
     "entity": encode_entity,
+    "load": encode_load,
     "lease-key": encode_lease_key,
     "node-key": encode_node_key,
     "store-lease": encode_store_lease,
@@ -385,6 +403,11 @@ COLUMNS = {
         "note": optional(TEXT),
         "reason": optional(WORD),
         "term": optional(INT64),
+    },
+    "load": {
+        **dict.fromkeys(("session", "bytes", "records"), INT64),
+        **dict.fromkeys(AXES, INT16),
+        "stranded": optional(TEXT),
     },
     "lease-key": {"group": TEXT, "partition": INT32},
     "node-key": {"service": TEXT, "node": TEXT},
@@ -451,6 +474,7 @@ SEVEN_NAMES = ["a b", "a/b", "a%2Fb", "a?b#c", "A", "a", "\u00e4"]
 def keys():
     yield "member", "member", "orders", "node-1"
     yield "entity", "entity", "orders", "tenant-7"
+    yield "load", "load", "orders", "node-1"
     yield "shard", "entity", "orders", "/mail/12"
     yield "longest-fleet", "entity", "f" * 247, "a"
     yield "longest-fleet-of-two-bytes", "member", "\u00e9" * 123 + "f", "a"
@@ -468,10 +492,10 @@ def keys():
 
 def kinds():
     behind = string("orders") + string("node-1")
-    for kind in (2, 3, 4, 5, 6, 7, 8, 9, 2**15 - 1, -1):
+    for kind in (*range(len(KINDS), 10), 2**15 - 1, -1):
         yield f"kind-{kind}", struct.pack(">hh", 0, kind) + behind
     yield "padding", struct.pack(">hh", 0, -1)
-    yield "anything-behind", struct.pack(">hh", 0, 2) + b"\xff\xff\xff"
+    yield "anything-behind", struct.pack(">hh", 0, 9) + b"\xff\xff\xff"
 
 
 def members():
@@ -539,6 +563,15 @@ def entities():
         yield f"since-{ident}", {**vacant, "since": since}
 
 
+def loads():
+    idle = dict.fromkeys(("session", "bytes", "records", *AXES), 0)
+    busy = {"session": 4711, "bytes": 3 << 20, "records": 9000, "event_loop": 912, "cpu": 460, "sends": 1, "custom": 75}
+    yield "idle", idle
+    yield "busy", busy
+    yield "stranded", {**busy, "stranded": "tenant-\u00e4"}
+    yield "greatest", {"session": INT64_MAX, "bytes": 2**53 - 1, "records": 2**53 - 1, **dict.fromkeys(AXES, 1000)}
+
+
 def lease_keys():
     for partition in (0, 12, 256, INT32_MAX):
         yield f"partition-{partition}", {"group": "billing", "partition": partition}
@@ -580,6 +613,7 @@ def store_nodes():
 ROWS = {
     "members": ("member", members),
     "entities": ("entity", entities),
+    "loads": ("load", loads),
     "lease-keys": ("lease-key", lease_keys),
     "node-keys": ("node-key", node_keys),
     "store-leases": ("store-lease", store_leases),
@@ -602,7 +636,14 @@ def entity_bytes(*fields, owner="a", session=7):
     return struct.pack(">h", 0) + string(owner) + struct.pack(">qq", session, T0) + tagged_list(*fields)
 
 
+def load_bytes(*fields, counts=(7, 0, 0), axes=(0, 0, 0, 0)):
+    """A load row. Its axes begin at byte 26, and its list at byte 34."""
+    return struct.pack(">h3q4h", 0, *counts, *axes) + tagged_list(*fields)
+
+
 def rewritten():
+    yield "unknown-tag-of-a-load", "load", load_bytes((1, b"new"))
+    yield "axis-above-1000", "load", load_bytes(axes=(0, 1001, 0, INT16_MAX))
     yield "unknown-tag", "member", member_bytes((5, b""), (9, b"new"))
     yield "unknown-tags-alone", "member", member_bytes((100, b""), (INT16_MAX, b"\0" * 300))
     yield "default-weight", "member", member_bytes((2, struct.pack(">i", 1000)))
@@ -701,6 +742,15 @@ def malformed():
     yield "entity-reason-of-3-bytes", "entity", entity_bytes((3, b"\0\1\0")), "reason", 29, "trailing-bytes"
     yield "entity-term-of-7-bytes", "entity", entity_bytes((4, bytes(7))), "term", 27, "truncated"
     yield "entity-term-minus-1", "entity", entity_bytes((4, b"\xff" * 8)), "term", 27, "too-small"
+
+    yield "load-version-1", "load", b"\0\1" + load_bytes()[2:], "version", 0, "unknown-version"
+    yield "load-session-minus-1", "load", load_bytes(counts=(-1, 0, 0)), "session", 2, "too-small"
+    yield "load-bytes-minus-1", "load", load_bytes(counts=(7, -1, 0)), "bytes", 10, "too-small"
+    yield "load-records-cut-off", "load", load_bytes()[:25], "records", 18, "truncated"
+    yield "load-cpu-minus-1", "load", load_bytes(axes=(0, -1, 0, 0)), "cpu", 28, "too-small"
+    yield "load-without-tags", "load", load_bytes()[:34], "tags", 34, "truncated"
+    yield "load-stranded-no-utf8", "load", load_bytes((0, b"\xff")), "stranded", 40, "invalid-utf8"
+    yield "load-trailing", "load", load_bytes() + b"\0", "end", 36, "trailing-bytes"
 
 
 def malformed_in_the_store():

@@ -9,6 +9,7 @@ import type { EntityReason, EntityRow } from '../../src/format/fleet/entity.js'
 import { decodeEntityRow, encodeEntityRow } from '../../src/format/fleet/entity.js'
 import type { FleetKey } from '../../src/format/fleet/key.js'
 import { decodeFleetKey, encodeFleetKey, paddingKey } from '../../src/format/fleet/key.js'
+import { decodeLoadRow, encodeLoadRow } from '../../src/format/fleet/load.js'
 import type { MemberRow } from '../../src/format/fleet/member.js'
 import { decodeMemberRow, encodeMemberRow } from '../../src/format/fleet/member.js'
 import { parseEntityName, parseFleetName, shardName } from '../../src/format/fleet/names.js'
@@ -29,7 +30,9 @@ describe('keys', () => {
     const [, set, shard] = /^\/(.+)\/(\d+)$/s.exec(name) ?? []
     const entity = set === undefined ? () => parseEntityName(fleet, name) : () => shardName(fleet, set, Number(shard))
     const key: FleetKey =
-      kind === 'member' ? { kind, fleet, member: parseMemberId(name) } : { kind: 'entity', fleet, entity: entity() }
+      kind === 'member' || kind === 'load'
+        ? { kind, fleet, member: parseMemberId(name) }
+        : { kind: 'entity', fleet, entity: entity() }
     expect(hex(encodeFleetKey(key))).toBe(bytes)
     expect(decodeFleetKey(unhex(bytes))).toStrictEqual(key)
   })
@@ -91,6 +94,21 @@ describe('entities', () => {
   })
 })
 
+describe('loads', () => {
+  it.each(fleetVectorsOf('loads'))('$id', ({ columns }) => {
+    const use = (column: number): number => Number(columns[column]) / 1000
+    const row = {
+      session: BigInt(columns[0] ?? ''),
+      bytes: Number(columns[1]),
+      records: Number(columns[2]),
+      axes: { event_loop: use(3), cpu: use(4), sends: use(5), custom: use(6) },
+      stranded: optional(columns[7], textOf),
+    }
+    expect(hex(encodeLoadRow(row))).toBe(columns[8])
+    expect(decodeLoadRow(unhex(columns[8] ?? ''))).toStrictEqual(row)
+  })
+})
+
 describe('the lease store', () => {
   it.each(fleetVectorsOf('lease-keys'))('key of a lease: $id', ({ columns: [group, partition, bytes = ''] }) => {
     const key = { kind: 'lease', group: textOf(group), partition: Number(partition) } as const
@@ -124,6 +142,7 @@ describe('the lease store', () => {
 })
 
 const rewrite = {
+  load: (bytes: Uint8Array) => encodeLoadRow(decodeLoadRow(bytes)),
   'store-lease': (bytes: Uint8Array) => encodeLeaseRow(decodeLeaseRow(bytes)),
   'store-node': (bytes: Uint8Array) => encodeNodeRow(decodeNodeRow(bytes)),
   member: (bytes: Uint8Array) => encodeMemberRow(decodeMemberRow(bytes)),
@@ -160,6 +179,7 @@ const decoders = {
   key: decodeFleetKey,
   member: decodeMemberRow,
   entity: decodeEntityRow,
+  load: decodeLoadRow,
   'store-key': decodeStoreKey,
   'store-lease': decodeLeaseRow,
   'store-node': decodeNodeRow,

@@ -29,6 +29,7 @@ const fleetLayouts: Readonly<Record<string, Layout>> = {
   entity: 'entity',
   'store-lease': 'store-lease',
   'store-node': 'store-node',
+  load: 'load',
 }
 
 /** The columns of a line between its name and its checksum. In some files they depend on the value of the first column. */
@@ -90,6 +91,12 @@ export function columnsOf(file: string, first: string): readonly Column[] {
         text('note'),
         ...['reason', 'term'].map(plain),
         bytes('bytes', 'entity'),
+      ]
+    case 'loads':
+      return [
+        ...['session', 'bytes_per_second', 'records_per_second', 'event_loop', 'cpu', 'sends', 'custom'].map(plain),
+        text('stranded'),
+        bytes('bytes', 'load'),
       ]
     case 'lease-keys':
       return [text('group'), plain('partition'), bytes('bytes', 'lease-key')]

@@ -18,6 +18,7 @@ export type Layout =
   | 'node-key'
   | 'store-lease'
   | 'store-node'
+  | 'load'
 
 /** Sizes in bytes. A string is two bytes with its length, and then that many bytes. A list of names stands for tagged fields. */
 const layouts: Readonly<
@@ -90,6 +91,17 @@ const layouts: Readonly<
     ['kind', 2],
     ['service', 'string'],
     ['node', 'string'],
+  ],
+  load: [
+    ['version', 2],
+    ['session', 8],
+    ['bytes', 8],
+    ['records', 8],
+    ['event_loop', 2],
+    ['cpu', 2],
+    ['sends', 2],
+    ['custom', 2],
+    ['tags', ['stranded']],
   ],
   'store-lease': [
     ['version', 2],

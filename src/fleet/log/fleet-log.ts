@@ -195,7 +195,7 @@ export class FleetLog {
       if (taken.kind === 'unreadable') this.#tell('unreadable-record', record.offset, taken.reason)
       if (taken.kind === 'foreign') {
         const { key } = taken
-        const row = key.kind === 'member' ? `member '${key.member}'` : `entity '${key.entity}'`
+        const row = `${key.kind} '${'member' in key ? key.member : key.entity}'`
         this.#tell('foreign-record', record.offset, `written outside a transaction, over the row of ${row}`)
         hidden.push(taken.key)
       } else if (taken.key !== undefined) changed.push(taken.key)

@@ -11,6 +11,8 @@ import type { EntityRow } from '../../format/fleet/entity.js'
 import { decodeEntityRow } from '../../format/fleet/entity.js'
 import type { FleetKey } from '../../format/fleet/key.js'
 import { decodeFleetKey } from '../../format/fleet/key.js'
+import type { LoadRow } from '../../format/fleet/load.js'
+import { decodeLoadRow } from '../../format/fleet/load.js'
 import type { MemberRow } from '../../format/fleet/member.js'
 import { decodeMemberRow } from '../../format/fleet/member.js'
 import type { EntityName, FleetName } from '../../format/fleet/names.js'
@@ -36,6 +38,7 @@ export interface FleetView {
   readonly fleet: FleetName
   readonly members: Rows<MemberId, MemberRow>
   readonly entities: Rows<EntityName, EntityRow>
+  readonly loads: Rows<MemberId, LoadRow>
   /** How many entities and shards name each session as their owner. */
   readonly owned: ReadonlyMap<bigint, number>
   /** How many of those are shards. */
@@ -70,6 +73,12 @@ export function sessionOf({ members }: FleetView, member: MemberId): bigint | un
   return newest?.row === undefined ? undefined : sessionIn(newest.row, newest.offset)
 }
 
+/** The load that a member has published in its running session. Undefined = it is idle. */
+export function loadOf(view: FleetView, member: MemberId): LoadRow | undefined {
+  const row = view.loads.newest.get(member)?.row
+  return row !== undefined && row.session === sessionOf(view, member) ? row : undefined
+}
+
 /** Another member that tells the same address as this one. */
 export function atSameAddress({ members }: FleetView, member: MemberId): MemberId | undefined {
   const address = members.newest.get(member)?.row?.address
@@ -100,6 +109,7 @@ export interface RowsUnderWay<Name, Row> extends Rows<Name, Row> {
 export interface FleetFold extends FleetView {
   readonly members: RowsUnderWay<MemberId, MemberRow>
   readonly entities: RowsUnderWay<EntityName, EntityRow>
+  readonly loads: RowsUnderWay<MemberId, LoadRow>
   readonly owned: Map<bigint, number>
   lastEntityRow?: { readonly bytes: Uint8Array; readonly row: EntityRow }
   readonly ownedShards: Map<bigint, number>
@@ -118,7 +128,15 @@ export type TakenRecord =
 
 export function emptyFleetFold(fleet: FleetName): FleetFold {
   const rows = () => ({ newest: new Map(), tombstones: new Map() })
-  return { fleet, members: rows(), entities: rows(), owned: new Map(), ownedShards: new Map(), joinedAt: new Map() }
+  return {
+    fleet,
+    members: rows(),
+    entities: rows(),
+    loads: rows(),
+    owned: new Map(),
+    ownedShards: new Map(),
+    joinedAt: new Map(),
+  }
 }
 
 /** Adds a settled record. */
@@ -127,9 +145,20 @@ export function takeRecord(fold: FleetFold, record: SettledRecord): TakenRecord 
   if (key === undefined) return { kind: 'unreadable', reason }
   if (key.kind === 'unknown' || key.fleet !== fold.fleet) return { kind: 'skipped' }
   if (!record.transactional) return { kind: 'foreign', key }
-  const taken = key.kind === 'member' ? takeMember(fold, key.member, record) : takeEntity(fold, key.entity, record)
+  const taken = takeByKind(fold, key, record)
   if (taken === 'older') return { kind: 'skipped' }
   return taken === undefined ? { kind: 'taken', key } : { kind: 'unreadable', key, reason: taken.reason }
+}
+
+function takeByKind(fold: FleetFold, key: FleetKey, record: SettledRecord): ReturnType<typeof takeRow> {
+  switch (key.kind) {
+    case 'member':
+      return takeMember(fold, key.member, record)
+    case 'entity':
+      return takeEntity(fold, key.entity, record)
+    case 'load':
+      return takeRow(fold.loads, key.member, record, decodeLoadRow)
+  }
 }
 
 function takeMember(fold: FleetFold, member: MemberId, record: SettledRecord): ReturnType<typeof takeRow> {
@@ -169,9 +198,10 @@ function count(counts: Map<bigint, number>, session: bigint, difference: number)
 }
 
 /** Forgets the tombstones behind which nothing older can settle any more. */
-export function forgetTombstones({ members, entities }: FleetFold, settledBelow: bigint): void {
+export function forgetTombstones({ members, entities, loads }: FleetFold, settledBelow: bigint): void {
   forgetBelow(members.tombstones, settledBelow)
   forgetBelow(entities.tombstones, settledBelow)
+  forgetBelow(loads.tombstones, settledBelow)
 }
 
 /** The offsets lie in the order in which they settled, which is about their own: one that is kept a little longer does no harm. */

@@ -23,6 +23,7 @@ import type { FleetLog } from '../log/fleet-log.js'
 import { sessionOf } from '../log/fleet-view.js'
 import { buryingOrder, lastOutage } from './burying-order.js'
 import type { RowWriter } from './rows.js'
+import { lastRowsOf } from './rows.js'
 
 export interface BurialsOptions {
   readonly services: Services
@@ -220,7 +221,7 @@ export class Burials {
       return
     }
     // The mint may have taken long. A member that has renewed or joined again meanwhile keeps its row, and leads at once when the role is vacant.
-    const tombstone = { topic: log.topic, partition: log.partition, records: [rows.member(peer, undefined)] }
+    const tombstone = { topic: log.topic, partition: log.partition, records: lastRowsOf(rows, peer) }
     const more = isDead() ? [tombstone] : []
     await vacate(services, coordination, role, pair, { incarnation: undefined, member: peer }, bound, more)
   }

@@ -39,7 +39,7 @@ import { HangingTransactions } from './hanging-transactions.js'
 import type { Claimed, EntityTerm, MemberFacts, Membership, MembershipListener } from './membership.js'
 import { RoleTerms } from './role-terms.js'
 import type { RowWriter } from './rows.js'
-import { rowWriter } from './rows.js'
+import { lastRowsOf, rowWriter } from './rows.js'
 import { Sends } from './sends.js'
 
 export type { MemberFacts }
@@ -240,7 +240,7 @@ export class Member implements Membership {
 
   async #removeRow(): Promise<void> {
     await this.#sends.settled()
-    const records = (): readonly ProducedRecord[] => [this.#rows.member(this.member, undefined)]
+    const records = (): readonly ProducedRecord[] => lastRowsOf(this.#rows, this.member)
     await this.#terms.run((leadership) => this.#transact(leadership, { records }))
   }
 

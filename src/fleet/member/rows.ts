@@ -3,6 +3,8 @@ import type { ProducedRecord } from '../../cluster/connection.js'
 import type { EntityRow } from '../../format/fleet/entity.js'
 import { encodeEntityRow } from '../../format/fleet/entity.js'
 import { encodeFleetKey } from '../../format/fleet/key.js'
+import type { LoadRow } from '../../format/fleet/load.js'
+import { encodeLoadRow } from '../../format/fleet/load.js'
 import type { MemberRow } from '../../format/fleet/member.js'
 import { encodeMemberRow } from '../../format/fleet/member.js'
 import type { EntityName, FleetName } from '../../format/fleet/names.js'
@@ -13,6 +15,7 @@ import { wallNow } from '../../runtime.js'
 /** Writes rows of one fleet; an undefined row is a tombstone. */
 export interface RowWriter {
   member(member: MemberId, row: MemberRow | undefined): ProducedRecord
+  load(member: MemberId, row: LoadRow | undefined): ProducedRecord
   entity(entity: EntityName, row: EntityRow | undefined): ProducedRecord
 }
 
@@ -26,7 +29,14 @@ export function rowWriter(fleet: FleetName, runtime: Runtime): RowWriter {
   return {
     member: (member, row) =>
       record(encodeFleetKey({ kind: 'member', fleet, member }), row === undefined ? null : encodeMemberRow(row)),
+    load: (member, row) =>
+      record(encodeFleetKey({ kind: 'load', fleet, member }), row === undefined ? null : encodeLoadRow(row)),
     entity: (entity, row) =>
       record(encodeFleetKey({ kind: 'entity', fleet, entity }), row === undefined ? null : encodeEntityRow(row)),
   }
+}
+
+/** The tombstones that end a member. That of its load is always among them, because the view may not show the last row yet. */
+export function lastRowsOf(rows: RowWriter, member: MemberId): readonly ProducedRecord[] {
+  return [rows.load(member, undefined), rows.member(member, undefined)]
 }

@@ -47,7 +47,8 @@ export class Shards {
       member.listen({ running: () => this.#replan(), lost: () => void this.#awaitSession() }),
       member.log.listen({
         changed: (keys) => {
-          if (keys?.every((key) => key.kind === 'entity' && !isShard(key.entity)) !== true) this.#replan()
+          if (keys?.some((key) => (key.kind === 'entity' ? isShard(key.entity) : key.kind === 'member')) !== false)
+            this.#replan()
         },
         hidden: () => undefined,
         ended: () => undefined,

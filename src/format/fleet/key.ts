@@ -1,7 +1,7 @@
 /**
  * The key of a record on the fleet's topic: which fleet it is of, and which member or entity it is about.
  *
- * `version i16 = 0 | kind i16 (0 member, 1 entity) | fleet string | name string`. The partition goes by the fleet alone (`rolePartition`), so all
+ * `version i16 = 0 | kind i16 | fleet string | name string`. The partition goes by the fleet alone (`rolePartition`), so all
  * records of a fleet share one.
  */
 import { byteReader, byteWriter, expectEnd, readInt16, writeInt16, writeString } from '../bytes.js'
@@ -13,6 +13,7 @@ import { bytesInFleet, fleetBytes, readEntity, readFleet, readMemberOfFleet } fr
 /** What a row is about. */
 export type FleetKey =
   | { readonly kind: 'member'; readonly fleet: FleetName; readonly member: MemberId }
+  | { readonly kind: 'load'; readonly fleet: FleetName; readonly member: MemberId }
   | { readonly kind: 'entity'; readonly fleet: FleetName; readonly entity: EntityName }
 
 /** A key of a kind that a later version of the format has. Its row is skipped. */
@@ -24,16 +25,17 @@ export interface UnknownFleetKey {
 /** The key of records that mean nothing and only lengthen a partition: of kind -1, which stays unknown for ever. */
 export const paddingKey: Uint8Array = Uint8Array.of(0, 0, 0xff, 0xff)
 
-const memberKind = 0
-const entityKind = 1
+/** The place of a kind is its number. */
+const kinds: readonly FleetKey['kind'][] = ['member', 'entity', 'load']
 
 /** The bytes of a key. Throws `CONFIG` for a name that was never parsed, or is too long in this fleet. */
 export function encodeFleetKey(key: FleetKey): Uint8Array {
   const fleet = fleetBytes(key.fleet)
-  const name = bytesInFleet(key.fleet, key.kind, key.kind === 'member' ? key.member : key.entity)
+  const name =
+    'member' in key ? bytesInFleet(key.fleet, 'member', key.member) : bytesInFleet(key.fleet, 'entity', key.entity)
   const writer = byteWriter(8 + fleet.byteLength + name.byteLength)
   writeInt16(writer, formatVersion)
-  writeInt16(writer, key.kind === 'member' ? memberKind : entityKind)
+  writeInt16(writer, kinds.indexOf(key.kind))
   writeString(writer, fleet)
   writeString(writer, name)
   return writer.bytes
@@ -47,13 +49,14 @@ export function encodeFleetKey(key: FleetKey): Uint8Array {
 export function decodeFleetKey(bytes: Uint8Array): FleetKey | UnknownFleetKey {
   const reader = byteReader('key', bytes)
   readVersion(reader)
-  const kind = readInt16(reader, 'kind')
-  if (kind !== memberKind && kind !== entityKind) return { kind: 'unknown', number: kind }
+  const number = readInt16(reader, 'kind')
+  const kind = kinds[number]
+  if (kind === undefined) return { kind: 'unknown', number }
   const fleet = readFleet(reader, 'fleet')
   const key: FleetKey =
-    kind === memberKind
-      ? { kind: 'member', fleet, member: readMemberOfFleet(reader, 'name', fleet) }
-      : { kind: 'entity', fleet, entity: readEntity(reader, 'name', fleet) }
+    kind === 'entity'
+      ? { kind, fleet, entity: readEntity(reader, 'name', fleet) }
+      : { kind, fleet, member: readMemberOfFleet(reader, 'name', fleet) }
   expectEnd(reader)
   return key
 }
