@@ -6,6 +6,7 @@
  */
 import { randomBytes } from 'node:crypto'
 import { hostname } from 'node:os'
+import { usableCores } from './cores.js'
 import { whenAborted } from './linked-signal.js'
 
 /** A timer that has been set and may be cancelled; cancelling it again does nothing. */
@@ -30,6 +31,11 @@ export interface Runtime {
   random(): number
   /** A name of this process that differs from every other process's: host, process id and 8 random hex digits. */
   processName(): string
+  /**
+   * For how many ms the event loop has been busy so far, the CPU time of all threads, and how many cores the process may use. Without it, a fleet
+   * counts neither as load.
+   */
+  usage?(): { readonly busyMs: number; readonly cpuMs: number; readonly cores: number }
 }
 
 /** One moment on both clocks. */
@@ -71,6 +77,10 @@ export const systemRuntime: Runtime = {
   randomBytes: (length) => new Uint8Array(randomBytes(length)),
   random: () => Math.random(),
   processName: () => `${hostname()}-${process.pid}-${randomBytes(4).toString('hex')}`,
+  usage: () => {
+    const { user, system } = process.cpuUsage()
+    return { busyMs: performance.eventLoopUtilization().active, cpuMs: (user + system) / 1_000, cores: usableCores() }
+  },
 }
 
 /** The same, but none of its timers keeps the process alive. */

@@ -44,6 +44,12 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: "An entity of {{ $labels.fleet }} waits for {{ $labels.instance }}. The fleet's health() names it."
+      - alert: MandateMemberStranded
+        expr: mandate_fleet_stranded > 0
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} has too much load, and no member of {{ $labels.fleet }} can take any. Add members."
       - alert: MandateShardHeldUp
         expr: sum by (job, fleet, reason) (mandate_shard_readers_waiting) > 0
         for: 5m

@@ -246,19 +246,29 @@ def encode_entity(fields):
     )
 
 
+def hottest_field(cursor, field):
+    cursor.int16(field)
+    hottest = []
+    while cursor.at < len(cursor.data):
+        entity, load = name_field(cursor, field), min(cursor.at_least(0, cursor.int32, field), 10**6)
+        hottest.append((entity, load, cursor.at_least(0, cursor.int64, field)))
+    return hottest
+
+
 def decode_load(data):
     cursor = Fields("load", data)
     cursor.version()
     fields = {field: cursor.at_least(0, cursor.int64, field) for field in ("session", "bytes", "records")}
     fields.update({axis: min(cursor.at_least(0, cursor.int16, axis), 1000) for axis in AXES})
-    fields.update(cursor.tagged([("stranded", text_field)]))
+    fields.update(cursor.tagged([("stranded", text_field), ("hottest", hottest_field)]))
     cursor.end()
     return fields
 
 
 def encode_load(fields):
     numbers = (fields[field] for field in ("session", "bytes", "records", *AXES))
-    return struct.pack(">h3q4h", 0, *numbers) + tagged(text_bytes(fields.get("stranded")))
+    hottest = b"".join(name(entity) + struct.pack(">iq", *parts) for entity, *parts in fields.get("hottest", ()))
+    return struct.pack(">h3q4h", 0, *numbers) + tagged(text_bytes(fields.get("stranded")), hottest or None)
 
 
 def decode_store_key(data):
@@ -375,6 +385,12 @@ SETS = (
     lambda sets: list_column((encode_text(each), str(shards)) for each, shards in sets.items()),
     lambda column: {decode_text(each): decode_number(shards, 32) for each, shards in parse_list(column)},
 )
+HOTTEST = (
+    lambda hottest: list_column((encode_text(each), str(load), str(rate)) for each, load, rate in hottest or ()),
+    lambda column: [
+        (decode_text(each), decode_number(load, 32), decode_number(rate, 64)) for each, load, rate in parse_list(column)
+    ],
+)
 GROUPS = (
     lambda groups: list_column((encode_text(each),) for each in groups or ()),
     lambda column: [decode_text(each) for (each,) in parse_list(column)],
@@ -408,6 +424,7 @@ COLUMNS = {
         **dict.fromkeys(("session", "bytes", "records"), INT64),
         **dict.fromkeys(AXES, INT16),
         "stranded": optional(TEXT),
+        "hottest": HOTTEST,
     },
     "lease-key": {"group": TEXT, "partition": INT32},
     "node-key": {"service": TEXT, "node": TEXT},
@@ -568,6 +585,7 @@ def loads():
     busy = {"session": 4711, "bytes": 3 << 20, "records": 9000, "event_loop": 912, "cpu": 460, "sends": 1, "custom": 75}
     yield "idle", idle
     yield "busy", busy
+    yield "hottest", {**busy, "hottest": [("tenant-7", 400000, 1 << 20), ("\u00e4", 1, 0)]}
     yield "stranded", {**busy, "stranded": "tenant-\u00e4"}
     yield "greatest", {"session": INT64_MAX, "bytes": 2**53 - 1, "records": 2**53 - 1, **dict.fromkeys(AXES, 1000)}
 
@@ -642,7 +660,7 @@ def load_bytes(*fields, counts=(7, 0, 0), axes=(0, 0, 0, 0)):
 
 
 def rewritten():
-    yield "unknown-tag-of-a-load", "load", load_bytes((1, b"new"))
+    yield "unknown-tag-of-a-load", "load", load_bytes((2, b"new"))
     yield "axis-above-1000", "load", load_bytes(axes=(0, 1001, 0, INT16_MAX))
     yield "unknown-tag", "member", member_bytes((5, b""), (9, b"new"))
     yield "unknown-tags-alone", "member", member_bytes((100, b""), (INT16_MAX, b"\0" * 300))
@@ -750,6 +768,7 @@ def malformed():
     yield "load-cpu-minus-1", "load", load_bytes(axes=(0, -1, 0, 0)), "cpu", 28, "too-small"
     yield "load-without-tags", "load", load_bytes()[:34], "tags", 34, "truncated"
     yield "load-stranded-no-utf8", "load", load_bytes((0, b"\xff")), "stranded", 40, "invalid-utf8"
+    yield "load-hottest-cut-off", "load", load_bytes((1, string("a") + bytes(11))), "hottest", 47, "truncated"
     yield "load-trailing", "load", load_bytes() + b"\0", "end", 36, "trailing-bytes"
 
 

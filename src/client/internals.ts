@@ -14,6 +14,10 @@ export interface FleetCensus {
   readonly fleet: string
   readonly entities: number
   readonly unservedMs: number
+  /** These are absent until the process has joined. */
+  readonly load?: number
+  readonly isSaturated?: boolean
+  readonly isStranded?: boolean
 }
 
 export interface ClientInternals {

@@ -8,6 +8,8 @@ import { badValueError } from '../client/config-errors.js'
 import type { ClientInternals } from '../client/internals.js'
 import { internalsOf } from '../client/internals.js'
 import { parseEntityName } from '../format/fleet/names.js'
+import type { PlannedMove } from './balance/dry-run.js'
+import { plannedMoves } from './balance/dry-run.js'
 import type { OpenOptions } from './entities/entities.js'
 import type { OwnedEntity } from './entities/handle.js'
 import type { LogSource } from './log/log-source.js'
@@ -154,6 +156,13 @@ export class Fleet<State = undefined> implements AsyncDisposable {
   /** The members, in the order of their ids. @throws as `describe` */
   async members(options: AskOptions = {}): Promise<readonly MemberStatus[]> {
     return await this.#client.ask(options, 'members()', (bound) => describeMembers(this.#client, this.#source, bound))
+  }
+
+  /** Tells what the members would move next if the load stayed as it is. Nothing is moved. It needs no membership. @throws as `describe` */
+  async plan(options: AskOptions = {}): Promise<readonly PlannedMove[]> {
+    const members = await this.#client.ask(options, 'plan()', (bound) => describeMembers(this.#client, this.#source, bound))
+    const view = this.#source.log?.view
+    return view === undefined ? [] : plannedMoves(view, members, this.#client.services.runtime.wallNow())
   }
 
   /** The state of each named entity, or of all that have an owner, and then every change. A slow reader gets the newest state alone. */

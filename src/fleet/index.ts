@@ -1,4 +1,5 @@
 /** The public list of `mandate/fleet`: named exports only. */
+export type { PlannedMove } from './balance/dry-run.js'
 export type { OpenOptions } from './entities/entities.js'
 export type { OwnedEntity, Ownership } from './entities/handle.js'
 export type { LastTerm } from './entities/last-term.js'

@@ -43,6 +43,8 @@ export interface FleetOptions<State> {
   readonly version?: string | undefined
   /** How the member for an entity without an owner is chosen. Give all processes the same. Default `load`. */
   readonly placement?: Placement | undefined
+  /** Your own measure of this member's load, from 0 to 1, such as the memory that entities take. Called every 5 s. Above 0.85 the member is saturated. */
+  readonly load?: (() => number) | undefined
 }
 
 const names: ReadonlySet<string> = new Set([
@@ -56,6 +58,7 @@ const names: ReadonlySet<string> = new Set([
   'location',
   'version',
   'placement',
+  'load',
 ] satisfies readonly (keyof FleetOptions<unknown>)[])
 
 export interface FleetSettings<State> {
@@ -63,6 +66,7 @@ export interface FleetSettings<State> {
   readonly hooks: EntityHooks<State>
   readonly idleMs: number
   readonly placement: Placement
+  readonly load: () => number
   readonly facts: MemberFacts
 }
 
@@ -75,7 +79,7 @@ export function fleetSettingsOf<State>(options: FleetOptions<State>): FleetSetti
   const fleet = parseFleetName(name)
   memberRole(fleet, internalsOf(client).services.settings.memberId)
   if (address !== undefined) checkAddress(address)
-  for (const [option, value] of Object.entries({ start, finish })) {
+  for (const [option, value] of Object.entries({ start, finish, load: options.load })) {
     if (value !== undefined && typeof value !== 'function') throw badValueError(option, value, 'a function')
   }
   if (!(typeof idleMs === 'number' && idleMs >= 0)) throw badValueError('idleMs', idleMs, 'milliseconds from 0')
@@ -96,6 +100,7 @@ export function fleetSettingsOf<State>(options: FleetOptions<State>): FleetSetti
     hooks: { start: start ?? (() => undefined as State), finish: finish ?? (() => undefined) },
     idleMs,
     placement: placement ?? 'load',
+    load: options.load ?? (() => 0),
     facts: { ...flags, address, location, weight, programVersion: version },
   }
 }

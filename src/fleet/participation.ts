@@ -5,6 +5,7 @@ import { withinTime } from '../cluster/schedule.js'
 import { coordinationError, isCoordinationError } from '../errors.js'
 import type { EntityName } from '../format/fleet/names.js'
 import { withSignal } from '../linked-signal.js'
+import { Balancer } from './balance/balancer.js'
 import { Entities } from './entities/entities.js'
 import type { OwnedEntity } from './entities/handle.js'
 import { atSameAddress } from './log/fleet-view.js'
@@ -23,7 +24,7 @@ export interface FleetHealth {
   readonly isReady: boolean
   /** For an alert: the own lease has not run out, nothing that this process should serve has waited for longer than a lease, and neither have the entities of a dead member. */
   readonly isHealthy: boolean
-  /** The longest time for which an entity has waited for this process to serve it, in ms. 0 if none waits. */
+  /** The longest time for which an entity has waited for this process to serve it, or for the burial of its dead owner, in ms. 0 if none waits. */
   readonly unservedMs: number
   readonly problem?: string
 }
@@ -43,6 +44,7 @@ export interface Workload {
 export interface Seat<State> {
   readonly member: Member
   readonly entities: Entities<State>
+  readonly balancer: Balancer
   /** `leave` and `health` cover everything in this set. */
   readonly workloads: Set<Workload>
 }
@@ -62,7 +64,7 @@ export class Participation<State> {
   readonly #census = (): FleetCensus => {
     const member = this.#seat?.member
     const entities = member?.session === undefined ? 0 : (member.log.view.owned.get(member.session) ?? 0)
-    return { fleet: this.#settings.fleet, entities, unservedMs: this.health().unservedMs }
+    return { fleet: this.#settings.fleet, entities, unservedMs: this.health().unservedMs, ...this.#seat?.balancer.census }
   }
   #entry: Entry<State> | undefined
   #seat: Seat<State> | undefined
@@ -182,17 +184,20 @@ export class Participation<State> {
     const isReady = this.#seat?.member.session !== undefined && this.#leaving === undefined
     const workloads = [...(this.#seat?.workloads ?? [])]
     const [longest] = workloads.flatMap(({ longestWait }) => longestWait ?? []).sort((a, b) => b.ms - a.ms)
-    const unservedMs = longest?.ms ?? 0
     const member = this.#leaving === undefined ? this.#seat?.member : undefined
+    const { leaseMs } = this.#client.services.settings.policy
+    const waitedMs = longest?.ms ?? 0
+    const unservedMs = Math.max(waitedMs, member?.orphanedMs ?? 0)
     const lapse =
       member !== undefined && !isReady ? 'The lease of this member has run out, so it serves nothing' : undefined
     const problem =
-      unservedMs > this.#client.services.settings.policy.leaseMs
-        ? `'${longest?.entity}' has waited for ${Math.round(unservedMs)} ms to be served`
+      waitedMs > leaseMs
+        ? `'${longest?.entity}' has waited for ${Math.round(waitedMs)} ms to be served`
         : (member?.ended?.message ??
           lapse ??
           workloads.find((workload) => workload.problem !== undefined)?.problem ??
-          orphansIn(this.#source.log))
+          orphansIn(this.#source.log) ??
+(unservedMs > leaseMs ? 'A dead member owns entities, and no member has taken over' : undefined))
     return { isReady, isHealthy: problem === undefined, unservedMs, ...(problem !== undefined && { problem }) }
   }
 
@@ -222,7 +227,8 @@ export class Participation<State> {
       placement,
       warn: (entity, error, message) => diagnostics.warn({ fleet, entity, err: error }, message),
     })
-    const seat = { member, entities, workloads: new Set<Workload>([entities]) }
+    const balancer = new Balancer({ services, member, entities, load: this.#settings.load })
+    const seat = { member, entities, balancer, workloads: new Set<Workload>([entities]) }
     try {
       await member.joined(signal)
     } catch (error) {
@@ -240,6 +246,7 @@ export class Participation<State> {
     const seat = await withSignal(entry.seat, deadline.forMembership).catch(() => undefined)
     if (seat === undefined) return
     this.#leftEntities = seat.entities
+    seat.balancer.stop()
     // The row is queued before those of the entities, so nothing has to wait for it.
     void seat.member.tell({ isDraining: true })
     await Promise.all([...seat.workloads].map((workload) => workload.endAll(deadline.forWork, deadline.graceMs)))
@@ -247,7 +254,8 @@ export class Participation<State> {
   }
 }
 
-async function vacate<State>({ member, workloads }: Seat<State>, signal: AbortSignal | undefined): Promise<void> {
+async function vacate<State>({ member, balancer, workloads }: Seat<State>, signal: AbortSignal | undefined): Promise<void> {
+  balancer.stop()
   await member.leave(signal)
   for (const workload of workloads) workload.close()
 }

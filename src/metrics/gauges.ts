@@ -56,9 +56,27 @@ const ofFleets: readonly Definition<FleetCensus>[] = [
   },
   {
     name: 'mandate_fleet_oldest_unserved_seconds',
-    help: 'The longest time for which an entity has waited for this process to serve it.',
+    help: 'The longest time for which an entity has waited for this process, or for the burial of its owner.',
     aggregator: 'max',
     read: ({ unservedMs }) => unservedMs / 1_000,
+  },
+  {
+    name: 'mandate_fleet_load',
+    help: 'The use of the scarcest resource of this process, from 0 to 1.',
+    aggregator: 'max',
+    read: ({ load }) => load,
+  },
+  {
+    name: 'mandate_fleet_saturated',
+    help: '1 while this process has too much load.',
+    aggregator: 'sum',
+    read: ({ isSaturated = false }) => Number(isSaturated),
+  },
+  {
+    name: 'mandate_fleet_stranded',
+    help: '1 while this process is saturated and no other member can take any of its entities.',
+    aggregator: 'sum',
+    read: ({ isStranded = false }) => Number(isStranded),
   },
 ]
 

@@ -3,6 +3,7 @@ import { setTimeout as delay } from 'node:timers/promises'
 import { Kafka, logLevel } from 'kafkajs'
 import { expect, test } from 'vitest'
 import { Fleet } from '../../src/fleet/index.js'
+import { unmeasuredRuntime } from '../support/unmeasured-runtime.js'
 import { CoordinationClient } from '../../src/index.js'
 import { describeWithOwnKafka, freshName } from '../brokers/suites.js'
 import { tell } from '../support/form.js'
@@ -21,7 +22,7 @@ describeWithOwnKafka('a topic with one replica', { nodes: 3, transactionVersion:
       { topic: sound, numPartitions: 1, replicationFactor: 3 },
     ])
     const kafka = new Kafka({ brokers: [...bootstrap], logLevel: logLevel.NOTHING })
-    await using client = new CoordinationClient({ kafka })
+    await using client = new CoordinationClient({ runtime: unmeasuredRuntime, kafka })
     const fleet = new Fleet({ client, name: sound })
     await fleet.join()
     const write = async (topic: string, value: string): Promise<void> => {

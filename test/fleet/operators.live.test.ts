@@ -6,6 +6,7 @@ import { Fleet } from '../../src/fleet/index.js'
 import { encodeFleetKey } from '../../src/format/fleet/key.js'
 import { parseEntityName } from '../../src/format/fleet/names.js'
 import { parseMemberId } from '../../src/format/names.js'
+import { unmeasuredRuntime } from '../support/unmeasured-runtime.js'
 import { CoordinationClient } from '../../src/index.js'
 import type { KafkaClusterOptions } from '../brokers/cluster.js'
 import { describeWithOwnKafka } from '../brokers/suites.js'
@@ -30,6 +31,7 @@ describeWithOwnKafka('a fleet on a cluster with ACLs', withRights, (cluster) => 
     const operator = new Kafka({ brokers: [...bootstrap], logLevel: logLevel.NOTHING })
     const sasl = { mechanism: 'plain', username: 'app', password: 's' } as const
     const client = new CoordinationClient({
+      runtime: unmeasuredRuntime,
       kafka: new Kafka({ brokers: [`127.0.0.1:${nodes[0]?.saslPort}`], logLevel: logLevel.NOTHING, sasl }),
       memberId: 'one',
     })

@@ -2,6 +2,7 @@
 import { Kafka, logLevel } from 'kafkajs'
 import { expect, test } from 'vitest'
 import { Fleet } from '../../src/fleet/index.js'
+import { unmeasuredRuntime } from '../support/unmeasured-runtime.js'
 import { CoordinationClient } from '../../src/index.js'
 import { describeWithKafka, freshName } from '../brokers/suites.js'
 import { startFrameProxy } from '../support/frame-proxy.js'
@@ -25,6 +26,7 @@ for (const { name, kind } of kindsByTurn()) {
       const proxy = await startFrameProxy(brokers)
       const clientAt = (bootstrap: readonly string[], memberId: string) =>
         new CoordinationClient({
+          runtime: unmeasuredRuntime,
           kafka: new Kafka({ brokers: [...bootstrap], logLevel: logLevel.NOTHING }),
           memberId,
           leaseMs,

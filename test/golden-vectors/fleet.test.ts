@@ -103,9 +103,12 @@ describe('loads', () => {
       records: Number(columns[2]),
       axes: { event_loop: use(3), cpu: use(4), sends: use(5), custom: use(6) },
       stranded: optional(columns[7], textOf),
+      hottest: (columns[8] ? columns[8].split(';') : [])
+        .map((hot) => hot.split(','))
+        .map(([entity, load, bytes]) => ({ entity: textOf(entity), load: Number(load) / 1e6, bytes: Number(bytes) })),
     }
-    expect(hex(encodeLoadRow(row))).toBe(columns[8])
-    expect(decodeLoadRow(unhex(columns[8] ?? ''))).toStrictEqual(row)
+    expect(hex(encodeLoadRow(row))).toBe(columns[9])
+    expect(decodeLoadRow(unhex(columns[9] ?? ''))).toStrictEqual(row)
   })
 })
 

@@ -193,6 +193,10 @@ const cases: Readonly<Record<string, { readonly refused: readonly string[]; read
     refused: [...clock, ...use('../log/fleet-log.js', '../../runtime.js', 'node:http')],
     passed: use('./other.js', '../log/fleet-view.js', '../../format/names.js'),
   },
+  'src/fleet/balance/any.ts': {
+    refused: [...clock, ...use('../routing/a.js', '../../cluster/a.js', 'node:os')],
+    passed: use('./other.js', '../placement/a.js', '../member/a.js', '../../runtime.js'),
+  },
   'src/fleet/observe/any.ts': {
     refused: [...clock, ...use('../member/a.js', '../routing/a.js', '../../client/write/a.js')],
     passed: use('./other.js', '../log/a.js', '../../client/observe/a.js'),

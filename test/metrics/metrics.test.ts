@@ -98,6 +98,20 @@ describe('a role', () => {
   })
 })
 
+test('a fleet shows its load, and that it is saturated and stranded', async () => {
+  const pod = await join('pod-7', { load: () => 0.95 })
+  collectMetrics({ client: pod.client, registry })
+  await open(pod)
+  for (const flag of [0, 1]) {
+    await clock.advance(21_000)
+    expect(await scrape(registry)).toMatchObject({
+      'mandate_fleet_load{fleet="tenants"}': 0.95,
+      'mandate_fleet_saturated{fleet="tenants"}': flag,
+      'mandate_fleet_stranded{fleet="tenants"}': flag,
+    })
+  }
+})
+
 test('a fleet shows its entities and the oldest unserved one, and names neither them nor its member', async () => {
   const pod = await join('pod-7', { start: ({ name }) => (name === 'stuck' ? new Promise(() => {}) : { owner: '' }) })
   collectMetrics({ client: pod.client, registry })

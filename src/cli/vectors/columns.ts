@@ -96,6 +96,7 @@ export function columnsOf(file: string, first: string): readonly Column[] {
       return [
         ...['session', 'bytes_per_second', 'records_per_second', 'event_loop', 'cpu', 'sends', 'custom'].map(plain),
         text('stranded'),
+        list('hottest', text('entity'), plain('load'), plain('bytes_per_second')),
         bytes('bytes', 'load'),
       ]
     case 'lease-keys':

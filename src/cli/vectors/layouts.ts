@@ -101,7 +101,7 @@ const layouts: Readonly<
     ['cpu', 2],
     ['sends', 2],
     ['custom', 2],
-    ['tags', ['stranded']],
+    ['tags', ['stranded', 'hottest']],
   ],
   'store-lease': [
     ['version', 2],

@@ -72,6 +72,11 @@ export class Entities<State> {
     return this.#terms.longestWait
   }
 
+  /** The entities that are being served, and are not on their way out. */
+  serving(): readonly Pick<ServedEntity<State>, 'name' | 'isInUse'>[] {
+    return [...this.#terms.values()].filter(({ phase }) => phase === 'serving')
+  }
+
   async open(text: string, { signal, exclusive = false }: OpenOptions): Promise<OwnedEntity<State>> {
     const entity = this.#terms.get(text as EntityName)?.name ?? parseEntityName(this.#options.membership.fleet, text)
     return this.#open(entity, exclusive ? 'exclusive' : 'shared', signal)

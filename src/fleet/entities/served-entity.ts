@@ -225,6 +225,7 @@ export class ServedEntity<State> implements HandleTools {
     const handle = new Handle(this, this.#started.state)
     this.#handles ??= new Map()
     this.#handles.set(handle, kind)
+    this.#keeper.membership.traffic.count(this.name, 0, 0)
     this.#keeper.used(this)
     if (this.#ending !== undefined) handle.askToStop(this.#ending.why)
     if (kind === 'hold') this.#holds += 1

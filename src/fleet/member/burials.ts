@@ -68,6 +68,13 @@ export class Burials {
     return absence.since <= services.runtime.monotonicNow()
   }
 
+  /** The longest time for which a member has owned something since its lease ran out, in ms. */
+  get orphanedMs(): number {
+    const { services, log } = this.#options
+    const owners = [...this.#absences].filter(([peer, { session }]) => this.isExpired(peer) && log.view.owned.has(session))
+    return Math.max(0, ...owners.map(([, { since }]) => services.runtime.monotonicNow() - since))
+  }
+
   /** Resolves when no burial is under way. Only those that have minted are completed. */
   async stop(): Promise<void> {
     this.#stopping.abort()

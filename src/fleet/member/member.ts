@@ -19,6 +19,7 @@ import type { CoordinationError } from '../../errors.js'
 import { coordinationError, isCoordinationError } from '../../errors.js'
 import type { EntityReason, EntityRow } from '../../format/fleet/entity.js'
 import type { FleetKey } from '../../format/fleet/key.js'
+import type { LoadRow } from '../../format/fleet/load.js'
 import type { MemberRow } from '../../format/fleet/member.js'
 import type { EntityName, FleetName } from '../../format/fleet/names.js'
 import { memberRole } from '../../format/fleet/names.js'
@@ -40,7 +41,9 @@ import type { Claimed, EntityTerm, MemberFacts, Membership, MembershipListener }
 import { RoleTerms } from './role-terms.js'
 import type { RowWriter } from './rows.js'
 import { lastRowsOf, rowWriter } from './rows.js'
+import type { SendProgress } from './sends.js'
 import { Sends } from './sends.js'
+import { Traffic } from './traffic.js'
 
 export type { MemberFacts }
 
@@ -53,6 +56,7 @@ export class Member implements Membership {
   readonly log: FleetLog
   readonly diagnostics: Observed
   readonly leaseMs: number
+  readonly traffic: Traffic = new Traffic()
   readonly #client: ClientInternals
   readonly #rows: RowWriter
   readonly #terms: RoleTerms
@@ -96,6 +100,7 @@ export class Member implements Membership {
     this.#sends = new Sends({
       terms: this.#terms,
       records: new EntityRecords(client.services, fleet),
+      traffic: this.traffic,
       outcomeOf: (record) =>
         outcomeOf(client.services.transactions, record, {
           deadline: runtime.monotonicNow() + settings.policy.leaseMs,
@@ -201,6 +206,20 @@ export class Member implements Membership {
 
   send(records: Sendable, options: SendOptions, term: EntityTerm): Promise<readonly RecordPosition[]> {
     return this.#sends.send(records, options, term, this.#serving.signal)
+  }
+
+  get sendProgress(): SendProgress {
+    return this.#sends.progress
+  }
+
+  /** As `Burials.orphanedMs`. */
+  get orphanedMs(): number {
+    return this.#burials.orphanedMs
+  }
+
+  /** Writes or removes the member's load row. Resolves when the log shows it. Throws as `change`. */
+  async publish(row: LoadRow | undefined): Promise<void> {
+    await this.#inSession((leadership) => this.#commit(leadership, { records: () => [this.#rows.load(this.member, row)] }))
   }
 
   async renew(): Promise<void> {

@@ -12,6 +12,7 @@ import type { EntityName, FleetName } from '../../format/fleet/names.js'
 import type { MemberId } from '../../format/names.js'
 import type { FleetLog } from '../log/fleet-log.js'
 import type { EntityOwner } from '../log/fleet-view.js'
+import type { Traffic } from './traffic.js'
 
 /** The fields of its row that a member chooses. */
 export type MemberFacts = Omit<MemberRow, 'session' | 'isGone'>
@@ -44,6 +45,7 @@ export interface Membership {
   readonly log: FleetLog
   readonly diagnostics: Observed
   readonly leaseMs: number
+  readonly traffic: Traffic
   /** The session by which this member owns entities. Undefined before the first one, and after a loss until the next one runs. */
   readonly session: bigint | undefined
   /** Why this process is no member any more. */

@@ -7,7 +7,7 @@
 
 import type { Leadership } from '../../client/term/leadership.js'
 import type { Sendable } from '../../client/write/codec.js'
-import type { RecordPosition } from '../../client/write/records.js'
+import type { PreparedSend, RecordPosition } from '../../client/write/records.js'
 import type { PreparedCall, SendOptions } from '../../client/write/send-call.js'
 import type { AppendedRecord, Outcome } from '../../cluster/outcome.js'
 import type { Deferred } from '../../cluster/schedule.js'
@@ -17,13 +17,23 @@ import type { EntityRecords } from './entity-records.js'
 import { restamped } from './entity-records.js'
 import type { EntityTerm } from './membership.js'
 import type { RoleTerms } from './role-terms.js'
+import type { Traffic } from './traffic.js'
 
 export interface SendsOptions {
   readonly terms: Pick<RoleTerms, 'leadership' | 'lastToken' | 'next'>
   readonly records: EntityRecords
+  readonly traffic: Traffic
   /** Reads in the log what became of a record. */
   readonly outcomeOf: (record: AppendedRecord) => Promise<Outcome>
 }
+
+/** Numbers of calls. They settle in their order, so two looks tell the age of the oldest, and no call has to read a clock. */
+export interface SendProgress {
+  readonly begun: number
+  readonly settled: number
+}
+
+const addMessages = (sum: number, { messages }: PreparedSend): number => sum + messages.length
 
 type Positions = readonly RecordPosition[]
 
@@ -59,14 +69,19 @@ export class Sends {
     this.#options = options
   }
 
+  get progress(): SendProgress {
+    return { begun: this.#calls, settled: this.#calls - this.#underWay - this.#waiting.length - this.#inDoubt.length }
+  }
+
   /** `signal` aborts when others may serve the entity. @throws as `Leadership.send`; the signal's reason */
   send(given: Sendable, options: SendOptions, term: EntityTerm, signal: AbortSignal): Promise<Positions> {
     try {
-      const { records, terms } = this.#options
+      const { records, terms, traffic } = this.#options
       const { leadership, lastToken } = terms
       signal.throwIfAborted()
       if (lastToken === undefined) throw new Error(`'${term.name}' sends before its member has joined`)
       const prepared = records.prepare(given, options, records.stampOf(term, lastToken))
+      traffic.count(term.name, prepared.sends.reduce(addMessages, 0), prepared.bytes)
       const call = { prepared, term, signal, number: this.#calls++, appended: [], doubt: undefined }
       const isInOrder = !this.#isResuming && (leadership === this.#leadership || this.#underWay === 0)
       return leadership !== undefined && isInOrder ? this.#write(leadership, call, prepared) : this.#postpone(call)

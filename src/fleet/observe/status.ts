@@ -1,13 +1,14 @@
 /** The statuses of entities and members, from the view and the members' leases: pure. They may be out of date when they are read, so they fence nothing. */
 import type { LeadershipState, LeadershipStatus } from '../../election/status.js'
 import type { EntityReason } from '../../format/fleet/entity.js'
+import { utilisationOf } from '../../format/fleet/load.js'
 import type { MemberRow } from '../../format/fleet/member.js'
 import type { EntityName } from '../../format/fleet/names.js'
 import type { WithJson } from '../../format/json.js'
 import { newWithJson } from '../../format/json.js'
 import type { MemberId } from '../../format/names.js'
 import type { FleetView } from '../log/fleet-view.js'
-import { ownerOf, sessionOf } from '../log/fleet-view.js'
+import { loadOf, ownerOf, sessionOf } from '../log/fleet-view.js'
 
 interface EntityFields {
   readonly entity: string
@@ -35,6 +36,12 @@ export interface MemberStatus {
   readonly weight: number
   /** The number of entities and shards that the member owns. */
   readonly owned: number
+  /** The use of its scarcest resource, from 0 to 1. It is 0 for a member that is idle, or not known to live. */
+  readonly load: number
+  /** The member has too much load, and no other can take any of it. Add members. */
+  readonly isStranded: boolean
+  /** The entity that brings a stranded member the most load. */
+  readonly hottest?: string
   /** When the member last renewed its lease, in ms since 1970 by its own clock. */
   readonly heardAt?: number
 }
@@ -66,14 +73,19 @@ export function entityStatus(view: FleetView, entity: EntityName, lease: Leaders
 export function memberStatus(view: FleetView, memberId: MemberId, role: LeadershipStatus): MemberStatus {
   const row = view.members.newest.get(memberId)?.row
   const session = sessionOf(view, memberId)
+  const state = memberState(row, role)
+  const load = state === 'live' || state === 'draining' ? loadOf(view, memberId) : undefined
   return {
     memberId,
-    state: memberState(row, role),
+    state,
     ...(row?.address !== undefined && { address: row.address }),
     ...(row?.location !== undefined && { location: row.location }),
     ...(row?.programVersion !== undefined && { version: row.programVersion }),
     weight: row?.weight ?? 1,
     owned: session === undefined ? 0 : (view.owned.get(session) ?? 0),
+    load: utilisationOf(load),
+    isStranded: load?.stranded !== undefined,
+    ...(load?.stranded !== undefined && { hottest: load.stranded }),
     ...(role.lease !== undefined && { heardAt: Number(role.lease.grantedAt) }),
   }
 }

@@ -3,14 +3,16 @@
  *
  * Placement only spreads the work. Two processes that disagree cost a hop or a lost claim, and never make two owners.
  */
+import { utilisationOf } from '../../format/fleet/load.js'
 import type { MemberRow } from '../../format/fleet/member.js'
 import type { EntityName } from '../../format/fleet/names.js'
 import type { MemberId } from '../../format/names.js'
 import type { FleetView } from '../log/fleet-view.js'
-import { sessionOf } from '../log/fleet-view.js'
+import { loadOf, sessionOf } from '../log/fleet-view.js'
 import { hashOf, rendezvousScore } from './rendezvous.js'
+import { isAtCeiling } from './saturation.js'
 
-/** `load`: by the hash of the entity's name and the weights. `count`: the member with the fewest entities for its weight. `here`: the member that was asked. */
+/** `load`: the less loaded of two members that the entity's name and the weights give. `count`: the member with the fewest entities for its weight. `here`: the member that was asked. */
 export type Placement = 'load' | 'count' | 'here'
 
 /** A member that may take entities. */
@@ -39,6 +41,11 @@ export interface PlacementContext {
 const mostAboveFewest = 1.5
 /** Versions that are still mixed so long after the last join are no deploy any more. */
 export const longestDeployMs: number = 15 * 60_000
+/** Members differ in bytes per second only where the gap is above this part of the mean, and above this rate. */
+export const leastGap = 0.2
+export const leastByteGap: number = 2 ** 20
+/** Saturated members whose loads differ by less share the new entities. */
+const leastLoadGap = 0.05
 
 /** Undefined = no member may take the entity. */
 export function placed(view: FleetView, entity: EntityName, context: PlacementContext): Candidate | undefined {
@@ -49,15 +56,29 @@ export function placed(view: FleetView, entity: EntityName, context: PlacementCo
   const candidates = preferredVersion(view, eligible, context.wallNow)
   if (policy !== 'count') {
     const entityHash = hashOf(entity)
-    return highest(candidates, (one) => rendezvousScore(entityHash, memberHashOf(one), one.row.weight))
+    const scoreOf = (one: Candidate): number => rendezvousScore(entityHash, memberHashOf(one), one.row.weight)
+    const first = highest(candidates, scoreOf)
+    if (first === undefined || bytesOf(view, first) <= leastByteGap) return first
+    const second = highest(candidates.filter((one) => one !== first), scoreOf)
+    return second !== undefined && hasClearlyLess(view, second, first) ? second : first
   }
   const fewest = highest(candidates, (one) => -shareOf(one))
   if (own === undefined || fewest === undefined || !candidates.includes(own)) return fewest
   return shareOf(own) <= shareOf(fewest) * mostAboveFewest ? own : fewest
 }
 
-/** Saturated members count only where there is no other. */
-function eligibleIn(view: FleetView, context: PlacementContext): readonly Candidate[] {
+function bytesOf(view: FleetView, { member }: Candidate): number {
+  return loadOf(view, member)?.bytes ?? 0
+}
+
+function hasClearlyLess(view: FleetView, one: Candidate, other: Candidate): boolean {
+  const less = (bytesOf(view, one) * other.row.weight) / one.row.weight
+  const more = bytesOf(view, other)
+  return more - less > Math.max(leastByteGap, (leastGap * (more + less)) / 2)
+}
+
+/** The members that have called `join`, and are neither draining nor out. */
+export function joinedIn(view: FleetView, context: Pick<PlacementContext, 'isOut' | 'underWay'>): readonly Candidate[] {
   const joined: Candidate[] = []
   for (const [member, { row }] of view.members.newest) {
     const session = sessionOf(view, member)
@@ -65,8 +86,18 @@ function eligibleIn(view: FleetView, context: PlacementContext): readonly Candid
     const entities = (view.owned.get(session) ?? 0) - (view.ownedShards.get(session) ?? 0)
     joined.push({ member, session, row, entities: entities + (context.underWay?.get(member) ?? 0) })
   }
+  return joined
+}
+
+/** Saturated members count only where there is no other, and then the least loaded ones. */
+function eligibleIn(view: FleetView, context: PlacementContext): readonly Candidate[] {
+  const joined = joinedIn(view, context)
   const unsaturated = joined.filter(({ row }) => !row.isSaturated)
-  return unsaturated.length > 0 ? unsaturated : joined
+  if (unsaturated.length > 0) return unsaturated
+  const withRoom = joined.filter(({ member }) => !isAtCeiling(loadOf(view, member)))
+  const utilisation = ({ member }: Candidate): number => utilisationOf(loadOf(view, member))
+  const least = Math.min(...withRoom.map(utilisation))
+  return withRoom.filter((one) => utilisation(one) < least + leastLoadGap)
 }
 
 /**
@@ -89,8 +120,8 @@ function shareOf({ entities, row }: Candidate): number {
 }
 
 /** Of equal candidates the first by name, because views list the members in different orders. */
-function highest(candidates: readonly Candidate[], scoreOf: (candidate: Candidate) => number): Candidate | undefined {
-  let best: Candidate | undefined
+export function highest<T extends Pick<Candidate, 'member'>>(candidates: readonly T[], scoreOf: (candidate: T) => number): T | undefined {
+  let best: T | undefined
   let bestScore = 0
   for (const candidate of candidates) {
     const score = scoreOf(candidate)

@@ -6,6 +6,7 @@ import { isCoordinationError } from '../../errors.js'
 import { maxInt16 } from '../../format/bytes.js'
 import { linkedSignal } from '../../linked-signal.js'
 import type { Ownership } from '../entities/handle.js'
+import type { Traffic } from '../member/traffic.js'
 import type { Batch } from '../reading/messages.js'
 import type { Reading } from '../reading/reading.js'
 import { ShardReader } from '../reading/shard-reader.js'
@@ -37,6 +38,7 @@ export interface ShardTerm {
   readonly number: number
   readonly shards: number
   readonly reading: Reading
+  readonly traffic: Traffic
   /** Aborts when the shard is to move in order. */
   readonly moving: AbortSignal
   /** Hears of a mistake that no further call of the work can mend. */
@@ -98,7 +100,10 @@ export function openShard(term: ShardTerm): { readonly shard: Shard; close(reaso
       // A work that reads again and again would spin, and block the process.
       if (hasLoopEndedForMove) throw moving.reason
       try {
-        yield* reader.read(listOfTopics(topics), groupIdIn(options))
+        for await (const batch of reader.read(listOfTopics(topics), groupIdIn(options))) {
+          term.traffic.count(name, batch.messages.length, bytesIn(batch))
+          yield batch
+        }
       } catch (error) {
         if (!moving.aborted || error !== moving.reason) failed(error)
         hasLoopEndedForMove = true
@@ -121,6 +126,10 @@ export function openShard(term: ShardTerm): { readonly shard: Shard; close(reaso
       return sendsSettled()
     },
   }
+}
+
+function bytesIn({ messages }: Batch): number {
+  return messages.reduce((sum, { key, value }) => sum + (key?.length ?? 0) + (value?.length ?? 0), 0)
 }
 
 function listOfTopics(topics: string | readonly string[]): readonly string[] {

@@ -3,12 +3,14 @@
  *
  * It has a key of its own, so that its churn never rewrites the row that routing depends on.
  */
+import type { ByteReader, ByteWriter } from '../bytes.js'
+import { maxNameBytes, nameBytes, readName } from '../names.js'
 import {
   byteReader,
   byteWriter,
   expectEnd,
   readInt16,
-  readInt64,
+  readInt32, readInt64, writeInt32, writeString,
   writeBytes,
   writeInt16,
   writeInt64,
@@ -17,7 +19,7 @@ import { formatVersion, readVersion } from '../version.js'
 import {
   atLeast,
   checkedInteger,
-  checkedOffset,
+  checkedOffset, contentOf,
   encodeTaggedFields,
   readTaggedFields,
   textField,
@@ -30,6 +32,13 @@ export const axes = ['event_loop', 'cpu', 'sends', 'custom'] as const
 /** The use of each resource: 0 to 1, in steps of 0.001. */
 export type Axes = { readonly [Axis in (typeof axes)[number]]: number }
 
+/** An entity's part of its owner's load, in steps of 0.000001, and of its bytes per second. */
+export interface HotEntity {
+  readonly entity: string
+  readonly load: number
+  readonly bytes: number
+}
+
 export interface LoadRow {
   /** The row counts only while the member has this session. */
   readonly session: bigint
@@ -39,20 +48,27 @@ export interface LoadRow {
   readonly axes: Axes
   /** The member is saturated, and no other can take any of its entities. This is the hottest one. */
   readonly stranded?: string | undefined
+  /** The entities that a member under pressure would give away first. With them any process can tell its plan. */
+  readonly hottest: readonly HotEntity[]
+}
+
+/** The use of the scarcest resource; 0 without a row. */
+export function utilisationOf(row: Pick<LoadRow, 'axes'> | undefined): number {
+  return row === undefined ? 0 : Math.max(row.axes.event_loop, row.axes.cpu, row.axes.sends, row.axes.custom)
 }
 
 const steps = 1000
-const tags = ['stranded'] as const
+const entitySteps = 1_000_000
+const tags = ['stranded', 'hottest'] as const
 
 /** The bytes of a load row. Throws `CONFIG` for a field that does not fit. */
 export function encodeLoadRow(row: LoadRow): Uint8Array {
-  const fields = encodeTaggedFields([textField('stranded', row.stranded)])
+  const fields = encodeTaggedFields([textField('stranded', row.stranded), hottestField(row.hottest)])
   const writer = byteWriter(34 + fields.byteLength)
   writeInt16(writer, formatVersion)
   writeInt64(writer, 'session', checkedOffset('session', row.session))
-  for (const rate of ['bytes', 'records'] as const) {
-    writeInt64(writer, rate, BigInt(checkedInteger(rate, Math.round(row[rate]), 0, Number.MAX_SAFE_INTEGER)))
-  }
+  writeRate(writer, 'bytes', row.bytes)
+  writeRate(writer, 'records', row.records)
   for (const axis of axes) writeInt16(writer, checkedInteger(axis, Math.round(row.axes[axis] * steps), 0, steps))
   writeBytes(writer, fields)
   return writer.bytes
@@ -61,8 +77,8 @@ export function encodeLoadRow(row: LoadRow): Uint8Array {
 /**
  * The load row that `bytes` hold. Ask `isTombstone` first.
  *
- * @throws `FORMAT` for anything else, with one of the parts `load.version`, `.session`, `.bytes`, `.records`, `.tags`, `.stranded`, `.end`, or the name
- * of an axis.
+ * @throws `FORMAT` for anything else, with one of the parts `load.version`, `.session`, `.bytes`, `.records`, `.tags`, `.end`, or the name of an axis
+ * or a tag.
  */
 export function decodeLoadRow(bytes: Uint8Array): LoadRow {
   const reader = byteReader('load', bytes)
@@ -74,8 +90,38 @@ export function decodeLoadRow(bytes: Uint8Array): LoadRow {
     bytes: Number(count('bytes')),
     records: Number(count('records')),
     axes: { event_loop: use('event_loop'), cpu: use('cpu'), sends: use('sends'), custom: use('custom') },
-    stranded: textOf(readTaggedFields(reader, tags), 'stranded'),
   }
+  const fields = readTaggedFields(reader, tags)
   expectEnd(reader)
-  return row
+  return { ...row, stranded: textOf(fields, 'stranded'), hottest: contentOf(fields, 'hottest', readHottest) ?? [] }
+}
+
+function writeRate(writer: ByteWriter, field: string, rate: number): void {
+  writeInt64(writer, field, BigInt(checkedInteger(field, Math.round(rate), 0, Number.MAX_SAFE_INTEGER)))
+}
+
+/** `entity string | load i32 | bytes i64` for each. */
+function hottestField(hottest: readonly HotEntity[]): Uint8Array | undefined {
+  if (hottest.length === 0) return undefined
+  const rule = { thing: 'name of the entity', option: 'entity', mostBytes: maxNameBytes }
+  const entries = hottest.map((hot) => ({ ...hot, name: nameBytes(rule, hot.entity) }))
+  const writer = byteWriter(entries.reduce((size, { name }) => size + 14 + name.byteLength, 0))
+  for (const { name, load, bytes } of entries) {
+    writeString(writer, name)
+    writeInt32(writer, checkedInteger('load', Math.round(load * entitySteps), 0, entitySteps))
+    writeRate(writer, 'bytes', bytes)
+  }
+  return writer.bytes
+}
+
+function readHottest(reader: ByteReader, field: string): readonly HotEntity[] {
+  const hottest: HotEntity[] = []
+  while (reader.offset < reader.end) {
+    hottest.push({
+      entity: readName(reader, field),
+      load: Math.min(atLeast(0, readInt32)(reader, field) / entitySteps, 1),
+      bytes: Number(atLeast(0n, readInt64)(reader, field)),
+    })
+  }
+  return hottest
 }

@@ -2,6 +2,7 @@
 import { Kafka, logLevel } from 'kafkajs'
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { Fleet } from '../../../src/fleet/index.js'
+import { unmeasuredRuntime } from '../../support/unmeasured-runtime.js'
 import { CoordinationClient } from '../../../src/index.js'
 import { describeWithOwnKafka, freshName } from '../../brokers/suites.js'
 import { tell } from '../../support/form.js'
@@ -29,7 +30,7 @@ for (const { name, kind } of kindsByTurn({ nodes: 3 })) {
         const logger = { debug: vi.fn(), info: vi.fn(), warn: vi.fn(), error: vi.fn() }
         const join = async (memberId: string, brokers: readonly string[]): Promise<Fleet> => {
           const kafka = new Kafka({ brokers: brokers.slice(0, 2), logLevel: logLevel.NOTHING })
-          const client = new CoordinationClient({ kafka, memberId, leaseMs, transactionTimeoutMs, logger })
+          const client = new CoordinationClient({ runtime: unmeasuredRuntime, kafka, memberId, leaseMs, transactionTimeoutMs, logger })
           onTestFinished(() => client.close({ timeoutMs: 0 }))
           const fleet = new Fleet({ client, name: topic, placement: 'here' })
           await fleet.join()

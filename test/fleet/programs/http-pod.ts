@@ -10,7 +10,7 @@ import { CoordinationClient } from '../../../src/index.js'
 import { ownLoopback } from '../../support/own-loopback.js'
 import type { PodTask } from '../routing/pods.js'
 
-const { brokers, name, memberId, leaseMs }: PodTask = JSON.parse(process.argv[2] ?? '')
+const { brokers, name, memberId, leaseMs, capacity }: PodTask = JSON.parse(process.argv[2] ?? '')
 const server = createServer((request, response) => {
   serve(request, response).catch((error: unknown) => response.writeHead(500).end(String(error)))
 })
@@ -21,7 +21,16 @@ await once(server.listen(0, host), 'listening')
 const address = `http://${host}:${(server.address() as AddressInfo).port}`
 const kafka = new Kafka({ brokers: [...brokers], logLevel: logLevel.NOTHING })
 const client = new CoordinationClient({ kafka, memberId, leaseMs })
-const fleet = new Fleet({ client, name, address, idleMs: 3_600_000, finish: () => memberId })
+const tenants = new Set<string>()
+const fleet = new Fleet({
+client, name, address, idleMs: 3_600_000,
+start: (entity) => void tenants.add(entity.name),
+finish: (entity) => {
+tenants.delete(entity.name)
+return memberId
+},
+...(capacity !== undefined && { placement: 'here', load: () => tenants.size / capacity }),
+})
 
 async function serve(request: IncomingMessage, response: ServerResponse): Promise<void> {
   const key = decodeURIComponent(request.url?.slice(1) ?? '')

@@ -6,6 +6,7 @@
  */
 import { Kafka, logLevel } from 'kafkajs'
 import { Fleet } from '../../../src/fleet/index.js'
+import { unmeasuredRuntime } from '../../support/unmeasured-runtime.js'
 import { CoordinationClient, isCoordinationError } from '../../../src/index.js'
 
 export interface ServerTask {
@@ -23,6 +24,7 @@ const sideBySide = 200
 const run = `${task.memberId}-${process.pid}`
 
 const client = new CoordinationClient({
+  runtime: unmeasuredRuntime,
   kafka: new Kafka({ clientId: task.memberId, brokers: [...task.brokers], logLevel: logLevel.NOTHING }),
   memberId: task.memberId,
   leaseMs: task.leaseMs,

@@ -8,6 +8,8 @@ export interface PodTask {
   readonly name: string
   readonly memberId: string
   readonly leaseMs: number
+  /** The pod is at full load with so many tenants, and takes each vacant one for which it is asked. */
+  readonly capacity?: number
 }
 
 export interface PodProcess {

@@ -4,6 +4,7 @@ import { Kafka, logLevel } from 'kafkajs'
 import { vi } from 'vitest'
 import type { Shard } from '../../../src/fleet/index.js'
 import { Fleet } from '../../../src/fleet/index.js'
+import { unmeasuredRuntime } from '../../support/unmeasured-runtime.js'
 import { CoordinationClient } from '../../../src/index.js'
 import { freshName } from '../../brokers/suites.js'
 import { readCommittedLog } from '../../support/raw-log.js'
@@ -57,6 +58,7 @@ export class LiveStage implements AsyncDisposable {
     config: Partial<KafkaConfig> = {},
   ): CoordinationClient {
     const client = new CoordinationClient({
+      runtime: unmeasuredRuntime,
       kafka: this.#kafkaWith(config),
       logger: warningsTo(this.warnings),
       ...patient,

@@ -1,0 +1,144 @@
+/** Every 5 s: measures this member's load, publishes it, and hands off what the planner names. */
+import type { Services } from '../../client/services.js'
+import type { LoadRow } from '../../format/fleet/load.js'
+import { utilisationOf } from '../../format/fleet/load.js'
+import type { EntityName } from '../../format/fleet/names.js'
+import type { Timer } from '../../runtime.js'
+import { wallNow } from '../../runtime.js'
+import type { Entities } from '../entities/entities.js'
+import type { Member } from '../member/member.js'
+import type { EntityLoad, Plan } from '../placement/planner.js'
+import { emptyPlan, hottestOf, nextPlan, restMs } from '../placement/planner.js'
+import { saturationAfter, tickMs, unsaturated } from '../placement/saturation.js'
+import { motives, surveyOf } from '../placement/survey.js'
+import type { Measurement } from './meter.js'
+import { entityLoads, Meter } from './meter.js'
+
+export interface BalancerOptions {
+  readonly services: Services
+  readonly member: Member
+  readonly entities: Pick<Entities<unknown>, 'serving' | 'handOff'>
+  readonly load: () => number
+}
+
+const graceMs = 5_000
+/** Below both of these a member has no load row, so an idle fleet writes nothing. */
+const leastLoad = 0.05
+const leastBytes = 64 * 1_024
+
+/** Runs until `stop` is called or the membership ends. */
+export class Balancer {
+  readonly #options: BalancerOptions
+  readonly #meter: Meter
+  /** Entities that this member has handed off, with the time. They rest even if the handoff failed and they came back. */
+  readonly #given = new Map<EntityName, EntityLoad['row']>()
+  #timer: Timer | undefined
+  #load = 0
+  #saturation = unsaturated
+  /** Monotonic ms of the last tick at which the member was saturated. */
+  #saturatedAt = Number.NEGATIVE_INFINITY
+  #plan: Plan = emptyPlan
+  #hottest: LoadRow['hottest'] = []
+  #isPublishing = false
+
+  constructor(options: BalancerOptions) {
+    const { services, member, load } = options
+    const failed = (error: unknown): void => this.#warn({ err: error }, '`load` gave no number, so it counts as 0')
+    this.#options = options
+    this.#meter = new Meter({ runtime: services.runtime, member, load, failed })
+    this.#tickLater()
+  }
+
+  get census(): { readonly load: number; readonly isSaturated: boolean; readonly isStranded: boolean } {
+    return { load: this.#load, isSaturated: this.#saturation.isSaturated, isStranded: this.#plan.stranded !== undefined }
+  }
+
+  stop(): void {
+    this.#timer?.cancel()
+    this.#timer = undefined
+  }
+
+  #tickLater(): void {
+    this.#timer = this.#options.services.runtime.setTimer(tickMs, () => void this.#tick())
+  }
+
+  async #tick(): Promise<void> {
+    const { services, member } = this.#options
+    const { session, ended } = member
+    if (session === undefined) this.#plan = emptyPlan
+    if (ended !== undefined) return
+    this.#tickLater()
+    const measured = this.#meter.measure()
+    this.#load = utilisationOf(measured)
+    this.#saturation = saturationAfter(this.#saturation, this.#load)
+    if (this.#saturation.isSaturated) this.#saturatedAt = services.runtime.monotonicNow()
+    if (session === undefined || this.#isPublishing) return
+    const mayGoOn = (): boolean => this.#timer !== undefined && member.session === session
+    this.#isPublishing = true
+    try {
+      // The plan rests on the member's own rows, so a member that is cut off from Kafka ends no term for its load.
+      await Promise.all([this.#publishLoad(session, measured), this.#publishSaturation()])
+      if (mayGoOn()) this.#balance(measured)
+    } catch (error) {
+      if (mayGoOn()) this.#warn({ err: error }, "The member's load could not be published; trying again")
+    } finally {
+      this.#isPublishing = false
+    }
+  }
+
+  async #publishLoad(session: bigint, { axes, total, seconds }: Measurement): Promise<void> {
+    const { member } = this.#options
+    const [bytes, records] = [total.bytes / seconds, total.records / seconds]
+    if (this.#load >= leastLoad || bytes >= leastBytes) {
+      await member.publish({ session, axes, bytes, records, stranded: this.#plan.stranded, hottest: this.#hottest })
+    } else if (member.log.view.loads.newest.has(member.member)) await member.publish(undefined)
+  }
+
+  async #publishSaturation(): Promise<void> {
+    const { services, member } = this.#options
+    const row = member.log.view.members.newest.get(member.member)?.row
+    if (row === undefined) return
+    // Shards follow the flag at once, and would come back as soon as their leaving has helped.
+    const doShardsRest = row.shardSets.size > 0 && services.runtime.monotonicNow() - this.#saturatedAt < restMs
+    const isSaturated = this.#saturation.isSaturated || doShardsRest
+    if (row.isSaturated !== isSaturated) await member.tell({ isSaturated })
+  }
+
+  #balance(measured: Measurement): void {
+    const { services, member, entities } = this.#options
+    const now = wallNow(services.runtime)
+    for (const [entity, { since }] of this.#given) if (now - since >= restMs) this.#given.delete(entity)
+    const survey = surveyOf(member.log.view, Number(now), (other) => member.isExpired(other))
+    let loads: readonly EntityLoad[] | undefined
+    const ownEntities = (): readonly EntityLoad[] => {
+      loads ??= this.#entityLoads(measured)
+      return loads
+    }
+    const wasStranded = this.#plan.stranded !== undefined
+    this.#plan = nextPlan(this.#plan, survey, member.member, ownEntities)
+    const { moves, stranded, streaks } = this.#plan
+    const mayGive = loads !== undefined || motives.some((motive) => streaks[motive] > 0 && survey.sides[motive].takers.length > 0)
+    this.#hottest = mayGive ? hottestOf(ownEntities(), survey.wallNow) : []
+    if (stranded !== undefined && !wasStranded) {
+      const message = `This member is saturated, and no other can take any of its entities. Add members; if that does not help, '${stranded}' is too hot for any`
+      this.#warn({ entity: stranded }, message)
+    }
+    if (moves.length === 0) return
+    for (const { entity } of moves) this.#given.set(entity, { since: now, reason: 'load' })
+    void entities.handOff(moves.map(({ entity, to }) => ({ entity, to: () => to })), { reason: 'load', graceMs })
+  }
+
+  #entityLoads(measured: Measurement): readonly EntityLoad[] {
+    const { member, entities } = this.#options
+    const served = entities.serving().flatMap(({ name: entity, isInUse }) => {
+      const row = this.#given.get(entity) ?? member.log.view.entities.newest.get(entity)?.row
+      return row === undefined ? [] : { entity, row, isInUse }
+    })
+    return entityLoads(measured, served)
+  }
+
+  #warn(fields: object, message: string): void {
+    const { services, member } = this.#options
+    services.diagnostics.warn({ fleet: member.fleet, ...fields }, message)
+  }
+}

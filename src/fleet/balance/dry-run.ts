@@ -1,0 +1,39 @@
+/** Runs the planner for every member, on what the log tells of their entities. */
+import { isShard } from '../../format/fleet/names.js'
+import type { MemberId } from '../../format/names.js'
+import type { FleetView } from '../log/fleet-view.js'
+import { loadOf, ownerOf } from '../log/fleet-view.js'
+import type { MemberStatus } from '../observe/status.js'
+import type { EntityLoad } from '../placement/planner.js'
+import { duePlan, nextPlan } from '../placement/planner.js'
+import { surveyOf } from '../placement/survey.js'
+
+export interface PlannedMove {
+  readonly entity: string
+  readonly from: string
+  readonly to: string
+  /** `relief`: `from` is saturated. `spread`: it is busy, and `to` is underused. `bytes`, `entities`: it has far more of these than its share. */
+  readonly reason: 'relief' | 'spread' | 'bytes' | 'entities'
+}
+
+export function plannedMoves(view: FleetView, members: readonly MemberStatus[], wallNow: number): readonly PlannedMove[] {
+  const live = new Set(members.filter(({ state }) => state === 'live').map(({ memberId }) => memberId))
+  const survey = surveyOf(view, wallNow, (member) => !live.has(member))
+  const owned = entitiesByOwner(view)
+  return [...survey.members.keys()].sort().flatMap((from) => {
+    const { moves } = nextPlan(duePlan, survey, from, () => owned.get(from)?.sort((a, b) => b.load - a.load) ?? [])
+    return moves.map(({ entity, to, motive }) => ({ entity, from, to, reason: motive }))
+  })
+}
+
+/** An entity that its owner's load row does not name counts as idle. */
+function entitiesByOwner(view: FleetView): ReadonlyMap<MemberId, EntityLoad[]> {
+  const owned = new Map([...view.members.newest.keys()].map((member): [MemberId, EntityLoad[]] => [member, []]))
+  for (const [entity, { row }] of view.entities.newest) {
+    const owner = ownerOf(view, entity)?.member
+    if (row === undefined || owner === undefined || isShard(entity)) continue
+    const { load = 0, bytes = 0 } = loadOf(view, owner)?.hottest.find((hot) => hot.entity === entity) ?? {}
+    owned.get(owner)?.push({ entity, row, load, bytes })
+  }
+  return owned
+}

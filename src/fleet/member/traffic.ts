@@ -1,0 +1,30 @@
+/** Counts what entities and shards do between two looks. One that does nothing has no entry. */
+
+export interface Tally {
+  /** Handles opened, calls of `send`, and batches read. */
+  calls: number
+  records: number
+  bytes: number
+}
+
+export class Traffic {
+  #tallies = new Map<string, Tally>()
+
+  count(entity: string, records: number, bytes: number): void {
+    const tally = this.#tallies.get(entity)
+    if (tally === undefined) {
+      this.#tallies.set(entity, { calls: 1, records, bytes })
+      return
+    }
+    tally.calls += 1
+    tally.records += records
+    tally.bytes += bytes
+  }
+
+  /** Returns the tallies since the last call. */
+  take(): ReadonlyMap<string, Readonly<Tally>> {
+    const tallies = this.#tallies
+    this.#tallies = new Map()
+    return tallies
+  }
+}

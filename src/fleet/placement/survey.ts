@@ -1,0 +1,95 @@
+/** Which members should give entities away, and which can take them: a pure summary of the view, alike in all processes. */
+import { utilisationOf } from '../../format/fleet/load.js'
+import type { MemberId } from '../../format/names.js'
+import type { FleetView } from '../log/fleet-view.js'
+import { loadOf } from '../log/fleet-view.js'
+import { joinedIn, leastByteGap, leastGap, longestDeployMs } from './placement.js'
+import { relievedBelow, tickMs } from './saturation.js'
+
+/** The reasons for a move, the most urgent first. The last two are corrections of a member's share. */
+export const motives = ['relief', 'spread', 'bytes', 'entities'] as const
+export type Motive = (typeof motives)[number]
+export type Measure = 'bytes' | 'entities'
+
+/** A member that takes part in balancing. */
+export interface Standing {
+  readonly member: MemberId
+  readonly weight: number
+  readonly load: number
+  readonly bytes: number
+  readonly entities: number
+  readonly isSaturated: boolean
+  readonly isStranded: boolean
+}
+
+/** The fleet's mean for a weight of 1. */
+export type Means = Readonly<Record<Measure, number>>
+
+export interface Survey {
+  readonly wallNow: number
+  readonly members: ReadonlyMap<MemberId, Standing>
+  readonly means: Means
+  /** No member has just joined, and no deploy is under way. */
+  readonly isSettled: boolean
+  /** Both lists are in the order of the members' sessions. */
+  readonly sides: Readonly<Record<Motive, { readonly givers: readonly Standing[]; readonly takers: readonly Standing[] }>>
+}
+
+/** For this time after a member has come or gone, loads say little. */
+export const settlingMs = 30_000
+export const busyAbove = 0.5
+/** Relief fills no member beyond this load. */
+export const fullAbove = 0.8
+const underusedBelow = 0.35
+const floors: Means = { bytes: leastByteGap, entities: 500 }
+/** A move shows in the taker's row within two ticks. */
+const turnMs = 3 * tickMs
+
+export function surveyOf(view: FleetView, wallNow: number, isOut: (member: MemberId) => boolean): Survey {
+  const joined = joinedIn(view, { isOut }).toSorted((a, b) => (a.session < b.session ? -1 : 1))
+  const all = joined.map(({ member, entities, row: { weight, isSaturated } }): Standing => {
+    const row = loadOf(view, member)
+    const isStranded = row?.stranded !== undefined
+    return { member, weight, load: utilisationOf(row), bytes: row?.bytes ?? 0, entities, isSaturated, isStranded }
+  })
+  const sumOf = (field: Measure | 'weight'): number => all.reduce((sum, one) => sum + one[field], 0)
+  const means = { bytes: sumOf('bytes') / sumOf('weight'), entities: sumOf('entities') / sumOf('weight') }
+  const newest = joined.at(-1)
+  const isMixed = joined.some(({ row }) => row.programVersion !== newest?.row.programVersion)
+  const sidesOf = (motive: Motive): Survey['sides'][Motive] => ({
+    givers: all.filter((one) => !one.isStranded && shouldGive(motive, one, means)),
+    takers: all.filter((one) => !one.isSaturated && canTake(motive, one, means)),
+  })
+  return {
+    wallNow,
+    members: new Map(all.map((one) => [one.member, one])),
+    means,
+    isSettled: wallNow - ((newest && view.joinedAt.get(newest.member)) ?? 0) >= (isMixed ? longestDeployMs : settlingMs),
+    sides: { relief: sidesOf('relief'), spread: sidesOf('spread'), bytes: sidesOf('bytes'), entities: sidesOf('entities') },
+  }
+}
+
+export function shouldGive(motive: Motive, one: Standing, means: Means): boolean {
+  if (motive === 'relief') return one.isSaturated && one.load >= relievedBelow
+  if (motive === 'spread') return one.load > busyAbove
+  return excessOf(motive, one, means) > Math.max(floors[motive], leastGap * means[motive] * one.weight)
+}
+
+function canTake(motive: Motive, one: Standing, means: Means): boolean {
+  if (motive === 'relief') return one.load < fullAbove
+  if (motive === 'spread') return one.load < underusedBelow
+  return one.load <= busyAbove && excessOf(motive, one, means) < 0
+}
+
+/** Negative for a member below the mean for its weight. */
+export function excessOf(measure: Measure, one: Standing, means: Means): number {
+  return one[measure] - means[measure] * one.weight
+}
+
+/** The takers at which it is the giver's turn. Each taker has one giver at a time, or all givers would flood the same newcomer. */
+export function takersFor({ sides, wallNow }: Survey, motive: Motive, giver: Standing): readonly Standing[] {
+  const { givers, takers } = sides[motive]
+  const rank = givers.indexOf(giver)
+  const first = Math.floor(wallNow / turnMs)
+  return takers.filter((_, index) => (first + index) % givers.length === rank)
+}

@@ -1,0 +1,76 @@
+/** The axes of load, and each entity's part. */
+import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { availableParallelism, tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { expect, onTestFinished, test } from 'vitest'
+import { usableCores } from '../../../src/cores.js'
+import type { Measurement } from '../../../src/fleet/balance/meter.js'
+import { entityLoads, Meter } from '../../../src/fleet/balance/meter.js'
+import { Traffic } from '../../../src/fleet/member/traffic.js'
+import type { EntityName } from '../../../src/format/fleet/names.js'
+import { systemRuntime } from '../../../src/runtime.js'
+
+function metered() {
+  let now = 0
+  const usage = { busyMs: 0, cpuMs: 0, cores: 1 }
+  const member = { traffic: new Traffic(), sendProgress: { begun: 0, settled: 0 } }
+  const runtime = { monotonicNow: () => now, usage: () => ({ ...usage }) }
+  const meter = new Meter({ runtime, member, load: () => 0, failed: () => expect.unreachable() })
+  const after = (ms: number, used: Partial<typeof usage> = {}): Measurement => {
+    now += ms
+    Object.assign(usage, used)
+    return meter.measure()
+  }
+  return { member, after }
+}
+
+test.each([
+  ['a busy loop', { busyMs: 900, cpuMs: 1_000, cores: 4 }, { event_loop: 0.9, cpu: 0.25 }],
+  ['a throttled container', { busyMs: 1_000, cpuMs: 500, cores: 0.5 }, { event_loop: 0.5, cpu: 1 }],
+  ['a process that was stopped', { busyMs: 1_000, cpuMs: 10, cores: 1 }, { event_loop: 0.01, cpu: 0.01 }],
+])('the axes of %s', (_, usage, axes) => {
+  expect(metered().after(1_000, usage).axes).toMatchObject(axes)
+})
+
+test('the runtime of the machine tells the time that a loop has computed', () => {
+  const { member } = metered()
+  const meter = new Meter({ runtime: systemRuntime, member, load: () => 0, failed: () => expect.unreachable() })
+  for (const before = process.cpuUsage(); process.cpuUsage(before).user < 10_000; );
+  expect(meter.measure().axes.event_loop).toBeGreaterThan(0)
+})
+
+test('the oldest waiting send counts, also while others settle', () => {
+  const { member, after } = metered()
+  const ages = [0, 5, 9, 10, 50].map((settled, index) => {
+    member.sendProgress = { begun: 10 * (index + 1), settled }
+    return after(30_000).axes.sends
+  })
+  expect(ages).toEqual([0, 0.25, 0.5, 0.5, 0])
+})
+
+test('entities share the load by their work, and an idle one has no tally', () => {
+  const { member, after } = metered()
+  member.traffic.count('writer', 2, 3_072)
+  member.traffic.count('/shards/0', 2, 0)
+  const entities = ['idle', 'held', 'writer'].map((name) => ({ entity: name as EntityName, row: { since: 0n }, isInUse: name === 'held' }))
+  expect(entityLoads(after(1_000, { cpuMs: 1_000 }), entities)).toMatchObject([
+    { entity: 'writer', load: 0.6, bytes: 3_072 },
+    { entity: 'held', load: 0.1, bytes: 0 },
+    { entity: 'idle', load: 0, bytes: 0 },
+  ])
+  expect(after(1_000).tallies.size).toBe(0)
+})
+
+test.each<[Record<string, string>, number]>([
+  [{ 'cpu.max': '50000 100000\n' }, 0.5],
+  [{ 'cpu.max': 'max 100000\n' }, availableParallelism()],
+  [{ 'cpu/cpu.cfs_quota_us': '25000\n', 'cpu/cpu.cfs_period_us': '100000\n' }, 0.25],
+  [{ 'cpu/cpu.cfs_quota_us': '-1\n', 'cpu/cpu.cfs_period_us': '100000\n' }, availableParallelism()],
+  [{}, availableParallelism()],
+])('the cores of a cgroup with %j', (files, cores) => {
+  const cgroup = mkdtempSync(join(tmpdir(), 'cgroup-'))
+  onTestFinished(() => rmSync(cgroup, { recursive: true }))
+  mkdirSync(join(cgroup, 'cpu'))
+  for (const [file, text] of Object.entries(files)) writeFileSync(join(cgroup, file), text)
+  expect(usableCores(cgroup)).toBe(cores)
+})

@@ -1,0 +1,135 @@
+/**
+ * A fleet of the real planners, placement and saturation, without Kafka. All members plan each tick from the same view, and the load rows show a move
+ * only two ticks later.
+ */
+import { placed } from '../../../src/fleet/placement/placement.js'
+import type { EntityLoad, Plan } from '../../../src/fleet/placement/planner.js'
+import { emptyPlan, nextPlan } from '../../../src/fleet/placement/planner.js'
+import type { Saturation } from '../../../src/fleet/placement/saturation.js'
+import { saturationAfter, tickMs, unsaturated } from '../../../src/fleet/placement/saturation.js'
+import type { Motive } from '../../../src/fleet/placement/survey.js'
+import { surveyOf } from '../../../src/fleet/placement/survey.js'
+import type { EntityName } from '../../../src/format/fleet/names.js'
+import type { MemberId } from '../../../src/format/names.js'
+import { putLoad, putMember, viewOf } from './loaded-view.js'
+
+export interface Tenant {
+  readonly entity: EntityName
+  /** The load that it brings a member of weight 1. */
+  heat: number
+  row: EntityLoad['row']
+}
+
+export interface Pod {
+  readonly member: MemberId
+  readonly session: bigint
+  readonly weight: number
+  readonly programVersion: string
+  readonly tenants: Map<EntityName, Tenant>
+  heat: number
+  measuredHeat: number
+  saturation: Saturation
+  plan: Plan
+}
+
+export interface MadeMove {
+  readonly at: number
+  readonly entity: EntityName
+  readonly from: MemberId
+  readonly to: MemberId
+  readonly motive: Motive
+}
+
+export const bytesPerHeat: number = 8 * 2 ** 20
+
+export class SimulatedFleet {
+  readonly pods: Map<MemberId, Pod> = new Map()
+  readonly moves: MadeMove[] = []
+  now = 0
+  readonly #view = viewOf({})
+  #sessions = 0n
+
+  join(weight: number, programVersion: string): Pod {
+    const session = this.#sessions++
+    const member = `pod-${session}` as MemberId
+    const pod = { member, session, weight, programVersion, tenants: new Map(), heat: 0, measuredHeat: 0, saturation: unsaturated, plan: emptyPlan }
+    this.pods.set(member, pod)
+    putMember(this.#view, member, session, { weight, programVersion })
+    this.#view.joinedAt.set(member, this.now)
+    return pod
+  }
+
+  /** The pods go at once, and placement finds new owners. */
+  remove(pods: readonly Pod[]): void {
+    for (const { member } of pods) {
+      this.pods.delete(member)
+      this.#view.members.newest.delete(member)
+    }
+    for (const { member: asked, tenants } of pods) {
+      for (const { entity, heat } of tenants.values()) {
+        const taker = placed(this.#view, entity, { policy: 'load', asked, isOut: () => false, wallNow: this.now })
+        this.add(this.#pod(taker?.member), entity, heat)
+      }
+    }
+  }
+
+  add(pod: Pod, entity: EntityName, heat: number, row: Tenant['row'] = { since: 0n, reason: 'placement' }): void {
+    pod.tenants.set(entity, { entity, heat, row })
+    pod.heat += heat
+    this.#view.owned.set(pod.session, pod.tenants.size)
+  }
+
+  reheat(heatOf: (tenant: Tenant, pod: Pod) => number): void {
+    for (const pod of this.pods.values()) {
+      pod.heat = 0
+      for (const tenant of pod.tenants.values()) {
+        tenant.heat = heatOf(tenant, pod)
+        pod.heat += tenant.heat
+      }
+    }
+  }
+
+  runUntil(end: number): void {
+    for (; this.now < end; this.now += tickMs) {
+      for (const pod of this.pods.values()) this.#publish(pod)
+      const survey = surveyOf(this.#view, this.now, () => false)
+      for (const pod of this.pods.values()) pod.plan = nextPlan(pod.plan, survey, pod.member, () => loadsIn(pod))
+      for (const pod of this.pods.values()) this.#carryOut(pod)
+    }
+  }
+
+  #publish(pod: Pod): void {
+    const { member, session, weight, programVersion, measuredHeat, tenants, plan } = pod
+    const load = Math.min(measuredHeat / weight, 1)
+    const saturation = saturationAfter(pod.saturation, load)
+    const { isSaturated } = saturation
+    if (isSaturated !== pod.saturation.isSaturated) putMember(this.#view, member, session, { weight, programVersion, isSaturated })
+    putLoad(this.#view, member, session, { load, bytes: measuredHeat * bytesPerHeat, owns: tenants.size, stranded: plan.stranded })
+    pod.saturation = saturation
+    pod.measuredHeat = pod.heat
+  }
+
+  #carryOut(pod: Pod): void {
+    for (const { entity, to, motive } of pod.plan.moves) {
+      const tenant = pod.tenants.get(entity)
+      if (tenant === undefined) throw new Error(`${pod.member} gives ${entity} away and does not own it`)
+      pod.tenants.delete(entity)
+      pod.heat -= tenant.heat
+      this.add(this.#pod(to), entity, tenant.heat, { since: BigInt(this.now), reason: 'load', lastMember: pod.member })
+      this.moves.push({ at: this.now, entity, from: pod.member, to, motive })
+    }
+  }
+
+  #pod(member: MemberId | undefined): Pod {
+    const pod = member && this.pods.get(member)
+    if (pod === undefined) throw new Error(`An entity goes to ${member}, which is no member`)
+    return pod
+  }
+}
+
+/** A member cannot measure more than full load, so an overloaded one underrates its entities. */
+function loadsIn(pod: Pod): readonly EntityLoad[] {
+  return [...pod.tenants.values()]
+    .map(({ entity, heat, row }) => ({ entity, row, load: heat / Math.max(pod.weight, pod.heat), bytes: heat * bytesPerHeat }))
+    .sort((a, b) => b.load - a.load)
+}
