@@ -6,8 +6,7 @@
  * port: in the coordination topic it is tombstones of registrations that never were.
  */
 import type { ProducedRecord } from '../../cluster/connection.js'
-import type { ProduceOutcome } from '../../cluster/produce.js'
-import { produceUntilAnswered } from '../../cluster/produce.js'
+import { appendPlain } from '../../cluster/plain-append.js'
 import type { Bound } from '../../cluster/schedule.js'
 import { ensureTopic } from '../../cluster/topic.js'
 import { coordinationError } from '../../errors.js'
@@ -132,38 +131,11 @@ async function appendRound(
   bound: Bound,
 ): Promise<readonly bigint[]> {
   bound.signal?.throwIfAborted()
-  const batches = lengthenings.map(({ topic, partition, record, missing }) => {
+  const targets = lengthenings.map(({ topic, partition, record, missing }) => {
     const records = new Array<ProducedRecord>(Math.min(missing, batchRecords)).fill(record)
-    const batch = { producerId: -1n, producerEpoch: -1, baseSequence: -1, transactional: false, records }
-    return { topic, partition, batch }
+    return { topic, partition, records }
   })
-  const outcomes = await produceUntilAnswered(transactions, null, batches, bound)
-  return outcomes.map((outcome, index) => {
-    const { topic = '', partition = 0 } = lengthenings[index] ?? {}
-    return appendedAt(topic, partition, outcome)
-  })
-}
-
-function appendedAt(topic: string, partition: number, outcome: ProduceOutcome): bigint {
-  switch (outcome.kind) {
-    case 'appended':
-      return outcome.baseOffset
-    case 'permanent':
-      throw outcome.error
-    case 'unanswered':
-      throw coordinationError('TRANSPORT', outcome.message, { retriable: true }, { cause: outcome.cause })
-    case 'refused':
-      throw coordinationError(
-        'TOPIC',
-        `Topic '${topic}' refused padding in partition ${partition}: ${outcome.message}`,
-        {
-          topic,
-        },
-      )
-    case 'fenced':
-    case 'check-fence':
-      throw new Error(`a plain batch was answered '${outcome.kind}'`)
-  }
+  return await appendPlain(transactions, 'padding', targets, bound)
 }
 
 /** The name of a role that nobody leads and whose place is that partition. It is short, because each padding record contains it. */

@@ -1,0 +1,32 @@
+/** Appends records outside a transaction. A lost answer may double them. */
+import { coordinationError } from '../errors.js'
+import type { ProduceDependencies } from './produce.js'
+import { produceUntilAnswered } from './produce.js'
+import type { Bound } from './schedule.js'
+import type { PartitionRecords } from './transaction.js'
+
+/** Resolves with the first offset in each partition. `what` names the records in an error. @throws `TOPIC`, `UNAUTHORIZED`; `TRANSPORT` at the deadline. */
+export async function appendPlain(dependencies: ProduceDependencies, what: string, targets: readonly PartitionRecords[], bound: Bound): Promise<readonly bigint[]> {
+  const batches = targets.map(({ topic, partition, records }) => {
+    const batch = { producerId: -1n, producerEpoch: -1, baseSequence: -1, transactional: false, records }
+    return { topic, partition, batch }
+  })
+  const outcomes = await produceUntilAnswered(dependencies, null, batches, bound)
+  return outcomes.map((outcome, index) => {
+    const { topic = '', partition = 0 } = targets[index] ?? {}
+    switch (outcome.kind) {
+      case 'appended':
+        return outcome.baseOffset
+      case 'permanent':
+        throw outcome.error
+      case 'unanswered':
+        throw coordinationError('TRANSPORT', outcome.message, { retriable: true }, { cause: outcome.cause })
+      case 'refused': {
+        const message = `Topic '${topic}' refused ${what} in partition ${partition}: ${outcome.message}`
+        throw coordinationError('TOPIC', message, { topic })
+      }
+      default:
+        throw new Error(`a plain batch was answered '${outcome.kind}'`)
+    }
+  })
+}
