@@ -43,7 +43,7 @@ TITLE = "fleet-vectors"
 INT32_MAX = 2**31 - 1
 MAX_TEXT_BYTES = 512
 
-KINDS = ("member", "entity", "load")
+KINDS = ("member", "entity", "load", "weight", "drain", "decommission", "move")
 AXES = ("event_loop", "cpu", "sends", "custom")
 STATES = ("member", "gone")
 REASONS = ("placement", "load", "drain", "operator", "share")
@@ -155,6 +155,7 @@ MEMBER_TAGS = [
     ("draining", flag_field),
     ("saturated", flag_field),
     ("shard_sets", shard_sets_field),
+    ("blocked", text_field),
 ]
 ENTITY_TAGS = [
     ("last_member", name_field),
@@ -210,6 +211,7 @@ def encode_member(fields):
         None if fields["protocol_level"] == 0 else struct.pack(">h", fields["protocol_level"]),
         *(b"" if fields[flag] else None for flag in ("joined", "draining", "saturated")),
         sets or None,
+        text_bytes(fields.get("blocked")),
     )
 
 
@@ -269,6 +271,24 @@ def encode_load(fields):
     numbers = (fields[field] for field in ("session", "bytes", "records", *AXES))
     hottest = b"".join(name(entity) + struct.pack(">iq", *parts) for entity, *parts in fields.get("hottest", ()))
     return struct.pack(">h3q4h", 0, *numbers) + tagged(text_bytes(fields.get("stranded")), hottest or None)
+
+
+def decode_request(data):
+    cursor = Fields("request", data)
+    cursor.version()
+    subject = cursor.at_least(-1, cursor.int64, "subject")
+    found = cursor.tagged([("weight", number_field(1, "int32")), ("to", name_field), ("forced", flag_field)])
+    cursor.end()
+    return {"subject": subject, "forced": False, **found}
+
+
+def encode_request(fields):
+    weight = fields.get("weight")
+    return struct.pack(">hq", 0, fields["subject"]) + tagged(
+        None if weight is None else struct.pack(">i", weight),
+        text_bytes(fields.get("to")),
+        b"" if fields.get("forced") else None,
+    )
 
 
 def decode_store_key(data):
@@ -350,6 +370,7 @@ DECODERS = {
     "member": decode_member,
     "entity": decode_entity,
     "load": decode_load,
+    "request": decode_request,
     "store-key": decode_store_key,
     "lease-key": partial(store_key_fields, "lease", ("group", "partition")),
     "node-key": partial(store_key_fields, "node", ("service", "node")),
@@ -360,6 +381,7 @@ ENCODERS = {
     "member": encode_member,
     "entity": encode_entity,
     "load": encode_load,
+    "request": encode_request,
     "lease-key": encode_lease_key,
     "node-key": encode_node_key,
     "store-lease": encode_store_lease,
@@ -409,6 +431,7 @@ COLUMNS = {
         "draining": FLAG,
         "saturated": FLAG,
         "shard_sets": SETS,
+        "blocked": optional(TEXT),
     },
     "entity": {
         "owner": TEXT,
@@ -426,6 +449,7 @@ COLUMNS = {
         "stranded": optional(TEXT),
         "hottest": HOTTEST,
     },
+    "request": {"subject": INT64, "weight": optional(INT32), "to": optional(TEXT), "forced": FLAG},
     "lease-key": {"group": TEXT, "partition": INT32},
     "node-key": {"service": TEXT, "node": TEXT},
     "store-lease": {"ttl": INT32, "written_at": INT64, "owner": TEXT, "epoch": optional(INT64)},
@@ -492,6 +516,9 @@ def keys():
     yield "member", "member", "orders", "node-1"
     yield "entity", "entity", "orders", "tenant-7"
     yield "load", "load", "orders", "node-1"
+    for kind in ("weight", "drain", "decommission"):
+        yield kind, kind, "orders", "node-1"
+    yield "move", "move", "orders", "tenant-7"
     yield "shard", "entity", "orders", "/mail/12"
     yield "longest-fleet", "entity", "f" * 247, "a"
     yield "longest-fleet-of-two-bytes", "member", "\u00e9" * 123 + "f", "a"
@@ -536,6 +563,7 @@ def members():
         "draining": True,
         "saturated": True,
         "shard_sets": {"mail": 12, "search": 64},
+        "blocked": "all other members are saturated",
     }
     yield "nothing-but-a-session", row
     yield "first-row", {**row, "session": -1, "address": "http://10.0.0.7:8080", "joined": True}
@@ -590,6 +618,16 @@ def loads():
     yield "greatest", {"session": INT64_MAX, "bytes": 2**53 - 1, "records": 2**53 - 1, **dict.fromkeys(AXES, 1000)}
 
 
+def requests():
+    yield "drain", {"subject": 4711}
+    yield "decommission", {"subject": -1}
+    for weight in (1, 1000, INT32_MAX):
+        yield f"weight-{weight}", {"subject": 4711, "weight": weight}
+    yield "move-to", {"subject": 0, "to": "node-2"}
+    yield "move-forced", {"subject": 4712, "forced": True}
+    yield "greatest", {"subject": INT64_MAX, "to": "\u6f22" * 83, "forced": True}
+
+
 def lease_keys():
     for partition in (0, 12, 256, INT32_MAX):
         yield f"partition-{partition}", {"group": "billing", "partition": partition}
@@ -632,6 +670,7 @@ ROWS = {
     "members": ("member", members),
     "entities": ("entity", entities),
     "loads": ("load", loads),
+    "requests": ("request", requests),
     "lease-keys": ("lease-key", lease_keys),
     "node-keys": ("node-key", node_keys),
     "store-leases": ("store-lease", store_leases),
@@ -659,10 +698,16 @@ def load_bytes(*fields, counts=(7, 0, 0), axes=(0, 0, 0, 0)):
     return struct.pack(">h3q4h", 0, *counts, *axes) + tagged_list(*fields)
 
 
+def request_bytes(*fields, subject=7):
+    """A request. Its list begins at byte 10, and the first field's content at byte 16."""
+    return struct.pack(">hq", 0, subject) + tagged_list(*fields)
+
+
 def rewritten():
+    yield "unknown-tag-of-a-request", "request", request_bytes((2, b""), (3, b"new"))
     yield "unknown-tag-of-a-load", "load", load_bytes((2, b"new"))
     yield "axis-above-1000", "load", load_bytes(axes=(0, 1001, 0, INT16_MAX))
-    yield "unknown-tag", "member", member_bytes((5, b""), (9, b"new"))
+    yield "unknown-tag", "member", member_bytes((5, b""), (10, b"new"))
     yield "unknown-tags-alone", "member", member_bytes((100, b""), (INT16_MAX, b"\0" * 300))
     yield "default-weight", "member", member_bytes((2, struct.pack(">i", 1000)))
     yield "default-protocol-level", "member", member_bytes((4, struct.pack(">h", 0)))
@@ -731,7 +776,7 @@ def malformed():
         yield f"{thing}-size-negative", thing, empty + b"\0\1\0\x63\xff\xff", "tags", at + 4, "negative-length"
         yield f"{thing}-content-cut-off", thing, row((99, b"abc"))[:-1], "tags", at + 6, "truncated"
 
-    for tag, field in ((0, "address"), (1, "location"), (3, "program_version")):
+    for tag, field in ((0, "address"), (1, "location"), (3, "program_version"), (9, "blocked")):
         yield f"member-{field}-overlong", "member", member_bytes((tag, b"a" * 513)), field, 16, "overlong-text"
         yield f"member-{field}-no-utf8", "member", member_bytes((tag, b"\xc0\x80")), field, 18, "invalid-utf8"
     negative = member_bytes()[:-2] + b"\0\1\0\0\xff\xff"
@@ -770,6 +815,14 @@ def malformed():
     yield "load-stranded-no-utf8", "load", load_bytes((0, b"\xff")), "stranded", 40, "invalid-utf8"
     yield "load-hottest-cut-off", "load", load_bytes((1, string("a") + bytes(11))), "hottest", 47, "truncated"
     yield "load-trailing", "load", load_bytes() + b"\0", "end", 36, "trailing-bytes"
+
+    yield "request-version-1", "request", b"\0\1" + request_bytes()[2:], "version", 0, "unknown-version"
+    yield "request-subject-minus-2", "request", request_bytes(subject=-2), "subject", 2, "too-small"
+    yield "request-without-tags", "request", request_bytes()[:10], "tags", 10, "truncated"
+    yield "request-weight-0", "request", request_bytes((0, bytes(4))), "weight", 16, "too-small"
+    yield "request-to-empty", "request", request_bytes((1, b"")), "to", 14, "empty-name"
+    yield "request-forced-with-content", "request", request_bytes((2, b"\1")), "forced", 16, "trailing-bytes"
+    yield "request-trailing", "request", request_bytes() + b"\0", "end", 12, "trailing-bytes"
 
 
 def malformed_in_the_store():

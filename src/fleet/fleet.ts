@@ -8,6 +8,7 @@ import { badValueError } from '../client/config-errors.js'
 import type { ClientInternals } from '../client/internals.js'
 import { internalsOf } from '../client/internals.js'
 import { parseEntityName } from '../format/fleet/names.js'
+import { parseMemberId } from '../format/names.js'
 import type { PlannedMove } from './balance/dry-run.js'
 import { plannedMoves } from './balance/dry-run.js'
 import type { OpenOptions } from './entities/entities.js'
@@ -15,10 +16,15 @@ import type { OwnedEntity } from './entities/handle.js'
 import type { LogSource } from './log/log-source.js'
 import { logSourceOf } from './log/log-source.js'
 import { describeEntity, describeMembers, parseObservedName } from './observe/describe.js'
+import type { PastOwner } from './observe/history.js'
+import { ownersOverTime } from './observe/history.js'
+import type { EntityFilter, EntityPage } from './observe/list.js'
+import { listEntities } from './observe/list.js'
 import type { EntityStatus, MemberStatus } from './observe/status.js'
 import { EntityWatch } from './observe/watch.js'
+import { Operator } from './operate/operator.js'
 import type { FleetOptions, FleetSettings } from './options.js'
-import { checkOptions, fleetSettingsOf } from './options.js'
+import { askOptionsIn, checkOptions, checkWeight, fleetSettingsOf } from './options.js'
 import type { FleetHealth } from './participation.js'
 import { Participation } from './participation.js'
 import { fetchFromOwner } from './routing/fetch.js'
@@ -39,6 +45,7 @@ export class Fleet<State = undefined> implements AsyncDisposable {
   readonly #participation: Participation<State>
   readonly #source: LogSource
   readonly #forwarder: Forwarder
+  readonly #operator: Operator
 
   /** @throws `CONFIG` for a bad option */
   constructor(options: FleetOptions<State>) {
@@ -47,6 +54,7 @@ export class Fleet<State = undefined> implements AsyncDisposable {
     const { fleet, placement } = this.#settings
     this.#source = logSourceOf(this.#client.services, fleet)
     this.#participation = new Participation(this.#client, this.#settings, this.#source)
+    this.#operator = new Operator(this.#client, this.#source)
     this.#forwarder = {
       fleet,
       router: new Router(this.#client, this.#source, placement),
@@ -153,6 +161,18 @@ export class Fleet<State = undefined> implements AsyncDisposable {
     )
   }
 
+  /** The owners of an entity or a shard that compaction has left, oldest first, at most 100. It reads the fleet's whole log. @throws as `describe` */
+  async history(entity: string, options: AskOptions = {}): Promise<readonly PastOwner[]> {
+    const name = parseObservedName(this.#settings.fleet, entity)
+    return await this.#client.ask(options, `history('${entity}')`, (bound) => ownersOverTime(this.#client, this.#source, name, bound))
+  }
+
+  /** A page of the entities and shards that have an owner. @throws as `describe` */
+  async entities(options: AskOptions & EntityFilter = {}): Promise<EntityPage> {
+    const ask = askOptionsIn('entities', options, { owner: 'string', contains: 'string', after: 'string' })
+    return await this.#client.ask(ask, 'entities()', (bound) => listEntities(this.#client, this.#source, options, bound))
+  }
+
   /** The members, in the order of their ids. @throws as `describe` */
   async members(options: AskOptions = {}): Promise<readonly MemberStatus[]> {
     return await this.#client.ask(options, 'members()', (bound) => describeMembers(this.#client, this.#source, bound))
@@ -175,6 +195,40 @@ export class Fleet<State = undefined> implements AsyncDisposable {
     if (names?.length === 0) throw badValueError('entities', entities, 'at least one entity, or nothing for all')
     const named = names && new Set(names.map((name) => parseObservedName(this.#settings.fleet, name)))
     return new EntityWatch(this.#client, this.#source, named, options.signal)
+  }
+
+  /**
+   * Has a member give everything away and take nothing new, until it restarts. With `forGood` its id is barred for ever, also that of a process that is
+   * not running. Resolves when the request is written; `members` shows the progress.
+   *
+   * @throws `CONFIG` for an id that is no member; `DECOMMISSIONED`; as `describe`.
+   */
+  async drain(member: string, options: AskOptions & { readonly forGood?: boolean | undefined } = {}): Promise<void> {
+    const ask = askOptionsIn('drain', options, { forGood: 'boolean' })
+    await this.#operator.drain(parseMemberId(member), options.forGood === true, ask)
+  }
+
+  /** Takes `drain` back, unless the member is gone or has called `leave`. Entities that have moved stay where they are. @throws as `drain` */
+  async cancelDrain(member: string, options: AskOptions = {}): Promise<void> {
+    await this.#operator.cancelDrain(parseMemberId(member), askOptionsIn('cancelDrain', options))
+  }
+
+  /**
+   * Moves an entity to the member `to`, or to another one that placement names. With `force` it moves after 5 s even if `start` or `finish` hangs or
+   * fails. A shard can only be forced, without `to`. Resolves when the request is written.
+   *
+   * @throws `CONFIG` for an entity without an owner, or a member that takes none; as `describe`.
+   */
+  async move(entity: string, options: AskOptions & { readonly to?: string | undefined; readonly force?: boolean | undefined } = {}): Promise<void> {
+    const ask = askOptionsIn('move', options, { to: 'string', force: 'boolean' })
+    const to = options.to === undefined ? undefined : parseMemberId(options.to)
+    await this.#operator.move(parseObservedName(this.#settings.fleet, entity), { to, isForced: options.force }, ask)
+  }
+
+  /** Changes a member's weight until it restarts. Resolves when the request is written. @throws as `drain` */
+  async setWeight(member: string, weight: number, options: AskOptions = {}): Promise<void> {
+    checkWeight(weight)
+    await this.#operator.setWeight(parseMemberId(member), weight, askOptionsIn('setWeight', options))
   }
 
   /** Leaves. */

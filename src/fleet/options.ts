@@ -1,5 +1,5 @@
 /** The options of a fleet: what they mean, their defaults, and what is refused before any request. */
-import type { CoordinationClient } from '../client/client.js'
+import type { AskOptions, CoordinationClient } from '../client/client.js'
 import { badValueError } from '../client/config-errors.js'
 import { internalsOf } from '../client/internals.js'
 import { checkNames, checkSignal } from '../client/options.js'
@@ -83,9 +83,7 @@ export function fleetSettingsOf<State>(options: FleetOptions<State>): FleetSetti
     if (value !== undefined && typeof value !== 'function') throw badValueError(option, value, 'a function')
   }
   if (!(typeof idleMs === 'number' && idleMs >= 0)) throw badValueError('idleMs', idleMs, 'milliseconds from 0')
-  if (!(typeof weight === 'number' && weight >= 0.001 && weight <= 1_000_000)) {
-    throw badValueError('weight', weight, 'a number from 0.001 to 1000000')
-  }
+  checkWeight(weight)
   for (const [option, value] of Object.entries({ location, version })) {
     if (value !== undefined && (typeof value !== 'string' || value === '' || Buffer.byteLength(value) > 512)) {
       throw badValueError(option, value, 'a text of 1 to 512 bytes')
@@ -112,6 +110,22 @@ export function checkOptions(call: string, options: object, known: ReadonlySet<s
     if (name === 'signal') checkSignal(value)
     else if (value !== undefined && typeof value !== 'boolean') throw badValueError(name, value, 'true or false')
   }
+}
+
+export function checkWeight(weight: unknown): void {
+  if (!(typeof weight === 'number' && weight >= 0.001 && weight <= 1_000_000)) {
+    throw badValueError('weight', weight, 'a number from 0.001 to 1000000')
+  }
+}
+
+/** Checks the names of a question's options, and the types of its own ones. Returns those that every question has. @throws `CONFIG` */
+export function askOptionsIn(call: string, options: AskOptions, types: Readonly<Record<string, 'boolean' | 'string'>> = {}): AskOptions {
+  checkNames(call, options, new Set([...Object.keys(types), 'signal', 'timeoutMs']))
+  for (const [name, value] of Object.entries(options)) {
+    const type = types[name]
+    if (type !== undefined && value !== undefined && typeof value !== type) throw badValueError(name, value, `a ${type}`)
+  }
+  return { signal: options.signal, timeoutMs: options.timeoutMs }
 }
 
 function checkAddress(address: unknown): void {

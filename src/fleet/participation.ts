@@ -8,19 +8,21 @@ import { withSignal } from '../linked-signal.js'
 import { Balancer } from './balance/balancer.js'
 import { Entities } from './entities/entities.js'
 import type { OwnedEntity } from './entities/handle.js'
+import type { TermControl } from './entities/served-entity.js'
 import { atSameAddress } from './log/fleet-view.js'
 import type { LogSource } from './log/log-source.js'
 import { LeaveDeadline } from './member/leave-deadline.js'
 import { leftError, Member } from './member/member.js'
 import { checkRights } from './member/rights.js'
 import { orphansIn } from './observe/peers.js'
+import { Compliance } from './operate/compliance.js'
 import type { FleetSettings } from './options.js'
 import type { SetDefinition } from './shards/shard-set.js'
 import { Shards } from './shards/shards.js'
 
 /** The state of this process in its fleet. */
 export interface FleetHealth {
-  /** For a readiness probe: this process is a member, and is not leaving. It may own nothing yet. */
+  /** For a readiness probe: this process is a member, and is neither drained nor leaving. It may own nothing yet. */
   readonly isReady: boolean
   /** For an alert: the own lease has not run out, nothing that this process should serve has waited for longer than a lease, and neither have the entities of a dead member. */
   readonly isHealthy: boolean
@@ -34,6 +36,7 @@ export interface Workload {
   readonly longestWait: { readonly entity: string; readonly ms: number } | undefined
   /** Any other reason for an alert. */
   readonly problem?: string | undefined
+  terms?(): Iterable<TermControl>
   /** Gives everything away; running work has `graceMs` to stop. Resolves when the signal aborts at the latest, and never throws. */
   endAll(signal: AbortSignal, graceMs: number): Promise<void>
   /** Called when the member has left. */
@@ -45,6 +48,7 @@ export interface Seat<State> {
   readonly member: Member
   readonly entities: Entities<State>
   readonly balancer: Balancer
+  readonly compliance: Compliance
   /** `leave` and `health` cover everything in this set. */
   readonly workloads: Set<Workload>
 }
@@ -72,7 +76,7 @@ export class Participation<State> {
   #leaveCalls = 0
   #leftEntities: Entities<State> | undefined
   #lastMember: Member | undefined
-  readonly #lingering = new Map<string, Promise<void>>()
+  readonly #lingering = new Map<string, Promise<unknown>>()
 
   constructor(client: ClientInternals, settings: FleetSettings<State>, source: LogSource) {
     this.#client = client
@@ -181,7 +185,8 @@ export class Participation<State> {
   }
 
   health(): FleetHealth {
-    const isReady = this.#seat?.member.session !== undefined && this.#leaving === undefined
+    const hasSession = this.#seat?.member.session !== undefined
+    const isReady = hasSession && this.#leaving === undefined && this.#seat?.member.facts.isDraining === false
     const workloads = [...(this.#seat?.workloads ?? [])]
     const [longest] = workloads.flatMap(({ longestWait }) => longestWait ?? []).sort((a, b) => b.ms - a.ms)
     const member = this.#leaving === undefined ? this.#seat?.member : undefined
@@ -189,7 +194,7 @@ export class Participation<State> {
     const waitedMs = longest?.ms ?? 0
     const unservedMs = Math.max(waitedMs, member?.orphanedMs ?? 0)
     const lapse =
-      member !== undefined && !isReady ? 'The lease of this member has run out, so it serves nothing' : undefined
+      member !== undefined && !hasSession ? 'The lease of this member has run out, so it serves nothing' : undefined
     const problem =
       waitedMs > leaseMs
         ? `'${longest?.entity}' has waited for ${Math.round(waitedMs)} ms to be served`
@@ -228,7 +233,10 @@ export class Participation<State> {
       warn: (entity, error, message) => diagnostics.warn({ fleet, entity, err: error }, message),
     })
     const balancer = new Balancer({ services, member, entities, load: this.#settings.load })
-    const seat = { member, entities, balancer, workloads: new Set<Workload>([entities]) }
+    const workloads = new Set<Workload>([entities])
+    const terms = (): readonly TermControl[] => [...workloads].flatMap((workload) => [...(workload.terms?.() ?? [])])
+    const compliance = new Compliance({ member, runtime, weight: facts.weight, entities, terms })
+    const seat = { member, entities, workloads, compliance, balancer }
     try {
       await member.joined(signal)
     } catch (error) {
@@ -248,13 +256,14 @@ export class Participation<State> {
     this.#leftEntities = seat.entities
     seat.balancer.stop()
     // The row is queued before those of the entities, so nothing has to wait for it.
-    void seat.member.tell({ isDraining: true })
+    seat.compliance.leave()
     await Promise.all([...seat.workloads].map((workload) => workload.endAll(deadline.forWork, deadline.graceMs)))
     await vacate(seat, deadline.forMembership)
   }
 }
 
-async function vacate<State>({ member, balancer, workloads }: Seat<State>, signal: AbortSignal | undefined): Promise<void> {
+async function vacate<State>({ member, workloads, compliance, balancer }: Seat<State>, signal: AbortSignal | undefined): Promise<void> {
+  compliance.close()
   balancer.stop()
   await member.leave(signal)
   for (const workload of workloads) workload.close()

@@ -13,6 +13,7 @@ import { decodeLoadRow, encodeLoadRow } from '../../src/format/fleet/load.js'
 import type { MemberRow } from '../../src/format/fleet/member.js'
 import { decodeMemberRow, encodeMemberRow } from '../../src/format/fleet/member.js'
 import { parseEntityName, parseFleetName, shardName } from '../../src/format/fleet/names.js'
+import { decodeRequestRow, encodeRequestRow } from '../../src/format/fleet/request.js'
 import { decodeStoreKey, encodeStoreKey } from '../../src/format/fleet/store-key.js'
 import { decodeLeaseRow, decodeNodeRow, encodeLeaseRow, encodeNodeRow } from '../../src/format/fleet/store-rows.js'
 import { parseMemberId } from '../../src/format/names.js'
@@ -29,10 +30,8 @@ describe('keys', () => {
     const name = textOf(nameColumn)
     const [, set, shard] = /^\/(.+)\/(\d+)$/s.exec(name) ?? []
     const entity = set === undefined ? () => parseEntityName(fleet, name) : () => shardName(fleet, set, Number(shard))
-    const key: FleetKey =
-      kind === 'member' || kind === 'load'
-        ? { kind, fleet, member: parseMemberId(name) }
-        : { kind: 'entity', fleet, entity: entity() }
+    const named = kind === 'entity' || kind === 'move' ? { entity: entity() } : { member: parseMemberId(name) }
+    const key = { kind, fleet, ...named } as FleetKey
     expect(hex(encodeFleetKey(key))).toBe(bytes)
     expect(decodeFleetKey(unhex(bytes))).toStrictEqual(key)
   })
@@ -52,7 +51,7 @@ test('the key of padding is published', () => {
 describe('members', () => {
   it.each(fleetVectorsOf('members'))('$id', ({ columns }) => {
     const [session = '', state, address, location, weight, programVersion, protocolLevel, ...more] = columns
-    const [isJoined, isDraining, isSaturated, shardSets = '', bytes = ''] = more
+    const [isJoined, isDraining, isSaturated, shardSets = '', blocked, bytes = ''] = more
     const row: MemberRow = {
       session: session === '-1' ? undefined : BigInt(session),
       isGone: state === 'gone',
@@ -64,6 +63,7 @@ describe('members', () => {
       isJoined: isJoined === 'true',
       isDraining: isDraining === 'true',
       isSaturated: isSaturated === 'true',
+      ...optional(blocked, (column) => ({ blocked: textOf(column) })),
       shardSets: new Map(
         shardSets
           .split(';')
@@ -112,6 +112,19 @@ describe('loads', () => {
   })
 })
 
+describe('requests', () => {
+  it.each(fleetVectorsOf('requests'))('$id', ({ columns: [subject = '', weight, to, forced, bytes = ''] }) => {
+    const row = {
+      subject: subject === '-1' ? undefined : BigInt(subject),
+      weight: optional(weight, (column) => Number(column) / 1000),
+      to: optional(to, (column) => parseMemberId(textOf(column))),
+      isForced: forced === 'true',
+    }
+    expect(hex(encodeRequestRow(row))).toBe(bytes)
+    expect(decodeRequestRow(unhex(bytes))).toStrictEqual(row)
+  })
+})
+
 describe('the lease store', () => {
   it.each(fleetVectorsOf('lease-keys'))('key of a lease: $id', ({ columns: [group, partition, bytes = ''] }) => {
     const key = { kind: 'lease', group: textOf(group), partition: Number(partition) } as const
@@ -145,6 +158,7 @@ describe('the lease store', () => {
 })
 
 const rewrite = {
+  request: (bytes: Uint8Array) => encodeRequestRow(decodeRequestRow(bytes)),
   load: (bytes: Uint8Array) => encodeLoadRow(decodeLoadRow(bytes)),
   'store-lease': (bytes: Uint8Array) => encodeLeaseRow(decodeLeaseRow(bytes)),
   'store-node': (bytes: Uint8Array) => encodeNodeRow(decodeNodeRow(bytes)),
@@ -183,6 +197,7 @@ const decoders = {
   member: decodeMemberRow,
   entity: decodeEntityRow,
   load: decodeLoadRow,
+  request: decodeRequestRow,
   'store-key': decodeStoreKey,
   'store-lease': decodeLeaseRow,
   'store-node': decodeNodeRow,

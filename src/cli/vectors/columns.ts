@@ -30,6 +30,7 @@ const fleetLayouts: Readonly<Record<string, Layout>> = {
   'store-lease': 'store-lease',
   'store-node': 'store-node',
   load: 'load',
+  request: 'request',
 }
 
 /** The columns of a line between its name and its checksum. In some files they depend on the value of the first column. */
@@ -80,6 +81,7 @@ export function columnsOf(file: string, first: string): readonly Column[] {
         text('program_version'),
         ...['protocol_level', 'joined', 'draining', 'saturated'].map(plain),
         list('shard_sets', text('set'), plain('shards')),
+        text('blocked'),
         bytes('bytes', 'member'),
       ]
     case 'entities':
@@ -99,6 +101,8 @@ export function columnsOf(file: string, first: string): readonly Column[] {
         list('hottest', text('entity'), plain('load'), plain('bytes_per_second')),
         bytes('bytes', 'load'),
       ]
+    case 'requests':
+      return [plain('subject'), plain('weight'), text('to'), plain('forced'), bytes('bytes', 'request')]
     case 'lease-keys':
       return [text('group'), plain('partition'), bytes('bytes', 'lease-key')]
     case 'node-keys':

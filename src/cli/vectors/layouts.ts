@@ -19,6 +19,7 @@ export type Layout =
   | 'store-lease'
   | 'store-node'
   | 'load'
+  | 'request'
 
 /** Sizes in bytes. A string is two bytes with its length, and then that many bytes. A list of names stands for tagged fields. */
 const layouts: Readonly<
@@ -70,6 +71,7 @@ const layouts: Readonly<
         'draining',
         'saturated',
         'shard_sets',
+        'blocked',
       ],
     ],
   ],
@@ -102,6 +104,11 @@ const layouts: Readonly<
     ['sends', 2],
     ['custom', 2],
     ['tags', ['stranded', 'hottest']],
+  ],
+  request: [
+    ['version', 2],
+    ['subject', 8],
+    ['tags', ['weight', 'to', 'forced']],
   ],
   'store-lease': [
     ['version', 2],

@@ -17,7 +17,7 @@ import { IdleList } from './idle-list.js'
 import { isTurnedDown } from './last-term.js'
 import type { HandoffOptions, Move } from './served-entities.js'
 import { ServedEntities } from './served-entities.js'
-import type { EntityContext, HandleKind, ServedEntity } from './served-entity.js'
+import type { EntityContext, HandleKind, ServedEntity, TermControl } from './served-entity.js'
 
 /** Options of `open`. */
 export interface OpenOptions {
@@ -30,8 +30,8 @@ export interface OpenOptions {
 export interface EntitiesOptions<State> extends EntityContext<State> {
   readonly placement: Placement
   readonly idleMs: number
-  /** Outlives a membership: the ends of terms whose `start` or `finish` had not settled when this process left. */
-  readonly lingering: Map<string, Promise<void>>
+  /** Outlives a membership: the ends of terms whose `start` or `finish` had not settled when this process left, or when they were forced. */
+  readonly lingering: Map<string, Promise<unknown>>
 }
 
 /** Why a caller is sent away. */
@@ -61,6 +61,7 @@ export class Entities<State> {
           return await hooks.start(entity, last)
         },
       },
+      abandoned: (name, call) => this.#linger(name, call),
       includes: (name) => !isShard(name),
       ended: (served) => {
         if (served.isTurnedDown && !served.isLost) this.#turnedDown.add(served.name)
@@ -111,26 +112,36 @@ export class Entities<State> {
     return this.#terms.handOff(moves, options)
   }
 
-  /** Hands off the entities in use and releases the others. Resolves when all are over, or when the signal aborts. */
-  async endAll(signal: AbortSignal, graceMs: number): Promise<void> {
+  terms(): Iterable<TermControl> {
+    return this.#terms.values()
+  }
+
+  /** Places entities that move together among the other members. */
+  successors(): (entity: EntityName) => MemberId | undefined {
     const underWay = new Map<MemberId, number>()
-    const next = (entity: EntityName): MemberId | undefined => {
+    return (entity) => {
       const successor = placed(this.#options.membership.log.view, entity, { ...this.#amongOthers(), underWay })
       if (successor !== undefined) underWay.set(successor.member, (underWay.get(successor.member) ?? 0) + 1)
       return successor?.member
     }
+  }
+
+  /** Hands off the entities in use and releases the others. Resolves when all are over, or when the signal aborts. */
+  async endAll(signal: AbortSignal, graceMs: number): Promise<void> {
+    const next = this.successors()
     await this.#terms.leave((entity, wasInUse) => (wasInUse ? next(entity) : undefined), signal, graceMs)
   }
 
   close(): void {
-    const { lingering } = this.#options
-    for (const { name, over } of this.#terms.values()) {
-      if (lingering.has(name)) continue
-      lingering.set(name, over)
-      void over.then(() => lingering.delete(name))
-    }
+    for (const { name, over } of this.#terms.values()) this.#linger(name, over)
     this.#terms.close()
     this.#turnedDown.clear()
+  }
+
+  #linger(name: EntityName, call: Promise<unknown>): void {
+    const { lingering } = this.#options
+    if (lingering.has(name)) return
+    lingering.set(name, Promise.allSettled([call]).then(() => lingering.delete(name)))
   }
 
   async #open(entity: EntityName, kind: HandleKind, signal: AbortSignal | undefined): Promise<OwnedEntity<State>> {
@@ -150,13 +161,14 @@ export class Entities<State> {
   /** The term to open or to wait for. @throws `NOT_OWNER` if the entity is another member's, or should become that */
   #termFor(entity: EntityName, isPlacedHere: boolean): ServedEntity<State> {
     const { membership } = this.#options
-    if (membership.ended !== undefined && !this.#terms.isLeaving) throw membership.ended
+    const { ended } = membership
+    if (ended !== undefined && ended.code !== 'DECOMMISSIONED' && !this.#terms.isLeaving) throw ended
     const served = this.#terms.get(entity)
     if (served?.isLost === false || membership.termOf(entity) !== undefined) return this.#terms.serve(entity)
     const owner = membership.log.ownerOf(entity)
     if (owner !== undefined) throw this.#ownedElsewhere(entity, owner)
     // A lost term is still here while its `start` or `finish` hangs.
-    const isUnfit = served !== undefined || this.#turnedDown.has(entity)
+    const isUnfit = served !== undefined || this.#turnedDown.has(entity) || this.#options.lingering.has(entity)
     if (isPlacedHere && !isUnfit && !this.#terms.isLeaving) return this.#terms.serve(entity)
     const placed = this.#placed(entity, isUnfit)
     if (placed === undefined) throw this.#notOwner(entity, 'full')

@@ -30,6 +30,8 @@ export interface Move {
   readonly entity: EntityName
   /** Names the next owner when the row is written. The entity is released where that is nobody, or a member that has gone or is leaving. */
   readonly to: () => MemberId | undefined
+  /** Asked once, when the entity's turn has come. False = it stays. */
+  readonly isWanted?: () => boolean
 }
 
 export interface HandoffOptions {
@@ -130,21 +132,21 @@ export class ServedEntities<State> {
    */
   async handOff(moves: readonly Move[], { reason, graceMs }: HandoffOptions): Promise<void> {
     const { runtime } = this.#options
-    const moving = moves.flatMap(({ entity, to }) => {
+    const moving = moves.flatMap(({ entity, to, isWanted }) => {
       const served = this.#served.get(entity)
-      return served === undefined ? [] : [{ served, to }]
+      return served === undefined ? [] : [{ served, to, isWanted }]
     })
     const rows = new Barrier(runtime, moving.length)
     const grace = new IdleList<ServedEntity<State>>(runtime, graceMs, (served) => served.endHandles())
     const why = `it moves away from this member (${reason})`
     this.#graces.add(grace)
-    for (const { served, to } of moving.sort((a, b) => turnOf(a.served) - turnOf(b.served))) {
+    for (const { served, to, isWanted } of moving.sort((a, b) => turnOf(a.served) - turnOf(b.served))) {
       if (served.phase === 'serving') await this.#finishes.run(async () => undefined)
-      if (served.isEnding) void rows.arrive()
+      if (isWanted?.() === false || served.isEnding) void rows.arrive()
       else served.end({ why, handoff: { to, reason, rows, finishes: this.#finishes } })
-      if (served.isInUse) grace.add(served)
+      if (served.isEnding && served.isInUse) grace.add(served)
     }
-    await Promise.all(moving.map(({ served }) => served.over))
+    await Promise.all(moving.map(({ served }) => served.isEnding && served.over))
     grace.clear()
     this.#graces.delete(grace)
   }

@@ -1,7 +1,7 @@
 /**
  * One term of an entity in this process: the claim, `start`, handles, `finish`, and the row that ends the term.
  *
- * A term has one way out, taken once, and is over only when the user's functions have settled. An idle term holds no promise, timer or signal,
+ * A term has one way out, taken once, and is over only when the user's functions have settled, unless it is forced. An idle term holds no promise, timer or signal,
  * because a member may have 100,000 of them.
  */
 import type { Sendable } from '../../client/write/codec.js'
@@ -17,6 +17,7 @@ import type { MemberId } from '../../format/names.js'
 import { whenAborted } from '../../linked-signal.js'
 import type { Runtime } from '../../runtime.js'
 import { sleep, wallNow } from '../../runtime.js'
+import { requestedMove } from '../log/requests.js'
 import type { Membership } from '../member/membership.js'
 import type { HandleTools, OwnedEntity, Ownership } from './handle.js'
 import { Handle } from './handle.js'
@@ -37,6 +38,8 @@ export interface EntityContext<State> {
   readonly runtime: Runtime
   readonly hooks: EntityHooks<State>
   warn(entity: EntityName, error: unknown, message: string): void
+  /** Hears of a `start` or `finish` that goes on after a forced end of its term. */
+  abandoned?(entity: EntityName, call: Promise<unknown>): void
 }
 
 /** A caller of `changed`. */
@@ -75,6 +78,12 @@ export type Phase = 'claiming' | 'dormant' | 'starting' | 'serving' | 'ending' |
 /** `hold`: a request that was let in. While it is open the term gives handles even though it is ending, so the request can be served. */
 export type HandleKind = 'shared' | 'exclusive' | 'hold'
 
+/** The step that a term waits for while it is not served. */
+export type Holdup = 'start' | 'handles' | 'finish' | 'kafka'
+
+/** The part of a term that operators' requests act on. */
+export type TermControl = Pick<ServedEntity<unknown>, 'name' | 'isEnding' | 'isLost' | 'waitingSince' | 'holdup' | 'force'>
+
 /** Not an error for callers that have come since: they claim the entity again. */
 const takenBack = Symbol('the claim was taken back')
 
@@ -87,6 +96,9 @@ export class ServedEntity<State> implements HandleTools {
   #handoffReason: EntityReason | undefined
   #started: { readonly state: State } | undefined
   #hasFailed = false
+  #isForced = false
+  /** Stops the wait for the running `start` or `finish`. */
+  #abandon: (() => void) | undefined
   #ending: Ending | undefined
   #lost: CoordinationError | undefined
   #waitingSince: number | undefined
@@ -161,6 +173,12 @@ export class ServedEntity<State> implements HandleTools {
   /** Monotonic ms since which the entity waits for the claim, `start` or `finish`. */
   get waitingSince(): number | undefined {
     return this.#waitingSince
+  }
+
+  get holdup(): Holdup {
+    if (this.#phase === 'starting') return 'start'
+    if (this.#handles !== undefined) return 'handles'
+    return this.#started !== undefined && this.#last?.isClean === false && !this.#isForced ? 'finish' : 'kafka'
   }
 
   /** Resolves when this process has nothing to do with the term any more. */
@@ -258,13 +276,21 @@ export class ServedEntity<State> implements HandleTools {
     for (const handle of this.#handles?.keys() ?? []) handle.end(this.#ending.why)
   }
 
+  /** Ends the term without waiting for the user's code, which can send nothing from now on. Sends under way still settle before the last row. */
+  force(): void {
+    this.#isForced = true
+    this.end(forced)
+    this.#endAllHandles(forced.why)
+    this.#abandon?.()
+  }
+
   /** Others may serve the entity from now on: handles end at once, `finish` is not called, and no row is written. */
   lose(error: CoordinationError): void {
     if (this.#lost !== undefined) return
     this.#lost = error
     this.#rejectWaiters(error)
     this.end({ why: error.message })
-    for (const handle of [this.#ownership, this.#finishing, ...(this.#handles?.keys() ?? [])]) handle?.end(error)
+    this.#endAllHandles(error)
   }
 
   send(records: Sendable, options: SendOptions = {}): Promise<readonly RecordPosition[]> {
@@ -303,7 +329,7 @@ export class ServedEntity<State> implements HandleTools {
       // The call is deferred, so that the opener that woke the entity waits already and hears of an error.
       await Promise.resolve()
       const hasCaller = this.#waiters !== undefined && this.#handoffReason === undefined
-      const start = async (): Promise<State> => await hooks.start(ownership, last)
+      const start = async (): Promise<State> => await this.#unlessForced(hooks.start(ownership, last))
       if (!this.isEnding) this.#started = { state: await this.#traced('start', start, hasCaller) }
     } catch (error) {
       // A `start` may throw because its signal has aborted. Its callers then wait for the next owner.
@@ -343,7 +369,7 @@ export class ServedEntity<State> implements HandleTools {
       try {
         return await (throttle?.run(call) ?? call())
       } catch (error) {
-        if (this.isLost) return
+        if (this.isLost || this.#isForced) return
         this.#warn(error, '`finish` failed. It is called again; nobody serves the entity until it has succeeded')
         await sleep(runtime, backoffMs(runtime, attempt))
       }
@@ -351,16 +377,35 @@ export class ServedEntity<State> implements HandleTools {
   }
 
   async #callFinish(state: State): Promise<void> {
-    if (this.isLost || this.#ending?.isForgotten === true) return
+    if (this.isLost || this.#isForced || this.#ending?.isForgotten === true) return
     const { hooks, membership } = this.#keeper
     const handle = new Handle(this, state)
     this.#finishing = handle
     try {
-      const last = await this.#traced('finish', async () => cleanEnd(membership.member, await hooks.finish(handle)))
+      const last = await this.#traced('finish', async () => cleanEnd(membership.member, await this.#unlessForced<unknown>(hooks.finish(handle))))
       if (!this.isLost) this.#last = last
     } finally {
       this.#finishing.end('`finish` has settled')
     }
+  }
+
+  async #unlessForced<T>(result: T | Promise<T>): Promise<T> {
+    const call = Promise.resolve(result)
+    try {
+      return await new Promise<T>((resolve, reject) => {
+        call.then(resolve, reject)
+        this.#abandon = () => {
+          this.#keeper.abandoned?.(this.name, call)
+          reject(new Error(forced.why))
+        }
+      })
+    } finally {
+      this.#abandon = undefined
+    }
+  }
+
+  #endAllHandles(reason: Error | string): void {
+    for (const handle of [this.#ownership, this.#finishing, ...(this.#handles?.keys() ?? [])]) handle?.end(reason)
   }
 
   async #writeLastRow(): Promise<'handed-off' | 'vacated'> {
@@ -377,10 +422,12 @@ export class ServedEntity<State> implements HandleTools {
     const { isForgotten, handoff } = this.#ending ?? {}
     if (isForgotten === true) return undefined
     const since = wallNow(runtime)
-    const member = handoff?.to()
+    const asked = requestedMove(membership.log.view, this.name)?.to
+    const isAsked = asked !== undefined && membership.receivingSessionOf(asked) !== undefined
+    const member = isAsked ? asked : handoff?.to()
     const session = member && membership.receivingSessionOf(member)
     if (member !== undefined && session !== undefined) {
-      return { ...rowAfter(this.#last, since), owner: { member, session }, reason: handoff?.reason }
+      return { ...rowAfter(this.#last, since), owner: { member, session }, reason: isAsked ? 'operator' : handoff?.reason }
     }
     if (this.isTurnedDown) return { ...rowAfter(this.#last, since), reason: this.#handoffReason }
     return vacantRow(this.#last, since)
@@ -428,3 +475,4 @@ export class ServedEntity<State> implements HandleTools {
 
 /** The end of a term that nobody wants any more. */
 export const unused: Ending = { why: 'nobody uses the entity' }
+const forced: Ending = { why: 'an operator has forced its move' }

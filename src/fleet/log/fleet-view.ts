@@ -17,6 +17,8 @@ import type { MemberRow } from '../../format/fleet/member.js'
 import { decodeMemberRow } from '../../format/fleet/member.js'
 import type { EntityName, FleetName } from '../../format/fleet/names.js'
 import { isShard } from '../../format/fleet/names.js'
+import type { RequestRow } from '../../format/fleet/request.js'
+import { decodeRequestRow } from '../../format/fleet/request.js'
 import type { MemberId } from '../../format/names.js'
 import { isTombstone } from '../../format/tombstone.js'
 
@@ -39,6 +41,8 @@ export interface FleetView {
   readonly members: Rows<MemberId, MemberRow>
   readonly entities: Rows<EntityName, EntityRow>
   readonly loads: Rows<MemberId, LoadRow>
+  /** By their kind. `requests.ts` tells which are in force. */
+  readonly requests: Readonly<Record<'weight' | 'drain' | 'decommission', Rows<MemberId, RequestRow>> & { move: Rows<EntityName, RequestRow> }>
   /** How many entities and shards name each session as their owner. */
   readonly owned: ReadonlyMap<bigint, number>
   /** How many of those are shards. */
@@ -110,6 +114,7 @@ export interface FleetFold extends FleetView {
   readonly members: RowsUnderWay<MemberId, MemberRow>
   readonly entities: RowsUnderWay<EntityName, EntityRow>
   readonly loads: RowsUnderWay<MemberId, LoadRow>
+  readonly requests: Readonly<Record<'weight' | 'drain' | 'decommission', RowsUnderWay<MemberId, RequestRow>> & { move: RowsUnderWay<EntityName, RequestRow> }>
   readonly owned: Map<bigint, number>
   lastEntityRow?: { readonly bytes: Uint8Array; readonly row: EntityRow }
   readonly ownedShards: Map<bigint, number>
@@ -133,6 +138,7 @@ export function emptyFleetFold(fleet: FleetName): FleetFold {
     members: rows(),
     entities: rows(),
     loads: rows(),
+    requests: { weight: rows(), drain: rows(), decommission: rows(), move: rows() },
     owned: new Map(),
     ownedShards: new Map(),
     joinedAt: new Map(),
@@ -144,7 +150,7 @@ export function takeRecord(fold: FleetFold, record: SettledRecord): TakenRecord 
   const { value: key, reason } = decoded(record.key ?? new Uint8Array(0), decodeFleetKey)
   if (key === undefined) return { kind: 'unreadable', reason }
   if (key.kind === 'unknown' || key.fleet !== fold.fleet) return { kind: 'skipped' }
-  if (!record.transactional) return { kind: 'foreign', key }
+  if (!record.transactional && !(key.kind in fold.requests)) return { kind: 'foreign', key }
   const taken = takeByKind(fold, key, record)
   if (taken === 'older') return { kind: 'skipped' }
   return taken === undefined ? { kind: 'taken', key } : { kind: 'unreadable', key, reason: taken.reason }
@@ -158,6 +164,10 @@ function takeByKind(fold: FleetFold, key: FleetKey, record: SettledRecord): Retu
       return takeEntity(fold, key.entity, record)
     case 'load':
       return takeRow(fold.loads, key.member, record, decodeLoadRow)
+    case 'move':
+      return takeRow(fold.requests.move, key.entity, record, decodeRequestRow)
+    default:
+      return takeRow(fold.requests[key.kind], key.member, record, decodeRequestRow)
   }
 }
 
@@ -198,10 +208,11 @@ function count(counts: Map<bigint, number>, session: bigint, difference: number)
 }
 
 /** Forgets the tombstones behind which nothing older can settle any more. */
-export function forgetTombstones({ members, entities, loads }: FleetFold, settledBelow: bigint): void {
+export function forgetTombstones({ members, entities, loads, requests }: FleetFold, settledBelow: bigint): void {
   forgetBelow(members.tombstones, settledBelow)
   forgetBelow(entities.tombstones, settledBelow)
   forgetBelow(loads.tombstones, settledBelow)
+  for (const { tombstones } of Object.values(requests)) forgetBelow<string>(tombstones, settledBelow)
 }
 
 /** The offsets lie in the order in which they settled, which is about their own: one that is kept a little longer does no harm. */

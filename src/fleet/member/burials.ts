@@ -228,7 +228,7 @@ export class Burials {
       return
     }
     // The mint may have taken long. A member that has renewed or joined again meanwhile keeps its row, and leads at once when the role is vacant.
-    const tombstone = { topic: log.topic, partition: log.partition, records: lastRowsOf(rows, peer) }
+    const tombstone = { topic: log.topic, partition: log.partition, records: lastRowsOf(rows, log.view, peer) }
     const more = isDead() ? [tombstone] : []
     await vacate(services, coordination, role, pair, { incarnation: undefined, member: peer }, bound, more)
   }

@@ -41,7 +41,7 @@ interface Written {
   readonly entity: EntityName
   readonly change: Change
   readonly owner: EntityRow['owner']
-  readonly record: ProducedRecord
+  readonly records: readonly ProducedRecord[]
 }
 
 export class EntityChanges {
@@ -97,7 +97,7 @@ export class EntityChanges {
       records: () => {
         written = this.#nextRows()
         if (written.length === 0) throw new Withdrawn()
-        return written.map(({ record }) => record)
+        return written.flatMap(({ records }) => records)
       },
       check: () => this.#checkTargets(written),
     })
@@ -114,10 +114,14 @@ export class EntityChanges {
         continue
       }
       const row = change.row()
-      const record = rows.entity(entity, row)
-      bytes += recordBytes(record)
+      const records = [rows.entity(entity, row)]
+      // A request for the next term is written after this commit, so the tombstone cannot hide it.
+      if (row?.term === undefined && membership.log.view.requests.move.newest.has(entity)) {
+        records.push(rows.request({ kind: 'move', entity }, undefined))
+      }
+      for (const record of records) bytes += recordBytes(record)
       if (bytes > mostBatchBytes) break
-      written.push({ entity, change, owner: row?.owner, record })
+      written.push({ entity, change, owner: row?.owner, records })
     }
     return written
   }

@@ -32,6 +32,7 @@ import { hasHangingRows } from '../claims/judge.js'
 import type { FleetLog } from '../log/fleet-log.js'
 import type { EntityOwner } from '../log/fleet-view.js'
 import { sessionOf } from '../log/fleet-view.js'
+import { isBarred } from '../log/requests.js'
 import { Burials } from './burials.js'
 import type { RowCommit } from './entity-changes.js'
 import { EntityChanges } from './entity-changes.js'
@@ -143,6 +144,11 @@ export class Member implements Membership {
    */
   async joined(signal: AbortSignal | undefined): Promise<void> {
     await withSignal(this.#terms.next(), signal)
+  }
+
+  /** The fields of the member's row, with changes that are not written yet. */
+  get facts(): MemberFacts {
+    return this.#facts
   }
 
   get ended(): CoordinationError | undefined {
@@ -257,9 +263,33 @@ export class Member implements Membership {
     await withSignal(Promise.all([this.#burials.stop(), this.#terms.stop(reason)]), signal).catch(() => undefined)
   }
 
+  /** Ends a barred member as `gone`, if `isDue` holds until the commit. Call it after the member has begun to tell that it is draining. Never rejects. */
+  async retire(isDue: () => boolean): Promise<void> {
+    const check = (): void => {
+      if (!isDue()) throw new Withdrawn()
+    }
+    const records = (): readonly ProducedRecord[] => {
+      check()
+      return this.#lastRows()
+    }
+    await this.handoffsArrived(this.#serving.signal)
+    // In line with `tell`, because no row of the member may follow this one.
+    this.#telling = this.#telling.then(async () => {
+      try {
+        await this.#inSession((leadership) => this.#commit(leadership, { records, check }))
+        void this.#terms.stop(decommissionedError(this.fleet, this.member))
+      } catch (error) {
+        if (error instanceof Withdrawn || this.session === undefined) return
+        const message = 'The decommission of this member could not be written; trying again'
+        this.#client.services.diagnostics.warn({ fleet: this.fleet, err: error }, message)
+      }
+    })
+    await this.#telling
+  }
+
   async #removeRow(): Promise<void> {
     await this.#sends.settled()
-    const records = (): readonly ProducedRecord[] => lastRowsOf(this.#rows, this.member)
+    const records = (): readonly ProducedRecord[] => this.#lastRows()
     await this.#terms.run((leadership) => this.#transact(leadership, { records }))
   }
 
@@ -291,11 +321,15 @@ export class Member implements Membership {
     const bound = { deadline: runtime.monotonicNow() + 2 * settings.requestTimeoutMs, signal: leadership.signal }
     // Others may have buried this member before the mint. So nothing is written before the log was read to an end asked for after it.
     await this.log.readToEnd(bound)
-    if (this.log.view.members.newest.get(this.member)?.row?.isGone === true) throw this.#decommissionedError()
+    if (this.log.view.members.newest.get(this.member)?.row?.isGone === true) throw decommissionedError(this.fleet, this.member)
     if (this.#isOver) return
     if (this.#session === undefined || sessionOf(this.log.view, this.member) !== this.#session) {
       this.#lose(this.#overError())
       this.#session = undefined
+      if (isBarred(this.log.view, this.member)) {
+        await this.#commit(leadership, { records: () => this.#lastRows() })
+        throw decommissionedError(this.fleet, this.member)
+      }
       this.#session = await this.#writeRow(leadership)
     }
     while (this.#toldFacts !== this.#facts && !this.#isOver) await this.#writeRow(leadership)
@@ -401,16 +435,19 @@ export class Member implements Membership {
     })
   }
 
-  #decommissionedError(): CoordinationError {
-    const { fleet, member } = this
-    const message = `An operator has barred the member '${member}' from the fleet '${fleet}'; start the process under another memberId`
-    return coordinationError('DECOMMISSIONED', message, { fleet, member })
+  #lastRows(): readonly ProducedRecord[] {
+    return lastRowsOf(this.#rows, this.log.view, this.member)
   }
 
   /** Why others may serve the entities of the session. */
   #overError(): CoordinationError {
     return this.#lastEnd ?? coordinationError('CLOSED', `This process is no member of the fleet '${this.fleet}'`, {})
   }
+}
+
+export function decommissionedError(fleet: FleetName, member: MemberId): CoordinationError {
+  const message = `An operator has barred the member '${member}' from the fleet '${fleet}'; start the process under another memberId`
+  return coordinationError('DECOMMISSIONED', message, { fleet, member })
 }
 
 export function leftError(fleet: FleetName): CoordinationError {

@@ -8,6 +8,11 @@ import { encodeLoadRow } from '../../format/fleet/load.js'
 import type { MemberRow } from '../../format/fleet/member.js'
 import { encodeMemberRow } from '../../format/fleet/member.js'
 import type { EntityName, FleetName } from '../../format/fleet/names.js'
+import type { RequestKey } from '../../format/fleet/key.js'
+import type { RequestRow } from '../../format/fleet/request.js'
+import { encodeRequestRow } from '../../format/fleet/request.js'
+import type { FleetView } from '../log/fleet-view.js'
+import { isBarred } from '../log/requests.js'
 import type { MemberId } from '../../format/names.js'
 import type { Runtime } from '../../runtime.js'
 import { wallNow } from '../../runtime.js'
@@ -17,6 +22,7 @@ export interface RowWriter {
   member(member: MemberId, row: MemberRow | undefined): ProducedRecord
   load(member: MemberId, row: LoadRow | undefined): ProducedRecord
   entity(entity: EntityName, row: EntityRow | undefined): ProducedRecord
+  request(key: RequestKey, row: RequestRow | undefined): ProducedRecord
 }
 
 export function rowWriter(fleet: FleetName, runtime: Runtime): RowWriter {
@@ -33,10 +39,16 @@ export function rowWriter(fleet: FleetName, runtime: Runtime): RowWriter {
       record(encodeFleetKey({ kind: 'load', fleet, member }), row === undefined ? null : encodeLoadRow(row)),
     entity: (entity, row) =>
       record(encodeFleetKey({ kind: 'entity', fleet, entity }), row === undefined ? null : encodeEntityRow(row)),
+    request: (key, row) => record(encodeFleetKey({ ...key, fleet }), row === undefined ? null : encodeRequestRow(row)),
   }
 }
 
-/** The tombstones that end a member. That of its load is always among them, because the view may not show the last row yet. */
-export function lastRowsOf(rows: RowWriter, member: MemberId): readonly ProducedRecord[] {
-  return [rows.load(member, undefined), rows.member(member, undefined)]
+const goneRow: MemberRow = { isGone: true, weight: 1, protocolLevel: 0, isJoined: false, isDraining: false, isSaturated: false, shardSets: new Map() }
+
+/** The rows that end a member. The tombstone of its load is always among them, because the view may not show the last row yet. */
+export function lastRowsOf(rows: RowWriter, view: FleetView, member: MemberId): readonly ProducedRecord[] {
+  const requests = (['weight', 'drain', 'decommission'] as const)
+    .filter((kind) => view.requests[kind].newest.has(member))
+    .map((kind) => rows.request({ kind, member }, undefined))
+  return [...requests, rows.load(member, undefined), rows.member(member, isBarred(view, member) ? goneRow : undefined)]
 }

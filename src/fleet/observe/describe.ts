@@ -6,6 +6,10 @@ import type { Bound } from '../../cluster/schedule.js'
 import { isCoordinationError } from '../../errors.js'
 import type { EntityName, FleetName } from '../../format/fleet/names.js'
 import { memberRole, parseEntityName, shardName } from '../../format/fleet/names.js'
+import type { LeadershipStatus } from '../../election/status.js'
+import type { FleetLog } from '../log/fleet-log.js'
+import { isBarred } from '../log/requests.js'
+import type { MemberId } from '../../format/names.js'
 import { parseRole } from '../../format/names.js'
 import type { LogSource } from '../log/log-source.js'
 import type { EntityStatus, MemberStatus } from './status.js'
@@ -35,27 +39,29 @@ export async function describeEntity(
 }
 
 /** The members in the order of their ids. */
-export async function describeMembers(
-  { services }: ClientInternals,
-  source: LogSource,
-  bound: Bound,
-): Promise<readonly MemberStatus[]> {
+export async function describeMembers(client: ClientInternals, source: LogSource, bound: Bound): Promise<readonly MemberStatus[]> {
   const log = await source.find(bound.signal)
-  await log?.readToEnd(bound)
-  const members = [...(log?.view.members.newest.keys() ?? [])].sort()
-  if (log === undefined || members.length === 0) return []
-  const roles = members.map((member) => memberRole(source.fleet, member))
+  if (log === undefined) return []
+  return [...(await memberRoles(client, log, bound))]
+    .filter(([member]) => log.view.members.newest.has(member) || isBarred(log.view, member))
+    .map(([member, role]) => memberStatus(log.view, member, role))
+}
+
+/** The status of the role `FLEET/MEMBER` of each member and barred id, in the order of the ids. */
+export async function memberRoles({ services }: ClientInternals, log: FleetLog, bound: Bound): Promise<ReadonlyMap<MemberId, LeadershipStatus>> {
+  await log.readToEnd(bound)
+  const { fleet, members, requests } = log.view
+  const ids = [...new Set([...members.newest.keys(), ...requests.decommission.newest.keys()])].sort()
+  if (ids.length === 0) return new Map()
+  const roles = ids.map((member) => memberRole(fleet, member))
   const leases = await services.log(bound)
   await leases.readAllToEnd(roles, bound)
   for (const [role, look] of await lookAtAll(services, roles, bound)) {
     if (isCoordinationError(look)) throw look
     leases.applyLook(parseRole(role), look)
   }
-  return members
-    .filter((member) => log.view.members.newest.has(member))
-    .map((member) => {
-      const role = memberRole(source.fleet, member)
-      const status = statusOf(services, leases, role, { state: leases.stateOf(role), authority: 'unknown' })
-      return memberStatus(log.view, member, status)
-    })
+  return new Map(ids.map((member) => {
+    const role = memberRole(fleet, member)
+    return [member, statusOf(services, leases, role, { state: leases.stateOf(role), authority: 'unknown' })]
+  }))
 }

@@ -9,6 +9,7 @@ import { newWithJson } from '../../format/json.js'
 import type { MemberId } from '../../format/names.js'
 import type { FleetView } from '../log/fleet-view.js'
 import { loadOf, ownerOf, sessionOf } from '../log/fleet-view.js'
+import { isGone } from '../log/requests.js'
 
 interface EntityFields {
   readonly entity: string
@@ -44,6 +45,8 @@ export interface MemberStatus {
   readonly hottest?: string
   /** When the member last renewed its lease, in ms since 1970 by its own clock. */
   readonly heardAt?: number
+  /** Why the member's drain does not go on. */
+  readonly blocked?: string
 }
 
 export function vacantStatus(entity: EntityName): EntityStatus {
@@ -73,7 +76,7 @@ export function entityStatus(view: FleetView, entity: EntityName, lease: Leaders
 export function memberStatus(view: FleetView, memberId: MemberId, role: LeadershipStatus): MemberStatus {
   const row = view.members.newest.get(memberId)?.row
   const session = sessionOf(view, memberId)
-  const state = memberState(row, role)
+  const state = isGone(view, memberId) ? 'gone' : memberState(row, role)
   const load = state === 'live' || state === 'draining' ? loadOf(view, memberId) : undefined
   return {
     memberId,
@@ -87,6 +90,7 @@ export function memberStatus(view: FleetView, memberId: MemberId, role: Leadersh
     isStranded: load?.stranded !== undefined,
     ...(load?.stranded !== undefined && { hottest: load.stranded }),
     ...(role.lease !== undefined && { heardAt: Number(role.lease.grantedAt) }),
+    ...(row?.blocked !== undefined && { blocked: row.blocked }),
   }
 }
 
@@ -94,7 +98,6 @@ function memberState(
   row: MemberRow | undefined,
   { state, lease, observedAt }: LeadershipStatus,
 ): MemberStatus['state'] {
-  if (row?.isGone === true) return 'gone'
   if (state === 'expired') return 'expired'
   // A process that has just started has seen no renewal, so it goes by the wall clocks.
   const isLive = state === 'held' || (lease !== undefined && lease.deadline > observedAt)

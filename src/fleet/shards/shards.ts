@@ -14,6 +14,7 @@ import { withSignal } from '../../linked-signal.js'
 import type { Timer } from '../../runtime.js'
 import type { Ownership } from '../entities/handle.js'
 import { ServedEntities } from '../entities/served-entities.js'
+import type { TermControl } from '../entities/served-entity.js'
 import type { Member } from '../member/member.js'
 import { Reading } from '../reading/reading.js'
 import { parseShardName } from './plan.js'
@@ -109,6 +110,10 @@ export class Shards {
     }
   }
 
+  terms(): Iterable<TermControl> {
+    return this.#terms.values()
+  }
+
   async endAll(signal: AbortSignal): Promise<void> {
     for (const set of this.#sets.values()) set.stop()
     for (const worker of this.#workers.values()) worker.stop()
@@ -177,7 +182,8 @@ export class Shards {
       // All stop at once, so that their last sends share a transaction.
       this.#workers.get(entity)?.stop()
     }
-    if (moves.length > 0) void this.#terms.handOff(moves, { reason: 'share', graceMs: 0 })
+    const reason = this.#member.facts.isDraining ? 'drain' : 'share'
+    if (moves.length > 0) void this.#terms.handOff(moves, { reason, graceMs: 0 })
   }
 
   async #start(ownership: Ownership): Promise<void> {

@@ -10,11 +10,17 @@ import { formatVersion, readVersion } from '../version.js'
 import type { EntityName, FleetName } from './names.js'
 import { bytesInFleet, fleetBytes, readEntity, readFleet, readMemberOfFleet } from './names.js'
 
+/** The request of an operator, within its fleet. */
+export type RequestKey =
+  | { readonly kind: 'weight' | 'drain' | 'decommission'; readonly member: MemberId }
+  | { readonly kind: 'move'; readonly entity: EntityName }
+
 /** What a row is about. */
 export type FleetKey =
   | { readonly kind: 'member'; readonly fleet: FleetName; readonly member: MemberId }
   | { readonly kind: 'load'; readonly fleet: FleetName; readonly member: MemberId }
   | { readonly kind: 'entity'; readonly fleet: FleetName; readonly entity: EntityName }
+  | (RequestKey & { readonly fleet: FleetName })
 
 /** A key of a kind that a later version of the format has. Its row is skipped. */
 export interface UnknownFleetKey {
@@ -26,7 +32,7 @@ export interface UnknownFleetKey {
 export const paddingKey: Uint8Array = Uint8Array.of(0, 0, 0xff, 0xff)
 
 /** The place of a kind is its number. */
-const kinds: readonly FleetKey['kind'][] = ['member', 'entity', 'load']
+const kinds: readonly FleetKey['kind'][] = ['member', 'entity', 'load', 'weight', 'drain', 'decommission', 'move']
 
 /** The bytes of a key. Throws `CONFIG` for a name that was never parsed, or is too long in this fleet. */
 export function encodeFleetKey(key: FleetKey): Uint8Array {
@@ -54,7 +60,7 @@ export function decodeFleetKey(bytes: Uint8Array): FleetKey | UnknownFleetKey {
   if (kind === undefined) return { kind: 'unknown', number }
   const fleet = readFleet(reader, 'fleet')
   const key: FleetKey =
-    kind === 'entity'
+    kind === 'entity' || kind === 'move'
       ? { kind, fleet, entity: readEntity(reader, 'name', fleet) }
       : { kind, fleet, member: readMemberOfFleet(reader, 'name', fleet) }
   expectEnd(reader)

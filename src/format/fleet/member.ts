@@ -59,6 +59,8 @@ export interface MemberRow {
   readonly isSaturated: boolean
   /** How many shards there are in each set that the member serves. */
   readonly shardSets: ReadonlyMap<string, number>
+  /** Why the member's drain does not go on. */
+  readonly blocked?: string | undefined
 }
 
 const noSession = -1n
@@ -76,6 +78,7 @@ const tags = [
   'draining',
   'saturated',
   'shard_sets',
+  'blocked',
 ] as const
 
 /** The bytes of a member's row. Throws `CONFIG` for a field that does not fit. */
@@ -83,13 +86,14 @@ export function encodeMemberRow(row: MemberRow): Uint8Array {
   const fields = encodeTaggedFields([
     textField('address', row.address),
     textField('location', row.location),
-    row.weight === 1 ? undefined : int32Field(stepsOf(row.weight)),
+    row.weight === 1 ? undefined : weightField(row.weight),
     textField('version', row.programVersion),
     row.protocolLevel === 0 ? undefined : int16Field(checkedInteger('protocolLevel', row.protocolLevel, 0, maxInt16)),
     flagField(row.isJoined),
     flagField(row.isDraining),
     flagField(row.isSaturated),
     row.shardSets.size === 0 ? undefined : shardSetsField(row.shardSets),
+    textField('blocked', row.blocked),
   ])
   const writer = byteWriter(12 + fields.byteLength)
   writeInt16(writer, formatVersion)
@@ -114,24 +118,30 @@ export function decodeMemberRow(bytes: Uint8Array): MemberRow {
   }
   const fields = readTaggedFields(reader, tags)
   expectEnd(reader)
+  const blocked = textOf(fields, 'blocked')
   return {
     session: session === noSession ? undefined : session,
     isGone: state === goneState,
     address: textOf(fields, 'address'),
     location: textOf(fields, 'location'),
-    weight: (contentOf(fields, 'weight', atLeast(1, readInt32)) ?? weightSteps) / weightSteps,
+    weight: contentOf(fields, 'weight', readWeight) ?? 1,
     programVersion: textOf(fields, 'program_version'),
     protocolLevel: contentOf(fields, 'protocol_level', atLeast(0, readInt16)) ?? 0,
     isJoined: flagOf(fields, 'joined'),
     isDraining: flagOf(fields, 'draining'),
     isSaturated: flagOf(fields, 'saturated'),
     shardSets: contentOf(fields, 'shard_sets', readShardSets) ?? new Map(),
+    ...(blocked !== undefined && { blocked }),
   }
 }
 
-function stepsOf(weight: number): number {
+export function readWeight(reader: ByteReader, field: string): number {
+  return atLeast(1, readInt32)(reader, field) / weightSteps
+}
+
+export function weightField(weight: number): Uint8Array {
   const steps = Math.round(weight * weightSteps)
-  if (steps >= 1 && steps <= maxInt32) return steps
+  if (steps >= 1 && steps <= maxInt32) return int32Field(steps)
   const message = `weight ${weight} is out of range; use 0.001 to ${maxInt32 / weightSteps}`
   throw coordinationError('CONFIG', message, { option: 'weight' })
 }

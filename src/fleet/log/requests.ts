@@ -1,0 +1,33 @@
+/** The requests of operators that are in force: pure rules over the view. A request for another session or term is void. */
+import type { EntityName } from '../../format/fleet/names.js'
+import type { RequestRow } from '../../format/fleet/request.js'
+import type { MemberId } from '../../format/names.js'
+import type { FleetView, NewestRow } from './fleet-view.js'
+import { ownerOf, sessionOf } from './fleet-view.js'
+
+export function requestedWeight(view: FleetView, member: MemberId): number | undefined {
+  return inForce(view.requests.weight.newest.get(member), sessionOf(view, member))?.weight
+}
+
+export function requestedMove(view: FleetView, entity: EntityName): RequestRow | undefined {
+  const request = view.requests.move.newest.get(entity)
+  return request && inForce(request, ownerOf(view, entity)?.term)
+}
+
+export function isToDrain(view: FleetView, member: MemberId): boolean {
+  return isBarred(view, member) || inForce(view.requests.drain.newest.get(member), sessionOf(view, member)) !== undefined
+}
+
+/** No session may begin under the id. One that runs is drained first. */
+export function isBarred({ members, requests }: FleetView, member: MemberId): boolean {
+  return members.newest.get(member)?.row?.isGone === true || requests.decommission.newest.get(member)?.row !== undefined
+}
+
+/** The id is barred, and its last session is over. */
+export function isGone(view: FleetView, member: MemberId): boolean {
+  return isBarred(view, member) && sessionOf(view, member) === undefined
+}
+
+function inForce(request: NewestRow<RequestRow> | undefined, subject: bigint | undefined): RequestRow | undefined {
+  return subject !== undefined && request?.row?.subject === subject ? request.row : undefined
+}

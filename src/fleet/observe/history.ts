@@ -1,0 +1,63 @@
+/** Reads the earlier owners of an entity. The view has the newest row alone, so the fleet's partition is read from its start. */
+import type { ClientInternals } from '../../client/internals.js'
+import { transportError } from '../../cluster/failures.js'
+import type { SettledRecord } from '../../cluster/markers.js'
+import { scanPartition } from '../../cluster/scan.js'
+import type { Bound } from '../../cluster/schedule.js'
+import { coordinationError } from '../../errors.js'
+import { isSameBytes } from '../../format/bytes.js'
+import type { EntityReason } from '../../format/fleet/entity.js'
+import { decodeEntityRow } from '../../format/fleet/entity.js'
+import { encodeFleetKey } from '../../format/fleet/key.js'
+import type { EntityName } from '../../format/fleet/names.js'
+import type { WithJson } from '../../format/json.js'
+import { newWithJson } from '../../format/json.js'
+import { isTombstone } from '../../format/tombstone.js'
+import { decoded } from '../log/fleet-view.js'
+import type { LogSource } from '../log/log-source.js'
+
+interface OwnerFields {
+  readonly owner: string
+  readonly term: bigint
+  /** When the owner got the entity, in ms since 1970. */
+  readonly since: number
+  readonly reason?: EntityReason
+}
+
+/** One term of an entity. Prints as JSON, the term as text. */
+export type PastOwner = WithJson<OwnerFields>
+
+const mostTerms = 100
+
+/** The newest hundred terms that compaction has left, oldest first. */
+export async function ownersOverTime({ services }: ClientInternals, source: LogSource, entity: EntityName, bound: Bound): Promise<readonly PastOwner[]> {
+  const log = await source.find(bound.signal)
+  if (log === undefined) return []
+  const { topic, partition } = log
+  const key = encodeFleetKey({ kind: 'entity', fleet: source.fleet, entity })
+  const owners: PastOwner[] = []
+  const take = (records: readonly SettledRecord[]): void => {
+    for (const record of records) {
+      const owner = record.key !== null && isSameBytes(record.key, key) ? ownerIn(record) : undefined
+      if (owner !== undefined && owner.term !== owners.at(-1)?.term) owners.push(owner)
+      if (owners.length > mostTerms) owners.shift()
+    }
+  }
+  try {
+    const leader = (await services.metadata.leaderOf(topic, partition, bound))?.node
+    const { problem } = leader === undefined
+      ? { problem: `partition ${partition} of topic '${topic}' has no leader` }
+      : await scanPartition(services.transactions, { topic, partition, leader }, take, bound)
+    if (problem === undefined) return owners
+    throw coordinationError('TRANSPORT', `The history of '${entity}' was not read to its end: ${problem}`, { retriable: true })
+  } catch (error) {
+    throw transportError(error)
+  }
+}
+
+function ownerIn({ value, offset, transactional }: SettledRecord): PastOwner | undefined {
+  const row = !transactional || isTombstone(value) ? undefined : decoded(value, decodeEntityRow).value
+  if (row?.owner === undefined) return undefined
+  const { owner, term = offset, since, reason } = row
+  return newWithJson<OwnerFields>({ owner: owner.member, term, since: Number(since), ...(reason && { reason }) })
+}

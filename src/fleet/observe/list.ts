@@ -1,0 +1,57 @@
+/** Lists the entities and shards that have an owner, a page at a time. */
+import type { ClientInternals } from '../../client/internals.js'
+import type { Bound } from '../../cluster/schedule.js'
+import type { EntityName } from '../../format/fleet/names.js'
+import type { FleetView } from '../log/fleet-view.js'
+import { ownerOf } from '../log/fleet-view.js'
+import type { LogSource } from '../log/log-source.js'
+import { memberRoles } from './describe.js'
+import type { EntityStatus } from './status.js'
+import { entityStatus } from './status.js'
+
+export interface EntityFilter {
+  /** Only those of this member. */
+  readonly owner?: string | undefined
+  /** Only those with this text in their names. */
+  readonly contains?: string | undefined
+  /** The `next` of the page before. */
+  readonly after?: string | undefined
+}
+
+export interface EntityPage {
+  /** The number of matches on all pages. */
+  readonly total: number
+  /** At most 100, in the order of their names. */
+  readonly entities: readonly EntityStatus[]
+  /** Absent on the last page. */
+  readonly next?: string
+}
+
+const pageSize = 100
+
+export async function listEntities(client: ClientInternals, source: LogSource, filter: EntityFilter, bound: Bound): Promise<EntityPage> {
+  const log = await source.find(bound.signal)
+  if (log === undefined) return { total: 0, entities: [] }
+  const roles = await memberRoles(client, log, bound)
+  const { total, first } = firstMatches(log.view, filter, pageSize + 1)
+  const entities = first.slice(0, pageSize).map((name) => {
+    const member = log.ownerOf(name)?.member
+    return entityStatus(log.view, name, (member && roles.get(member)?.state) ?? 'unknown')
+  })
+  const next = first.length > pageSize ? entities.at(-1)?.entity : undefined
+  return { total, entities, ...(next !== undefined && { next }) }
+}
+
+/** Sorts no more than twice `count` names at a time, so the work grows with the fleet and no faster. */
+function firstMatches(view: FleetView, { owner, contains = '', after = '' }: EntityFilter, count: number): { readonly total: number; readonly first: readonly EntityName[] } {
+  let total = 0
+  let first: EntityName[] = []
+  for (const name of view.entities.newest.keys()) {
+    const owned = name.includes(contains) ? ownerOf(view, name) : undefined
+    if (owned === undefined || (owner !== undefined && owned.member !== owner)) continue
+    total += 1
+    if (name > after) first.push(name)
+    if (first.length === 2 * count) first = first.sort().slice(0, count)
+  }
+  return { total, first: first.sort().slice(0, count) }
+}

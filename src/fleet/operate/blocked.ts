@@ -1,0 +1,35 @@
+/** Why a drain does not go on. The words go into the member's row, so they hold no duration and no text of a user's error. */
+import { isShard } from '../../format/fleet/names.js'
+import type { Holdup, TermControl } from '../entities/served-entity.js'
+import type { Membership } from '../member/membership.js'
+
+const blockedAfterMs = 5_000
+
+const words: { readonly [Kind in Holdup]: string } = {
+  start: '`start` has not settled',
+  handles: 'a handle is still open',
+  finish: '`finish` has not succeeded',
+  kafka: 'a write to Kafka is not committed',
+}
+
+/** Names the term that has waited longest, if that is longer than 5 s. `now` is monotonic. */
+export function longestHoldup(terms: readonly TermControl[], now: number): string | undefined {
+  let longest: TermControl | undefined
+  for (const term of terms) {
+    if (!term.isLost && (term.waitingSince ?? now) < (longest?.waitingSince ?? now - blockedAfterMs)) longest = term
+  }
+  if (longest === undefined) return undefined
+  const { name, holdup } = longest
+  return `'${name}': ${isShard(name) && holdup !== 'kafka' ? 'its work has not returned' : words[holdup]}`
+}
+
+/** False for the last member, which releases its entities. */
+export function areOthersSaturated(membership: Pick<Membership, 'log' | 'receivingSessionOf'>): boolean {
+  let hasOthers = false
+  for (const [member, { row }] of membership.log.view.members.newest) {
+    if (row?.isJoined !== true || membership.receivingSessionOf(member) === undefined) continue
+    if (!row.isSaturated) return false
+    hasOthers = true
+  }
+  return hasOthers
+}

@@ -1,0 +1,122 @@
+/** Moves, weights and refused requests, on the cluster in memory. */
+import { once } from 'node:events'
+import { expect, test } from 'vitest'
+import type { Ownership, Shard } from '../../../src/fleet/index.js'
+import { clock, failure, join, open, pause, record, stageEachTest, use } from '../memory-stage.js'
+import { lead, until } from '../shards/stage.js'
+import { after, membersOf, never, operatorOf, standingRequests } from './operator.js'
+
+stageEachTest()
+
+test('moves each name once, and keeps its owners over time', async () => {
+  const names = ['a b', 'a/b', 'a%2Fb', 'a?b#c', 'A', 'a', 'ä']
+  const one = await join('one')
+  for (const name of names) await (await open(one, name)).close()
+  const [two, operator] = [await join('two'), operatorOf()]
+  for (const name of names) await after(operator.move(name, { to: 'two' }))
+  expect(two.starts.map(({ name }) => name)).toEqual(names)
+  await after(operator.move('A', { to: 'two' }))
+  await after(operator.move('a', { force: true }), 7_000)
+  expect(two.finishes).toEqual(['a'])
+  expect(one.starts.at(-1)?.last).toEqual({ memberId: 'two', isClean: true })
+  const owners = await clock.settle(operator.history('a'))
+  expect(owners.map(({ owner, reason }) => `${owner} ${reason}`)).toEqual(['one placement', 'two operator', 'one operator'])
+  expect(await clock.settle(operator.entities({ owner: 'two', contains: 'b', after: 'a/b' }))).toMatchObject({ total: 4, entities: [{ entity: 'a?b#c' }] })
+  expect(standingRequests()).toEqual([])
+})
+
+test.each([
+  ['finish', 'hangs', never],
+  ['finish', 'fails', () => Promise.reject(new Error('no database'))],
+  ['start', 'hangs', never],
+])('only force moves an entity whose %s %s', async (hook, _, misbehave) => {
+  const given: Ownership[] = []
+  const one = await join('one', {
+    [hook]: (entity: Ownership) => {
+      given.push(entity)
+      return misbehave()
+    },
+  })
+  void one.fleet.open('acme').catch(() => undefined)
+  await clock.advance(500)
+  const [two, three, operator] = [await join('two'), await join('three'), operatorOf()]
+  await after(operator.move('acme', { to: 'three' }))
+  await after(operator.drain('one'), 15_000)
+  expect((await membersOf(operator))[0]).toMatchObject({ owned: 1, blocked: expect.stringMatching(hook) })
+  await after(operator.move('acme', { to: 'two', force: true }), 7_000)
+  expect(two.starts).toEqual([{ name: 'acme', last: hook === 'start' ? undefined : { memberId: 'one', isClean: false } }])
+  expect(three.starts).toEqual([])
+  for (const entity of given) expect(await failure(entity.send(record('late')))).toMatchObject({ code: 'CLOSED' })
+})
+
+test('starts a forced entity here again only when its old finish has settled', async () => {
+  const one = await join('one', { finish: () => pause(10_000) })
+  await open(one)
+  await after(one.fleet.move('acme', { force: true }), 6_000)
+  const opening = one.fleet.open('acme')
+  await clock.advance(3_000)
+  expect(one.starts).toHaveLength(1)
+  await clock.settle(opening)
+  expect(one.starts[1]?.last?.isClean).toBe(false)
+})
+
+test('places entities by a requested weight, until the member restarts', async () => {
+  const [one, two, operator] = [await join('one'), await join('two'), operatorOf()]
+  await after(operator.setWeight('two', 100))
+  await open(one)
+  for (let index = 0; index < 10; index++) await open(two, `t${index}`)
+  expect(await failure(one.fleet.open('new'))).toMatchObject({ owner: 'two' })
+  await join('two')
+  await clock.advance(2_000)
+  expect(await membersOf(operator)).toMatchObject([{ weight: 1 }, { weight: 1 }])
+})
+
+test('shards follow weights and drains, and a decommission ends lead', async () => {
+  const work = ({ signal }: Shard) => once(signal, 'abort')
+  const [one, two, operator] = [lead('one', 8, work), lead('two', 8, work), operatorOf('billing')]
+  const split = (own: number) => until(() => one.serving.size === own && two.serving.size === 8 - own)
+  const ended = one.led.catch((error: unknown) => error)
+  await split(4)
+  await after(operator.setWeight('one', 3))
+  await split(6)
+  await after(operator.drain('one'))
+  await split(0)
+  await after(operator.cancelDrain('one'))
+  await split(6)
+  await after(operator.drain('one', { forGood: true }))
+  await split(0)
+  expect(await clock.settle(ended)).toMatchObject({ code: 'DECOMMISSIONED' })
+})
+
+test('forces a shard whose work does not return', async () => {
+  const one = lead('one', 1, never)
+  const ended = one.led.catch((error: unknown) => error)
+  await until(() => one.serving.size === 1)
+  const [two, operator] = [lead('two', 1, never), operatorOf('billing')]
+  await after(operator.drain('one', { forGood: true }), 7_000)
+  expect((await membersOf(operator))[0]?.blocked).toBe("'/set/0': its work has not returned")
+  await after(operator.move('/set/0', { force: true }), 8_000)
+  expect(two.starts).toEqual([0])
+  expect((await membersOf(operator))[0]?.state).toBe('gone')
+  await after(one.fleet.leave())
+  expect(await clock.settle(ended)).toMatchObject({ code: 'DECOMMISSIONED' })
+})
+
+test('refuses what cannot be done, and writes nothing', async () => {
+  const refuses = async (request: Promise<unknown>, message: string): Promise<void> =>
+    expect(await failure(request)).toMatchObject({ code: 'CONFIG', message: expect.stringContaining(message) })
+  await refuses(operatorOf().drain('one'), 'never had a member')
+  await use(await join('one'), 1)
+  const operator = operatorOf()
+  await refuses(operator.drain('on'), "no member 'on'")
+  await refuses(operator.cancelDrain('on'), "no member 'on'")
+  await refuses(operator.drain('one', { forGood: 'no' as never }), 'forGood is "no"')
+  await refuses(operator.move('t0', 'two' as never), 'options is "two"')
+  await refuses(operator.setWeight('one', 0), 'weight is 0')
+  await refuses(operator.move('t1'), 'has no owner')
+  await refuses(operator.move('t0'), 'No other member')
+  await refuses(operator.move('t0', { to: 'two' }), "'two' takes no entities")
+  await refuses(operator.move('/set/0'), 'fair share')
+  await refuses(operator.move('e'.repeat(300)), '241')
+  expect(standingRequests()).toEqual([])
+})

@@ -1,0 +1,28 @@
+/** An operator beside the members of `memory-stage.ts`. */
+import type { MemberStatus } from '../../../src/fleet/index.js'
+import { Fleet } from '../../../src/fleet/index.js'
+import { decodeFleetKey } from '../../../src/format/fleet/key.js'
+import { CoordinationClient } from '../../../src/index.js'
+import { clock, cluster } from '../memory-stage.js'
+
+export const never = (): Promise<never> => new Promise(() => undefined)
+
+export function operatorOf(name = 'tenants'): Fleet {
+  return new Fleet({ client: new CoordinationClient({ kafka: cluster, runtime: clock }), name })
+}
+
+/** Awaits a request, and gives the members time for it. */
+export async function after(request: Promise<unknown>, ms = 500): Promise<void> {
+  await clock.settle(request)
+  await clock.advance(ms)
+}
+
+export const membersOf = (fleet: Fleet): Promise<readonly MemberStatus[]> => clock.settle(fleet.members())
+
+/** The kinds of the requests that compaction would keep. */
+export function standingRequests(): readonly string[] {
+  const newest = new Map(cluster.committed('__coordination_fleet').map((record) => [String(record.key), record]))
+  return [...newest.values()]
+    .flatMap(({ key, value }) => (key === null || value === null ? [] : decodeFleetKey(key).kind))
+    .filter((kind) => !['member', 'entity', 'load'].includes(kind))
+}
