@@ -1,12 +1,16 @@
 /**
- * Answers the HTTP requests of the console: the page's files, the roles as JSON, the event stream, and health.
+ * Answers the HTTP requests of the console: the page's files, roles and fleets as JSON, the event stream, and health.
  *
  * It takes GET and HEAD alone. Every answer has headers that keep the name of a role from running as a script, and other sites from framing or
  * caching the page.
  */
 import type { IncomingMessage, ServerResponse } from 'node:http'
+import { isCoordinationError } from '../../errors.js'
 import { versioned } from '../output/results.js'
 import type { EventStreams } from './event-streams.js'
+import { fleetAnswers } from './fleet-answers.js'
+import type { FleetAnswer } from './fleet-answers.js'
+import type { FleetBook } from './fleet-book.js'
 import type { Histories } from './histories.js'
 import { timelineOf } from './histories.js'
 import { hostName, mayCall } from './host-check.js'
@@ -19,6 +23,7 @@ export interface AnswerServices {
   /** Names under which the console may be called, in lower case. */
   readonly allowedHosts: readonly string[]
   readonly book: RoleBook
+  readonly fleets: FleetBook
   /** The JSON fields of a role. */
   readonly roleJson: (role: string) => object
   readonly observer: Observer
@@ -46,7 +51,7 @@ const oneRole = '/api/roles/'
 export function answerTo(
   services: AnswerServices,
 ): (request: IncomingMessage, response: ServerResponse) => Promise<void> {
-  const { client, allowedHosts, book, roleJson, observer, streams, histories, files, startedAt } = services
+  const { client, allowedHosts, book, fleets, roleJson, observer, streams, histories, files, startedAt } = services
 
   async function answer(request: IncomingMessage, response: ServerResponse): Promise<void> {
     for (const [name, value] of Object.entries(safety)) response.setHeader(name, value)
@@ -78,7 +83,24 @@ export function answerTo(
       if (role === 'malformed') return refuse(response, 400, 'the role is not well-formed percent-encoded UTF-8')
       return role === undefined ? await answerRoles(response) : await answerRole(response, role)
     }
+    const fleetAnswer = fleetAnswers.get(path)
+    if (fleetAnswer !== undefined) return await answerFleet(response, fleetAnswer, new URLSearchParams(query))
     return refuse(response, 404, 'there is nothing at this path')
+  }
+
+  async function answerFleet(response: ServerResponse, ask: FleetAnswer, query: URLSearchParams): Promise<void> {
+    const name = query.get('fleet') ?? ''
+    const gone = new AbortController()
+    response.once('close', () => gone.abort())
+    try {
+      if (fleets.known(name) === undefined) await observer.refreshed()
+      const fleet = fleets.known(name)
+      if (fleet === undefined) return refuse(response, 404, `the console knows no fleet ${JSON.stringify(name)}`)
+      send(response, 200, json, textOf({ fleet: name, ...(await ask(fleet, query, gone.signal)) }))
+    } catch (error) {
+      if (!isCoordinationError(error)) throw error
+      refuse(response, error.code === 'CONFIG' ? 400 : 503, error.message)
+    }
   }
 
   function answerHealth(response: ServerResponse, details: object): void {

@@ -5,10 +5,12 @@
  */
 import type { AskOptions } from '../../client/client.js'
 import type { LeadershipStatus } from '../../election/status.js'
-import type { MemberStatus } from '../../fleet/index.js'
+import type { Fleet, MemberStatus } from '../../fleet/index.js'
 
-/** The members of a fleet; none where there is no such fleet. */
-export type MembersOf = (fleet: string, options: AskOptions) => Promise<readonly MemberStatus[]>
+export type ObservedFleet = Pick<Fleet, 'members' | 'entities' | 'describe' | 'history'>
+
+/** @throws `CONFIG` for a name that no fleet can have. */
+export type FleetOf = (name: string) => ObservedFleet
 
 /** The place of a role in a fleet. The role of a member that has left, or is just joining, has no `member`. */
 export interface FleetPlace {
@@ -20,14 +22,14 @@ export interface FleetPlace {
 const mostFleets = 100
 
 export class FleetBook {
-  readonly #membersOf: MembersOf
+  readonly #fleetOf: FleetOf | undefined
   readonly #changed: (role: string) => void
   readonly #asked = new Set<string>()
   /** By fleet and role. A fleet is here from its first member on. */
   readonly #fleets = new Map<string, ReadonlyMap<string, MemberStatus>>()
 
-  constructor(membersOf: MembersOf, changed: (role: string) => void) {
-    this.#membersOf = membersOf
+  constructor(fleetOf: FleetOf | undefined, changed: (role: string) => void) {
+    this.#fleetOf = fleetOf
     this.#changed = changed
   }
 
@@ -42,6 +44,11 @@ export class FleetBook {
     for (const [index, status] of roles.entries()) if (placeText(status) !== before[index]) this.#changed(status.role)
   }
 
+  /** Only a fleet that roles have pointed to, so that requests with made-up names open no connections. */
+  known(fleet: string): ObservedFleet | undefined {
+    return this.#asked.has(fleet) ? this.#fleetOf?.(fleet) : undefined
+  }
+
   placeOf(status: LeadershipStatus): FleetPlace | undefined {
     const fleet = prefixOf(status)
     const members = this.#fleets.get(fleet)
@@ -54,7 +61,7 @@ export class FleetBook {
 
   async #read(fleet: string, options: AskOptions): Promise<void> {
     try {
-      const members = await this.#membersOf(fleet, options)
+      const members = (await this.#fleetOf?.(fleet).members(options)) ?? []
       if (members.length === 0 && !this.#fleets.has(fleet)) return
       this.#fleets.set(fleet, new Map(members.map((member) => [`${fleet}/${member.memberId}`, member])))
     } catch {

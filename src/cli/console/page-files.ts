@@ -15,11 +15,14 @@ const names: Readonly<Record<string, string>> = {
   'index.html': 'text/html; charset=utf-8',
   'console.css': 'text/css; charset=utf-8',
   'icon.svg': 'image/svg+xml',
+  'fleet-page.js': javascript,
+  'fleet-tables.js': javascript,
   'fleets.js': javascript,
   'main.js': javascript,
   'model.js': javascript,
   'overview.js': javascript,
   'role-page.js': javascript,
+  'table.js': javascript,
   'text.js': javascript,
 }
 

@@ -13,7 +13,7 @@ import type { Runtime } from '../../runtime.js'
 import { systemRuntime } from '../../runtime.js'
 import { answerTo } from './answers.js'
 import { EventStreams } from './event-streams.js'
-import type { MembersOf } from './fleet-book.js'
+import type { FleetOf } from './fleet-book.js'
 import { FleetBook } from './fleet-book.js'
 import { Histories } from './histories.js'
 import { hostName } from './host-check.js'
@@ -26,7 +26,7 @@ import { roleJson } from './role-json.js'
 export interface ConsoleOptions {
   readonly client: ConsoleClient
   /** Default: there are no fleets. */
-  readonly membersOf?: MembersOf
+  readonly fleetOf?: FleetOf
   /** Name or address to listen on, such as `127.0.0.1`. */
   readonly host: string
   /** 0 takes a free port. */
@@ -52,12 +52,12 @@ export interface RunningConsole {
  * @throws `CONFIG` if it cannot listen on that host and port; the reason of the signal.
  */
 export async function startConsole(options: ConsoleOptions): Promise<RunningConsole> {
-  const { client, membersOf = async () => [], host, port, allowedHosts = [], runtime = systemRuntime } = options
+  const { client, fleetOf, host, port, allowedHosts = [], runtime = systemRuntime } = options
   options.signal.throwIfAborted()
   const own = new AbortController()
   const { signal, unlink } = linkedSignal([options.signal, own.signal])
   const book = new RoleBook(runtime, (role) => streams.changed(role))
-  const fleets = new FleetBook(membersOf, (role) => streams.changed(role))
+  const fleets = new FleetBook(fleetOf, (role) => streams.changed(role))
   const observer = new Observer(client, book, fleets, {
     runtime,
     signal,
@@ -76,6 +76,7 @@ export async function startConsole(options: ConsoleOptions): Promise<RunningCons
     client,
     allowedHosts: [host, ...allowedHosts].flatMap((name) => hostName(name) ?? []),
     book,
+    fleets,
     roleJson: jsonOf,
     observer,
     streams,

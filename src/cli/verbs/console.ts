@@ -1,6 +1,5 @@
 /** `mandate console`: serves a page of who leads until a signal ends it. */
 import { Fleet } from '../../fleet/index.js'
-import type { MembersOf } from '../console/fleet-book.js'
 import { hostName } from '../console/host-check.js'
 import { startConsole } from '../console/server.js'
 import type { ExitStatus } from '../exit-codes.js'
@@ -23,8 +22,8 @@ export async function openConsole({ host, port, allowHost, ...flags }: ConsoleFl
   const { endRequested } = Signals.take()
   try {
     return await withSession(flags, { client: { createTopic: false }, signal: endRequested }, async ({ client }) => {
-      const membersOf: MembersOf = (name, ask) => new Fleet({ client, name }).members(ask)
-      const { url, closed } = await startConsole({ client, membersOf, host, port, allowedHosts, signal: endRequested })
+      const fleetOf = (name: string): Fleet => new Fleet({ client, name })
+      const { url, closed } = await startConsole({ client, fleetOf, host, port, allowedHosts, signal: endRequested })
       writeOutput(`${url}\n`)
       tell('The console is open; Ctrl-C ends it.')
       await closed

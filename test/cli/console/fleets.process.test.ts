@@ -27,8 +27,8 @@ describeWithChromium('the console', () => {
     for (const role of ['jobs/worker', 'tenants/nightly']) await client.acquire(role)
     const stop = new AbortController()
     onTestFinished(() => stop.abort())
-    const membersOf = (name: string) => new Fleet({ client, name }).members()
-    const { url } = await startConsole({ client, membersOf, host: '127.0.0.1', port: 0, signal: stop.signal })
+    const fleetOf = (name: string) => new Fleet({ client, name })
+    const { url } = await startConsole({ client, fleetOf, host: '127.0.0.1', port: 0, signal: stop.signal })
 
     expect(await (await fetch(`${url}api/roles/tenants%2Fpod-b`)).json()).toMatchObject({
       fleet: 'tenants',
@@ -38,11 +38,11 @@ describeWithChromium('the console', () => {
     const chromium = await Chromium.start()
     onTestFinished(() => chromium.close())
     const page = await chromium.open(url)
-    await page.until(`${texts('.fleet a')}.length === 3`)
-    expect(await page.evaluate(texts('.fleet a'))).toEqual(['pod-c', markup, 'pod-b'])
+    await page.until(`${texts('.fleet th a')}.length === 3`)
+    expect(await page.evaluate(texts('.fleet th a'))).toEqual(['pod-c', markup, 'pod-b'])
     expect(await page.evaluate(texts('summary'))).toContain('tenants Members: 2 live. Entities and shards: 300.')
     await leaves.leave()
-    await page.until(`${texts('.fleet a')}.length === 2 && ${texts('#rows a')}.length === 2`)
+    await page.until(`${texts('.fleet th a')}.length === 2 && ${texts('#rows a')}.length === 2`)
     expect(await page.evaluate(texts('#rows a'))).toEqual(['jobs/worker', 'tenants/nightly'])
     expect(page.complaints).toEqual([])
   })

@@ -7,7 +7,7 @@ import { createRequire } from 'node:module'
 import { type AddressInfo, connect, createServer } from 'node:net'
 import { pipeline } from 'node:stream'
 import { afterAll, afterEach, beforeAll, expect, test } from 'vitest'
-import type { MembersOf } from '../../../src/cli/console/fleet-book.js'
+import type { ObservedFleet } from '../../../src/cli/console/fleet-book.js'
 import { startConsole } from '../../../src/cli/console/server.js'
 import { FencingToken } from '../../../src/format/token.js'
 import type { Page, View } from './chromium.js'
@@ -35,9 +35,10 @@ describeWithChromium('the page', () => {
   })
   afterAll(() => chromium.close())
 
-  async function start(client: FakeClient, membersOf: MembersOf = async () => []) {
+  async function start(client: FakeClient, members: ObservedFleet['members'] = async () => []) {
+    const fleetOf = () => ({ members }) as ObservedFleet
     const stop = new AbortController()
-    const { url, closed } = await startConsole({ client, membersOf, host: '127.0.0.1', port: 0, signal: stop.signal })
+    const { url, closed } = await startConsole({ client, fleetOf, host: '127.0.0.1', port: 0, signal: stop.signal })
     const end = async (): Promise<void> => {
       stop.abort()
       await closed
@@ -303,7 +304,7 @@ describeWithChromium('the page', () => {
   ])('satisfies axe-core: $name', async ({ path, ...view }) => {
     const client = variety()
     client.set('tenants/pod', { holder: 'pod', roster: [] })
-    const { url } = await start(client, async () => [{ memberId: 'pod', state: 'live', weight: 1, owned: 7 }])
+    const { url } = await start(client, async () => [{ memberId: 'pod', state: 'live', weight: 1, owned: 7, load: 0, isStranded: false }])
     const page = await open(`${url}${path}`, view)
     await page.until(path === '' ? `${rows} === 9` : "document.querySelectorAll('#role-terms tr').length > 0")
     await page.evaluate(readFileSync(createRequire(import.meta.url).resolve('axe-core/axe.min.js'), 'utf8'))

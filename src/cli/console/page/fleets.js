@@ -1,6 +1,7 @@
 /** The fleets, each with a table of its members that can be folded away. Elements are made once, so an update takes no focus. */
 import { byId, cell, make, setText } from './overview.js'
-import { clock, linkTo, shownName } from './text.js'
+import { tablePart } from './table.js'
+import { clock, linkTo, linkToFleet, shownName } from './text.js'
 
 /** @typedef {import('./model.js').Model} Model */
 /** @typedef {import('./model.js').Member} Member */
@@ -68,7 +69,7 @@ export class Fleets {
 }
 
 /** @param {readonly Member[]} members */
-function sumsOf(members) {
+export function sumsOf(members) {
   const states = [...new Set(members.map(({ state }) => state))].sort()
   const counts = states.map((state) => `${members.filter((member) => member.state === state).length} ${state}`)
   const owned = members.reduce((sum, member) => sum + member.owned, 0)
@@ -84,18 +85,6 @@ function arrange(parent, named) {
   }
 }
 
-/**
- * Narrow screens show a table as blocks, and browsers then forget its roles.
- * @template {keyof HTMLElementTagNameMap} Tag
- * @param {Tag} tag @param {string} role @param {(Node | string)[]} children
- */
-function tablePart(tag, role, ...children) {
-  const element = make(tag)
-  element.setAttribute('role', role)
-  element.append(...children)
-  return element
-}
-
 /** @param {string} fleet @param {boolean} isOpen @returns {Group} */
 function makeGroup(fleet, isOpen) {
   const [element, summary, sums] = [make('details', '', 'fleet'), make('summary'), make('span')]
@@ -105,7 +94,10 @@ function makeGroup(fleet, isOpen) {
   const table = tablePart('table', 'table', tablePart('thead', 'rowgroup', head), body)
   table.setAttribute('aria-label', `Members of ${shownName(fleet)}`)
   element.open = isOpen
-  element.append(summary, table)
+  const [line, link] = [make('p'), make('a', `Load, drains and entities of ${shownName(fleet)}`)]
+  link.href = linkToFleet({ fleet })
+  line.append(link)
+  element.append(summary, line, table)
   return { element, sums, body }
 }
 

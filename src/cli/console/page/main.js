@@ -1,6 +1,7 @@
 /**
  * Starts the page. Shows the part that the address names and the state of the connection, and announces errors to screen readers.
  */
+import { FleetPage } from './fleet-page.js'
 import { Fleets } from './fleets.js'
 import { Model } from './model.js'
 import { byId, Overview, setText } from './overview.js'
@@ -27,6 +28,7 @@ const model = new Model({
 const fleets = new Fleets(model)
 const overview = new Overview(model)
 const rolePage = new RolePage(model)
+const fleetPage = new FleetPage()
 
 function showConnection() {
   const { cluster, lostAt } = model
@@ -85,13 +87,17 @@ function say() {
   )
 }
 
-/** Shows the role in the address, or the overview. */
+/** Shows the role or the fleet in the address, or the overview. */
 function route() {
-  const role = new URLSearchParams(location.search).get('role') ?? undefined
-  byId('overview').hidden = role !== undefined
+  const query = new URLSearchParams(location.search)
+  const role = query.get('role') ?? undefined
+  const fleet = role === undefined ? (query.get('fleet') ?? undefined) : undefined
+  byId('overview').hidden = (role ?? fleet) !== undefined
+  byId('fleet').hidden = fleet === undefined
   byId('role').hidden = role === undefined
-  document.title = role === undefined ? 'Roles · mandate' : `${shownName(role)} · mandate`
+  document.title = `${shownName(role ?? fleet ?? 'Roles')} · mandate`
   rolePage.show(role)
+  fleetPage.show(fleet === undefined ? undefined : { ...Object.fromEntries(query), fleet })
   overview.tick()
 }
 
@@ -103,7 +109,8 @@ document.addEventListener('click', (event) => {
   history.pushState(undefined, '', link.href)
   route()
   scrollTo(0, 0)
-  byId(location.search === '' ? 'content' : 'role-title').focus()
+  const title = byId('fleet').hidden ? 'role-title' : 'fleet-title'
+  byId(location.search === '' ? 'content' : title).focus()
 })
 addEventListener('popstate', route)
 

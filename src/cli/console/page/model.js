@@ -11,6 +11,7 @@
  * @typedef {{
  *   readonly memberId: string, readonly state: string, readonly owned: number, readonly weight: number, readonly address?: string,
  *   readonly version?: string, readonly location?: string, readonly heardAt?: number,
+ *   readonly load: number, readonly isStranded: boolean, readonly hottest?: string, readonly blocked?: string,
  * }} Member
  * @typedef {{
  *   readonly role: string, readonly state: string, readonly holder?: string, readonly token?: string, readonly term?: string,

@@ -84,3 +84,8 @@ export function shownName(name) {
 export function linkTo(role) {
   return `/?role=${encodeURIComponent(role)}`
 }
+
+/** The page of a fleet. @param {{ fleet: string } & Record<string, string>} query */
+export function linkToFleet(query) {
+  return `/?${new URLSearchParams(query)}`
+}

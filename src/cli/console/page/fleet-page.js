@@ -1,0 +1,101 @@
+/** The page of a fleet: asks the console every 2 s for the members, the page of entities or the entity that the address names. */
+import { banner, entitiesContent, entityContent, link, membersContent } from './fleet-tables.js'
+import { byId, make, setText } from './overview.js'
+import { fillTable, setChildren } from './table.js'
+import { linkToFleet, shownName } from './text.js'
+
+/** @typedef {import('./fleet-tables.js').Query} Query */
+/** @typedef {import('./fleet-tables.js').Content} Content */
+
+const askEveryMs = 2_000
+const typingMs = 200
+
+export class FleetPage {
+  #filter = /** @type {HTMLInputElement} */ (byId('fleet-filter'))
+  #asking = new AbortController()
+  /** A history costs a read of the whole log, so it is kept until the term changes. @type {{ key: string, owners: import('./fleet-tables.js').Term[] } | undefined} */
+  #history
+
+  /** @param {Query | undefined} query */
+  show(query) {
+    this.#asking.abort()
+    if (query === undefined) return
+    const { fleet } = query
+    const home = Object.assign(make('a', 'Overview'), { href: '/' })
+    setChildren(byId('fleet-links'), [home, link('Members', { fleet }), link('Entities', { fleet, contains: '' })])
+    setText(byId('fleet-title'), titleOf(query))
+    byId('fleet-search').hidden = !isList(query)
+    this.#filter.value = query.contains ?? ''
+    this.#filter.oninput = () => {
+      const filtered = { ...query, contains: this.#filter.value, after: '' }
+      history.replaceState(undefined, '', linkToFleet(filtered))
+      void this.#follow(filtered, typingMs)
+    }
+    draw({ summary: 'Reading …', columns: [], rows: [] })
+    void this.#follow(query, 0)
+  }
+
+  /** @param {Query} query @param {number} firstAfterMs */
+  async #follow(query, firstAfterMs) {
+    this.#asking.abort()
+    this.#asking = new AbortController()
+    const { signal } = this.#asking
+    for (let pauseMs = firstAfterMs; !signal.aborted; pauseMs = askEveryMs) {
+      await new Promise((resolve) => setTimeout(resolve, pauseMs))
+      if (document.hidden) continue
+      try {
+        draw(await this.#read(query, signal))
+      } catch (error) {
+        if (!signal.aborted) showProblem(`Not up to date: ${error instanceof Error ? error.message : error}`)
+      }
+    }
+  }
+
+  /** @param {Query} query @param {AbortSignal} signal @returns {Promise<Content>} */
+  async #read(query, signal) {
+    /** @param {string} part */
+    const ask = async (part) => {
+      const answer = await fetch(`/api/fleet/${part}?${new URLSearchParams(query)}`, { signal })
+      const body = await answer.json()
+      if (!answer.ok) throw new Error(body.error)
+      return body
+    }
+    if (isList(query)) return entitiesContent(query, await ask('entities'))
+    if (query.entity === undefined) return membersContent(query, (await ask('members')).members)
+    const status = await ask('entity')
+    const key = `${query.fleet}/${query.entity}/${status.term}`
+    if (this.#history?.key !== key) {
+      draw(entityContent(query, status, [status].filter(({ owner }) => owner !== undefined)))
+      this.#history = { key, owners: (await ask('history')).owners }
+    }
+    return entityContent(query, status, this.#history.owners)
+  }
+}
+
+/** @param {Query} query */
+function isList({ entity, owner, contains }) {
+  return entity === undefined && (owner ?? contains) !== undefined
+}
+
+/** @param {Query} query */
+function titleOf(query) {
+  const fleet = shownName(query.fleet)
+  if (query.entity !== undefined) return `${shownName(query.entity)} in ${fleet}`
+  if (query.owner !== undefined) return `Entities of ${shownName(query.owner)} in ${fleet}`
+  return `${isList(query) ? 'Entities' : 'Members'} of ${fleet}`
+}
+
+/** @param {Content} content */
+function draw({ troubles = [], summary, columns, rows, more = [] }) {
+  showProblem(undefined)
+  setChildren(byId('fleet-troubles'), troubles)
+  setText(byId('fleet-summary'), summary)
+  fillTable(byId('fleet-table'), columns, rows)
+  setChildren(byId('fleet-more'), more)
+}
+
+/** @param {string | undefined} problem */
+function showProblem(problem) {
+  setChildren(byId('fleet-problem'), problem === undefined ? [] : [banner('error', problem)])
+  byId('fleet').classList.toggle('stale', problem !== undefined)
+}

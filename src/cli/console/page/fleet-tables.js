@@ -1,0 +1,129 @@
+/** Turns the JSON of a fleet into the content of its page. It asks for nothing and changes no element that is shown. */
+import { sumsOf } from './fleets.js'
+import { make } from './overview.js'
+import { clock, linkToFleet, shownName, stateMeanings } from './text.js'
+
+/**
+ * @typedef {import('./model.js').Member} Member
+ * @typedef {{ fleet: string } & Record<string, string>} Query
+ * @typedef {{ readonly owner?: string, readonly term?: string, readonly since?: number, readonly reason?: string }} Term
+ * @typedef {Term & { readonly entity: string, readonly state: string }} Entity
+ * @typedef {{
+ *   readonly troubles?: Node[], readonly summary: string, readonly columns: string[], readonly rows: (Node | string | undefined)[][],
+ *   readonly more?: Node[],
+ * }} Content
+ */
+
+/** @type {Readonly<Record<string, string>>} */
+const reasons = {
+  placement: 'placed when it had no owner',
+  load: 'moved to spread the load',
+  drain: 'its last owner drained or left',
+  operator: 'moved by an operator',
+  share: 'the fair share of shards',
+}
+const termColumns = ['Owner', 'Term', 'Since', 'Why']
+const mostTroubles = 5
+
+/** @param {Query} query @param {readonly Member[]} members @returns {Content} */
+export function membersContent({ fleet }, members) {
+  const troubles = members.flatMap((member) => troublesOf(fleet, member))
+  const unshown = troubles.splice(mostTroubles).length
+  if (unshown > 0) troubles.push(banner('warning', `${unshown} more are blocked or stranded.`))
+  return {
+    troubles,
+    summary: members.length === 0 ? 'The fleet has no member.' : sumsOf(members),
+    columns: ['Member', 'State', 'Load', 'Owns', 'Weight', 'Address', 'Version', 'Location'],
+    rows: [...members].sort((a, b) => rankOf(a) - rankOf(b)).map((member) => [
+      link(member.memberId, { fleet, owner: member.memberId }),
+      badge(stateOf(member)),
+      isAlive(member) ? gauge(member.load) : undefined,
+      member.owned.toLocaleString(),
+      String(member.weight),
+      ...[member.address, member.version, member.location].map((text) => text && shownName(text)),
+    ]),
+  }
+}
+
+/** @param {Query} query @param {{ total: number, entities: readonly Entity[], next?: string }} page @returns {Content} */
+export function entitiesContent(query, { total, entities, next }) {
+  const { fleet } = query
+  return {
+    summary: `Entities and shards: ${entities.length} of ${total.toLocaleString()}.`,
+    columns: ['Entity', 'State', ...termColumns],
+    rows: entities.map(({ entity, state, ...term }) => [link(entity, { fleet, entity }), badge(state), ...termCells(fleet, term)]),
+    more: next === undefined ? [] : [link('Next page', { ...query, after: next })],
+  }
+}
+
+/** @param {Query} query @param {Entity} status @param {readonly Term[]} owners @returns {Content} */
+export function entityContent({ fleet }, { owner, state, reason = '' }, owners) {
+  const isInDoubt = state !== 'held' && state !== 'vacant'
+  return {
+    troubles: isInDoubt ? [banner('warning', `Its owner is ${state}: ${stateMeanings[state]}.`)] : [],
+    summary: state === 'vacant' ? 'Nobody owns it now.' : `${shownName(owner ?? 'An unknown member')} owns it: ${reasons[reason] ?? 'no reason is known'}.`,
+    columns: termColumns,
+    rows: owners.map((term) => termCells(fleet, term)).reverse(),
+    more: [make('span', 'The newest owner comes first. Compaction of the log removes earlier ones.')],
+  }
+}
+
+/** @param {string} text @param {Query} query */
+export function link(text, query) {
+  return Object.assign(make('a', shownName(text)), { href: linkToFleet(query) })
+}
+
+/** @param {'error' | 'warning'} severity @param {(Node | string)[]} parts */
+export function banner(severity, ...parts) {
+  const element = make('p', '', 'banner')
+  element.dataset.severity = severity
+  element.append(...parts)
+  return element
+}
+
+/** @param {string} fleet @param {Member} member */
+function troublesOf(fleet, member) {
+  const { memberId: owner, blocked = '', hottest } = member
+  const name = link(owner, { fleet, owner })
+  const state = stateOf(member)
+  if (state === 'blocked') return [banner('warning', 'The drain of ', name, ` is blocked: ${shownName(blocked)}.`)]
+  if (state !== 'stranded') return []
+  const hint = hottest === undefined ? [] : [' Its hottest entity is ', link(hottest, { fleet, entity: hottest }), '.']
+  return [banner('error', name, ' is stranded: no other member can take any of its load. Add members.', ...hint)]
+}
+
+/** The last report of a dead member is not shown as today's. @param {Member} member */
+function isAlive({ state }) {
+  return state === 'live' || state === 'draining'
+}
+
+/** @param {Member} member */
+function stateOf(member) {
+  if (!isAlive(member)) return member.state
+  if (member.blocked !== undefined) return 'blocked'
+  return member.isStranded ? 'stranded' : member.state
+}
+
+/** Members that need a look come first, and barred ids last. @param {Member} member */
+function rankOf(member) {
+  return ['live', 'gone'].indexOf(stateOf(member))
+}
+
+/** @param {string} fleet @param {Term} term */
+function termCells(fleet, { owner, term, since, reason = '' }) {
+  return [owner && link(owner, { fleet, owner }), term, since === undefined ? undefined : clock(since), reasons[reason]]
+}
+
+/** @param {string} state */
+function badge(state) {
+  const element = make('span', state, 'state')
+  element.dataset.state = state
+  return element
+}
+
+/** @param {number} load */
+function gauge(load) {
+  const element = make('span', `${Math.round(load * 100)} %`)
+  element.prepend(Object.assign(make('meter'), { value: load, low: 0.7, high: 0.85, optimum: 0, ariaHidden: 'true' }))
+  return element
+}
