@@ -19,6 +19,7 @@ import type { DescribeFlags } from './verbs/describe.js'
 import type { DevBrokerFlags } from './verbs/dev-broker.js'
 import type { DoctorFlags } from './verbs/doctor.js'
 import type { FleetShowFlags } from './verbs/fleet.js'
+import type { DrainFlags, MoveFlags } from './verbs/fleet-requests.js'
 import type { InitFlags } from './verbs/init.js'
 import type { RunFlags } from './verbs/run.js'
 import type { VectorsFlags } from './verbs/vectors.js'
@@ -33,6 +34,10 @@ export interface Verbs {
   depose(role: string, flags: DeposeFlags): Promise<number>
   showFleet(fleet: string, entity: string | undefined, flags: FleetShowFlags): Promise<number>
   watchFleet(fleet: string, entities: readonly string[], flags: WatchFlags): Promise<number>
+  planFleet(fleet: string, flags: FleetShowFlags): Promise<number>
+  drainMember(fleet: string, member: string, flags: DrainFlags): Promise<number>
+  moveEntity(fleet: string, entity: string, to: string | undefined, flags: MoveFlags): Promise<number>
+  setWeight(fleet: string, member: string, weight: string, flags: FleetShowFlags): Promise<number>
   init(flags: InitFlags): Promise<number>
   doctor(flags: DoctorFlags): Promise<number>
   openConsole(flags: ConsoleFlags): Promise<ExitStatus>
@@ -73,6 +78,9 @@ const describeFlags: FlagTable<DescribeFlags> = {
   output,
   timeoutMs: timeoutMs(15_000),
 }
+
+const fleetFlags: FlagTable<FleetShowFlags> = { ...clusterFlags, output, timeoutMs: timeoutMs(15_000) }
+const waitUntilDone = wholeNumber('<ms>', 'wait so long until it is done, else end with 4 (default: do not wait)')
 
 const initFlags: FlagTable<InitFlags> = {
   partitions: wholeNumber('<count>', 'partitions to make it with (default: 16)'),
@@ -216,14 +224,14 @@ export function programOf(
 
   const fleet = program
     .command('fleet')
-    .summary('show the members of a fleet and the owners of its entities')
-    .description('Looks at a fleet without joining it.')
+    .summary('show a fleet, drain its members, move its entities')
+    .description('Shows and operates a fleet without joining it.')
     .addHelpText('after', '\nExample:\n  mandate fleet show tenants')
   add<FleetShowFlags>(fleet, 'show', {
     summary: 'show the members, or where an entity is and why',
     description: 'Shows the members, or the owner of an entity. Ends with 3 where no live member serves it.',
     operands: { '<fleet>': 'the name of the fleet', '[entity]': 'an entity, or a shard as /SET/NUMBER' },
-    flags: { ...clusterFlags, output, timeoutMs: timeoutMs(15_000) },
+    flags: fleetFlags,
     example: 'mandate fleet show tenants acme',
     act: ([name = '', entity], flags) => verbs.showFleet(name, entity, flags),
   })
@@ -234,6 +242,38 @@ export function programOf(
     flags: { ...clusterFlags, output },
     example: 'mandate fleet watch tenants -o ndjson',
     act: ([name = '', ...entities], flags) => verbs.watchFleet(name, entities, flags),
+  })
+  add<DrainFlags>(fleet, 'drain', {
+    summary: 'have a member give everything away',
+    description: 'Asks a member to hand off its entities and shards, and to take no new ones until it restarts.',
+    operands: { '<fleet>': 'the name of the fleet', '<member>': "the member's id" },
+    flags: { cancel: given('take the drain back'), forGood: given('bar the id for ever, also that of a dead member'), waitMs: waitUntilDone, ...fleetFlags },
+    example: 'mandate fleet drain tenants pod-2 --wait-ms 60000',
+    act: ([name = '', member = ''], flags) => verbs.drainMember(name, member, flags),
+  })
+  add<MoveFlags>(fleet, 'move', {
+    summary: 'move an entity to another member',
+    description: 'Asks the owner of an entity to hand it off.',
+    operands: { '<fleet>': 'the name of the fleet', '<entity>': 'the entity', '[member]': 'the next owner; none for the choice of placement' },
+    flags: { force: given('move after 5 s even if finish hangs or fails; unsaved state is lost'), waitMs: waitUntilDone, ...fleetFlags },
+    example: 'mandate fleet move tenants acme pod-3',
+    act: ([name = '', entity = '', to], flags) => verbs.moveEntity(name, entity, to, flags),
+  })
+  add<FleetShowFlags>(fleet, 'weight', {
+    summary: "change a member's part of the work",
+    description: 'Asks a member to use another weight until it restarts.',
+    operands: { '<fleet>': 'the name of the fleet', '<member>': "the member's id", '<weight>': '0.001 to 1000000' },
+    flags: fleetFlags,
+    example: 'mandate fleet weight tenants pod-2 0.5',
+    act: ([name = '', member = '', weight = ''], flags) => verbs.setWeight(name, member, weight, flags),
+  })
+  add<FleetShowFlags>(fleet, 'plan', {
+    summary: 'show what the members would move to spread the load',
+    description: 'Shows what the members would move now to spread the load. It changes nothing.',
+    operands: { '<fleet>': 'the name of the fleet' },
+    flags: fleetFlags,
+    example: 'mandate fleet plan tenants',
+    act: ([name = ''], flags) => verbs.planFleet(name, flags),
   })
 
   add<InitFlags>(program, 'init', {

@@ -16,10 +16,10 @@ export function endServersAfterEach(): void {
   })
 }
 
-export async function startServer(task: ServerTask): Promise<Child> {
+export async function startServer(task: ServerTask, awaited = 'joined'): Promise<Child> {
   const child = Child.start('test/fleet/programs/server.js', { arguments: [JSON.stringify(task)] })
   started.add(child)
-  await child.next('joined')
+  await child.next(awaited)
   return child
 }
 

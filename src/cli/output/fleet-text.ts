@@ -1,5 +1,5 @@
 /** Writes the members and entities of a fleet for people. */
-import type { EntityStatus, MemberStatus } from '../../fleet/index.js'
+import type { EntityStatus, MemberStatus, PlannedMove } from '../../fleet/index.js'
 import { systemRuntime } from '../../runtime.js'
 import { printable } from './printable.js'
 import { tableText } from './results.js'
@@ -8,12 +8,29 @@ import { localTime, nothing } from './status-text.js'
 export function membersTable(members: readonly MemberStatus[]): string {
   if (members.length === 0) return 'The fleet has no member.'
   const now = systemRuntime.wallNow()
-  return tableText({
-    columns: ['MEMBER', 'STATE', 'OWNS', 'WEIGHT', 'ADDRESS', 'VERSION', 'LOCATION', 'HEARD'],
-    rows: members.map(({ memberId, state, owned, weight, address, version, location, heardAt }) => {
+  const table = tableText({
+    columns: ['MEMBER', 'STATE', 'OWNS', 'LOAD', 'WEIGHT', 'ADDRESS', 'VERSION', 'LOCATION', 'HEARD'],
+    rows: members.map(({ memberId, state, owned, load, weight, address, version, location, heardAt }) => {
       const heard = heardAt && `${Math.max(0, Math.round((now - heardAt) / 1_000))} s ago`
-      return cells(memberId, state, owned, weight, address, version, location, heard)
+      const percent = state === 'live' || state === 'draining' ? `${Math.round(load * 100)} %` : undefined
+      return cells(memberId, state, owned, percent, weight, address, version, location, heard)
     }),
+  })
+  return [table, ...members.flatMap(troublesOf).map((line) => printable(line))].join('\n')
+}
+
+function troublesOf({ memberId, blocked, hottest }: MemberStatus): readonly string[] {
+  return [
+    ...(blocked === undefined ? [] : [`The drain of ${memberId} is blocked: ${blocked}.`]),
+    ...(hottest === undefined ? [] : [`${memberId} is stranded; add members. Its hottest entity is ${hottest}.`]),
+  ]
+}
+
+export function planTable(moves: readonly PlannedMove[]): string {
+  if (moves.length === 0) return 'Nothing would be moved.'
+  return tableText({
+    columns: ['ENTITY', 'FROM', 'TO', 'REASON'],
+    rows: moves.map(({ entity, from, to, reason }) => cells(entity, from, to, reason)),
   })
 }
 

@@ -1,7 +1,7 @@
-/** `mandate fleet show` and `mandate fleet watch`: print the members of a fleet and the owners of its entities, without joining. */
+/** `mandate fleet show`, `watch` and `plan`: print the members of a fleet, the owners of its entities and the next moves, without joining. */
 import { Fleet } from '../../fleet/index.js'
 import { exitCodes } from '../exit-codes.js'
-import { entityChangeLine, entityTable, membersTable } from '../output/fleet-text.js'
+import { entityChangeLine, entityTable, membersTable, planTable } from '../output/fleet-text.js'
 import { openOutput, streamUntilUnread } from '../output/results.js'
 import type { ClusterFlags } from '../session.js'
 import { withSession } from '../session.js'
@@ -39,7 +39,17 @@ export async function watchFleet(name: string, entities: readonly string[], flag
   })
 }
 
-function withFleet(name: string, flags: ClusterFlags, use: (fleet: Fleet) => Promise<number>): Promise<number> {
+export async function planFleet(name: string, flags: FleetShowFlags): Promise<number> {
+  const output = openOutput(flags.output, 'json')
+  return await withFleet(name, flags, async (fleet) => {
+    const moves = await fleet.plan({ timeoutMs: flags.timeoutMs })
+    const lines = moves.map((move) => ({ fleet: name, ...move }))
+    output.print({ document: { fleet: name, moves }, lines, text: planTable(moves) })
+    return exitCodes.ok
+  })
+}
+
+export function withFleet(name: string, flags: ClusterFlags, use: (fleet: Fleet) => Promise<number>): Promise<number> {
   // The shortest member id fits beside the longest name of a fleet. A cluster without topics has empty fleets.
   const options = { client: { createTopic: false, memberId: '-' }, takesAnyTopic: true }
   return withSession(flags, options, ({ client }) => use(new Fleet({ client, name })))

@@ -4,10 +4,12 @@
  *
  * It reports what was committed as JSON lines. SIGTERM makes it leave; then it ends.
  */
+import { once } from 'node:events'
 import { Kafka, logLevel } from 'kafkajs'
 import { Fleet } from '../../../src/fleet/index.js'
 import { unmeasuredRuntime } from '../../support/unmeasured-runtime.js'
 import { CoordinationClient, isCoordinationError } from '../../../src/index.js'
+import { systemRuntime } from '../../../src/runtime.js'
 
 export interface ServerTask {
   readonly brokers: readonly string[]
@@ -16,6 +18,10 @@ export interface ServerTask {
   readonly topic: string
   readonly entities: number
   readonly leaseMs: number
+  /** After so many calls, `finish` waits for SIGCONT. */
+  readonly stallAfter?: number
+  /** On a busy machine the process may else count as saturated, and take over nothing in a drain. */
+  readonly ignoresLoad?: boolean
 }
 
 const task: ServerTask = JSON.parse(process.argv[2] ?? '{}')
@@ -30,15 +36,20 @@ const client = new CoordinationClient({
   leaseMs: task.leaseMs,
   renewIntervalMs: Math.round(task.leaseMs / 6),
   staggerMs: 250,
+  ...(task.ignoresLoad && { runtime: { ...systemRuntime, usage: () => ({ busyMs: 0, cpuMs: 0, cores: 1 }) } }),
 })
 let finished = 0
+const continued = once(process, 'SIGCONT')
 const fleet = new Fleet({
   client,
   name: task.fleet,
   placement: 'count',
   idleMs: 600_000,
-  finish: () => {
+  finish: async () => {
     finished += 1
+    if (task.stallAfter === undefined || finished <= task.stallAfter) return
+    say({ event: 'stalled' })
+    await continued
   },
 })
 
@@ -91,7 +102,10 @@ process.on('SIGCONT', () => {
   hasSlept = true
 })
 
-await fleet.join()
+await fleet.join().catch((error: unknown) => {
+  if (isCoordinationError(error)) say({ event: error.code })
+  throw error
+})
 say({ event: 'joined' })
 while (!hasLeft) {
   const beganAfterSleep = hasSlept
