@@ -137,6 +137,8 @@ function idle(name: string, count: number, probe: (owner: Child, stage: Stage) =
     const owner = startPeer(stage)
     await ask(owner, { do: 'join' })
     await ask(owner, { do: 'own', prefix: freshName(), count, isInUse: false })
+    // The member counts the opening as load for two ticks more.
+    if (count > 1_000) await delay(11_000)
     return { round: async () => [await probe(owner, stage)], close: async () => void (await owner.kill()) }
   }
   return subject(`mandate, ${name}${entities(count)}`, open, 30_000)
