@@ -247,15 +247,28 @@ export function programOf(
     summary: 'have a member give everything away',
     description: 'Asks a member to hand off its entities and shards, and to take no new ones until it restarts.',
     operands: { '<fleet>': 'the name of the fleet', '<member>': "the member's id" },
-    flags: { cancel: given('take the drain back'), forGood: given('bar the id for ever, also that of a dead member'), waitMs: waitUntilDone, ...fleetFlags },
+    flags: {
+      cancel: given('take the drain back'),
+      forGood: given('bar the id for ever, also that of a dead member'),
+      waitMs: waitUntilDone,
+      ...fleetFlags,
+    },
     example: 'mandate fleet drain tenants pod-2 --wait-ms 60000',
     act: ([name = '', member = ''], flags) => verbs.drainMember(name, member, flags),
   })
   add<MoveFlags>(fleet, 'move', {
     summary: 'move an entity to another member',
     description: 'Asks the owner of an entity to hand it off.',
-    operands: { '<fleet>': 'the name of the fleet', '<entity>': 'the entity', '[member]': 'the next owner; none for the choice of placement' },
-    flags: { force: given('move after 5 s even if finish hangs or fails; unsaved state is lost'), waitMs: waitUntilDone, ...fleetFlags },
+    operands: {
+      '<fleet>': 'the name of the fleet',
+      '<entity>': 'the entity',
+      '[member]': 'the next owner; none for the choice of placement',
+    },
+    flags: {
+      force: given('move after 5 s even if finish hangs or fails; unsaved state is lost'),
+      waitMs: waitUntilDone,
+      ...fleetFlags,
+    },
     example: 'mandate fleet move tenants acme pod-3',
     act: ([name = '', entity = '', to], flags) => verbs.moveEntity(name, entity, to, flags),
   })

@@ -6,7 +6,12 @@ import type { Bound } from './schedule.js'
 import type { PartitionRecords } from './transaction.js'
 
 /** Resolves with the first offset in each partition. `what` names the records in an error. @throws `TOPIC`, `UNAUTHORIZED`; `TRANSPORT` at the deadline. */
-export async function appendPlain(dependencies: ProduceDependencies, what: string, targets: readonly PartitionRecords[], bound: Bound): Promise<readonly bigint[]> {
+export async function appendPlain(
+  dependencies: ProduceDependencies,
+  what: string,
+  targets: readonly PartitionRecords[],
+  bound: Bound,
+): Promise<readonly bigint[]> {
   const batches = targets.map(({ topic, partition, records }) => {
     const batch = { producerId: -1n, producerEpoch: -1, baseSequence: -1, transactional: false, records }
     return { topic, partition, batch }

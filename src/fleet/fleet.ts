@@ -164,13 +164,17 @@ export class Fleet<State = undefined> implements AsyncDisposable {
   /** The owners of an entity or a shard that compaction has left, oldest first, at most 100. It reads the fleet's whole log. @throws as `describe` */
   async history(entity: string, options: AskOptions = {}): Promise<readonly PastOwner[]> {
     const name = parseObservedName(this.#settings.fleet, entity)
-    return await this.#client.ask(options, `history('${entity}')`, (bound) => ownersOverTime(this.#client, this.#source, name, bound))
+    return await this.#client.ask(options, `history('${entity}')`, (bound) =>
+      ownersOverTime(this.#client, this.#source, name, bound),
+    )
   }
 
   /** A page of the entities and shards that have an owner. @throws as `describe` */
   async entities(options: AskOptions & EntityFilter = {}): Promise<EntityPage> {
     const ask = askOptionsIn('entities', options, { owner: 'string', contains: 'string', after: 'string' })
-    return await this.#client.ask(ask, 'entities()', (bound) => listEntities(this.#client, this.#source, options, bound))
+    return await this.#client.ask(ask, 'entities()', (bound) =>
+      listEntities(this.#client, this.#source, options, bound),
+    )
   }
 
   /** The members, in the order of their ids. @throws as `describe` */
@@ -180,7 +184,9 @@ export class Fleet<State = undefined> implements AsyncDisposable {
 
   /** Tells what the members would move next if the load stayed as it is. Nothing is moved. It needs no membership. @throws as `describe` */
   async plan(options: AskOptions = {}): Promise<readonly PlannedMove[]> {
-    const members = await this.#client.ask(options, 'plan()', (bound) => describeMembers(this.#client, this.#source, bound))
+    const members = await this.#client.ask(options, 'plan()', (bound) =>
+      describeMembers(this.#client, this.#source, bound),
+    )
     const view = this.#source.log?.view
     return view === undefined ? [] : plannedMoves(view, members, this.#client.services.runtime.wallNow())
   }
@@ -219,7 +225,10 @@ export class Fleet<State = undefined> implements AsyncDisposable {
    *
    * @throws `CONFIG` for an entity without an owner, or a member that takes none; as `describe`.
    */
-  async move(entity: string, options: AskOptions & { readonly to?: string | undefined; readonly force?: boolean | undefined } = {}): Promise<void> {
+  async move(
+    entity: string,
+    options: AskOptions & { readonly to?: string | undefined; readonly force?: boolean | undefined } = {},
+  ): Promise<void> {
     const ask = askOptionsIn('move', options, { to: 'string', force: 'boolean' })
     const to = options.to === undefined ? undefined : parseMemberId(options.to)
     await this.#operator.move(parseObservedName(this.#settings.fleet, entity), { to, isForced: options.force }, ask)

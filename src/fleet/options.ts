@@ -119,11 +119,16 @@ export function checkWeight(weight: unknown): void {
 }
 
 /** Checks the names of a question's options, and the types of its own ones. Returns those that every question has. @throws `CONFIG` */
-export function askOptionsIn(call: string, options: AskOptions, types: Readonly<Record<string, 'boolean' | 'string'>> = {}): AskOptions {
+export function askOptionsIn(
+  call: string,
+  options: AskOptions,
+  types: Readonly<Record<string, 'boolean' | 'string'>> = {},
+): AskOptions {
   checkNames(call, options, new Set([...Object.keys(types), 'signal', 'timeoutMs']))
   for (const [name, value] of Object.entries(options)) {
     const type = types[name]
-    if (type !== undefined && value !== undefined && typeof value !== type) throw badValueError(name, value, `a ${type}`)
+    if (type !== undefined && value !== undefined && typeof value !== type)
+      throw badValueError(name, value, `a ${type}`)
   }
   return { signal: options.signal, timeoutMs: options.timeoutMs }
 }

@@ -68,7 +68,12 @@ export class Participation<State> {
   readonly #census = (): FleetCensus => {
     const member = this.#seat?.member
     const entities = member?.session === undefined ? 0 : (member.log.view.owned.get(member.session) ?? 0)
-    return { fleet: this.#settings.fleet, entities, unservedMs: this.health().unservedMs, ...this.#seat?.balancer.census }
+    return {
+      fleet: this.#settings.fleet,
+      entities,
+      unservedMs: this.health().unservedMs,
+      ...this.#seat?.balancer.census,
+    }
   }
   #entry: Entry<State> | undefined
   #seat: Seat<State> | undefined
@@ -202,7 +207,7 @@ export class Participation<State> {
           lapse ??
           workloads.find((workload) => workload.problem !== undefined)?.problem ??
           orphansIn(this.#source.log) ??
-(unservedMs > leaseMs ? 'A dead member owns entities, and no member has taken over' : undefined))
+          (unservedMs > leaseMs ? 'A dead member owns entities, and no member has taken over' : undefined))
     return { isReady, isHealthy: problem === undefined, unservedMs, ...(problem !== undefined && { problem }) }
   }
 
@@ -262,7 +267,10 @@ export class Participation<State> {
   }
 }
 
-async function vacate<State>({ member, workloads, compliance, balancer }: Seat<State>, signal: AbortSignal | undefined): Promise<void> {
+async function vacate<State>(
+  { member, workloads, compliance, balancer }: Seat<State>,
+  signal: AbortSignal | undefined,
+): Promise<void> {
   compliance.close()
   balancer.stop()
   await member.leave(signal)

@@ -30,7 +30,9 @@ export interface Process {
   readonly warnings: string[]
 }
 
-type Hooks = Partial<Pick<FleetOptions<{ readonly owner: string }>, 'start' | 'finish' | 'idleMs' | 'placement' | 'load'>>
+type Hooks = Partial<
+  Pick<FleetOptions<{ readonly owner: string }>, 'start' | 'finish' | 'idleMs' | 'placement' | 'load'>
+>
 
 export async function join(
   memberId: string,

@@ -3,13 +3,13 @@ import { setTimeout as delay } from 'node:timers/promises'
 import { Kafka, logLevel } from 'kafkajs'
 import { expect, test } from 'vitest'
 import { Fleet } from '../../src/fleet/index.js'
-import { unmeasuredRuntime } from '../support/unmeasured-runtime.js'
 import { CoordinationClient } from '../../src/index.js'
 import { describeWithOwnKafka, freshName } from '../brokers/suites.js'
 import { tell } from '../support/form.js'
 import { leadersOf } from '../support/placement.js'
 import { readCommittedLog } from '../support/raw-log.js'
 import { makeTopics } from '../support/topics.js'
+import { unmeasuredRuntime } from '../support/unmeasured-runtime.js'
 
 const outageMs = 20_000
 

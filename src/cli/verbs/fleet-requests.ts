@@ -31,7 +31,8 @@ const lookEveryMs = 250
 
 export async function drainMember(name: string, member: string, flags: DrainFlags): Promise<number> {
   const { cancel, forGood, timeoutMs } = flags
-  if (cancel && forGood) throw usageError('--cancel and --for-good exclude each other; --cancel takes back both kinds of drain')
+  if (cancel && forGood)
+    throw usageError('--cancel and --for-good exclude each other; --cancel takes back both kinds of drain')
   const [request, text] = cancel
     ? ['cancel', `The drain of ${member} was taken back.`]
     : forGood
@@ -47,7 +48,12 @@ export async function drainMember(name: string, member: string, flags: DrainFlag
   })
 }
 
-export async function moveEntity(name: string, entity: string, to: string | undefined, flags: MoveFlags): Promise<number> {
+export async function moveEntity(
+  name: string,
+  entity: string,
+  to: string | undefined,
+  flags: MoveFlags,
+): Promise<number> {
   const { force = false, timeoutMs } = flags
   return await submit(name, flags, async (fleet) => {
     const before = await fleet.describe(entity, { timeoutMs })
@@ -57,17 +63,24 @@ export async function moveEntity(name: string, entity: string, to: string | unde
       const isDone = to === undefined ? term !== before.term : owner === to
       return isDone ? undefined : `${owner ?? 'nobody'} owns it`
     }
-    const text = before.owner === to ? `${to} owns ${entity} already.` : `${before.owner} was asked to hand ${entity} to ${to ?? 'another member'}.`
+    const text =
+      before.owner === to
+        ? `${to} owns ${entity} already.`
+        : `${before.owner} was asked to hand ${entity} to ${to ?? 'another member'}.`
     return { fields: { request: 'move', entity, from: before.owner, to, force }, text, pending }
   })
 }
 
 export async function setWeight(name: string, member: string, typed: string, flags: FleetShowFlags): Promise<number> {
-  if (!/^\d*\.?\d+$/.test(typed)) throw usageError(`the weight is ${JSON.stringify(typed)}, wanted a number such as 2 or 0.5`)
+  if (!/^\d*\.?\d+$/.test(typed))
+    throw usageError(`the weight is ${JSON.stringify(typed)}, wanted a number such as 2 or 0.5`)
   const weight = Number(typed)
   return await submit(name, flags, async (fleet) => {
     await fleet.setWeight(member, weight, { timeoutMs: flags.timeoutMs })
-    return { fields: { request: 'weight', member, weight }, text: `${member} was asked to use the weight ${weight} until it restarts.` }
+    return {
+      fields: { request: 'weight', member, weight },
+      text: `${member} was asked to use the weight ${weight} until it restarts.`,
+    }
   })
 }
 

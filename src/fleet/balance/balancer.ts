@@ -50,7 +50,11 @@ export class Balancer {
   }
 
   get census(): { readonly load: number; readonly isSaturated: boolean; readonly isStranded: boolean } {
-    return { load: this.#load, isSaturated: this.#saturation.isSaturated, isStranded: this.#plan.stranded !== undefined }
+    return {
+      load: this.#load,
+      isSaturated: this.#saturation.isSaturated,
+      isStranded: this.#plan.stranded !== undefined,
+    }
   }
 
   stop(): void {
@@ -117,7 +121,8 @@ export class Balancer {
     const wasStranded = this.#plan.stranded !== undefined
     this.#plan = nextPlan(this.#plan, survey, member.member, ownEntities)
     const { moves, stranded, streaks } = this.#plan
-    const mayGive = loads !== undefined || motives.some((motive) => streaks[motive] > 0 && survey.sides[motive].takers.length > 0)
+    const mayGive =
+      loads !== undefined || motives.some((motive) => streaks[motive] > 0 && survey.sides[motive].takers.length > 0)
     this.#hottest = mayGive ? hottestOf(ownEntities(), survey.wallNow) : []
     if (stranded !== undefined && !wasStranded) {
       const message = `This member is saturated, and no other can take any of its entities. Add members; if that does not help, '${stranded}' is too hot for any`
@@ -125,7 +130,10 @@ export class Balancer {
     }
     if (moves.length === 0) return
     for (const { entity } of moves) this.#given.set(entity, { since: now, reason: 'load' })
-    void entities.handOff(moves.map(({ entity, to }) => ({ entity, to: () => to })), { reason: 'load', graceMs })
+    void entities.handOff(
+      moves.map(({ entity, to }) => ({ entity, to: () => to })),
+      { reason: 'load', graceMs },
+    )
   }
 
   #entityLoads(measured: Measurement): readonly EntityLoad[] {

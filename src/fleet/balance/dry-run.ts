@@ -16,7 +16,11 @@ export interface PlannedMove {
   readonly reason: 'relief' | 'spread' | 'bytes' | 'entities'
 }
 
-export function plannedMoves(view: FleetView, members: readonly MemberStatus[], wallNow: number): readonly PlannedMove[] {
+export function plannedMoves(
+  view: FleetView,
+  members: readonly MemberStatus[],
+  wallNow: number,
+): readonly PlannedMove[] {
   const live = new Set(members.filter(({ state }) => state === 'live').map(({ memberId }) => memberId))
   const survey = surveyOf(view, wallNow, (member) => !live.has(member))
   const owned = entitiesByOwner(view)

@@ -103,7 +103,12 @@ export function entityLoads(
     .map(({ entity, row, isInUse }) => {
       const tally = tallies.get(entity) ?? nothing
       const byWork = allWork === 0 ? 1 / entities.length : (workOf(tally) + (isInUse ? seconds : 0)) / allWork
-      return { entity, row, load: load * (evenPart / entities.length + (1 - evenPart) * byWork), bytes: tally.bytes / seconds }
+      return {
+        entity,
+        row,
+        load: load * (evenPart / entities.length + (1 - evenPart) * byWork),
+        bytes: tally.bytes / seconds,
+      }
     })
     .sort((a, b) => b.load - a.load)
 }

@@ -141,7 +141,10 @@ export class Entities<State> {
   #linger(name: EntityName, call: Promise<unknown>): void {
     const { lingering } = this.#options
     if (lingering.has(name)) return
-    lingering.set(name, Promise.allSettled([call]).then(() => lingering.delete(name)))
+    lingering.set(
+      name,
+      Promise.allSettled([call]).then(() => lingering.delete(name)),
+    )
   }
 
   async #open(entity: EntityName, kind: HandleKind, signal: AbortSignal | undefined): Promise<OwnedEntity<State>> {

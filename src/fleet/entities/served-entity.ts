@@ -82,7 +82,10 @@ export type HandleKind = 'shared' | 'exclusive' | 'hold'
 export type Holdup = 'start' | 'handles' | 'finish' | 'kafka'
 
 /** The part of a term that operators' requests act on. */
-export type TermControl = Pick<ServedEntity<unknown>, 'name' | 'isEnding' | 'isLost' | 'waitingSince' | 'holdup' | 'force'>
+export type TermControl = Pick<
+  ServedEntity<unknown>,
+  'name' | 'isEnding' | 'isLost' | 'waitingSince' | 'holdup' | 'force'
+>
 
 /** Not an error for callers that have come since: they claim the entity again. */
 const takenBack = Symbol('the claim was taken back')
@@ -382,7 +385,9 @@ export class ServedEntity<State> implements HandleTools {
     const handle = new Handle(this, state)
     this.#finishing = handle
     try {
-      const last = await this.#traced('finish', async () => cleanEnd(membership.member, await this.#unlessForced<unknown>(hooks.finish(handle))))
+      const last = await this.#traced('finish', async () =>
+        cleanEnd(membership.member, await this.#unlessForced<unknown>(hooks.finish(handle))),
+      )
       if (!this.isLost) this.#last = last
     } finally {
       this.#finishing.end('`finish` has settled')
@@ -427,7 +432,11 @@ export class ServedEntity<State> implements HandleTools {
     const member = isAsked ? asked : handoff?.to()
     const session = member && membership.receivingSessionOf(member)
     if (member !== undefined && session !== undefined) {
-      return { ...rowAfter(this.#last, since), owner: { member, session }, reason: isAsked ? 'operator' : handoff?.reason }
+      return {
+        ...rowAfter(this.#last, since),
+        owner: { member, session },
+        reason: isAsked ? 'operator' : handoff?.reason,
+      }
     }
     if (this.isTurnedDown) return { ...rowAfter(this.#last, since), reason: this.#handoffReason }
     return vacantRow(this.#last, since)

@@ -42,7 +42,9 @@ export interface FleetView {
   readonly entities: Rows<EntityName, EntityRow>
   readonly loads: Rows<MemberId, LoadRow>
   /** By their kind. `requests.ts` tells which are in force. */
-  readonly requests: Readonly<Record<'weight' | 'drain' | 'decommission', Rows<MemberId, RequestRow>> & { move: Rows<EntityName, RequestRow> }>
+  readonly requests: Readonly<
+    Record<'weight' | 'drain' | 'decommission', Rows<MemberId, RequestRow>> & { move: Rows<EntityName, RequestRow> }
+  >
   /** How many entities and shards name each session as their owner. */
   readonly owned: ReadonlyMap<bigint, number>
   /** How many of those are shards. */
@@ -114,7 +116,11 @@ export interface FleetFold extends FleetView {
   readonly members: RowsUnderWay<MemberId, MemberRow>
   readonly entities: RowsUnderWay<EntityName, EntityRow>
   readonly loads: RowsUnderWay<MemberId, LoadRow>
-  readonly requests: Readonly<Record<'weight' | 'drain' | 'decommission', RowsUnderWay<MemberId, RequestRow>> & { move: RowsUnderWay<EntityName, RequestRow> }>
+  readonly requests: Readonly<
+    Record<'weight' | 'drain' | 'decommission', RowsUnderWay<MemberId, RequestRow>> & {
+      move: RowsUnderWay<EntityName, RequestRow>
+    }
+  >
   readonly owned: Map<bigint, number>
   lastEntityRow?: { readonly bytes: Uint8Array; readonly row: EntityRow }
   readonly ownedShards: Map<bigint, number>

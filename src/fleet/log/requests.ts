@@ -15,7 +15,9 @@ export function requestedMove(view: FleetView, entity: EntityName): RequestRow |
 }
 
 export function isToDrain(view: FleetView, member: MemberId): boolean {
-  return isBarred(view, member) || inForce(view.requests.drain.newest.get(member), sessionOf(view, member)) !== undefined
+  return (
+    isBarred(view, member) || inForce(view.requests.drain.newest.get(member), sessionOf(view, member)) !== undefined
+  )
 }
 
 /** No session may begin under the id. One that runs is drained first. */

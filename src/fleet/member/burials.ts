@@ -71,7 +71,9 @@ export class Burials {
   /** The longest time for which a member has owned something since its lease ran out, in ms. */
   get orphanedMs(): number {
     const { services, log } = this.#options
-    const owners = [...this.#absences].filter(([peer, { session }]) => this.isExpired(peer) && log.view.owned.has(session))
+    const owners = [...this.#absences].filter(
+      ([peer, { session }]) => this.isExpired(peer) && log.view.owned.has(session),
+    )
     return Math.max(0, ...owners.map(([, { since }]) => services.runtime.monotonicNow() - since))
   }
 

@@ -225,7 +225,9 @@ export class Member implements Membership {
 
   /** Writes or removes the member's load row. Resolves when the log shows it. Throws as `change`. */
   async publish(row: LoadRow | undefined): Promise<void> {
-    await this.#inSession((leadership) => this.#commit(leadership, { records: () => [this.#rows.load(this.member, row)] }))
+    await this.#inSession((leadership) =>
+      this.#commit(leadership, { records: () => [this.#rows.load(this.member, row)] }),
+    )
   }
 
   async renew(): Promise<void> {
@@ -321,7 +323,8 @@ export class Member implements Membership {
     const bound = { deadline: runtime.monotonicNow() + 2 * settings.requestTimeoutMs, signal: leadership.signal }
     // Others may have buried this member before the mint. So nothing is written before the log was read to an end asked for after it.
     await this.log.readToEnd(bound)
-    if (this.log.view.members.newest.get(this.member)?.row?.isGone === true) throw decommissionedError(this.fleet, this.member)
+    if (this.log.view.members.newest.get(this.member)?.row?.isGone === true)
+      throw decommissionedError(this.fleet, this.member)
     if (this.#isOver) return
     if (this.#session === undefined || sessionOf(this.log.view, this.member) !== this.#session) {
       this.#lose(this.#overError())

@@ -2,20 +2,20 @@
 import type { ProducedRecord } from '../../cluster/connection.js'
 import type { EntityRow } from '../../format/fleet/entity.js'
 import { encodeEntityRow } from '../../format/fleet/entity.js'
+import type { RequestKey } from '../../format/fleet/key.js'
 import { encodeFleetKey } from '../../format/fleet/key.js'
 import type { LoadRow } from '../../format/fleet/load.js'
 import { encodeLoadRow } from '../../format/fleet/load.js'
 import type { MemberRow } from '../../format/fleet/member.js'
 import { encodeMemberRow } from '../../format/fleet/member.js'
 import type { EntityName, FleetName } from '../../format/fleet/names.js'
-import type { RequestKey } from '../../format/fleet/key.js'
 import type { RequestRow } from '../../format/fleet/request.js'
 import { encodeRequestRow } from '../../format/fleet/request.js'
-import type { FleetView } from '../log/fleet-view.js'
-import { isBarred } from '../log/requests.js'
 import type { MemberId } from '../../format/names.js'
 import type { Runtime } from '../../runtime.js'
 import { wallNow } from '../../runtime.js'
+import type { FleetView } from '../log/fleet-view.js'
+import { isBarred } from '../log/requests.js'
 
 /** Writes rows of one fleet; an undefined row is a tombstone. */
 export interface RowWriter {
@@ -43,7 +43,15 @@ export function rowWriter(fleet: FleetName, runtime: Runtime): RowWriter {
   }
 }
 
-const goneRow: MemberRow = { isGone: true, weight: 1, protocolLevel: 0, isJoined: false, isDraining: false, isSaturated: false, shardSets: new Map() }
+const goneRow: MemberRow = {
+  isGone: true,
+  weight: 1,
+  protocolLevel: 0,
+  isJoined: false,
+  isDraining: false,
+  isSaturated: false,
+  shardSets: new Map(),
+}
 
 /** The rows that end a member. The tombstone of its load is always among them, because the view may not show the last row yet. */
 export function lastRowsOf(rows: RowWriter, view: FleetView, member: MemberId): readonly ProducedRecord[] {

@@ -3,15 +3,15 @@ import type { ClientInternals } from '../../client/internals.js'
 import { describeRole, statusOf } from '../../client/observe/describe.js'
 import { lookAtAll } from '../../cluster/looks.js'
 import type { Bound } from '../../cluster/schedule.js'
+import type { LeadershipStatus } from '../../election/status.js'
 import { isCoordinationError } from '../../errors.js'
 import type { EntityName, FleetName } from '../../format/fleet/names.js'
 import { memberRole, parseEntityName, shardName } from '../../format/fleet/names.js'
-import type { LeadershipStatus } from '../../election/status.js'
-import type { FleetLog } from '../log/fleet-log.js'
-import { isBarred } from '../log/requests.js'
 import type { MemberId } from '../../format/names.js'
 import { parseRole } from '../../format/names.js'
+import type { FleetLog } from '../log/fleet-log.js'
 import type { LogSource } from '../log/log-source.js'
+import { isBarred } from '../log/requests.js'
 import type { EntityStatus, MemberStatus } from './status.js'
 import { entityStatus, memberStatus, vacantStatus } from './status.js'
 
@@ -39,7 +39,11 @@ export async function describeEntity(
 }
 
 /** The members in the order of their ids. */
-export async function describeMembers(client: ClientInternals, source: LogSource, bound: Bound): Promise<readonly MemberStatus[]> {
+export async function describeMembers(
+  client: ClientInternals,
+  source: LogSource,
+  bound: Bound,
+): Promise<readonly MemberStatus[]> {
   const log = await source.find(bound.signal)
   if (log === undefined) return []
   return [...(await memberRoles(client, log, bound))]
@@ -48,7 +52,11 @@ export async function describeMembers(client: ClientInternals, source: LogSource
 }
 
 /** The status of the role `FLEET/MEMBER` of each member and barred id, in the order of the ids. */
-export async function memberRoles({ services }: ClientInternals, log: FleetLog, bound: Bound): Promise<ReadonlyMap<MemberId, LeadershipStatus>> {
+export async function memberRoles(
+  { services }: ClientInternals,
+  log: FleetLog,
+  bound: Bound,
+): Promise<ReadonlyMap<MemberId, LeadershipStatus>> {
   await log.readToEnd(bound)
   const { fleet, members, requests } = log.view
   const ids = [...new Set([...members.newest.keys(), ...requests.decommission.newest.keys()])].sort()
@@ -60,8 +68,10 @@ export async function memberRoles({ services }: ClientInternals, log: FleetLog, 
     if (isCoordinationError(look)) throw look
     leases.applyLook(parseRole(role), look)
   }
-  return new Map(ids.map((member) => {
-    const role = memberRole(fleet, member)
-    return [member, statusOf(services, leases, role, { state: leases.stateOf(role), authority: 'unknown' })]
-  }))
+  return new Map(
+    ids.map((member) => {
+      const role = memberRole(fleet, member)
+      return [member, statusOf(services, leases, role, { state: leases.stateOf(role), authority: 'unknown' })]
+    }),
+  )
 }

@@ -30,7 +30,12 @@ export type PastOwner = WithJson<OwnerFields>
 const mostTerms = 100
 
 /** The newest hundred terms that compaction has left, oldest first. */
-export async function ownersOverTime({ services }: ClientInternals, source: LogSource, entity: EntityName, bound: Bound): Promise<readonly PastOwner[]> {
+export async function ownersOverTime(
+  { services }: ClientInternals,
+  source: LogSource,
+  entity: EntityName,
+  bound: Bound,
+): Promise<readonly PastOwner[]> {
   const log = await source.find(bound.signal)
   if (log === undefined) return []
   const { topic, partition } = log
@@ -45,11 +50,14 @@ export async function ownersOverTime({ services }: ClientInternals, source: LogS
   }
   try {
     const leader = (await services.metadata.leaderOf(topic, partition, bound))?.node
-    const { problem } = leader === undefined
-      ? { problem: `partition ${partition} of topic '${topic}' has no leader` }
-      : await scanPartition(services.transactions, { topic, partition, leader }, take, bound)
+    const { problem } =
+      leader === undefined
+        ? { problem: `partition ${partition} of topic '${topic}' has no leader` }
+        : await scanPartition(services.transactions, { topic, partition, leader }, take, bound)
     if (problem === undefined) return owners
-    throw coordinationError('TRANSPORT', `The history of '${entity}' was not read to its end: ${problem}`, { retriable: true })
+    throw coordinationError('TRANSPORT', `The history of '${entity}' was not read to its end: ${problem}`, {
+      retriable: true,
+    })
   } catch (error) {
     throw transportError(error)
   }

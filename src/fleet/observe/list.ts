@@ -29,7 +29,12 @@ export interface EntityPage {
 
 const pageSize = 100
 
-export async function listEntities(client: ClientInternals, source: LogSource, filter: EntityFilter, bound: Bound): Promise<EntityPage> {
+export async function listEntities(
+  client: ClientInternals,
+  source: LogSource,
+  filter: EntityFilter,
+  bound: Bound,
+): Promise<EntityPage> {
   const log = await source.find(bound.signal)
   if (log === undefined) return { total: 0, entities: [] }
   const roles = await memberRoles(client, log, bound)
@@ -43,7 +48,11 @@ export async function listEntities(client: ClientInternals, source: LogSource, f
 }
 
 /** Sorts no more than twice `count` names at a time, so the work grows with the fleet and no faster. */
-function firstMatches(view: FleetView, { owner, contains = '', after = '' }: EntityFilter, count: number): { readonly total: number; readonly first: readonly EntityName[] } {
+function firstMatches(
+  view: FleetView,
+  { owner, contains = '', after = '' }: EntityFilter,
+  count: number,
+): { readonly total: number; readonly first: readonly EntityName[] } {
   let total = 0
   let first: EntityName[] = []
   for (const name of view.entities.newest.keys()) {

@@ -104,7 +104,8 @@ export class Compliance {
   #blocked(): string | undefined {
     const { member, entities, runtime } = this.#options
     const [anyEntity] = entities.terms()
-    if (!this.#isLeaving && anyEntity !== undefined && areOthersSaturated(member)) return 'all other members are saturated; add members'
+    if (!this.#isLeaving && anyEntity !== undefined && areOthersSaturated(member))
+      return 'all other members are saturated; add members'
     return longestHoldup(this.#options.terms(), runtime.monotonicNow())
   }
 

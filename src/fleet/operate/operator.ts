@@ -40,7 +40,10 @@ export class Operator {
   async cancelDrain(member: MemberId, options: AskOptions): Promise<void> {
     await this.#request(`cancelDrain('${member}')`, options, ({ view }) => {
       runningSession(view, member)
-      return [{ kind: 'drain', member }, { kind: 'decommission', member }]
+      return [
+        { kind: 'drain', member },
+        { kind: 'decommission', member },
+      ]
     })
   }
 
@@ -50,20 +53,33 @@ export class Operator {
     ])
   }
 
-  async move(entity: EntityName, { to, isForced }: Pick<RequestRow, 'to' | 'isForced'>, options: AskOptions): Promise<void> {
+  async move(
+    entity: EntityName,
+    { to, isForced }: Pick<RequestRow, 'to' | 'isForced'>,
+    options: AskOptions,
+  ): Promise<void> {
     if (isShard(entity) && (to !== undefined || !isForced)) {
-      throw refusal('entity', `The fair share would take the shard '${entity}' back; change a weight or drain its owner. A shard that hangs can be forced, without a target`)
+      throw refusal(
+        'entity',
+        `The fair share would take the shard '${entity}' back; change a weight or drain its owner. A shard that hangs can be forced, without a target`,
+      )
     }
     await this.#request(`move('${entity}')`, options, (log) => {
       const { view } = log
       const owner = log.ownerOf(entity)
       if (owner === undefined) {
-        throw refusal('entity', `'${entity}' has no owner in the fleet '${view.fleet}'; it is placed when it is next opened`)
+        throw refusal(
+          'entity',
+          `'${entity}' has no owner in the fleet '${view.fleet}'; it is placed when it is next opened`,
+        )
       }
       if (to !== undefined && to === owner.member) return []
       const takers = takersIn(view).filter((member) => member !== owner.member)
       if (to !== undefined && !takers.includes(to)) {
-        throw refusal('to', `'${to}' takes no entities of the fleet '${view.fleet}'; name a member that has joined and is not draining`)
+        throw refusal(
+          'to',
+          `'${to}' takes no entities of the fleet '${view.fleet}'; name a member that has joined and is not draining`,
+        )
       }
       if (takers.length === 0 && !isForced) throw refusal('to', `No other member can take '${entity}'; start one first`)
       return [{ kind: 'move', entity, row: { subject: owner.term, to, isForced } }]
@@ -73,7 +89,11 @@ export class Operator {
   async #request(call: string, options: AskOptions, decide: (log: FleetLog) => readonly Request[]): Promise<void> {
     await this.#client.ask(options, call, async (bound) => {
       const log = await this.#source.find(bound.signal)
-      if (log === undefined) throw refusal('name', `The fleet '${this.#source.fleet}' has never had a member; check the brokers and the topic`)
+      if (log === undefined)
+        throw refusal(
+          'name',
+          `The fleet '${this.#source.fleet}' has never had a member; check the brokers and the topic`,
+        )
       await log.readToEnd(bound)
       const requests = decide(log)
       if (requests.length > 0) await this.#append(log, requests, bound)
@@ -93,7 +113,10 @@ function runningSession(view: FleetView, member: MemberId): bigint {
   const session = sessionOf(view, member)
   if (session !== undefined) return session
   if (isGone(view, member)) throw decommissionedError(view.fleet, member)
-  throw refusal('member', `The fleet '${view.fleet}' has no member '${member}'; members() and \`mandate fleet show\` list them`)
+  throw refusal(
+    'member',
+    `The fleet '${view.fleet}' has no member '${member}'; members() and \`mandate fleet show\` list them`,
+  )
 }
 
 function takersIn(view: FleetView): readonly MemberId[] {

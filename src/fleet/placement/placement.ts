@@ -59,7 +59,10 @@ export function placed(view: FleetView, entity: EntityName, context: PlacementCo
     const scoreOf = (one: Candidate): number => rendezvousScore(entityHash, memberHashOf(one), one.row.weight)
     const first = highest(candidates, scoreOf)
     if (first === undefined || bytesOf(view, first) <= leastByteGap) return first
-    const second = highest(candidates.filter((one) => one !== first), scoreOf)
+    const second = highest(
+      candidates.filter((one) => one !== first),
+      scoreOf,
+    )
     return second !== undefined && hasClearlyLess(view, second, first) ? second : first
   }
   const fewest = highest(candidates, (one) => -shareOf(one))
@@ -120,7 +123,10 @@ function shareOf({ entities, row }: Candidate): number {
 }
 
 /** Of equal candidates the first by name, because views list the members in different orders. */
-export function highest<T extends Pick<Candidate, 'member'>>(candidates: readonly T[], scoreOf: (candidate: T) => number): T | undefined {
+export function highest<T extends Pick<Candidate, 'member'>>(
+  candidates: readonly T[],
+  scoreOf: (candidate: T) => number,
+): T | undefined {
   let best: T | undefined
   let bestScore = 0
   for (const candidate of candidates) {

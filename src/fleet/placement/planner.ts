@@ -66,7 +66,10 @@ export function nextPlan(last: Plan, survey: Survey, member: MemberId, entities:
     streaks[motive] = shouldGive(motive, own, survey.means) ? streaks[motive] + 1 : 0
     const isAllowed = motive === 'relief' || (survey.isSettled && unsettledMs === 0)
     if (!isAllowed || streaks[motive] < ticksNeeded[motive] || moves.length > 0) continue
-    const parties = [...last.earlierMoves, ...last.moves].reduce(afterMove, { own, takers: takersFor(survey, motive, own) })
+    const parties = [...last.earlierMoves, ...last.moves].reduce(afterMove, {
+      own,
+      takers: takersFor(survey, motive, own),
+    })
     if (parties.takers.length === 0 || !shouldGive(motive, parties.own, survey.means)) continue
     const movable = entities().filter((entity) => !isResting(entity, survey.wallNow))
     moves = isCorrection(motive) ? correct(survey, motive, parties, movable) : shed(survey, motive, parties, movable)
@@ -121,13 +124,19 @@ function shed(survey: Survey, motive: Motive, before: Parties, entities: readonl
     if (move === undefined) continue
     moves.push(move)
     parties = afterMove(parties, move)
-    if (motive === 'spread' || moves.length === mostMoves || parties.own.load <= before.own.load * (1 - reliefPerTick)) break
+    if (motive === 'spread' || moves.length === mostMoves || parties.own.load <= before.own.load * (1 - reliefPerTick))
+      break
   }
   return moves
 }
 
 /** Corrections: half of the excess, by the entities with the most bytes, or by the coldest ones, whose callers notice least. */
-function correct(survey: Survey, measure: Measure, before: Parties, entities: readonly EntityLoad[]): readonly LoadMove[] {
+function correct(
+  survey: Survey,
+  measure: Measure,
+  before: Parties,
+  entities: readonly EntityLoad[],
+): readonly LoadMove[] {
   const ordered = measure === 'bytes' ? entities.toSorted((a, b) => b.bytes - a.bytes) : entities.toReversed()
   const moves: LoadMove[] = []
   let parties = before
@@ -147,7 +156,12 @@ function correct(survey: Survey, measure: Measure, before: Parties, entities: re
 }
 
 /** The move to the emptiest taker that the entity fits. */
-function moveOf({ means, wallNow }: Survey, motive: Motive, { own, takers }: Parties, entity: EntityLoad): LoadMove | undefined {
+function moveOf(
+  { means, wallNow }: Survey,
+  motive: Motive,
+  { own, takers }: Parties,
+  entity: EntityLoad,
+): LoadMove | undefined {
   const { reason, since, lastMember } = entity.row
   const cameFrom = reason === 'load' && wallNow - Number(since) < noReturnMs ? lastMember : undefined
   const fitting = takers.filter((taker) => taker.member !== cameFrom && fits(motive, entity, own, taker, means))
@@ -163,7 +177,10 @@ function fits(motive: Motive, entity: EntityLoad, own: Standing, taker: Standing
     return excessOf(motive, after, means) <= 0 && !shouldGive(motive === 'bytes' ? 'entities' : 'bytes', after, means)
   }
   // Two equal entities that saturate a member together would never part by the first rule.
-  return after.load < own.load - entity.load || (motive === 'relief' && taker.load < idleBelow && entity.load < 0.55 * own.load)
+  return (
+    after.load < own.load - entity.load ||
+    (motive === 'relief' && taker.load < idleBelow && entity.load < 0.55 * own.load)
+  )
 }
 
 function isCorrection(motive: Motive): motive is Measure {

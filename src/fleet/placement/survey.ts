@@ -32,7 +32,9 @@ export interface Survey {
   /** No member has just joined, and no deploy is under way. */
   readonly isSettled: boolean
   /** Both lists are in the order of the members' sessions. */
-  readonly sides: Readonly<Record<Motive, { readonly givers: readonly Standing[]; readonly takers: readonly Standing[] }>>
+  readonly sides: Readonly<
+    Record<Motive, { readonly givers: readonly Standing[]; readonly takers: readonly Standing[] }>
+  >
 }
 
 /** For this time after a member has come or gone, loads say little. */
@@ -64,8 +66,14 @@ export function surveyOf(view: FleetView, wallNow: number, isOut: (member: Membe
     wallNow,
     members: new Map(all.map((one) => [one.member, one])),
     means,
-    isSettled: wallNow - ((newest && view.joinedAt.get(newest.member)) ?? 0) >= (isMixed ? longestDeployMs : settlingMs),
-    sides: { relief: sidesOf('relief'), spread: sidesOf('spread'), bytes: sidesOf('bytes'), entities: sidesOf('entities') },
+    isSettled:
+      wallNow - ((newest && view.joinedAt.get(newest.member)) ?? 0) >= (isMixed ? longestDeployMs : settlingMs),
+    sides: {
+      relief: sidesOf('relief'),
+      spread: sidesOf('spread'),
+      bytes: sidesOf('bytes'),
+      entities: sidesOf('entities'),
+    },
   }
 }
 

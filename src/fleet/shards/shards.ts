@@ -195,7 +195,14 @@ export class Shards {
     if (set?.targetOf(number) !== this.#member.member) return this.#handOff([name])
     const { shards, work } = set.definition
     const worker = new Worker(
-      { ownership, number, shards: shards.length, reading: this.#reading, traffic: this.#member.traffic, misused: set.fail },
+      {
+        ownership,
+        number,
+        shards: shards.length,
+        reading: this.#reading,
+        traffic: this.#member.traffic,
+        misused: set.fail,
+      },
       work,
     )
     this.#workers.set(name, worker)

@@ -4,22 +4,26 @@
  * It has a key of its own, so that its churn never rewrites the row that routing depends on.
  */
 import type { ByteReader, ByteWriter } from '../bytes.js'
-import { maxNameBytes, nameBytes, readName } from '../names.js'
 import {
   byteReader,
   byteWriter,
   expectEnd,
   readInt16,
-  readInt32, readInt64, writeInt32, writeString,
+  readInt32,
+  readInt64,
   writeBytes,
   writeInt16,
+  writeInt32,
   writeInt64,
+  writeString,
 } from '../bytes.js'
+import { maxNameBytes, nameBytes, readName } from '../names.js'
 import { formatVersion, readVersion } from '../version.js'
 import {
   atLeast,
   checkedInteger,
-  checkedOffset, contentOf,
+  checkedOffset,
+  contentOf,
   encodeTaggedFields,
   readTaggedFields,
   textField,

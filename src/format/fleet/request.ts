@@ -8,7 +8,16 @@ import type { MemberId } from '../names.js'
 import { memberBytes, readMember } from '../names.js'
 import { formatVersion, readVersion } from '../version.js'
 import { readWeight, weightField } from './member.js'
-import { atLeast, checkedOffset, contentOf, encodeTaggedFields, flagField, flagOf, readTaggedFields, stringOf } from './tagged-fields.js'
+import {
+  atLeast,
+  checkedOffset,
+  contentOf,
+  encodeTaggedFields,
+  flagField,
+  flagOf,
+  readTaggedFields,
+  stringOf,
+} from './tagged-fields.js'
 
 export interface RequestRow {
   /** The member's session, or the term out of which an entity is to move. A decommission has none. */

@@ -8,7 +8,8 @@ import type { Page, View } from './chromium.js'
 import { Chromium, describeWithChromium } from './chromium.js'
 import { hottest, LargeFleet } from './large-fleet.js'
 
-const texts = (selector: string): string => `[...document.querySelectorAll('${selector}')].map((one) => one.textContent)`
+const texts = (selector: string): string =>
+  `[...document.querySelectorAll('${selector}')].map((one) => one.textContent)`
 const names = texts('#fleet-table tbody th')
 const click = (selector: string): string => `document.querySelector('${selector}').click()`
 const summarySays = (words: string): string => `${texts('#fleet-summary')}[0].includes('${words}')`
@@ -44,7 +45,10 @@ describeWithChromium('the page of a fleet', () => {
     await page.evaluate(click('.fleet p a'))
     await page.until(`${names}.length === 100`)
     expect(await page.evaluate(`${names}.slice(0, 3)`)).toEqual(['pod-17', 'pod-42', 'pod-00'])
-    expect(await page.evaluate(texts('#fleet-troubles p'))).toEqual([expect.stringContaining('`finish` has not succeeded'), expect.stringContaining(hottest)])
+    expect(await page.evaluate(texts('#fleet-troubles p'))).toEqual([
+      expect.stringContaining('`finish` has not succeeded'),
+      expect.stringContaining(hottest),
+    ])
     await page.evaluate(click('#fleet-table a'))
     await page.until(summarySays('100 of 1,000'))
     await page.evaluate(click('#fleet-more a'))
@@ -70,7 +74,8 @@ describeWithChromium('the page of a fleet', () => {
       await page.until(`${names}.length === ${rows}`)
       if (process.env.SCREENSHOTS) await page.screenshot(`${process.env.SCREENSHOTS}/${part}-${look}.png`)
       expect(await page.evaluate('document.documentElement.scrollWidth')).toBeLessThanOrEqual(view.width ?? 1280)
-      const audit = "axe.run({ exclude: 'tbody tr:nth-child(n+5)' }).then(({ violations }) => violations.map(({ id }) => id))"
+      const audit =
+        "axe.run({ exclude: 'tbody tr:nth-child(n+5)' }).then(({ violations }) => violations.map(({ id }) => id))"
       expect(await page.evaluate(audit)).toEqual([])
     }
     await check('members', 100)

@@ -62,11 +62,27 @@ function memberRows(pod: number): readonly ProducedRecord[] {
   const axes = { event_loop: isSaturated ? 0.97 : ((pod * 37) % 80) / 100, cpu: 0.1, sends: 0, custom: 0 }
   return [
     rows.member(idOf(pod), {
-      session, isDraining, isSaturated, isGone: false, isJoined: true, protocolLevel: 0, shardSets: new Map(),
-      weight: 1 + (pod % 2), address: `http://10.0.3.${pod}:3000`, location: `zone-${pod % 3}`, programVersion: '1.4.2',
+      session,
+      isDraining,
+      isSaturated,
+      isGone: false,
+      isJoined: true,
+      protocolLevel: 0,
+      shardSets: new Map(),
+      weight: 1 + (pod % 2),
+      address: `http://10.0.3.${pod}:3000`,
+      location: `zone-${pod % 3}`,
+      programVersion: '1.4.2',
       blocked: isDraining ? "'tenant-00017': `finish` has not succeeded" : undefined,
     }),
-    rows.load(idOf(pod), { session, bytes: 1, records: 1, axes, hottest: [], stranded: isSaturated ? hottest : undefined }),
+    rows.load(idOf(pod), {
+      session,
+      bytes: 1,
+      records: 1,
+      axes,
+      hottest: [],
+      stranded: isSaturated ? hottest : undefined,
+    }),
   ]
 }
 

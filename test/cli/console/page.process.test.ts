@@ -304,7 +304,9 @@ describeWithChromium('the page', () => {
   ])('satisfies axe-core: $name', async ({ path, ...view }) => {
     const client = variety()
     client.set('tenants/pod', { holder: 'pod', roster: [] })
-    const { url } = await start(client, async () => [{ memberId: 'pod', state: 'live', weight: 1, owned: 7, load: 0, isStranded: false }])
+    const { url } = await start(client, async () => [
+      { memberId: 'pod', state: 'live', weight: 1, owned: 7, load: 0, isStranded: false },
+    ])
     const page = await open(`${url}${path}`, view)
     await page.until(path === '' ? `${rows} === 9` : "document.querySelectorAll('#role-terms tr').length > 0")
     await page.evaluate(readFileSync(createRequire(import.meta.url).resolve('axe-core/axe.min.js'), 'utf8'))

@@ -122,7 +122,8 @@ test('a dead member that cannot be buried shows no load, and its entities count 
 test('shards that relieved a member stay away for 10 minutes', async () => {
   let load = 1
   const a = await join('a', { load: () => load })
-  for (const { fleet } of [a, await join('b')]) void fleet.lead('work', 6, async ({ signal }) => void (await once(signal, 'abort')))
+  for (const { fleet } of [a, await join('b')])
+    void fleet.lead('work', 6, async ({ signal }) => void (await once(signal, 'abort')))
   const ownedAfter = async (ms: number): Promise<readonly number[]> => {
     await clock.advance(ms)
     return (await membersOf(a)).map(({ owned }) => owned)

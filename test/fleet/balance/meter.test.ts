@@ -52,7 +52,11 @@ test('entities share the load by their work, and an idle one has no tally', () =
   const { member, after } = metered()
   member.traffic.count('writer', 2, 3_072)
   member.traffic.count('/shards/0', 2, 0)
-  const entities = ['idle', 'held', 'writer'].map((name) => ({ entity: name as EntityName, row: { since: 0n }, isInUse: name === 'held' }))
+  const entities = ['idle', 'held', 'writer'].map((name) => ({
+    entity: name as EntityName,
+    row: { since: 0n },
+    isInUse: name === 'held',
+  }))
   expect(entityLoads(after(1_000, { cpuMs: 1_000 }), entities)).toMatchObject([
     { entity: 'writer', load: 0.6, bytes: 3_072 },
     { entity: 'held', load: 0.1, bytes: 0 },

@@ -30,7 +30,8 @@ for (const { name: kindName, kind } of kindsByTurn()) {
           return { tenant, owner: await ownerOf(first[index % 3]?.address ?? '', tenant), confirmed: [] as string[] }
         }),
       )
-      const ownedBy = ({ memberId }: { readonly memberId: string }): number => callers.filter(({ owner }) => owner === memberId).length
+      const ownedBy = ({ memberId }: { readonly memberId: string }): number =>
+        callers.filter(({ owner }) => owner === memberId).length
 
       /** Calls the first three pods in turn until `isOver`, and tells what the callers saw. */
       async function callUntil(phase: string, isOver: () => boolean): Promise<void> {
@@ -54,7 +55,9 @@ for (const { name: kindName, kind } of kindsByTurn()) {
           }),
         )
         const [median, p99, slowest] = [0.5, 0.99, 1].map((part) => Math.round(percentile(times, part)))
-        tell(`${phase}: ${times.length} calls, ${seen.refused} refused, ${seen.moves} moves; median ${median} ms, p99 ${p99}, slowest ${slowest}`)
+        tell(
+          `${phase}: ${times.length} calls, ${seen.refused} refused, ${seen.moves} moves; median ${median} ms, p99 ${p99}, slowest ${slowest}`,
+        )
       }
 
       await callUntil('3 members', () => callers.every(({ confirmed }) => confirmed.length >= 10))

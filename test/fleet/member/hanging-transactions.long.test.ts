@@ -2,7 +2,6 @@
 import { Kafka, logLevel } from 'kafkajs'
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { Fleet } from '../../../src/fleet/index.js'
-import { unmeasuredRuntime } from '../../support/unmeasured-runtime.js'
 import { CoordinationClient } from '../../../src/index.js'
 import { describeWithOwnKafka, freshName } from '../../brokers/suites.js'
 import { tell } from '../../support/form.js'
@@ -10,6 +9,7 @@ import { startFrameProxy } from '../../support/frame-proxy.js'
 import { kindsByTurn } from '../../support/kinds.js'
 import { placedTopic } from '../../support/placement.js'
 import { readCommittedLog } from '../../support/raw-log.js'
+import { unmeasuredRuntime } from '../../support/unmeasured-runtime.js'
 
 const leaseMs = 15_000
 /** The broker must not abort the transaction while the partition still has a leader. */
@@ -30,7 +30,14 @@ for (const { name, kind } of kindsByTurn({ nodes: 3 })) {
         const logger = { debug: vi.fn(), info: vi.fn(), warn: vi.fn(), error: vi.fn() }
         const join = async (memberId: string, brokers: readonly string[]): Promise<Fleet> => {
           const kafka = new Kafka({ brokers: brokers.slice(0, 2), logLevel: logLevel.NOTHING })
-          const client = new CoordinationClient({ runtime: unmeasuredRuntime, kafka, memberId, leaseMs, transactionTimeoutMs, logger })
+          const client = new CoordinationClient({
+            runtime: unmeasuredRuntime,
+            kafka,
+            memberId,
+            leaseMs,
+            transactionTimeoutMs,
+            logger,
+          })
           onTestFinished(() => client.close({ timeoutMs: 0 }))
           const fleet = new Fleet({ client, name: topic, placement: 'here' })
           await fleet.join()

@@ -20,7 +20,15 @@ for (const { name, kind } of kindsByTurn()) {
       const brokers = cluster().bootstrap
       const topic = freshName('drained')
       await makeTopics(brokers, [{ topic, numPartitions: 2 }])
-      const task = (memberId: string): ServerTask => ({ brokers, memberId, fleet: topic, topic, entities, leaseMs: 30_000, ignoresLoad: true })
+      const task = (memberId: string): ServerTask => ({
+        brokers,
+        memberId,
+        fleet: topic,
+        topic,
+        entities,
+        leaseMs: 30_000,
+        ignoresLoad: true,
+      })
       const a = await startServer({ ...task('a'), ...ofA })
       await allServed([a], entities)
       const b = await startServer(task('b'))

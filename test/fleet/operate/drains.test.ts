@@ -2,7 +2,18 @@
 import { describe, expect, test } from 'vitest'
 import { Fleet } from '../../../src/fleet/index.js'
 import { CoordinationClient } from '../../../src/index.js'
-import { clock, cluster, failure, join, leaveInDoubt, open, pause, record, stageEachTest, use } from '../memory-stage.js'
+import {
+  clock,
+  cluster,
+  failure,
+  join,
+  leaveInDoubt,
+  open,
+  pause,
+  record,
+  stageEachTest,
+  use,
+} from '../memory-stage.js'
 import { after, membersOf, never, operatorOf, standingRequests } from './operator.js'
 
 stageEachTest()
@@ -88,7 +99,10 @@ describe('a drain', () => {
     const leaving = one.fleet.leave()
     await after(operator.cancelDrain('one'), 7_000)
     expect(two.starts).toMatchObject([{ name: 'acme' }])
-    expect((await membersOf(operator))[0]).toMatchObject({ state: 'draining', blocked: "'t0': `finish` has not succeeded" })
+    expect((await membersOf(operator))[0]).toMatchObject({
+      state: 'draining',
+      blocked: "'t0': `finish` has not succeeded",
+    })
     await clock.settle(leaving)
   })
 })

@@ -20,8 +20,15 @@ test('moves each name once, and keeps its owners over time', async () => {
   expect(two.finishes).toEqual(['a'])
   expect(one.starts.at(-1)?.last).toEqual({ memberId: 'two', isClean: true })
   const owners = await clock.settle(operator.history('a'))
-  expect(owners.map(({ owner, reason }) => `${owner} ${reason}`)).toEqual(['one placement', 'two operator', 'one operator'])
-  expect(await clock.settle(operator.entities({ owner: 'two', contains: 'b', after: 'a/b' }))).toMatchObject({ total: 4, entities: [{ entity: 'a?b#c' }] })
+  expect(owners.map(({ owner, reason }) => `${owner} ${reason}`)).toEqual([
+    'one placement',
+    'two operator',
+    'one operator',
+  ])
+  expect(await clock.settle(operator.entities({ owner: 'two', contains: 'b', after: 'a/b' }))).toMatchObject({
+    total: 4,
+    entities: [{ entity: 'a?b#c' }],
+  })
   expect(standingRequests()).toEqual([])
 })
 
@@ -44,7 +51,9 @@ test.each([
   await after(operator.drain('one'), 15_000)
   expect((await membersOf(operator))[0]).toMatchObject({ owned: 1, blocked: expect.stringMatching(hook) })
   await after(operator.move('acme', { to: 'two', force: true }), 7_000)
-  expect(two.starts).toEqual([{ name: 'acme', last: hook === 'start' ? undefined : { memberId: 'one', isClean: false } }])
+  expect(two.starts).toEqual([
+    { name: 'acme', last: hook === 'start' ? undefined : { memberId: 'one', isClean: false } },
+  ])
   expect(three.starts).toEqual([])
   for (const entity of given) expect(await failure(entity.send(record('late')))).toMatchObject({ code: 'CLOSED' })
 })

@@ -47,16 +47,22 @@ function repeated(moves: readonly MadeMove[], ms: number): readonly (readonly [M
   })
 }
 
-test('skewed and shifting load settles, also through deploys and the loss of a third of the members', { timeout }, () => {
+test('skewed and shifting load settles, also through deploys and the loss of a third of the members', {
+  timeout,
+}, () => {
   const random = seededRandom(21)
   // A Pareto distribution: the hottest entities bring 200 times as much as the coldest.
   const skewed = (): number => Math.min(0.001 / (1 - random()) ** (1 / 1.3), 0.2)
   const fleet = fleetOf(({ weight }) => 100 * weight, skewed)
   const pods = (): readonly Pod[] => [...fleet.pods.values()]
-  const usual = new Map(pods().flatMap(({ tenants }) => [...tenants.values()].map(({ entity, heat }) => [entity, heat] as const)))
+  const usual = new Map(
+    pods().flatMap(({ tenants }) => [...tenants.values()].map(({ entity, heat }) => [entity, heat] as const)),
+  )
   fleet.add(fleet.join(1, 'v0'), giant, 3)
-  const movesIn = (from: number, to: number): readonly MadeMove[] => fleet.moves.filter(({ at }) => at >= from && at < to)
-  const highestLoad = (): number => Math.max(...pods().map(({ heat, weight, tenants }) => (tenants.has(giant) ? 0 : heat / weight)))
+  const movesIn = (from: number, to: number): readonly MadeMove[] =>
+    fleet.moves.filter(({ at }) => at >= from && at < to)
+  const highestLoad = (): number =>
+    Math.max(...pods().map(({ heat, weight, tenants }) => (tenants.has(giant) ? 0 : heat / weight)))
   let lost: readonly Pod[] = []
   let highestAtEnd = 0
 
@@ -79,29 +85,44 @@ test('skewed and shifting load settles, also through deploys and the loss of a t
 
     highestAtEnd = Math.max(highestAtEnd, highestLoad())
     expect(highestAtEnd, `shift ${shift}`).toBeLessThanOrEqual(0.85)
-    expect(pods().flatMap(({ plan }) => plan.stranded ?? []), `shift ${shift}`).toEqual([giant])
+    expect(
+      pods().flatMap(({ plan }) => plan.stranded ?? []),
+      `shift ${shift}`,
+    ).toEqual([giant])
     expect(movesIn(start, settledAt).filter(({ motive }) => motive !== 'relief')).toEqual([])
     expect(repeated(movesIn(settledAt, fleet.now), 10 * minute)).toEqual([])
-    expect(repeated(movesIn(settledAt, fleet.now), shiftMs).filter(([first, next]) => next.to === first.from)).toEqual([])
-    expect(movesIn(fleet.now - 30 * minute, fleet.now).length, `late in shift ${shift}`).toBeLessThanOrEqual(entities / 1_000)
+    expect(repeated(movesIn(settledAt, fleet.now), shiftMs).filter(([first, next]) => next.to === first.from)).toEqual(
+      [],
+    )
+    expect(movesIn(fleet.now - 30 * minute, fleet.now).length, `late in shift ${shift}`).toBeLessThanOrEqual(
+      entities / 1_000,
+    )
   }
 
   const hourly = Array.from({ length: fleet.now / hour }, (_, at) => movesIn(at * hour, (at + 1) * hour).length)
   const mean = Math.round(fleet.moves.length / hourly.length)
-  tell(`${entities} entities, ${hourly.length} h: ${mean} moves an hour, at most ${Math.max(...hourly)}; loads end below ${highestAtEnd.toFixed(2)}`)
+  tell(
+    `${entities} entities, ${hourly.length} h: ${mean} moves an hour, at most ${Math.max(...hourly)}; loads end below ${highestAtEnd.toFixed(2)}`,
+  )
   expect(Math.max(...hourly)).toBeLessThan(0.2 * entities)
   expect(mean).toBeLessThan(0.05 * entities)
   expect(fleet.moves.filter(({ entity }) => entity === giant)).toEqual([])
 })
 
 test('an uneven fleet without pressure is left alone', { timeout }, () => {
-  const fleet = fleetOf(({ session }) => (session % 4n === 0n ? 370 : 10), () => 0.0003)
+  const fleet = fleetOf(
+    ({ session }) => (session % 4n === 0n ? 370 : 10),
+    () => 0.0003,
+  )
   fleet.runUntil(hour)
   expect(fleet.moves).toEqual([])
 })
 
 test('members that are all saturated do not flood one newcomer', { timeout }, () => {
-  const fleet = fleetOf(({ weight }) => 100 * weight, () => 0.0095)
+  const fleet = fleetOf(
+    ({ weight }) => 100 * weight,
+    () => 0.0095,
+  )
   fleet.runUntil(minute)
   expect([...fleet.pods.values()].filter(({ plan }) => plan.stranded === undefined)).toEqual([])
   const newcomer = fleet.join(1, 'v0')

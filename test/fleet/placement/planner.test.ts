@@ -24,12 +24,27 @@ interface Circumstances {
 }
 
 /** The plan of `a`, whose entities `e0`, `e1` and so on have these loads, and 1 MiB/s for each hundredth. */
-function planOf(members: Members, loads: readonly number[], { last = duePlan, now = minute, row = { since: 0n } }: Circumstances = {}): Plan {
-  const entities = loads.map((load, index) => ({ entity: `e${index}` as EntityName, load, bytes: load * 100 * mebibyte, row }))
-  return nextPlan(last, surveyOf(viewOf(members), now, () => false), a, () => entities)
+function planOf(
+  members: Members,
+  loads: readonly number[],
+  { last = duePlan, now = minute, row = { since: 0n } }: Circumstances = {},
+): Plan {
+  const entities = loads.map((load, index) => ({
+    entity: `e${index}` as EntityName,
+    load,
+    bytes: load * 100 * mebibyte,
+    row,
+  }))
+  return nextPlan(
+    last,
+    surveyOf(viewOf(members), now, () => false),
+    a,
+    () => entities,
+  )
 }
 
-const movesOf = (...given: Parameters<typeof planOf>): string[] => planOf(...given).moves.map(({ entity, to }) => `${entity} to ${to}`)
+const movesOf = (...given: Parameters<typeof planOf>): string[] =>
+  planOf(...given).moves.map(({ entity, to }) => `${entity} to ${to}`)
 
 /** The number of moves in each of eight ticks, while the rows stay as they are. */
 function movesByTick(members: Members, loads: readonly number[], first = emptyPlan): string {
@@ -67,7 +82,10 @@ test.each<[string, Members, (string | undefined)[]]>([
   ['full load and waiting sends', { a: { ...saturated, load: 1, sends: 0.05 } }, [undefined]],
 ])('placement with %s', (_, members, expected) => {
   const context = { policy: 'load', asked: a, isOut: () => false, wallNow: 0 } as const
-  const takers = Array.from({ length: 50 }, (_, index) => placed(viewOf(members), `e${index}` as EntityName, context)?.member)
+  const takers = Array.from(
+    { length: 50 },
+    (_, index) => placed(viewOf(members), `e${index}` as EntityName, context)?.member,
+  )
   expect(new Set(takers)).toEqual(new Set(expected))
 })
 
@@ -75,7 +93,13 @@ describe('relief', () => {
   const pair = { a: saturated, b: {} }
 
   test('gives the hottest entity that fits to the member with the least load', () => {
-    const members = { a: saturated, b: { load: 0.4 }, c: { load: 0.3 }, d: { isDraining: true }, e: { isJoined: false } }
+    const members = {
+      a: saturated,
+      b: { load: 0.4 },
+      c: { load: 0.3 },
+      d: { isDraining: true },
+      e: { isJoined: false },
+    }
     expect(movesOf(members, [0.4, 0.2, 0.1])).toEqual(['e1 to c'])
   })
 

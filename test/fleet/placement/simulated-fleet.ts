@@ -52,7 +52,17 @@ export class SimulatedFleet {
   join(weight: number, programVersion: string): Pod {
     const session = this.#sessions++
     const member = `pod-${session}` as MemberId
-    const pod = { member, session, weight, programVersion, tenants: new Map(), heat: 0, measuredHeat: 0, saturation: unsaturated, plan: emptyPlan }
+    const pod = {
+      member,
+      session,
+      weight,
+      programVersion,
+      tenants: new Map(),
+      heat: 0,
+      measuredHeat: 0,
+      saturation: unsaturated,
+      plan: emptyPlan,
+    }
     this.pods.set(member, pod)
     putMember(this.#view, member, session, { weight, programVersion })
     this.#view.joinedAt.set(member, this.now)
@@ -103,8 +113,14 @@ export class SimulatedFleet {
     const load = Math.min(measuredHeat / weight, 1)
     const saturation = saturationAfter(pod.saturation, load)
     const { isSaturated } = saturation
-    if (isSaturated !== pod.saturation.isSaturated) putMember(this.#view, member, session, { weight, programVersion, isSaturated })
-    putLoad(this.#view, member, session, { load, bytes: measuredHeat * bytesPerHeat, owns: tenants.size, stranded: plan.stranded })
+    if (isSaturated !== pod.saturation.isSaturated)
+      putMember(this.#view, member, session, { weight, programVersion, isSaturated })
+    putLoad(this.#view, member, session, {
+      load,
+      bytes: measuredHeat * bytesPerHeat,
+      owns: tenants.size,
+      stranded: plan.stranded,
+    })
     pod.saturation = saturation
     pod.measuredHeat = pod.heat
   }
@@ -130,6 +146,11 @@ export class SimulatedFleet {
 /** A member cannot measure more than full load, so an overloaded one underrates its entities. */
 function loadsIn(pod: Pod): readonly EntityLoad[] {
   return [...pod.tenants.values()]
-    .map(({ entity, heat, row }) => ({ entity, row, load: heat / Math.max(pod.weight, pod.heat), bytes: heat * bytesPerHeat }))
+    .map(({ entity, heat, row }) => ({
+      entity,
+      row,
+      load: heat / Math.max(pod.weight, pod.heat),
+      bytes: heat * bytesPerHeat,
+    }))
     .sort((a, b) => b.load - a.load)
 }

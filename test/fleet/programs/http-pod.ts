@@ -23,13 +23,16 @@ const kafka = new Kafka({ brokers: [...brokers], logLevel: logLevel.NOTHING })
 const client = new CoordinationClient({ kafka, memberId, leaseMs })
 const tenants = new Set<string>()
 const fleet = new Fleet({
-client, name, address, idleMs: 3_600_000,
-start: (entity) => void tenants.add(entity.name),
-finish: (entity) => {
-tenants.delete(entity.name)
-return memberId
-},
-...(capacity !== undefined && { placement: 'here', load: () => tenants.size / capacity }),
+  client,
+  name,
+  address,
+  idleMs: 3_600_000,
+  start: (entity) => void tenants.add(entity.name),
+  finish: (entity) => {
+    tenants.delete(entity.name)
+    return memberId
+  },
+  ...(capacity !== undefined && { placement: 'here', load: () => tenants.size / capacity }),
 })
 
 async function serve(request: IncomingMessage, response: ServerResponse): Promise<void> {

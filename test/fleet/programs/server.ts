@@ -7,9 +7,9 @@
 import { once } from 'node:events'
 import { Kafka, logLevel } from 'kafkajs'
 import { Fleet } from '../../../src/fleet/index.js'
-import { unmeasuredRuntime } from '../../support/unmeasured-runtime.js'
 import { CoordinationClient, isCoordinationError } from '../../../src/index.js'
 import { systemRuntime } from '../../../src/runtime.js'
+import { unmeasuredRuntime } from '../../support/unmeasured-runtime.js'
 
 export interface ServerTask {
   readonly brokers: readonly string[]

@@ -58,7 +58,16 @@ describe.each(kindsByTurn())('on $name', ({ kind }) => {
       const entity = 'a/b %2F?#ä\u001b[2J'
       await ownerOf(address, entity)
 
-      const member = { memberId: 'one', state: 'live', address, weight: 1, owned: 1, load: expect.any(Number), isStranded: false, heardAt: expect.any(Number) }
+      const member = {
+        memberId: 'one',
+        state: 'live',
+        address,
+        weight: 1,
+        owned: 1,
+        load: expect.any(Number),
+        isStranded: false,
+        heardAt: expect.any(Number),
+      }
       expect(JSON.parse((await show(fleet)).stdout)).toEqual({ schemaVersion: 1, fleet, members: [member] })
       expect((await show(fleet, '-o', 'table')).stdout).toMatch(/^MEMBER .*\none +live +1 +1 +http.* s ago\n$/)
       const shown = await show(fleet, entity)

@@ -4,11 +4,11 @@ import { Kafka, logLevel } from 'kafkajs'
 import { vi } from 'vitest'
 import type { Shard } from '../../../src/fleet/index.js'
 import { Fleet } from '../../../src/fleet/index.js'
-import { unmeasuredRuntime } from '../../support/unmeasured-runtime.js'
 import { CoordinationClient } from '../../../src/index.js'
 import { freshName } from '../../brokers/suites.js'
 import { readCommittedLog } from '../../support/raw-log.js'
 import { makeTopics } from '../../support/topics.js'
+import { unmeasuredRuntime } from '../../support/unmeasured-runtime.js'
 import { warningsTo } from './stage.js'
 
 export const eventually = (isMet: () => unknown): Promise<unknown> =>

@@ -65,7 +65,13 @@ export class FleetPage {
     const status = await ask('entity')
     const key = `${query.fleet}/${query.entity}/${status.term}`
     if (this.#history?.key !== key) {
-      draw(entityContent(query, status, [status].filter(({ owner }) => owner !== undefined)))
+      draw(
+        entityContent(
+          query,
+          status,
+          [status].filter(({ owner }) => owner !== undefined),
+        ),
+      )
       this.#history = { key, owners: (await ask('history')).owners }
     }
     return entityContent(query, status, this.#history.owners)

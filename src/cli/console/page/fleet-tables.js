@@ -34,14 +34,16 @@ export function membersContent({ fleet }, members) {
     troubles,
     summary: members.length === 0 ? 'The fleet has no member.' : sumsOf(members),
     columns: ['Member', 'State', 'Load', 'Owns', 'Weight', 'Address', 'Version', 'Location'],
-    rows: [...members].sort((a, b) => rankOf(a) - rankOf(b)).map((member) => [
-      link(member.memberId, { fleet, owner: member.memberId }),
-      badge(stateOf(member)),
-      isAlive(member) ? gauge(member.load) : undefined,
-      member.owned.toLocaleString(),
-      String(member.weight),
-      ...[member.address, member.version, member.location].map((text) => text && shownName(text)),
-    ]),
+    rows: [...members]
+      .sort((a, b) => rankOf(a) - rankOf(b))
+      .map((member) => [
+        link(member.memberId, { fleet, owner: member.memberId }),
+        badge(stateOf(member)),
+        isAlive(member) ? gauge(member.load) : undefined,
+        member.owned.toLocaleString(),
+        String(member.weight),
+        ...[member.address, member.version, member.location].map((text) => text && shownName(text)),
+      ]),
   }
 }
 
@@ -51,7 +53,11 @@ export function entitiesContent(query, { total, entities, next }) {
   return {
     summary: `Entities and shards: ${entities.length} of ${total.toLocaleString()}.`,
     columns: ['Entity', 'State', ...termColumns],
-    rows: entities.map(({ entity, state, ...term }) => [link(entity, { fleet, entity }), badge(state), ...termCells(fleet, term)]),
+    rows: entities.map(({ entity, state, ...term }) => [
+      link(entity, { fleet, entity }),
+      badge(state),
+      ...termCells(fleet, term),
+    ]),
     more: next === undefined ? [] : [link('Next page', { ...query, after: next })],
   }
 }
@@ -61,7 +67,10 @@ export function entityContent({ fleet }, { owner, state, reason = '' }, owners) 
   const isInDoubt = state !== 'held' && state !== 'vacant'
   return {
     troubles: isInDoubt ? [banner('warning', `Its owner is ${state}: ${stateMeanings[state]}.`)] : [],
-    summary: state === 'vacant' ? 'Nobody owns it now.' : `${shownName(owner ?? 'An unknown member')} owns it: ${reasons[reason] ?? 'no reason is known'}.`,
+    summary:
+      state === 'vacant'
+        ? 'Nobody owns it now.'
+        : `${shownName(owner ?? 'An unknown member')} owns it: ${reasons[reason] ?? 'no reason is known'}.`,
     columns: termColumns,
     rows: owners.map((term) => termCells(fleet, term)).reverse(),
     more: [make('span', 'The newest owner comes first. Compaction of the log removes earlier ones.')],

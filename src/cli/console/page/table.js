@@ -32,7 +32,8 @@ export function fillTable(table, columns, rows) {
   const head = tablePart('tr', 'row', ...columns.map((name) => tablePart('th', 'columnheader', name)))
   const body = rows.map((contents) => {
     const cells = contents.map((content, index) => {
-      const element = index === 0 ? tablePart('th', 'rowheader') : cell(columns[index] ?? '', content ? 'number' : 'none')
+      const element =
+        index === 0 ? tablePart('th', 'rowheader') : cell(columns[index] ?? '', content ? 'number' : 'none')
       element.append(content ?? '–')
       return element
     })
