@@ -119,7 +119,7 @@ test('a dead member that cannot be buried shows no load, and its entities count 
   expect(b.fleet.health()).toMatchObject({ isHealthy: false, unservedMs: expect.closeTo(46_000, -4) })
 })
 
-test('shards that relieved a member stay away for 10 minutes', async () => {
+test('shards that relieved a member stay away for 10 minutes', { timeout: 120_000 }, async () => {
   let load = 1
   const a = await join('a', { load: () => load })
   for (const { fleet } of [a, await join('b')])

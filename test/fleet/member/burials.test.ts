@@ -4,11 +4,11 @@ import { lastOutage } from '../../../src/fleet/member/burying-order.js'
 import { code } from '../../../src/testing/memory/codes.js'
 import type { Rule } from '../../../src/testing/memory/fault-rules.js'
 import { clock, cluster, stageEachTest } from '../memory-stage.js'
-import { joinWatched, leaseMs } from './watched-fleet.js'
+import { joinWatched, leaseMs, removedRows } from './watched-fleet.js'
 
 stageEachTest()
 
-const burials = (): number => cluster.committed('__coordination_fleet').filter(({ value }) => value === null).length
+const burials = (): number => removedRows().filter((kind) => kind === 'member').length
 const isOf = (member: string) => (arrived: { readonly request: object }) =>
   Object(arrived.request).transactionalId === `tenants/${member}`
 

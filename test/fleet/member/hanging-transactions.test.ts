@@ -8,7 +8,7 @@ import { CoordinationClient } from '../../../src/index.js'
 import { sleep, wallNow } from '../../../src/runtime.js'
 import { entityRecord, fleet } from '../fleet-member.js'
 import { clock, cluster, failure, record, stageEachTest, values } from '../memory-stage.js'
-import { joinWatched, leaseMs } from './watched-fleet.js'
+import { joinWatched, leaseMs, removedRows } from './watched-fleet.js'
 
 stageEachTest()
 
@@ -65,6 +65,5 @@ test("a burial does not commit the dead member's hanging rows", async () => {
   a.link.cut()
   await clock.advance(leaseMs + 2_000)
   expect(await failure(b.fleet.open('a'))).toBeUndefined()
-  const tombstones = cluster.committed('__coordination_fleet').filter(({ value }) => value === null)
-  expect(tombstones, "that of the member's row alone").toHaveLength(1)
+  expect(removedRows()).toEqual(['load', 'member'])
 })

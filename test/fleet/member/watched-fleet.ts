@@ -1,6 +1,7 @@
 /** Members on the stage in memory whose networks can be cut and whose warnings are kept. Each owns the entity of its own name. */
 import type { OwnedEntity } from '../../../src/fleet/index.js'
 import { Fleet } from '../../../src/fleet/index.js'
+import { decodeFleetKey } from '../../../src/format/fleet/key.js'
 import { CoordinationClient } from '../../../src/index.js'
 import type { MemoryLink } from '../../../src/testing/memory/connection.js'
 import { clock, cluster } from '../memory-stage.js'
@@ -12,6 +13,12 @@ export interface Watched {
   readonly link: MemoryLink
   readonly entity: OwnedEntity<undefined>
   readonly warnings: readonly object[]
+}
+
+/** The kinds of the committed tombstones. */
+export function removedRows(): readonly string[] {
+  const records = cluster.committed('__coordination_fleet')
+  return records.flatMap(({ key, value }) => (key !== null && value === null ? decodeFleetKey(key).kind : []))
 }
 
 export async function joinWatched(memberId: string): Promise<Watched> {

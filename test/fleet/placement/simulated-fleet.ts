@@ -69,16 +69,19 @@ export class SimulatedFleet {
     return pod
   }
 
-  /** The pods go at once, and placement finds new owners. */
+  /** The pods go at once, and placement finds new owners. It looks at every member, so a large fleet asks it once for up to 10 entities. */
   remove(pods: readonly Pod[]): void {
     for (const { member } of pods) {
       this.pods.delete(member)
       this.#view.members.newest.delete(member)
     }
+    const together = Math.min(Math.ceil(this.pods.size / 50), 10)
     for (const { member: asked, tenants } of pods) {
-      for (const { entity, heat } of tenants.values()) {
-        const taker = placed(this.#view, entity, { policy: 'load', asked, isOut: () => false, wallNow: this.now })
-        this.add(this.#pod(taker?.member), entity, heat)
+      const context = { policy: 'load', asked, isOut: () => false, wallNow: this.now } as const
+      let taker: MemberId | undefined
+      for (const [index, { entity, heat }] of [...tenants.values()].entries()) {
+        if (index % together === 0) taker = placed(this.#view, entity, context)?.member
+        this.add(this.#pod(taker), entity, heat)
       }
     }
   }
@@ -99,13 +102,16 @@ export class SimulatedFleet {
     }
   }
 
+  /** After 5 minutes in which no giver had a taker, nothing can change until the load does. The remaining ticks are skipped then. */
   runUntil(end: number): void {
-    for (; this.now < end; this.now += tickMs) {
+    for (let calmSince = this.now; this.now < Math.min(end, calmSince + 300_000); this.now += tickMs) {
       for (const pod of this.pods.values()) this.#publish(pod)
       const survey = surveyOf(this.#view, this.now, () => false)
       for (const pod of this.pods.values()) pod.plan = nextPlan(pod.plan, survey, pod.member, () => loadsIn(pod))
       for (const pod of this.pods.values()) this.#carryOut(pod)
+      if (Object.values(survey.sides).some(({ givers, takers }) => givers.length * takers.length > 0)) calmSince = this.now
     }
+    this.now = end
   }
 
   #publish(pod: Pod): void {
