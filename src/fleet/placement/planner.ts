@@ -39,7 +39,7 @@ const noReturnMs = 60 * 60_000
 const hottestCount = 8
 const mostMoves = 200
 const reliefPerTick = 0.02
-const idleBelow = 0.1
+const roomyBelow = 0.6
 const ticksNeeded: Plan['streaks'] = { relief: 1, spread: 6, bytes: 3, entities: 3 }
 
 export const emptyPlan: Plan = {
@@ -108,9 +108,9 @@ function afterMove({ own, takers }: Parties, move: LoadMove): Parties {
   }
 }
 
-/** A member of less weight is taken to be that much weaker. */
+/** A member's capacity is taken to be proportional to its weight. */
 function withEntity(taker: Standing, entity: EntityLoad, giver: Standing): Standing {
-  const load = taker.load + entity.load * Math.max(giver.weight / taker.weight, 1)
+  const load = taker.load + (entity.load * giver.weight) / taker.weight
   return { ...taker, load, bytes: taker.bytes + entity.bytes, entities: taker.entities + 1 }
 }
 
@@ -179,7 +179,7 @@ function fits(motive: Motive, entity: EntityLoad, own: Standing, taker: Standing
   // Two equal entities that saturate a member together would never part by the first rule.
   return (
     after.load < own.load - entity.load ||
-    (motive === 'relief' && taker.load < idleBelow && entity.load < 0.55 * own.load)
+    (motive === 'relief' && after.load < roomyBelow && entity.load < 0.55 * own.load)
   )
 }
 

@@ -111,6 +111,11 @@ describe('relief', () => {
     expect(movesByTick(pair, [0.45, 0.45])).toMatch(/^1 0 0/)
   })
 
+  test('expects less load at a member of more weight', () => {
+    expect(movesOf({ a: saturated, b: { load: 0.3 } }, [0.45, 0.45])).toEqual([])
+    expect(movesOf({ a: saturated, b: { load: 0.3, weight: 2 } }, [0.45, 0.45])).toEqual(['e0 to b'])
+  })
+
   test('names an entity that is too hot for any member', () => {
     expect(planOf(pair, [0.9, 0])).toMatchObject({ moves: [], stranded: 'e0' })
     expect(planOf({ a: saturated, b: { weight: 0.1 } }, times(9, 0.1)).stranded).toBe('e0')
