@@ -109,7 +109,8 @@ export class SimulatedFleet {
       const survey = surveyOf(this.#view, this.now, () => false)
       for (const pod of this.pods.values()) pod.plan = nextPlan(pod.plan, survey, pod.member, () => loadsIn(pod))
       for (const pod of this.pods.values()) this.#carryOut(pod)
-      if (Object.values(survey.sides).some(({ givers, takers }) => givers.length * takers.length > 0)) calmSince = this.now
+      if (Object.values(survey.sides).some(({ givers, takers }) => givers.length * takers.length > 0))
+        calmSince = this.now
     }
     this.now = end
   }
