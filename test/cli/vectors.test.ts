@@ -263,7 +263,7 @@ describe("the fleet's vectors", () => {
   test.each([
     ['fleet-keys/member', '\t0000000000066f72', '\t0000000100066f72', 'byte 3 (fleet-key.kind): 01 instead of 00'],
     ['members/whole', '000009c4', '000009c5', 'byte 55 (member.weight): c5 instead of c4'],
-    ['members/whole', '0009000000', '0008000000', 'byte 13 (member.tags): 08 instead of 09'],
+    ['members/whole', '000a000000', '0008000000', 'byte 13 (member.tags): 08 instead of 0a'],
     ['members/whole', '12;', '13;', 'shard_sets[0].shards: 13 instead of 12'],
     ['members/gone', '\t-\t-\t1000', '\t\t-\t1000', 'address: "" instead of -'],
     ['entities/whole', '706167652037\t', '706167652038\t', 'note: "page 8" instead of "page 7"'],
