@@ -14,7 +14,7 @@ import {
   stageEachTest,
   use,
 } from '../memory-stage.js'
-import { after, membersOf, never, operatorOf, standingRequests } from './operator.js'
+import { carryOut, membersOf, never, operatorOf, standingRequests } from './operator.js'
 
 stageEachTest()
 
@@ -25,7 +25,7 @@ describe('a drain', () => {
     const one = await join('one', { finish: ({ name }) => `of ${name}` })
     await (await use(one, 3))[0]?.close()
     const [two, operator] = [await join('two'), operatorOf()]
-    await after(operator.drain('one'))
+    await carryOut(operator.drain('one'))
     expect(two.starts.map(({ last }) => last?.note).sort()).toEqual(['of t0', 'of t1', 'of t2'])
     expect(await membersOf(operator)).toMatchObject([{ state: 'draining', owned: 0 }, { owned: 3 }])
     expect(one.fleet.health()).toMatchObject({ isReady: false, isHealthy: true })
@@ -34,7 +34,7 @@ describe('a drain', () => {
     await clock.advance(2_000)
     expect(restarted.fleet.health().isReady).toBe(true)
     expect(standingRequests()).toEqual(['drain'])
-    await after(restarted.fleet.leave())
+    await carryOut(restarted.fleet.leave())
     expect(standingRequests()).toEqual([])
   })
 
@@ -42,22 +42,22 @@ describe('a drain', () => {
     const one = await join('one', { finish: () => pause(1_000) })
     for (const handle of await use(one, 80)) await handle.close()
     const [two, operator] = [await join('two'), operatorOf()]
-    await after(operator.drain('one', { forGood }))
+    await carryOut(operator.drain('one', { forGood }))
     expect(one.finishes).toHaveLength(16)
-    await after(operator.cancelDrain('one'), 8_000)
+    await carryOut(operator.cancelDrain('one'), 8_000)
     expect(two.starts.length).toBeLessThan(20)
     expect(one.finishes).toHaveLength(two.starts.length)
     await (await open(one, 't79')).close()
     expect(one.starts).toHaveLength(80)
     expect(one.fleet.health().isReady).toBe(true)
-    await after(operator.drain('one'), 6_000)
+    await carryOut(operator.drain('one'), 6_000)
     expect(two.starts).toHaveLength(80)
   })
 
   test('gives an open handle 30 s, and names it meanwhile', async () => {
     const handle = await open(await join('one'))
     const [two, operator] = [await join('two'), operatorOf()]
-    await after(operator.drain('one'), 29_000)
+    await carryOut(operator.drain('one'), 29_000)
     await clock.settle(handle.send(record('in time')))
     expect((await membersOf(operator))[0]?.blocked).toBe("'acme': a handle is still open")
     await clock.advance(3_000)
@@ -70,9 +70,9 @@ describe('a drain', () => {
     const one = await join('one')
     const [handle] = await use(one, 1)
     const client = new CoordinationClient({ kafka: cluster, runtime: clock, memberId: 'two' })
-    await after(new Fleet({ client, name: 'tenants', load: () => 1 }).join(), 60_000)
+    await carryOut(new Fleet({ client, name: 'tenants', load: () => 1 }).join(), 60_000)
     const operator = operatorOf()
-    await after(operator.drain('one'), 3_000)
+    await carryOut(operator.drain('one'), 3_000)
     expect((await membersOf(operator))[0]?.blocked).toMatch('saturated')
     expect(handle?.signal.aborted).toBe(false)
     const three = await join('three')
@@ -83,9 +83,9 @@ describe('a drain', () => {
   test('of the last member releases, and can be taken back afterwards', async () => {
     const one = await join('one', { finish: () => 'saved' })
     await use(one, 1)
-    await after(one.fleet.drain('one'))
+    await carryOut(one.fleet.drain('one'))
     expect(await failure(one.fleet.open('t0'))).toMatchObject({ reason: 'full' })
-    await after(one.fleet.cancelDrain('one'))
+    await carryOut(one.fleet.cancelDrain('one'))
     await open(one, 't0')
     expect(one.starts[1]?.last?.note).toBe('saved')
   })
@@ -95,9 +95,9 @@ describe('a drain', () => {
     await use(one, 1)
     await open(one)
     const [two, operator] = [await join('two'), operatorOf()]
-    await after(operator.drain('one'))
+    await carryOut(operator.drain('one'))
     const leaving = one.fleet.leave()
-    await after(operator.cancelDrain('one'), 7_000)
+    await carryOut(operator.cancelDrain('one'), 7_000)
     expect(two.starts).toMatchObject([{ name: 'acme' }])
     expect((await membersOf(operator))[0]).toMatchObject({
       state: 'draining',
@@ -112,11 +112,11 @@ describe('a decommission', () => {
     const one = await join('one')
     await use(one, 3)
     const [two, operator] = [await join('two'), operatorOf()]
-    await after(operator.drain('one', { forGood: true }), 2_000)
+    await carryOut(operator.drain('one', { forGood: true }), 2_000)
     expect(two.starts.map(({ last }) => last?.isClean)).toEqual([true, true, true])
     for (const name of ['t0', 'new']) expect(await failure(one.fleet.open(name))).toMatchObject({ owner: 'two' })
     expect(one.fleet.health()).toMatchObject({ isReady: false, problem: expect.stringMatching('barred') })
-    await after(one.client.close())
+    await carryOut(one.client.close())
     expect(await membersOf(operator)).toMatchObject([{ state: 'gone' }, { owned: 3 }])
     expect(standingRequests()).toEqual([])
     expect(await failure(operator.cancelDrain('one'))).toMatchObject(barred)
@@ -126,9 +126,9 @@ describe('a decommission', () => {
 
   test.each(['drop', 'dropAnswer'] as const)('ends after a %s of its last commit', async (fault) => {
     const one = await join('one')
-    await after(one.fleet.drain('one'))
+    await carryOut(one.fleet.drain('one'))
     leaveInDoubt(fault, 'one')
-    await after(one.fleet.drain('one', { forGood: true }), 20_000)
+    await carryOut(one.fleet.drain('one', { forGood: true }), 20_000)
     expect(await membersOf(operatorOf())).toMatchObject([{ state: 'gone' }])
     expect(await failure(one.fleet.join())).toMatchObject(barred)
   })
@@ -139,7 +139,7 @@ describe('a decommission', () => {
     const [two, operator] = [await join('two'), operatorOf()]
     link.silence()
     if (fate === 'was buried') await clock.advance(45_000)
-    await after(operator.drain('one', { forGood: true }), fate === 'is buried later' ? 45_000 : 0)
+    await carryOut(operator.drain('one', { forGood: true }), fate === 'is buried later' ? 45_000 : 0)
     if (fate === 'restarts') await expect(join('one')).rejects.toMatchObject(barred)
     expect((await membersOf(operator))[0]).toMatchObject({ memberId: 'one', state: 'gone' })
     await open(two)
@@ -152,8 +152,8 @@ describe('a decommission', () => {
   test('holds for a member that leaves half-way', async () => {
     const one = await join('one')
     await open(one)
-    await after(one.fleet.drain('one', { forGood: true }))
-    await after(one.fleet.leave())
+    await carryOut(one.fleet.drain('one', { forGood: true }))
+    await carryOut(one.fleet.leave())
     expect(await failure(one.fleet.join())).toMatchObject(barred)
   })
 })

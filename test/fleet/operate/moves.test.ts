@@ -4,7 +4,7 @@ import { expect, test } from 'vitest'
 import type { Ownership, Shard } from '../../../src/fleet/index.js'
 import { clock, failure, join, open, pause, record, stageEachTest, use } from '../memory-stage.js'
 import { lead, until } from '../shards/stage.js'
-import { after, membersOf, never, operatorOf, standingRequests } from './operator.js'
+import { carryOut, membersOf, never, operatorOf, standingRequests } from './operator.js'
 
 stageEachTest()
 
@@ -13,10 +13,10 @@ test('moves each name once, and keeps its owners over time', async () => {
   const one = await join('one')
   for (const name of names) await (await open(one, name)).close()
   const [two, operator] = [await join('two'), operatorOf()]
-  for (const name of names) await after(operator.move(name, { to: 'two' }))
+  for (const name of names) await carryOut(operator.move(name, { to: 'two' }))
   expect(two.starts.map(({ name }) => name)).toEqual(names)
-  await after(operator.move('A', { to: 'two' }))
-  await after(operator.move('a', { force: true }), 7_000)
+  await carryOut(operator.move('A', { to: 'two' }))
+  await carryOut(operator.move('a', { force: true }), 7_000)
   expect(two.finishes).toEqual(['a'])
   expect(one.starts.at(-1)?.last).toEqual({ memberId: 'two', isClean: true })
   const owners = await clock.settle(operator.history('a'))
@@ -47,10 +47,10 @@ test.each([
   void one.fleet.open('acme').catch(() => undefined)
   await clock.advance(500)
   const [two, three, operator] = [await join('two'), await join('three'), operatorOf()]
-  await after(operator.move('acme', { to: 'three' }))
-  await after(operator.drain('one'), 15_000)
+  await carryOut(operator.move('acme', { to: 'three' }))
+  await carryOut(operator.drain('one'), 15_000)
   expect((await membersOf(operator))[0]).toMatchObject({ owned: 1, blocked: expect.stringMatching(hook) })
-  await after(operator.move('acme', { to: 'two', force: true }), 7_000)
+  await carryOut(operator.move('acme', { to: 'two', force: true }), 7_000)
   expect(two.starts).toEqual([
     { name: 'acme', last: hook === 'start' ? undefined : { memberId: 'one', isClean: false } },
   ])
@@ -61,7 +61,7 @@ test.each([
 test('starts a forced entity here again only when its old finish has settled', async () => {
   const one = await join('one', { finish: () => pause(10_000) })
   await open(one)
-  await after(one.fleet.move('acme', { force: true }), 6_000)
+  await carryOut(one.fleet.move('acme', { force: true }), 6_000)
   const opening = one.fleet.open('acme')
   await clock.advance(3_000)
   expect(one.starts).toHaveLength(1)
@@ -71,7 +71,7 @@ test('starts a forced entity here again only when its old finish has settled', a
 
 test('places entities by a requested weight, until the member restarts', async () => {
   const [one, two, operator] = [await join('one'), await join('two'), operatorOf()]
-  await after(operator.setWeight('two', 100))
+  await carryOut(operator.setWeight('two', 100))
   await open(one)
   for (let index = 0; index < 10; index++) await open(two, `t${index}`)
   expect(await failure(one.fleet.open('new'))).toMatchObject({ owner: 'two' })
@@ -86,13 +86,13 @@ test('shards follow weights and drains, and a decommission ends lead', async () 
   const split = (own: number) => until(() => one.serving.size === own && two.serving.size === 8 - own)
   const ended = one.led.catch((error: unknown) => error)
   await split(4)
-  await after(operator.setWeight('one', 3))
+  await carryOut(operator.setWeight('one', 3))
   await split(6)
-  await after(operator.drain('one'))
+  await carryOut(operator.drain('one'))
   await split(0)
-  await after(operator.cancelDrain('one'))
+  await carryOut(operator.cancelDrain('one'))
   await split(6)
-  await after(operator.drain('one', { forGood: true }))
+  await carryOut(operator.drain('one', { forGood: true }))
   await split(0)
   expect(await clock.settle(ended)).toMatchObject({ code: 'DECOMMISSIONED' })
 })
@@ -102,12 +102,12 @@ test('forces a shard whose work does not return', async () => {
   const ended = one.led.catch((error: unknown) => error)
   await until(() => one.serving.size === 1)
   const [two, operator] = [lead('two', 1, never), operatorOf('billing')]
-  await after(operator.drain('one', { forGood: true }), 7_000)
+  await carryOut(operator.drain('one', { forGood: true }), 7_000)
   expect((await membersOf(operator))[0]?.blocked).toBe("'/set/0': its work has not returned")
-  await after(operator.move('/set/0', { force: true }), 8_000)
+  await carryOut(operator.move('/set/0', { force: true }), 8_000)
   expect(two.starts).toEqual([0])
   expect((await membersOf(operator))[0]?.state).toBe('gone')
-  await after(one.fleet.leave())
+  await carryOut(one.fleet.leave())
   expect(await clock.settle(ended)).toMatchObject({ code: 'DECOMMISSIONED' })
 })
 

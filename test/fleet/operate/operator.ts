@@ -12,7 +12,7 @@ export function operatorOf(name = 'tenants'): Fleet {
 }
 
 /** Awaits a request, and gives the members time for it. */
-export async function after(request: Promise<unknown>, ms = 500): Promise<void> {
+export async function carryOut(request: Promise<unknown>, ms = 500): Promise<void> {
   await clock.settle(request)
   await clock.advance(ms)
 }
