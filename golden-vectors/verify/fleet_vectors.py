@@ -43,7 +43,8 @@ TITLE = "fleet-vectors"
 INT32_MAX = 2**31 - 1
 MAX_TEXT_BYTES = 512
 
-KINDS = ("member", "entity")
+KINDS = ("member", "entity", "load", "weight", "drain", "decommission", "move")
+AXES = ("event_loop", "cpu", "sends", "custom")
 STATES = ("member", "gone")
 REASONS = ("placement", "load", "drain", "operator", "share")
 
@@ -154,6 +155,7 @@ MEMBER_TAGS = [
     ("draining", flag_field),
     ("saturated", flag_field),
     ("shard_sets", shard_sets_field),
+    ("blocked", text_field),
 ]
 ENTITY_TAGS = [
     ("last_member", name_field),
@@ -169,7 +171,7 @@ def decode_key(data):
     cursor = Fields("key", data)
     cursor.version()
     kind = cursor.int16("kind")
-    if kind not in (0, 1):
+    if kind not in range(len(KINDS)):
         return (kind,)
     start = cursor.at
     fleet = cursor.name_in("fleet", MAX_NAME_BYTES - 2)
@@ -209,6 +211,7 @@ def encode_member(fields):
         None if fields["protocol_level"] == 0 else struct.pack(">h", fields["protocol_level"]),
         *(b"" if fields[flag] else None for flag in ("joined", "draining", "saturated")),
         sets or None,
+        text_bytes(fields.get("blocked")),
     )
 
 
@@ -242,6 +245,49 @@ def encode_entity(fields):
                 None if fields.get("term") is None else struct.pack(">q", fields["term"]),
             ),
         ]
+    )
+
+
+def hottest_field(cursor, field):
+    cursor.int16(field)
+    hottest = []
+    while cursor.at < len(cursor.data):
+        entity, load = name_field(cursor, field), min(cursor.at_least(0, cursor.int32, field), 10**6)
+        hottest.append((entity, load, cursor.at_least(0, cursor.int64, field)))
+    return hottest
+
+
+def decode_load(data):
+    cursor = Fields("load", data)
+    cursor.version()
+    fields = {field: cursor.at_least(0, cursor.int64, field) for field in ("session", "bytes", "records")}
+    fields.update({axis: min(cursor.at_least(0, cursor.int16, axis), 1000) for axis in AXES})
+    fields.update(cursor.tagged([("stranded", text_field), ("hottest", hottest_field)]))
+    cursor.end()
+    return fields
+
+
+def encode_load(fields):
+    numbers = (fields[field] for field in ("session", "bytes", "records", *AXES))
+    hottest = b"".join(name(entity) + struct.pack(">iq", *parts) for entity, *parts in fields.get("hottest", ()))
+    return struct.pack(">h3q4h", 0, *numbers) + tagged(text_bytes(fields.get("stranded")), hottest or None)
+
+
+def decode_request(data):
+    cursor = Fields("request", data)
+    cursor.version()
+    subject = cursor.at_least(-1, cursor.int64, "subject")
+    found = cursor.tagged([("weight", number_field(1, "int32")), ("to", name_field), ("forced", flag_field)])
+    cursor.end()
+    return {"subject": subject, "forced": False, **found}
+
+
+def encode_request(fields):
+    weight = fields.get("weight")
+    return struct.pack(">hq", 0, fields["subject"]) + tagged(
+        None if weight is None else struct.pack(">i", weight),
+        text_bytes(fields.get("to")),
+        b"" if fields.get("forced") else None,
     )
 
 
@@ -323,6 +369,8 @@ DECODERS = {
     "key": decode_key,
     "member": decode_member,
     "entity": decode_entity,
+    "load": decode_load,
+    "request": decode_request,
     "store-key": decode_store_key,
     "lease-key": partial(store_key_fields, "lease", ("group", "partition")),
     "node-key": partial(store_key_fields, "node", ("service", "node")),
@@ -332,6 +380,8 @@ DECODERS = {
 ENCODERS = {
     "member": encode_member,
     "entity": encode_entity,
+    "load": encode_load,
+    "request": encode_request,
     "lease-key": encode_lease_key,
     "node-key": encode_node_key,
     "store-lease": encode_store_lease,
@@ -357,6 +407,12 @@ SETS = (
     lambda sets: list_column((encode_text(each), str(shards)) for each, shards in sets.items()),
     lambda column: {decode_text(each): decode_number(shards, 32) for each, shards in parse_list(column)},
 )
+HOTTEST = (
+    lambda hottest: list_column((encode_text(each), str(load), str(rate)) for each, load, rate in hottest or ()),
+    lambda column: [
+        (decode_text(each), decode_number(load, 32), decode_number(rate, 64)) for each, load, rate in parse_list(column)
+    ],
+)
 GROUPS = (
     lambda groups: list_column((encode_text(each),) for each in groups or ()),
     lambda column: [decode_text(each) for (each,) in parse_list(column)],
@@ -375,6 +431,7 @@ COLUMNS = {
         "draining": FLAG,
         "saturated": FLAG,
         "shard_sets": SETS,
+        "blocked": optional(TEXT),
     },
     "entity": {
         "owner": TEXT,
@@ -386,6 +443,13 @@ COLUMNS = {
         "reason": optional(WORD),
         "term": optional(INT64),
     },
+    "load": {
+        **dict.fromkeys(("session", "bytes", "records"), INT64),
+        **dict.fromkeys(AXES, INT16),
+        "stranded": optional(TEXT),
+        "hottest": HOTTEST,
+    },
+    "request": {"subject": INT64, "weight": optional(INT32), "to": optional(TEXT), "forced": FLAG},
     "lease-key": {"group": TEXT, "partition": INT32},
     "node-key": {"service": TEXT, "node": TEXT},
     "store-lease": {"ttl": INT32, "written_at": INT64, "owner": TEXT, "epoch": optional(INT64)},
@@ -451,6 +515,10 @@ SEVEN_NAMES = ["a b", "a/b", "a%2Fb", "a?b#c", "A", "a", "\u00e4"]
 def keys():
     yield "member", "member", "orders", "node-1"
     yield "entity", "entity", "orders", "tenant-7"
+    yield "load", "load", "orders", "node-1"
+    for kind in ("weight", "drain", "decommission"):
+        yield kind, kind, "orders", "node-1"
+    yield "move", "move", "orders", "tenant-7"
     yield "shard", "entity", "orders", "/mail/12"
     yield "longest-fleet", "entity", "f" * 247, "a"
     yield "longest-fleet-of-two-bytes", "member", "\u00e9" * 123 + "f", "a"
@@ -468,10 +536,10 @@ def keys():
 
 def kinds():
     behind = string("orders") + string("node-1")
-    for kind in (2, 3, 4, 5, 6, 7, 8, 9, 2**15 - 1, -1):
+    for kind in (*range(len(KINDS), 10), 2**15 - 1, -1):
         yield f"kind-{kind}", struct.pack(">hh", 0, kind) + behind
     yield "padding", struct.pack(">hh", 0, -1)
-    yield "anything-behind", struct.pack(">hh", 0, 2) + b"\xff\xff\xff"
+    yield "anything-behind", struct.pack(">hh", 0, 9) + b"\xff\xff\xff"
 
 
 def members():
@@ -495,6 +563,7 @@ def members():
         "draining": True,
         "saturated": True,
         "shard_sets": {"mail": 12, "search": 64},
+        "blocked": "all other members are saturated",
     }
     yield "nothing-but-a-session", row
     yield "first-row", {**row, "session": -1, "address": "http://10.0.0.7:8080", "joined": True}
@@ -539,6 +608,26 @@ def entities():
         yield f"since-{ident}", {**vacant, "since": since}
 
 
+def loads():
+    idle = dict.fromkeys(("session", "bytes", "records", *AXES), 0)
+    busy = {"session": 4711, "bytes": 3 << 20, "records": 9000, "event_loop": 912, "cpu": 460, "sends": 1, "custom": 75}
+    yield "idle", idle
+    yield "busy", busy
+    yield "hottest", {**busy, "hottest": [("tenant-7", 400000, 1 << 20), ("\u00e4", 1, 0)]}
+    yield "stranded", {**busy, "stranded": "tenant-\u00e4"}
+    yield "greatest", {"session": INT64_MAX, "bytes": 2**53 - 1, "records": 2**53 - 1, **dict.fromkeys(AXES, 1000)}
+
+
+def requests():
+    yield "drain", {"subject": 4711}
+    yield "decommission", {"subject": -1}
+    for weight in (1, 1000, INT32_MAX):
+        yield f"weight-{weight}", {"subject": 4711, "weight": weight}
+    yield "move-to", {"subject": 0, "to": "node-2"}
+    yield "move-forced", {"subject": 4712, "forced": True}
+    yield "greatest", {"subject": INT64_MAX, "to": "\u6f22" * 83, "forced": True}
+
+
 def lease_keys():
     for partition in (0, 12, 256, INT32_MAX):
         yield f"partition-{partition}", {"group": "billing", "partition": partition}
@@ -580,6 +669,8 @@ def store_nodes():
 ROWS = {
     "members": ("member", members),
     "entities": ("entity", entities),
+    "loads": ("load", loads),
+    "requests": ("request", requests),
     "lease-keys": ("lease-key", lease_keys),
     "node-keys": ("node-key", node_keys),
     "store-leases": ("store-lease", store_leases),
@@ -602,8 +693,21 @@ def entity_bytes(*fields, owner="a", session=7):
     return struct.pack(">h", 0) + string(owner) + struct.pack(">qq", session, T0) + tagged_list(*fields)
 
 
+def load_bytes(*fields, counts=(7, 0, 0), axes=(0, 0, 0, 0)):
+    """A load row. Its axes begin at byte 26, and its list at byte 34."""
+    return struct.pack(">h3q4h", 0, *counts, *axes) + tagged_list(*fields)
+
+
+def request_bytes(*fields, subject=7):
+    """A request. Its list begins at byte 10, and the first field's content at byte 16."""
+    return struct.pack(">hq", 0, subject) + tagged_list(*fields)
+
+
 def rewritten():
-    yield "unknown-tag", "member", member_bytes((5, b""), (9, b"new"))
+    yield "unknown-tag-of-a-request", "request", request_bytes((2, b""), (3, b"new"))
+    yield "unknown-tag-of-a-load", "load", load_bytes((2, b"new"))
+    yield "axis-above-1000", "load", load_bytes(axes=(0, 1001, 0, INT16_MAX))
+    yield "unknown-tag", "member", member_bytes((5, b""), (10, b"new"))
     yield "unknown-tags-alone", "member", member_bytes((100, b""), (INT16_MAX, b"\0" * 300))
     yield "default-weight", "member", member_bytes((2, struct.pack(">i", 1000)))
     yield "default-protocol-level", "member", member_bytes((4, struct.pack(">h", 0)))
@@ -672,7 +776,7 @@ def malformed():
         yield f"{thing}-size-negative", thing, empty + b"\0\1\0\x63\xff\xff", "tags", at + 4, "negative-length"
         yield f"{thing}-content-cut-off", thing, row((99, b"abc"))[:-1], "tags", at + 6, "truncated"
 
-    for tag, field in ((0, "address"), (1, "location"), (3, "program_version")):
+    for tag, field in ((0, "address"), (1, "location"), (3, "program_version"), (9, "blocked")):
         yield f"member-{field}-overlong", "member", member_bytes((tag, b"a" * 513)), field, 16, "overlong-text"
         yield f"member-{field}-no-utf8", "member", member_bytes((tag, b"\xc0\x80")), field, 18, "invalid-utf8"
     negative = member_bytes()[:-2] + b"\0\1\0\0\xff\xff"
@@ -701,6 +805,24 @@ def malformed():
     yield "entity-reason-of-3-bytes", "entity", entity_bytes((3, b"\0\1\0")), "reason", 29, "trailing-bytes"
     yield "entity-term-of-7-bytes", "entity", entity_bytes((4, bytes(7))), "term", 27, "truncated"
     yield "entity-term-minus-1", "entity", entity_bytes((4, b"\xff" * 8)), "term", 27, "too-small"
+
+    yield "load-version-1", "load", b"\0\1" + load_bytes()[2:], "version", 0, "unknown-version"
+    yield "load-session-minus-1", "load", load_bytes(counts=(-1, 0, 0)), "session", 2, "too-small"
+    yield "load-bytes-minus-1", "load", load_bytes(counts=(7, -1, 0)), "bytes", 10, "too-small"
+    yield "load-records-cut-off", "load", load_bytes()[:25], "records", 18, "truncated"
+    yield "load-cpu-minus-1", "load", load_bytes(axes=(0, -1, 0, 0)), "cpu", 28, "too-small"
+    yield "load-without-tags", "load", load_bytes()[:34], "tags", 34, "truncated"
+    yield "load-stranded-no-utf8", "load", load_bytes((0, b"\xff")), "stranded", 40, "invalid-utf8"
+    yield "load-hottest-cut-off", "load", load_bytes((1, string("a") + bytes(11))), "hottest", 47, "truncated"
+    yield "load-trailing", "load", load_bytes() + b"\0", "end", 36, "trailing-bytes"
+
+    yield "request-version-1", "request", b"\0\1" + request_bytes()[2:], "version", 0, "unknown-version"
+    yield "request-subject-minus-2", "request", request_bytes(subject=-2), "subject", 2, "too-small"
+    yield "request-without-tags", "request", request_bytes()[:10], "tags", 10, "truncated"
+    yield "request-weight-0", "request", request_bytes((0, bytes(4))), "weight", 16, "too-small"
+    yield "request-to-empty", "request", request_bytes((1, b"")), "to", 14, "empty-name"
+    yield "request-forced-with-content", "request", request_bytes((2, b"\1")), "forced", 16, "trailing-bytes"
+    yield "request-trailing", "request", request_bytes() + b"\0", "end", 12, "trailing-bytes"
 
 
 def malformed_in_the_store():

@@ -1,8 +1,11 @@
 /** The public list of `mandate/fleet`: named exports only. */
+export type { PlannedMove } from './balance/dry-run.js'
 export type { OpenOptions } from './entities/entities.js'
 export type { OwnedEntity, Ownership } from './entities/handle.js'
 export type { LastTerm } from './entities/last-term.js'
 export { Fleet } from './fleet.js'
+export type { PastOwner } from './observe/history.js'
+export type { EntityFilter, EntityPage } from './observe/list.js'
 export type { EntityStatus, MemberStatus } from './observe/status.js'
 export type { FleetOptions } from './options.js'
 export type { FleetHealth } from './participation.js'

@@ -5,25 +5,28 @@ import { withinTime } from '../cluster/schedule.js'
 import { coordinationError, isCoordinationError } from '../errors.js'
 import type { EntityName } from '../format/fleet/names.js'
 import { withSignal } from '../linked-signal.js'
+import { Balancer } from './balance/balancer.js'
 import { Entities } from './entities/entities.js'
 import type { OwnedEntity } from './entities/handle.js'
+import type { TermControl } from './entities/served-entity.js'
 import { atSameAddress } from './log/fleet-view.js'
 import type { LogSource } from './log/log-source.js'
 import { LeaveDeadline } from './member/leave-deadline.js'
 import { leftError, Member } from './member/member.js'
 import { checkRights } from './member/rights.js'
 import { orphansIn } from './observe/peers.js'
+import { Compliance } from './operate/compliance.js'
 import type { FleetSettings } from './options.js'
 import type { SetDefinition } from './shards/shard-set.js'
 import { Shards } from './shards/shards.js'
 
 /** The state of this process in its fleet. */
 export interface FleetHealth {
-  /** For a readiness probe: this process is a member, and is not leaving. It may own nothing yet. */
+  /** For a readiness probe: this process is a member, and is neither drained nor leaving. It may own nothing yet. */
   readonly isReady: boolean
   /** For an alert: the own lease has not run out, nothing that this process should serve has waited for longer than a lease, and neither have the entities of a dead member. */
   readonly isHealthy: boolean
-  /** The longest time for which an entity has waited for this process to serve it, in ms. 0 if none waits. */
+  /** The longest time for which an entity has waited for this process to serve it, or for the burial of its dead owner, in ms. 0 if none waits. */
   readonly unservedMs: number
   readonly problem?: string
 }
@@ -33,6 +36,7 @@ export interface Workload {
   readonly longestWait: { readonly entity: string; readonly ms: number } | undefined
   /** Any other reason for an alert. */
   readonly problem?: string | undefined
+  terms?(): Iterable<TermControl>
   /** Gives everything away; running work has `graceMs` to stop. Resolves when the signal aborts at the latest, and never throws. */
   endAll(signal: AbortSignal, graceMs: number): Promise<void>
   /** Called when the member has left. */
@@ -43,6 +47,8 @@ export interface Workload {
 export interface Seat<State> {
   readonly member: Member
   readonly entities: Entities<State>
+  readonly balancer: Balancer
+  readonly compliance: Compliance
   /** `leave` and `health` cover everything in this set. */
   readonly workloads: Set<Workload>
 }
@@ -62,7 +68,12 @@ export class Participation<State> {
   readonly #census = (): FleetCensus => {
     const member = this.#seat?.member
     const entities = member?.session === undefined ? 0 : (member.log.view.owned.get(member.session) ?? 0)
-    return { fleet: this.#settings.fleet, entities, unservedMs: this.health().unservedMs }
+    return {
+      fleet: this.#settings.fleet,
+      entities,
+      unservedMs: this.health().unservedMs,
+      ...this.#seat?.balancer.census,
+    }
   }
   #entry: Entry<State> | undefined
   #seat: Seat<State> | undefined
@@ -70,7 +81,7 @@ export class Participation<State> {
   #leaveCalls = 0
   #leftEntities: Entities<State> | undefined
   #lastMember: Member | undefined
-  readonly #lingering = new Map<string, Promise<void>>()
+  readonly #lingering = new Map<string, Promise<unknown>>()
 
   constructor(client: ClientInternals, settings: FleetSettings<State>, source: LogSource) {
     this.#client = client
@@ -179,20 +190,24 @@ export class Participation<State> {
   }
 
   health(): FleetHealth {
-    const isReady = this.#seat?.member.session !== undefined && this.#leaving === undefined
+    const hasSession = this.#seat?.member.session !== undefined
+    const isReady = hasSession && this.#leaving === undefined && this.#seat?.member.facts.isDraining === false
     const workloads = [...(this.#seat?.workloads ?? [])]
     const [longest] = workloads.flatMap(({ longestWait }) => longestWait ?? []).sort((a, b) => b.ms - a.ms)
-    const unservedMs = longest?.ms ?? 0
     const member = this.#leaving === undefined ? this.#seat?.member : undefined
+    const { leaseMs } = this.#client.services.settings.policy
+    const waitedMs = longest?.ms ?? 0
+    const unservedMs = Math.max(waitedMs, member?.orphanedMs ?? 0)
     const lapse =
-      member !== undefined && !isReady ? 'The lease of this member has run out, so it serves nothing' : undefined
+      member !== undefined && !hasSession ? 'The lease of this member has run out, so it serves nothing' : undefined
     const problem =
-      unservedMs > this.#client.services.settings.policy.leaseMs
-        ? `'${longest?.entity}' has waited for ${Math.round(unservedMs)} ms to be served`
+      waitedMs > leaseMs
+        ? `'${longest?.entity}' has waited for ${Math.round(waitedMs)} ms to be served`
         : (member?.ended?.message ??
           lapse ??
           workloads.find((workload) => workload.problem !== undefined)?.problem ??
-          orphansIn(this.#source.log))
+          orphansIn(this.#source.log) ??
+          (unservedMs > leaseMs ? 'A dead member owns entities, and no member has taken over' : undefined))
     return { isReady, isHealthy: problem === undefined, unservedMs, ...(problem !== undefined && { problem }) }
   }
 
@@ -222,7 +237,11 @@ export class Participation<State> {
       placement,
       warn: (entity, error, message) => diagnostics.warn({ fleet, entity, err: error }, message),
     })
-    const seat = { member, entities, workloads: new Set<Workload>([entities]) }
+    const balancer = new Balancer({ services, member, entities, load: this.#settings.load })
+    const workloads = new Set<Workload>([entities])
+    const terms = (): readonly TermControl[] => [...workloads].flatMap((workload) => [...(workload.terms?.() ?? [])])
+    const compliance = new Compliance({ member, runtime, weight: facts.weight, entities, terms })
+    const seat = { member, entities, workloads, compliance, balancer }
     try {
       await member.joined(signal)
     } catch (error) {
@@ -240,14 +259,20 @@ export class Participation<State> {
     const seat = await withSignal(entry.seat, deadline.forMembership).catch(() => undefined)
     if (seat === undefined) return
     this.#leftEntities = seat.entities
+    seat.balancer.stop()
     // The row is queued before those of the entities, so nothing has to wait for it.
-    void seat.member.tell({ isDraining: true })
+    seat.compliance.leave()
     await Promise.all([...seat.workloads].map((workload) => workload.endAll(deadline.forWork, deadline.graceMs)))
     await vacate(seat, deadline.forMembership)
   }
 }
 
-async function vacate<State>({ member, workloads }: Seat<State>, signal: AbortSignal | undefined): Promise<void> {
+async function vacate<State>(
+  { member, workloads, compliance, balancer }: Seat<State>,
+  signal: AbortSignal | undefined,
+): Promise<void> {
+  compliance.close()
+  balancer.stop()
   await member.leave(signal)
   for (const workload of workloads) workload.close()
 }

@@ -9,6 +9,7 @@ import { tell } from '../support/form.js'
 import { leadersOf } from '../support/placement.js'
 import { readCommittedLog } from '../support/raw-log.js'
 import { makeTopics } from '../support/topics.js'
+import { unmeasuredRuntime } from '../support/unmeasured-runtime.js'
 
 const outageMs = 20_000
 
@@ -21,7 +22,7 @@ describeWithOwnKafka('a topic with one replica', { nodes: 3, transactionVersion:
       { topic: sound, numPartitions: 1, replicationFactor: 3 },
     ])
     const kafka = new Kafka({ brokers: [...bootstrap], logLevel: logLevel.NOTHING })
-    await using client = new CoordinationClient({ kafka })
+    await using client = new CoordinationClient({ runtime: unmeasuredRuntime, kafka })
     const fleet = new Fleet({ client, name: sound })
     await fleet.join()
     const write = async (topic: string, value: string): Promise<void> => {

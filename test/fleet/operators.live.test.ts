@@ -11,6 +11,7 @@ import type { KafkaClusterOptions } from '../brokers/cluster.js'
 import { describeWithOwnKafka } from '../brokers/suites.js'
 import { readCommittedLog } from '../support/raw-log.js'
 import { makeTopics } from '../support/topics.js'
+import { unmeasuredRuntime } from '../support/unmeasured-runtime.js'
 import { fleet } from './fleet-member.js'
 import { eventually, LiveStage } from './shards/live-stage.js'
 
@@ -30,6 +31,7 @@ describeWithOwnKafka('a fleet on a cluster with ACLs', withRights, (cluster) => 
     const operator = new Kafka({ brokers: [...bootstrap], logLevel: logLevel.NOTHING })
     const sasl = { mechanism: 'plain', username: 'app', password: 's' } as const
     const client = new CoordinationClient({
+      runtime: unmeasuredRuntime,
       kafka: new Kafka({ brokers: [`127.0.0.1:${nodes[0]?.saslPort}`], logLevel: logLevel.NOTHING, sasl }),
       memberId: 'one',
     })

@@ -8,6 +8,7 @@ import { startFrameProxy } from '../support/frame-proxy.js'
 import { kindsByTurn } from '../support/kinds.js'
 import { readCommittedLog } from '../support/raw-log.js'
 import { makeTopics } from '../support/topics.js'
+import { unmeasuredRuntime } from '../support/unmeasured-runtime.js'
 
 /** Long, so that neither a renewal nor the end of a lease gets into the way. */
 const leaseMs = 120_000
@@ -25,6 +26,7 @@ for (const { name, kind } of kindsByTurn()) {
       const proxy = await startFrameProxy(brokers)
       const clientAt = (bootstrap: readonly string[], memberId: string) =>
         new CoordinationClient({
+          runtime: unmeasuredRuntime,
           kafka: new Kafka({ brokers: [...bootstrap], logLevel: logLevel.NOTHING }),
           memberId,
           leaseMs,

@@ -9,9 +9,11 @@ import type { EntityReason, EntityRow } from '../../src/format/fleet/entity.js'
 import { decodeEntityRow, encodeEntityRow } from '../../src/format/fleet/entity.js'
 import type { FleetKey } from '../../src/format/fleet/key.js'
 import { decodeFleetKey, encodeFleetKey, paddingKey } from '../../src/format/fleet/key.js'
+import { decodeLoadRow, encodeLoadRow } from '../../src/format/fleet/load.js'
 import type { MemberRow } from '../../src/format/fleet/member.js'
 import { decodeMemberRow, encodeMemberRow } from '../../src/format/fleet/member.js'
 import { parseEntityName, parseFleetName, shardName } from '../../src/format/fleet/names.js'
+import { decodeRequestRow, encodeRequestRow } from '../../src/format/fleet/request.js'
 import { decodeStoreKey, encodeStoreKey } from '../../src/format/fleet/store-key.js'
 import { decodeLeaseRow, decodeNodeRow, encodeLeaseRow, encodeNodeRow } from '../../src/format/fleet/store-rows.js'
 import { parseMemberId } from '../../src/format/names.js'
@@ -28,8 +30,8 @@ describe('keys', () => {
     const name = textOf(nameColumn)
     const [, set, shard] = /^\/(.+)\/(\d+)$/s.exec(name) ?? []
     const entity = set === undefined ? () => parseEntityName(fleet, name) : () => shardName(fleet, set, Number(shard))
-    const key: FleetKey =
-      kind === 'member' ? { kind, fleet, member: parseMemberId(name) } : { kind: 'entity', fleet, entity: entity() }
+    const named = kind === 'entity' || kind === 'move' ? { entity: entity() } : { member: parseMemberId(name) }
+    const key = { kind, fleet, ...named } as FleetKey
     expect(hex(encodeFleetKey(key))).toBe(bytes)
     expect(decodeFleetKey(unhex(bytes))).toStrictEqual(key)
   })
@@ -49,7 +51,7 @@ test('the key of padding is published', () => {
 describe('members', () => {
   it.each(fleetVectorsOf('members'))('$id', ({ columns }) => {
     const [session = '', state, address, location, weight, programVersion, protocolLevel, ...more] = columns
-    const [isJoined, isDraining, isSaturated, shardSets = '', bytes = ''] = more
+    const [isJoined, isDraining, isSaturated, shardSets = '', blocked, bytes = ''] = more
     const row: MemberRow = {
       session: session === '-1' ? undefined : BigInt(session),
       isGone: state === 'gone',
@@ -61,6 +63,7 @@ describe('members', () => {
       isJoined: isJoined === 'true',
       isDraining: isDraining === 'true',
       isSaturated: isSaturated === 'true',
+      ...optional(blocked, (column) => ({ blocked: textOf(column) })),
       shardSets: new Map(
         shardSets
           .split(';')
@@ -88,6 +91,37 @@ describe('entities', () => {
     }
     expect(hex(encodeEntityRow(row))).toBe(bytes)
     expect(decodeEntityRow(unhex(bytes))).toStrictEqual(row)
+  })
+})
+
+describe('loads', () => {
+  it.each(fleetVectorsOf('loads'))('$id', ({ columns }) => {
+    const use = (column: number): number => Number(columns[column]) / 1000
+    const row = {
+      session: BigInt(columns[0] ?? ''),
+      bytes: Number(columns[1]),
+      records: Number(columns[2]),
+      axes: { event_loop: use(3), cpu: use(4), sends: use(5), custom: use(6) },
+      stranded: optional(columns[7], textOf),
+      hottest: (columns[8] ? columns[8].split(';') : [])
+        .map((hot) => hot.split(','))
+        .map(([entity, load, bytes]) => ({ entity: textOf(entity), load: Number(load) / 1e6, bytes: Number(bytes) })),
+    }
+    expect(hex(encodeLoadRow(row))).toBe(columns[9])
+    expect(decodeLoadRow(unhex(columns[9] ?? ''))).toStrictEqual(row)
+  })
+})
+
+describe('requests', () => {
+  it.each(fleetVectorsOf('requests'))('$id', ({ columns: [subject = '', weight, to, forced, bytes = ''] }) => {
+    const row = {
+      subject: subject === '-1' ? undefined : BigInt(subject),
+      weight: optional(weight, (column) => Number(column) / 1000),
+      to: optional(to, (column) => parseMemberId(textOf(column))),
+      isForced: forced === 'true',
+    }
+    expect(hex(encodeRequestRow(row))).toBe(bytes)
+    expect(decodeRequestRow(unhex(bytes))).toStrictEqual(row)
   })
 })
 
@@ -124,6 +158,8 @@ describe('the lease store', () => {
 })
 
 const rewrite = {
+  request: (bytes: Uint8Array) => encodeRequestRow(decodeRequestRow(bytes)),
+  load: (bytes: Uint8Array) => encodeLoadRow(decodeLoadRow(bytes)),
   'store-lease': (bytes: Uint8Array) => encodeLeaseRow(decodeLeaseRow(bytes)),
   'store-node': (bytes: Uint8Array) => encodeNodeRow(decodeNodeRow(bytes)),
   member: (bytes: Uint8Array) => encodeMemberRow(decodeMemberRow(bytes)),
@@ -160,6 +196,8 @@ const decoders = {
   key: decodeFleetKey,
   member: decodeMemberRow,
   entity: decodeEntityRow,
+  load: decodeLoadRow,
+  request: decodeRequestRow,
   'store-key': decodeStoreKey,
   'store-lease': decodeLeaseRow,
   'store-node': decodeNodeRow,

@@ -29,6 +29,8 @@ const fleetLayouts: Readonly<Record<string, Layout>> = {
   entity: 'entity',
   'store-lease': 'store-lease',
   'store-node': 'store-node',
+  load: 'load',
+  request: 'request',
 }
 
 /** The columns of a line between its name and its checksum. In some files they depend on the value of the first column. */
@@ -79,6 +81,7 @@ export function columnsOf(file: string, first: string): readonly Column[] {
         text('program_version'),
         ...['protocol_level', 'joined', 'draining', 'saturated'].map(plain),
         list('shard_sets', text('set'), plain('shards')),
+        text('blocked'),
         bytes('bytes', 'member'),
       ]
     case 'entities':
@@ -91,6 +94,15 @@ export function columnsOf(file: string, first: string): readonly Column[] {
         ...['reason', 'term'].map(plain),
         bytes('bytes', 'entity'),
       ]
+    case 'loads':
+      return [
+        ...['session', 'bytes_per_second', 'records_per_second', 'event_loop', 'cpu', 'sends', 'custom'].map(plain),
+        text('stranded'),
+        list('hottest', text('entity'), plain('load'), plain('bytes_per_second')),
+        bytes('bytes', 'load'),
+      ]
+    case 'requests':
+      return [plain('subject'), plain('weight'), text('to'), plain('forced'), bytes('bytes', 'request')]
     case 'lease-keys':
       return [text('group'), plain('partition'), bytes('bytes', 'lease-key')]
     case 'node-keys':

@@ -18,6 +18,8 @@ export type Layout =
   | 'node-key'
   | 'store-lease'
   | 'store-node'
+  | 'load'
+  | 'request'
 
 /** Sizes in bytes. A string is two bytes with its length, and then that many bytes. A list of names stands for tagged fields. */
 const layouts: Readonly<
@@ -69,6 +71,7 @@ const layouts: Readonly<
         'draining',
         'saturated',
         'shard_sets',
+        'blocked',
       ],
     ],
   ],
@@ -90,6 +93,22 @@ const layouts: Readonly<
     ['kind', 2],
     ['service', 'string'],
     ['node', 'string'],
+  ],
+  load: [
+    ['version', 2],
+    ['session', 8],
+    ['bytes', 8],
+    ['records', 8],
+    ['event_loop', 2],
+    ['cpu', 2],
+    ['sends', 2],
+    ['custom', 2],
+    ['tags', ['stranded', 'hottest']],
+  ],
+  request: [
+    ['version', 2],
+    ['subject', 8],
+    ['tags', ['weight', 'to', 'forced']],
   ],
   'store-lease': [
     ['version', 2],

@@ -1,6 +1,5 @@
 /** `mandate console`: serves a page of who leads until a signal ends it. */
 import { Fleet } from '../../fleet/index.js'
-import type { MembersOf } from '../console/fleet-book.js'
 import { hostName } from '../console/host-check.js'
 import { startConsole } from '../console/server.js'
 import type { ExitStatus } from '../exit-codes.js'
@@ -26,11 +25,11 @@ export async function openConsole({ host, port, allowHost, ...flags }: ConsoleFl
   const { endRequested } = Signals.take()
   try {
     return await withSession(flags, { client: { createTopic: false }, signal: endRequested }, async ({ client }) => {
-      const membersOf: MembersOf = (name, ask) => new Fleet({ client, name }).members(ask)
+      const fleetOf = (name: string): Fleet => new Fleet({ client, name })
       const runsOf = (role: string) => readableRuns(client, role, longestRunsMs)
       const { url, closed } = await startConsole({
         client,
-        membersOf,
+        fleetOf,
         runsOf,
         host,
         port,

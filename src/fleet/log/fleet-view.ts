@@ -11,10 +11,14 @@ import type { EntityRow } from '../../format/fleet/entity.js'
 import { decodeEntityRow } from '../../format/fleet/entity.js'
 import type { FleetKey } from '../../format/fleet/key.js'
 import { decodeFleetKey } from '../../format/fleet/key.js'
+import type { LoadRow } from '../../format/fleet/load.js'
+import { decodeLoadRow } from '../../format/fleet/load.js'
 import type { MemberRow } from '../../format/fleet/member.js'
 import { decodeMemberRow } from '../../format/fleet/member.js'
 import type { EntityName, FleetName } from '../../format/fleet/names.js'
 import { isShard } from '../../format/fleet/names.js'
+import type { RequestRow } from '../../format/fleet/request.js'
+import { decodeRequestRow } from '../../format/fleet/request.js'
 import type { MemberId } from '../../format/names.js'
 import { isTombstone } from '../../format/tombstone.js'
 
@@ -36,6 +40,11 @@ export interface FleetView {
   readonly fleet: FleetName
   readonly members: Rows<MemberId, MemberRow>
   readonly entities: Rows<EntityName, EntityRow>
+  readonly loads: Rows<MemberId, LoadRow>
+  /** By their kind. `requests.ts` tells which are in force. */
+  readonly requests: Readonly<
+    Record<'weight' | 'drain' | 'decommission', Rows<MemberId, RequestRow>> & { move: Rows<EntityName, RequestRow> }
+  >
   /** How many entities and shards name each session as their owner. */
   readonly owned: ReadonlyMap<bigint, number>
   /** How many of those are shards. */
@@ -70,6 +79,12 @@ export function sessionOf({ members }: FleetView, member: MemberId): bigint | un
   return newest?.row === undefined ? undefined : sessionIn(newest.row, newest.offset)
 }
 
+/** The load that a member has published in its running session. Undefined = it is idle. */
+export function loadOf(view: FleetView, member: MemberId): LoadRow | undefined {
+  const row = view.loads.newest.get(member)?.row
+  return row !== undefined && row.session === sessionOf(view, member) ? row : undefined
+}
+
 /** Another member that tells the same address as this one. */
 export function atSameAddress({ members }: FleetView, member: MemberId): MemberId | undefined {
   const address = members.newest.get(member)?.row?.address
@@ -100,6 +115,12 @@ export interface RowsUnderWay<Name, Row> extends Rows<Name, Row> {
 export interface FleetFold extends FleetView {
   readonly members: RowsUnderWay<MemberId, MemberRow>
   readonly entities: RowsUnderWay<EntityName, EntityRow>
+  readonly loads: RowsUnderWay<MemberId, LoadRow>
+  readonly requests: Readonly<
+    Record<'weight' | 'drain' | 'decommission', RowsUnderWay<MemberId, RequestRow>> & {
+      move: RowsUnderWay<EntityName, RequestRow>
+    }
+  >
   readonly owned: Map<bigint, number>
   lastEntityRow?: { readonly bytes: Uint8Array; readonly row: EntityRow }
   readonly ownedShards: Map<bigint, number>
@@ -118,7 +139,16 @@ export type TakenRecord =
 
 export function emptyFleetFold(fleet: FleetName): FleetFold {
   const rows = () => ({ newest: new Map(), tombstones: new Map() })
-  return { fleet, members: rows(), entities: rows(), owned: new Map(), ownedShards: new Map(), joinedAt: new Map() }
+  return {
+    fleet,
+    members: rows(),
+    entities: rows(),
+    loads: rows(),
+    requests: { weight: rows(), drain: rows(), decommission: rows(), move: rows() },
+    owned: new Map(),
+    ownedShards: new Map(),
+    joinedAt: new Map(),
+  }
 }
 
 /** Adds a settled record. */
@@ -126,10 +156,25 @@ export function takeRecord(fold: FleetFold, record: SettledRecord): TakenRecord 
   const { value: key, reason } = decoded(record.key ?? new Uint8Array(0), decodeFleetKey)
   if (key === undefined) return { kind: 'unreadable', reason }
   if (key.kind === 'unknown' || key.fleet !== fold.fleet) return { kind: 'skipped' }
-  if (!record.transactional) return { kind: 'foreign', key }
-  const taken = key.kind === 'member' ? takeMember(fold, key.member, record) : takeEntity(fold, key.entity, record)
+  if (!record.transactional && !(key.kind in fold.requests)) return { kind: 'foreign', key }
+  const taken = takeByKind(fold, key, record)
   if (taken === 'older') return { kind: 'skipped' }
   return taken === undefined ? { kind: 'taken', key } : { kind: 'unreadable', key, reason: taken.reason }
+}
+
+function takeByKind(fold: FleetFold, key: FleetKey, record: SettledRecord): ReturnType<typeof takeRow> {
+  switch (key.kind) {
+    case 'member':
+      return takeMember(fold, key.member, record)
+    case 'entity':
+      return takeEntity(fold, key.entity, record)
+    case 'load':
+      return takeRow(fold.loads, key.member, record, decodeLoadRow)
+    case 'move':
+      return takeRow(fold.requests.move, key.entity, record, decodeRequestRow)
+    default:
+      return takeRow(fold.requests[key.kind], key.member, record, decodeRequestRow)
+  }
 }
 
 function takeMember(fold: FleetFold, member: MemberId, record: SettledRecord): ReturnType<typeof takeRow> {
@@ -169,9 +214,11 @@ function count(counts: Map<bigint, number>, session: bigint, difference: number)
 }
 
 /** Forgets the tombstones behind which nothing older can settle any more. */
-export function forgetTombstones({ members, entities }: FleetFold, settledBelow: bigint): void {
+export function forgetTombstones({ members, entities, loads, requests }: FleetFold, settledBelow: bigint): void {
   forgetBelow(members.tombstones, settledBelow)
   forgetBelow(entities.tombstones, settledBelow)
+  forgetBelow(loads.tombstones, settledBelow)
+  for (const { tombstones } of Object.values(requests)) forgetBelow<string>(tombstones, settledBelow)
 }
 
 /** The offsets lie in the order in which they settled, which is about their own: one that is kept a little longer does no harm. */

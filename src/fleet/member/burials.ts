@@ -23,6 +23,7 @@ import type { FleetLog } from '../log/fleet-log.js'
 import { sessionOf } from '../log/fleet-view.js'
 import { buryingOrder, lastOutage } from './burying-order.js'
 import type { RowWriter } from './rows.js'
+import { lastRowsOf } from './rows.js'
 
 export interface BurialsOptions {
   readonly services: Services
@@ -65,6 +66,15 @@ export class Burials {
     const absence = this.#absences.get(member)
     if (absence === undefined || absence.session !== sessionOf(log.view, member)) return false
     return absence.since <= services.runtime.monotonicNow()
+  }
+
+  /** The longest time for which a member has owned something since its lease ran out, in ms. */
+  get orphanedMs(): number {
+    const { services, log } = this.#options
+    const owners = [...this.#absences].filter(
+      ([peer, { session }]) => this.isExpired(peer) && log.view.owned.has(session),
+    )
+    return Math.max(0, ...owners.map(([, { since }]) => services.runtime.monotonicNow() - since))
   }
 
   /** Resolves when no burial is under way. Only those that have minted are completed. */
@@ -220,7 +230,7 @@ export class Burials {
       return
     }
     // The mint may have taken long. A member that has renewed or joined again meanwhile keeps its row, and leads at once when the role is vacant.
-    const tombstone = { topic: log.topic, partition: log.partition, records: [rows.member(peer, undefined)] }
+    const tombstone = { topic: log.topic, partition: log.partition, records: lastRowsOf(rows, log.view, peer) }
     const more = isDead() ? [tombstone] : []
     await vacate(services, coordination, role, pair, { incarnation: undefined, member: peer }, bound, more)
   }

@@ -19,6 +19,7 @@ import type { CoordinationError } from '../../errors.js'
 import { coordinationError, isCoordinationError } from '../../errors.js'
 import type { EntityReason, EntityRow } from '../../format/fleet/entity.js'
 import type { FleetKey } from '../../format/fleet/key.js'
+import type { LoadRow } from '../../format/fleet/load.js'
 import type { MemberRow } from '../../format/fleet/member.js'
 import type { EntityName, FleetName } from '../../format/fleet/names.js'
 import { memberRole } from '../../format/fleet/names.js'
@@ -31,6 +32,7 @@ import { hasHangingRows } from '../claims/judge.js'
 import type { FleetLog } from '../log/fleet-log.js'
 import type { EntityOwner } from '../log/fleet-view.js'
 import { sessionOf } from '../log/fleet-view.js'
+import { isBarred } from '../log/requests.js'
 import { Burials } from './burials.js'
 import type { RowCommit } from './entity-changes.js'
 import { EntityChanges } from './entity-changes.js'
@@ -39,8 +41,10 @@ import { HangingTransactions } from './hanging-transactions.js'
 import type { Claimed, EntityTerm, MemberFacts, Membership, MembershipListener } from './membership.js'
 import { RoleTerms } from './role-terms.js'
 import type { RowWriter } from './rows.js'
-import { rowWriter } from './rows.js'
+import { lastRowsOf, rowWriter } from './rows.js'
+import type { SendProgress } from './sends.js'
 import { Sends } from './sends.js'
+import { Traffic } from './traffic.js'
 
 export type { MemberFacts }
 
@@ -53,6 +57,7 @@ export class Member implements Membership {
   readonly log: FleetLog
   readonly diagnostics: Observed
   readonly leaseMs: number
+  readonly traffic: Traffic = new Traffic()
   readonly #client: ClientInternals
   readonly #rows: RowWriter
   readonly #terms: RoleTerms
@@ -96,6 +101,7 @@ export class Member implements Membership {
     this.#sends = new Sends({
       terms: this.#terms,
       records: new EntityRecords(client.services, fleet),
+      traffic: this.traffic,
       outcomeOf: (record) =>
         outcomeOf(client.services.transactions, record, {
           deadline: runtime.monotonicNow() + settings.policy.leaseMs,
@@ -138,6 +144,11 @@ export class Member implements Membership {
    */
   async joined(signal: AbortSignal | undefined): Promise<void> {
     await withSignal(this.#terms.next(), signal)
+  }
+
+  /** The fields of the member's row, with changes that are not written yet. */
+  get facts(): MemberFacts {
+    return this.#facts
   }
 
   get ended(): CoordinationError | undefined {
@@ -203,6 +214,22 @@ export class Member implements Membership {
     return this.#sends.send(records, options, term, this.#serving.signal)
   }
 
+  get sendProgress(): SendProgress {
+    return this.#sends.progress
+  }
+
+  /** As `Burials.orphanedMs`. */
+  get orphanedMs(): number {
+    return this.#burials.orphanedMs
+  }
+
+  /** Writes or removes the member's load row. Resolves when the log shows it. Throws as `change`. */
+  async publish(row: LoadRow | undefined): Promise<void> {
+    await this.#inSession((leadership) =>
+      this.#commit(leadership, { records: () => [this.#rows.load(this.member, row)] }),
+    )
+  }
+
   async renew(): Promise<void> {
     await this.#inSession((leadership) => leadership.renew())
   }
@@ -238,9 +265,33 @@ export class Member implements Membership {
     await withSignal(Promise.all([this.#burials.stop(), this.#terms.stop(reason)]), signal).catch(() => undefined)
   }
 
+  /** Ends a barred member as `gone`, if `isDue` holds until the commit. Call it after the member has begun to tell that it is draining. Never rejects. */
+  async retire(isDue: () => boolean): Promise<void> {
+    const check = (): void => {
+      if (!isDue()) throw new Withdrawn()
+    }
+    const records = (): readonly ProducedRecord[] => {
+      check()
+      return this.#lastRows()
+    }
+    await this.handoffsArrived(this.#serving.signal)
+    // In line with `tell`, because no row of the member may follow this one.
+    this.#telling = this.#telling.then(async () => {
+      try {
+        await this.#inSession((leadership) => this.#commit(leadership, { records, check }))
+        void this.#terms.stop(decommissionedError(this.fleet, this.member))
+      } catch (error) {
+        if (error instanceof Withdrawn || this.session === undefined) return
+        const message = 'The decommission of this member could not be written; trying again'
+        this.#client.services.diagnostics.warn({ fleet: this.fleet, err: error }, message)
+      }
+    })
+    await this.#telling
+  }
+
   async #removeRow(): Promise<void> {
     await this.#sends.settled()
-    const records = (): readonly ProducedRecord[] => [this.#rows.member(this.member, undefined)]
+    const records = (): readonly ProducedRecord[] => this.#lastRows()
     await this.#terms.run((leadership) => this.#transact(leadership, { records }))
   }
 
@@ -272,11 +323,16 @@ export class Member implements Membership {
     const bound = { deadline: runtime.monotonicNow() + 2 * settings.requestTimeoutMs, signal: leadership.signal }
     // Others may have buried this member before the mint. So nothing is written before the log was read to an end asked for after it.
     await this.log.readToEnd(bound)
-    if (this.log.view.members.newest.get(this.member)?.row?.isGone === true) throw this.#decommissionedError()
+    if (this.log.view.members.newest.get(this.member)?.row?.isGone === true)
+      throw decommissionedError(this.fleet, this.member)
     if (this.#isOver) return
     if (this.#session === undefined || sessionOf(this.log.view, this.member) !== this.#session) {
       this.#lose(this.#overError())
       this.#session = undefined
+      if (isBarred(this.log.view, this.member)) {
+        await this.#commit(leadership, { records: () => this.#lastRows() })
+        throw decommissionedError(this.fleet, this.member)
+      }
       this.#session = await this.#writeRow(leadership)
     }
     while (this.#toldFacts !== this.#facts && !this.#isOver) await this.#writeRow(leadership)
@@ -382,16 +438,19 @@ export class Member implements Membership {
     })
   }
 
-  #decommissionedError(): CoordinationError {
-    const { fleet, member } = this
-    const message = `An operator has barred the member '${member}' from the fleet '${fleet}'; start the process under another memberId`
-    return coordinationError('DECOMMISSIONED', message, { fleet, member })
+  #lastRows(): readonly ProducedRecord[] {
+    return lastRowsOf(this.#rows, this.log.view, this.member)
   }
 
   /** Why others may serve the entities of the session. */
   #overError(): CoordinationError {
     return this.#lastEnd ?? coordinationError('CLOSED', `This process is no member of the fleet '${this.fleet}'`, {})
   }
+}
+
+export function decommissionedError(fleet: FleetName, member: MemberId): CoordinationError {
+  const message = `An operator has barred the member '${member}' from the fleet '${fleet}'; start the process under another memberId`
+  return coordinationError('DECOMMISSIONED', message, { fleet, member })
 }
 
 export function leftError(fleet: FleetName): CoordinationError {

@@ -2,18 +2,27 @@
 import type { ProducedRecord } from '../../cluster/connection.js'
 import type { EntityRow } from '../../format/fleet/entity.js'
 import { encodeEntityRow } from '../../format/fleet/entity.js'
+import type { RequestKey } from '../../format/fleet/key.js'
 import { encodeFleetKey } from '../../format/fleet/key.js'
+import type { LoadRow } from '../../format/fleet/load.js'
+import { encodeLoadRow } from '../../format/fleet/load.js'
 import type { MemberRow } from '../../format/fleet/member.js'
 import { encodeMemberRow } from '../../format/fleet/member.js'
 import type { EntityName, FleetName } from '../../format/fleet/names.js'
+import type { RequestRow } from '../../format/fleet/request.js'
+import { encodeRequestRow } from '../../format/fleet/request.js'
 import type { MemberId } from '../../format/names.js'
 import type { Runtime } from '../../runtime.js'
 import { wallNow } from '../../runtime.js'
+import type { FleetView } from '../log/fleet-view.js'
+import { isBarred } from '../log/requests.js'
 
 /** Writes rows of one fleet; an undefined row is a tombstone. */
 export interface RowWriter {
   member(member: MemberId, row: MemberRow | undefined): ProducedRecord
+  load(member: MemberId, row: LoadRow | undefined): ProducedRecord
   entity(entity: EntityName, row: EntityRow | undefined): ProducedRecord
+  request(key: RequestKey, row: RequestRow | undefined): ProducedRecord
 }
 
 export function rowWriter(fleet: FleetName, runtime: Runtime): RowWriter {
@@ -26,7 +35,28 @@ export function rowWriter(fleet: FleetName, runtime: Runtime): RowWriter {
   return {
     member: (member, row) =>
       record(encodeFleetKey({ kind: 'member', fleet, member }), row === undefined ? null : encodeMemberRow(row)),
+    load: (member, row) =>
+      record(encodeFleetKey({ kind: 'load', fleet, member }), row === undefined ? null : encodeLoadRow(row)),
     entity: (entity, row) =>
       record(encodeFleetKey({ kind: 'entity', fleet, entity }), row === undefined ? null : encodeEntityRow(row)),
+    request: (key, row) => record(encodeFleetKey({ ...key, fleet }), row === undefined ? null : encodeRequestRow(row)),
   }
+}
+
+const goneRow: MemberRow = {
+  isGone: true,
+  weight: 1,
+  protocolLevel: 0,
+  isJoined: false,
+  isDraining: false,
+  isSaturated: false,
+  shardSets: new Map(),
+}
+
+/** The rows that end a member. The tombstone of its load is always among them, because the view may not show the last row yet. */
+export function lastRowsOf(rows: RowWriter, view: FleetView, member: MemberId): readonly ProducedRecord[] {
+  const requests = (['weight', 'drain', 'decommission'] as const)
+    .filter((kind) => view.requests[kind].newest.has(member))
+    .map((kind) => rows.request({ kind, member }, undefined))
+  return [...requests, rows.load(member, undefined), rows.member(member, isBarred(view, member) ? goneRow : undefined)]
 }

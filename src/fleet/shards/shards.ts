@@ -14,6 +14,7 @@ import { withSignal } from '../../linked-signal.js'
 import type { Timer } from '../../runtime.js'
 import type { Ownership } from '../entities/handle.js'
 import { ServedEntities } from '../entities/served-entities.js'
+import type { TermControl } from '../entities/served-entity.js'
 import type { Member } from '../member/member.js'
 import { Reading } from '../reading/reading.js'
 import { parseShardName } from './plan.js'
@@ -47,7 +48,8 @@ export class Shards {
       member.listen({ running: () => this.#replan(), lost: () => void this.#awaitSession() }),
       member.log.listen({
         changed: (keys) => {
-          if (keys?.every((key) => key.kind === 'entity' && !isShard(key.entity)) !== true) this.#replan()
+          if (keys?.some((key) => (key.kind === 'entity' ? isShard(key.entity) : key.kind === 'member')) !== false)
+            this.#replan()
         },
         hidden: () => undefined,
         ended: () => undefined,
@@ -106,6 +108,10 @@ export class Shards {
       await withSignal(Promise.all(ends), this.#closed.signal).catch(() => undefined)
       this.#sets.delete(name)
     }
+  }
+
+  terms(): Iterable<TermControl> {
+    return this.#terms.values()
   }
 
   async endAll(signal: AbortSignal, graceMs: number): Promise<void> {
@@ -178,7 +184,8 @@ export class Shards {
       // All stop at once, so that their last sends share a transaction.
       this.#workers.get(entity)?.stop()
     }
-    if (moves.length > 0) void this.#terms.handOff(moves, { reason: 'share', graceMs: 0 })
+    const reason = this.#member.facts.isDraining ? 'drain' : 'share'
+    if (moves.length > 0) void this.#terms.handOff(moves, { reason, graceMs: 0 })
   }
 
   async #start(ownership: Ownership): Promise<void> {
@@ -190,7 +197,14 @@ export class Shards {
     if (set?.targetOf(number) !== this.#member.member) return this.#handOff([name])
     const { shards, work } = set.definition
     const worker = new Worker(
-      { ownership, number, shards: shards.length, reading: this.#reading, misused: set.fail },
+      {
+        ownership,
+        number,
+        shards: shards.length,
+        reading: this.#reading,
+        traffic: this.#member.traffic,
+        misused: set.fail,
+      },
       work,
     )
     this.#workers.set(name, worker)

@@ -8,6 +8,7 @@ import { CoordinationClient } from '../../../src/index.js'
 import { freshName } from '../../brokers/suites.js'
 import { readCommittedLog } from '../../support/raw-log.js'
 import { makeTopics } from '../../support/topics.js'
+import { unmeasuredRuntime } from '../../support/unmeasured-runtime.js'
 import { warningsTo } from './stage.js'
 
 export const eventually = (isMet: () => unknown): Promise<unknown> =>
@@ -57,6 +58,7 @@ export class LiveStage implements AsyncDisposable {
     config: Partial<KafkaConfig> = {},
   ): CoordinationClient {
     const client = new CoordinationClient({
+      runtime: unmeasuredRuntime,
       kafka: this.#kafkaWith(config),
       logger: warningsTo(this.warnings),
       ...patient,
