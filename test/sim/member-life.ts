@@ -49,6 +49,7 @@ const lawfulEnds: ReadonlySet<string> = new Set(['SUPERSEDED', 'CLOSED'])
 
 /** In 2286, which the broker refuses. */
 const yearNobodyMeans = '9999999999999'
+const largeKey = new Uint8Array(6_000)
 
 const ignore = (): void => undefined
 const silentLogger = { debug: ignore, info: ignore, warn: ignore, error: ignore }
@@ -257,7 +258,7 @@ export class MemberLife {
       await Promise.all(
         [0, 1, 2].map(() =>
           this.#attempt(leadership, 1, (value) =>
-            leadership.send({ topic, messages: [{ partition: anywhere(), value }] }),
+            leadership.send({ topic, messages: [{ partition: anywhere(), key: largeKey, value }] }),
           ),
         ),
       )

@@ -16,6 +16,8 @@ export interface Setting {
   readonly deleteRetentionMs: number
   /** A Fetch brings one batch and no more, as one does that meets the end of a segment. */
   readonly fetchesOneBatch: boolean
+  /** With the small limit, large records that were planned and encoded as one batch are refused, and planned again as several. */
+  readonly maxMessageBytes: number
 }
 
 export function settingOf(seed: number, random: () => number): Setting {
@@ -35,5 +37,7 @@ export function settingOf(seed: number, random: () => number): Setting {
     pace: pick('quick', 'slow', 'uneven'),
     deleteRetentionMs: pick(8_000, 60_000, 86_400_000),
     fetchesOneBatch: pick(false, false, true),
+    // Not drawn, so that the seeds of `seeds.txt` keep their stories.
+    maxMessageBytes: seed % 7 === 1 ? 10_000 : 1_000_000,
   }
 }

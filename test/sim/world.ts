@@ -81,7 +81,10 @@ export class World {
     })
     this.cluster.createTopic(guardedTopic, {
       partitions: this.setting.guardedPartitions,
-      configs: { 'min.insync.replicas': brokers === 3 ? '2' : '1' },
+      configs: {
+        'min.insync.replicas': brokers === 3 ? '2' : '1',
+        'max.message.bytes': `${this.setting.maxMessageBytes}`,
+      },
     })
     this.cluster.createTopic('inputs')
     this.logs = new LogCopy(this.cluster, [
