@@ -10,6 +10,7 @@ import org.apache.kafka.clients.consumer.ConsumerRecords;
 import org.apache.kafka.clients.consumer.KafkaConsumer;
 import org.apache.kafka.clients.producer.KafkaProducer;
 import org.apache.kafka.clients.producer.ProducerRecord;
+import org.apache.kafka.common.KafkaException;
 import org.apache.kafka.common.TopicPartition;
 import org.apache.kafka.common.serialization.ByteArrayDeserializer;
 import org.apache.kafka.common.serialization.ByteArraySerializer;
@@ -33,32 +34,38 @@ public final class TransactionalCopier {
         "transactional.id", setup.get("transactionalId").asText(),
         "batch.size", 900_000,
         "retry.backoff.ms", 1);
-    try (var consumer = new KafkaConsumer<>(reading, new ByteArrayDeserializer(), new ByteArrayDeserializer());
-        var producer = new KafkaProducer<>(writing, new ByteArraySerializer(), new ByteArraySerializer())) {
-      producer.initTransactions();
-      consumer.assign(input);
-      BufferedReader commands = new BufferedReader(new InputStreamReader(System.in));
-      for (String line = commands.readLine(); line != null; line = commands.readLine()) {
-        consumer.seekToBeginning(input);
-        int records = 0;
-        int transactions = 0;
-        long startedAt = 0;
-        while (records < setup.get("inputRecords").asInt()) {
-          ConsumerRecords<byte[], byte[]> batch = consumer.poll(Duration.ofSeconds(1));
-          if (batch.isEmpty()) continue;
-          if (records == 0) startedAt = System.nanoTime();
-          producer.beginTransaction();
-          for (ConsumerRecord<byte[], byte[]> record : batch) {
-            record.value()[0] = 1;
-            producer.send(new ProducerRecord<>(output, record.value()));
+    BufferedReader commands = new BufferedReader(new InputStreamReader(System.in));
+    String line = commands.readLine();
+    for (int failures = 0; line != null; ) {
+      try (var consumer = new KafkaConsumer<>(reading, new ByteArrayDeserializer(), new ByteArrayDeserializer());
+          var producer = new KafkaProducer<>(writing, new ByteArraySerializer(), new ByteArraySerializer())) {
+        producer.initTransactions();
+        consumer.assign(input);
+        for (; line != null; line = commands.readLine(), failures = 0) {
+          consumer.seekToBeginning(input);
+          int records = 0;
+          int transactions = 0;
+          long startedAt = 0;
+          while (records < setup.get("inputRecords").asInt()) {
+            ConsumerRecords<byte[], byte[]> batch = consumer.poll(Duration.ofSeconds(1));
+            if (batch.isEmpty()) continue;
+            if (records == 0) startedAt = System.nanoTime();
+            producer.beginTransaction();
+            for (ConsumerRecord<byte[], byte[]> record : batch) {
+              record.value()[0] = 1;
+              producer.send(new ProducerRecord<>(output, record.value()));
+            }
+            producer.sendOffsetsToTransaction(batch.nextOffsets(), consumer.groupMetadata());
+            producer.commitTransaction();
+            records += batch.count();
+            transactions++;
           }
-          producer.sendOffsetsToTransaction(batch.nextOffsets(), consumer.groupMetadata());
-          producer.commitTransaction();
-          records += batch.count();
-          transactions++;
+          Map<String, Object> pass = Map.of("records", records, "transactions", transactions, "ms", (System.nanoTime() - startedAt) / 1e6);
+          System.out.println(json.writeValueAsString(Map.of("event", "answer", "id", json.readTree(line).get("id").asInt(), "value", pass)));
         }
-        Map<String, Object> pass = Map.of("records", records, "transactions", transactions, "ms", (System.nanoTime() - startedAt) / 1e6);
-        System.out.println(json.writeValueAsString(Map.of("event", "answer", "id", json.readTree(line).get("id").asInt(), "value", pass)));
+      } catch (KafkaException failure) {
+        // With quick retries Kafka 4.1 now and then answers INVALID_TXN_STATE, which ends a producer. A new one begins the round again.
+        if (++failures == 10) throw failure;
       }
     }
   }

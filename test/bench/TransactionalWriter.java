@@ -8,6 +8,7 @@ import java.util.Map;
 import java.util.Random;
 import org.apache.kafka.clients.producer.KafkaProducer;
 import org.apache.kafka.clients.producer.ProducerRecord;
+import org.apache.kafka.common.KafkaException;
 import org.apache.kafka.common.serialization.ByteArraySerializer;
 
 /**
@@ -28,23 +29,29 @@ public final class TransactionalWriter {
         "batch.size", setup.get("batchBytes").asInt(),
         "retry.backoff.ms", 1);
     ByteArraySerializer bytes = new ByteArraySerializer();
-    try (KafkaProducer<byte[], byte[]> producer = new KafkaProducer<>(settings, bytes, bytes)) {
-      producer.initTransactions();
-      BufferedReader input = new BufferedReader(new InputStreamReader(System.in));
-      for (String line = input.readLine(); line != null; line = input.readLine()) {
-        JsonNode command = json.readTree(line);
-        List<Double> times = new ArrayList<>();
-        long startedAt = System.nanoTime();
-        long end = startedAt + command.get("ms").asLong() * 1_000_000;
-        while (startedAt < end) {
-          producer.beginTransaction();
-          for (int left = records; left > 0; left--) producer.send(new ProducerRecord<>(topic, value));
-          producer.commitTransaction();
-          long endedAt = System.nanoTime();
-          times.add((endedAt - startedAt) / 1e6);
-          startedAt = endedAt;
+    BufferedReader input = new BufferedReader(new InputStreamReader(System.in));
+    String line = input.readLine();
+    for (int failures = 0; line != null; ) {
+      try (KafkaProducer<byte[], byte[]> producer = new KafkaProducer<>(settings, bytes, bytes)) {
+        producer.initTransactions();
+        for (; line != null; line = input.readLine(), failures = 0) {
+          JsonNode command = json.readTree(line);
+          List<Double> times = new ArrayList<>();
+          long startedAt = System.nanoTime();
+          long end = startedAt + command.get("ms").asLong() * 1_000_000;
+          while (startedAt < end) {
+            producer.beginTransaction();
+            for (int left = records; left > 0; left--) producer.send(new ProducerRecord<>(topic, value));
+            producer.commitTransaction();
+            long endedAt = System.nanoTime();
+            times.add((endedAt - startedAt) / 1e6);
+            startedAt = endedAt;
+          }
+          System.out.println(json.writeValueAsString(Map.of("event", "answer", "id", command.get("id").asInt(), "value", times)));
         }
-        System.out.println(json.writeValueAsString(Map.of("event", "answer", "id", command.get("id").asInt(), "value", times)));
+      } catch (KafkaException failure) {
+        // With quick retries Kafka 4.1 now and then answers INVALID_TXN_STATE, which ends a producer. A new one begins the round again.
+        if (++failures == 10) throw failure;
       }
     }
   }
