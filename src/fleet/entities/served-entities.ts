@@ -12,11 +12,12 @@ import type { EntityName } from '../../format/fleet/names.js'
 import type { MemberId } from '../../format/names.js'
 import { withSignal } from '../../linked-signal.js'
 import { wallNow } from '../../runtime.js'
+import { unused } from './ending.js'
 import { IdleList } from './idle-list.js'
 import { lastTermIn } from './last-term.js'
 import { Barrier, Throttle } from './pacing.js'
 import type { EntityContext, TermKeeper } from './served-entity.js'
-import { ServedEntity, unused } from './served-entity.js'
+import { ServedEntity } from './served-entity.js'
 
 export interface ServedEntitiesOptions<State> extends EntityContext<State> {
   /** Infinity = terms never go idle. */

@@ -13,17 +13,17 @@ import { backoffMs, deferred } from '../../cluster/schedule.js'
 import type { CoordinationError } from '../../errors.js'
 import type { EntityReason, EntityRow } from '../../format/fleet/entity.js'
 import type { EntityName } from '../../format/fleet/names.js'
-import type { MemberId } from '../../format/names.js'
 import { whenAborted } from '../../linked-signal.js'
 import type { Runtime } from '../../runtime.js'
 import { sleep, wallNow } from '../../runtime.js'
-import { requestedMove } from '../log/requests.js'
 import type { Membership } from '../member/membership.js'
+import type { Ending } from './ending.js'
+import { forced, lastRowOf, unused } from './ending.js'
 import type { HandleTools, OwnedEntity, Ownership } from './handle.js'
 import { Handle } from './handle.js'
 import type { LastTerm } from './last-term.js'
-import { cleanEnd, lastTermIn, rowAfter, vacantRow } from './last-term.js'
-import type { Barrier, Throttle } from './pacing.js'
+import { cleanEnd, lastTermIn } from './last-term.js'
+import type { Throttle } from './pacing.js'
 import { type Step, sendOfEntity, tracedStep } from './traced-steps.js'
 
 /** The user's functions. */
@@ -55,21 +55,6 @@ export interface TermKeeper<State> extends EntityContext<State> {
   used(served: ServedEntity<State>): void
   unused(served: ServedEntity<State>): void
   over(served: ServedEntity<State>): void
-}
-
-/** How a term ends in order. Without `handoff` the entity becomes vacant. */
-export interface Ending {
-  /** Words for the error with which `signal` aborts. */
-  readonly why: string
-  /** The entity was deleted: neither `finish` nor a note is wanted. */
-  readonly isForgotten?: boolean
-  readonly handoff?: {
-    /** Called when the row is written, and again if that has to be repeated. */
-    readonly to: () => MemberId | undefined
-    readonly reason: EntityReason
-    readonly finishes: Throttle
-    readonly rows: Barrier
-  }
 }
 
 /** `dormant`: the log gives the entity to this member, and `start` was not called. */
@@ -414,32 +399,18 @@ export class ServedEntity<State> implements HandleTools {
   }
 
   async #writeLastRow(): Promise<'handed-off' | 'vacated'> {
+    const { membership, runtime } = this.#keeper
     let row: EntityRow | undefined
-    await this.#keeper.membership.change(this.name, () => {
-      row = this.#lastRow()
+    await membership.change(this.name, () => {
+      const turnedDown = this.isTurnedDown ? this.#handoffReason : undefined
+      row = lastRowOf(
+        membership,
+        { name: this.name, ending: this.#ending, last: this.#last, turnedDown },
+        wallNow(runtime),
+      )
       return row
     })
     return row?.owner === undefined ? 'vacated' : 'handed-off'
-  }
-
-  #lastRow(): EntityRow | undefined {
-    const { membership, runtime } = this.#keeper
-    const { isForgotten, handoff } = this.#ending ?? {}
-    if (isForgotten === true) return undefined
-    const since = wallNow(runtime)
-    const asked = requestedMove(membership.log.view, this.name)?.to
-    const isAsked = asked !== undefined && membership.receivingSessionOf(asked) !== undefined
-    const member = isAsked ? asked : handoff?.to()
-    const session = member && membership.receivingSessionOf(member)
-    if (member !== undefined && session !== undefined) {
-      return {
-        ...rowAfter(this.#last, since),
-        owner: { member, session },
-        reason: isAsked ? 'operator' : handoff?.reason,
-      }
-    }
-    if (this.isTurnedDown) return { ...rowAfter(this.#last, since), reason: this.#handoffReason }
-    return vacantRow(this.#last, since)
   }
 
   #enter(phase: Phase): void {
@@ -481,7 +452,3 @@ export class ServedEntity<State> implements HandleTools {
     this.#keeper.warn(this.name, error, message)
   }
 }
-
-/** The end of a term that nobody wants any more. */
-export const unused: Ending = { why: 'nobody uses the entity' }
-const forced: Ending = { why: 'an operator has forced its move' }

@@ -14,15 +14,8 @@ import type { Runtime } from '../../runtime.js'
 import { sleep } from '../../runtime.js'
 import { mostBatchBytes, Withdrawn } from '../claims/claims.js'
 import type { Membership } from './membership.js'
+import type { RowCommit } from './row-commit.js'
 import type { RowWriter } from './rows.js'
-
-/** The rows of one transaction. */
-export interface RowCommit {
-  /** Called when the transaction has begun. */
-  records(): readonly ProducedRecord[]
-  /** Called when the log was read up to the last row. The transaction is aborted if it throws. */
-  check?(): void
-}
 
 export interface EntityChangesOptions {
   readonly membership: Pick<Membership, 'log' | 'member' | 'session' | 'termOf' | 'receivingSessionOf'>

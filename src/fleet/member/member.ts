@@ -28,18 +28,18 @@ import { withSignal } from '../../linked-signal.js'
 import type { Timer } from '../../runtime.js'
 import { sleep, wallNow } from '../../runtime.js'
 import { Claims, Withdrawn } from '../claims/claims.js'
-import { hasHangingRows } from '../claims/judge.js'
 import type { FleetLog } from '../log/fleet-log.js'
 import type { EntityOwner } from '../log/fleet-view.js'
 import { sessionOf } from '../log/fleet-view.js'
 import { isBarred } from '../log/requests.js'
 import { Burials } from './burials.js'
-import type { RowCommit } from './entity-changes.js'
 import { EntityChanges } from './entity-changes.js'
 import { EntityRecords } from './entity-records.js'
 import { HangingTransactions } from './hanging-transactions.js'
 import type { Claimed, EntityTerm, MemberFacts, Membership, MembershipListener } from './membership.js'
 import { RoleTerms } from './role-terms.js'
+import type { RowCommit, RowPlace } from './row-commit.js'
+import { commitRows, transactRows } from './row-commit.js'
 import type { RowWriter } from './rows.js'
 import { lastRowsOf, rowWriter } from './rows.js'
 import type { SendProgress } from './sends.js'
@@ -60,6 +60,7 @@ export class Member implements Membership {
   readonly traffic: Traffic = new Traffic()
   readonly #client: ClientInternals
   readonly #rows: RowWriter
+  readonly #place: RowPlace
   readonly #terms: RoleTerms
   readonly #sends: Sends
   readonly #claims: Claims<EntityName, EntityOwner>
@@ -92,6 +93,7 @@ export class Member implements Membership {
     this.#client = client
     this.#facts = facts
     this.#rows = rowWriter(fleet, runtime)
+    this.#place = { log, runtime, requestTimeoutMs: settings.requestTimeoutMs }
     this.#terms = new RoleTerms(client, memberRole(fleet, this.member), {
       begin: (leadership) => this.#beginSession(leadership),
       running: () => this.#serve(),
@@ -292,7 +294,7 @@ export class Member implements Membership {
   async #removeRow(): Promise<void> {
     await this.#sends.settled()
     const records = (): readonly ProducedRecord[] => this.#lastRows()
-    await this.#terms.run((leadership) => this.#transact(leadership, { records }))
+    await this.#terms.run((leadership) => transactRows(this.#place, leadership, { records }))
   }
 
   /** After a loss the next session writes the row. */
@@ -379,49 +381,12 @@ export class Member implements Membership {
     this.#serving.abort(reason)
   }
 
-  /**
-   * Commits rows in a transaction of their own, and returns the offset of the last one when their marker was read. Before that, this member's view says
-   * nothing about its own rows.
-   */
-  async #commit(leadership: Leadership, rows: RowCommit): Promise<bigint> {
-    const { runtime, settings } = this.#client.services
-    const { topic, partition } = this.log
+  #commit(leadership: Leadership, rows: RowCommit): Promise<bigint> {
     const records = (): readonly ProducedRecord[] => {
       if (this.#isOver) throw this.#overError()
       return rows.records()
     }
-    const { producerId, offset } = await this.#transact(leadership, { ...rows, records })
-    try {
-      await this.log.readMarker(producerId, offset, { deadline: runtime.monotonicNow() + settings.requestTimeoutMs })
-    } catch (error) {
-      // A mint ends the transaction for certain, so the member leads its role again before it judges by the log.
-      leadership.abandonInDoubt(`the marker of its rows in ${topic}-${partition} was not read`, error)
-      throw error
-    }
-    return offset
-  }
-
-  /** Appends rows, reads up to them, and commits. Behind hanging rows of this member it aborts instead, and begins again. */
-  async #transact(leadership: Leadership, rows: RowCommit): Promise<{ producerId: bigint; offset: bigint }> {
-    const { runtime, settings } = this.#client.services
-    const { topic, partition } = this.log
-    let isBehindHanging = false
-    try {
-      return await leadership.runTransaction(async (transaction, bound) => {
-        const { producerId } = transaction
-        const [offsets = []] = await transaction.send([{ topic, partition, records: rows.records() }], bound)
-        const offset = offsets.at(-1) ?? -1n
-        const deadline = Math.min(bound.deadline, runtime.monotonicNow() + settings.requestTimeoutMs)
-        await this.log.readTo(offset, { ...bound, deadline })
-        isBehindHanging = hasHangingRows(this.log.openRows(), producerId, offsets[0] ?? -1n)
-        if (isBehindHanging) throw new Withdrawn()
-        rows.check?.()
-        return { producerId, offset }
-      })
-    } catch (error) {
-      if (!isBehindHanging) throw error
-      return await this.#transact(leadership, rows)
-    }
+    return commitRows(this.#place, leadership, { ...rows, records })
   }
 
   #inSession<T>(call: (leadership: Leadership) => Promise<T>): Promise<T> {

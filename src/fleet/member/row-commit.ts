@@ -1,0 +1,62 @@
+/** Writes rows to a fleet's log in a transaction that holds nothing else. */
+import type { Leadership } from '../../client/term/leadership.js'
+import type { ProducedRecord } from '../../cluster/connection.js'
+import type { Runtime } from '../../runtime.js'
+import { Withdrawn } from '../claims/claims.js'
+import { hasHangingRows } from '../claims/judge.js'
+import type { FleetLog } from '../log/fleet-log.js'
+
+export interface RowPlace {
+  readonly log: FleetLog
+  readonly runtime: Runtime
+  readonly requestTimeoutMs: number
+}
+
+/** The rows of one transaction. */
+export interface RowCommit {
+  /** Called when the transaction has begun. */
+  records(): readonly ProducedRecord[]
+  /** Called when the log was read up to the last row. The transaction is aborted if it throws. */
+  check?(): void
+}
+
+/** Commits rows, and returns the offset of the last one when their marker was read. Before that, the view says nothing about these rows. */
+export async function commitRows(place: RowPlace, leadership: Leadership, rows: RowCommit): Promise<bigint> {
+  const { log, runtime, requestTimeoutMs } = place
+  const { producerId, offset } = await transactRows(place, leadership, rows)
+  try {
+    await log.readMarker(producerId, offset, { deadline: runtime.monotonicNow() + requestTimeoutMs })
+  } catch (error) {
+    // A mint ends the transaction for certain, so the member leads its role again before it judges by the log.
+    leadership.abandonInDoubt(`the marker of its rows in ${log.topic}-${log.partition} was not read`, error)
+    throw error
+  }
+  return offset
+}
+
+/** Appends rows, reads up to them, and commits. Behind hanging rows of this member it aborts instead, and begins again. */
+export async function transactRows(
+  place: RowPlace,
+  leadership: Leadership,
+  rows: RowCommit,
+): Promise<{ readonly producerId: bigint; readonly offset: bigint }> {
+  const { log, runtime, requestTimeoutMs } = place
+  const { topic, partition } = log
+  let isBehindHanging = false
+  try {
+    return await leadership.runTransaction(async (transaction, bound) => {
+      const { producerId } = transaction
+      const [offsets = []] = await transaction.send([{ topic, partition, records: rows.records() }], bound)
+      const offset = offsets.at(-1) ?? -1n
+      const deadline = Math.min(bound.deadline, runtime.monotonicNow() + requestTimeoutMs)
+      await log.readTo(offset, { ...bound, deadline })
+      isBehindHanging = hasHangingRows(log.openRows(), producerId, offsets[0] ?? -1n)
+      if (isBehindHanging) throw new Withdrawn()
+      rows.check?.()
+      return { producerId, offset }
+    })
+  } catch (error) {
+    if (!isBehindHanging) throw error
+    return await transactRows(place, leadership, rows)
+  }
+}
