@@ -21,7 +21,7 @@ const decoder = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true })
 const loneSurrogate = /\p{Surrogate}/u
 /**
  * V8 keeps an array of up to so many bytes on its heap until somebody asks for its `buffer`, as `TextEncoder` and `DataView` do. Such an array is many
- * times cheaper, so short names and rows are written without these two.
+ * times cheaper, so short names and rows are written and read without these classes.
  */
 const smallBytes = 64
 const scratch = new DataView(new ArrayBuffer(8))
@@ -43,6 +43,11 @@ export function utf8(text: string): Uint8Array {
   return bytes
 }
 
+export function utf8Length(text: string): number {
+  for (let index = 0; index < text.length; index++) if (text.charCodeAt(index) > 0x7f) return utf8(text).length
+  return text.length
+}
+
 /** The text of `bytes`, or undefined where they are not UTF-8. Overlong forms and surrogates are not UTF-8. */
 export function utf8Text(bytes: Uint8Array): string | undefined {
   try {
@@ -54,7 +59,7 @@ export function utf8Text(bytes: Uint8Array): string | undefined {
 
 /** Whether both have the same bytes. */
 export function isSameBytes(a: Uint8Array, b: Uint8Array): boolean {
-  return a.byteLength === b.byteLength && isSameUpTo(a, b, a.byteLength)
+  return a.length === b.length && isSameUpTo(a, b, a.length)
 }
 
 /** Whether the first `length` bytes of both are the same. Both must have as many. */
@@ -66,7 +71,7 @@ export function isSameUpTo(a: Uint8Array, b: Uint8Array, length: number): boolea
 /** A 32-bit number that is the same for the same bytes and seldom for others. */
 export function hashOf(bytes: Uint8Array): number {
   let hash = 0
-  for (let index = 0; index < bytes.byteLength; index++) hash = (Math.imul(hash, 31) + (bytes[index] ?? 0)) | 0
+  for (let index = 0; index < bytes.length; index++) hash = (Math.imul(hash, 31) + (bytes[index] ?? 0)) | 0
   return hash
 }
 
@@ -74,15 +79,13 @@ export function hashOf(bytes: Uint8Array): number {
 export interface ByteReader {
   readonly thing: string
   readonly bytes: Uint8Array
-  readonly view: DataView
   readonly end: number
   offset: number
 }
 
 /** A reader at the start of `bytes`; `thing` is the first word of the parts that its errors name. */
 export function byteReader(thing: string, bytes: Uint8Array): ByteReader {
-  const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength)
-  return { thing, bytes, view, end: bytes.byteLength, offset: 0 }
+  return { thing, bytes, end: bytes.length, offset: 0 }
 }
 
 /** The `FORMAT` error for a field of the reader's thing that was refused at `offset`. */
@@ -95,7 +98,7 @@ export function formatError(
   const part = `${reader.thing}.${field}`
   return coordinationError(
     'FORMAT',
-    `${part} at byte ${offset} of ${reader.bytes.byteLength}: ${why}; the record is skipped, look for who wrote it`,
+    `${part} at byte ${offset} of ${reader.bytes.length}: ${why}; the record is skipped, look for who wrote it`,
     { part, offset },
   )
 }
@@ -109,25 +112,48 @@ function advance(reader: ByteReader, field: string, size: number): number {
   return start
 }
 
+function readScratch(reader: ByteReader, field: string, size: number): DataView {
+  const start = advance(reader, field, size)
+  for (let index = 0; index < size; index++) scratch.setUint8(index, reader.bytes[start + index] ?? 0)
+  return scratch
+}
+
 /** Reads a signed 16-bit integer. Throws `FORMAT`. */
 export function readInt16(reader: ByteReader, field: string): number {
-  return reader.view.getInt16(advance(reader, field, 2))
+  return readScratch(reader, field, 2).getInt16(0)
 }
 
 /** Reads a signed 32-bit integer. Throws `FORMAT`. */
 export function readInt32(reader: ByteReader, field: string): number {
-  return reader.view.getInt32(advance(reader, field, 4))
+  return readScratch(reader, field, 4).getInt32(0)
 }
 
 /** Reads a signed 64-bit integer. Throws `FORMAT`. */
 export function readInt64(reader: ByteReader, field: string): bigint {
-  return reader.view.getBigInt64(advance(reader, field, 8))
+  return readScratch(reader, field, 8).getBigInt64(0)
 }
 
 /** Reads the `size` next bytes as a view of the same memory. Throws `FORMAT`. */
 export function readBytes(reader: ByteReader, field: string, size: number): Uint8Array {
   const start = advance(reader, field, size)
   return reader.bytes.subarray(start, start + size)
+}
+
+/** Reads the `size` next bytes as `utf8Text` does. Throws `FORMAT` where they are missing. */
+export function readUtf8(reader: ByteReader, field: string, size: number): string | undefined {
+  const start = advance(reader, field, size)
+  return shortAscii(reader.bytes, start, size) ?? utf8Text(reader.bytes.subarray(start, start + size))
+}
+
+function shortAscii(bytes: Uint8Array, start: number, size: number): string | undefined {
+  if (size > smallBytes) return undefined
+  const codes = new Array<number>(size)
+  for (let index = 0; index < size; index++) {
+    const code = bytes[start + index] ?? 0
+    if (code > 0x7f) return undefined
+    codes[index] = code
+  }
+  return String.fromCharCode(...codes)
 }
 
 /** A reader of the `size` next bytes alone. The given reader goes on behind them. Throws `FORMAT`. */
@@ -184,11 +210,11 @@ export function writeInt64(writer: ByteWriter, field: string, value: bigint): vo
 /** Writes bytes as they are. */
 export function writeBytes(writer: ByteWriter, bytes: Uint8Array): void {
   writer.bytes.set(bytes, writer.offset)
-  writer.offset += bytes.byteLength
+  writer.offset += bytes.length
 }
 
 /** Writes a string: its length in bytes as int16, then its UTF-8. */
 export function writeString(writer: ByteWriter, text: Uint8Array): void {
-  writeInt16(writer, text.byteLength)
+  writeInt16(writer, text.length)
   writeBytes(writer, text)
 }

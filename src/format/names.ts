@@ -6,7 +6,7 @@
  * NUL, blanks and a byte order mark are legal.
  */
 import { coordinationError } from '../errors.js'
-import { type ByteReader, formatError, isWellFormed, readBytes, readInt16, utf8, utf8Text } from './bytes.js'
+import { type ByteReader, formatError, isWellFormed, readInt16, readUtf8, utf8, utf8Text } from './bytes.js'
 
 declare const roleBrand: unique symbol
 declare const memberBrand: unique symbol
@@ -136,7 +136,7 @@ export function readText(reader: ByteReader, field: string, mostBytes: number, w
   if (size > mostBytes) {
     throw formatError(reader, field, start, `overlong ${what} of ${size} bytes, at most ${mostBytes} are allowed`)
   }
-  const text = utf8Text(readBytes(reader, field, size))
+  const text = readUtf8(reader, field, size)
   if (text === undefined) throw formatError(reader, field, start + 2, 'invalid UTF-8')
   return text
 }

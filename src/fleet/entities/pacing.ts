@@ -1,7 +1,7 @@
 /** Paces the entities that move together: few calls of the user's functions at a time, and one transaction for their rows. */
-import type { Deferred } from '../../cluster/schedule.js'
 import { deferred } from '../../cluster/schedule.js'
 import type { Runtime, Timer } from '../../runtime.js'
+import { IdleList } from './idle-list.js'
 
 const sideBySide = 16
 /** A call stops counting after this time, so calls that hang do not hold up the others for ever. */
@@ -9,47 +9,61 @@ const longestTurnMs = 5_000
 /** Nobody serves a finished entity, so its row waits no longer than this for slower ones. */
 const longestBarrierMs = 100
 
+interface Turn {
+  readonly begin: () => Promise<unknown>
+  next: Turn | undefined
+}
+
 /** Runs 16 calls at a time, in their order. */
 export class Throttle {
-  readonly #runtime: Runtime
-  /** Resolves when the newest call has its turn. */
-  #lastAdmitted: Promise<unknown> = Promise.resolve()
-  #freed: Deferred<void> | undefined
-  readonly #turns = new Set<Timer>()
+  readonly #running = new Set<Turn>()
+  readonly #overdue: IdleList<Turn>
+  #first: Turn | undefined
+  #last: Turn | undefined
 
   constructor(runtime: Runtime) {
-    this.#runtime = runtime
+    this.#overdue = new IdleList(runtime, longestTurnMs, (turn) => this.#end(turn))
   }
 
-  async run<T>(call: () => Promise<T>): Promise<T> {
-    const admitted = this.#lastAdmitted.then(() => this.#admit())
-    this.#lastAdmitted = admitted
-    const turn = await admitted
-    try {
-      return await call()
-    } finally {
-      this.#end(turn)
-    }
+  /** Queues a call that never rejects. A waiting call has no promise, because a handoff queues thousands before the first may begin. */
+  add(begin: () => Promise<unknown>): void {
+    const turn = { begin, next: undefined }
+    if (this.#last === undefined) this.#first = turn
+    else this.#last.next = turn
+    this.#last = turn
+    this.#admit()
+  }
+
+  run<T>(call: () => Promise<T>): Promise<T> {
+    return new Promise((resolve, reject) => this.add(() => call().then(resolve, reject)))
   }
 
   /** Stops counting the calls under way, so that no timer of theirs keeps the process alive. */
   clear(): void {
-    for (const turn of this.#turns) this.#end(turn)
+    for (const turn of [...this.#running]) this.#end(turn)
   }
 
-  async #admit(): Promise<Timer> {
-    if (this.#turns.size >= sideBySide) {
-      this.#freed = deferred()
-      await this.#freed.promise
-    }
-    const turn: Timer = this.#runtime.setTimer(longestTurnMs, () => this.#end(turn))
-    this.#turns.add(turn)
-    return turn
+  #admit(): void {
+    const turn = this.#first
+    if (turn === undefined || this.#running.size >= sideBySide) return
+    this.#first = turn.next
+    turn.next = undefined
+    if (this.#first === undefined) this.#last = undefined
+    this.#running.add(turn)
+    this.#overdue.add(turn)
+    void this.#take(turn)
   }
 
-  #end(turn: Timer): void {
-    turn.cancel()
-    if (this.#turns.delete(turn)) this.#freed?.resolve()
+  async #take(turn: Turn): Promise<void> {
+    await Promise.resolve()
+    await turn.begin()
+    this.#end(turn)
+  }
+
+  #end(turn: Turn): void {
+    this.#overdue.delete(turn)
+    if (this.#running.delete(turn)) this.#admit()
+    if (this.#running.size === 0) this.#overdue.clear()
   }
 }
 

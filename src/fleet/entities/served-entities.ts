@@ -225,7 +225,7 @@ export class ServedEntities<State> {
     const served = new ServedEntity(this.#keeper, name, { term, last, handoffReason })
     this.#served.set(name, served)
     if (this.#isLeaving) return
-    if (isHandoff || (isResumed && former.isHandedOff)) void this.#starts.run(() => served.wake())
+    if (isHandoff || (isResumed && former.isHandedOff)) this.#starts.add(() => served.wake())
     else {
       this.#idle.add(served)
       void this.#reportDormant(name, row?.since)

@@ -5,7 +5,7 @@
  * and a fleet's name has no slash. Names are taken as they are, like those of roles. The only file that makes a `FleetName` or an `EntityName`.
  */
 import type { ByteReader } from '../bytes.js'
-import { formatError, maxInt32, utf8 } from '../bytes.js'
+import { formatError, maxInt32, utf8Length } from '../bytes.js'
 import type { MemberId, NameRule, Role } from '../names.js'
 import { maxNameBytes, nameBytes, nameError, parseRole, readMember, readName, shown } from '../names.js'
 
@@ -115,5 +115,5 @@ function ruleInFleet(fleet: FleetName, thing: string, option: string): NameRule 
 }
 
 function mostBytesIn(fleet: FleetName): number {
-  return maxNameBytes - 1 - utf8(fleet).byteLength
+  return maxNameBytes - 1 - utf8Length(fleet)
 }

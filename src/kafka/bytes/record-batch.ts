@@ -101,11 +101,12 @@ export function writeRecord(
   writer.raw(encodedHeaders)
 }
 
+const noHeaders = Uint8Array.of(0)
 const sharedHeaders = new WeakMap<readonly RecordHeader[], Uint8Array>()
 
 /** The headers of a record as they stand in a batch, with their count in front. A frozen list, such as the stamp of a term, is encoded once. */
 export function encodeHeaders(headers: readonly RecordHeader[]): Uint8Array {
-  const known = sharedHeaders.get(headers)
+  const known = headers.length === 0 ? noHeaders : sharedHeaders.get(headers)
   if (known !== undefined) return known
   const writer = new Writer(128)
   writer.varint(headers.length)
