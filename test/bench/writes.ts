@@ -74,18 +74,21 @@ export async function inSingleWrites(
 const sum = (numbers: readonly number[]): number => numbers.reduce((total, number) => total + number, 0)
 const rate = (records: number, ms: number): number => (records / ms) * 1_000
 
-function mandate(load: Load, stampRecords = true): Subject {
+function mandate(load: Load, variant?: 'stampRecords: false' | 'one send with all records'): Subject {
   return {
-    name: stampRecords ? 'mandate' : 'mandate, stampRecords: false',
-    usesLibrary: stampRecords,
+    name: variant === undefined ? 'mandate' : `mandate, ${variant}`,
+    usesLibrary: variant === undefined,
     async open({ brokers, library }) {
       const { topic, transactionalId: role } = await placeOn(brokers)
       const { CoordinationClient } = await loadLibrary(library)
-      const client = new CoordinationClient({ kafka: kafkaOf(brokers), stampRecords })
+      const client = new CoordinationClient({ kafka: kafkaOf(brokers), stampRecords: variant !== 'stampRecords: false' })
       const leadership = await client.acquire(role)
       const message = { value: randomBytes(load.bytes) }
-      const write = (): Promise<unknown> => leadership.send({ topic, messages: [message] })
-      return await inSingleWrites(load, write, () => client.close())
+      const isOneSend = variant === 'one send with all records'
+      const messages = Array.from({ length: isOneSend ? load.inFlight : 1 }, () => message)
+      const write = (): Promise<unknown> => leadership.send({ topic, messages })
+      const close = (): Promise<void> => client.close()
+      return await (isOneSend ? inTransactions(load, repeating(write), close) : inSingleWrites(load, write, close))
     },
   }
 }
@@ -199,7 +202,7 @@ function manyInFlight(inFlight: number, bytes: number): Measure {
     better: 'higher',
     rounds: 7,
     // The other clients write no headers.
-    subjects: bytes < 1_000 ? clients(load) : [...clients(load), mandate(load, false)],
+    subjects: bytes < 1_000 ? clients(load) : [...clients(load), mandate(load, 'stampRecords: false'), mandate(load, 'one send with all records')],
   }
 }
 

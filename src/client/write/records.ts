@@ -11,6 +11,7 @@ import type { WithJson } from '../../format/json.js'
 import type { Runtime } from '../../runtime.js'
 import { wallNow } from '../../runtime.js'
 import { badValueError, unknownNameError } from '../config-errors.js'
+import { copyOf } from './byte-copy.js'
 
 /** One message of a record, as kafkajs has it. */
 export interface GuardedMessage {
@@ -179,9 +180,7 @@ function isList(value: HeaderValue | readonly HeaderValue[]): value is readonly 
 
 function bytesOf(where: string, value: unknown): Uint8Array | null {
   if (value === null) return null
-  // Small buffers of Node.js share memory, which makes them several times cheaper than arrays of their own.
-  if (typeof value === 'string') return Buffer.from(value, 'utf8')
-  if (value instanceof Uint8Array) return Buffer.from(value)
+  if (typeof value === 'string' || value instanceof Uint8Array) return copyOf(value)
   throw badValueError(where, value, 'text, bytes or null')
 }
 

@@ -1,0 +1,28 @@
+/**
+ * Copies keys and values into shared slabs of memory.
+ *
+ * Each piece of memory outside the heap costs the garbage collector more than the copy does. Node's own pool has 8 KiB, so it needs a new piece for
+ * every few records. A slab is freed with the last of its records, and is never written twice.
+ */
+const slabBytes = 256 * 1024
+const mostSharedBytes = slabBytes / 8
+
+let slab = Buffer.alloc(0)
+let memory = slab.buffer
+let used = 0
+
+/** Text becomes UTF-8. */
+export function copyOf(value: string | Uint8Array): Uint8Array {
+  const isText = typeof value === 'string'
+  const mostBytes = isText ? 3 * value.length : value.length
+  if (mostBytes > mostSharedBytes) return Buffer.from(value)
+  if (used + mostBytes > slab.length) {
+    slab = Buffer.allocUnsafeSlow(slabBytes)
+    memory = slab.buffer
+    used = 0
+  }
+  if (!isText) slab.set(value, used)
+  const copy = Buffer.from(memory, used, isText ? slab.write(value, used) : mostBytes)
+  used += copy.length
+  return copy
+}
