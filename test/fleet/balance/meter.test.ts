@@ -1,7 +1,7 @@
 /** The axes of load, and each entity's part. */
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { availableParallelism, tmpdir } from 'node:os'
-import { join } from 'node:path'
+import { dirname, join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
 import { usableCores } from '../../../src/cores.js'
 import type { Measurement } from '../../../src/fleet/balance/meter.js'
@@ -65,16 +65,27 @@ test('entities share the load by their work, and an idle one has no tally', () =
   expect(after(1_000).tallies.size).toBe(0)
 })
 
-test.each<[Record<string, string>, number]>([
-  [{ 'cpu.max': '50000 100000\n' }, 0.5],
-  [{ 'cpu.max': 'max 100000\n' }, availableParallelism()],
-  [{ 'cpu/cpu.cfs_quota_us': '25000\n', 'cpu/cpu.cfs_period_us': '100000\n' }, 0.25],
-  [{ 'cpu/cpu.cfs_quota_us': '-1\n', 'cpu/cpu.cfs_period_us': '100000\n' }, availableParallelism()],
-  [{}, availableParallelism()],
-])('the cores of a cgroup with %j', (files, cores) => {
-  const cgroup = mkdtempSync(join(tmpdir(), 'cgroup-'))
-  onTestFinished(() => rmSync(cgroup, { recursive: true }))
-  mkdirSync(join(cgroup, 'cpu'))
-  for (const [file, text] of Object.entries(files)) writeFileSync(join(cgroup, file), text)
-  expect(usableCores(cgroup)).toBe(cores)
+const v1 = (group: string, quota: number) => ({
+  [`cpu${group}/cpu.cfs_quota_us`]: `${quota}\n`,
+  [`cpu${group}/cpu.cfs_period_us`]: '100000\n',
+})
+
+test.each<[string, Record<string, string>, number]>([
+  ['0::/', { 'cpu.max': '50000 100000\n' }, 0.5],
+  ['0::/', { 'cpu.max': 'max 100000\n' }, availableParallelism()],
+  ['0::/system.slice/app.service', { 'system.slice/app.service/cpu.max': '50000 100000\n' }, 0.5],
+  ['0::/pod/app', { 'pod/cpu.max': '25000 100000\n', 'pod/app/cpu.max': '50000 100000\n' }, 0.25],
+  ['4:cpu,cpuacct:/docker/f00', v1('', 25_000), 0.25],
+  ['5:cpuset:/\n4:cpu,cpuacct:/app\n0::/', { ...v1('', -1), ...v1('/app', 25_000) }, 0.25],
+  ['', {}, availableParallelism()],
+])('the cores of the cgroup %j with %j', (memberships, files, cores) => {
+  const root = mkdtempSync(join(tmpdir(), 'cgroup-'))
+  onTestFinished(() => rmSync(root, { recursive: true }))
+  const write = (file: string, text: string): void => {
+    mkdirSync(dirname(join(root, file)), { recursive: true })
+    writeFileSync(join(root, file), text)
+  }
+  write('proc/self/cgroup', `${memberships}\n`)
+  for (const [file, text] of Object.entries(files)) write(`sys/fs/cgroup/${file}`, text)
+  expect(usableCores(root)).toBe(cores)
 })
