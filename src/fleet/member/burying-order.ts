@@ -1,15 +1,12 @@
 /** Who buries a dead member, and when nobody should: pure rules that all members compute alike. */
-import { utf8 } from '../../format/bytes.js'
 import type { MemberId } from '../../format/names.js'
-import { keyPartition } from '../../format/partition.js'
-
-const scores = 2 ** 31 - 1
+import { hashOf, rendezvousScore } from '../placement/rendezvous.js'
 
 /** The members in the order in which they bury a session: another order for each, so that the work is spread (rendezvous hashing). */
 export function buryingOrder(members: readonly MemberId[], dead: MemberId, session: bigint): readonly MemberId[] {
-  const scoreOf = (member: MemberId): number => keyPartition(utf8(`${dead}/${session}/${member}`), scores)
+  const sessionHash = hashOf(`${dead}/${session}`)
   return members
-    .map((member) => ({ member, score: scoreOf(member) }))
+    .map((member) => ({ member, score: rendezvousScore(sessionHash, hashOf(member), 1) }))
     .sort((a, b) => b.score - a.score || (a.member < b.member ? -1 : 1))
     .map(({ member }) => member)
 }
