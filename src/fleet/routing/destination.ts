@@ -1,11 +1,11 @@
-/** Decides where a request for an entity goes next: a pure rule over the view. */
+/** Decides where a request for an entity goes next, from the view and without I/O. */
 import type { MemberRow } from '../../format/fleet/member.js'
 import type { EntityName } from '../../format/fleet/names.js'
 import type { MemberId } from '../../format/names.js'
 import type { FleetView } from '../log/fleet-view.js'
 import { ownerOf, sessionOf } from '../log/fleet-view.js'
 import type { Placement } from '../placement/placement.js'
-import { placed } from '../placement/placement.js'
+import type { RecentPlacements } from '../placement/recent-placements.js'
 import type { Trail } from './trail.js'
 import { originOf } from './trail.js'
 
@@ -26,6 +26,7 @@ export interface Unserved {
 export interface RouteContext {
   readonly self: MemberId
   readonly policy: Placement
+  readonly placements: RecentPlacements
   readonly trail: Trail
   /** Members that did not take the request from this process. */
   readonly tried: readonly MemberId[]
@@ -53,7 +54,7 @@ function placeOf(view: FleetView, entity: EntityName, context: RouteContext): Ta
   const { self, policy, trail, tried, wallNow } = context
   const isReported = (member: MemberId): boolean =>
     member !== self && trail.unreachable.some((origin) => origin === urlOf(view, member)?.origin)
-  const taker = placed(view, entity, {
+  const taker = context.placements.place(view, entity, {
     policy,
     asked: self,
     // After one connection has failed, the caller is not made to wait for another.

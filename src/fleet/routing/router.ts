@@ -13,6 +13,7 @@ import type { FleetLog } from '../log/fleet-log.js'
 import type { LogSource } from '../log/log-source.js'
 import { peersOf } from '../observe/peers.js'
 import type { Placement } from '../placement/placement.js'
+import { RecentPlacements } from '../placement/recent-placements.js'
 import type { Unserved } from './destination.js'
 import { destinationOf, unserved } from './destination.js'
 import type { Trail } from './trail.js'
@@ -48,6 +49,7 @@ export class Router {
   readonly #client: ClientInternals
   readonly #source: LogSource
   readonly #policy: Placement
+  readonly #placements = new RecentPlacements()
   #warnedAt = Number.NEGATIVE_INFINITY
   #lastRead: Promise<unknown> = Promise.resolve()
   #nextRead: Promise<unknown> | undefined
@@ -73,7 +75,15 @@ export class Router {
     const isBehind = trail.position !== undefined && log.isBefore(trail.position)
     if (isBehind && log.ownerOf(entity)?.member !== self) await this.#catchUp(log, signal)
     while (tried.length < mostAttempts) {
-      const context = { self, policy: this.#policy, trail, tried, isExpired, wallNow: runtime.wallNow() }
+      const context = {
+        self,
+        policy: this.#policy,
+        placements: this.#placements,
+        trail,
+        tried,
+        isExpired,
+        wallNow: runtime.wallNow(),
+      }
       const target = destinationOf(log.view, entity, context)
       if (target.kind === 'unserved') return target
       const { member, session, url } = target

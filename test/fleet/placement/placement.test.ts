@@ -1,12 +1,13 @@
 /** Who takes an entity that nobody owns. */
 import { describe, expect, test } from 'vitest'
-import { emptyFleetFold } from '../../../src/fleet/log/fleet-view.js'
 import type { PlacementContext } from '../../../src/fleet/placement/placement.js'
 import { placed } from '../../../src/fleet/placement/placement.js'
+import { RecentPlacements } from '../../../src/fleet/placement/recent-placements.js'
 import type { MemberRow } from '../../../src/format/fleet/member.js'
 import { parseEntityName, parseFleetName } from '../../../src/format/fleet/names.js'
 import type { MemberId } from '../../../src/format/names.js'
 import { parseMemberId } from '../../../src/format/names.js'
+import { putMember, viewOf } from './loaded-view.js'
 
 const fleet = parseFleetName('tenants')
 /** In the order in which they joined, all at the time 0. */
@@ -14,11 +15,10 @@ type Members = Readonly<Record<string, Partial<MemberRow> & { readonly owns?: nu
 
 /** The takers of so many entities, each of which counts for the next. */
 function takers(members: Members, count: number, context: Partial<PlacementContext> = {}): (string | undefined)[] {
-  const view = emptyFleetFold(fleet)
-  const flags = { isGone: false, isJoined: true, isDraining: false, isSaturated: false, protocolLevel: 0, weight: 1 }
+  const view = viewOf({})
   Object.entries(members).forEach(([member, { owns = 0, shards = 0, ...row }], index) => {
     const offset = BigInt(index)
-    view.members.newest.set(parseMemberId(member), { offset, row: { ...flags, shardSets: new Map(), ...row } })
+    putMember(view, parseMemberId(member), offset, row)
     view.owned.set(offset, owns + shards)
     view.ownedShards.set(offset, shards)
   })
@@ -66,6 +66,40 @@ test.each<[Members, string]>([
   [{ d: { owns: 1 }, c: { owns: 1 }, a: { owns: 2 } }, 'c'],
 ])('by count, b of %j leaves an entity to %s', (members, taker) => {
   expect(takers(members, 1, { policy: 'count', asked: b })).toEqual([taker])
+})
+
+describe('by count, with claims under way', () => {
+  function gateway() {
+    const [view, placements] = [viewOf({ a: {}, b: { owns: 2 } }), new RecentPlacements()]
+    const context = { policy: 'count', asked: parseMemberId('gateway'), isOut: () => false, wallNow: 0 } as const
+    /** Each character is an entity, and each of the result its taker. */
+    const place = (names: string, more: Partial<PlacementContext> = {}): string =>
+      [...names]
+        .map((name) => placements.place(view, parseEntityName(fleet, name), { ...context, ...more })?.member)
+        .join('')
+    return { view, place }
+  }
+
+  test('a burst fills the emptiest member, and is shared from then on', () => {
+    expect(gateway().place('12345678')).toBe('aaababab')
+  })
+
+  test('requests follow the first for their entity, unless that member is out or another was named', () => {
+    const { place } = gateway()
+    expect(place('11112341')).toBe('aaaaaaba')
+    expect(place('1', { isOut: (member) => member !== b })).toBe('b')
+    expect(place('2', { asked: b, isNamed: true })).toBe('b')
+  })
+
+  test('a claim counts once when the view shows it, and not at all after 5 s without that', () => {
+    const { view, place } = gateway()
+    place('1')
+    const row = { owner: { member: parseMemberId('a'), session: 0n }, since: 0n, isClean: false }
+    view.entities.newest.set(parseEntityName(fleet, '1'), { offset: 9n, row })
+    view.owned.set(0n, 1)
+    expect(place('23')).toBe('aa')
+    expect(place('456', { wallNow: 5_000 })).toBe('aab')
+  })
 })
 
 describe.each([{ policy: 'here' }, { isNamed: true }] as const)('with %j', (context) => {

@@ -57,6 +57,15 @@ test('a member that was named takes the entity although its own placement names 
   expect([...owner.seen, ...other.seen]).toHaveLength(tenants.length)
 })
 
+test('a gateway spreads a burst by count before any claim has committed', async () => {
+  await member('a')
+  await member('b')
+  const gate = await gateway('gate', { placement: 'count' })
+  const owners = await ownersVia(gate)
+  for (const name of 'ab')
+    expect(owners.filter((owner) => owner === name).length).toBeGreaterThanOrEqual(tenants.length / 4)
+})
+
 test('a new version gets the entities of a member that leaves', async () => {
   const [leaver] = [await member('a', { version: '1' }), await member('b', { version: '1', weight: 2 })]
   const before = await ownersVia(leaver)

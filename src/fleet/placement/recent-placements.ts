@@ -1,0 +1,45 @@
+/** Placement that remembers its choices until the view shows them. Without that, `count` would send a whole burst to the member that had the fewest. */
+import type { EntityName } from '../../format/fleet/names.js'
+import type { MemberId } from '../../format/names.js'
+import type { FleetView } from '../log/fleet-view.js'
+import { ownerOf } from '../log/fleet-view.js'
+import type { Candidate, PlacementContext } from './placement.js'
+import { placed } from './placement.js'
+
+/** A choice that has led to no claim in this time is forgotten. */
+const longestClaimMs = 5_000
+
+export class RecentPlacements {
+  /** Oldest first, which is about the order in which the claims commit. */
+  readonly #choices = new Map<EntityName, { readonly member: MemberId; readonly at: number }>()
+  readonly #underWay = new Map<MemberId, number>()
+
+  /** As `placed`. Further requests for an entity follow the first, so that no two members race for it. */
+  place(view: FleetView, entity: EntityName, context: PlacementContext): Candidate | undefined {
+    if (context.policy !== 'count') return placed(view, entity, context)
+    for (const [name, { at }] of this.#choices) {
+      if (ownerOf(view, name) === undefined && Math.abs(context.wallNow - at) < longestClaimMs) break
+      this.#forget(name)
+    }
+    const earlier = this.#forget(entity)
+    const asEarlier = earlier !== undefined && context.isNamed !== true && { asked: earlier, isNamed: true }
+    const taker = placed(view, entity, { ...context, ...asEarlier, underWay: this.#underWay })
+    if (taker === undefined) return undefined
+    this.#choices.set(entity, { member: taker.member, at: context.wallNow })
+    this.#count(taker.member, 1)
+    return taker
+  }
+
+  #forget(entity: EntityName): MemberId | undefined {
+    const member = this.#choices.get(entity)?.member
+    this.#choices.delete(entity)
+    if (member !== undefined) this.#count(member, -1)
+    return member
+  }
+
+  #count(member: MemberId, difference: number): void {
+    const sum = (this.#underWay.get(member) ?? 0) + difference
+    if (sum === 0) this.#underWay.delete(member)
+    else this.#underWay.set(member, sum)
+  }
+}
