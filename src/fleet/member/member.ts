@@ -81,6 +81,8 @@ export class Member implements Membership {
   #lastEnd: CoordinationError | undefined
   #hasSentRow = false
   #isOver = false
+  /** Monotonic ms. */
+  #lostAt = 0
 
   /** Begins to lead the member's role. */
   constructor(client: ClientInternals, log: FleetLog, fleet: FleetName, facts: MemberFacts) {
@@ -220,9 +222,12 @@ export class Member implements Membership {
     return this.#sends.progress
   }
 
-  /** As `Burials.orphanedMs`. */
+  /** The longest time for which a member, this one included, has owned something since its lease ran out, in ms. */
   get orphanedMs(): number {
-    return this.#burials.orphanedMs
+    const hasOrphans =
+      this.session === undefined && this.#session !== undefined && this.log.view.owned.has(this.#session)
+    const ownMs = hasOrphans && !this.#isOver ? this.#client.services.runtime.monotonicNow() - this.#lostAt : 0
+    return Math.max(ownMs, this.#burials.orphanedMs)
   }
 
   /** Writes or removes the member's load row. Resolves when the log shows it. Throws as `change`. */
@@ -366,6 +371,7 @@ export class Member implements Membership {
   #lose(error: CoordinationError): void {
     this.#leaseEnd?.cancel()
     if (this.session === undefined) return
+    this.#lostAt = this.#client.services.runtime.monotonicNow()
     this.#serving.abort(error)
     this.#sends.dropAborted()
     for (const listener of [...this.#listeners]) listener.lost(error)
