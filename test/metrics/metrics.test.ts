@@ -112,6 +112,15 @@ test('a fleet shows its load, and that it is saturated and stranded', async () =
   }
 })
 
+test('a member that was decommissioned is no longer saturated', async () => {
+  const { client, fleet } = await join('pod-7', { load: () => 1 })
+  collectMetrics({ client, registry })
+  await clock.advance(36_000)
+  await clock.settle(fleet.drain('pod-7', { forGood: true }))
+  await clock.advance(11_000)
+  expect((await scrape(registry))['mandate_fleet_saturated{fleet="tenants"}'] ?? 0).toBe(0)
+})
+
 test('a fleet shows its entities and the oldest unserved one, and names neither them nor its member', async () => {
   const pod = await join('pod-7', { start: ({ name }) => (name === 'stuck' ? new Promise(() => {}) : { owner: '' }) })
   collectMetrics({ client: pod.client, registry })

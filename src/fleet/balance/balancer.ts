@@ -6,9 +6,12 @@ import type { EntityName } from '../../format/fleet/names.js'
 import type { Timer } from '../../runtime.js'
 import { wallNow } from '../../runtime.js'
 import type { Entities } from '../entities/entities.js'
+import { requestedMove } from '../log/requests.js'
 import type { Member } from '../member/member.js'
-import type { EntityLoad, Plan } from '../placement/planner.js'
-import { emptyPlan, hottestOf, nextPlan, restMs } from '../placement/planner.js'
+import type { EntityLoad, LoadMove } from '../placement/moves.js'
+import { hottestOf, restMs } from '../placement/moves.js'
+import type { Plan } from '../placement/planner.js'
+import { emptyPlan, nextPlan } from '../placement/planner.js'
 import { saturationAfter, tickMs, unsaturated } from '../placement/saturation.js'
 import { motives, surveyOf } from '../placement/survey.js'
 import type { Measurement } from './meter.js'
@@ -32,6 +35,7 @@ export class Balancer {
   readonly #meter: Meter
   /** Entities that this member has handed off, with the time. They rest even if the handoff failed and they came back. */
   readonly #given = new Map<EntityName, EntityLoad['row']>()
+  readonly #running = new Set<LoadMove>()
   #timer: Timer | undefined
   #load = 0
   #saturation = unsaturated
@@ -70,7 +74,11 @@ export class Balancer {
     const { services, member } = this.#options
     const { session, ended } = member
     if (session === undefined) this.#plan = emptyPlan
-    if (ended !== undefined) return
+    if (ended !== undefined) {
+      this.#load = 0
+      this.#saturation = unsaturated
+      return
+    }
     this.#tickLater()
     const measured = this.#meter.measure()
     this.#load = utilisationOf(measured)
@@ -109,7 +117,7 @@ export class Balancer {
   }
 
   #balance(measured: Measurement): void {
-    const { services, member, entities } = this.#options
+    const { services, member } = this.#options
     const now = wallNow(services.runtime)
     for (const [entity, { since }] of this.#given) if (now - since >= restMs) this.#given.delete(entity)
     const survey = surveyOf(member.log.view, Number(now), (other) => member.isExpired(other))
@@ -119,21 +127,40 @@ export class Balancer {
       return loads
     }
     const wasStranded = this.#plan.stranded !== undefined
-    this.#plan = nextPlan(this.#plan, survey, member.member, ownEntities)
+    this.#plan = nextPlan(this.#plan, survey, {
+      member: member.member,
+      entities: ownEntities,
+      isUnderWay: (move) => this.#isUnderWay(move),
+    })
     const { moves, stranded, streaks } = this.#plan
     const mayGive =
       loads !== undefined || motives.some((motive) => streaks[motive] > 0 && survey.sides[motive].takers.length > 0)
-    this.#hottest = mayGive ? hottestOf(ownEntities(), survey.wallNow) : []
+    const leaving = new Set(moves.map(({ entity }) => entity))
+    const staying = mayGive ? ownEntities().filter(({ entity }) => !leaving.has(entity)) : []
+    this.#hottest = hottestOf(staying, survey.wallNow)
     if (stranded !== undefined && !wasStranded) {
       const message = `This member is saturated, and no other can take any of its entities. Add members; if that does not help, '${stranded}' is too hot for any`
       this.#warn({ entity: stranded }, message)
     }
-    if (moves.length === 0) return
-    for (const { entity } of moves) this.#given.set(entity, { since: now, reason: 'load' })
-    void entities.handOff(
+    if (moves.length > 0) void this.#handOff(moves, now)
+  }
+
+  async #handOff(moves: readonly LoadMove[], now: bigint): Promise<void> {
+    for (const move of moves) {
+      this.#given.set(move.entity, { since: now, reason: 'load' })
+      this.#running.add(move)
+    }
+    await this.#options.entities.handOff(
       moves.map(({ entity, to }) => ({ entity, to: () => to })),
       { reason: 'load', graceMs },
     )
+    for (const move of moves) this.#running.delete(move)
+  }
+
+  /** A handoff whose `finish` never succeeds stops counting when its entity's rest is over. */
+  #isUnderWay(move: LoadMove): boolean {
+    const isOwned = this.#options.member.termOf(move.entity) !== undefined
+    return isOwned && this.#running.has(move) && this.#given.has(move.entity)
   }
 
   #entityLoads(measured: Measurement): readonly EntityLoad[] {
@@ -142,7 +169,7 @@ export class Balancer {
       const row = this.#given.get(entity) ?? member.log.view.entities.newest.get(entity)?.row
       return row === undefined ? [] : { entity, row, isInUse }
     })
-    return entityLoads(measured, served)
+    return entityLoads(measured, served).filter(({ entity }) => requestedMove(member.log.view, entity) === undefined)
   }
 
   #warn(fields: object, message: string): void {

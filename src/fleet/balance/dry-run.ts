@@ -3,8 +3,9 @@ import { isShard } from '../../format/fleet/names.js'
 import type { MemberId } from '../../format/names.js'
 import type { FleetView } from '../log/fleet-view.js'
 import { loadOf, ownerOf } from '../log/fleet-view.js'
+import { requestedMove } from '../log/requests.js'
 import type { MemberStatus } from '../observe/status.js'
-import type { EntityLoad } from '../placement/planner.js'
+import type { EntityLoad } from '../placement/moves.js'
 import { duePlan, nextPlan } from '../placement/planner.js'
 import { surveyOf } from '../placement/survey.js'
 
@@ -25,7 +26,8 @@ export function plannedMoves(
   const survey = surveyOf(view, wallNow, (member) => !live.has(member))
   const owned = entitiesByOwner(view)
   return [...survey.members.keys()].sort().flatMap((from) => {
-    const { moves } = nextPlan(duePlan, survey, from, () => owned.get(from)?.sort((a, b) => b.load - a.load) ?? [])
+    const entities = () => owned.get(from)?.sort((a, b) => b.load - a.load) ?? []
+    const { moves } = nextPlan(duePlan, survey, { member: from, entities })
     return moves.map(({ entity, to, motive }) => ({ entity, from, to, reason: motive }))
   })
 }
@@ -35,7 +37,8 @@ function entitiesByOwner(view: FleetView): ReadonlyMap<MemberId, EntityLoad[]> {
   const owned = new Map([...view.members.newest.keys()].map((member): [MemberId, EntityLoad[]] => [member, []]))
   for (const [entity, { row }] of view.entities.newest) {
     const owner = ownerOf(view, entity)?.member
-    if (row === undefined || owner === undefined || isShard(entity)) continue
+    if (row === undefined || owner === undefined || isShard(entity) || requestedMove(view, entity) !== undefined)
+      continue
     const { load = 0, bytes = 0 } = loadOf(view, owner)?.hottest.find((hot) => hot.entity === entity) ?? {}
     owned.get(owner)?.push({ entity, row, load, bytes })
   }

@@ -5,7 +5,7 @@ import { utilisationOf } from '../../format/fleet/load.js'
 import type { Runtime } from '../../runtime.js'
 import type { Member } from '../member/member.js'
 import type { Tally } from '../member/traffic.js'
-import type { EntityLoad } from '../placement/planner.js'
+import type { EntityLoad } from '../placement/moves.js'
 import { longestSendMs } from '../placement/saturation.js'
 
 export interface MeterOptions {

@@ -45,7 +45,7 @@ export const fullAbove = 0.8
 const underusedBelow = 0.35
 const floors: Means = { bytes: leastByteGap, entities: 500 }
 /** A move shows in the taker's row within two ticks. */
-const turnMs = 3 * tickMs
+export const ticksPerTurn = 3
 
 export function surveyOf(view: FleetView, wallNow: number, isOut: (member: MemberId) => boolean): Survey {
   const joined = joinedIn(view, { isOut }).toSorted((a, b) => (a.session < b.session ? -1 : 1))
@@ -98,6 +98,11 @@ export function excessOf(measure: Measure, one: Standing, means: Means): number 
 export function takersFor({ sides, wallNow }: Survey, motive: Motive, giver: Standing): readonly Standing[] {
   const { givers, takers } = sides[motive]
   const rank = givers.indexOf(giver)
-  const first = Math.floor(wallNow / turnMs)
-  return takers.filter((_, index) => (first + index) % givers.length === rank)
+  if (rank < 0) return []
+  const turn = Math.floor(wallNow / (ticksPerTurn * tickMs)) % givers.length
+  const first = (rank - turn + givers.length) % givers.length
+  const count = Math.ceil((takers.length - first) / givers.length)
+  return Array.from({ length: count }, (_, nth) => takers[first + nth * givers.length]).filter(
+    (one) => one !== undefined,
+  )
 }

@@ -1,12 +1,11 @@
 /** Members that measure, publish and move their load, on a cluster in memory. */
 import { once } from 'node:events'
 import { expect, test } from 'vitest'
-import { Fleet } from '../../../src/fleet/index.js'
 import { decodeFleetKey } from '../../../src/format/fleet/key.js'
 import { decodeLoadRow } from '../../../src/format/fleet/load.js'
-import { CoordinationClient } from '../../../src/index.js'
 import type { Process } from '../memory-stage.js'
-import { clock, cluster, join, open, record, stageEachTest, use } from '../memory-stage.js'
+import { clock, cluster, join, open, pause, record, stageEachTest, use } from '../memory-stage.js'
+import { carryOut, operatorOf } from '../operate/operator.js'
 
 stageEachTest()
 
@@ -19,7 +18,7 @@ const loadRows = () =>
     .map(({ value }) => value && decodeLoadRow(value))
 
 /** A member that is full with `capacity` entities. */
-function joinWithCapacity(memberId: string, capacity: number): Promise<Process> {
+function joinWithCapacity(memberId: string, capacity: number, finishMs = 0): Promise<Process> {
   let count = 0
   return join(memberId, {
     idleMs: 3_600_000,
@@ -28,7 +27,8 @@ function joinWithCapacity(memberId: string, capacity: number): Promise<Process> 
       count += 1
       return { owner: memberId }
     },
-    finish: () => {
+    finish: async () => {
+      if (finishMs > 0) await pause(finishMs)
       count -= 1
       return 'saved'
     },
@@ -52,8 +52,32 @@ test('a saturated member is stranded until a newcomer relieves it', async () => 
   expect(await clock.settle(a.fleet.describe('t0'))).toMatchObject({ owner: 'b', reason: 'load' })
 })
 
+test.each([
+  [8, 5],
+  [2, 1],
+])('slow handoffs count as done: a member that is full with %i keeps %i, and is not stranded', async (full, kept) => {
+  const a = await joinWithCapacity('a', full, 42_000)
+  await use(a, full)
+  await joinWithCapacity('b', full)
+  await clock.advance(72_000)
+  expect(a.finishes).toHaveLength(full - kept)
+  expect(a.warnings.filter((text) => text.includes('Add members'))).toEqual([])
+})
+
+test('plan leaves out an entity that an operator is moving', async () => {
+  const operator = operatorOf()
+  const a = await join('a', { load: () => 0.6, finish: () => pause(60_000) })
+  await use(a, 10)
+  await join('b')
+  await clock.advance(41_000)
+  const planned = async () => (await clock.settle(operator.plan())).map(({ entity }) => entity)
+  expect(await planned()).toEqual(['t1'])
+  await carryOut(operator.move('t1'))
+  expect(await planned()).toEqual(['t2'])
+})
+
 test('plan tells an operator the move that follows, and moves nothing', async () => {
-  const operator = new Fleet({ client: new CoordinationClient({ kafka: cluster, runtime: clock }), name: 'tenants' })
+  const operator = operatorOf()
   expect(await clock.settle(operator.plan())).toEqual([])
   let load = 0
   const a = await join('a', { load: () => load })
@@ -117,6 +141,18 @@ test('a dead member that cannot be buried shows no load, and its entities count 
   await clock.advance(70_000)
   expect((await membersOf(b))[0]).toMatchObject({ state: 'expired', load: 0 })
   expect(b.fleet.health()).toMatchObject({ isHealthy: false, unservedMs: expect.closeTo(46_000, -4) })
+})
+
+test('the entities of a member whose own lease has run out count as unserved, until it is back', async () => {
+  const link = cluster.link()
+  const a = await join('a', {}, link)
+  await open(a)
+  link.cut()
+  await clock.advance(70_000)
+  expect(a.fleet.health()).toMatchObject({ isHealthy: false, unservedMs: expect.closeTo(42_000, -4) })
+  link.heal()
+  await clock.advance(40_000)
+  expect(a.fleet.health()).toMatchObject({ isHealthy: true, unservedMs: 0 })
 })
 
 test('shards that relieved a member stay away for 10 minutes', { timeout: 120_000 }, async () => {

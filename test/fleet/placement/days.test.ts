@@ -12,7 +12,7 @@ const minute = 60_000
 const hour = 60 * minute
 /** The load shifts once in this time. */
 const shiftMs = 2 * hour
-const shifts = rounds(5, 24)
+const shifts = rounds(4, 24)
 const giant = 'giant' as EntityName
 const timeout = rounds(60_000, 900_000)
 

@@ -1,8 +1,9 @@
 /** The thresholds of saturation, of placement by load and of each planner. */
 import { describe, expect, test } from 'vitest'
 import { loadOf } from '../../../src/fleet/log/fleet-view.js'
+import type { EntityLoad } from '../../../src/fleet/placement/moves.js'
 import { placed } from '../../../src/fleet/placement/placement.js'
-import type { EntityLoad, Plan } from '../../../src/fleet/placement/planner.js'
+import type { Plan } from '../../../src/fleet/placement/planner.js'
 import { duePlan, emptyPlan, nextPlan } from '../../../src/fleet/placement/planner.js'
 import { saturationAfter, unsaturated } from '../../../src/fleet/placement/saturation.js'
 import { surveyOf } from '../../../src/fleet/placement/survey.js'
@@ -21,25 +22,26 @@ interface Circumstances {
   readonly last?: Plan
   readonly now?: number
   readonly row?: EntityLoad['row']
+  /** The number of the hottest entities that have `row`. */
+  readonly withRow?: number
 }
 
 /** The plan of `a`, whose entities `e0`, `e1` and so on have these loads, and 1 MiB/s for each hundredth. */
 function planOf(
   members: Members,
   loads: readonly number[],
-  { last = duePlan, now = minute, row = { since: 0n } }: Circumstances = {},
+  { last = duePlan, now = minute, row = { since: 0n }, withRow = loads.length }: Circumstances = {},
 ): Plan {
   const entities = loads.map((load, index) => ({
     entity: `e${index}` as EntityName,
     load,
     bytes: load * 100 * mebibyte,
-    row,
+    row: index < withRow ? row : { since: 0n },
   }))
   return nextPlan(
     last,
     surveyOf(viewOf(members), now, () => false),
-    a,
-    () => entities,
+    { member: a, entities: () => entities },
   )
 }
 
@@ -127,9 +129,23 @@ describe('relief', () => {
     expect(movesOf(pair, [0.1], { row, now: 10 * minute })).toEqual(['e0 to b'])
   })
 
-  test('sends no entity back within an hour', () => {
+  test('sends an entity back within an hour only if no other member has room, and spread never does', () => {
     const row = { since: 0n, reason: 'load', lastMember: parseMemberId('b') } as const
-    expect([59, 60].map((minutes) => movesOf(pair, [0.1], { row, now: minutes * minute }))).toEqual([[], ['e0 to b']])
+    const movesAt = (minutes: number, members: Members) => movesOf(members, [0.1], { row, now: minutes * minute })
+    expect(movesAt(59, { ...pair, c: { load: 0.3 } })).toEqual(['e0 to c'])
+    expect(movesAt(60, { ...pair, c: { load: 0.3 } })).toEqual(['e0 to b'])
+    expect(movesAt(10, { ...pair, c: { load: 0.75 } })).toEqual(['e0 to b'])
+    expect(movesAt(59, { ...pair, a: { load: 0.6 } })).toEqual([])
+  })
+
+  test('blames no idle entity for the load of shards', () => {
+    expect(planOf(pair, [0, 0]).stranded).toBeUndefined()
+  })
+
+  test('is no longer stranded when an entity fits behind eight that rest', () => {
+    const members = { a: { ...saturated, stranded: 'e0' }, b: { load: 0.75 } }
+    const resting = { row: { since: 0n, reason: 'load' }, withRow: 8 } as const
+    expect(planOf(members, [...times(8, 0.1), 0.01], resting).stranded).toBeUndefined()
   })
 })
 
@@ -140,6 +156,25 @@ describe('spread', () => {
     expect(movesByTick(pair, times(60, 0.01))).toBe('0 0 0 0 0 1 0 0')
     expect(movesOf({ ...pair, a: { load: 0.5 } }, [0.01])).toEqual([])
     expect(movesOf({ ...pair, b: { load: 0.35 } }, [0.01])).toEqual([])
+  })
+
+  test('chooses among the underused members as placement does', () => {
+    const context = { policy: 'load', asked: a, isOut: (member: string) => member === a, wallNow: 0 } as const
+    for (const other of 'cdefghij') {
+      const members = { ...pair, [other]: { load: 0.2 } }
+      expect(movesOf(members, [0.01])).toEqual([
+        `e0 to ${placed(viewOf(members), 'e0' as EntityName, context)?.member}`,
+      ])
+    }
+  })
+
+  test.each([0, 15_000])('finds the one taker that has room, while two givers take turns from %i ms', (start) => {
+    const members = { ...pair, c: { load: 0.6 }, d: { load: 0.34 } }
+    let last = duePlan
+    for (let tick = 0; tick < 24 && last.moves.length === 0; tick++) {
+      last = planOf(members, [0.2], { last, now: minute + start + tick * 5_000 })
+    }
+    expect(last.moves).toMatchObject([{ to: 'b' }])
   })
 
   test('waits after a join, after a loss and during a deploy, which relief does not', () => {

@@ -2,12 +2,14 @@
  * A fleet of the real planners, placement and saturation, without Kafka. All members plan each tick from the same view, and the load rows show a move
  * only two ticks later.
  */
+
+import type { EntityLoad } from '../../../src/fleet/placement/moves.js'
 import { placed } from '../../../src/fleet/placement/placement.js'
-import type { EntityLoad, Plan } from '../../../src/fleet/placement/planner.js'
+import type { Giver, Plan } from '../../../src/fleet/placement/planner.js'
 import { emptyPlan, nextPlan } from '../../../src/fleet/placement/planner.js'
 import type { Saturation } from '../../../src/fleet/placement/saturation.js'
 import { saturationAfter, tickMs, unsaturated } from '../../../src/fleet/placement/saturation.js'
-import type { Motive } from '../../../src/fleet/placement/survey.js'
+import type { Motive, Survey } from '../../../src/fleet/placement/survey.js'
 import { surveyOf } from '../../../src/fleet/placement/survey.js'
 import type { EntityName } from '../../../src/format/fleet/names.js'
 import type { MemberId } from '../../../src/format/names.js'
@@ -20,8 +22,7 @@ export interface Tenant {
   row: EntityLoad['row']
 }
 
-export interface Pod {
-  readonly member: MemberId
+export interface Pod extends Giver {
   readonly session: bigint
   readonly weight: number
   readonly programVersion: string
@@ -30,6 +31,8 @@ export interface Pod {
   measuredHeat: number
   saturation: Saturation
   plan: Plan
+  /** The answer of `entities`, until a tenant changes. */
+  loads?: readonly EntityLoad[] | undefined
 }
 
 export interface MadeMove {
@@ -40,7 +43,9 @@ export interface MadeMove {
   readonly motive: Motive
 }
 
-export const bytesPerHeat: number = 8 * 2 ** 20
+/** After this time the smoothed load differs from a constant one by less than 0.00001. */
+const smoothedWithinMs = 180_000
+const bytesPerHeat = 8 * 2 ** 20
 
 export class SimulatedFleet {
   readonly pods: Map<MemberId, Pod> = new Map()
@@ -52,7 +57,7 @@ export class SimulatedFleet {
   join(weight: number, programVersion: string): Pod {
     const session = this.#sessions++
     const member = `pod-${session}` as MemberId
-    const pod = {
+    const pod: Pod = {
       member,
       session,
       weight,
@@ -62,6 +67,10 @@ export class SimulatedFleet {
       measuredHeat: 0,
       saturation: unsaturated,
       plan: emptyPlan,
+      entities: () => {
+        pod.loads ??= loadsIn(pod)
+        return pod.loads
+      },
     }
     this.pods.set(member, pod)
     putMember(this.#view, member, session, { weight, programVersion })
@@ -89,12 +98,14 @@ export class SimulatedFleet {
   add(pod: Pod, entity: EntityName, heat: number, row: Tenant['row'] = { since: 0n, reason: 'placement' }): void {
     pod.tenants.set(entity, { entity, heat, row })
     pod.heat += heat
+    pod.loads = undefined
     this.#view.owned.set(pod.session, pod.tenants.size)
   }
 
   reheat(heatOf: (tenant: Tenant, pod: Pod) => number): void {
     for (const pod of this.pods.values()) {
       pod.heat = 0
+      pod.loads = undefined
       for (const tenant of pod.tenants.values()) {
         tenant.heat = heatOf(tenant, pod)
         pod.heat += tenant.heat
@@ -102,17 +113,21 @@ export class SimulatedFleet {
     }
   }
 
-  /** After 5 minutes in which no giver had a taker, nothing can change until the load does. The remaining ticks are skipped then. */
+  /** Every member plans at every tick. The rows and their survey are kept once they cannot change any more. */
   runUntil(end: number): void {
-    for (let calmSince = this.now; this.now < Math.min(end, calmSince + 300_000); this.now += tickMs) {
-      for (const pod of this.pods.values()) this.#publish(pod)
-      const survey = surveyOf(this.#view, this.now, () => false)
-      for (const pod of this.pods.values()) pod.plan = nextPlan(pod.plan, survey, pod.member, () => loadsIn(pod))
-      for (const pod of this.pods.values()) this.#carryOut(pod)
-      if (Object.values(survey.sides).some(({ givers, takers }) => givers.length * takers.length > 0))
-        calmSince = this.now
+    let steady: Survey | undefined
+    for (let changedAt = this.now; this.now < end; this.now += tickMs) {
+      if (steady === undefined) for (const pod of this.pods.values()) this.#publish(pod)
+      const survey: Survey =
+        steady === undefined ? surveyOf(this.#view, this.now, () => false) : { ...steady, wallNow: this.now }
+      for (const pod of this.pods.values()) {
+        const { stranded } = pod.plan
+        pod.plan = nextPlan(pod.plan, survey, pod)
+        if (pod.plan.moves.length > 0 || pod.plan.stranded !== stranded) changedAt = this.now
+      }
+      if (changedAt === this.now) for (const pod of this.pods.values()) this.#carryOut(pod)
+      steady = survey.isSettled && this.now - changedAt > smoothedWithinMs ? survey : undefined
     }
-    this.now = end
   }
 
   #publish(pod: Pod): void {
@@ -138,6 +153,7 @@ export class SimulatedFleet {
       if (tenant === undefined) throw new Error(`${pod.member} gives ${entity} away and does not own it`)
       pod.tenants.delete(entity)
       pod.heat -= tenant.heat
+      pod.loads = undefined
       this.add(this.#pod(to), entity, tenant.heat, { since: BigInt(this.now), reason: 'load', lastMember: pod.member })
       this.moves.push({ at: this.now, entity, from: pod.member, to, motive })
     }

@@ -1,0 +1,158 @@
+/** Chooses the entities of one pass and their takers: pure rules. `planner.ts` decides when a pass is due. */
+import type { EntityRow } from '../../format/fleet/entity.js'
+import type { EntityName } from '../../format/fleet/names.js'
+import type { MemberId } from '../../format/names.js'
+import { highest } from './placement.js'
+import { hashOf, rendezvousScore } from './rendezvous.js'
+import type { Means, Measure, Motive, Standing, Survey } from './survey.js'
+import { busyAbove, excessOf, fullAbove, shouldGive } from './survey.js'
+
+/** An entity, with its part of its owner's load and bytes per second. */
+export interface EntityLoad {
+  readonly entity: EntityName
+  readonly load: number
+  readonly bytes: number
+  readonly row: Pick<EntityRow, 'since' | 'reason' | 'lastMember'>
+}
+
+export interface LoadMove extends EntityLoad {
+  readonly to: MemberId
+  readonly motive: Motive
+}
+
+/** A giver and its takers. Moves count as done here before the load rows show them. */
+export interface Parties {
+  readonly own: Standing
+  readonly takers: readonly Standing[]
+}
+
+export const restMs: number = 10 * 60_000
+const noReturnMs = 60 * 60_000
+const hottestCount = 8
+const mostMoves = 200
+const reliefPerTick = 0.02
+const roomyBelow = 0.6
+const aboutHalf = 0.55
+
+/** `entities` are the giver's, hottest first. */
+export function movesFor(
+  survey: Survey,
+  motive: Motive,
+  parties: Parties,
+  entities: readonly EntityLoad[],
+): readonly LoadMove[] {
+  const movable = entities.filter((entity) => !isResting(entity, survey.wallNow))
+  return isCorrection(motive) ? correct(survey, motive, parties, movable) : shed(survey, motive, parties, movable)
+}
+
+/** The entities that relief and spread look at first. */
+export function hottestOf(entities: readonly EntityLoad[], wallNow: number): readonly EntityLoad[] {
+  return entities.filter((one) => one.load > 0 && !isResting(one, wallNow)).slice(0, hottestCount)
+}
+
+/** Whether any member could take one of the hottest entities, now or after its rest. */
+export function canBeRelieved(
+  { sides, means, wallNow }: Survey,
+  own: Standing,
+  entities: readonly EntityLoad[],
+): boolean {
+  const canGo = (entity: EntityLoad): boolean =>
+    entity.load > 0 && sides.relief.takers.some((taker) => fits('relief', entity, own, taker, means))
+  return entities.slice(0, hottestCount).some(canGo) || hottestOf(entities, wallNow).some(canGo)
+}
+
+function isResting({ row: { reason, since } }: EntityLoad, wallNow: number): boolean {
+  return (reason === 'load' || reason === 'operator') && wallNow - Number(since) < restMs
+}
+
+export function afterMove({ own, takers }: Parties, move: LoadMove): Parties {
+  return {
+    own: { ...own, load: own.load - move.load, bytes: own.bytes - move.bytes, entities: own.entities - 1 },
+    takers: takers.map((taker) => (taker.member === move.to ? withEntity(taker, move, own) : taker)),
+  }
+}
+
+function withEntity(taker: Standing, entity: EntityLoad, giver: Standing): Standing {
+  const load = loadWith(taker, entity, giver)
+  return { ...taker, load, bytes: taker.bytes + entity.bytes, entities: taker.entities + 1 }
+}
+
+/** A member's capacity is taken to be proportional to its weight. */
+function loadWith(taker: Standing, entity: EntityLoad, giver: Standing): number {
+  return taker.load + (entity.load * giver.weight) / taker.weight
+}
+
+/** Relief and spread: the hottest entities that fit. */
+function shed(survey: Survey, motive: Motive, before: Parties, entities: readonly EntityLoad[]): readonly LoadMove[] {
+  const moves: LoadMove[] = []
+  let parties = before
+  for (const [index, entity] of entities.entries()) {
+    if (entity.load === 0 || index - moves.length === hottestCount) break
+    const move = moveOf(survey, motive, parties, entity)
+    if (move === undefined) continue
+    moves.push(move)
+    parties = afterMove(parties, move)
+    if (motive === 'spread' || moves.length === mostMoves || parties.own.load <= before.own.load * (1 - reliefPerTick))
+      break
+  }
+  return moves
+}
+
+/** Corrections: half of the excess, by the entities with the most bytes, or by the coldest ones, whose callers notice least. */
+function correct(
+  survey: Survey,
+  measure: Measure,
+  before: Parties,
+  entities: readonly EntityLoad[],
+): readonly LoadMove[] {
+  const ordered = measure === 'bytes' ? entities.toSorted((a, b) => b.bytes - a.bytes) : entities.toReversed()
+  const moves: LoadMove[] = []
+  let parties = before
+  let rest = excessOf(measure, before.own, survey.means) / 2
+  let tries = 0
+  for (const entity of ordered) {
+    const size = measure === 'bytes' ? entity.bytes : 1
+    if (size > rest) continue
+    if (size === 0 || tries++ === mostMoves) break
+    const move = moveOf(survey, measure, parties, entity)
+    if (move === undefined) continue
+    moves.push(move)
+    parties = afterMove(parties, move)
+    rest -= size
+  }
+  return moves
+}
+
+function moveOf(survey: Survey, motive: Motive, { own, takers }: Parties, entity: EntityLoad): LoadMove | undefined {
+  const { reason, since, lastMember } = entity.row
+  const cameFrom = reason === 'load' && survey.wallNow - Number(since) < noReturnMs ? lastMember : undefined
+  const hasRoom = (taker: Standing): boolean => fits(motive, entity, own, taker, survey.means)
+  const isOnward = (taker: Standing): boolean => taker.member !== cameFrom && hasRoom(taker)
+  // A way back is better than an hour of saturation beside the only member that has room.
+  const mayReturn = motive === 'relief' && cameFrom !== undefined && !survey.sides.relief.takers.some(isOnward)
+  const taker = highest(takers.filter(mayReturn ? hasRoom : isOnward), (one) => preference(motive, entity, one))
+  return taker && { ...entity, to: taker.member, motive }
+}
+
+/** Spread ranks the takers as placement does. The other motives prefer the emptiest. */
+function preference(motive: Motive, { entity }: EntityLoad, taker: Standing): number {
+  if (motive === 'spread') return rendezvousScore(hashOf(entity), hashOf(taker.member), taker.weight)
+  return motive === 'relief' ? -taker.load : -taker[motive] / taker.weight
+}
+
+/** No move may give the taker a reason to pass the entity on. */
+function fits(motive: Motive, entity: EntityLoad, own: Standing, taker: Standing, means: Means): boolean {
+  const load = loadWith(taker, entity, own)
+  if (load > (motive === 'relief' ? fullAbove : busyAbove)) return false
+  if (isCorrection(motive)) {
+    const after = withEntity(taker, entity, own)
+    return excessOf(motive, after, means) <= 0 && !shouldGive(motive === 'bytes' ? 'entities' : 'bytes', after, means)
+  }
+  if (load < own.load - entity.load) return true
+  // Two equal entities that saturate a member together would never part by the rule above.
+  return motive === 'relief' && load < roomyBelow && entity.load < aboutHalf * own.load
+}
+
+function isCorrection(motive: Motive): motive is Measure {
+  return motive === 'bytes' || motive === 'entities'
+}
