@@ -85,7 +85,7 @@ export class ServedEntity<State> implements HandleTools {
   #started: { readonly state: State } | undefined
   #hasFailed = false
   #isForced = false
-  /** Stops the wait for the running `start` or `finish`. */
+  /** Stops the wait for the running `start` or `finish`, or for the turn of `finish`. */
   #abandon: (() => void) | undefined
   #ending: Ending | undefined
   #lost: CoordinationError | undefined
@@ -353,9 +353,9 @@ export class ServedEntity<State> implements HandleTools {
   async #finish(state: State, throttle: Throttle | undefined): Promise<void> {
     const { runtime } = this.#keeper
     const call = (): Promise<void> => this.#callFinish(state)
-    for (let attempt = 2; ; attempt++) {
+    for (let attempt = 2; !this.#isForced; attempt++) {
       try {
-        return await (throttle?.run(call) ?? call())
+        return await (throttle === undefined ? call() : this.#unlessForced(throttle.run(call)))
       } catch (error) {
         if (this.isLost || this.#isForced) return
         this.#warn(error, '`finish` failed. It is called again; nobody serves the entity until it has succeeded')

@@ -9,7 +9,7 @@ import { newWithJson } from '../../format/json.js'
 import type { MemberId } from '../../format/names.js'
 import type { FleetView } from '../log/fleet-view.js'
 import { loadOf, ownerOf, sessionOf } from '../log/fleet-view.js'
-import { isGone } from '../log/requests.js'
+import { isBarred, isGone } from '../log/requests.js'
 
 interface EntityFields {
   readonly entity: string
@@ -47,6 +47,8 @@ export interface MemberStatus {
   readonly heardAt?: number
   /** Why the member's drain does not go on. */
   readonly blocked?: string
+  /** The member is drained for good: it is `gone`, or will be unless the drain is cancelled. */
+  readonly isBarred?: true
 }
 
 export function vacantStatus(entity: EntityName): EntityStatus {
@@ -77,7 +79,8 @@ export function memberStatus(view: FleetView, memberId: MemberId, role: Leadersh
   const row = view.members.newest.get(memberId)?.row
   const session = sessionOf(view, memberId)
   const state = isGone(view, memberId) ? 'gone' : memberState(row, role)
-  const load = state === 'live' || state === 'draining' ? loadOf(view, memberId) : undefined
+  const isAlive = state === 'live' || state === 'draining'
+  const load = isAlive ? loadOf(view, memberId) : undefined
   return {
     memberId,
     state,
@@ -90,7 +93,8 @@ export function memberStatus(view: FleetView, memberId: MemberId, role: Leadersh
     isStranded: load?.stranded !== undefined,
     ...(load?.stranded !== undefined && { hottest: load.stranded }),
     ...(role.lease !== undefined && { heardAt: Number(role.lease.grantedAt) }),
-    ...(row?.blocked !== undefined && { blocked: row.blocked }),
+    ...(isAlive && row?.blocked !== undefined && { blocked: row.blocked }),
+    ...(isBarred(view, memberId) && { isBarred: true }),
   }
 }
 

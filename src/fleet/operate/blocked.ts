@@ -16,7 +16,7 @@ const words: { readonly [Kind in Holdup]: string } = {
 export function longestHoldup(terms: readonly TermControl[], now: number): string | undefined {
   let longest: TermControl | undefined
   for (const term of terms) {
-    if (!term.isLost && (term.waitingSince ?? now) < (longest?.waitingSince ?? now - blockedAfterMs)) longest = term
+    if ((term.waitingSince ?? now) < (longest?.waitingSince ?? now - blockedAfterMs)) longest = term
   }
   if (longest === undefined) return undefined
   const { name, holdup } = longest

@@ -87,8 +87,7 @@ export class Compliance {
     if (isDraining !== facts.isDraining || weight !== facts.weight || blocked !== facts.blocked) {
       void member.tell({ isDraining, weight, blocked })
     }
-    const hasMoves = [...view.requests.move.newest.keys()].some((name) => this.#moveOf(name) !== undefined)
-    if (hasMoves) for (const term of this.#options.terms()) this.#move(term)
+    const hasMoves = this.#beginMoves()
     if (this.#mayDrain()) this.#drain()
     if (this.#mayRetire()) void this.#retire()
     if (isDraining || hasMoves) this.#roundLater()
@@ -103,10 +102,13 @@ export class Compliance {
 
   #blocked(): string | undefined {
     const { member, entities, runtime } = this.#options
-    const [anyEntity] = entities.terms()
-    if (!this.#isLeaving && anyEntity !== undefined && areOthersSaturated(member))
+    const lacksRoom = !this.#isLeaving && areOthersSaturated(member)
+    if (lacksRoom && [...entities.terms()].some(({ isEnding }) => !isEnding)) {
       return 'all other members are saturated; add members'
-    return longestHoldup(this.#options.terms(), runtime.monotonicNow())
+    }
+    // A lost term holds up the drain only if the session has gone on, and so still owns the entity.
+    const owned = this.#options.terms().filter(({ name, isLost }) => !isLost || member.termOf(name) !== undefined)
+    return longestHoldup(owned, runtime.monotonicNow())
   }
 
   #mayDrain(): boolean {
@@ -129,16 +131,26 @@ export class Compliance {
     if (moves.length > 0) void entities.handOff(moves, { reason: 'drain', graceMs: drainGraceMs })
   }
 
-  #moveOf(name: EntityName): RequestRow | undefined {
+  /** Returns whether any request for a move is in force for this member. */
+  #beginMoves(): boolean {
     const { member } = this.#options
-    return member.termOf(name) === undefined ? undefined : requestedMove(member.log.view, name)
+    const { view } = member.log
+    const requests = new Map<EntityName, RequestRow>()
+    for (const name of view.requests.move.newest.keys()) {
+      const request = member.termOf(name) === undefined ? undefined : requestedMove(view, name)
+      if (request !== undefined) requests.set(name, request)
+    }
+    if (requests.size === 0) return false
+    for (const term of this.#options.terms()) {
+      const request = requests.get(term.name)
+      if (request !== undefined && this.#begunMoves.get(term) !== request) this.#move(term, request)
+    }
+    return true
   }
 
   /** The term looks up the requested target itself when it ends, because it may be on its way out already. */
-  #move(term: TermControl): void {
+  #move(term: TermControl, request: RequestRow): void {
     const { entities } = this.#options
-    const request = this.#moveOf(term.name)
-    if (request === undefined || this.#begunMoves.get(term) === request) return
     this.#begunMoves.set(term, request)
     const move = { entity: term.name, to: () => entities.successors()(term.name) }
     void entities.handOff([move], { reason: 'operator', graceMs: request.isForced ? 0 : moveGraceMs })

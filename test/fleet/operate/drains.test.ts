@@ -1,7 +1,8 @@
 /** Drains and decommissions, on the cluster in memory. */
 import { describe, expect, test } from 'vitest'
-import { Fleet } from '../../../src/fleet/index.js'
-import { CoordinationClient } from '../../../src/index.js'
+import type { Fleet } from '../../../src/fleet/index.js'
+import { isCoordinationError } from '../../../src/index.js'
+import type { Process } from '../memory-stage.js'
 import {
   clock,
   cluster,
@@ -69,8 +70,8 @@ describe('a drain', () => {
   test('waits while the others are saturated', async () => {
     const one = await join('one')
     const [handle] = await use(one, 1)
-    const client = new CoordinationClient({ kafka: cluster, runtime: clock, memberId: 'two' })
-    await carryOut(new Fleet({ client, name: 'tenants', load: () => 1 }).join(), 60_000)
+    await join('two', { load: () => 1 })
+    await clock.advance(60_000)
     const operator = operatorOf()
     await carryOut(operator.drain('one'), 3_000)
     expect((await membersOf(operator))[0]?.blocked).toMatch('saturated')
@@ -78,6 +79,32 @@ describe('a drain', () => {
     const three = await join('three')
     await clock.advance(2_000)
     expect(three.starts).toHaveLength(1)
+  })
+
+  test('names a hanging finish, and not the saturation, once no entity waits for room', async () => {
+    let load = 0
+    const one = await join('one', { finish: never })
+    await use(one, 1)
+    await join('two', { load: () => load })
+    await carryOut(one.fleet.drain('one'))
+    load = 1
+    await clock.advance(60_000)
+    expect((await membersOf(one.fleet))[0]?.blocked).toBe("'t0': `finish` has not succeeded")
+  })
+
+  test('names a finish that still hangs after the lease had run out', async () => {
+    const link = cluster.link()
+    await use(await join('one', { finish: never }, link), 1)
+    const operator = operatorOf()
+    await carryOut(operator.drain('one'), 7_000)
+    link.silence()
+    await clock.advance(40_000)
+    expect((await membersOf(operator))[0]).not.toHaveProperty('blocked')
+    link.heal()
+    await clock.advance(30_000)
+    expect(await membersOf(operator)).toMatchObject([{ owned: 1, blocked: "'t0': `finish` has not succeeded" }])
+    await carryOut(operator.move('t0', { force: true }), 8_000)
+    expect(await membersOf(operator)).toMatchObject([{ owned: 0 }])
   })
 
   test('of the last member releases, and can be taken back afterwards', async () => {
@@ -146,6 +173,38 @@ describe('a decommission', () => {
     link.heal()
     await clock.advance(20_000)
     await expect(join('one')).rejects.toMatchObject(barred)
+    expect(standingRequests()).toEqual([])
+  })
+
+  /** Begins the decommission of a new member for each ms of its course, and calls `race` at that ms. */
+  async function atEachMoment(race: (member: Process, id: string, operator: Fleet) => Promise<void>): Promise<void> {
+    const operator = operatorOf()
+    for (let ms = 0; ms < 20; ms++) {
+      const id = `at-${ms}`
+      const member = await join(id)
+      await carryOut(operator.setWeight(id, 2))
+      await carryOut(operator.drain(id, { forGood: true }), ms)
+      await race(member, id, operator)
+      await carryOut(member.client.close())
+    }
+  }
+
+  test('is taken back exactly if the cancellation succeeds', async () => {
+    const outcomes = new Set<string>()
+    await atEachMoment(async (_, id, operator) => {
+      const error = await failure(operator.cancelDrain(id))
+      await clock.advance(500)
+      const status = (await membersOf(operator)).find(({ memberId }) => memberId === id)
+      outcomes.add(`${isCoordinationError(error) ? error.code : 'cancelled'}: ${status?.state}`)
+    })
+    expect([...outcomes]).toEqual(['cancelled: live', 'DECOMMISSIONED: gone'])
+  })
+
+  test.each(['leaves', 'restarts'])('holds whenever the member %s', async (fate) => {
+    await atEachMoment(async ({ fleet }, id) => {
+      if (fate === 'leaves') await carryOut(fleet.leave())
+      await expect(join(id)).rejects.toMatchObject({ code: 'DECOMMISSIONED' })
+    })
     expect(standingRequests()).toEqual([])
   })
 

@@ -58,6 +58,28 @@ test.each([
   for (const entity of given) expect(await failure(entity.send(record('late')))).toMatchObject({ code: 'CLOSED' })
 })
 
+test('forces an entity whose finish waits behind many that hang', async () => {
+  const one = await join('one', { finish: never })
+  const handles = await clock.settle(
+    Promise.all(Array.from({ length: 100 }, (_, index) => one.fleet.open(`t${index}`))),
+  )
+  const two = await join('two')
+  await carryOut(one.fleet.drain('one'))
+  for (const handle of handles) void handle.close()
+  await carryOut(one.fleet.move('t99', { force: true }), 7_000)
+  expect(two.starts).toMatchObject([{ name: 't99' }])
+})
+
+test('does not pretend that an entity stays with an owner that it is leaving', async () => {
+  const one = await join('one')
+  for (const name of ['acme', 'other']) await open(one, name)
+  await join('two')
+  await carryOut(one.fleet.move('acme'))
+  expect(String(await failure(one.fleet.move('acme', { to: 'one' })))).toMatch('on its way')
+  await carryOut(one.fleet.drain('one'))
+  expect(String(await failure(one.fleet.move('other', { to: 'one' })))).toMatch('takes no entities')
+})
+
 test('starts a forced entity here again only when its old finish has settled', async () => {
   const one = await join('one', { finish: () => pause(10_000) })
   await open(one)
@@ -122,6 +144,9 @@ test('refuses what cannot be done, and writes nothing', async () => {
   await refuses(operator.drain('one', { forGood: 'no' as never }), 'forGood is "no"')
   await refuses(operator.move('t0', 'two' as never), 'options is "two"')
   await refuses(operator.setWeight('one', 0), 'weight is 0')
+  await refuses(operator.drain('m'.repeat(245), { forGood: true }), '241')
+  await refuses(operator.drain(undefined as never), 'member id')
+  await refuses(operator.move(7 as never), 'entity name')
   await refuses(operator.move('t1'), 'has no owner')
   await refuses(operator.move('t0'), 'No other member')
   await refuses(operator.move('t0', { to: 'two' }), "'two' takes no entities")

@@ -17,7 +17,8 @@ export async function carryOut(request: Promise<unknown>, ms = 500): Promise<voi
   await clock.advance(ms)
 }
 
-export const membersOf = (fleet: Fleet): Promise<readonly MemberStatus[]> => clock.settle(fleet.members())
+export const membersOf = (fleet: Pick<Fleet, 'members'>): Promise<readonly MemberStatus[]> =>
+  clock.settle(fleet.members())
 
 /** The kinds of the requests that compaction would keep. */
 export function standingRequests(): readonly string[] {

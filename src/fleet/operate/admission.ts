@@ -1,0 +1,78 @@
+/** Turns the calls of an operator into requests, or refuses them with `CONFIG` or `DECOMMISSIONED`: pure rules over the view. */
+import type { CoordinationError } from '../../errors.js'
+import { coordinationError } from '../../errors.js'
+import type { RequestKey } from '../../format/fleet/key.js'
+import type { EntityName } from '../../format/fleet/names.js'
+import { isShard } from '../../format/fleet/names.js'
+import type { RequestRow } from '../../format/fleet/request.js'
+import type { MemberId } from '../../format/names.js'
+import type { FleetView } from '../log/fleet-view.js'
+import { ownerOf, sessionOf } from '../log/fleet-view.js'
+import { isGone, isToDrain, requestedMove } from '../log/requests.js'
+import { decommissionedError } from '../member/member.js'
+
+/** Without a row, the request is taken back. */
+export type Request = RequestKey & { readonly row?: RequestRow }
+export type MoveOptions = Pick<RequestRow, 'to' | 'isForced'>
+
+export function admitDrain(view: FleetView, member: MemberId, isForGood: boolean): readonly Request[] {
+  if (!isForGood) return [{ kind: 'drain', member, row: { subject: runningSession(view, member) } }]
+  return isGone(view, member) ? [] : [{ kind: 'decommission', member, row: {} }]
+}
+
+export function admitCancel(view: FleetView, member: MemberId): readonly Request[] {
+  runningSession(view, member)
+  return [
+    { kind: 'drain', member },
+    { kind: 'decommission', member },
+  ]
+}
+
+export function admitWeight(view: FleetView, member: MemberId, weight: number): readonly Request[] {
+  return [{ kind: 'weight', member, row: { subject: runningSession(view, member), weight } }]
+}
+
+export function admitMove(view: FleetView, entity: EntityName, { to, isForced }: MoveOptions): readonly Request[] {
+  if (isShard(entity) && (to !== undefined || !isForced)) {
+    const remedy = 'change a weight or drain its owner. A shard that hangs can be forced, without a target'
+    throw refusal('entity', `The fair share would take the shard '${entity}' back; ${remedy}`)
+  }
+  const owner = ownerOf(view, entity)
+  if (owner === undefined) {
+    throw refusal('entity', `'${entity}' has no owner in the fleet '${view.fleet}'; it is placed at its next open`)
+  }
+  const takers = takersIn(view)
+  if (to === undefined) {
+    const hasTaker = takers.some((member) => member !== owner.member)
+    if (!hasTaker && !isForced) throw refusal('to', `No other member can take '${entity}'; start one first`)
+  } else if (!takers.includes(to)) {
+    const remedy = 'name a member that has joined and is not draining'
+    throw refusal('to', `'${to}' takes no entities of the fleet '${view.fleet}'; ${remedy}`)
+  } else if (to === owner.member) {
+    if (requestedMove(view, entity) === undefined) return []
+    throw refusal('to', `'${entity}' is on its way from '${to}'; move it back when it has arrived`)
+  }
+  return [{ kind: 'move', entity, row: { subject: owner.term, to, isForced } }]
+}
+
+export function throwIfGone(view: FleetView, member: MemberId): void {
+  if (isGone(view, member)) throw decommissionedError(view.fleet, member)
+}
+
+function runningSession(view: FleetView, member: MemberId): bigint {
+  throwIfGone(view, member)
+  const session = sessionOf(view, member)
+  if (session !== undefined) return session
+  const remedy = 'members() and `mandate fleet show` list them'
+  throw refusal('member', `The fleet '${view.fleet}' has no member '${member}'; ${remedy}`)
+}
+
+function takersIn(view: FleetView): readonly MemberId[] {
+  return [...view.members.newest]
+    .filter(([member, { row }]) => row?.isJoined === true && !row.isDraining && !isToDrain(view, member))
+    .map(([member]) => member)
+}
+
+function refusal(option: string, message: string): CoordinationError {
+  return coordinationError('CONFIG', message, { option })
+}
