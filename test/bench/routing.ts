@@ -34,6 +34,8 @@ export const routingMeasures: readonly Measure[] = [
     ...inMs,
     rounds: 2,
     subjects: [
+      onThirdPod('nobody leaves, a request each 3 s', 30_000, (scene) => slowestRequests(scene, 3_000, false)),
+      onThirdPod('a request each 3 s', 30_000, (scene) => slowestRequests(scene, 3_000, true)),
       onThirdPod('nobody leaves, a request each 500 ms', 30_000, (scene) => slowestRequests(scene, 500, false)),
       onThirdPod('a request each 500 ms', 30_000, (scene) => slowestRequests(scene, 500, true)),
       onThirdPod('nobody leaves, all tenants at once', 30_000, (scene) => slowestRequests(scene, 0, false)),

@@ -20,6 +20,7 @@ export class Throttle {
   readonly #overdue: IdleList<Turn>
   #first: Turn | undefined
   #last: Turn | undefined
+  #isCleared = false
 
   constructor(runtime: Runtime) {
     this.#overdue = new IdleList(runtime, longestTurnMs, (turn) => this.#end(turn))
@@ -40,6 +41,8 @@ export class Throttle {
 
   /** Stops counting the calls under way, so that no timer of theirs keeps the process alive. */
   clear(): void {
+    this.#isCleared = true
+    this.#overdue.clear()
     for (const turn of [...this.#running]) this.#end(turn)
   }
 
@@ -63,7 +66,7 @@ export class Throttle {
   #end(turn: Turn): void {
     this.#overdue.delete(turn)
     if (this.#running.delete(turn)) this.#admit()
-    if (this.#running.size === 0) this.#overdue.clear()
+    if (this.#isCleared && this.#running.size === 0) this.#overdue.clear()
   }
 }
 

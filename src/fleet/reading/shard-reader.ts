@@ -163,7 +163,7 @@ export class ShardReader {
       unlink()
       this.#wake()
     })
-    return { signal, end: (reason) => ending.abort(reason) }
+    return { signal, end: (reason) => void (signal.aborted || ending.abort(reason)) }
   }
 
   async #until(isMet: () => boolean, signal: AbortSignal): Promise<void> {
