@@ -172,7 +172,9 @@ function takeByKind(fold: FleetFold, key: FleetKey, record: SettledRecord): Retu
       return takeRow(fold.loads, key.member, record, decodeLoadRow)
     case 'move':
       return takeRow(fold.requests.move, key.entity, record, decodeRequestRow)
-    default:
+    case 'weight':
+    case 'drain':
+    case 'decommission':
       return takeRow(fold.requests[key.kind], key.member, record, decodeRequestRow)
   }
 }
