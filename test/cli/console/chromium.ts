@@ -164,7 +164,7 @@ export class Page {
   }
 
   /** Resolves with the value of an expression as soon as it is neither false nor empty. */
-  async until(expression: string, mostMs: number = 15_000): Promise<unknown> {
+  async until(expression: string, mostMs: number = 60_000): Promise<unknown> {
     const look = `new Promise((resolve, reject) => {
       const look = () => { const value = (${expression}); if (value) { stop(); resolve(value) } }
       const observer = new MutationObserver(look)

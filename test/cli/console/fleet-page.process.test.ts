@@ -48,8 +48,11 @@ describeWithChromium('the page of a fleet', () => {
     expect(await page.evaluate(texts('#fleet-troubles p'))).toEqual([
       expect.stringContaining('`finish` has not succeeded'),
       expect.stringContaining(hottest),
+      'pod-17 is being drained for good.',
     ])
-    await page.evaluate(click('#fleet-table a'))
+    await page.evaluate(click('#fleet-links a[href*=load]'))
+    await page.until(`${names}.slice(0, 2).join() === 'pod-42,pod-67'`)
+    await page.evaluate(click('#fleet-table a[href$=pod-17]'))
     await page.until(summarySays('100 of 1,000'))
     await page.evaluate(click('#fleet-more a'))
     await page.until(`${names}[0] === 'tenant-10017'`)

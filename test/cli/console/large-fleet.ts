@@ -36,6 +36,7 @@ export class LargeFleet {
       const names = Array.from({ length: 1_000 }, (_, index) => `tenant-${String(index * 100 + pod).padStart(5, '0')}`)
       await this.#write([...memberRows(pod), ...names.map((name) => entityRow(name, pod, 'placement'))])
     }
+    await this.#write([rows.request({ kind: 'decommission', member: idOf(17) }, {})])
     await this.handOff(hottest, 17, 'placement')
     await this.handOff(hottest, 8, 'drain')
     await this.handOff(hottest, 42, 'load')

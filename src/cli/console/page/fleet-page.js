@@ -22,7 +22,12 @@ export class FleetPage {
     if (query === undefined) return
     const { fleet } = query
     const home = Object.assign(make('a', 'Overview'), { href: '/' })
-    setChildren(byId('fleet-links'), [home, link('Members', { fleet }), link('Entities', { fleet, contains: '' })])
+    setChildren(byId('fleet-links'), [
+      home,
+      link('Members', { fleet }),
+      link('By load', { fleet, order: 'load' }),
+      link('Entities', { fleet, contains: '' }),
+    ])
     setText(byId('fleet-title'), titleOf(query))
     byId('fleet-search').hidden = !isList(query)
     this.#filter.value = query.contains ?? ''
@@ -65,13 +70,7 @@ export class FleetPage {
     const status = await ask('entity')
     const key = `${query.fleet}/${query.entity}/${status.term}`
     if (this.#history?.key !== key) {
-      draw(
-        entityContent(
-          query,
-          status,
-          [status].filter(({ owner }) => owner !== undefined),
-        ),
-      )
+      draw(entityContent(query, status, status.owner === undefined ? [] : [status]))
       this.#history = { key, owners: (await ask('history')).owners }
     }
     return entityContent(query, status, this.#history.owners)
@@ -88,7 +87,7 @@ function titleOf(query) {
   const fleet = shownName(query.fleet)
   if (query.entity !== undefined) return `${shownName(query.entity)} in ${fleet}`
   if (query.owner !== undefined) return `Entities of ${shownName(query.owner)} in ${fleet}`
-  return `${isList(query) ? 'Entities' : 'Members'} of ${fleet}`
+  return `${isList(query) ? 'Entities' : 'Members'} of ${fleet}${query.order === 'load' ? ', by load' : ''}`
 }
 
 /** @param {Content} content */

@@ -26,16 +26,19 @@ const termColumns = ['Owner', 'Term', 'Since', 'Why']
 const mostTroubles = 5
 
 /** @param {Query} query @param {readonly Member[]} members @returns {Content} */
-export function membersContent({ fleet }, members) {
-  const troubles = members.flatMap((member) => troublesOf(fleet, member))
+export function membersContent({ fleet, order }, members) {
+  const troubles = [
+    ...members.flatMap((member) => troublesOf(fleet, member)),
+    ...members.flatMap((member) => barringOf(fleet, member)),
+  ]
   const unshown = troubles.splice(mostTroubles).length
-  if (unshown > 0) troubles.push(banner('warning', `${unshown} more are blocked or stranded.`))
+  if (unshown > 0) troubles.push(banner('warning', `${unshown} more are blocked, stranded or drained for good.`))
   return {
     troubles,
     summary: members.length === 0 ? 'The fleet has no member.' : sumsOf(members),
     columns: ['Member', 'State', 'Load', 'Owns', 'Weight', 'Address', 'Version', 'Location'],
     rows: [...members]
-      .sort((a, b) => rankOf(a) - rankOf(b))
+      .sort((a, b) => (order === 'load' ? b.load - a.load : 0) || rankOf(a) - rankOf(b))
       .map((member) => [
         link(member.memberId, { fleet, owner: member.memberId }),
         badge(stateOf(member)),
@@ -99,6 +102,13 @@ function troublesOf(fleet, member) {
   if (state !== 'stranded') return []
   const hint = hottest === undefined ? [] : [' Its hottest entity is ', link(hottest, { fleet, entity: hottest }), '.']
   return [banner('error', name, ' is stranded: no other member can take any of its load. Add members.', ...hint)]
+}
+
+/** @param {string} fleet @param {Member} member */
+function barringOf(fleet, { memberId: owner, state, isBarred }) {
+  return isBarred && state !== 'gone'
+    ? [banner('warning', link(owner, { fleet, owner }), ' is being drained for good.')]
+    : []
 }
 
 /** The last report of a dead member is not shown as today's. @param {Member} member */
