@@ -19,8 +19,9 @@ export function membersTable(members: readonly MemberStatus[]): string {
   return [table, ...members.flatMap(troublesOf).map((line) => printable(line))].join('\n')
 }
 
-function troublesOf({ memberId, blocked, hottest }: MemberStatus): readonly string[] {
+function troublesOf({ memberId, state, isBarred, blocked, hottest }: MemberStatus): readonly string[] {
   return [
+    ...(isBarred && state !== 'gone' ? [`${memberId} is being drained for good.`] : []),
     ...(blocked === undefined ? [] : [`The drain of ${memberId} is blocked: ${blocked}.`]),
     ...(hottest === undefined ? [] : [`${memberId} is stranded; add members. Its hottest entity is ${hottest}.`]),
   ]

@@ -4,6 +4,7 @@ import { sleep, systemRuntime } from '../../runtime.js'
 import { exitCodes, usageError } from '../exit-codes.js'
 import { printable } from '../output/printable.js'
 import { openOutput } from '../output/results.js'
+import { tell } from '../output/tell.js'
 import type { FleetShowFlags } from './fleet.js'
 import { withFleet } from './fleet.js'
 
@@ -20,31 +21,41 @@ export interface MoveFlags extends RequestFlags {
   readonly force?: boolean
 }
 
+/** Why a request is not done. */
+interface Pending {
+  readonly reason: string
+  /** The request is void, so waiting does not help. */
+  readonly isFinal: boolean
+}
+
 interface Written {
   readonly fields: object
   readonly text: string
-  /** Tells why the request is not done; undefined once it is. */
-  readonly pending?: () => Promise<string | undefined>
+  /** Undefined = the request is done. */
+  readonly pending?: () => Promise<Pending | undefined>
 }
 
 const lookEveryMs = 250
+const drainWords = {
+  drain: 'was asked to drain',
+  cancel: 'was asked to stop draining',
+  decommission: 'is drained if it runs, and its id is barred',
+}
 
 export async function drainMember(name: string, member: string, flags: DrainFlags): Promise<number> {
   const { cancel, forGood, timeoutMs } = flags
   if (cancel && forGood)
     throw usageError('--cancel and --for-good exclude each other; --cancel takes back both kinds of drain')
-  const [request, text] = cancel
-    ? ['cancel', `The drain of ${member} was taken back.`]
-    : forGood
-      ? ['decommission', `${member} is drained if it runs, and its id is barred.`]
-      : ['drain', `${member} was asked to drain.`]
+  const request = cancel ? 'cancel' : forGood ? 'decommission' : 'drain'
   return await submit(name, flags, async (fleet) => {
+    const before = await fleet.members({ timeoutMs })
     await (cancel ? fleet.cancelDrain(member, { timeoutMs }) : fleet.drain(member, { forGood, timeoutMs }))
-    const pending = async (): Promise<string | undefined> => {
+    if (!cancel) warnOfDrain(name, member, before)
+    const pending = async (): Promise<Pending | undefined> => {
       const status = (await fleet.members({ timeoutMs })).find(({ memberId }) => memberId === member)
       return pendingDrain(status, flags)
     }
-    return { fields: { request, member }, text, pending }
+    return { fields: { request, member }, text: `${member} ${drainWords[request]}.`, pending }
   })
 }
 
@@ -58,10 +69,11 @@ export async function moveEntity(
   return await submit(name, flags, async (fleet) => {
     const before = await fleet.describe(entity, { timeoutMs })
     await fleet.move(entity, { to, force, timeoutMs })
-    const pending = async (): Promise<string | undefined> => {
+    const pending = async (): Promise<Pending | undefined> => {
       const { owner, term } = await fleet.describe(entity, { timeoutMs })
-      const isDone = to === undefined ? term !== before.term : owner === to
-      return isDone ? undefined : `${owner ?? 'nobody'} owns it`
+      const isFinal = term !== before.term
+      const isDone = to === undefined ? isFinal : owner === to
+      return isDone ? undefined : { reason: `${owner ?? 'nobody'} owns it`, isFinal }
     }
     const text =
       before.owner === to
@@ -84,11 +96,21 @@ export async function setWeight(name: string, member: string, typed: string, fla
   })
 }
 
-function pendingDrain(status: MemberStatus | undefined, { cancel, forGood }: DrainFlags): string | undefined {
-  if (status === undefined) return cancel ? 'it is no member any more' : undefined
+function warnOfDrain(fleet: string, member: string, members: readonly MemberStatus[]): void {
+  const [id, name] = [JSON.stringify(member), JSON.stringify(fleet)]
+  if (!members.some(({ memberId }) => memberId === member)) {
+    tell(`${id} is no member of the fleet ${name}, so no process is drained. If one should be, check both names`)
+  } else if (!members.some(({ memberId, state }) => memberId !== member && state === 'live')) {
+    tell(`The fleet ${name} has no other live member, so nobody takes over from ${id}`)
+  }
+}
+
+function pendingDrain(status: MemberStatus | undefined, { cancel, forGood }: DrainFlags): Pending | undefined {
+  if (status === undefined) return cancel ? { reason: 'it is no member any more', isFinal: true } : undefined
   const { state, owned, blocked } = status
   const isDone = cancel ? state === 'live' : state === 'gone' || (!forGood && state === 'draining' && owned === 0)
-  return isDone ? undefined : `it is ${state} and owns ${owned}${blocked === undefined ? '' : `; ${blocked}`}`
+  const reason = `it is ${state} and owns ${owned}${blocked === undefined ? '' : `; ${blocked}`}`
+  return isDone ? undefined : { reason, isFinal: state === 'gone' }
 }
 
 async function submit(name: string, flags: RequestFlags, write: (fleet: Fleet) => Promise<Written>): Promise<number> {
@@ -100,20 +122,20 @@ async function submit(name: string, flags: RequestFlags, write: (fleet: Fleet) =
       output.print({ document, text: printable(written.text) })
       return exitCodes.ok
     }
-    const pending = await pendingAfter(flags.waitMs, written)
+    const pending = (await pendingAfter(flags.waitMs, written))?.reason
     const done = pending === undefined
-    const outcome = done ? 'Done.' : `Not done after ${flags.waitMs} ms: ${pending}.`
+    const outcome = done ? 'Done.' : `Not done: ${pending}.`
     output.print({ document: { ...document, done, pending }, text: printable(`${written.text} ${outcome}`) })
     return done ? exitCodes.ok : exitCodes.timedOut
   })
 }
 
-async function pendingAfter(waitMs: number, written: Written): Promise<string | undefined> {
+async function pendingAfter(waitMs: number, written: Written): Promise<Pending | undefined> {
   const deadline = systemRuntime.monotonicNow() + waitMs
   for (;;) {
     const pending = await written.pending?.()
     const leftMs = deadline - systemRuntime.monotonicNow()
-    if (pending === undefined || leftMs <= 0) return pending
+    if (pending === undefined || pending.isFinal || leftMs <= 0) return pending
     await sleep(systemRuntime, Math.min(lookEveryMs, leftMs))
   }
 }

@@ -3,6 +3,7 @@ import { Fleet } from '../../fleet/index.js'
 import { exitCodes } from '../exit-codes.js'
 import { entityChangeLine, entityTable, membersTable, planTable } from '../output/fleet-text.js'
 import { openOutput, streamUntilUnread } from '../output/results.js'
+import { tell } from '../output/tell.js'
 import type { ClusterFlags } from '../session.js'
 import { withSession } from '../session.js'
 import type { WatchFlags } from './watch.js'
@@ -43,6 +44,8 @@ export async function planFleet(name: string, flags: FleetShowFlags): Promise<nu
   const output = openOutput(flags.output, 'json')
   return await withFleet(name, flags, async (fleet) => {
     const moves = await fleet.plan({ timeoutMs: flags.timeoutMs })
+    const isEmpty = moves.length === 0 && (await fleet.members({ timeoutMs: flags.timeoutMs })).length === 0
+    if (isEmpty) tell(`The fleet ${JSON.stringify(name)} has no member`)
     const lines = moves.map((move) => ({ fleet: name, ...move }))
     output.print({ document: { fleet: name, moves }, lines, text: planTable(moves) })
     return exitCodes.ok

@@ -1,0 +1,50 @@
+/** The answers of `mandate fleet drain`, `move` and `plan` where a request does not do what an operator may expect. */
+import { expect, onTestFinished, test } from 'vitest'
+import { Fleet } from '../../src/fleet/index.js'
+import { CoordinationClient } from '../../src/index.js'
+import { MemoryCluster, startDevBroker } from '../../src/testing/index.js'
+import { unmeasuredRuntime } from '../support/unmeasured-runtime.js'
+import { endRunningAfterEach, mandate } from './mandate.js'
+
+endRunningAfterEach()
+
+async function stage() {
+  const kafka = new MemoryCluster()
+  const broker = await startDevBroker({ cluster: kafka })
+  onTestFinished(() => broker.close())
+  const join = async (memberId: string, finish: () => Promise<void> = async () => undefined): Promise<Fleet> => {
+    const client = new CoordinationClient({ kafka, memberId, runtime: unmeasuredRuntime })
+    onTestFinished(() => client.close({ timeoutMs: 0 }))
+    const member = new Fleet({ client, name: 'tenants', idleMs: 600_000, finish })
+    await member.join()
+    return member
+  }
+  const fleet = (verb: string, ...words: string[]) =>
+    mandate(['fleet', verb, 'tenants', ...words, '-b', broker.bootstrap.join(), '-o', 'table'])
+  return { join, fleet }
+}
+
+test('drain warns of an id that is no member and of the last member, and show tells a drain for good', async () => {
+  const { join, fleet } = await stage()
+  await (await join('one', () => new Promise(() => undefined))).open('acme')
+  expect((await fleet('drain', 'onw', '--for-good')).stderr).toContain('"onw" is no member')
+  expect((await fleet('drain', 'one', '--for-good')).stderr).toContain('nobody takes over')
+  expect((await fleet('show')).stdout).toContain('one is being drained for good')
+})
+
+test('plan warns of a fleet without members', async () => {
+  const { fleet } = await stage()
+  expect((await fleet('plan')).stderr).toContain('has no member')
+})
+
+test('move stops waiting when the entity has gone elsewhere', async () => {
+  const { join, fleet } = await stage()
+  const one: Fleet = await join('one', async () => {
+    await two.leave()
+    await one.members()
+  })
+  await (await one.open('acme')).close()
+  const two = await join('two')
+  const { code, stdout } = await fleet('move', 'acme', 'two', '--wait-ms', '3600000')
+  expect([code, stdout]).toEqual([4, expect.stringContaining('Not done: nobody owns it')])
+})
