@@ -8,7 +8,6 @@ import { once } from 'node:events'
 import { Kafka, logLevel } from 'kafkajs'
 import { Fleet } from '../../../src/fleet/index.js'
 import { CoordinationClient, isCoordinationError } from '../../../src/index.js'
-import { systemRuntime } from '../../../src/runtime.js'
 import { unmeasuredRuntime } from '../../support/unmeasured-runtime.js'
 
 export interface ServerTask {
@@ -20,8 +19,6 @@ export interface ServerTask {
   readonly leaseMs: number
   /** After so many calls, `finish` waits for SIGCONT. */
   readonly stallAfter?: number
-  /** On a busy machine the process may else count as saturated, and take over nothing in a drain. */
-  readonly ignoresLoad?: boolean
 }
 
 const task: ServerTask = JSON.parse(process.argv[2] ?? '{}')
@@ -36,7 +33,6 @@ const client = new CoordinationClient({
   leaseMs: task.leaseMs,
   renewIntervalMs: Math.round(task.leaseMs / 6),
   staggerMs: 250,
-  ...(task.ignoresLoad && { runtime: { ...systemRuntime, usage: () => ({ busyMs: 0, cpuMs: 0, cores: 1 }) } }),
 })
 let finished = 0
 const continued = once(process, 'SIGCONT')
