@@ -340,7 +340,10 @@ export function programOf(
   const vectors = add<VectorsFlags>(program, 'vectors', {
     summary: 'print the golden vectors of the format, or compare others with them',
     description: 'Prints the golden vectors of the coordination format. Needs no cluster.',
-    flags: { fleet: given("print those of the fleet's format") },
+    flags: {
+      fleet: given("print those of the fleet's format"),
+      notes: given('print those of notes and runs, as JSON'),
+    },
     example: 'mandate vectors > vectors.tsv',
     act: (_, flags) => verbs.printVectors(flags),
   })

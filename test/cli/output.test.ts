@@ -2,6 +2,7 @@
 import { describe, expect, test } from 'vitest'
 import { printable, printableJson, printableLines } from '../../src/cli/output/printable.js'
 import { tableText, versioned } from '../../src/cli/output/results.js'
+import { runsBlock } from '../../src/cli/output/runs-text.js'
 import { statusBlock } from '../../src/cli/output/status-text.js'
 import { withJson } from '../../src/format/json.js'
 import { FencingToken, type LeadershipStatus, parseMemberId, parseRole } from '../../src/index.js'
@@ -77,4 +78,11 @@ describe('a table', () => {
     })
     expect(text).toBe('ROLE    TERM\n\\u{1b}  1\norders  22')
   })
+})
+
+test.each([
+  ['failed', 'failed; began late: due during the run before'],
+  ['skipped', 'skipped: due during the run before'],
+] as const)('tells what a missed due time means for a %s run', (outcome, words) => {
+  expect(runsBlock([{ dueAt: 0, attempt: 1, outcome, reason: 'overlap' }])).toContain(words)
 })

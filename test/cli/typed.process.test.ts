@@ -97,6 +97,7 @@ describe('what was typed', () => {
     const wrong = await mandate(['vectors', 'verify', '-'], { input: stdout.replace('\tlease\t', '\tleash\t') })
     expect(wrong).toMatchObject({ code: 1 })
     expect(wrong.stdout).toContain('differ')
+    expect(JSON.parse((await mandate(['vectors', '--notes'])).stdout)).toHaveProperty('readable')
     const fleet = await mandate(['vectors', '--fleet'])
     expect(fleet.stdout).toMatch(/^fleet-vectors\t0\t/)
     expect(await mandate(['vectors', 'verify', '-'], { input: fleet.stdout })).toMatchObject({ code: 0 })

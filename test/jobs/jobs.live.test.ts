@@ -12,6 +12,12 @@ describeOnClusters('notes and jobs', (cluster) => {
   const start = (verb: string, ...words: string[]) =>
     startMandate([verb, '--brokers', cluster().bootstrap.join(), '--topic', topic, ...words])
 
+  test('forget has nothing to do without the topic of notes', async () => {
+    await start('init').finished
+    const { code, stderr } = await start('forget', 'role').finished
+    expect([code, stderr]).toEqual([0, expect.stringContaining('no topic of notes')])
+  })
+
   test('init makes the topic', async () => {
     expect(JSON.parse((await start('init', '--notes').finished).stdout)).toMatchObject({ notesTopic: `${topic}_notes` })
   })

@@ -3,6 +3,12 @@ import type { PastRun } from '../../index.js'
 import { tableText } from './results.js'
 import { localTime, nothing } from './status-text.js'
 
+const missWords = {
+  'no-leader': 'nobody led at the due time',
+  overlap: 'due during the run before',
+  late: 'the leader was held up',
+}
+
 /** A table to append to the block of the role; empty without runs. */
 export function runsBlock(runs: readonly PastRun[] | undefined): string {
   if (runs === undefined) return ''
@@ -22,5 +28,6 @@ export function runsBlock(runs: readonly PastRun[] | undefined): string {
 
 function outcomeOf({ outcome, attempt, reason, dueAt, lastDueAt = dueAt }: PastRun): string {
   const until = lastDueAt > dueAt ? ` until ${localTime(lastDueAt)}` : ''
-  return `${outcome}${until}${attempt > 1 ? `, attempt ${attempt}` : ''}${reason === undefined ? '' : ` (${reason})`}`
+  const miss = reason && (outcome === 'skipped' ? `: ${missWords[reason]}` : `; began late: ${missWords[reason]}`)
+  return `${outcome}${until}${attempt > 1 ? `, attempt ${attempt}` : ''}${miss ?? ''}`
 }

@@ -8,11 +8,13 @@ import { compareVectors, folderOf, summaryOf } from '../vectors/compare.js'
 
 export interface VectorsFlags {
   readonly fleet?: boolean
+  readonly notes?: boolean
 }
 
-/** Prints the file of the published vectors: those of the coordination format, or those of the fleet's. */
-export function printVectors({ fleet }: VectorsFlags): number {
-  writeOutput(published(fleet ? 'fleet-v0' : 'v0').toString('utf8'))
+/** Prints the file of the published vectors: those of the coordination format, of the fleet's, or of notes. */
+export function printVectors({ fleet, notes }: VectorsFlags): number {
+  if (fleet && notes) throw usageError('--fleet and --notes exclude each other; print one format at a time')
+  writeOutput(notes ? published('notes-v0', 'vectors.json') : published(fleet ? 'fleet-v0' : 'v0'))
   return exitCodes.ok
 }
 
@@ -25,14 +27,14 @@ export function verifyVectors(file: string): number {
   } catch (error) {
     throw usageError(`${file} cannot be read: ${error instanceof Error ? error.message : String(error)}`)
   }
-  const report = compareVectors(published(folderOf(printed)).toString('utf8'), printed)
+  const report = compareVectors(published(folderOf(printed)), printed)
   if (report.kind === 'unreadable') throw usageError(`${file === '-' ? 'standard input' : file}: ${report.reason}`)
   const lines = [...report.findings.map(({ text }) => text), summaryOf(report)]
   writeOutput(`${lines.join('\n')}\n`)
   return report.findings.length === 0 ? exitCodes.ok : exitCodes.failed
 }
 
-function published(folder: 'v0' | 'fleet-v0'): Buffer {
+function published(folder: 'v0' | 'fleet-v0' | 'notes-v0', file = 'vectors.tsv'): string {
   const manifest = createRequire(import.meta.url).resolve('mandate/package.json')
-  return readFileSync(join(manifest, '..', 'golden-vectors', folder, 'vectors.tsv'))
+  return readFileSync(join(manifest, '..', 'golden-vectors', folder, file), 'utf8')
 }
