@@ -149,8 +149,10 @@ function fits(motive: Motive, entity: EntityLoad, own: Standing, taker: Standing
     return excessOf(motive, after, means) <= 0 && !shouldGive(motive === 'bytes' ? 'entities' : 'bytes', after, means)
   }
   if (load < own.load - entity.load) return true
-  // Two equal entities that saturate a member together would never part by the rule above.
-  return motive === 'relief' && load < roomyBelow && entity.load < aboutHalf * own.load
+  if (motive !== 'relief') return false
+  // By the rule above, an entity that saturates a member alone would never reach a larger one, and two equal ones would never part.
+  const isToLarger = taker.weight > own.weight && load < own.load
+  return isToLarger || (load < roomyBelow && entity.load < aboutHalf * own.load)
 }
 
 function isCorrection(motive: Motive): motive is Measure {

@@ -118,6 +118,11 @@ describe('relief', () => {
     expect(movesOf({ a: saturated, b: { load: 0.3, weight: 2 } }, [0.45, 0.45])).toEqual(['e0 to b'])
   })
 
+  test('gives an entity that saturates a member alone to a larger one that has room', () => {
+    expect(movesOf({ a: saturated, b: { load: 0.3, weight: 2 } }, [0.9])).toEqual(['e0 to b'])
+    expect(planOf({ a: saturated, b: { load: 0.4, weight: 2 } }, [0.9]).stranded).toBe('e0')
+  })
+
   test('names an entity that is too hot for any member', () => {
     expect(planOf(pair, [0.9, 0])).toMatchObject({ moves: [], stranded: 'e0' })
     expect(planOf({ a: saturated, b: { weight: 0.1 } }, times(9, 0.1)).stranded).toBe('e0')
