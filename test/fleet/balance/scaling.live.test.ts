@@ -8,9 +8,15 @@ import { readCommittedLog } from '../../support/raw-log.js'
 import { makeTopics } from '../../support/topics.js'
 import { ask, ownerOf, startPod } from '../routing/pods.js'
 
-const capacity = 12
+const capacity = rounds(12, 60)
+const pauseMs = rounds(250, 1_000)
 /** The short form ends the growth with the first move of each pod, the long form when all are relieved. */
-const mostAtEnd = rounds(capacity - 1, 8)
+const mostAtEnd = rounds(capacity - 1, 0.7 * capacity - 1)
+
+function summaryOf(times: readonly number[]): string {
+  const [median, p99, slowest] = [0.5, 0.99, 1].map((part) => Math.round(percentile(times, part)))
+  return `${times.length} calls, median ${median} ms, p99 ${p99}, slowest ${slowest}`
+}
 
 for (const { name: kindName, kind } of kindsByTurn()) {
   describeWithKafka(`a fleet under load (${kindName})`, kind, (cluster) => {
@@ -33,12 +39,15 @@ for (const { name: kindName, kind } of kindsByTurn()) {
       const ownedBy = ({ memberId }: { readonly memberId: string }): number =>
         callers.filter(({ owner }) => owner === memberId).length
 
-      /** Calls the first three pods in turn until `isOver`, and tells what the callers saw. */
-      async function callUntil(phase: string, isOver: () => boolean): Promise<void> {
+      /** Calls the first three pods in turn until `isOver`, and tells what the callers saw. Returns the number of moves. */
+      async function callUntil(phase: string, isOver: () => boolean): Promise<number> {
         const times: number[] = []
-        const seen = { refused: 0, moves: 0 }
+        const timesOfMoves: number[] = []
+        const phaseBeganAt = performance.now()
+        let refused = 0
         await Promise.all(
-          callers.map(async (caller) => {
+          callers.map(async (caller, index) => {
+            await delay((index * pauseMs) / callers.length)
             for (let turn = 0; turn === 0 || !isOver(); turn++) {
               const [value, beganAt] = [`${phase} ${turn}`, performance.now()]
               const { status, body } = await ask(first[turn % 3]?.address ?? '', caller.tenant, 'POST', value)
@@ -46,26 +55,29 @@ for (const { name: kindName, kind } of kindsByTurn()) {
               // On a slow machine a request can outlast the grace. Its `send` is refused then.
               if (status !== 200) expect(`${status} ${body}`).toMatch(/^503 |^500 .* moves away/)
               if (status === 200) {
-                seen.moves += Number(body !== caller.owner)
+                if (body !== caller.owner) timesOfMoves.push(performance.now() - beganAt)
                 caller.owner = body
                 caller.confirmed.push(value)
-              } else seen.refused += 1
-              await delay(250)
+              } else refused += 1
+              await delay(pauseMs)
             }
           }),
         )
-        const [median, p99, slowest] = [0.5, 0.99, 1].map((part) => Math.round(percentile(times, part)))
-        tell(
-          `${phase}: ${times.length} calls, ${seen.refused} refused, ${seen.moves} moves; median ${median} ms, p99 ${p99}, slowest ${slowest}`,
-        )
+        const seconds = Math.round((performance.now() - phaseBeganAt) / 1_000)
+        tell(`${phase}, ${seconds} s: ${summaryOf(times)}; ${refused} refused`)
+        if (timesOfMoves.length > 0) tell(`${phase}, first at a new owner: ${summaryOf(timesOfMoves)}`)
+        return timesOfMoves.length
       }
 
       await callUntil('3 members', () => callers.every(({ confirmed }) => confirmed.length >= 10))
-      const [newcomers] = await Promise.all([
+      const [newcomers, moves] = await Promise.all([
         Promise.all(['d', 'e', 'f'].map(pod)),
         callUntil('3 to 6', () => first.every((one) => ownedBy(one) <= mostAtEnd)),
       ])
       tell(`the pods own ${[...first, ...newcomers].map(ownedBy).join(', ')}`)
+      expect(moves, 'each tenant moves once, and to a newcomer').toBe(
+        newcomers.reduce((sum, one) => sum + ownedBy(one), 0),
+      )
       for (const { child } of newcomers) process.kill(child.pid, 'SIGTERM')
       await Promise.all([
         ...newcomers.map(({ child }) => child.next('left')),

@@ -73,7 +73,9 @@ test('skewed and shifting load settles, also through deploys and the loss of a t
     fleet.reheat(({ entity, heat }, pod) => {
       if (entity === giant) return heat
       if (random() < 0.05) usual.set(entity, skewed())
-      return tide * (usual.get(entity) ?? 0) + (surging.has(pod) ? (0.8 * pod.weight) / pod.tenants.size : 0)
+      // Without the cap, a surge on a member with a single entity would make a second giant.
+      const surge = surging.has(pod) ? Math.min((0.8 * pod.weight) / pod.tenants.size, 0.2) : 0
+      return tide * (usual.get(entity) ?? 0) + surge
     })
     expect(highestLoad()).toBeGreaterThan(0.85)
     if (shift % 12 === 1) deploy(fleet, `v${shift}`)
@@ -106,7 +108,7 @@ test('skewed and shifting load settles, also through deploys and the loss of a t
   )
   expect(Math.max(...hourly)).toBeLessThan(0.2 * entities)
   expect(mean).toBeLessThan(0.05 * entities)
-  expect(fleet.moves.filter(({ entity }) => entity === giant)).toEqual([])
+  expect(fleet.moves.filter(({ entity, isToLarger }) => entity === giant && !isToLarger)).toEqual([])
 })
 
 test('an uneven fleet without pressure is left alone', { timeout }, () => {

@@ -16,7 +16,8 @@ export interface Loaded {
 
 export function putMember(view: FleetFold, member: MemberId, session: bigint, facts: Partial<MemberRow>): void {
   const flags = { isGone: false, isJoined: true, isDraining: false, isSaturated: false, protocolLevel: 0, weight: 1 }
-  view.members.newest.set(member, { offset: session, row: { ...flags, shardSets: new Map(), ...facts } })
+  // A literal that begins with a spread gets a hidden class of its own in V8, which slows every reader of the rows.
+  view.members.newest.set(member, { offset: session, row: { shardSets: new Map(), ...flags, ...facts } })
 }
 
 export function putLoad(view: FleetFold, member: MemberId, session: bigint, loaded: Loaded): void {

@@ -41,6 +41,7 @@ export interface MadeMove {
   readonly from: MemberId
   readonly to: MemberId
   readonly motive: Motive
+  readonly isToLarger: boolean
 }
 
 /** After this time the smoothed load differs from a constant one by less than 0.00001. */
@@ -113,14 +114,14 @@ export class SimulatedFleet {
     }
   }
 
-  /** Every member plans at every tick. The rows and their survey are kept once they cannot change any more. */
+  /** Once the rows have stopped changing, their survey is kept and only givers that have takers plan, because no other can move anything. */
   runUntil(end: number): void {
     let steady: Survey | undefined
     for (let changedAt = this.now; this.now < end; this.now += tickMs) {
       if (steady === undefined) for (const pod of this.pods.values()) this.#publish(pod)
       const survey: Survey =
         steady === undefined ? surveyOf(this.#view, this.now, () => false) : { ...steady, wallNow: this.now }
-      for (const pod of this.pods.values()) {
+      for (const pod of steady === undefined ? this.pods.values() : this.#giversIn(steady)) {
         const { stranded } = pod.plan
         pod.plan = nextPlan(pod.plan, survey, pod)
         if (pod.plan.moves.length > 0 || pod.plan.stranded !== stranded) changedAt = this.now
@@ -128,6 +129,11 @@ export class SimulatedFleet {
       if (changedAt === this.now) for (const pod of this.pods.values()) this.#carryOut(pod)
       steady = survey.isSettled && this.now - changedAt > smoothedWithinMs ? survey : undefined
     }
+  }
+
+  #giversIn({ sides }: Survey): Iterable<Pod> {
+    const members = Object.values(sides).flatMap(({ givers, takers }) => (takers.length > 0 ? givers : []))
+    return new Set(members.map(({ member }) => this.#pod(member)))
   }
 
   #publish(pod: Pod): void {
@@ -155,7 +161,14 @@ export class SimulatedFleet {
       pod.heat -= tenant.heat
       pod.loads = undefined
       this.add(this.#pod(to), entity, tenant.heat, { since: BigInt(this.now), reason: 'load', lastMember: pod.member })
-      this.moves.push({ at: this.now, entity, from: pod.member, to, motive })
+      this.moves.push({
+        at: this.now,
+        entity,
+        from: pod.member,
+        to,
+        motive,
+        isToLarger: this.#pod(to).weight > pod.weight,
+      })
     }
   }
 
