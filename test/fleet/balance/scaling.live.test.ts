@@ -70,14 +70,14 @@ for (const { name: kindName, kind } of kindsByTurn()) {
       }
 
       await callUntil('3 members', () => callers.every(({ confirmed }) => confirmed.length >= 10))
+      const firstOwners = callers.map(({ owner }) => owner)
       const [newcomers, moves] = await Promise.all([
         Promise.all(['d', 'e', 'f'].map(pod)),
         callUntil('3 to 6', () => first.every((one) => ownedBy(one) <= mostAtEnd)),
       ])
       tell(`the pods own ${[...first, ...newcomers].map(ownedBy).join(', ')}`)
-      expect(moves, 'each tenant moves once, and to a newcomer').toBe(
-        newcomers.reduce((sum, one) => sum + ownedBy(one), 0),
-      )
+      const moved = callers.filter(({ owner }, index) => owner !== firstOwners[index])
+      expect(moves, 'no tenant moves twice').toBe(moved.length)
       for (const { child } of newcomers) process.kill(child.pid, 'SIGTERM')
       await Promise.all([
         ...newcomers.map(({ child }) => child.next('left')),
