@@ -41,8 +41,6 @@ const config: ViteUserConfig = defineConfig({
           setupFiles: ['test/config/property-seed.ts'],
           // Loading the sources anew for each file would take half of the time.
           isolate: false,
-          // One more than there are cores, because some files wait for timers of kafkajs.
-          maxWorkers: availableParallelism() + 1,
           testTimeout: 20_000,
           hookTimeout: 20_000,
           sequence: { groupOrder: 1 },

@@ -217,7 +217,7 @@ export const entityMeasures: readonly Measure[] = [
     name: 'fleet-handoff',
     title: "From the commit of a handoff to the commit of the successor's first write",
     ...inMs,
-    rounds: 7,
+    rounds: 25,
     subjects: [
       roleWrites('a guarded write', 1),
       ...[1, 1_000].map((count) => handingOff(`mandate, ${entities(count)}`, count, 'committedAt')),
@@ -235,7 +235,7 @@ export const entityMeasures: readonly Measure[] = [
     title: 'Guarded writes of 200 bytes, 10,000 in flight',
     unit: 'records/s',
     better: 'higher',
-    rounds: 5,
+    rounds: 10,
     subjects: [roleWrites('one role', 10_000), entityWrites],
   },
   {
