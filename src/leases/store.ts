@@ -70,7 +70,7 @@ export class LeaseStore implements AsyncDisposable {
     })
   }
 
-  /** Extends those of the partitions that the owner still holds, and gives them in rising order. Up to 1,000 share one transaction. */
+  /** Extends those of the partitions that the owner still holds, and gives them in rising order. Up to 2,500 share one transaction. */
   async renew(
     group: string,
     partitions: Iterable<number>,

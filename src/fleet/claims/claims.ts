@@ -75,7 +75,7 @@ interface Written<Name, Owner> {
   objection: Objection | undefined
 }
 
-const mostRows = 1_000
+const mostRows = 2_500
 /** Below the largest batch that brokers take by default. */
 export const mostBatchBytes = 900_000
 const mostClaims = 100_000
