@@ -175,7 +175,7 @@ export const shardThroughput: Measure = {
   title: 'Read, transform and write records of 1,000 bytes, 1,000 a transaction',
   unit: 'records/s',
   better: 'higher',
-  rounds: 5,
+  rounds: 10,
   subjects: [
     { ...subject('Java client, retries after 1 ms', java), missing: missingJava },
     { ...subject('mandate', mandate), usesLibrary: true },

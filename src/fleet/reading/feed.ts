@@ -1,4 +1,4 @@
-/** The queue between the fetches of one partition and its reader. Batches wait here packed, and are unpacked when the reader takes them. */
+/** The queue between the fetches of one partition and its reader. Batches wait here packed, but for those that the reader takes next. */
 import type { CommittedPartition, PackedBatch, UnpackedBatch } from '../../cluster/connection.js'
 import { coordinationError, isCoordinationError } from '../../errors.js'
 import { committedBatches } from './committed.js'
@@ -10,12 +10,15 @@ import { nameOf } from './source.js'
 interface Step {
   readonly batch?: PackedBatch
   readonly to: bigint
+  unpacking?: Promise<UnpackedBatch>
 }
 
 /** Nothing is fetched while so much waits. */
 const fullBytes = 512 * 1024
 /** `take` unpacks no further batch when it has so much. */
 const enough = { bytes: 1024 * 1024, records: 5_000 }
+/** Bounds the work of each fetch while a slow reader has many small batches waiting. */
+const mostStepsAhead = 100
 
 export class Feed {
   readonly source: Source
@@ -61,6 +64,8 @@ export class Feed {
       this.#bytes += batch.bytes
     }
     this.moveTo(last.lastOffset + 1n, last.partitionLeaderEpoch)
+    // `take` reports a batch that cannot be read.
+    this.#unpackAhead().catch(() => undefined)
   }
 
   moveTo(offset: bigint, lastFetchedEpoch = -1): void {
@@ -86,7 +91,8 @@ export class Feed {
         if (bytes >= enough.bytes || records.length >= enough.records) break
         let unpacked: UnpackedBatch
         try {
-          unpacked = await step.batch.unpack()
+          step.unpacking ??= step.batch.unpack()
+          unpacked = await step.unpacking
         } catch (error) {
           if (records.length > 0) break
           throw this.#unreadableError(error, step.to)
@@ -101,6 +107,20 @@ export class Feed {
     }
     if (!this.isFull) this.onRoom()
     return records
+  }
+
+  /** Unpacks as much as one `take` gives, while the reader still waits for the commit of its last batch. */
+  async #unpackAhead(): Promise<void> {
+    let bytes = 0
+    let records = 0
+    for (const step of this.#steps.slice(0, mostStepsAhead)) {
+      if (bytes >= enough.bytes || records >= enough.records) return
+      if (step.batch === undefined) continue
+      step.unpacking ??= step.batch.unpack()
+      const unpacked = await step.unpacking
+      bytes += unpacked.bytes
+      records += unpacked.records.length
+    }
   }
 
   #unreadableError(cause: unknown, behind: bigint): Error {
