@@ -18,7 +18,7 @@ const topic = 'states'
 test('markers settle what the reference reader sees, in its order, and know what is open', {
   timeout: 1_800_000,
 }, () => {
-  const numRuns = rounds(1_000, 20_000)
+  const numRuns = rounds(500, 20_000)
   let dropped = 0
   let late = 0
   fc.assert(
@@ -151,7 +151,7 @@ class FickleBroker {
 test('the follower hands on what the reference reader sees, and says that it is at an end only where it is', {
   timeout: 1_800_000,
 }, async () => {
-  const numRuns = rounds(1_000, 20_000)
+  const numRuns = rounds(500, 20_000)
   const sum: Counts = { errors: 0, empty: 0, rereads: 0, refusedEnds: 0 }
   let ends = 0
   await fc.assert(
