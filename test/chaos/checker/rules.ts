@@ -1,0 +1,194 @@
+/** The rules of a clean run. Each one yields a sentence for each of its violations. */
+import { type FaultKind, lanes } from '../schedule.js'
+import { leaseMs, topics } from '../workload.js'
+import { type Entry, entriesOf, groupBy, type LogRecord, neighbours } from './evidence.js'
+import { failoversOf } from './failovers.js'
+import { type History, isGuarded, isVisible, termOf } from './history.js'
+
+export interface Violation {
+  readonly rule: string
+  readonly message: string
+}
+
+export const rules: Readonly<Record<string, (history: History) => Iterable<string>>> = {
+  'no late write': lateWrites,
+  'true answers': wrongAnswers,
+  'offsets match outputs': wrongOffsets,
+  'terms rise': fallingTerms,
+  'one owner': secondOwners,
+  'true watcher': wrongWatches,
+  recovery: failedRecoveries,
+  coverage: omissions,
+}
+
+export function violationsOf(history: History): readonly Violation[] {
+  return Object.entries(rules).flatMap(([rule, find]) => Array.from(find(history), (message) => ({ rule, message })))
+}
+
+const place = ({ topic, partition, offset }: LogRecord): string => `${topic}-${partition}@${offset}`
+
+function* lateWrites(history: History): Iterable<string> {
+  for (const [stream, writes] of history.writes) {
+    for (const [earlier, later] of neighbours(writes)) {
+      if (later.term < earlier.term)
+        yield `${stream}: ${place(later)} of term ${later.term} lies behind term ${earlier.term}`
+    }
+    // The order alone misses a late write that comes before the successor's first one.
+    for (const write of writes) {
+      const end = termOf(history, stream, write.term)?.end
+      if (end !== undefined && write.at > end.at)
+        yield `${stream}: ${place(write)} was appended after ${place(end)} had ended its term`
+    }
+  }
+}
+
+function* wrongAnswers({ writes, journal, readAt }: History): Iterable<string> {
+  const committed = groupBy([...writes.values()].flat(), ({ id }) => id)
+  const tried = new Set(entriesOf(journal, 'tried').map(({ id }) => id))
+  for (const [id, copies] of committed) {
+    if (copies.length > 1) yield `${id} is committed ${copies.length} times: ${copies.map(place).join(', ')}`
+    if (!tried.has(id)) yield `${id} is committed, but no journal has it`
+  }
+  for (const { id, offset, at } of entriesOf(journal, 'acknowledged')) {
+    if (at < readAt && committed.get(id)?.[0]?.offset !== offset)
+      yield `${id} was acknowledged at offset ${offset}, but is not committed there`
+  }
+  for (const { id, code } of entriesOf(journal, 'rejected')) {
+    if (code !== 'COMMIT_UNKNOWN' && committed.has(id)) yield `${id} was refused with ${code}, but is committed`
+  }
+}
+
+function* wrongOffsets({ streams, records, writes, commits }: History): Iterable<string> {
+  for (const { name, input } of streams) {
+    if (input === undefined) continue
+    const { group, topic, partition } = input
+    const inputs = records
+      .filter((one) => one.topic === topic && one.partition === partition && isVisible(one))
+      .map(({ offset }) => offset)
+    const outputs = writes.get(name) ?? []
+    const handled = outputs.flatMap((output) => output.inputs)
+    const wrong = handled.findIndex((offset, index) => offset !== inputs[index])
+    if (wrong >= 0) yield `${name} handled input ${handled[wrong]} where ${inputs[wrong] ?? 'none'} was next`
+    else if (handled.length < inputs.length) yield `${name} never handled input ${inputs[handled.length]}`
+
+    const offsets = (commits.get(`${group} ${topic} ${partition}`) ?? []).map(({ offset }) => offset)
+    for (const [earlier, later] of neighbours(offsets)) {
+      if (later < earlier) yield `${name} set its offset back from ${earlier} to ${later}`
+    }
+    // An offset may step over markers and aborted records, so it is known by the last input below it.
+    const covered = new Set(offsets.map((offset) => inputs.findLast((one) => one < offset)))
+    const ends = new Set(outputs.map((output) => output.inputs.at(-1)))
+    for (const last of ends)
+      if (!covered.has(last)) yield `${name} committed the output of input ${last} without its offset`
+    for (const last of covered) {
+      if (last !== undefined && !ends.has(last))
+        yield `${name} committed the offset of input ${last} without its output`
+    }
+  }
+}
+
+function* fallingTerms({ terms }: History): Iterable<string> {
+  for (const [stream, ofStream] of terms) {
+    for (const [earlier, { term, grant }] of neighbours(ofStream)) {
+      if (term <= earlier.term) yield `${stream}: ${place(grant)} begins term ${term} after term ${earlier.term}`
+    }
+  }
+}
+
+function* secondOwners(history: History): Iterable<string> {
+  const { terms, writes, members, journal } = history
+  const processes = new Map(entriesOf(journal, 'tried').map(({ id, process }) => [id, process]))
+  for (const [stream, ofStream] of writes) {
+    for (const write of ofStream) {
+      const term = termOf(history, stream, write.term)
+      if (term === undefined) yield `${stream}: ${place(write)} has term ${write.term}, which nobody was granted`
+      else if (
+        term.grant.topic === topics.fleet ? members.get(write.token) !== term.owner : write.token !== term.grant.token
+      ) {
+        yield `${stream}: ${place(write)} lacks the token of its owner ${term.owner}`
+      }
+    }
+    for (const [earlier, later] of neighbours(ofStream)) {
+      if (earlier.term === later.term && processes.get(earlier.id) !== processes.get(later.id))
+        yield `${stream}: two processes wrote in term ${later.term}`
+    }
+  }
+  for (const { stream, owner, grant, end } of [...terms.values()].flat()) {
+    // While the owner's session lasts, nobody else may write the entity's row.
+    if (grant.topic === topics.fleet && end?.key === grant.key && members.get(end.token) !== owner) {
+      yield `${stream}: ${place(end)} took it from ${owner}, whose session had not ended`
+    }
+  }
+}
+
+function* wrongWatches(history: History): Iterable<string> {
+  const watched = groupBy(entriesOf(history.journal, 'watched'), ({ stream }) => stream)
+  for (const { name } of history.streams) {
+    const words = watched.get(name) ?? []
+    const owners = words.flatMap(({ owner, term }) => (term === undefined ? [] : [{ owner, term }]))
+    for (const { owner, term } of owners) {
+      if (termOf(history, name, term)?.owner !== owner) yield `${name}: the watcher made up term ${term} of ${owner}`
+    }
+    for (const [earlier, later] of neighbours(owners)) {
+      if (later.term < earlier.term) yield `${name}: the watcher went back from term ${earlier.term} to ${later.term}`
+    }
+    const last = words.at(-1)
+    const running = history.terms.get(name)?.find(({ end }) => end === undefined)
+    const said = last?.term === undefined ? last?.state : `${last.state} in term ${last.term}`
+    const truth = running === undefined ? 'vacant' : `held in term ${running.term}`
+    if (said !== truth) yield `${name}: the watcher's last word is ${said ?? 'missing'}, but the log says ${truth}`
+  }
+}
+
+/** The streams with an acknowledged write that was begun after `since`. */
+export function servedSince(journal: readonly Entry[], since: number): ReadonlySet<string> {
+  const acknowledged = new Set(entriesOf(journal, 'acknowledged').map(({ id }) => id))
+  return new Set(
+    entriesOf(journal, 'tried').flatMap(({ id, stream, at }) => (at > since && acknowledged.has(id) ? stream : [])),
+  )
+}
+
+function* failedRecoveries({ streams, journal, records, healedAt, readAt }: History): Iterable<string> {
+  for (const { message } of entriesOf(journal, 'crashed')) yield message
+  const served = servedSince(journal, healedAt)
+  for (const { name } of streams) if (!served.has(name)) yield `${name} was not served after the last fault`
+  for (const record of records) {
+    // Renewals go on while the logs are read.
+    if (record.outcome === 'open' && (isGuarded(record) || record.at < readAt - leaseMs))
+      yield `${place(record)} is still open`
+  }
+  const answered = new Set(
+    [...entriesOf(journal, 'acknowledged'), ...entriesOf(journal, 'rejected')].map(({ id }) => id),
+  )
+  const living = new Set(journal.flatMap(({ process, at }) => (at > healedAt ? process : [])))
+  for (const { id, process } of entriesOf(journal, 'tried')) {
+    if (living.has(process) && !answered.has(id)) yield `${id} was never answered`
+  }
+}
+
+const fullRunMinutes = 10
+const endingTerms: readonly FaultKind[] = [
+  'kill member',
+  'restart member',
+  'drain',
+  'resign',
+  'hand off',
+  'depose role',
+]
+
+function* omissions(history: History): Iterable<string> {
+  if (history.minutes < fullRunMinutes) return
+  const done = entriesOf(history.journal, 'fault').filter(({ failure }) => failure === undefined)
+  const failovers = failoversOf(history)
+  for (const kind of Object.values(lanes).flat()) {
+    if (!done.some((fault) => fault.kind === kind)) yield `"${kind}" never happened`
+    else if (endingTerms.includes(kind) && !failovers.some(({ cause }) => cause === kind))
+      yield `"${kind}" never ended a term`
+  }
+  for (const kind of new Set(history.streams.map((stream) => stream.kind))) {
+    if (!failovers.some((one) => one.kind === kind && one.betweenWritesMs !== undefined))
+      yield `no ${kind} wrote in two terms`
+  }
+  if (entriesOf(history.journal, 'rejected').length === 0) yield 'no write was refused'
+  if (!history.records.some((record) => isGuarded(record) && record.outcome === 'aborted')) yield 'no write was aborted'
+}

@@ -1,0 +1,80 @@
+/** A program behind a proxy of its own, which can be ended and started again. Any end that nobody asked for goes into the journal. */
+import { Child } from '../support/child.js'
+import type { FrameProxy } from '../support/frame-proxy.js'
+import type { Journal } from './journal.js'
+import type { Command, Task } from './programs/setup.js'
+
+export interface PodOptions {
+  readonly program: 'member' | 'watcher'
+  readonly name: string
+  readonly proxy: FrameProxy
+  readonly folder: string
+  readonly note: Journal
+}
+
+/** Three times the limit of `close`. */
+const closingMs = 30_000
+
+export class Pod implements AsyncDisposable {
+  readonly proxy: FrameProxy
+  readonly #options: PodOptions
+  #memberId: string
+  #child: Child
+  #starts = 0
+  #endedBy: NodeJS.Signals | undefined
+
+  constructor(options: PodOptions) {
+    this.#options = options
+    this.proxy = options.proxy
+    this.#memberId = options.name
+    this.#child = this.#spawn()
+  }
+
+  get memberId(): string {
+    return this.#memberId
+  }
+
+  get child(): Child {
+    return this.#child
+  }
+
+  send(command: Command): void {
+    this.#child.send(command)
+  }
+
+  async end(signal: 'SIGKILL' | 'SIGTERM'): Promise<void> {
+    this.#endedBy = signal
+    const enforce = setTimeout(() => void this.#child.kill(), closingMs)
+    await this.#child.kill(signal)
+    clearTimeout(enforce)
+  }
+
+  async startAgain(id: 'same id' | 'new id'): Promise<void> {
+    if (id === 'new id') this.#memberId = `${this.#options.name}${this.#starts}`
+    this.#child = this.#spawn()
+    await this.#child.next('started')
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    await this.end('SIGKILL')
+    await this.proxy.close()
+  }
+
+  #spawn(): Child {
+    const { program, name, folder, note } = this.#options
+    const task: Task = {
+      brokers: [...this.proxy.bootstrap],
+      folder,
+      memberId: this.#memberId,
+      process: `${name}.${this.#starts++}`,
+    }
+    const child = Child.start(`test/chaos/programs/${program}.js`, { arguments: [JSON.stringify(task)] })
+    this.#endedBy = undefined
+    void child.ended.then(({ code, signal }) => {
+      const isAsAsked = this.#endedBy === 'SIGTERM' ? code === 0 : signal === this.#endedBy
+      if (!isAsAsked)
+        note({ event: 'crashed', message: `${task.process} ended with ${signal ?? code}: ${child.stderr}` })
+    })
+    return child
+  }
+}
