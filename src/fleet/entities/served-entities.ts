@@ -236,7 +236,8 @@ export class ServedEntities<State> {
   async #reportDormant(name: EntityName, since = 0n): Promise<void> {
     if (this.#unreported++ > 0) return
     await Promise.resolve()
-    const example = `such as '${name}', owned for ${(wallNow(this.#options.runtime) - since) / 1_000n} s`
+    const seconds = Math.max(0, Number((wallNow(this.#options.runtime) - since) / 1_000n))
+    const example = `such as '${name}', owned for ${seconds} s`
     const message = `This member owns entities that it does not serve: ${this.#unreported}, ${example}. Each starts when it is next opened`
     this.#unreported = 0
     this.#options.warn(name, undefined, message)

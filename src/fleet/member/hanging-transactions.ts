@@ -85,7 +85,7 @@ export class HangingTransactions {
   #warn(transaction: OpenTransaction, transactionalId: string | undefined, fate: string): void {
     const { diagnostics, runtime } = this.#services
     const { topic, partition, producerId, firstOffset, lastTimestamp } = transaction
-    const ageMs = Number(wallNow(runtime) - lastTimestamp)
+    const ageMs = Math.max(0, Number(wallNow(runtime) - lastTimestamp))
     const owner = transactionalId === undefined ? `producer ${producerId}` : `'${transactionalId}'`
     diagnostics.warn(
       { fleet: this.#log.view.fleet, topic, partition, offset: String(firstOffset), transactionalId, ageMs },

@@ -92,6 +92,18 @@ test.each([3_600_000, -3_600_000])('a wall clock that steps by %d ms moves nothi
 })
 
 describe('after its lease ran out, a member', () => {
+  test('reports no negative age if its clock was set back', async () => {
+    const link = cluster.link()
+    const one = await join('one', {}, link)
+    await use(one, 1)
+    link.cut()
+    await clock.advance(31_000)
+    clock.stepWall(-600_000)
+    link.heal()
+    await clock.advanceUntil(() => one.fleet.health().isReady, 30_000)
+    expect(one.warnings).toContainEqual(expect.stringContaining('owned for 0 s'))
+  })
+
   test('starts an entity in the same term at the next `open`, and releases the others in time', async () => {
     const link = cluster.link()
     const one = await join('one', {}, link)

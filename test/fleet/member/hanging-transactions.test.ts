@@ -67,3 +67,13 @@ test("a burial does not commit the dead member's hanging rows", async () => {
   expect(await failure(b.fleet.open('a'))).toBeUndefined()
   expect(removedRows()).toEqual(['load', 'member'])
 })
+
+test('no age is negative after the clock was set back', async () => {
+  const { entity, warnings } = await joinWatched('a')
+  await cluster.mint('other')
+  hang('other')
+  await clock.settle(entity.send(record('behind')))
+  clock.stepWall(-600_000)
+  await clock.advance(3 * leaseMs)
+  expect(warnings).toContainEqual(expect.objectContaining({ transactionalId: 'other', ageMs: 0 }))
+})
