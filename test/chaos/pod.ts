@@ -12,8 +12,8 @@ export interface PodOptions {
   readonly note: Journal
 }
 
-/** Three times the limit of `close`. */
-const closingMs = 30_000
+/** `close` may take 15 s for the fleet and 10 s for the roles. */
+const closingMs = 40_000
 
 export class Pod implements AsyncDisposable {
   readonly proxy: FrameProxy

@@ -3,7 +3,7 @@ import { summarise } from '../../bench/statistics.js'
 import { entriesOf, groupBy } from './evidence.js'
 import { failoversOf } from './failovers.js'
 import { type History, isGuarded } from './history.js'
-import { rules, type Violation } from './rules.js'
+import { rulesFor, type Violation } from './rules.js'
 
 const shownPerRule = 10
 
@@ -59,7 +59,7 @@ export function reportOf(history: History, violations: readonly Violation[]): st
       return row(name, [runs, min, median, p99, times.reduce((a, b) => Math.max(a, b))])
     }).sort(),
     '',
-    ...Object.keys(rules).flatMap((name) => {
+    ...Object.keys(rulesFor(minutes)).flatMap((name) => {
       const found = violations.filter(({ rule }) => rule === name).map(({ message }) => `  ${message}`)
       return [`${name}: ${found.length === 0 ? 'holds' : `FAILED (${found.length})`}`, ...found.slice(0, shownPerRule)]
     }),

@@ -8,7 +8,7 @@ import type { Entry, Evidence, LogRecord } from './evidence.js'
 import { failoversOf } from './failovers.js'
 import { historyOf } from './history.js'
 import { reportOf } from './report.js'
-import { rules, violationsOf } from './rules.js'
+import { rulesFor, violationsOf } from './rules.js'
 import { commit, event, result, sampleRun, shardRow, tokens, watched } from './sample-run.js'
 
 type Doctored = Partial<Evidence>
@@ -88,7 +88,7 @@ test('the sample run is clean', () => {
   expect(violationsOf(historyOf(sampleRun))).toEqual([])
 })
 
-describe.each(Object.keys(rules))('the rule "%s" finds in a doctored run', (rule) => {
+describe.each(Object.keys(rulesFor(10)))('the rule "%s" finds in a doctored run', (rule) => {
   test.each(cases[rule] ?? [])('%s', (message, doctored) => {
     const history = historyOf({ ...sampleRun, ...doctored })
     const violations = violationsOf(history)

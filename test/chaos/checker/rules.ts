@@ -10,7 +10,9 @@ export interface Violation {
   readonly message: string
 }
 
-export const rules: Readonly<Record<string, (history: History) => Iterable<string>>> = {
+type Rules = Readonly<Record<string, (history: History) => Iterable<string>>>
+
+const always: Rules = {
   'no late write': lateWrites,
   'true answers': wrongAnswers,
   'offsets match outputs': wrongOffsets,
@@ -18,11 +20,17 @@ export const rules: Readonly<Record<string, (history: History) => Iterable<strin
   'one owner': secondOwners,
   'true watcher': wrongWatches,
   recovery: failedRecoveries,
-  coverage: omissions,
+}
+
+/** A run below ten minutes may end before each fault has had its turn. */
+export function rulesFor(minutes: number): Rules {
+  return minutes < 10 ? always : { ...always, coverage: omissions }
 }
 
 export function violationsOf(history: History): readonly Violation[] {
-  return Object.entries(rules).flatMap(([rule, find]) => Array.from(find(history), (message) => ({ rule, message })))
+  return Object.entries(rulesFor(history.minutes)).flatMap(([rule, find]) =>
+    Array.from(find(history), (message) => ({ rule, message })),
+  )
 }
 
 const place = ({ topic, partition, offset }: LogRecord): string => `${topic}-${partition}@${offset}`
@@ -166,7 +174,6 @@ function* failedRecoveries({ streams, journal, records, healedAt, readAt }: Hist
   }
 }
 
-const fullRunMinutes = 10
 const endingTerms: readonly FaultKind[] = [
   'kill member',
   'restart member',
@@ -177,7 +184,6 @@ const endingTerms: readonly FaultKind[] = [
 ]
 
 function* omissions(history: History): Iterable<string> {
-  if (history.minutes < fullRunMinutes) return
   const done = entriesOf(history.journal, 'fault').filter(({ failure }) => failure === undefined)
   const failovers = failoversOf(history)
   for (const kind of Object.values(lanes).flat()) {
