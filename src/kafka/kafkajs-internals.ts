@@ -55,6 +55,7 @@ export interface KafkajsConnection {
   socketFactory: (options: SocketFactoryArguments) => Socket
   readonly logDebug: (message: string, extra?: object) => void
   logError: (message: string, extra?: object) => void
+  processData: (chunk: Buffer) => void
   nextCorrelationId(): number
   authenticate(): Promise<void>
 }
@@ -125,6 +126,7 @@ export function connectionOf(pool: KafkajsConnectionPool): KafkajsConnection {
     socketFactory: 'function',
     logDebug: 'function',
     logError: 'function',
+    processData: 'function',
     nextCorrelationId: 'function',
     sessionLifetime: 'object',
     reauthenticationThreshold: 'number',

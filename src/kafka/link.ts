@@ -225,6 +225,15 @@ export class Link {
     }
     // Every failure is reported to the caller, who knows which are expected.
     connection.logError = connection.logDebug
+    // kafkajs throws for a frame that is too short for its header. In the socket's handler that would end the process.
+    const processData = connection.processData.bind(connection)
+    connection.processData = (chunk) => {
+      try {
+        processData(chunk)
+      } catch (cause) {
+        this.#fail(new Error(`${this.#address} sent bytes that are no answer of Kafka`, { cause }))
+      }
+    }
     const { socketFactory: create, connectionTimeout } = connection
     connection.connectionTimeout = longestTimeoutMs
     connection.socketFactory = (options) => this.#createSocket(create, options, connectionTimeout)

@@ -672,6 +672,20 @@ describe('answers', () => {
     expect(complaints).toEqual([])
   })
 
+  test.each(['00000000', '000000020000', 'ffffffff', '80000000'])(
+    'the frame %s ends its connection only',
+    async (hex) => {
+      const { broker, send } = await setUp()
+      const sent = send()
+      const { socket } = await broker.taken('EndTxn')
+      socket.write(Buffer.from(hex, 'hex'))
+      const failure = await failureOf(sent)
+      expect(failure).toMatchObject({ kind: 'closed', written: true })
+      expect(failure.message).toContain('no answer of Kafka')
+      await broker.allClosed()
+    },
+  )
+
   test('a value that does not fit its field is the fault of the caller, and harms nobody else', async () => {
     const { broker, connection, node, send } = await setUp()
     const other = send()
