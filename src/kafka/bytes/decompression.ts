@@ -4,11 +4,31 @@
  * Node.js has gzip, and zstd from 22.15 and 23.8 on. The other codecs come from packages that the user installs. Each is loaded at its first batch.
  */
 import zlib from 'node:zlib'
-import { coordinationError } from '../../errors.js'
+import { coordinationError, isCoordinationError } from '../../errors.js'
+import { lz4Bound, zstdDemand } from './frame-sizes.js'
 import { MalformedError, Reader } from './reader.js'
 
 /** A batch that unpacks to more is refused. */
 export const longestDecompressed: number = 128 * 1024 * 1024
+
+/** fzstd moves its whole window after each block. Moving so many bytes takes seconds. */
+const mostMovedBytes = 16 * 2 ** 30
+
+/** Counts records or headers of one batch before they are read. Throws `MalformedError` for too many. */
+export type CountEntries = (count: number) => void
+
+/**
+ * A header takes two unpacked bytes and a hundred on the heap, so `longestDecompressed` alone would not protect the heap. A batch may have a
+ * million records and headers, or one for each of its packed bytes.
+ */
+export function entryCounter(packedLength: number): CountEntries {
+  const most = Math.max(1_000_000, packedLength)
+  let entries = 0
+  return (count) => {
+    entries += count
+    if (entries > most) throw new MalformedError(`it has more than ${most} records and headers`)
+  }
+}
 
 /** The parts of each package that are used. */
 interface Packages {
@@ -25,11 +45,16 @@ const xerialHeaderLength = 16
 /** By their number in the attributes of a batch. */
 const codecs: readonly ((bytes: Buffer) => Buffer | Promise<Buffer>)[] = [(bytes) => bytes, gzip, snappy, lz4, zstd]
 
-/** @throws `UNSUPPORTED` with the name of the package that is missing; any other error for bytes that cannot be unpacked. */
+/** @throws `UNSUPPORTED` with the name of the package that is missing; `MalformedError` for bytes that cannot be unpacked. */
 export async function decompress(codec: number, bytes: Buffer): Promise<Buffer> {
   const unpack = codecs[codec]
   if (unpack === undefined) throw new MalformedError(`codec ${codec} is unknown`)
-  return await unpack(bytes)
+  try {
+    return await unpack(bytes)
+  } catch (cause) {
+    if (cause instanceof MalformedError || isCoordinationError(cause)) throw cause
+    throw new MalformedError(`it cannot be unpacked: ${cause instanceof Error ? cause.message : cause}`, { cause })
+  }
 }
 
 async function gzip(bytes: Buffer): Promise<Buffer> {
@@ -53,15 +78,18 @@ function xerialBlocks(bytes: Buffer): readonly Buffer[] {
 
 async function lz4(bytes: Buffer): Promise<Buffer> {
   const { decompressFrame } = await load('lz4', 'lz4-napi')
-  const unpacked = await decompressFrame(bytes)
-  checkLength(unpacked.length)
-  return unpacked
+  checkLength(lz4Bound(bytes))
+  return await decompressFrame(bytes)
 }
 
 async function zstd(bytes: Buffer): Promise<Buffer> {
   const { zstdDecompress } = zlib as { readonly zstdDecompress?: typeof zlib.gunzip }
   if (zstdDecompress !== undefined) return await byZlib(zstdDecompress, bytes)
   const { Decompress } = await load('zstd', 'fzstd')
+  const { window, blocks } = zstdDemand(bytes)
+  if (window > longestDecompressed || window * blocks > mostMovedBytes) {
+    throw new MalformedError(`it has ${blocks} blocks and a window of ${window} bytes; use a lower level of zstd`)
+  }
   const chunks: Uint8Array[] = []
   let length = 0
   new Decompress((chunk) => {

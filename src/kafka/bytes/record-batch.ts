@@ -19,7 +19,7 @@ import type {
   UnpackedBatch,
 } from '../../cluster/connection.js'
 import { crc32c } from './crc32c.js'
-import { decompress, longestDecompressed } from './decompression.js'
+import { type CountEntries, decompress, entryCounter, longestDecompressed } from './decompression.js'
 import { MalformedError, Reader } from './reader.js'
 import { varintLength, varlongLength, Writer } from './writer.js'
 
@@ -38,6 +38,8 @@ const codecNames = ['none', 'gzip', 'snappy', 'lz4', 'zstd']
 const logAppendTimeBit = 0x08
 const transactionalBit = 0x10
 const controlBit = 0x20
+/** gzip packs up to a thousandfold, so the size limits of a Fetch do not bound what its batches take in memory. */
+const mostUnpackedAtOnce = 8 * 1024 * 1024
 
 /** The bytes of a batch, uncompressed and with checksum. It must have at least one record. */
 export function encodeBatch(batch: ProducedBatch): Buffer {
@@ -130,10 +132,13 @@ function bytesLength(bytes: Uint8Array | null): number {
 
 /**
  * The batches in a Fetch's record bytes. The last one may be cut off by the size limits of the request: it is left out, and
- * is where the next Fetch begins. Throws `MalformedError` on a wrong checksum or length.
+ * is where the next Fetch begins. So are the batches beyond `mostUnpackedAtOnce`. Throws `MalformedError` on a wrong checksum or length.
  */
 export function decodeBatches(bytes: Buffer): FetchedBatch[] {
-  return splitBatches(bytes, decodeBatch)
+  const unpacked = { bytes: 0 }
+  return splitBatches(bytes, (_, view, at, end) =>
+    unpacked.bytes < mostUnpackedAtOnce ? decodeBatch(bytes, view, at, end, unpacked) : undefined,
+  )
 }
 
 /** As `decodeBatches`, but a batch of data is checked and decoded only when it is unpacked. */
@@ -143,7 +148,7 @@ export function packedBatches(bytes: Buffer): PackedBatch[] {
 
 function splitBatches<Batch>(
   bytes: Buffer,
-  read: (bytes: Buffer, view: DataView, at: number, end: number) => Batch,
+  read: (bytes: Buffer, view: DataView, at: number, end: number) => Batch | undefined,
 ): Batch[] {
   const batches: Batch[] = []
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length)
@@ -153,13 +158,16 @@ function splitBatches<Batch>(
     if (length <= magicAt - offsetAndLength) throw new MalformedError(`a record batch claims a length of ${length}`)
     const end = at + offsetAndLength + length
     if (end > bytes.length) break
-    batches.push(read(bytes, view, at, end))
+    const batch = read(bytes, view, at, end)
+    if (batch === undefined) break
+    batches.push(batch)
     at = end
   }
   return batches
 }
 
-function decodeBatch(bytes: Buffer, view: DataView, at: number, end: number): FetchedBatch {
+/** Adds to `unpacked` what a compressed batch has unpacked to. */
+function decodeBatch(bytes: Buffer, view: DataView, at: number, end: number, unpacked = { bytes: 0 }): FetchedBatch {
   const baseOffset = view.getBigInt64(at)
   const magic = view.getInt8(at + magicAt)
   if (magic !== currentMagic) return oldBatch(baseOffset, magic)
@@ -171,7 +179,12 @@ function decodeBatch(bytes: Buffer, view: DataView, at: number, end: number): Fe
   }
   const attributes = view.getInt16(at + attributesAt)
   const isControl = (attributes & controlBit) !== 0
-  const { records, reason } = decodeRecords(own, view.getInt32(at + 57), attributes & compressionMask, baseOffset)
+  const {
+    records,
+    reason,
+    unpackedBytes = 0,
+  } = decodeRecords(own, view.getInt32(at + 57), attributes & compressionMask, baseOffset)
+  unpacked.bytes += unpackedBytes
   // One literal without a spread, which is several times slower than all the rest of a small batch together.
   const batch = {
     baseOffset,
@@ -217,13 +230,15 @@ async function unpackBatch(batch: Buffer): Promise<UnpackedBatch> {
   const baseOffset = batch.readBigInt64BE(0)
   const baseTimestamp = batch.readBigInt64BE(27)
   const appendTime = (attributes & logAppendTimeBit) === 0 ? undefined : batch.readBigInt64BE(35)
+  const countEntries = entryCounter(batch.length)
+  countEntries(count)
   const unpacked = await decompress(attributes & compressionMask, batch.subarray(headerLength))
   const reader = new Reader(unpacked)
   const records: UnpackedBatch['records'][number][] = []
   for (let index = 0; index < count; index += 1) {
     const end = readRecordEnd(reader)
     const createTime = baseTimestamp + reader.varlong()
-    const { offset, key, value, headers } = readRecordContent(reader, baseOffset, end)
+    const { offset, key, value, headers } = readRecordContent(reader, baseOffset, end, countEntries)
     records.push({ offset, key, value, headers, timestamp: appendTime ?? createTime })
   }
   reader.expectEnd()
@@ -250,6 +265,7 @@ function oldBatch(baseOffset: bigint, magic: number): FetchedBatch {
 interface DecodedRecords {
   readonly records: FetchedRecord[]
   readonly reason?: string
+  readonly unpackedBytes?: number
 }
 
 /** Reads `count` records from `checked`, the bytes of a batch that its checksum covers. */
@@ -260,24 +276,26 @@ function decodeRecords(checked: Buffer, count: number, compression: number, base
     return { records: [], reason: `compressed with ${name}; only gzip and uncompressed batches are read` }
   }
   try {
+    const countEntries = entryCounter(checked.length)
+    countEntries(count)
     const recordsAt = headerLength - checkedFrom
     const reader =
       compression === gzip
         ? new Reader(gunzipSync(checked.subarray(recordsAt), { maxOutputLength: longestDecompressed }))
         : new Reader(checked, recordsAt)
     const records: FetchedRecord[] = []
-    for (let index = 0; index < count; index += 1) records.push(readRecord(reader, baseOffset))
+    for (let index = 0; index < count; index += 1) records.push(readRecord(reader, baseOffset, countEntries))
     reader.expectEnd()
-    return { records }
+    return { records, unpackedBytes: compression === gzip ? reader.offset : 0 }
   } catch (error) {
     return { records: [], reason: `records that cannot be read: ${error instanceof Error ? error.message : error}` }
   }
 }
 
-function readRecord(reader: Reader, baseOffset: bigint): FetchedRecord {
+function readRecord(reader: Reader, baseOffset: bigint, countEntries: CountEntries): FetchedRecord {
   const end = readRecordEnd(reader)
   reader.skipVarlong()
-  return readRecordContent(reader, baseOffset, end)
+  return readRecordContent(reader, baseOffset, end, countEntries)
 }
 
 /** Reads a record up to its timestamp, and tells where the record ends. */
@@ -289,19 +307,20 @@ function readRecordEnd(reader: Reader): number {
 }
 
 /** Reads a record from behind its timestamp. */
-function readRecordContent(reader: Reader, baseOffset: bigint, end: number): FetchedRecord {
+function readRecordContent(reader: Reader, baseOffset: bigint, end: number, countEntries: CountEntries): FetchedRecord {
   const offset = baseOffset + BigInt(reader.varint())
   const key = readBytes(reader)
   const value = readBytes(reader)
-  const headers = readHeaders(reader)
+  const headers = readHeaders(reader, countEntries)
   if (reader.offset !== end)
     throw new MalformedError(`the record at offset ${offset} has another length than it claims`)
   return { offset, key, value, headers }
 }
 
-function readHeaders(reader: Reader): readonly RecordHeader[] {
+function readHeaders(reader: Reader, countEntries: CountEntries): readonly RecordHeader[] {
   const count = Math.max(0, reader.varint())
   if (count > reader.remaining) throw new MalformedError(`${count} headers at ${reader.offset} cannot fit`)
+  countEntries(count)
   // An array that grows by `push` takes room for 17 elements at once.
   const headers = new Array<RecordHeader>(count)
   for (let index = 0; index < count; index += 1) headers[index] = [reader.utf8(reader.varint()), readBytes(reader)]

@@ -6,6 +6,7 @@
 import zlib from 'node:zlib'
 import type { ProducedBatch, ProducedRecord, RecordHeader } from '../../cluster/connection.js'
 import { crc32c } from '../../kafka/bytes/crc32c.js'
+import { type CountEntries, entryCounter } from '../../kafka/bytes/decompression.js'
 import { MalformedError, Reader } from '../../kafka/bytes/reader.js'
 import { attributeBits, batchLayout } from './batch-layout.js'
 import { wireCode } from './wire-codes.js'
@@ -67,10 +68,12 @@ function readBatch(bytes: Buffer): DecodedBatch {
   }
   const transactional = (attributes & attributeBits.transactional) !== 0
   try {
+    const countEntries = entryCounter(bytes.length)
+    countEntries(count)
     const body = bytes.subarray(batchLayout.headerLength)
     const reader = new Reader(decompress(body, { maxOutputLength: longestDecompressed }))
     const records: ProducedRecord[] = []
-    for (let index = 0; index < count; index += 1) records.push(readRecord(reader, index, baseTimestamp))
+    for (let index = 0; index < count; index += 1) records.push(readRecord(reader, index, baseTimestamp, countEntries))
     reader.expectEnd()
     return { batch: { producerId, producerEpoch, baseSequence, transactional, records } }
   } catch (error) {
@@ -78,7 +81,7 @@ function readBatch(bytes: Buffer): DecodedBatch {
   }
 }
 
-function readRecord(reader: Reader, index: number, baseTimestamp: bigint): ProducedRecord {
+function readRecord(reader: Reader, index: number, baseTimestamp: bigint, countEntries: CountEntries): ProducedRecord {
   const length = reader.varint()
   const end = reader.offset + length
   reader.skip(1) // Attributes: none are defined.
@@ -89,6 +92,7 @@ function readRecord(reader: Reader, index: number, baseTimestamp: bigint): Produ
   const value = readBytes(reader)
   const headerCount = reader.varint()
   if (headerCount < 0) throw new MalformedError(`record ${index} has ${headerCount} headers`)
+  countEntries(headerCount)
   const headers: RecordHeader[] = []
   for (let header = 0; header < headerCount; header += 1) {
     headers.push([reader.utf8(reader.varint()), readBytes(reader)])
