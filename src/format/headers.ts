@@ -58,8 +58,8 @@ export function encodeIncarnation(incarnation: Incarnation): Uint8Array {
 export function decodeIncarnation(value: Uint8Array | null | undefined): Incarnation | undefined {
   if (value === null || value === undefined || value.byteLength !== incarnationBytes) return undefined
   const reader = byteReader('incarnation', value)
-  // Copied: the value is a view into a whole Fetch answer, which a kept view would keep alive.
-  const id = readBytes(reader, 'id', idBytes).slice()
+  // Copied: the value is a view into a whole batch, which a kept view would keep alive. `slice` of a Buffer makes no copy.
+  const id = new Uint8Array(readBytes(reader, 'id', idBytes))
   return { id, birth: readInt64(reader, 'birth'), registeredAt: readInt64(reader, 'registered_at') }
 }
 
