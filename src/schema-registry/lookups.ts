@@ -22,7 +22,7 @@ export function lookUpId(settings: RegistrySettings, subject: string, options: C
 /** @throws `REGISTRY`, `UNSUPPORTED` */
 export async function lookUpSchema(settings: RegistrySettings, id: number): Promise<Schema> {
   try {
-    const compiled: CompiledSchema | CompiledAvro = await clientOf(settings).getSchema(id)
+    const compiled = (await clientOf(settings).getSchema(id)) as CompiledSchema | CompiledAvro
     return 'createResolver' in compiled ? avroSchema(id, compiled) : jsonSchema(id, compiled)
   } catch (cause) {
     if (isCoordinationError(cause)) throw cause

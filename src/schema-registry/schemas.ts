@@ -1,4 +1,5 @@
 /** Avro and JSON Schema behind one interface. Pure: a compiled schema needs no registry. */
+import { type AvroLayout, checkLengths } from './avro-lengths.js'
 
 /** Writes and reads the bytes behind the schema id. Both throw a `Misfit` where they can name the field. */
 export interface Schema {
@@ -25,7 +26,7 @@ export interface CompiledSchema {
   isValid(value: unknown, options: { errorHook(path: string[], found: unknown, wanted: AvroType): void }): boolean
 }
 
-export interface CompiledAvro extends CompiledSchema {
+export interface CompiledAvro extends CompiledSchema, AvroLayout {
   toBuffer(value: unknown): Buffer
   fromBuffer(bytes: Buffer, resolver?: unknown): unknown
   createResolver(writer: unknown): unknown
@@ -55,6 +56,7 @@ export function avroSchema(id: number, avro: CompiledAvro): Schema {
     },
     read(bytes, writer) {
       if (writer.id !== id && !resolvers.has(writer)) resolvers.set(writer, avro.createResolver(writer.avro))
+      checkLengths(writer.avro ?? avro, bytes)
       return avro.fromBuffer(bytes, resolvers.get(writer))
     },
   }
