@@ -15,5 +15,6 @@ export function decodeText(bytes: Uint8Array): string {
 
 /** The text without line ends and blank lines behind it, which editors and `echo` add and which belong to no value. */
 export function withoutLineEnd(text: string): string {
-  return text.replace(/[\r\n]\s*$/, '')
+  const end = text.trimEnd().length
+  return text.slice(0, end) + text.slice(end).replace(/[\r\n].*/s, '')
 }

@@ -14,7 +14,8 @@ interface Block {
   readonly pem: string
 }
 
-const blocks = /-----BEGIN ([A-Z0-9 ]+)-----([\s\S]*?)-----END \1-----/g
+/** A body ends at the next BEGIN at the latest, so that blocks without an END do not each search the whole file. */
+const blocks = /-----BEGIN ([A-Z0-9 ]+)-----([\s\S]*?)(?:(?=-----BEGIN )|-----END \1-----)/g
 const certificateLabels: readonly string[] = ['CERTIFICATE', 'X509 CERTIFICATE', 'TRUSTED CERTIFICATE']
 /** The two header lines of an encrypted key in the older form of OpenSSL. */
 const encryption = /Proc-Type:\s*4,ENCRYPTED\s+DEK-Info:\s*([\w-]+,[0-9A-F]+)/i

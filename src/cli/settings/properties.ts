@@ -5,8 +5,14 @@
  */
 import { usageError } from '../exit-codes.js'
 
+/** Room for several bundles of certificates. A line of many megabytes would overflow the stack of the regular expressions. */
+const mostCharacters = 2_000_000
+
 /** The properties of a file. If a property is there twice, the last one counts, as in Java. `where` names the file in errors. */
 export function parseProperties(text: string, where: string): ReadonlyMap<string, string> {
+  if (text.length > mostCharacters) {
+    throw usageError(`${where} has ${text.length} characters; give a properties file of at most ${mostCharacters}`)
+  }
   const properties = new Map<string, string>()
   for (const { line, number } of logicalLines(text)) {
     const match = /^((?:\\.|[^\\\s=:])+)(?:\s*[=:]\s*|\s+|$)(.*)$/s.exec(line)
@@ -21,14 +27,14 @@ export function parseJaas(
   text: string,
   where: string,
 ): { readonly module: string; readonly options: ReadonlyMap<string, string> } {
-  const entry = /^\s*([\w.$]+)\s+(required|requisite|sufficient|optional)\b(.*?);?\s*$/is.exec(text)
+  const entry = /^\s*([\w.$]+)\s+(required|requisite|sufficient|optional)\b(.*)$/is.exec(text)
   if (entry === null)
     throw usageError(
       `${where}: no JAAS entry; it reads like: ...PlainLoginModule required username="..." password="...";`,
     )
   const options = new Map<string, string>()
   const option = /\s*([\w.]+)\s*=\s*(?:"((?:\\.|[^"\\])*)"|'((?:\\.|[^'\\])*)'|([^\s"';]+))/sy
-  const rest = (entry[3] ?? '').trimEnd()
+  const rest = (entry[3] ?? '').trimEnd().replace(/;$/, '').trimEnd()
   while (option.lastIndex < rest.length) {
     const at = option.lastIndex
     const match = option.exec(rest)
@@ -52,9 +58,10 @@ function logicalLines(text: string): readonly { readonly line: string; readonly 
     .entries()) {
     const line = natural.replace(/^[ \t\f]+/, '')
     if (open === undefined && (line === '' || line.startsWith('#') || line.startsWith('!'))) continue
-    const current = { line: (open?.line ?? '') + line, number: open?.number ?? index + 1 }
     const isContinued = /(?:^|[^\\])(?:\\\\)*\\$/.test(line)
-    open = isContinued ? { ...current, line: current.line.slice(0, -1) } : undefined
+    const part = isContinued ? line.slice(0, -1) : line
+    const current = { line: (open?.line ?? '') + part, number: open?.number ?? index + 1 }
+    open = isContinued ? current : undefined
     if (!isContinued) lines.push(current)
   }
   return open === undefined ? lines : [...lines, open]

@@ -200,7 +200,7 @@ function fromFile(text: string, path: string): Settings {
   const settings = new Map<SettingName, Setting>()
   const given = parseProperties(text, path)
   for (const [property, value] of given) {
-    const names = properties[property]
+    const names = Object.hasOwn(properties, property) ? properties[property] : undefined
     const source = `${property} in ${path}`
     // Java's clients trim values too.
     for (const name of names ?? []) setOnce(settings, name, { value: value.trim(), source })
@@ -223,7 +223,8 @@ function fromFile(text: string, path: string): Settings {
 
 function addJaas(settings: Map<SettingName, Setting>, text: string, source: string): void {
   const { module, options } = parseJaas(text, source)
-  const mechanism = mechanismOfModule[module.split('.').at(-1) ?? '']
+  const className = module.split('.').at(-1) ?? ''
+  const mechanism = Object.hasOwn(mechanismOfModule, className) ? mechanismOfModule[className] : undefined
   if (mechanism === undefined) {
     throw usageError(`${source} names ${module}; there may be ${Object.keys(mechanismOfModule).join(' or ')}`)
   }

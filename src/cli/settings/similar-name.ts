@@ -1,9 +1,12 @@
 /** Finds the known name that somebody meant by an unknown one. */
 
 const mostEdits = 2
+/** A longer text is no slip, and would be slow to compare. */
+const longestName = 200
 
 /** The known name that is a few edits away from `name`, or longer or shorter by its last letters; undefined if there is none. */
 export function similarName(name: string, known: readonly string[]): string | undefined {
+  if (name.length > longestName) return undefined
   return known.find(
     (candidate) =>
       isAbbreviation(name, candidate) || isAbbreviation(candidate, name) || edits(name, candidate) <= mostEdits,
