@@ -256,6 +256,9 @@ export class PartitionLog {
     })
     const untouched = this.#batches.slice(cleanable.length)
     this.#batches = [...kept, ...untouched]
+    const offsets = new Set(this.#batches.map(({ baseOffset }) => baseOffset))
+    this.#ended = this.#ended.filter(({ markerOffset }) => offsets.has(markerOffset))
+    for (const offset of this.#deleteHorizons.keys()) if (!offsets.has(offset)) this.#deleteHorizons.delete(offset)
   }
 
   /** Whether a batch of the transaction that the marker ends is still in the log. */

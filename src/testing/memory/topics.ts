@@ -38,6 +38,9 @@ export interface NewTopic {
 
 const topicName = /^[a-zA-Z0-9._-]{1,249}$/
 const byDefault = -1
+/** A request of a few bytes may ask for two billion. */
+const mostPartitions = 100_000
+const tooManyPartitions = `A cluster in memory has at most ${mostPartitions} partitions.`
 
 /** Every topic, the internal ones included. */
 export class Topics {
@@ -103,6 +106,7 @@ export class Topics {
       return refused(code.invalidTopic, `Topic '${topic}' collides with existing topics: ${likeIt}`)
     }
     if (!(partitions > 0)) return refused(code.invalidPartitions, 'Number of partitions was set to an invalid value.')
+    if (!this.#hasRoomFor(partitions)) return refused(code.invalidPartitions, tooManyPartitions)
     if (!(replicationFactor > 0) || replicationFactor > brokers) {
       const message = `Unable to replicate the partition ${replicationFactor} time(s): only ${brokers} broker(s) are registered.`
       return refused(code.invalidReplicationFactor, message)
@@ -126,6 +130,7 @@ export class Topics {
     if (topic === undefined) return refused(code.unknownTopicOrPartition, `There is no topic '${name}'.`)
     const present = topic.partitions.length
     if (count <= present) return refused(code.invalidPartitions, `Topic currently has ${present} partitions.`)
+    if (!this.#hasRoomFor(count - present)) return refused(code.invalidPartitions, tooManyPartitions)
     const replicationFactor = topic.partitions[0]?.replicas.length ?? 1
     const added = Array.from({ length: count - present }, (_, index) =>
       this.#partition(name, present + index, replicationFactor),
@@ -154,6 +159,10 @@ export class Topics {
     this.#topics.delete(name)
     for (const partition of topic.partitions) partition.removed()
     return code.none
+  }
+
+  #hasRoomFor(added: number): boolean {
+    return this.all.reduce((sum, { partitions }) => sum + partitions.length, added) <= mostPartitions
   }
 
   #partition(topic: string, partition: number, replicationFactor: number): Partition {
