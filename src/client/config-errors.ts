@@ -1,7 +1,7 @@
 /**
  * The words of `CONFIG`: the name of the option or field, its value, and what is wanted instead.
  *
- * The content of an object is never shown, because it may be a record's payload or credentials.
+ * The content of an object is never shown, because it may be a record's payload or credentials. Nor are the user and password of a URL.
  */
 import { type CoordinationError, coordinationError } from '../errors.js'
 
@@ -18,8 +18,10 @@ export function unknownNameError(name: string, owner: string, known: ReadonlySet
 }
 
 function shown(value: unknown): string {
-  if (typeof value === 'string')
-    return value.length > 60 ? `${JSON.stringify(value.slice(0, 60))}...` : JSON.stringify(value)
+  if (typeof value === 'string') {
+    const text = value.replace(/^[^:]*:.*@/s, '***@')
+    return text.length > 60 ? `${JSON.stringify(text.slice(0, 60))}...` : JSON.stringify(text)
+  }
   if (typeof value === 'function') return 'a function'
   if (Array.isArray(value)) return value.length === 0 ? 'an empty list' : 'a list'
   return typeof value === 'object' && value !== null ? 'an object' : String(value)

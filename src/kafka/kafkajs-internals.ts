@@ -46,18 +46,20 @@ export interface SocketFactoryArguments {
 /** One socket. */
 export interface KafkajsConnection {
   readonly clientId: string | null
-  readonly sasl: unknown
+  readonly sasl: { readonly mechanism?: unknown } | null | undefined
   /** Milliseconds as a 64-bit number object; 0 = without an end. */
   readonly sessionLifetime: object
   readonly reauthenticationThreshold: number
   connectionTimeout: number
   readonly requestQueue: KafkajsRequestQueue
   socketFactory: (options: SocketFactoryArguments) => Socket
-  readonly logDebug: (message: string, extra?: object) => void
+  logDebug: (message: string, extra?: object) => void
   logError: (message: string, extra?: object) => void
   processData: (chunk: Buffer) => void
   nextCorrelationId(): number
-  authenticate(): Promise<void>
+  authenticate: () => Promise<void>
+  /** Sends the requests of the dial and of log-ins. Only an answer to SaslAuthenticate has `authBytes`. */
+  send: (request: unknown) => Promise<{ readonly authBytes?: Buffer } | undefined>
 }
 
 /** Two sockets to one broker, of which only the first is used. */
@@ -132,6 +134,7 @@ export function connectionOf(pool: KafkajsConnectionPool): KafkajsConnection {
     reauthenticationThreshold: 'number',
     connectionTimeout: 'number',
     authenticate: 'function',
+    send: 'function',
   })
   part(connection, 'requestQueue', {
     push: 'function',
@@ -172,6 +175,8 @@ function symbolsOf(object: object): symbol[] {
 }
 
 function describe(value: unknown): string {
+  // A connection string may hold a password.
+  if (typeof value === 'string') return 'a string'
   if (typeof value !== 'object' || value === null) return String(value)
   const maker: unknown = value.constructor
   return typeof maker === 'function' && maker.name !== '' ? `a ${maker.name}` : 'an object'

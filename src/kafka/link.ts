@@ -19,6 +19,7 @@ import {
   type KafkajsConnection,
   type SocketFactoryArguments,
 } from './kafkajs-internals.js'
+import { guardLogIn } from './log-in.js'
 import { nextSeedBroker } from './seed-broker.js'
 
 /** A broker, or any broker of the user's list. */
@@ -223,6 +224,7 @@ export class Link {
     queue.maybeThrottle = (throttleMs) => {
       if (throttleMs > 0) this.#observer.onThrottle(throttleMs)
     }
+    guardLogIn(connection)
     // Every failure is reported to the caller, who knows which are expected.
     connection.logError = connection.logDebug
     // kafkajs throws for a frame that is too short for its header. In the socket's handler that would end the process.

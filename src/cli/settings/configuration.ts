@@ -101,7 +101,11 @@ function brokersOf(
     throw usageError([missing, ...warnings].join('. '))
   }
   const { source } = setting
-  const addresses = setting.value.split(/[\s,]+/).filter((address) => address !== '')
+  // In a URL a password may stand before the last @, and may hold commas. Such an address is refused below.
+  const addresses = setting.value
+    .replace(/^.*@/s, '...@')
+    .split(/[\s,]+/)
+    .filter((address) => address !== '')
   if (addresses.length === 0) throw usageError(`${source} is empty, wanted host:port; several with commas between them`)
   const names = new Set<string>()
   const brokers = addresses.map((address) => {
@@ -110,9 +114,7 @@ function brokersOf(
     names.add(protocol.toUpperCase())
     const isKnown = protocol === '' || protocols[protocol.toUpperCase()] !== undefined
     if (host !== '' && isKnown && Number(port) >= 1 && Number(port) <= 65_535) return `${host}:${port}`
-    // In a URL a password may stand before the last @.
-    const shown = JSON.stringify(address.replace(/^.*@/s, '...@'))
-    throw usageError(`${source} names ${shown}, wanted host:port; several with commas between them`)
+    throw usageError(`${source} names ${JSON.stringify(address)}, wanted host:port; several with commas between them`)
   })
   const [protocol = '', ...others] = names
   if (others.length > 0) throw usageError(`${source} names brokers with different protocols; give all the same one`)

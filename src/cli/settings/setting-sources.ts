@@ -181,9 +181,16 @@ function fromEnvironment(environment: Environment, files: Files): Settings {
     if (value === '' || settings.has(setting)) continue
     const text = isFile ? withoutLineEnd(decodeText(readFileOf(files, value, variable))) : value
     if (text === '') throw usageError(`${variable} names an empty file`)
+    checkAlone(variable, text, variable)
     settings.set(setting, { value: text, source: variable })
   }
   return settings
+}
+
+/** Folded YAML and misplaced quotes join lines. A password would then be shown, or looked up as a host, as part of another value. */
+function checkAlone(name: string, value: string, source: string): void {
+  if (/password|key$|pem$/i.test(name) || !/password\s*=/i.test(value)) return
+  throw usageError(`${source} also holds the setting of a password; give each setting a line or a variable of its own`)
 }
 
 /** Variables of other programs are left alone. One whose name is almost ours is probably a slip. */
@@ -202,6 +209,7 @@ function fromFile(text: string, path: string): Settings {
   for (const [property, value] of given) {
     const names = Object.hasOwn(properties, property) ? properties[property] : undefined
     const source = `${property} in ${path}`
+    if (names !== undefined || property.endsWith('store.type')) checkAlone(property, value, source)
     // Java's clients trim values too.
     for (const name of names ?? []) setOnce(settings, name, { value: value.trim(), source })
     if (names !== undefined || ignored.test(property) || !strictFamilies.test(property)) continue

@@ -1,0 +1,32 @@
+/** Corrects the SASL log-in of kafkajs on one connection: a refused token is a failure, and no credential reaches a log or an error. */
+import type { KafkajsConnection } from './kafkajs-internals.js'
+
+/** kafkajs puts their size in front of the bytes of a SASL answer. */
+const sizeBytes = 4
+const longestReasonBytes = 500
+
+export function guardLogIn(connection: KafkajsConnection): void {
+  const { sasl, logDebug, send, authenticate } = connection
+  if (!sasl) return
+  // The answers of SCRAM hold the salt and a signature, with which a reader of the log could test guessed passwords.
+  connection.logDebug = (message, extra) => logDebug(message, message.includes('SaslAuthenticate') ? {} : extra)
+  connection.authenticate = () =>
+    authenticate.call(connection).catch((error: unknown) => {
+      throw withoutAttachments(error)
+    })
+  if (String(sasl.mechanism).toUpperCase() !== 'OAUTHBEARER') return
+  // A broker refuses a token by a challenge without an error code (RFC 7628, 3.2.2), which kafkajs takes for success.
+  connection.send = async (request) => {
+    const answer = await send.call(connection, request)
+    const reason = answer?.authBytes?.toString('utf8', sizeBytes, longestReasonBytes)
+    if (reason) throw new Error(`the token was refused: ${reason}`)
+    return answer
+  }
+}
+
+/** The error of a token provider often comes from an HTTP client, which attaches the request with the client's secret. */
+function withoutAttachments(error: unknown): Error {
+  if (!(error instanceof Error)) return new Error(String(error))
+  const { name, message, stack } = error
+  return Object.assign(new Error(message), { name, stack }, 'code' in error ? { code: error.code } : {})
+}
