@@ -445,6 +445,21 @@ export function judgeTopicRights(topic: MetadataTopic, acls: Asked<readonly AclB
   return [...judgeOwnRights(topic), ...judgeWriters(topic.topic, acls)]
 }
 
+/** Who may write to the topic of fleets or of notes. */
+export function judgeRowWriters(topic: string, acls: Asked<readonly AclBinding[]>): readonly Judgement[] {
+  // Both concern the whole cluster, and are reported for the coordination topic.
+  if (acls.kind === 'absent' || acls.kind === 'forbidden') return []
+  return judgeWriters(topic, acls).map((finding) =>
+    finding.code === 'write-held-widely'
+      ? {
+          ...finding,
+          wanted: `WRITE on topic '${topic}' for members and operators only`,
+          remedy: 'see that nobody else has it: whoever may write there can forge the records of every fleet or job',
+        }
+      : finding,
+  )
+}
+
 function judgeOwnRights({ topic, authorizedOperations }: MetadataTopic): readonly Judgement[] {
   if (authorizedOperations === undefined) return []
   const may = (operation: number): boolean => (authorizedOperations & (1 << operation)) !== 0

@@ -27,6 +27,7 @@ import {
   judgeOptionalTopic,
   judgeProducers,
   judgeRoleRights,
+  judgeRowWriters,
   judgeTopic,
   judgeTopicRights,
   judgeTransactionLog,
@@ -65,7 +66,7 @@ export async function verifyCluster(services: Services, bound: Bound): Promise<r
   }
   const { brokers } = metadata.value
   const coordination = topicIn(metadata.value, topic)
-  const [facts, topicCheck, logCheck, fleetCheck, notesCheck, rights, log, unfinished] = await Promise.all([
+  const [facts, topicCheck, logCheck, fleetCheck, notesCheck, rights, log, unfinished, ...writers] = await Promise.all([
     brokerFacts(survey, brokers, within(0.7)),
     topicFacts(survey, coordination, topic, brokers.length, within(0.7)),
     topicFacts(survey, topicIn(metadata.value, transactionLog), transactionLog, brokers.length, within(0.7)),
@@ -74,6 +75,7 @@ export async function verifyCluster(services: Services, bound: Bound): Promise<r
     topicRights(survey, coordination, within(0.7)),
     readLog(services, coordination, brokers, within(0.6)),
     unfinishedTransactions(survey, brokers, within(0.7)),
+    ...[fleets, notes].map((name) => rowWriters(survey, topicIn(metadata.value, name), within(0.7))),
   ])
   const producers = await openTransactions(survey, coordination, brokers, facts, services, within(0.8))
   const roles = await roleFacts(services, survey, log, facts, within(0.9))
@@ -91,6 +93,7 @@ export async function verifyCluster(services: Services, bound: Bound): Promise<r
     ...judgeOptionalTopic('fleets', fleetCheck),
     ...judgeOptionalTopic('notes', notesCheck),
     ...rights,
+    ...writers.flat(),
     ...unfinished.findings,
     ...producers,
     ...hanging,
@@ -141,6 +144,11 @@ async function topicFacts(
 async function topicRights(survey: Survey, topic: Asked<MetadataTopic>, bound: Bound): Promise<readonly Judgement[]> {
   if (topic.kind !== 'answered') return []
   return judgeTopicRights(topic.value, await survey.acls(topic.value.topic, bound))
+}
+
+async function rowWriters(survey: Survey, topic: Asked<MetadataTopic>, bound: Bound): Promise<readonly Judgement[]> {
+  if (topic.kind !== 'answered') return []
+  return judgeRowWriters(topic.value.topic, await survey.acls(topic.value.topic, bound))
 }
 
 interface Log {
