@@ -272,6 +272,11 @@ export interface Attempted {
 
 const authorizationCodes: ReadonlySet<number> = new Set([29, 30, 31, 53, 58])
 
+/** Whether an ACL on a topic is missing. */
+export function isTopicForbidden(code: number): boolean {
+  return code === 29
+}
+
 /** The error a caller sees for an answer that no repetition helps. */
 export function refusalError(api: ApiName, code: number, attempted: Attempted): CoordinationError {
   const answer = `${api} answered ${kafkaErrorName(code)}`

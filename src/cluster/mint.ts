@@ -41,6 +41,9 @@ export type MintOutcome =
 /** Seals go before challenges in the queue for a turn. */
 export type TurnPriority = 'seal' | 'challenge'
 
+/** The operation that `UNAUTHORIZED` names if the caller has no right at all on the id. WRITE includes DESCRIBE. */
+type NeededRight = 'Describe' | 'Write'
+
 interface Waiter {
   readonly priority: TurnPriority
   readonly turn: Waiting<void>
@@ -68,15 +71,21 @@ export class Minting {
 
   /** Finds the role's coordinator, so that the next turn need not. A failure is left to that turn. */
   prepare(role: string, bound: Bound): void {
-    this.#coordinatorOf(role, bound).catch(() => undefined)
+    this.#coordinatorOf(role, 'Write', bound).catch(() => undefined)
   }
 
   /**
    * Waits for the `mint` channel of the role's coordinator. The caller must `release()` the turn. `prepare` is called when the turn before
    * this one sends its mint and is nearly over: start there what needs no turn.
    */
-  async takeTurn(role: string, priority: TurnPriority, bound: Bound, prepare: () => void = () => {}): Promise<Turn> {
-    const node = await this.#coordinatorOf(role, bound)
+  async takeTurn(
+    role: string,
+    priority: TurnPriority,
+    bound: Bound,
+    prepare: () => void = () => {},
+    right: NeededRight = 'Write',
+  ): Promise<Turn> {
+    const node = await this.#coordinatorOf(role, right, bound)
     bound.signal?.throwIfAborted()
     const queue = this.#queueOf(node)
     if (queue.taken) await this.#wait(queue, priority, bound, prepare)
@@ -89,9 +98,9 @@ export class Minting {
    *
    * @throws the last failure, when the bound ends it first.
    */
-  async look(role: string, bound: Bound): Promise<LookAnswer> {
+  async look(role: string, bound: Bound, right: NeededRight = 'Describe'): Promise<LookAnswer> {
     for (let attempt = 0; ; attempt++) {
-      const turn = await this.takeTurn(role, 'challenge', bound)
+      const turn = await this.takeTurn(role, 'challenge', bound, undefined, right)
       try {
         return await turn.look(bound)
       } catch (error) {
@@ -103,8 +112,8 @@ export class Minting {
     }
   }
 
-  #coordinatorOf(role: string, bound: Bound): Promise<Node> {
-    const attempted = { operation: 'Describe', resource: `transactional id '${role}'` }
+  #coordinatorOf(role: string, operation: NeededRight, bound: Bound): Promise<Node> {
+    const attempted = { operation, resource: `transactional id '${role}'` }
     return this.#coordinators.find(transactionKey(role), attempted, bound)
   }
 

@@ -201,8 +201,9 @@ async function findOrCreate(dependencies: TopicDependencies, wish: TopicWish, bo
       return { done: look.topic }
     }
     if (look.kind === 'refused') {
+      // READ includes DESCRIBE, and would be refused next.
       if (dispositionOf('Metadata', look.errorCode) === 'permanent')
-        throw refusalError('Metadata', look.errorCode, describe)
+        throw refusalError('Metadata', look.errorCode, { ...describe, operation: 'Read' })
       return { again: `Metadata answered ${kafkaErrorName(look.errorCode)}` }
     }
     if (asked) return { again: 'the topic was made and is not known everywhere yet' }

@@ -11,7 +11,14 @@ import { instantOf } from '../runtime.js'
 import { bytesOf, inBatches, nextSequence } from './batches.js'
 import type { Compression, ProducedRecord } from './connection.js'
 import type { Answered, CoordinatorKey, Coordinators } from './coordinator.js'
-import { dispositionOf, isCommitRefused, isTooLarge, kafkaErrorName, refusalError } from './error-table.js'
+import {
+  dispositionOf,
+  isCommitRefused,
+  isTooLarge,
+  isTopicForbidden,
+  kafkaErrorName,
+  refusalError,
+} from './error-table.js'
 import { OperatingFailure, transportError, Unanswered } from './failures.js'
 import type { ProducerPair } from './mint.js'
 import type { PartitionBatch, ProduceDependencies, ProduceOutcome } from './produce.js'
@@ -40,6 +47,22 @@ export interface Refusal {
   readonly recordIndexes: readonly number[]
   /** The error that the caller gets in place of `REFUSED`. */
   readonly error?: CoordinationError
+}
+
+/** The `UNAUTHORIZED` that names the ACL on the topic, if the lack of one is the reason of the refusal. */
+export function missingRightOf({ topic, consumerGroupId, kafkaCode }: Refusal): CoordinationError | undefined {
+  if (!isTopicForbidden(kafkaCode)) return undefined
+  const resource = `topic '${topic}'`
+  return consumerGroupId === undefined
+    ? refusalError('AddPartitionsToTxn', kafkaCode, { operation: 'Write', resource })
+    : refusalError('TxnOffsetCommit', kafkaCode, { operation: 'Read', resource })
+}
+
+/** The same for a failed transaction on the library's own topics, where no caller has a record to mend. */
+export function missingRightIn(failure: unknown): CoordinationError | undefined {
+  return refusalsOf(failure)
+    ?.map(missingRightOf)
+    .find((error) => error !== undefined)
 }
 
 /** Offsets to commit for a consumer group. */

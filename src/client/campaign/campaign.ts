@@ -293,7 +293,7 @@ export class Campaign {
   /** A lease under a producer id that is new to the role counts only once a look names that id (I7). */
   async #lookAtCandidates(onePass: boolean): Promise<void> {
     try {
-      this.#log.applyLook(this.#role, await this.#services.minting.look(this.#role, this.#shortly()))
+      this.#log.applyLook(this.#role, await this.#services.minting.look(this.#role, this.#shortly(), 'Write'))
       this.#failures = 0
     } catch (error) {
       if (onePass) throw transportError(error)

@@ -8,7 +8,7 @@ import type { LookAnswer, ProducerPair } from '../../cluster/mint.js'
 import { LookFailure } from '../../cluster/mint.js'
 import type { Bound } from '../../cluster/schedule.js'
 import { backoffMs, concurrentTransactionsDelayMs, isPast, pause } from '../../cluster/schedule.js'
-import { TransactionFailure } from '../../cluster/transaction.js'
+import { missingRightIn, TransactionFailure } from '../../cluster/transaction.js'
 import { isBeingFinished } from '../../election/look.js'
 import type { LeadershipStatus } from '../../election/status.js'
 import { holderOf } from '../../election/succession.js'
@@ -46,7 +46,7 @@ export async function deposeHolder(
     return status
   } catch (error) {
     if (bound.signal?.aborted) throw bound.signal.reason
-    throw transportError(error)
+    throw missingRightIn(error) ?? transportError(error)
   }
 }
 

@@ -11,6 +11,7 @@ import type { RecordHeader } from '../../cluster/connection.js'
 import type { ProducerPair } from '../../cluster/mint.js'
 import type { Bound } from '../../cluster/schedule.js'
 import type { Transaction } from '../../cluster/transaction.js'
+import { missingRightIn } from '../../cluster/transaction.js'
 import type { CoordinationError } from '../../errors.js'
 import { coordinationError } from '../../errors.js'
 import type { MemberId, Role } from '../../format/names.js'
@@ -324,7 +325,7 @@ export class Leadership implements AsyncDisposable {
         this.#transactions
           .run(this.#clock.budgetDeadline, fill)
           .catch(async (error: unknown) => {
-            throw await this.#transactions.explain(error)
+            throw missingRightIn(error) ?? (await this.#transactions.explain(error))
           })
           .then(resolve, reject)
       this.#lane.add({ run, refuse: reject })

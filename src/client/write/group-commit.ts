@@ -5,7 +5,7 @@
  * rejects all calls of the transaction.
  */
 import type { GroupOffsets, PartitionRecords, Refusal } from '../../cluster/transaction.js'
-import { TransactionFailure } from '../../cluster/transaction.js'
+import { missingRightOf, TransactionFailure } from '../../cluster/transaction.js'
 import { coordinationError } from '../../errors.js'
 import type { Job } from './lane.js'
 import type { SharedCalls, WaitingCall } from './send-call.js'
@@ -155,12 +155,11 @@ function isOffsetOf({ calls }: SharedCalls, call: number, refusal: Refusal): boo
 }
 
 /** The error of a refused record, partition or offset. */
-export function refusedError({ topic, partition, consumerGroupId, kafkaCode, message, error }: Refusal): Error {
+export function refusedError(refusal: Refusal): Error {
+  const { topic, partition, consumerGroupId, kafkaCode, error } = refusal
   if (error !== undefined) return error
   const what = consumerGroupId === undefined ? 'a record for' : `what group '${consumerGroupId}' was to commit for`
-  return coordinationError('REFUSED', `The broker refused ${what} ${topic}-${partition}: ${message}`, {
-    topic,
-    partition,
-    kafkaCode,
-  })
+  const cause = missingRightOf(refusal)
+  const message = `The broker refused ${what} ${topic}-${partition}: ${(cause ?? refusal).message}`
+  return coordinationError('REFUSED', message, { topic, partition, kafkaCode }, { cause })
 }

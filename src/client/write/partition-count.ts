@@ -1,6 +1,6 @@
 /** Asks the cluster how many partitions a guarded topic has. `records.ts` chooses the partition of a message by that. */
 import { RequestFailure } from '../../cluster/connection.js'
-import { dispositionOf, kafkaErrorName } from '../../cluster/error-table.js'
+import { dispositionOf, isTopicForbidden, kafkaErrorName, refusalError } from '../../cluster/error-table.js'
 import { throwIfPermanent } from '../../cluster/failures.js'
 import type { Metadata } from '../../cluster/metadata.js'
 import type { Bound } from '../../cluster/schedule.js'
@@ -13,13 +13,15 @@ import type { Runtime } from '../../runtime.js'
  * The partition count of a topic. The cluster is asked if the count is not known or is below `atLeast`, and again after a failure until the bound
  * ends.
  *
- * @throws `REFUSED` if the topic does not exist or this principal may not describe it; `TRANSPORT` if no broker has answered in time.
+ * @throws `REFUSED` if the topic does not exist or this principal may not describe it, which is `UNAUTHORIZED` for a reader;
+ * `TRANSPORT` if no broker has answered in time.
  */
 export async function partitionCountOf(
   { metadata, runtime }: { readonly metadata: Metadata; readonly runtime: Runtime },
   topic: string,
   atLeast: number,
   bound: Bound,
+  operation: 'Read' | 'Write' = 'Write',
 ): Promise<number> {
   for (let attempt = 0; ; attempt++) {
     let problem: string
@@ -32,6 +34,13 @@ export async function partitionCountOf(
         if (count.isCertain) throw refusedTopic(topic, `Topic '${topic}' does not exist; make it, or mend its name`, 3)
       } else {
         problem = `Metadata answered ${kafkaErrorName(count.errorCode)}`
+        if (isTopicForbidden(count.errorCode)) {
+          const missing = refusalError('Metadata', count.errorCode, {
+            operation,
+            resource: `topic '${topic}'`,
+          })
+          throw operation === 'Read' ? missing : refusedTopic(topic, missing.message, count.errorCode, missing)
+        }
         if (dispositionOf('Metadata', count.errorCode) === 'permanent') {
           throw refusedTopic(topic, `The broker refused to tell of topic '${topic}': ${problem}`, count.errorCode)
         }
@@ -50,6 +59,6 @@ export async function partitionCountOf(
   }
 }
 
-function refusedTopic(topic: string, message: string, kafkaCode: number): CoordinationError {
-  return coordinationError('REFUSED', message, { topic, partition: -1, kafkaCode })
+function refusedTopic(topic: string, message: string, kafkaCode: number, cause?: Error): CoordinationError {
+  return coordinationError('REFUSED', message, { topic, partition: -1, kafkaCode }, { cause })
 }

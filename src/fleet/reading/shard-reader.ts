@@ -3,7 +3,7 @@ import { partitionCountOf } from '../../client/write/partition-count.js'
 import type { GuardedOffsets } from '../../client/write/records.js'
 import { deferred } from '../../cluster/schedule.js'
 import type { GroupOffsets } from '../../cluster/transaction.js'
-import { coordinationError } from '../../errors.js'
+import { coordinationError, isCoordinationError } from '../../errors.js'
 import { linkedSignal, whenAborted, withSignal } from '../../linked-signal.js'
 import { sleep } from '../../runtime.js'
 import { Cursor } from './cursor.js'
@@ -65,7 +65,7 @@ export class ShardReader {
           for (const each of cursors) this.#throwIfSendFailed(each)
           const { dueOffsets } = cursor
           if (batch !== undefined) yield batch
-          else if (dueOffsets !== undefined) await this.#shard.commit(dueOffsets)
+          else if (dueOffsets !== undefined) await this.#shard.commit(dueOffsets).catch(throwAsReader)
         }
       }
     } finally {
@@ -139,7 +139,13 @@ export class ShardReader {
     await this.#shard.sendsSettled()
     signal.throwIfAborted()
     // Asking for more partitions than there can be gets a fresh count.
-    const counting = partitionCountOf(services, topic, Number.POSITIVE_INFINITY, { ...oneRequest(services), signal })
+    const counting = partitionCountOf(
+      services,
+      topic,
+      Number.POSITIVE_INFINITY,
+      { ...oneRequest(services), signal },
+      'Read',
+    )
     const mismatch = mismatchOf(topic, await withSignal(counting, signal), shards)
     if (mismatch !== undefined) throw coordinationError('CONFIG', mismatch, { option: 'shards' })
     const note = holdups.track(name, topic)
@@ -175,6 +181,11 @@ export class ShardReader {
     this.#change.resolve()
     this.#change = deferred()
   }
+}
+
+/** The reader's own commit may be refused before its first fetch is. A missing READ is the same error either way. */
+function throwAsReader(error: unknown): never {
+  throw isCoordinationError(error, 'REFUSED') && isCoordinationError(error.cause, 'UNAUTHORIZED') ? error.cause : error
 }
 
 function atEnd(signal: AbortSignal, close: () => void): void {
