@@ -39,6 +39,8 @@ export interface KafkaClusterOptions extends KafkaKind {
   readonly tlsKeystore?: string
   /** The port by which clients are told to reach `saslPort`, such as that of a proxy. For clusters of one node. Default: its own. */
   readonly advertisedSaslPort?: number
+  /** Further listeners, such as `SSL://127.0.0.1:9093`. For clusters of one node. */
+  readonly moreListeners?: readonly string[]
   /** Further arguments of `java`. */
   readonly jvmArguments?: readonly string[]
   /** Gives the start up. */
@@ -105,7 +107,7 @@ export async function startCluster(options: KafkaClusterOptions): Promise<KafkaC
   const nodes = ids.map((id, index) => {
     const settings = {
       ...commonSettings(options, voters),
-      ...nodeSettings(id, portsOf(index), join(folder, `${id}`, 'data'), options.advertisedSaslPort),
+      ...nodeSettings(id, portsOf(index), join(folder, `${id}`, 'data'), options),
       ...saslSettings(options),
       ...options.overrides,
     }
@@ -153,7 +155,7 @@ function commonSettings({ nodes, tlsKeystore }: KafkaClusterOptions, voters: str
     'controller.quorum.voters': voters,
     'controller.listener.names': 'CONTROLLER',
     'inter.broker.listener.name': 'PLAINTEXT',
-    'listener.security.protocol.map': `CONTROLLER:PLAINTEXT,PLAINTEXT:PLAINTEXT,SASL:SASL_${tlsKeystore === undefined ? 'PLAINTEXT' : 'SSL'}`,
+    'listener.security.protocol.map': `CONTROLLER:PLAINTEXT,PLAINTEXT:PLAINTEXT,SSL:SSL,SASL:SASL_${tlsKeystore === undefined ? 'PLAINTEXT' : 'SSL'}`,
     'default.replication.factor': `${nodes}`,
     'offsets.topic.num.partitions': `${internalPartitions}`,
     'offsets.topic.replication.factor': `${nodes}`,
@@ -178,11 +180,12 @@ function nodeSettings(
   id: number,
   ports: BrokerPorts,
   dataFolder: string,
-  advertisedSaslPort: number | undefined = ports.sasl,
+  { advertisedSaslPort = ports.sasl, moreListeners = [] }: KafkaClusterOptions,
 ): Record<string, string> {
   const clients = (saslPort: number | undefined): string[] => [
     `PLAINTEXT://127.0.0.1:${ports.port}`,
     ...(saslPort === undefined ? [] : [`SASL://127.0.0.1:${saslPort}`]),
+    ...moreListeners,
   ]
   return {
     'node.id': `${id}`,
@@ -201,6 +204,7 @@ function saslSettings({ saslUsers, tlsKeystore }: KafkaClusterOptions): Record<s
     'sasl.enabled.mechanisms': 'PLAIN,SCRAM-SHA-256',
     'listener.name.sasl.plain.sasl.jaas.config': `${securityModules}.plain.PlainLoginModule required ${entries.join(' ')};`,
     'listener.name.sasl.scram-sha-256.sasl.jaas.config': `${securityModules}.scram.ScramLoginModule required;`,
+    'listener.name.sasl.scram-sha-512.sasl.jaas.config': `${securityModules}.scram.ScramLoginModule required;`,
     ...(tlsKeystore === undefined
       ? {}
       : { 'listener.name.sasl.ssl.keystore.type': 'PEM', 'listener.name.sasl.ssl.keystore.location': tlsKeystore }),
@@ -209,10 +213,9 @@ function saslSettings({ saslUsers, tlsKeystore }: KafkaClusterOptions): Record<s
 
 /** Kafka keeps the credentials of SCRAM in its own metadata, so they are there before the first start. */
 function scramUsers(users: Readonly<Record<string, string>> = {}): readonly string[] {
-  return Object.entries(users).flatMap(([name, password]) => [
-    '--add-scram',
-    `SCRAM-SHA-256=[name="${name}",password="${password}"]`,
-  ])
+  return Object.entries(users).flatMap(([name, password]) =>
+    [256, 512].flatMap((bits) => ['--add-scram', `SCRAM-SHA-${bits}=[name="${name}",password="${password}"]`]),
+  )
 }
 
 interface BrokerOptions {
