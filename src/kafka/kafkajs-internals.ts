@@ -175,8 +175,8 @@ function symbolsOf(object: object): symbol[] {
 }
 
 function describe(value: unknown): string {
-  // A connection string may hold a password.
-  if (typeof value === 'string') return 'a string'
+  // A text with more than addresses may hold a password.
+  if (typeof value === 'string' && /[^\w.:,-]/.test(value)) return 'a string'
   if (typeof value !== 'object' || value === null) return String(value)
   const maker: unknown = value.constructor
   return typeof maker === 'function' && maker.name !== '' ? `a ${maker.name}` : 'an object'
