@@ -151,7 +151,7 @@ export class ServedEntities<State> {
       else served.end({ why, handoff: { to, reason, rows, finishes: this.#finishes } })
       if (served.isEnding && served.isInUse) grace.add(served)
     }
-    await Promise.all(moving.map(({ served }) => served.isEnding && served.over))
+    await Promise.all(moving.flatMap(({ served }) => (served.isEnding ? served.over : [])))
     grace.clear()
     this.#graces.delete(grace)
   }
