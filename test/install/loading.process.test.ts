@@ -1,6 +1,6 @@
 /** The package as npm packs it, loaded by another project in every way that its users have. */
 import { execFileSync } from 'node:child_process'
-import { mkdirSync, mkdtempSync, readdirSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
+import { mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { basename, dirname, join } from 'node:path'
 import { afterAll, beforeAll, expect, test } from 'vitest'
@@ -100,14 +100,4 @@ test('is loaded from a bundle', () => {
   const vite = JSON.stringify(projectPath('node_modules', 'vite', 'dist', 'node', 'index.js'))
   run('bundle.mjs', `import { build } from ${vite}; await build(${JSON.stringify(options)})`)
   expect(execFileSync(process.execPath, ['program.mjs'], { cwd: bundle, encoding: 'utf8' })).toBe('orders\n')
-})
-
-test('brings its command, and no tests', () => {
-  const { bin } = JSON.parse(run('bin.cjs', `console.log(JSON.stringify(require('mandate/package.json')))`))
-  const command = join(modules, 'mandate', bin.mandate)
-  expect(execFileSync(process.execPath, [command, '--help'], { encoding: 'utf8' })).toContain('mandate')
-  const files = readdirSync(join(modules, 'mandate'), { recursive: true, encoding: 'utf8' })
-  expect(
-    files.filter((file) => /\.test\.|node_modules|tsbuildinfo/.test(file) && !file.startsWith('examples')),
-  ).toEqual([])
 })

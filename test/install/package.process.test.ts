@@ -3,57 +3,124 @@
  * with what the tests need beside it.
  */
 import { execFile, execFileSync } from 'node:child_process'
-import { cpSync, mkdirSync, mkdtempSync, readdirSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
+import { cpSync, mkdirSync, mkdtempSync, readdirSync, rmSync, statSync, symlinkSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join, relative } from 'node:path'
+import { pathToFileURL } from 'node:url'
 import { promisify } from 'node:util'
 import ts from 'typescript'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { packageVersion } from '../../src/version.js'
 import { sectionOf } from '../docs/pages.js'
 import { entries } from '../support/entries.js'
+import { isLongForm, tell, testWhere } from '../support/form.js'
 import { projectPath, projectRoot } from '../support/project-root.js'
 
 const folder = mkdtempSync(join(tmpdir(), 'mandate-install-'))
+const copy = join(folder, 'copy')
+const tarball = join(folder, `mandate-${packageVersion}.tgz`)
 const user = join(folder, 'user')
+const installed = join(user, 'node_modules', 'mandate')
 const oldNode = `node-${process.platform}-${process.arch}`
 
 /** What a command printed, and its exit code. */
-async function run(command: string, words: readonly string[]) {
+async function run(command: string, words: readonly string[], cwd = user) {
   try {
-    return { code: 0, ...(await promisify(execFile)(command, words, { cwd: user })) }
+    return { code: 0, ...(await promisify(execFile)(command, words, { cwd })) }
   } catch (error) {
     if (error instanceof Error && 'stderr' in error && 'stdout' in error && 'code' in error) return error
     throw error
   }
 }
 
+function git(...words: readonly string[]): string {
+  // Within a hook, git's own variables would point at the real repository.
+  const env = { PATH: process.env.PATH }
+  return execFileSync('git', words, { cwd: copy, env, encoding: 'utf8' })
+}
+
+/** Makes a project that has these packages, kafkajs and `service.mjs`. */
+function install(project: string, packages: readonly string[]): void {
+  mkdirSync(project)
+  writeFileSync(join(project, 'package.json'), '{ "private": true }')
+  cpSync(projectPath('test/install/service.mjs'), join(project, 'service.mjs'))
+  execFileSync('npm', ['install', '--loglevel=error', '--no-audit', '--no-fund', 'kafkajs@2.2.4', ...packages], {
+    cwd: project,
+  })
+}
+
+function filesIn(root: string): readonly string[] {
+  const paths = readdirSync(root, { recursive: true, encoding: 'utf8' })
+  // npm nests a dependency here if the project has another version of it.
+  return paths.filter((path) => !path.startsWith('node_modules/') && statSync(join(root, path)).isFile()).sort()
+}
+
+/** The files of the package that come from one file of the repository. */
+function shippedFor(path: string): readonly string[] {
+  const built = path.replace(/^src/, 'dist')
+  if (path.startsWith('src/cli/console/page/')) return [path, built]
+  if (/^src\/.*\.ts$/.test(path))
+    return [path, ...['js', 'js.map', 'd.ts', 'd.ts.map'].map((end) => built.replace(/ts$/, end))]
+  const isShipped =
+    /^(?:docs|examples|golden-vectors)\//.test(path) ||
+    ['CHANGELOG.md', 'LICENSE', 'README.md', 'package.json'].includes(path)
+  return isShipped ? [path] : []
+}
+
 beforeAll(() => {
-  const copy = join(folder, 'copy')
   const isMade = /^(?:\.git|node_modules|build|dist)$/
   cpSync(projectRoot, copy, { recursive: true, filter: (path) => !isMade.test(relative(projectRoot, path)) })
+  git('init', '--quiet', '--initial-branch=main')
+  git('add', '--all')
+  // Python leaves this behind when one verifier imports another.
+  cpSync(join(copy, 'LICENSE'), join(copy, 'golden-vectors/verify/__pycache__/mandate_vectors.pyc'))
   // An installation without development packages has nothing to build with, and must not fail.
   execFileSync('npm', ['run', '--silent', 'prepare'], { cwd: copy })
   symlinkSync(projectPath('node_modules'), join(copy, 'node_modules'))
   execFileSync('npm', ['run', '--silent', 'prepare'], { cwd: copy })
   execFileSync('npm', ['pack', '--silent', '--ignore-scripts', '--pack-destination', folder], { cwd: copy })
-  const [tarball = ''] = readdirSync(folder).filter((name) => name.endsWith('.tgz'))
-
-  mkdirSync(user)
-  writeFileSync(join(user, 'package.json'), '{ "private": true }')
-  const packages = [
-    join(folder, tarball),
-    'kafkajs@2.2.4',
-    'jest@30',
-    '@babel/plugin-transform-modules-commonjs@7',
-    `${oldNode}@18`,
-  ]
-  execFileSync('npm', ['install', '--silent', '--no-audit', '--no-fund', ...packages], { cwd: user })
+  install(user, [tarball, 'jest@30', '@babel/plugin-transform-modules-commonjs@7', `${oldNode}@18`])
 })
 
 afterAll(() => rmSync(folder, { recursive: true, force: true }))
 
 describe('the package', () => {
+  const served = { code: 0, stdout: 'holder: pod-1\nowner: pod-1\ncommitted: by the leader, by the owner\n' }
+
+  test('holds the build, the sources, the docs, the examples and the vectors, and nothing else', () => {
+    expect(filesIn(installed)).toEqual(git('ls-files', '-z').split('\0').flatMap(shippedFor).sort())
+  })
+
+  test('stays within its size budget', () => {
+    const packed = statSync(tarball).size
+    const unpacked = filesIn(installed).reduce((sum, path) => sum + statSync(join(installed, path)).size, 0)
+    tell(`${packed} bytes packed, ${unpacked} unpacked`)
+    expect(packed).toBeLessThan(2_000_000)
+    expect(unpacked).toBeLessThan(9_000_000)
+  })
+
+  test.each([
+    ['publint', ['--strict']],
+    // Every supported Node.js can `require` ES modules.
+    ['attw', ['--no-definitely-typed', '--ignore-rules', 'cjs-resolves-to-esm']],
+  ])('passes %s', async (tool, flags) => {
+    const { code, stdout, stderr } = await run(projectPath('node_modules/.bin', tool), [tarball, ...flags])
+    expect(code, `${stdout}${stderr}`).toBe(0)
+  })
+
+  test('leads a role and serves an entity without any optional package', async () => {
+    expect(await run(process.execPath, ['service.mjs'])).toMatchObject(served)
+  })
+
+  // npm installs all development packages once more for this.
+  testWhere(isLongForm, 'is the same from a git URL', async () => {
+    git('-c', 'user.name=test', '-c', 'user.email=test@example.org', 'commit', '--quiet', '--message=Copy')
+    const project = join(folder, 'git-user')
+    install(project, [`git+${pathToFileURL(copy)}`])
+    expect(filesIn(join(project, 'node_modules', 'mandate'))).toEqual(filesIn(installed))
+    expect(await run(process.execPath, ['service.mjs'], project)).toMatchObject(served)
+  })
+
   test('has the command', async () => {
     expect(await run('npx', ['--no-install', 'mandate', '--version'])).toMatchObject({
       code: 0,
