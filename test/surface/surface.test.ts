@@ -17,6 +17,8 @@ const timeout = 300_000
 test('the source keeps what the last release promised', { timeout }, async () => {
   const today = parseReport((await publicSurface(program)).map(toText).join('\n'))
   expect(broken(released, today, reasons, program).join('\n\n')).toBe('')
+  // A fleet takes a client. The next release must not freeze the client's options in both ways because of that.
+  expect(today.get('mandate ClientOptions.memberId')?.way).toBe('takes')
 })
 
 /** What a later source may say instead of a line of the release, or beside all of them (no first line). */

@@ -162,6 +162,8 @@ function waysOf(checker: ts.TypeChecker, exported: readonly ts.Symbol[]): Readon
 
   function enter(symbol: ts.Symbol | undefined, way: 'gives' | 'takes'): void {
     if (symbol === undefined || reached[way].has(symbol)) return
+    // Programs do not implement a class that they hand back, so its methods keep their ways.
+    if (way === 'takes' && symbol.flags & ts.SymbolFlags.Class) return
     reached[way].add(symbol)
     for (const declaration of symbol.declarations ?? []) {
       if (isOurs(symbol)) ts.forEachChild(declaration, (child) => follow(child, way))
