@@ -2,7 +2,7 @@
 import type { ActiveProducer, ApiResponse } from '../../cluster/connection.js'
 import type { Reader } from '../bytes/reader.js'
 import type { Codec } from './codec.js'
-import { readPartitionsOfOneTopic } from './topics.js'
+import { readPartitionsOfOneTopic, writeTopicPartitions } from './topics.js'
 
 export const describeProducers: Codec<'DescribeProducers'> = {
   name: 'DescribeProducers',
@@ -10,10 +10,7 @@ export const describeProducers: Codec<'DescribeProducers'> = {
   version: 0,
   responseHeaderVersion: 1,
   encodeRequest: (writer, { topic, partitions }) => {
-    writer.compactArray([topic], (_, name) => {
-      writer.compactString(name).compactArray(partitions, (__, partition) => writer.int32(partition))
-      writer.noTaggedFields()
-    })
+    writeTopicPartitions(writer, [{ topic, partitions }])
     writer.noTaggedFields()
   },
   decodeResponse: (reader) => {
