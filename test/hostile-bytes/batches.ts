@@ -1,0 +1,28 @@
+/** Record batches with any content, also such as no producer writes. */
+import { attributesAt, encodeBatch, headerLength, sealBatch } from '../../src/kafka/bytes/record-batch.js'
+
+export const codecNames = ['uncompressed', 'gzip', 'snappy', 'lz4', 'zstd'] as const
+
+/** An uncompressed batch of `count` equal records, each with so many empty headers. */
+export function batchOf(count: number, value: Buffer, headers = 0): Buffer {
+  const record = { key: null, value, headers: Array(headers).fill(['', null]), timestamp: 7n }
+  const records = Array(count).fill(record)
+  return encodeBatch({ producerId: -1n, producerEpoch: -1, baseSequence: -1, transactional: false, records })
+}
+
+export function packed(batch: Buffer, codec: (typeof codecNames)[number], pack: (records: Buffer) => Buffer): Buffer {
+  const bytes = Buffer.concat([batch.subarray(0, headerLength), pack(batch.subarray(headerLength))])
+  bytes.writeInt16BE(codecNames.indexOf(codec), attributesAt)
+  return sealBatch(bytes)
+}
+
+/** A frame of zstd (RFC 8878) that stores `content` as it is, in blocks of `blockBytes`. */
+export function zstdFrame(content: Buffer, windowLog = 17, blockBytes: number = 2 ** 17): Buffer {
+  const parts: Buffer[] = [Buffer.of(0x28, 0xb5, 0x2f, 0xfd, 0, (windowLog - 10) << 3)]
+  for (let at = 0; at < content.length; at += blockBytes) {
+    const block = content.subarray(at, at + blockBytes)
+    const header = (block.length << 3) | Number(at + blockBytes >= content.length)
+    parts.push(Buffer.of(header, header >> 8, header >> 16), block)
+  }
+  return Buffer.concat(parts)
+}

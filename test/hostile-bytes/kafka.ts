@@ -1,0 +1,102 @@
+/** The decoders of Kafka's answers and record batches. `programs/record.ts` has taken the samples from a real broker. */
+import { readFileSync } from 'node:fs'
+import { gzipSync } from 'node:zlib'
+import { compressFrameSync } from 'lz4-napi'
+import { compressSync } from 'snappy'
+import type { ApiName } from '../../src/cluster/connection.js'
+import { longestDecompressed } from '../../src/kafka/bytes/decompression.js'
+import { MalformedError } from '../../src/kafka/bytes/reader.js'
+import { decodeBatches, headerLength, packedBatches, sealBatch } from '../../src/kafka/bytes/record-batch.js'
+import type { Codec } from '../../src/kafka/protocol/codec.js'
+import { codecs } from '../../src/kafka/protocol/codecs.js'
+import { decodePayload } from '../../src/kafka/protocol/frame.js'
+import { decodeProduced } from '../../src/testing/dev-broker/produced-batch.js'
+import { projectPath } from '../support/project-root.js'
+import { WireWriter } from '../support/wire.js'
+import { batchOf, codecNames, packed, zstdFrame } from './batches.js'
+import type { Decoder } from './fuzz.js'
+
+const lines = readFileSync(projectPath('test/hostile-bytes/recorded.tsv'), 'utf8')
+  .split('\n')
+  .map((line) => line.split('\t'))
+
+function recorded(...names: readonly string[]): readonly Buffer[] {
+  const found = lines.filter(([name = '']) => names.includes(name))
+  if (found.length === 0) throw new Error(`recorded.tsv has no ${names.join(', ')}; add it to programs/record.ts`)
+  return found.map(([, hex = '']) => Buffer.from(hex, 'hex'))
+}
+
+const isOwnError = (error: unknown): boolean => error instanceof MalformedError
+const seal = (bytes: Buffer): Buffer => (bytes.length < headerLength ? bytes : sealBatch(bytes))
+const value = Buffer.alloc(30, 'order')
+const records = (size: number): Buffer => batchOf(size / 40, value)
+const packers = {
+  uncompressed: (bytes: Buffer) => bytes,
+  gzip: gzipSync,
+  snappy: compressSync,
+  lz4: compressFrameSync,
+  zstd: zstdFrame,
+}
+
+function transactions(size: number): Buffer {
+  const count = size / 20
+  const writer = new WireWriter()
+    .tags()
+    .int32(0)
+    .int16(0)
+    .unsignedVarint(1)
+    .unsignedVarint(count + 1)
+  for (let index = 0; index < count; index++) writer.compactString('role').int64(7n).compactString('Empty').tags()
+  return writer.tags().toBuffer()
+}
+
+/** The recorded broker has no authorizer. */
+function oneAcl(): Buffer {
+  const writer = new WireWriter().tags().int32(0).int16(0).compactString(null)
+  writer.unsignedVarint(2).int8(2).compactString('orders').int8(3)
+  writer.unsignedVarint(2).compactString('User:a').compactString('*').int8(4).int8(3)
+  return writer.tags().tags().tags().toBuffer()
+}
+
+export const decoders: readonly Decoder[] = [
+  ...Object.values(codecs).map(
+    (codec): Decoder => ({
+      name: `answer to ${codec.name}`,
+      samples: [...recorded(codec.name), ...(codec.name === 'DescribeAcls' ? [oneAcl()] : [])],
+      decode: (bytes) => decodePayload(codec as Codec<ApiName>, bytes),
+      isOwnError,
+      ...(codec.name === 'ListTransactions' && { shapes: { transactions } }),
+    }),
+  ),
+  ...codecNames.map(
+    (codec): Decoder => ({
+      name: `user's batch, ${codec}`,
+      samples: [...recorded(codec), packed(records(400), codec, packers[codec])],
+      decode: (bytes) => Promise.all(packedBatches(bytes).map((batch) => batch.unpack())),
+      isOwnError,
+      seal,
+      // These two announce how much room they need.
+      limitBytes: codec === 'snappy' || codec === 'zstd' ? longestDecompressed : 0,
+      shapes: { records: (size) => packed(records(size), codec, packers[codec]) },
+    }),
+  ),
+  {
+    name: 'batches of own topics',
+    samples: recorded('uncompressed', 'gzip', 'marker'),
+    decode: decodeBatches,
+    isOwnError,
+    seal,
+    shapes: {
+      records,
+      batches: (size) => Buffer.concat(Array(size / 100).fill(batchOf(1, value))),
+      headers: (size) => batchOf(1, value, size / 2),
+    },
+  },
+  {
+    name: 'batch sent to the dev broker',
+    samples: recorded('uncompressed', 'gzip'),
+    decode: (bytes) => [decodeProduced(bytes)].find((decoded) => 'batch' in decoded),
+    seal,
+    shapes: { records },
+  },
+]

@@ -1,0 +1,107 @@
+/** Small input that asks for much memory or time, and other cases that mutations seldom hit. */
+import zlib from 'node:zlib'
+import { compressFrameSync } from 'lz4-napi'
+import { describe, expect, test } from 'vitest'
+import { gatherSettings } from '../../src/cli/settings/setting-sources.js'
+import { decodeIncarnation } from '../../src/format/headers.js'
+import { decompress } from '../../src/kafka/bytes/decompression.js'
+import { lz4Bound, zstdDemand } from '../../src/kafka/bytes/frame-sizes.js'
+import { decodeBatches, packedBatches } from '../../src/kafka/bytes/record-batch.js'
+import { decodeProduced } from '../../src/testing/dev-broker/produced-batch.js'
+import { ManualClock, MemoryCluster } from '../../src/testing/index.js'
+import { testWhere } from '../support/form.js'
+import { batchOf, packed, zstdFrame } from './batches.js'
+import { orderSchema } from './registry.js'
+
+const mebibyte = Buffer.alloc(2 ** 20)
+const empty = Buffer.alloc(0)
+
+describe('compressed batches', () => {
+  test.each([
+    ['records', 1_000_001, 0],
+    ['headers', 2, 500_000],
+  ])('with more than a million %s are refused by all three readers', async (_, records, headers) => {
+    const batch = batchOf(records, empty, headers)
+    // Rising offsets would compress badly, and the count is checked before them.
+    const bytes = packed(batch, 'gzip', (body) => zlib.gzipSync(headers === 0 ? body.fill(0) : body))
+    const reason = 'more than 1000000 records and headers'
+    expect(decodeBatches(bytes)[0]?.undecodable).toContain(reason)
+    await expect(packedBatches(bytes)[0]?.unpack()).rejects.toThrow(reason)
+    expect(decodeProduced(bytes)).toEqual({ errorCode: 87, reason: expect.stringContaining(reason) })
+  })
+
+  test('are left to the next Fetch once 8 MiB are unpacked, unlike uncompressed ones', () => {
+    const batch = batchOf(1, mebibyte)
+    expect(decodeBatches(Buffer.concat(Array(20).fill(packed(batch, 'gzip', zlib.gzipSync)))).length).toBe(8)
+    expect(decodeBatches(Buffer.concat(Array(20).fill(batch))).length).toBe(20)
+  })
+
+  test.each([
+    ['gzip', 1, zlib.gzipSync(mebibyte)],
+    ['lz4', 3, compressFrameSync(mebibyte)],
+  ])('of %s with more than 128 MiB are refused', async (_, codec, frame) => {
+    await expect(decompress(codec, Buffer.concat(Array(129).fill(frame)))).rejects.toThrow('134217728 bytes')
+  })
+
+  test('of lz4 are measured with checksums too', () => {
+    const bound = lz4Bound(compressFrameSync(mebibyte, { contentChecksum: true, blockChecksums: true }))
+    expect(bound / mebibyte.length).toBeGreaterThanOrEqual(1)
+    expect(bound / mebibyte.length).toBeLessThan(1.1)
+  })
+
+  test('of zstd are measured over all frames, with a content size and a checksum too', () => {
+    const skippable = '502a4d1802000000ffff'
+    const threeHundredTimesA = '28b52ffd642c006309004100000000'
+    const bytes = Buffer.concat([Buffer.from(skippable + threeHundredTimesA, 'hex'), zstdFrame(Buffer.alloc(3), 10, 1)])
+    expect(zstdDemand(bytes)).toEqual({ window: 1_024, blocks: 4 })
+  })
+
+  testWhere(!('zstdDecompress' in zlib), 'of zstd that would keep fzstd busy are refused', async () => {
+    await expect(decompress(4, zstdFrame(Buffer.of(1), 30))).rejects.toThrow('window of 1073741824 bytes')
+    await expect(decompress(4, zstdFrame(Buffer.alloc(129), 27, 1))).rejects.toThrow('129 blocks')
+    expect(await decompress(4, zstdFrame(Buffer.of(1), 27))).toEqual(Buffer.of(1))
+  })
+})
+
+describe('an Avro array', () => {
+  const read = (items: string, hex: string): unknown => {
+    const schema = orderSchema(1, { list: { type: 'array', items } })
+    return schema.read(Buffer.from(hex, 'hex'), schema)
+  }
+
+  test.each(['int', 'null'])('of %s that claims a billion elements is refused', (items) => {
+    expect(() => read(items, '80a8d6b90700')).toThrow('1000000000 elements')
+  })
+
+  test('may have elements without bytes, and blocks that tell their true size', () => {
+    expect(read('null', '1400')).toEqual({ list: Array(10).fill(null) })
+    expect(read('int', '03040204020600')).toEqual({ list: [1, 2, 3] })
+    expect(() => read('int', '0303020400')).toThrow('claims -2 bytes')
+  })
+})
+
+describe('a properties file', () => {
+  const read = (text: string) =>
+    gatherSettings({ config: 'file' }, {}, { read: () => Buffer.from(text), list: () => undefined }).settings
+
+  test.each(['constructor', '__proto__'])('may have the name %s', (name) => {
+    expect(read(`${name}=1`).size).toBe(0)
+    expect(() => read(`sasl.mechanism=PLAIN\nsasl.jaas.config=${name} required;`)).toThrow(
+      `names ${name}; there may be`,
+    )
+  })
+
+  test('has at most two million characters', () => {
+    expect(read('x'.repeat(2_000_000)).size).toBe(0)
+    expect(() => read('x'.repeat(2_000_001))).toThrow('file has 2000001 characters')
+  })
+})
+
+test('the cluster in memory refuses two billion partitions', () => {
+  const cluster = new MemoryCluster({ runtime: new ManualClock() })
+  expect(() => cluster.createTopic('orders', { partitions: 2 ** 31 - 1 })).toThrow('at most 100000 partitions')
+})
+
+test('an incarnation does not keep the batch that it was read from', () => {
+  expect(decodeIncarnation(mebibyte.subarray(0, 32))?.id.buffer.byteLength).toBe(16)
+})
