@@ -282,6 +282,16 @@ describeOnClusters('the verbs', (cluster) => {
     expect(stdout).toContain(`So is '${made}_fleet', the topic of fleets.`)
   })
 
+  test('init tells that the terms of fleets need --fleet, and its runbook lengthens both topics', async () => {
+    const made = freshName('made')
+    const own = ['-b', cluster().bootstrap.join(','), '--topic', made, '--partitions', '1']
+    const { stdout } = await mandate(['init', ...own, '--min-offset', '9', '-o', 'table'])
+    expect(stdout).toContain('for fleets, run this again with --fleet')
+    const step = /mandate (init .*)/.exec(stdout)?.[1] ?? ''
+    const followed = await mandate([...step.replace('THAT_TERM', '9').split(' '), ...own])
+    expect(documentOf(followed)).toMatchObject({ fleetTopic: `${made}_fleet`, paddingRecords: 1 + 16 * 10 })
+  })
+
   test('console prints its address, answers there, and ends by a signal', async () => {
     const running = startMandate(['console', ...flags(), '--port', '0'])
     const address = await running.line((line) => line.startsWith('http://127.0.0.1:'))
