@@ -81,7 +81,10 @@ function mandate(load: Load, variant?: 'stampRecords: false' | 'one send with al
     async open({ brokers, library }) {
       const { topic, transactionalId: role } = await placeOn(brokers)
       const { CoordinationClient } = await loadLibrary(library)
-      const client = new CoordinationClient({ kafka: kafkaOf(brokers), stampRecords: variant !== 'stampRecords: false' })
+      const client = new CoordinationClient({
+        kafka: kafkaOf(brokers),
+        stampRecords: variant !== 'stampRecords: false',
+      })
       const leadership = await client.acquire(role)
       const message = { value: randomBytes(load.bytes) }
       const isOneSend = variant === 'one send with all records'
@@ -202,7 +205,10 @@ function manyInFlight(inFlight: number, bytes: number): Measure {
     better: 'higher',
     rounds: 7,
     // The other clients write no headers.
-    subjects: bytes < 1_000 ? clients(load) : [...clients(load), mandate(load, 'stampRecords: false'), mandate(load, 'one send with all records')],
+    subjects:
+      bytes < 1_000
+        ? clients(load)
+        : [...clients(load), mandate(load, 'stampRecords: false'), mandate(load, 'one send with all records')],
   }
 }
 
