@@ -19,19 +19,13 @@ export async function appendPlain(
   const outcomes = await produceUntilAnswered(dependencies, null, batches, bound)
   return outcomes.map((outcome, index) => {
     const { topic = '', partition = 0 } = targets[index] ?? {}
-    switch (outcome.kind) {
-      case 'appended':
-        return outcome.baseOffset
-      case 'permanent':
-        throw outcome.error
-      case 'unanswered':
-        throw coordinationError('TRANSPORT', outcome.message, { retriable: true }, { cause: outcome.cause })
-      case 'refused': {
-        const message = `Topic '${topic}' refused ${what} in partition ${partition}: ${outcome.message}`
-        throw coordinationError('TOPIC', message, { topic })
-      }
-      default:
-        throw new Error(`a plain batch was answered '${outcome.kind}'`)
+    if (outcome.kind === 'appended') return outcome.baseOffset
+    if (outcome.kind === 'permanent') throw outcome.error
+    if (outcome.kind === 'unanswered') {
+      throw coordinationError('TRANSPORT', outcome.message, { retriable: true }, { cause: outcome.cause })
     }
+    if (outcome.kind !== 'refused') throw new Error(`a plain batch was answered '${outcome.kind}'`)
+    const message = `Topic '${topic}' refused ${what} in partition ${partition}: ${outcome.message}`
+    throw coordinationError('TOPIC', message, { topic })
   })
 }
