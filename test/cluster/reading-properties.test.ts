@@ -3,6 +3,7 @@
  * transactions, holes, emptied batches, orphans; served in random pieces by a broker that errs, answers nothing and takes its high
  * watermark back. A failure prints its seed.
  */
+import { ok, strictEqual } from 'node:assert'
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
 import type { ApiRequest, ApiResponse, FetchedBatch } from '../../src/cluster/connection.js'
@@ -31,11 +32,11 @@ test('markers settle what the reference reader sees, in its order, and know what
         for (const record of settleBatch(open, batch, index)) {
           settled.push(record.offset)
           // Its own receipt, and its own header.
-          expect(batches[record.receivedAt]?.records.map(({ offset }) => offset)).toContain(record.offset)
-          expect(record.producerEpoch).toBe(batches[record.receivedAt]?.producerEpoch)
+          ok(batches[record.receivedAt]?.records.some(({ offset }) => offset === record.offset))
+          strictEqual(record.producerEpoch, batches[record.receivedAt]?.producerEpoch)
           if (record.receivedAt < index) late++
         }
-        expect(oldestOpenOffset(open)).toBe(oldestOpen(fates, index + 1))
+        strictEqual(oldestOpenOffset(open), oldestOpen(fates, index + 1))
       }
       expect(settled).toEqual(settledOffsets(fates, batches.length))
       dropped += fates.filter(({ settledBy, decidedBy }) => settledBy === undefined && decidedBy !== undefined).length

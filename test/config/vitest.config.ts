@@ -9,10 +9,11 @@ import { entries } from '../support/entries.js'
 
 const root = new URL('../..', import.meta.url).pathname
 
-/** What users rest on first: a deposed leader is refused, a role is taken over and handed over, and an unknown outcome is told. */
+/** Users rest on these first: fencing, take-over, hand-over, unknown outcomes, and the surface of the last release. */
 const promises = [
   'test/client/term/{crash,deposed,handover}.live.test.ts',
   'test/core/{deposed-java,unknown-outcomes}.live.test.ts',
+  'test/surface/surface.process.test.ts',
 ]
 const withProcesses = 'test/**/*.process.test.ts'
 const withKafka = 'test/**/*.live.test.ts'
@@ -47,7 +48,16 @@ const config: ViteUserConfig = defineConfig({
         },
       },
       { extends: true, test: { name: 'promises', include: promises, ...onKafka, sequence: { groupOrder: 2 } } },
-      { extends: true, test: { name: 'processes', include: [withProcesses], ...patient, sequence: { groupOrder: 3 } } },
+      {
+        extends: true,
+        test: {
+          name: 'processes',
+          include: [withProcesses],
+          exclude: promises,
+          ...patient,
+          sequence: { groupOrder: 3 },
+        },
+      },
       {
         extends: true,
         test: { name: 'kafka', include: [withKafka], exclude: promises, ...onKafka, sequence: { groupOrder: 4 } },

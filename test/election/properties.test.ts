@@ -1,3 +1,4 @@
+import { deepStrictEqual } from 'node:assert'
 import fc from 'fast-check'
 import { describe, expect, it, vi } from 'vitest'
 import type { ReadRecord } from '../../src/election/record.js'
@@ -121,7 +122,7 @@ describe('evaluate', () => {
         if (until === undefined) throw new Error('A known state gave no instant')
         expect(until).toBeGreaterThan(now)
         for (const at of instantsBetween(state, self, now, until)) {
-          expect(evaluate(state, self, at, policy)).toEqual(answer)
+          deepStrictEqual(evaluate(state, self, at, policy), answer)
         }
         expect(evaluate(state, self, until, policy).decision).toBe('challenge')
       }),

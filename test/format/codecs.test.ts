@@ -2,15 +2,16 @@
  * The codecs of key, registration and lease: round trips, and decoders that are total. That the bytes are the right ones is
  * what the golden vectors prove.
  */
+
 import fc from 'fast-check'
 import { describe, expect, it, vi } from 'vitest'
-import { isCoordinationError } from '../../src/errors.js'
 import { type CoordinationKey, decodeKey, encodeKey } from '../../src/format/key.js'
 import { decodeLease, encodeLease, type Lease } from '../../src/format/lease.js'
 import { type MemberId, parseMemberId, parseRole, type Role } from '../../src/format/names.js'
 import { decodeRegistration, encodeRegistration, type Registration } from '../../src/format/registration.js'
 import { FencingToken } from '../../src/format/token.js'
 import { rounds } from '../support/form.js'
+import { checkRefusal } from './refusal.js'
 
 // The long form runs ten times as often.
 vi.setConfig({ testTimeout: 600_000 })
@@ -72,13 +73,7 @@ function outcome(codec: Codec, bytes: Uint8Array): 'read' | 'refused' {
   try {
     recoded = codec.recode(bytes)
   } catch (error) {
-    if (!isCoordinationError(error, 'FORMAT')) throw error
-    const [thing, field] = error.part.split('.')
-    expect(thing).toBe(codec.thing)
-    expect(codec.parts).toContain(field)
-    expect(error.offset).toBeGreaterThanOrEqual(0)
-    expect(error.offset).toBeLessThanOrEqual(bytes.byteLength)
-    expect(error.message).toContain(`${error.part} at byte ${error.offset} of ${bytes.byteLength}: `)
+    checkRefusal(error, codec.thing, codec.parts, bytes)
     return 'refused'
   }
   // One value has one encoding, so what is read is read whole: no byte goes unlooked at.

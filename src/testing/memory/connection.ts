@@ -379,12 +379,12 @@ interface Adapted {
 
 /** Completes the library's requests by what it never varies (`acks`, isolation level, one topic), and shortens the answers likewise. */
 function adapted(request: ApiRequest<ApiName>): Adapted {
-  if (request.api === 'Produce') return asItIs({ ...request, acks: -1 })
+  if (request.api === 'Produce') return asItIs({ acks: -1, ...request })
   if (request.api === 'Fetch') {
-    const { topic, partitions, partitionMaxBytes, ...rest } = request
-    const named = partitions.map((partition) => ({ ...partition, maxBytes: partitionMaxBytes }))
+    const { api, topic, partitions, partitionMaxBytes, maxWaitMs, minBytes, maxBytes } = request
+    const named = partitions.map((partition) => ({ maxBytes: partitionMaxBytes, ...partition }))
     return {
-      request: { ...rest, isolation: 0, topics: [{ topic, partitions: named }] },
+      request: { api, maxWaitMs, minBytes, maxBytes, isolation: 0, topics: [{ topic, partitions: named }] },
       adapt: (response) => {
         const { errorCode, topics } = response as ServedResponse<'Fetch'>
         const shown = topics[0]?.partitions.map(({ lastStableOffset, abortedTransactions, ...known }) => known)
@@ -393,10 +393,10 @@ function adapted(request: ApiRequest<ApiName>): Adapted {
     }
   }
   if (request.api === 'FetchCommitted') {
-    const { topics, partitionMaxBytes, ...rest } = request
-    const named = ofEachPartition(topics, (partition) => ({ ...partition, maxBytes: partitionMaxBytes }))
+    const { topics, partitionMaxBytes, maxWaitMs, minBytes, maxBytes } = request
+    const named = ofEachPartition(topics, (partition) => ({ maxBytes: partitionMaxBytes, ...partition }))
     return {
-      request: { ...rest, api: 'Fetch', isolation: 1, topics: named },
+      request: { api: 'Fetch', maxWaitMs, minBytes, maxBytes, isolation: 1, topics: named },
       adapt: (response) => {
         const { errorCode, topics } = response as ServedResponse<'Fetch'>
         return {

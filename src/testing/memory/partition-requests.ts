@@ -252,9 +252,9 @@ function readPartition(
   const below = isolation === 1 ? lastStableOffset : highWatermark
   const batches = isFull ? [] : log.read(offset, below, limit)
   return {
-    ...known,
     abortedTransactions: isolation === 1 ? log.abortedWithin(offset, below) : [],
     batches,
+    ...known,
   }
 }
 

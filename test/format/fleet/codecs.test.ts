@@ -1,9 +1,9 @@
 /**
  * The codecs of the fleet's topic: round trips, and decoders that are total. That the bytes are the right ones is what the golden vectors prove.
  */
+
 import fc from 'fast-check'
 import { describe, expect, it, vi } from 'vitest'
-import { isCoordinationError } from '../../../src/errors.js'
 import { decodeEntityRow, type EntityRow, encodeEntityRow } from '../../../src/format/fleet/entity.js'
 import { decodeFleetKey, encodeFleetKey, type FleetKey } from '../../../src/format/fleet/key.js'
 import { decodeMemberRow, encodeMemberRow, type MemberRow } from '../../../src/format/fleet/member.js'
@@ -13,6 +13,7 @@ import type { LeaseRow, NodeRow } from '../../../src/format/fleet/store-rows.js'
 import { decodeLeaseRow, decodeNodeRow, encodeLeaseRow, encodeNodeRow } from '../../../src/format/fleet/store-rows.js'
 import { parseMemberId } from '../../../src/format/names.js'
 import { rounds } from '../../support/form.js'
+import { checkRefusal } from '../refusal.js'
 
 // The long form runs ten times as often.
 vi.setConfig({ testTimeout: 600_000 })
@@ -89,13 +90,7 @@ function suite<T>({ thing, parts, values, encode, decode }: Codec<T>): void {
     try {
       value = decode(bytes)
     } catch (error) {
-      if (!isCoordinationError(error, 'FORMAT')) throw error
-      const [named, part] = error.part.split('.')
-      expect(named).toBe(thing)
-      expect(parts).toContain(part)
-      expect(error.offset).toBeGreaterThanOrEqual(0)
-      expect(error.offset).toBeLessThanOrEqual(bytes.byteLength)
-      expect(error.message).toContain(`${error.part} at byte ${error.offset} of ${bytes.byteLength}: `)
+      checkRefusal(error, thing, parts, bytes)
       return 'refused'
     }
     if (isUnknown(value)) return 'unknown'

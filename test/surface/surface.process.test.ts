@@ -11,10 +11,7 @@ import { compileSurface } from './types.js'
 const program = compileSurface()
 const released = parseReport(readFileSync(projectPath('test/surface/released.txt'), 'utf8'))
 
-/** The compiler reads the whole source: seconds of one core, and minutes of a machine that is busy. */
-const timeout = 300_000
-
-test('the source keeps what the last release promised', { timeout }, async () => {
+test('the source keeps what the last release promised', async () => {
   const today = parseReport((await publicSurface(program)).map(toText).join('\n'))
   expect(broken(released, today, reasons, program).join('\n\n')).toBe('')
   // A fleet takes a client. The next release must not freeze the client's options in both ways because of that.
@@ -79,7 +76,7 @@ describe('of a later source', () => {
   let told: readonly string[]
   beforeAll(() => {
     told = broken(released, later, { 'exit code ok': 'nothing changed' }, program)
-  }, timeout)
+  })
 
   test.each(breaks)('%s is a break', (_what, was, is) => {
     const name = was ?? [...parseReport(is ?? '').keys()][0] ?? ''
@@ -96,7 +93,7 @@ describe('of a later source', () => {
     expect(told.at(-1)).toContain("a reason for 'exit code ok', which breaks no promise")
   })
 
-  test('a break with a reason passes', { timeout }, () => {
+  test('a break with a reason passes', () => {
     const gone = new Map([...released].filter(([name]) => name !== 'exit code lost'))
     expect(broken(released, gone, {}, program)).toHaveLength(1)
     expect(broken(released, gone, { 'exit code lost': 'the code was never given' }, program)).toEqual([])
