@@ -53,6 +53,7 @@ const config: ViteUserConfig = defineConfig({
         test: {
           name: 'processes',
           include: [withProcesses],
+          setupFiles: ['test/config/property-seed.ts'],
           exclude: promises,
           ...patient,
           sequence: { groupOrder: 3 },
