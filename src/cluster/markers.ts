@@ -57,9 +57,9 @@ export function settleBatch(open: OpenTransactions, batch: FetchedBatch, receive
   if (remaining.length > 0) open.set(batch.producerId, remaining)
   else open.delete(batch.producerId)
   if (batch.control === 'abort') return []
-  return batches
-    .filter(({ producerEpoch }) => producerEpoch === marker || producerEpoch === marker - 1)
-    .flatMap(({ records }) => records)
+  const committed = batches.filter(({ producerEpoch }) => producerEpoch === marker || producerEpoch === marker - 1)
+  // Most transactions have one batch, and `flatMap` copies slowly.
+  return committed.length === 1 ? (committed[0]?.records ?? []) : committed.flatMap(({ records }) => records)
 }
 
 /** The lowest offset that a later marker can still settle, or undefined when nothing is open. */

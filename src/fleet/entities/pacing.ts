@@ -26,6 +26,10 @@ export class Throttle {
     this.#overdue = new IdleList(runtime, longestTurnMs, (turn) => this.#end(turn))
   }
 
+  get isFull(): boolean {
+    return this.#running.size >= sideBySide
+  }
+
   /** Queues a call that never rejects. A waiting call has no promise, because a handoff queues thousands before the first may begin. */
   add(begin: () => Promise<unknown>): void {
     const turn = { begin, next: undefined }
@@ -48,7 +52,7 @@ export class Throttle {
 
   #admit(): void {
     const turn = this.#first
-    if (turn === undefined || this.#running.size >= sideBySide) return
+    if (turn === undefined || this.isFull) return
     this.#first = turn.next
     turn.next = undefined
     if (this.#first === undefined) this.#last = undefined

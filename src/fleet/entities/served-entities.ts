@@ -8,6 +8,7 @@ import { Deadlines } from '../../cluster/deadlines.js'
 import { withinTime } from '../../cluster/schedule.js'
 import type { CoordinationError } from '../../errors.js'
 import type { EntityReason } from '../../format/fleet/entity.js'
+import type { FleetKey } from '../../format/fleet/key.js'
 import type { EntityName } from '../../format/fleet/names.js'
 import type { MemberId } from '../../format/names.js'
 import { withSignal } from '../../linked-signal.js'
@@ -51,6 +52,8 @@ export class ServedEntities<State> {
   readonly #served = new Map<EntityName, ServedEntity<State>>()
   /** Terms that ended while no session ran, until the next one runs. The log may still give them to this member. */
   readonly #interrupted = new Map<EntityName, ServedEntity<State>>()
+  /** Changed rows whose terms are not made yet. `get` and `values` make them first, so no caller sees a name without its term. */
+  #backlog: readonly FleetKey[] | undefined
   readonly #idle: IdleList<ServedEntity<State>>
   readonly #starts: Throttle
   readonly #finishes: Throttle
@@ -75,10 +78,7 @@ export class ServedEntities<State> {
     this.#unlisten = [
       membership.listen({ running: () => this.#takeUpAll(), lost: (error) => this.#lose(error) }),
       membership.log.listen({
-        changed: (keys) => {
-          if (keys === undefined) this.#takeUpAll()
-          else for (const key of keys) if (key.kind === 'entity') this.#takeUp(key.entity)
-        },
+        changed: (keys) => (keys === undefined ? this.#takeUpAll() : this.#takeUpChanged(keys)),
         hidden: () => undefined,
         ended: () => undefined,
       }),
@@ -94,23 +94,25 @@ export class ServedEntities<State> {
   get longestWait(): { readonly entity: EntityName; readonly ms: number } | undefined {
     const now = this.#options.runtime.monotonicNow()
     let longest: { entity: EntityName; ms: number } | undefined
-    for (const { name, waitingSince = now } of this.#served.values()) {
+    for (const { name, waitingSince = now } of this.values()) {
       if (now - waitingSince > (longest?.ms ?? 0)) longest = { entity: name, ms: now - waitingSince }
     }
     return longest
   }
 
   get(name: EntityName): ServedEntity<State> | undefined {
+    this.#takeUpBacklog()
     return this.#served.get(name)
   }
 
   values(): IterableIterator<ServedEntity<State>> {
+    this.#takeUpBacklog()
     return this.#served.values()
   }
 
   /** The term of the name, which is started if it is dormant. Without one the name is claimed, and `reason` goes into its row. */
   serve(name: EntityName, reason: EntityReason = 'placement'): ServedEntity<State> {
-    const known = this.#served.get(name)
+    const known = this.get(name)
     if (known !== undefined) {
       if (!this.#isLeaving) void known.wake()
       return known
@@ -123,7 +125,7 @@ export class ServedEntities<State> {
 
   /** Ends the name's term without `finish`, and removes its row. A vacant name is claimed for that, and not started. */
   forget(name: EntityName): ServedEntity<State> {
-    const served = this.#served.get(name) ?? this.serve(name)
+    const served = this.get(name) ?? this.serve(name)
     served.end({ why: 'the entity was forgotten', isForgotten: true })
     served.endHandles()
     return served
@@ -138,7 +140,7 @@ export class ServedEntities<State> {
   async handOff(moves: readonly Move[], { reason, graceMs }: HandoffOptions): Promise<void> {
     const { runtime } = this.#options
     const moving = moves.flatMap(({ entity, to, isWanted }) => {
-      const served = this.#served.get(entity)
+      const served = this.get(entity)
       return served === undefined ? [] : [{ served, to, isWanted }]
     })
     const rows = new Barrier(runtime, moving.length)
@@ -241,6 +243,26 @@ export class ServedEntities<State> {
     const message = `This member owns entities that it does not serve: ${this.#unreported}, ${example}. Each starts when it is next opened`
     this.#unreported = 0
     this.#options.warn(name, undefined, message)
+  }
+
+  /** The first entities of a large handoff start without waiting until thousands of terms are made, which could only queue behind them. */
+  #takeUpChanged(keys: readonly FleetKey[]): void {
+    const mayDefer = this.#backlog === undefined && !this.#starts.isFull
+    for (const key of keys) {
+      if (mayDefer && this.#starts.isFull) {
+        this.#backlog = keys
+        this.#starts.add(async () => this.#takeUpBacklog())
+        return
+      }
+      if (key.kind === 'entity') this.#takeUp(key.entity)
+    }
+  }
+
+  #takeUpBacklog(): void {
+    const keys = this.#backlog
+    if (keys === undefined) return
+    this.#backlog = undefined
+    for (const key of keys) if (key.kind === 'entity') this.#takeUp(key.entity)
   }
 
   #takeUpAll(): void {

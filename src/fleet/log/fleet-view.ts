@@ -9,8 +9,8 @@ import { isCoordinationError } from '../../errors.js'
 import { isSameBytes } from '../../format/bytes.js'
 import type { EntityRow } from '../../format/fleet/entity.js'
 import { decodeEntityRow } from '../../format/fleet/entity.js'
-import type { FleetKey } from '../../format/fleet/key.js'
-import { decodeFleetKey } from '../../format/fleet/key.js'
+import type { FleetKey, KnownFleet } from '../../format/fleet/key.js'
+import { decodeKeyFor, knownFleet } from '../../format/fleet/key.js'
 import type { LoadRow } from '../../format/fleet/load.js'
 import { decodeLoadRow } from '../../format/fleet/load.js'
 import type { MemberRow } from '../../format/fleet/member.js'
@@ -112,7 +112,7 @@ export interface RowsUnderWay<Name, Row> extends Rows<Name, Row> {
 }
 
 /** A view to which records are added. */
-export interface FleetFold extends FleetView {
+export interface FleetFold extends FleetView, KnownFleet {
   readonly members: RowsUnderWay<MemberId, MemberRow>
   readonly entities: RowsUnderWay<EntityName, EntityRow>
   readonly loads: RowsUnderWay<MemberId, LoadRow>
@@ -140,7 +140,7 @@ export type TakenRecord =
 export function emptyFleetFold(fleet: FleetName): FleetFold {
   const rows = () => ({ newest: new Map(), tombstones: new Map() })
   return {
-    fleet,
+    ...knownFleet(fleet),
     members: rows(),
     entities: rows(),
     loads: rows(),
@@ -153,7 +153,7 @@ export function emptyFleetFold(fleet: FleetName): FleetFold {
 
 /** Adds a settled record. */
 export function takeRecord(fold: FleetFold, record: SettledRecord): TakenRecord {
-  const { value: key, reason } = decoded(record.key ?? new Uint8Array(0), decodeFleetKey)
+  const { value: key, reason } = decoded(record.key ?? new Uint8Array(0), (bytes) => decodeKeyFor(fold, bytes))
   if (key === undefined) return { kind: 'unreadable', reason }
   if (key.kind === 'unknown' || key.fleet !== fold.fleet) return { kind: 'skipped' }
   if (!record.transactional && !(key.kind in fold.requests)) return { kind: 'foreign', key }

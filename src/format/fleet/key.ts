@@ -4,11 +4,11 @@
  * `version i16 = 0 | kind i16 | fleet string | name string`. The partition goes by the fleet alone (`rolePartition`), so all
  * records of a fleet share one.
  */
-import { byteReader, byteWriter, expectEnd, readInt16, writeInt16, writeString } from '../bytes.js'
+import { byteReader, byteWriter, expectEnd, isSameUpTo, readInt16, writeInt16, writeString } from '../bytes.js'
 import type { MemberId } from '../names.js'
 import { formatVersion, readVersion } from '../version.js'
 import type { EntityName, FleetName } from './names.js'
-import { bytesInFleet, fleetBytes, readEntity, readFleet, readMemberOfFleet } from './names.js'
+import { bytesInFleet, fleetBytes, parseEntityName, readEntity, readFleet, readMemberOfFleet } from './names.js'
 
 /** The request of an operator, within its fleet. */
 export type RequestKey =
@@ -65,4 +65,26 @@ export function decodeFleetKey(bytes: Uint8Array): FleetKey | UnknownFleetKey {
       : { kind, fleet, member: readMemberOfFleet(reader, 'name', fleet) }
   expectEnd(reader)
   return key
+}
+
+/** A fleet, and the bytes with which the keys of all its entities begin. */
+export interface KnownFleet {
+  readonly fleet: FleetName
+  readonly entityKeyHead: Uint8Array
+}
+
+export function knownFleet(fleet: FleetName): KnownFleet {
+  const key = encodeFleetKey({ kind: 'entity', fleet, entity: parseEntityName(fleet, 'x') })
+  return { fleet, entityKeyHead: key.slice(0, -3) }
+}
+
+/** As `decodeFleetKey`, but of an entity of the known fleet only the name is decoded. Nearly all rows are such. */
+export function decodeKeyFor({ fleet, entityKeyHead }: KnownFleet, bytes: Uint8Array): FleetKey | UnknownFleetKey {
+  const { length } = entityKeyHead
+  if (bytes.length < length || !isSameUpTo(bytes, entityKeyHead, length)) return decodeFleetKey(bytes)
+  const reader = byteReader('key', bytes)
+  reader.offset = length
+  const entity = readEntity(reader, 'name', fleet)
+  expectEnd(reader)
+  return { kind: 'entity', fleet, entity }
 }

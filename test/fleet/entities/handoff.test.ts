@@ -59,6 +59,17 @@ describe('a member that leaves', () => {
     expect(two.starts).toHaveLength(40)
   })
 
+  test('passes on the notes of entities that still waited for their start', async () => {
+    const one = await join('one', { finish: () => 'saved' })
+    await use(one, 40)
+    const two = await join('two', { start: () => new Promise(() => undefined) })
+    await clock.settle(one.fleet.leave())
+    await clock.settle(two.fleet.leave({ timeoutMs: 1_000 }))
+    const three = await join('three')
+    await open(three, 't39')
+    expect(three.starts).toEqual([{ name: 't39', last: saved }])
+  })
+
   test('is not held up by 16 calls of `finish` that hang', async () => {
     let calls = 0
     const one = await join('one', { finish: () => (calls++ < 16 ? new Promise<void>(() => undefined) : undefined) })

@@ -4,8 +4,9 @@
 
 import fc from 'fast-check'
 import { describe, expect, it, vi } from 'vitest'
+import { decoded } from '../../../src/fleet/log/fleet-view.js'
 import { decodeEntityRow, type EntityRow, encodeEntityRow } from '../../../src/format/fleet/entity.js'
-import { decodeFleetKey, encodeFleetKey, type FleetKey } from '../../../src/format/fleet/key.js'
+import { decodeFleetKey, decodeKeyFor, encodeFleetKey, type FleetKey, knownFleet } from '../../../src/format/fleet/key.js'
 import { decodeMemberRow, encodeMemberRow, type MemberRow } from '../../../src/format/fleet/member.js'
 import { parseEntityName, parseFleetName, shardName } from '../../../src/format/fleet/names.js'
 import { decodeStoreKey, encodeStoreKey, type StoreKey } from '../../../src/format/fleet/store-key.js'
@@ -167,6 +168,20 @@ suite({
   values: keys,
   encode: encodeFleetKey,
   decode: decodeFleetKey,
+})
+
+it('reads a key for a known fleet as for any other, also a damaged one', () => {
+  fc.assert(
+    fc.property(keys, fc.nat(), fc.nat({ max: 255 }), (key, place, byte) => {
+      const sound = encodeFleetKey(key)
+      const at = place % sound.length
+      const asKnown = (bytes: Uint8Array) => decodeKeyFor(knownFleet(key.fleet), bytes)
+      for (const bytes of [sound, sound.with(at, byte), sound.subarray(0, at), Uint8Array.of(...sound, byte)]) {
+        expect(decoded(bytes, asKnown)).toEqual(decoded(bytes, decodeFleetKey))
+      }
+    }),
+    { numRuns: rounds(200, 5_000) },
+  )
 })
 
 suite({
