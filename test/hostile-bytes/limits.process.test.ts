@@ -37,6 +37,14 @@ describe('compressed batches', () => {
   })
 
   test.each([
+    ['hold no records', zlib.gzipSync(mebibyte)],
+    ['break off at their end', zlib.gzipSync(mebibyte).subarray(0, -1)],
+  ])('count towards those 8 MiB if they %s', (_, body) => {
+    const batches = decodeBatches(Buffer.concat(Array(20).fill(packed(batchOf(1, empty), 'gzip', () => body))))
+    expect(batches.map(({ undecodable }) => undecodable)).toEqual(Array(8).fill(expect.any(String)))
+  })
+
+  test.each([
     ['gzip', 1, zlib.gzipSync(mebibyte)],
     ['lz4', 3, compressFrameSync(mebibyte)],
   ])('of %s with more than 128 MiB are refused', async (_, codec, frame) => {

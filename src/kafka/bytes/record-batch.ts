@@ -262,6 +262,8 @@ function oldBatch(baseOffset: bigint, magic: number): FetchedBatch {
   }
 }
 
+const greatestGzipRatio = 1_032
+
 interface DecodedRecords {
   readonly records: FetchedRecord[]
   readonly reason?: string
@@ -288,7 +290,9 @@ function decodeRecords(checked: Buffer, count: number, compression: number, base
     reader.expectEnd()
     return { records, unpackedBytes: compression === gzip ? reader.offset : 0 }
   } catch (error) {
-    return { records: [], reason: `records that cannot be read: ${error instanceof Error ? error.message : error}` }
+    const reason = `records that cannot be read: ${error instanceof Error ? error.message : error}`
+    // zlib does not tell how much it had unpacked before it failed.
+    return { records: [], reason, unpackedBytes: compression === gzip ? checked.length * greatestGzipRatio : 0 }
   }
 }
 
