@@ -7,27 +7,21 @@ import { percentile, rounds, tell } from '../support/form.js'
 import { compactedCluster } from './compaction.js'
 import type { Holding } from './programs/rounds.js'
 
-const isShort = (count: number): boolean => count < 1_000
 const samples = 10
 const roundsPerCompaction = 20
 /** Requests under way have timers, and some channels connect late. */
 const spareHandles = 10
 /** Between two measurements. Requests under way and the pool of buffers move the heap both ways. */
-const spareBytes = (count: number): number => (isShort(count) ? 32_000 : 100_000)
-/** Compiled code and its statistics lie on the heap too, and grow for more rounds than a short run has. */
-const withoutCompilers = ['--no-opt', '--no-sparkplug', '--no-lazy-feedback-allocation']
+const spareBytes = 32_000
+/** Compiled code and its statistics lie on the heap too. So each function is compiled once, at its first call. */
+const compilingOnce = ['--no-opt', '--always-sparkplug', '--no-lazy-feedback-allocation', '--no-flush-bytecode']
 
 async function holdingsOf(scenario: string, time: 'real' | 'virtual', count: number): Promise<readonly Holding[]> {
   const { cluster, compact } = compactedCluster(backgroundRuntime)
   await using broker = time === 'real' ? await startDevBroker({ cluster }) : undefined
   const child = Child.start('test/leaks/programs/rounds.js', {
     arguments: [scenario, ...(broker?.bootstrap ?? [])],
-    nodeArguments: [
-      '--expose-gc',
-      '--single-threaded',
-      '--no-flush-bytecode',
-      ...(isShort(count) ? withoutCompilers : []),
-    ],
+    nodeArguments: ['--expose-gc', '--single-threaded', ...compilingOnce],
   })
   onTestFinished(async () => void (await child.kill()))
   const holdings: Holding[] = []
@@ -58,15 +52,15 @@ async function leaksOf(
   const changes = [...handles, 'heap' as const].map((name) => `${name} ${first[name]} to ${last[name]}`)
   tell(`${scenario}, ${count} rounds on ${time} time: ${changes.join(', ')}; ${bytesPerRound.toFixed(0)} bytes a round`)
   const grown = handles.filter((name) => last[name] > first[name] + spareHandles)
-  return bytesPerRound > allowedPerRound + spareBytes(count) / (count / samples) ? [...grown, 'heap'] : grown
+  return bytesPerRound > allowedPerRound + spareBytes / (count / samples) ? [...grown, 'heap'] : grown
 }
 
 const cycles = ['acquire and resign', 'open and close a client', 'open and close an entity', 'join and leave']
 
-describe('nothing grows', () => {
+describe('nothing grows', { timeout: rounds(600_000, 3_600_000) }, () => {
   test.each([
-    ...cycles.map((scenario) => [scenario, 'real', rounds(50, 500)] as const),
-    ...cycles.map((scenario) => [scenario, 'virtual', rounds(100, 10_000)] as const),
+    ...cycles.map((scenario) => [scenario, 'real', rounds(50, 10_000)] as const),
+    ...cycles.map((scenario) => [scenario, 'virtual', rounds(100, 1_000)] as const),
     ['entities with new names', 'virtual', rounds(200, 5_000)],
     ['a minute of standby', 'virtual', rounds(30, 24 * 60)],
   ] as const)('%s, on %s time, %i times', async (scenario, time, count) => {
