@@ -49,14 +49,14 @@ function isConnectable(kafka: unknown): kafka is ConnectableCluster {
   return typeof kafka.connectCluster === 'function'
 }
 
-const forChecksAlone: ReadonlySet<string> = new Set(['ListTransactions', 'DescribeProducers', 'DescribeAcls'])
+const optionalApis: ReadonlySet<string> = new Set(['ListTransactions', 'DescribeProducers', 'DescribeAcls'])
 
-/** Every API of Kafka that the library uses, in the one version that it sends, and whether only a check sends it. */
+/** Every API of Kafka that the library uses, in the one version that it sends, and whether leading works without it. */
 export const sentVersions: readonly {
   readonly api: string
   readonly apiKey: number
   readonly version: number
-  readonly isForChecks: boolean
+  readonly isOptional: boolean
 }[] = Object.values(codecs)
   .filter(({ apiKey }, index, all) => all.findIndex((other) => other.apiKey === apiKey) === index)
-  .map(({ name, apiKey, version }) => ({ api: name, apiKey, version, isForChecks: forChecksAlone.has(name) }))
+  .map(({ name, apiKey, version }) => ({ api: name, apiKey, version, isOptional: optionalApis.has(name) }))

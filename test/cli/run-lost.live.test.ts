@@ -98,7 +98,7 @@ describeOnClusters('mandate run that loses its role', (cluster) => {
     const wokenAt = monotonicNow()
     stopped.continue()
     expect(await stopped.ended).toEqual({ code: 5, signal: null })
-    // It has 1.5 s to find out whether it still leads.
+    // The woken `mandate` has 1.5 s to find out whether it still leads.
     expect(monotonicNow() - wokenAt).toBeLessThan(5_000)
     expect(isAlive(pid)).toBe(false)
     await next.kill('SIGTERM')
@@ -122,7 +122,7 @@ describeOnClusters('mandate run that loses its role', (cluster) => {
         const silentAt = monotonicNow()
         const told = await cut.next('signal')
         const started = await next.next('started')
-        // The command's own words end before the next one begins, on the one clock of this machine.
+        // The first command prints its last line before the next one starts, by the one clock of this machine.
         expect(isAlive(pid)).toBe(false)
         const lastWord = Math.max(...cut.events.map(({ at }) => Number(at)))
         expect(lastWord).toBeLessThan(Number(started.at))

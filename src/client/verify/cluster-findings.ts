@@ -24,8 +24,8 @@ export interface PinnedVersion {
   readonly api: string
   readonly apiKey: number
   readonly version: number
-  /** Only `verify` sends it. */
-  readonly isForChecks: boolean
+  /** Only `verify` and a fleet's search for hanging transactions send it. */
+  readonly isOptional: boolean
 }
 
 export interface BrokerFacts {
@@ -93,18 +93,18 @@ function judgeVersions(
   { apis }: ApiResponse<'ApiVersions'>,
   pins: readonly PinnedVersion[],
 ): readonly Judgement[] {
-  return pins.flatMap(({ api, apiKey, version, isForChecks }): readonly Judgement[] => {
+  return pins.flatMap(({ api, apiKey, version, isOptional }): readonly Judgement[] => {
     const range = apis.find((candidate) => candidate.apiKey === apiKey)
     if (range !== undefined && range.minVersion <= version && version <= range.maxVersion) return []
     const served = range === undefined ? 'not at all' : `in versions ${range.minVersion} to ${range.maxVersion}`
     return [
       {
         code: 'api-unsupported',
-        severity: isForChecks ? 'info' : 'error',
+        severity: isOptional ? 'info' : 'error',
         found: `${api} is served ${served}`,
         wanted: `${api} in version ${version}`,
-        remedy: isForChecks
-          ? 'nothing: only this check sends it'
+        remedy: isOptional
+          ? "nothing: only this check and a fleet's search for hanging transactions need such requests"
           : 'run Kafka 3.9 to 4.4, and nothing between that speaks less',
         broker: node.id,
       },
@@ -445,7 +445,7 @@ export function judgeTopicRights(topic: MetadataTopic, acls: Asked<readonly AclB
   return [...judgeOwnRights(topic), ...judgeWriters(topic.topic, acls)]
 }
 
-/** Who may write to the topic of fleets or of notes. */
+/** Judges the rights to write to the topic of fleets or of notes. */
 export function judgeRowWriters(topic: string, acls: Asked<readonly AclBinding[]>): readonly Judgement[] {
   // Both concern the whole cluster, and are reported for the coordination topic.
   if (acls.kind === 'absent' || acls.kind === 'forbidden') return []

@@ -13,8 +13,7 @@ import type { Runtime } from '../../runtime.js'
  * The partition count of a topic. The cluster is asked if the count is not known or is below `atLeast`, and again after a failure until the bound
  * ends.
  *
- * @throws `REFUSED` if the topic does not exist or this principal may not describe it, which is `UNAUTHORIZED` for a reader;
- * `TRANSPORT` if no broker has answered in time.
+ * @throws `REFUSED` if the topic does not exist or this principal may not describe it; `TRANSPORT` if no broker has answered in time.
  */
 export async function partitionCountOf(
   { metadata, runtime }: { readonly metadata: Metadata; readonly runtime: Runtime },
@@ -39,7 +38,7 @@ export async function partitionCountOf(
             operation,
             resource: `topic '${topic}'`,
           })
-          throw operation === 'Read' ? missing : refusedTopic(topic, missing.message, count.errorCode, missing)
+          throw refusedTopic(topic, missing.message, count.errorCode, missing)
         }
         if (dispositionOf('Metadata', count.errorCode) === 'permanent') {
           throw refusedTopic(topic, `The broker refused to tell of topic '${topic}': ${problem}`, count.errorCode)

@@ -16,7 +16,7 @@ interface Step {
 /** Nothing is fetched while so much waits. */
 const fullBytes = 512 * 1024
 /** `take` unpacks no further batch when it has so much. */
-const enough = { bytes: 1024 * 1024, records: 5_000 }
+const isEnough = (bytes: number, records: number): boolean => bytes >= 1024 * 1024 || records >= 5_000
 /** Bounds the work of each fetch while a slow reader has many small batches waiting. */
 const mostStepsAhead = 100
 
@@ -88,7 +88,7 @@ export class Feed {
     let bytes = 0
     for (let step = this.#steps[0]; step !== undefined; step = this.#steps[0]) {
       if (step.batch !== undefined) {
-        if (bytes >= enough.bytes || records.length >= enough.records) break
+        if (isEnough(bytes, records.length)) break
         let unpacked: UnpackedBatch
         try {
           step.unpacking ??= step.batch.unpack()
@@ -114,7 +114,7 @@ export class Feed {
     let bytes = 0
     let records = 0
     for (const step of this.#steps.slice(0, mostStepsAhead)) {
-      if (bytes >= enough.bytes || records >= enough.records) return
+      if (isEnough(bytes, records)) return
       if (step.batch === undefined) continue
       step.unpacking ??= step.batch.unpack()
       const unpacked = await step.unpacking

@@ -146,7 +146,7 @@ export class ShardReader {
       { ...oneRequest(services), signal },
       'Read',
     )
-    const mismatch = mismatchOf(topic, await withSignal(counting, signal), shards)
+    const mismatch = mismatchOf(topic, await withSignal(counting, signal).catch(throwAsReader), shards)
     if (mismatch !== undefined) throw coordinationError('CONFIG', mismatch, { option: 'shards' })
     const note = holdups.track(name, topic)
     atEnd(signal, () => note(undefined))
@@ -183,7 +183,7 @@ export class ShardReader {
   }
 }
 
-/** The reader's own commit may be refused before its first fetch is. A missing READ is the same error either way. */
+/** A missing READ is `UNAUTHORIZED`, also where the reader's look at the topic or its commit is refused before its first fetch. */
 function throwAsReader(error: unknown): never {
   throw isCoordinationError(error, 'REFUSED') && isCoordinationError(error.cause, 'UNAUTHORIZED') ? error.cause : error
 }

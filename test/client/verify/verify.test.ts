@@ -112,7 +112,7 @@ describe('brokers', () => {
   test('are asked for each API once', () => {
     const keys = sentVersions.map(({ apiKey }) => apiKey)
     expect(new Set(keys).size).toBe(keys.length)
-    expect(sentVersions.find(({ api }) => api === 'DescribeConfigs')?.isForChecks).toBe(false)
+    expect(sentVersions.find(({ api }) => api === 'DescribeConfigs')?.isOptional).toBe(false)
   })
 })
 

@@ -6,7 +6,13 @@ import fc from 'fast-check'
 import { describe, expect, it, vi } from 'vitest'
 import { decoded } from '../../../src/fleet/log/fleet-view.js'
 import { decodeEntityRow, type EntityRow, encodeEntityRow } from '../../../src/format/fleet/entity.js'
-import { decodeFleetKey, decodeKeyFor, encodeFleetKey, type FleetKey, knownFleet } from '../../../src/format/fleet/key.js'
+import {
+  decodeFleetKey,
+  decodeKeyFor,
+  encodeFleetKey,
+  type FleetKey,
+  knownFleet,
+} from '../../../src/format/fleet/key.js'
 import { decodeMemberRow, encodeMemberRow, type MemberRow } from '../../../src/format/fleet/member.js'
 import { parseEntityName, parseFleetName, shardName } from '../../../src/format/fleet/names.js'
 import { decodeStoreKey, encodeStoreKey, type StoreKey } from '../../../src/format/fleet/store-key.js'
