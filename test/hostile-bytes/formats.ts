@@ -3,9 +3,10 @@ import { readFileSync } from 'node:fs'
 import { isCoordinationError } from '../../src/errors.js'
 import { routeField, routeText, trailOf, unreachableField } from '../../src/fleet/routing/trail.js'
 import { decodeEntityRow } from '../../src/format/fleet/entity.js'
-import { decodeFleetKey } from '../../src/format/fleet/key.js'
+import { decodeFleetKey, decodeKeyFor, knownFleet } from '../../src/format/fleet/key.js'
 import { decodeLoadRow } from '../../src/format/fleet/load.js'
 import { decodeMemberRow } from '../../src/format/fleet/member.js'
+import { parseFleetName } from '../../src/format/fleet/names.js'
 import { decodeRequestRow } from '../../src/format/fleet/request.js'
 import { decodeStoreKey } from '../../src/format/fleet/store-key.js'
 import { decodeLeaseRow, decodeNodeRow } from '../../src/format/fleet/store-rows.js'
@@ -41,6 +42,9 @@ function memberWithUnknownTags(size: number): Buffer {
   return writer.toBuffer()
 }
 
+const orders = knownFleet(parseFleetName('orders'))
+const decodeKeyForOrders = (bytes: Uint8Array): unknown => decodeKeyFor(orders, bytes)
+
 const stamp = { 'mandate-role': 'größe', 'mandate-term': '4711', 'mandate-token': '4242:7' }
 
 export const decoders: readonly Decoder[] = [
@@ -48,6 +52,7 @@ export const decoders: readonly Decoder[] = [
   format(decodeRegistration, vectors('registrations/')),
   format(decodeLease, vectors('leases/')),
   format(decodeFleetKey, vectors('fleet-keys/')),
+  format(decodeKeyForOrders, vectors('fleet-keys/')),
   { ...format(decodeMemberRow, vectors('members/')), shapes: { 'unknown tags': memberWithUnknownTags } },
   format(decodeEntityRow, vectors('entities/')),
   format(decodeLoadRow, vectors('loads/')),
