@@ -6,7 +6,8 @@ import { gatherSettings } from '../../src/cli/settings/setting-sources.js'
 import { decodeIncarnation } from '../../src/format/headers.js'
 import { decompress } from '../../src/kafka/bytes/decompression.js'
 import { lz4Bound, zstdDemand } from '../../src/kafka/bytes/frame-sizes.js'
-import { decodeBatches, packedBatches } from '../../src/kafka/bytes/record-batch.js'
+import { attributesAt, decodeBatches, packedBatches, sealBatch } from '../../src/kafka/bytes/record-batch.js'
+import { attributeBits } from '../../src/testing/dev-broker/batch-layout.js'
 import { decodeProduced } from '../../src/testing/dev-broker/produced-batch.js'
 import { ManualClock, MemoryCluster } from '../../src/testing/index.js'
 import { testWhere } from '../support/form.js'
@@ -42,6 +43,29 @@ describe('compressed batches', () => {
   ])('count towards those 8 MiB if they %s', (_, body) => {
     const batches = decodeBatches(Buffer.concat(Array(20).fill(packed(batchOf(1, empty), 'gzip', () => body))))
     expect(batches.map(({ undecodable }) => undecodable)).toEqual(Array(8).fill(expect.any(String)))
+  })
+
+  test('count towards those 8 MiB with the memory of their headers', () => {
+    const batch = packed(batchOf(1, empty, 50_000), 'gzip', zlib.gzipSync)
+    expect(decodeBatches(Buffer.concat(Array(5).fill(batch))).length).toBe(2)
+  })
+
+  test("count towards those 8 MiB as markers in a user's topic", () => {
+    const marker = packed(batchOf(1, mebibyte), 'gzip', zlib.gzipSync)
+    marker.writeInt16BE(marker.readInt16BE(attributesAt) | attributeBits.control, attributesAt)
+    expect(packedBatches(Buffer.concat(Array(20).fill(sealBatch(marker)))).length).toBe(8)
+  })
+
+  test.each([
+    ['the reader of own topics', (bytes: Buffer) => decodeBatches(bytes)[0]],
+    ["the reader of users' topics", (bytes: Buffer) => packedBatches(bytes)[0]?.unpack()],
+    ['the dev broker', (bytes: Buffer) => [decodeProduced(bytes)].find((decoded) => 'batch' in decoded)?.batch],
+  ])('that are short do not keep a chunk of zlib each in %s', async (_, read) => {
+    const bytes = packed(batchOf(1, Buffer.of(1)), 'gzip', zlib.gzipSync)
+    const batches = await Promise.all(Array.from({ length: 100 }, async () => read(bytes)))
+    const buffers = new Set(batches.map((batch) => batch?.records[0]?.value?.buffer))
+    expect(buffers).not.toContain(undefined)
+    expect(buffers.size).toBeLessThan(10)
   })
 
   test.each([

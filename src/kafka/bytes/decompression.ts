@@ -104,10 +104,14 @@ function byZlib(unpack: typeof zlib.gunzip, bytes: Buffer): Promise<Buffer> {
   return new Promise((resolve, reject) => {
     unpack(bytes, zlibOptions, (error, unpacked) => {
       if (error !== null) reject(error)
-      // A short result is a view of a whole chunk, which it would keep in memory.
-      else resolve(unpacked.length < zlibOptions.chunkSize ? Buffer.from(unpacked) : unpacked)
+      else resolve(withoutChunk(unpacked))
     })
   })
+}
+
+/** Copies a short result of zlib. It is a view of a whole chunk, which it would keep in memory. */
+export function withoutChunk(unpacked: Buffer): Buffer {
+  return unpacked.length < zlibOptions.chunkSize ? Buffer.from(unpacked) : unpacked
 }
 
 function checkLength(length: number): void {

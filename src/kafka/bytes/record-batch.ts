@@ -19,7 +19,7 @@ import type {
   UnpackedBatch,
 } from '../../cluster/connection.js'
 import { crc32c } from './crc32c.js'
-import { type CountEntries, decompress, entryCounter, longestDecompressed } from './decompression.js'
+import { type CountEntries, decompress, entryCounter, longestDecompressed, withoutChunk } from './decompression.js'
 import { MalformedError, Reader } from './reader.js'
 import { varintLength, varlongLength, Writer } from './writer.js'
 
@@ -135,10 +135,7 @@ function bytesLength(bytes: Uint8Array | null): number {
  * is where the next Fetch begins. So are the batches beyond `mostUnpackedAtOnce`. Throws `MalformedError` on a wrong checksum or length.
  */
 export function decodeBatches(bytes: Buffer): FetchedBatch[] {
-  const unpacked = { bytes: 0 }
-  return splitBatches(bytes, (_, view, at, end) =>
-    unpacked.bytes < mostUnpackedAtOnce ? decodeBatch(bytes, view, at, end, unpacked) : undefined,
-  )
+  return splitBatches(bytes, decodeBatch)
 }
 
 /** As `decodeBatches`, but a batch of data is checked and decoded only when it is unpacked. */
@@ -146,28 +143,32 @@ export function packedBatches(bytes: Buffer): PackedBatch[] {
   return splitBatches(bytes, packedBatch)
 }
 
+/** The memory that the compressed batches of one partition have taken so far. */
+interface Unpacked {
+  bytes: number
+}
+
 function splitBatches<Batch>(
   bytes: Buffer,
-  read: (bytes: Buffer, view: DataView, at: number, end: number) => Batch | undefined,
+  read: (bytes: Buffer, view: DataView, at: number, end: number, unpacked: Unpacked) => Batch,
 ): Batch[] {
   const batches: Batch[] = []
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length)
+  const unpacked = { bytes: 0 }
   let at = 0
-  while (bytes.length - at > magicAt) {
+  while (bytes.length - at > magicAt && unpacked.bytes < mostUnpackedAtOnce) {
     const length = view.getInt32(at + 8)
     if (length <= magicAt - offsetAndLength) throw new MalformedError(`a record batch claims a length of ${length}`)
     const end = at + offsetAndLength + length
     if (end > bytes.length) break
-    const batch = read(bytes, view, at, end)
-    if (batch === undefined) break
-    batches.push(batch)
+    batches.push(read(bytes, view, at, end, unpacked))
     at = end
   }
   return batches
 }
 
 /** Adds to `unpacked` what a compressed batch has unpacked to. */
-function decodeBatch(bytes: Buffer, view: DataView, at: number, end: number, unpacked = { bytes: 0 }): FetchedBatch {
+function decodeBatch(bytes: Buffer, view: DataView, at: number, end: number, unpacked: Unpacked): FetchedBatch {
   const baseOffset = view.getBigInt64(at)
   const magic = view.getInt8(at + magicAt)
   if (magic !== currentMagic) return oldBatch(baseOffset, magic)
@@ -201,12 +202,12 @@ function decodeBatch(bytes: Buffer, view: DataView, at: number, end: number, unp
   return reason === undefined || isControl ? batch : { ...batch, undecodable: reason }
 }
 
-function packedBatch(bytes: Buffer, view: DataView, at: number, end: number): PackedBatch {
+function packedBatch(bytes: Buffer, view: DataView, at: number, end: number, unpacked: Unpacked): PackedBatch {
   const own = Buffer.from(bytes.subarray(at, end))
   const unpack = (): Promise<UnpackedBatch> => unpackBatch(own)
   const hasHeader = own.length >= headerLength && own.readInt8(magicAt) === currentMagic
   if (!hasHeader || (own.readInt16BE(attributesAt) & controlBit) !== 0) {
-    return { ...decodeBatch(bytes, view, at, end), bytes: own.length, unpack }
+    return { ...decodeBatch(bytes, view, at, end, unpacked), bytes: own.length, unpack }
   }
   return {
     lastOffset: view.getBigInt64(at) + BigInt(view.getInt32(at + 23)),
@@ -263,6 +264,8 @@ function oldBatch(baseOffset: bigint, magic: number): FetchedBatch {
 }
 
 const greatestGzipRatio = 1_032
+/** About what a record or a header takes on the heap, however short it is. */
+const bytesPerEntry = 100
 
 interface DecodedRecords {
   readonly records: FetchedRecord[]
@@ -283,12 +286,14 @@ function decodeRecords(checked: Buffer, count: number, compression: number, base
     const recordsAt = headerLength - checkedFrom
     const reader =
       compression === gzip
-        ? new Reader(gunzipSync(checked.subarray(recordsAt), { maxOutputLength: longestDecompressed }))
+        ? new Reader(withoutChunk(gunzipSync(checked.subarray(recordsAt), { maxOutputLength: longestDecompressed })))
         : new Reader(checked, recordsAt)
     const records: FetchedRecord[] = []
     for (let index = 0; index < count; index += 1) records.push(readRecord(reader, baseOffset, countEntries))
     reader.expectEnd()
-    return { records, unpackedBytes: compression === gzip ? reader.offset : 0 }
+    if (compression !== gzip) return { records }
+    const entries = records.reduce((sum, { headers }) => sum + headers.length, records.length)
+    return { records, unpackedBytes: reader.offset + entries * bytesPerEntry }
   } catch (error) {
     const reason = `records that cannot be read: ${error instanceof Error ? error.message : error}`
     // zlib does not tell how much it had unpacked before it failed.

@@ -6,7 +6,7 @@
 import zlib from 'node:zlib'
 import type { ProducedBatch, ProducedRecord, RecordHeader } from '../../cluster/connection.js'
 import { crc32c } from '../../kafka/bytes/crc32c.js'
-import { type CountEntries, entryCounter } from '../../kafka/bytes/decompression.js'
+import { type CountEntries, entryCounter, withoutChunk } from '../../kafka/bytes/decompression.js'
 import { MalformedError, Reader } from '../../kafka/bytes/reader.js'
 import { attributeBits, batchLayout } from './batch-layout.js'
 import { wireCode } from './wire-codes.js'
@@ -71,7 +71,8 @@ function readBatch(bytes: Buffer): DecodedBatch {
     const countEntries = entryCounter(bytes.length)
     countEntries(count)
     const body = bytes.subarray(batchLayout.headerLength)
-    const reader = new Reader(decompress(body, { maxOutputLength: longestDecompressed }))
+    const unpacked = decompress(body, { maxOutputLength: longestDecompressed })
+    const reader = new Reader(unpacked === body ? body : withoutChunk(unpacked))
     const records: ProducedRecord[] = []
     for (let index = 0; index < count; index += 1) records.push(readRecord(reader, index, baseTimestamp, countEntries))
     reader.expectEnd()
