@@ -6,7 +6,10 @@ import { gatherSettings } from '../../src/cli/settings/setting-sources.js'
 import { decodeIncarnation } from '../../src/format/headers.js'
 import { decompress } from '../../src/kafka/bytes/decompression.js'
 import { lz4Bound, zstdDemand } from '../../src/kafka/bytes/frame-sizes.js'
+import { Reader } from '../../src/kafka/bytes/reader.js'
 import { attributesAt, decodeBatches, packedBatches, sealBatch } from '../../src/kafka/bytes/record-batch.js'
+import { Writer } from '../../src/kafka/bytes/writer.js'
+import { fetch } from '../../src/kafka/protocol/fetch.js'
 import { attributeBits } from '../../src/testing/dev-broker/batch-layout.js'
 import { decodeProduced } from '../../src/testing/dev-broker/produced-batch.js'
 import { ManualClock, MemoryCluster } from '../../src/testing/index.js'
@@ -73,6 +76,40 @@ describe('compressed batches', () => {
     ['lz4', 3, compressFrameSync(mebibyte)],
   ])('of %s with more than 128 MiB are refused', async (_, codec, frame) => {
     await expect(decompress(codec, Buffer.concat(Array(129).fill(frame)))).rejects.toThrow('134217728 bytes')
+  })
+
+  test('of all partitions of an answer share those 8 MiB', () => {
+    const bytes = packed(batchOf(1, mebibyte), 'gzip', zlib.gzipSync)
+    const writer = new Writer().int32(0).int16(0).int32(0)
+    writer.compactArray(['orders'], (_, topic) => {
+      writer.compactString(topic).compactArray([...Array(10).keys()], (__, partition) => {
+        writer.int32(partition).int16(0).int64(1n).int64(1n).int64(0n)
+        writer.compactArray([], () => {}).int32(-1)
+        writer
+          .unsignedVarint(bytes.length + 1)
+          .raw(bytes)
+          .noTaggedFields()
+      })
+      writer.noTaggedFields()
+    })
+    const { response } = fetch.decodeResponse(new Reader(writer.noTaggedFields().bytes()))
+    expect(response.partitions.map(({ batches }) => batches.length)).toEqual([1, 1, 1, 1, 1, 1, 1, 1, 0, 0])
+  })
+
+  test.each([
+    ['sound', zlib.gzipSync, 128],
+    ['unreadable', () => zlib.gzipSync(mebibyte), 2],
+  ])('that are %s share 128 MiB in a request to the dev broker', (_, pack, read) => {
+    const [bytes, unpacked] = [packed(batchOf(1, mebibyte), 'gzip', pack), { bytes: 0 }]
+    const decoded = Array.from({ length: 130 }, () => decodeProduced(bytes, unpacked))
+    expect(decoded.findIndex((one) => 'reason' in one && one.reason.includes('send fewer at once'))).toBe(read)
+  })
+
+  test('of snappy with more than 16,384 blocks are refused', async () => {
+    const blocks = (count: number) =>
+      Buffer.from(`82534e41505059000000000100000001${'0000000100'.repeat(count)}`, 'hex')
+    expect(await decompress(2, blocks(16_384))).toEqual(empty)
+    await expect(decompress(2, blocks(16_385))).rejects.toThrow('more than 16384 blocks')
   })
 
   test('of lz4 are measured with checksums too', () => {

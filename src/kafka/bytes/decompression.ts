@@ -30,6 +30,16 @@ export function entryCounter(packedLength: number): CountEntries {
   }
 }
 
+/** The memory that the compressed batches of one request or answer have taken so far. */
+export interface Unpacked {
+  bytes: number
+}
+
+/** A record or a header takes about 100 bytes on the heap, however short it is. */
+export function memoryOf(records: readonly { readonly headers: readonly unknown[] }[], unpackedLength: number): number {
+  return records.reduce((sum, { headers }) => sum + 100 * (1 + headers.length), unpackedLength)
+}
+
 /** The parts of each package that are used. */
 interface Packages {
   snappy: { uncompress(bytes: Buffer): Promise<Buffer> }
@@ -41,6 +51,8 @@ const zlibOptions = { maxOutputLength: longestDecompressed, chunkSize: 64 * 1024
 /** Java's clients put this, and two version numbers, in front of blocks of snappy. Others write one bare block. */
 const xerialMagic = Buffer.from('\x82SNAPPY\0', 'latin1')
 const xerialHeaderLength = 16
+/** Each block is a job for a thread. Clients write blocks of 32 KiB, so the longest batch has 4,096. */
+const mostXerialBlocks = 16_384
 
 /** By their number in the attributes of a batch. */
 const codecs: readonly ((bytes: Buffer) => Buffer | Promise<Buffer>)[] = [(bytes) => bytes, gzip, snappy, lz4, zstd]
@@ -72,7 +84,11 @@ async function snappy(bytes: Buffer): Promise<Buffer> {
 function xerialBlocks(bytes: Buffer): readonly Buffer[] {
   const reader = new Reader(bytes, xerialHeaderLength)
   const blocks: Buffer[] = []
-  while (reader.remaining > 0) blocks.push(reader.view(reader.int32()))
+  while (reader.remaining > 0) {
+    if (blocks.length === mostXerialBlocks)
+      throw new MalformedError(`it has more than ${mostXerialBlocks} blocks of snappy`)
+    blocks.push(reader.view(reader.int32()))
+  }
   return blocks
 }
 

@@ -19,7 +19,15 @@ import type {
   UnpackedBatch,
 } from '../../cluster/connection.js'
 import { crc32c } from './crc32c.js'
-import { type CountEntries, decompress, entryCounter, longestDecompressed, withoutChunk } from './decompression.js'
+import {
+  type CountEntries,
+  decompress,
+  entryCounter,
+  longestDecompressed,
+  memoryOf,
+  type Unpacked,
+  withoutChunk,
+} from './decompression.js'
 import { MalformedError, Reader } from './reader.js'
 import { varintLength, varlongLength, Writer } from './writer.js'
 
@@ -134,27 +142,22 @@ function bytesLength(bytes: Uint8Array | null): number {
  * The batches in a Fetch's record bytes. The last one may be cut off by the size limits of the request: it is left out, and
  * is where the next Fetch begins. So are the batches beyond `mostUnpackedAtOnce`. Throws `MalformedError` on a wrong checksum or length.
  */
-export function decodeBatches(bytes: Buffer): FetchedBatch[] {
-  return splitBatches(bytes, decodeBatch)
+export function decodeBatches(bytes: Buffer, unpacked: Unpacked = { bytes: 0 }): FetchedBatch[] {
+  return splitBatches(bytes, unpacked, decodeBatch)
 }
 
 /** As `decodeBatches`, but a batch of data is checked and decoded only when it is unpacked. */
-export function packedBatches(bytes: Buffer): PackedBatch[] {
-  return splitBatches(bytes, packedBatch)
-}
-
-/** The memory that the compressed batches of one partition have taken so far. */
-interface Unpacked {
-  bytes: number
+export function packedBatches(bytes: Buffer, unpacked: Unpacked = { bytes: 0 }): PackedBatch[] {
+  return splitBatches(bytes, unpacked, packedBatch)
 }
 
 function splitBatches<Batch>(
   bytes: Buffer,
+  unpacked: Unpacked,
   read: (bytes: Buffer, view: DataView, at: number, end: number, unpacked: Unpacked) => Batch,
 ): Batch[] {
   const batches: Batch[] = []
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length)
-  const unpacked = { bytes: 0 }
   let at = 0
   while (bytes.length - at > magicAt && unpacked.bytes < mostUnpackedAtOnce) {
     const length = view.getInt32(at + 8)
@@ -264,8 +267,6 @@ function oldBatch(baseOffset: bigint, magic: number): FetchedBatch {
 }
 
 const greatestGzipRatio = 1_032
-/** About what a record or a header takes on the heap, however short it is. */
-const bytesPerEntry = 100
 
 interface DecodedRecords {
   readonly records: FetchedRecord[]
@@ -291,9 +292,7 @@ function decodeRecords(checked: Buffer, count: number, compression: number, base
     const records: FetchedRecord[] = []
     for (let index = 0; index < count; index += 1) records.push(readRecord(reader, baseOffset, countEntries))
     reader.expectEnd()
-    if (compression !== gzip) return { records }
-    const entries = records.reduce((sum, { headers }) => sum + headers.length, records.length)
-    return { records, unpackedBytes: reader.offset + entries * bytesPerEntry }
+    return { records, unpackedBytes: compression === gzip ? memoryOf(records, reader.offset) : 0 }
   } catch (error) {
     const reason = `records that cannot be read: ${error instanceof Error ? error.message : error}`
     // zlib does not tell how much it had unpacked before it failed.

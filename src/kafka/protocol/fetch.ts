@@ -4,6 +4,7 @@
  * The library's own topics are read at isolation 0, and `cluster/markers.ts` resolves the markers. Users' topics are read at isolation 1.
  */
 import type { ApiRequest, CommittedPartition } from '../../cluster/connection.js'
+import type { Unpacked } from '../bytes/decompression.js'
 import type { Reader } from '../bytes/reader.js'
 import { decodeBatches, packedBatches } from '../bytes/record-batch.js'
 import type { Writer } from '../bytes/writer.js'
@@ -25,9 +26,9 @@ export const fetch: Codec<'Fetch'> = {
   ...api,
   encodeRequest: (writer, request) => writeRequest(writer, { ...request, topics: [request] }, readUncommitted),
   decodeResponse: (reader) =>
-    readResponse(reader, () => ({
+    readResponse(reader, (unpacked) => ({
       partitions: readPartitionsOfOneTopic(reader, () => {
-        const { lastStableOffset, abortedTransactions, ...partition } = readPartition(reader, decodeBatches)
+        const { lastStableOffset, abortedTransactions, ...partition } = readPartition(reader, unpacked, decodeBatches)
         return partition
       }),
     })),
@@ -38,7 +39,9 @@ export const fetchCommitted: Codec<'FetchCommitted'> = {
   ...api,
   encodeRequest: (writer, request) => writeRequest(writer, request, readCommitted),
   decodeResponse: (reader) =>
-    readResponse(reader, () => ({ topics: readTopics(reader, () => readPartition(reader, packedBatches)) })),
+    readResponse(reader, (unpacked) => ({
+      topics: readTopics(reader, () => readPartition(reader, unpacked, packedBatches)),
+    })),
 }
 
 function writeRequest(writer: Writer, request: Omit<ApiRequest<'FetchCommitted'>, 'api'>, isolation: number): void {
@@ -56,18 +59,22 @@ function writeRequest(writer: Writer, request: Omit<ApiRequest<'FetchCommitted'>
   writer.compactString('').noTaggedFields()
 }
 
-function readResponse<Body>(reader: Reader, readBody: () => Body): Decoded<Body & { readonly errorCode: number }> {
+function readResponse<Body>(
+  reader: Reader,
+  readBody: (unpacked: Unpacked) => Body,
+): Decoded<Body & { readonly errorCode: number }> {
   const throttleMs = reader.int32()
   const errorCode = reader.int16()
   reader.int32() // Session.
-  const body = readBody()
+  const body = readBody({ bytes: 0 })
   reader.taggedFields()
   return { throttleMs, response: { errorCode, ...body } }
 }
 
 function readPartition<Batch>(
   reader: Reader,
-  batchesIn: (bytes: Buffer) => readonly Batch[],
+  unpacked: Unpacked,
+  batchesIn: (bytes: Buffer, unpacked: Unpacked) => readonly Batch[],
 ): Omit<CommittedPartition, 'batches'> & { readonly batches: readonly Batch[] } {
   const partition = reader.int32()
   const errorCode = reader.int16()
@@ -81,7 +88,7 @@ function readPartition<Batch>(
   })
   reader.int32() // Preferred read replica: never set, as no rack is sent.
   const records = reader.compactNullableBytes()
-  const batches = records === null ? [] : batchesIn(records)
+  const batches = records === null ? [] : batchesIn(records, unpacked)
   let divergingEpoch: CommittedPartition['divergingEpoch']
   reader.taggedFields((tag, field) => {
     if (tag === divergingEpochTag) divergingEpoch = { epoch: field.int32(), endOffset: field.int64() }

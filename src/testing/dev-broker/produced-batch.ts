@@ -6,7 +6,13 @@
 import zlib from 'node:zlib'
 import type { ProducedBatch, ProducedRecord, RecordHeader } from '../../cluster/connection.js'
 import { crc32c } from '../../kafka/bytes/crc32c.js'
-import { type CountEntries, entryCounter, withoutChunk } from '../../kafka/bytes/decompression.js'
+import {
+  type CountEntries,
+  entryCounter,
+  memoryOf,
+  type Unpacked,
+  withoutChunk,
+} from '../../kafka/bytes/decompression.js'
 import { MalformedError, Reader } from '../../kafka/bytes/reader.js'
 import { attributeBits, batchLayout } from './batch-layout.js'
 import { wireCode } from './wire-codes.js'
@@ -25,9 +31,10 @@ const codecs: readonly { readonly name: string; readonly decompress?: Decompress
   { name: 'zstd', decompress: (zlib as { readonly zstdDecompressSync?: Decompress }).zstdDecompressSync },
 ]
 const longestDecompressed = 64 * 1024 * 1024
+const mostUnpacked = 2 * longestDecompressed
 
 /** `bytes` is copied, so that a record that is kept does not keep a whole request. */
-export function decodeProduced(bytes: Buffer | null): DecodedBatch {
+export function decodeProduced(bytes: Buffer | null, unpacked: Unpacked = { bytes: 0 }): DecodedBatch {
   if (bytes === null || bytes.length <= batchLayout.magicAt) return corrupt('there is no record batch')
   const magic = bytes.readInt8(batchLayout.magicAt)
   if (magic === 0 || magic === 1) {
@@ -43,10 +50,10 @@ export function decodeProduced(bytes: Buffer | null): DecodedBatch {
   if (bytes.readUInt32BE(batchLayout.checksumAt) !== crc32c(bytes.subarray(batchLayout.checkedFrom))) {
     return corrupt('the record batch has a wrong checksum')
   }
-  return readBatch(Buffer.from(bytes))
+  return readBatch(Buffer.from(bytes), unpacked)
 }
 
-function readBatch(bytes: Buffer): DecodedBatch {
+function readBatch(bytes: Buffer, unpacked: Unpacked): DecodedBatch {
   const header = new Reader(bytes, batchLayout.checkedFrom)
   const attributes = header.int16()
   const lastOffsetDelta = header.int32()
@@ -66,18 +73,23 @@ function readBatch(bytes: Buffer): DecodedBatch {
     const reason = `the record batch is compressed with ${name}, which this broker cannot read; take gzip`
     return { errorCode: wireCode.unsupportedCompressionType, reason }
   }
+  if (compression !== 0 && unpacked.bytes >= mostUnpacked) {
+    return invalid(`the batches before it in the request unpack to ${mostUnpacked} bytes or more; send fewer at once`)
+  }
   const transactional = (attributes & attributeBits.transactional) !== 0
   try {
     const countEntries = entryCounter(bytes.length)
     countEntries(count)
     const body = bytes.subarray(batchLayout.headerLength)
-    const unpacked = decompress(body, { maxOutputLength: longestDecompressed })
-    const reader = new Reader(unpacked === body ? body : withoutChunk(unpacked))
+    const plain = decompress(body, { maxOutputLength: longestDecompressed })
+    const reader = new Reader(compression === 0 ? plain : withoutChunk(plain))
     const records: ProducedRecord[] = []
     for (let index = 0; index < count; index += 1) records.push(readRecord(reader, index, baseTimestamp, countEntries))
     reader.expectEnd()
+    if (compression !== 0) unpacked.bytes += memoryOf(records, plain.length)
     return { batch: { producerId, producerEpoch, baseSequence, transactional, records } }
   } catch (error) {
+    if (compression !== 0) unpacked.bytes += longestDecompressed
     return invalid(`the records cannot be read: ${error instanceof Error ? error.message : String(error)}`)
   }
 }
