@@ -2,7 +2,7 @@
 import { coordinationError } from './errors.js'
 
 /**
- * As in `package.json`; a test compares them. It is not read from there, because finding the file takes `import.meta`, which Jest
+ * `npm version` copies it from `package.json`. It is not read from there, because finding the file takes `import.meta`, which Jest
  * cannot compile to CommonJS.
  */
 export const packageVersion: string = '0.1.0'
