@@ -10,8 +10,6 @@ import type { Results } from './programs/feed.js'
 
 const files = ['formats', 'kafka', 'dev-broker', 'files', 'registry']
 const seed = process.env.SEED ?? String(isLongForm ? randomInt(2 ** 32) : 1)
-/** In the long form the decoders of one file compute for minutes. */
-const timeout = rounds(300_000, 1_800_000)
 
 async function feed<Task extends keyof Results>(task: Task, file: string): Promise<readonly Results[Task][]> {
   const child = Child.start('test/hostile-bytes/programs/feed.js', {
@@ -19,11 +17,11 @@ async function feed<Task extends keyof Results>(task: Task, file: string): Promi
     nodeArguments: ['--expose-gc', '--max-old-space-size=512', '--single-threaded'],
   })
   onTestFinished(async () => void (await child.kill()))
-  return (await child.next('fed', timeout)).results as Results[Task][]
+  return (await child.next('fed')).results as Results[Task][]
 }
 
 describe.each(files)('decoders of %s', (file) => {
-  test(`bear mutations of their samples, SEED=${seed}`, { timeout: 2 * timeout }, async () => {
+  test(`bear mutations of their samples, SEED=${seed}`, async () => {
     const tallies = await feed('mutations', file)
     const sum = (key: 'accepted' | 'refused'): number => tallies.reduce((total, tally) => total + tally[key], 0)
     tell(`${file}: ${tallies.length} decoders accepted ${sum('accepted')} mutations and refused ${sum('refused')}`)
