@@ -17,7 +17,9 @@ export function packed(batch: Buffer, codec: (typeof codecNames)[number], pack: 
 }
 
 /** A frame of zstd (RFC 8878) that stores `content` as it is, in blocks of `blockBytes`. */
-export function zstdFrame(content: Buffer, windowLog = 17, blockBytes: number = 2 ** 17): Buffer {
+export function zstdFrame(content: Buffer): Buffer {
+  const windowLog = 17
+  const blockBytes = 2 ** windowLog
   const parts: Buffer[] = [Buffer.of(0x28, 0xb5, 0x2f, 0xfd, 0, (windowLog - 10) << 3)]
   for (let at = 0; at < content.length; at += blockBytes) {
     const block = content.subarray(at, at + blockBytes)

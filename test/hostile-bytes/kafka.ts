@@ -75,7 +75,7 @@ export const decoders: readonly Decoder[] = [
       decode: (bytes) => Promise.all(packedBatches(bytes).map((batch) => batch.unpack())),
       isOwnError,
       seal,
-      // These two announce how much room they need.
+      // snappy announces how much room it needs, and a few bytes of zstd can fill the limit.
       limitBytes: codec === 'snappy' || codec === 'zstd' ? longestDecompressed : 0,
       shapes: { records: (size) => packed(records(size), codec, packers[codec]) },
     }),

@@ -5,16 +5,15 @@ import { describe, expect, test } from 'vitest'
 import { gatherSettings } from '../../src/cli/settings/setting-sources.js'
 import { decodeIncarnation } from '../../src/format/headers.js'
 import { decompress } from '../../src/kafka/bytes/decompression.js'
-import { lz4Bound, zstdDemand } from '../../src/kafka/bytes/frame-sizes.js'
-import { Reader } from '../../src/kafka/bytes/reader.js'
+import { lz4Bound } from '../../src/kafka/bytes/lz4-bound.js'
+import { MalformedError, Reader } from '../../src/kafka/bytes/reader.js'
 import { attributesAt, decodeBatches, packedBatches, sealBatch } from '../../src/kafka/bytes/record-batch.js'
 import { Writer } from '../../src/kafka/bytes/writer.js'
 import { fetch } from '../../src/kafka/protocol/fetch.js'
 import { attributeBits } from '../../src/testing/dev-broker/batch-layout.js'
 import { decodeProduced } from '../../src/testing/dev-broker/produced-batch.js'
 import { ManualClock, MemoryCluster } from '../../src/testing/index.js'
-import { testWhere } from '../support/form.js'
-import { batchOf, packed, zstdFrame } from './batches.js'
+import { batchOf, packed } from './batches.js'
 import { orderSchema } from './registry.js'
 
 const mebibyte = Buffer.alloc(2 ** 20)
@@ -118,17 +117,17 @@ describe('compressed batches', () => {
     expect(bound / mebibyte.length).toBeLessThan(1.1)
   })
 
-  test('of zstd are measured over all frames, with a content size and a checksum too', () => {
-    const skippable = '502a4d1802000000ffff'
-    const threeHundredTimesA = '28b52ffd642c006309004100000000'
-    const bytes = Buffer.concat([Buffer.from(skippable + threeHundredTimesA, 'hex'), zstdFrame(Buffer.alloc(3), 10, 1)])
-    expect(zstdDemand(bytes)).toEqual({ window: 1_024, blocks: 4 })
+  test('of zstd with more than 128 MiB are refused', async () => {
+    // Each block repeats one byte 131,072 times.
+    const frame = (blocks: number) => Buffer.from(`28b52ffd0038${'02001041'.repeat(blocks - 1)}03001041`, 'hex')
+    expect((await decompress(4, frame(1_024))).length).toBe(2 ** 27)
+    await expect(decompress(4, frame(1_025))).rejects.toThrow('134217728 bytes')
   })
 
-  testWhere(!('zstdDecompress' in zlib), 'of zstd that would keep fzstd busy are refused', async () => {
-    await expect(decompress(4, zstdFrame(Buffer.of(1), 30))).rejects.toThrow('window of 1073741824 bytes')
-    await expect(decompress(4, zstdFrame(Buffer.alloc(129), 27, 1))).rejects.toThrow('129 blocks')
-    expect(await decompress(4, zstdFrame(Buffer.of(1), 27))).toEqual(Buffer.of(1))
+  test('of zstd are refused where fzstd 0.1.1 never returns', async () => {
+    const frame =
+      '28b52ffd0058e40600c28c2924f06b7230d6a71f28d84e210c73a9ec844dc7ba67c24d494939ed81dfebbd7ba3dd1eed144a216c7b713b7f55f76bbf2495c3b10a61fc02fac9f8cd9eee2cd1036f340e4d2062372aa7e7af5ae5cc356806e390842ade47674ed7fd2de0653914d1adfb8ceecf04bb581c82f0c654ea03aa501c7af87cc5a4a21c43a6e265f2b016616d35ce9a00280ea941580a8949acadb6900292490f6b9e84d4c01869ce72587bdc5d0b150000d2005e78b154780d140c84460a84018d81d0560ca9403720de8621137433827809866cd05808420b022140e3f7848202010000'
+    await expect(decompress(4, Buffer.from(frame, 'hex'))).rejects.toThrow(MalformedError)
   })
 })
 

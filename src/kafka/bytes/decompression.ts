@@ -5,14 +5,11 @@
  */
 import zlib from 'node:zlib'
 import { coordinationError, isCoordinationError } from '../../errors.js'
-import { lz4Bound, zstdDemand } from './frame-sizes.js'
+import { lz4Bound } from './lz4-bound.js'
 import { MalformedError, Reader } from './reader.js'
 
 /** A batch that unpacks to more is refused. */
 export const longestDecompressed: number = 128 * 1024 * 1024
-
-/** fzstd moves its whole window after each block. Moving so many bytes takes seconds. */
-const mostMovedBytes = 16 * 2 ** 30
 
 /** Counts records or headers of one batch before they are read. Throws `MalformedError` for too many. */
 export type CountEntries = (count: number) => void
@@ -44,7 +41,7 @@ export function memoryOf(records: readonly { readonly headers: readonly unknown[
 interface Packages {
   snappy: { uncompress(bytes: Buffer): Promise<Buffer> }
   'lz4-napi': { decompressFrame(bytes: Buffer): Promise<Buffer> }
-  fzstd: { Decompress: new (take: (chunk: Uint8Array) => void) => { push(bytes: Buffer, isLast: boolean): void } }
+  zstddec: { ZSTDDecoder: new () => { init(): Promise<void>; decode(bytes: Buffer, room: number): Uint8Array } }
 }
 
 const zlibOptions = { maxOutputLength: longestDecompressed, chunkSize: 64 * 1024 }
@@ -101,19 +98,12 @@ async function lz4(bytes: Buffer): Promise<Buffer> {
 async function zstd(bytes: Buffer): Promise<Buffer> {
   const { zstdDecompress } = zlib as { readonly zstdDecompress?: typeof zlib.gunzip }
   if (zstdDecompress !== undefined) return await byZlib(zstdDecompress, bytes)
-  const { Decompress } = await load('zstd', 'fzstd')
-  const { window, blocks } = zstdDemand(bytes)
-  if (window > longestDecompressed || window * blocks > mostMovedBytes) {
-    throw new MalformedError(`it has ${blocks} blocks and a window of ${window} bytes; use a lower level of zstd`)
-  }
-  const chunks: Uint8Array[] = []
-  let length = 0
-  new Decompress((chunk) => {
-    length += chunk.length
-    checkLength(length)
-    chunks.push(chunk)
-  }).push(bytes, true)
-  return Buffer.concat(chunks)
+  const decoder = new (await load('zstd', 'zstddec')).ZSTDDecoder()
+  await decoder.init()
+  const { buffer, byteOffset, length } = decoder.decode(bytes, longestDecompressed)
+  // The package answers every failure with no bytes.
+  if (length === 0) throw new MalformedError(`it is damaged, or unpacks to more than ${longestDecompressed} bytes`)
+  return Buffer.from(buffer, byteOffset, length)
 }
 
 function byZlib(unpack: typeof zlib.gunzip, bytes: Buffer): Promise<Buffer> {
