@@ -4,7 +4,7 @@ import { gzipSync } from 'node:zlib'
 import { compressFrameSync } from 'lz4-napi'
 import { compressSync } from 'snappy'
 import type { ApiName } from '../../src/cluster/connection.js'
-import { longestDecompressed } from '../../src/kafka/bytes/decompression.js'
+import { decompress, longestDecompressed } from '../../src/kafka/bytes/decompression.js'
 import { MalformedError } from '../../src/kafka/bytes/reader.js'
 import { decodeBatches, headerLength, packedBatches, sealBatch } from '../../src/kafka/bytes/record-batch.js'
 import type { Codec } from '../../src/kafka/protocol/codec.js'
@@ -57,6 +57,9 @@ function oneAcl(): Buffer {
   writer.unsignedVarint(2).compactString('User:a').compactString('*').int8(4).int8(3)
   return writer.tags().tags().tags().toBuffer()
 }
+
+// zstddec reserves its room at the first use, which must not count against one input.
+await decompress(4, zstdFrame(Buffer.of(1)))
 
 export const decoders: readonly Decoder[] = [
   ...Object.values(codecs).map(
