@@ -75,6 +75,7 @@ export interface KnownFleet {
 
 export function knownFleet(fleet: FleetName): KnownFleet {
   const key = encodeFleetKey({ kind: 'entity', fleet, entity: parseEntityName(fleet, 'x') })
+  // The name takes two bytes for its length, and one for its letter.
   return { fleet, entityKeyHead: key.slice(0, -3) }
 }
 

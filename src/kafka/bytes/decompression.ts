@@ -48,7 +48,7 @@ const zlibOptions = { maxOutputLength: longestDecompressed, chunkSize: 64 * 1024
 /** Java's clients put this, and two version numbers, in front of blocks of snappy. Others write one bare block. */
 const xerialMagic = Buffer.from('\x82SNAPPY\0', 'latin1')
 const xerialHeaderLength = 16
-/** Each block is a job for a thread. Clients write blocks of 32 KiB, so the longest batch has 4,096. */
+/** Each block is a job for a thread. Clients write blocks of 32 KiB, which makes 4,096 for the longest batch. */
 const mostXerialBlocks = 16_384
 
 /** By their number in the attributes of a batch. */

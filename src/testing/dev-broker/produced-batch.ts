@@ -89,6 +89,7 @@ function readBatch(bytes: Buffer, unpacked: Unpacked): DecodedBatch {
     if (compression !== 0) unpacked.bytes += memoryOf(records, plain.length)
     return { batch: { producerId, producerEpoch, baseSequence, transactional, records } }
   } catch (error) {
+    // zlib does not tell how much it had unpacked before it failed.
     if (compression !== 0) unpacked.bytes += longestDecompressed
     return invalid(`the records cannot be read: ${error instanceof Error ? error.message : String(error)}`)
   }
