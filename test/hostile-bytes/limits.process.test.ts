@@ -64,10 +64,7 @@ describe('compressed batches', () => {
     ['the dev broker', (bytes: Buffer) => [decodeProduced(bytes)].find((decoded) => 'batch' in decoded)?.batch],
   ])('that are short do not keep a chunk of zlib each in %s', async (_, read) => {
     const bytes = packed(batchOf(1, Buffer.of(1)), 'gzip', zlib.gzipSync)
-    const batches = await Promise.all(Array.from({ length: 100 }, async () => read(bytes)))
-    const buffers = new Set(batches.map((batch) => batch?.records[0]?.value?.buffer))
-    expect(buffers).not.toContain(undefined)
-    expect(buffers.size).toBeLessThan(10)
+    expect((await read(bytes))?.records[0]?.value?.buffer.byteLength).toBeLessThan(100)
   })
 
   test.each([

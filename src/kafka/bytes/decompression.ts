@@ -117,7 +117,8 @@ function byZlib(unpack: typeof zlib.gunzip, bytes: Buffer): Promise<Buffer> {
 
 /** Copies a short result of zlib. It is a view of a whole chunk, which it would keep in memory. */
 export function withoutChunk(unpacked: Buffer): Buffer {
-  return unpacked.length < zlibOptions.chunkSize ? Buffer.from(unpacked) : unpacked
+  // The copy stays out of the pool of buffers, because on Node.js 24 the chunks lie there too.
+  return unpacked.length < zlibOptions.chunkSize ? Buffer.alloc(unpacked.length, unpacked) : unpacked
 }
 
 function checkLength(length: number): void {
