@@ -69,7 +69,7 @@ describe.each(kindsByTurn())('on $name', ({ kind }) => {
         heardAt: expect.any(Number),
       }
       expect(JSON.parse((await show(fleet)).stdout)).toEqual({ schemaVersion: 1, fleet, members: [member] })
-      expect((await show(fleet, '-o', 'table')).stdout).toMatch(/^MEMBER .*\none +live +1 +1 +http.* s ago\n$/)
+      expect((await show(fleet, '-o', 'table')).stdout).toMatch(/^MEMBER .*\none +live +1 +\d+ % +1 +http.* s ago\n$/)
       const shown = await show(fleet, entity)
       const status = { schemaVersion: 1, fleet, entity, owner: 'one', term: expect.any(String), reason: 'placement' }
       expect([shown.code, JSON.parse(shown.stdout)]).toMatchObject([0, status])
