@@ -45,7 +45,7 @@ describeWithKafka('the benchmark', { nodes: 1, transactionVersion: 2 }, (cluster
           title: 'Guarded writes of 1,000 bytes, 512 in flight',
           unit: 'records/s',
           better: 'higher',
-          rows: Array(5).fill(summary),
+          rows: Array(6).fill(summary),
         },
       ],
     })
