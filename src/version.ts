@@ -1,5 +1,5 @@
 /** The version of this package, and the versions of Node.js that it runs on. */
-import { coordinationError } from './errors.js'
+import { coordinationError } from './base/errors.js'
 
 /**
  * `npm version` copies it from `package.json`. It is not read from there, because finding the file takes `import.meta`, which Jest

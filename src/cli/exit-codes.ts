@@ -4,8 +4,7 @@
  * docs/command-line.md has the same table, and a test compares the two.
  */
 import { constants } from 'node:os'
-import type { ErrorCode } from '../errors.js'
-import { isCoordinationError } from '../errors.js'
+import { type ErrorCode, isCoordinationError } from '../base/errors.js'
 
 /** Exit codes by name. `run` ends with its command's own exit code, which may be one of these too: the number alone does not tell them apart. */
 export const exitCodes = {

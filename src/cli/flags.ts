@@ -4,8 +4,7 @@
  * A verb has a type for its flags, such as `RunFlags`. Its `FlagTable` has one entry for each field of that type, and the name of the flag is
  * made from the name of the field: `graceMs` is `--grace-ms`. A missing, unknown or wrongly typed entry does not compile.
  */
-import type { Command } from 'commander'
-import { InvalidArgumentError } from 'commander'
+import { type Command, InvalidArgumentError } from 'commander'
 
 /** A flag whose value is a `Value`. */
 export interface Flag<Value> {

@@ -6,7 +6,7 @@
 import { createSecureContext } from 'node:tls'
 import type { LogEntry, SASLOptions } from 'kafkajs'
 import { Kafka, logLevel } from 'kafkajs'
-import type { Logger } from '../client/diagnostics.js'
+import type { Logger } from '../telemetry/diagnostics.js'
 import { usageError } from './exit-codes.js'
 import type { KafkaSettings, SaslSettings, TlsSettings } from './settings/configuration.js'
 

@@ -3,9 +3,8 @@
  *
  * Sentences for people go through `tell.ts`. Callers must not log settings, which hold passwords. The redaction here only catches mistakes.
  */
-import type { Logger as PinoLogger } from 'pino'
-import { pino } from 'pino'
-import { isCoordinationError } from '../errors.js'
+import { type Logger as PinoLogger, pino } from 'pino'
+import { isCoordinationError } from '../base/errors.js'
 import { usageError } from './exit-codes.js'
 import { printableJson } from './output/printable.js'
 import { writeError } from './output/standard-error.js'

@@ -4,15 +4,14 @@
  *
  * A verb's module is loaded when the verb is typed, because most of the start-up time is loading. `--help` loads no Kafka client.
  */
-import { isCoordinationError } from '../errors.js'
+import { isCoordinationError } from '../base/errors.js'
 import { packageVersion } from '../version.js'
 import { CommandError, exitCodeOf, exitCodes } from './exit-codes.js'
 import { muteError } from './output/standard-error.js'
 import { outputWritten } from './output/standard-output.js'
 import { tell } from './output/tell.js'
 import { endProcess } from './process-end.js'
-import type { Verbs } from './program.js'
-import { callVerb } from './program.js'
+import { callVerb, type Verbs } from './program.js'
 
 const verbs: Verbs = {
   run: async (...typed) => (await import('./verbs/run.js')).run(...typed),

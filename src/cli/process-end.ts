@@ -1,7 +1,6 @@
 /** Ends this process after its messages are written, and without waiting for a reader that stands still. */
 import { closeSync } from 'node:fs'
-import type { ExitStatus } from './exit-codes.js'
-import { signalExitCode } from './exit-codes.js'
+import { type ExitStatus, signalExitCode } from './exit-codes.js'
 import { errorWritten } from './output/standard-error.js'
 
 /** A reader that reads at all takes the rest in much less time. */

@@ -4,10 +4,8 @@
  * It parses the words and calls the verb. What a verb does is in `verbs/`, and `main.ts` passes that in as `Verbs`.
  */
 import { Command, CommanderError } from 'commander'
-import type { ExitStatus } from './exit-codes.js'
-import { exitCodes } from './exit-codes.js'
-import type { FlagTable, FlagWithDefault } from './flags.js'
-import { addFlags, given, text, wholeNumber } from './flags.js'
+import { type ExitStatus, exitCodes } from './exit-codes.js'
+import { addFlags, type FlagTable, type FlagWithDefault, given, text, wholeNumber } from './flags.js'
 import { printableLines } from './output/printable.js'
 import { writeError } from './output/standard-error.js'
 import { writeOutput } from './output/standard-output.js'

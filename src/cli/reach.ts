@@ -4,10 +4,10 @@
  * A broker of the list may accept connections and never answer. So a client that asks the next broker first joins in after each second, and the
  * first client that gets an answer is used.
  */
-import { isCoordinationError } from '../errors.js'
+import { isCoordinationError } from '../base/errors.js'
+import { linkedSignal } from '../base/linked-signal.js'
+import { sleep, systemRuntime } from '../base/runtime.js'
 import type { CoordinationClient } from '../index.js'
-import { linkedSignal } from '../linked-signal.js'
-import { sleep, systemRuntime } from '../runtime.js'
 import { CommandError, exitCodes } from './exit-codes.js'
 import type { OpenedKafka } from './kafka.js'
 

@@ -1,5 +1,5 @@
 /** The runs of a role for `describe` and the console, which must work without the topic of notes. */
-import { isCoordinationError } from '../errors.js'
+import { isCoordinationError } from '../base/errors.js'
 import type { CoordinationClient, PastRun } from '../index.js'
 
 export interface ReadableRuns {

@@ -4,9 +4,8 @@
  * A first request finds out within seconds whether the cluster answers. The client itself would go on trying without a word.
  */
 import type { Logger } from 'pino'
-import { isCoordinationError } from '../errors.js'
-import type { AskOptions, ClientOptions } from '../index.js'
-import { CoordinationClient } from '../index.js'
+import { isCoordinationError } from '../base/errors.js'
+import { type AskOptions, type ClientOptions, CoordinationClient } from '../index.js'
 import { CommandError, exitCodes } from './exit-codes.js'
 import { openKafka } from './kafka.js'
 import { openLogger } from './logging.js'

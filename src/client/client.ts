@@ -4,38 +4,36 @@
  */
 // For the declarations of users whose `lib` does not name it.
 /// <reference lib="esnext.disposable" preserve="true" />
+
+import { withCallerLines } from '../base/caller-lines.js'
+import { type CoordinationError, coordinationError } from '../base/errors.js'
+import { linkedSignal, withSignal } from '../base/linked-signal.js'
+import { sleep } from '../base/runtime.js'
 import type { ClusterConnection } from '../cluster/connection.js'
-import type { Bound } from '../cluster/schedule.js'
+import type { Bound } from '../cluster/deadline.js'
 import type { PastTerm } from '../election/history.js'
 import { renewsWithMargin } from '../election/policy.js'
 import type { LeadershipStatus } from '../election/status.js'
-import type { CoordinationError } from '../errors.js'
-import { coordinationError } from '../errors.js'
 import { parseRole } from '../format/names.js'
 import { FencingToken } from '../format/token.js'
-import { linkedSignal, withSignal } from '../linked-signal.js'
-import { sleep } from '../runtime.js'
-import { withCallerLines } from './caller-lines.js'
+import { diagnosticsTo } from '../telemetry/diagnostics.js'
 import { Campaigns } from './campaign/campaigns.js'
 import { Leads } from './campaign/leads.js'
-import { connect } from './connect.js'
-import { diagnosticsTo } from './diagnostics.js'
-import type { ClientHealth } from './health.js'
+import { connect } from './context/connect.js'
+import type { ClientHealth } from './context/health.js'
+import { openServices, type Services } from './context/services.js'
 import { lendInternals } from './internals.js'
-import type { DueRun, PastRun } from './jobs/runs.js'
-import { runsOf } from './jobs/runs.js'
-import type { ScheduleOptions } from './jobs/schedule.js'
-import { scheduledWork } from './jobs/schedule.js'
-import type { StatusWithNote } from './notes-view.js'
-import { withNote } from './notes-view.js'
+import { type DueRun, type PastRun, runsOf } from './jobs/runs.js'
+import { type ScheduleOptions, scheduledWork } from './jobs/schedule.js'
+import { type StatusWithNote, withNote } from './logs/notes-view.js'
 import { checkTokenOf, describeAll, describeRole } from './observe/describe.js'
 import { historyOf } from './observe/history.js'
 import { Watch } from './observe/watch.js'
 import { deposeHolder } from './operate/depose.js'
-import type { PaddingProgress, PreparedTopic } from './operate/prepare-topic.js'
-import { prepareCoordinationTopic } from './operate/prepare-topic.js'
-import type { AcquireOptions, ClientOptions, LeadOptions } from './options.js'
+import { type PaddingProgress, type PreparedTopic, prepareCoordinationTopic } from './operate/prepare-topic.js'
 import {
+  type AcquireOptions,
+  type ClientOptions,
   checkAskOptions,
   checkCloseOptions,
   checkDescribeOptions,
@@ -43,12 +41,11 @@ import {
   checkPrepareOptions,
   checkWatchOptions,
   checkWork,
+  type LeadOptions,
   leaseOptionsOf,
   listOfRoles,
   settingsOf,
 } from './options.js'
-import type { Services } from './services.js'
-import { openServices } from './services.js'
 import type { Leadership } from './term/leadership.js'
 import type { VerifyFinding } from './verify/finding.js'
 import { verifyCluster } from './verify/verify.js'

@@ -4,10 +4,10 @@
  * The package does not export this file. So a layer such as the fleet shares the client's connection, roles and term handles, and users see none of it.
  */
 
-import { coordinationError } from '../errors.js'
+import { coordinationError } from '../base/errors.js'
 import type { Campaigns } from './campaign/campaigns.js'
 import type { AskOptions, CoordinationClient, Question } from './client.js'
-import type { Services } from './services.js'
+import type { Services } from './context/services.js'
 
 /** The part that this process has in a fleet. */
 export interface FleetCensus {

@@ -1,16 +1,14 @@
 /**
  * The options of the public calls: their types, defaults, and every check that needs no cluster.
  */
+
+import { badValueError, unknownNameError } from '../base/config-errors.js'
+import { coordinationError } from '../base/errors.js'
+import { type Runtime, systemRuntime } from '../base/runtime.js'
 import type { Compression } from '../cluster/connection.js'
-import type { LeasePolicy } from '../election/policy.js'
-import { leasePolicy } from '../election/policy.js'
-import { coordinationError } from '../errors.js'
-import type { MemberId } from '../format/names.js'
-import { parseMemberId } from '../format/names.js'
-import type { Runtime } from '../runtime.js'
-import { systemRuntime } from '../runtime.js'
-import { badValueError, unknownNameError } from './config-errors.js'
-import type { Logger } from './diagnostics.js'
+import { type LeasePolicy, leasePolicy } from '../election/policy.js'
+import { type MemberId, parseMemberId } from '../format/names.js'
+import type { Logger } from '../telemetry/diagnostics.js'
 
 /** Lengths of a lease in milliseconds. `acquire` and `lead` may override the client's for one role. */
 export interface LeaseOptions {

@@ -5,10 +5,11 @@
  * and a device behind a consumer may get an old command late. It compares terms, never tokens, which have no order, and it
  * looks at nothing but headers. It does no I/O and has no clock.
  */
+
+import { badValueError } from '../base/config-errors.js'
 import { utf8, utf8Text } from '../format/bytes.js'
 import { decodeTerm, type Header, roleHeader, termHeader, tokenHeader } from '../format/headers.js'
 import { readStamp } from '../format/stamp.js'
-import { badValueError } from './config-errors.js'
 
 /** A value as consumers hand it out: bytes, text, or a list of byte numbers as AWS Lambda has it. */
 type ConsumedValue = Uint8Array | string | readonly number[] | null | undefined

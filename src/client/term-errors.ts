@@ -3,11 +3,18 @@
  *
  * It must not decide that a term has ended.
  */
+
+import {
+  type CoordinationError,
+  coordinationError,
+  type ErrorCode,
+  type FencedReason,
+  isCoordinationError,
+  type TermDetails,
+} from '../base/errors.js'
 import type { LookAnswer } from '../cluster/mint.js'
 import type { Successor } from '../election/loss.js'
 import type { Superseding } from '../election/succession.js'
-import type { CoordinationError, ErrorCode, FencedReason, TermDetails } from '../errors.js'
-import { coordinationError, isCoordinationError } from '../errors.js'
 
 const fencedWords: { readonly [Reason in FencedReason]: string } = {
   takeover: 'another member took over and has given the role up since, or an operator deposed this one',

@@ -3,15 +3,15 @@
  *
  * It writes under a pair that this process has just minted and never handed out, so nothing else can be in that transaction. It must not mint.
  */
+
+import type { Bound } from '../cluster/deadline.js'
 import type { ProducerPair } from '../cluster/mint.js'
-import type { Bound } from '../cluster/schedule.js'
-import type { PartitionRecords } from '../cluster/transaction.js'
-import { producerEpoch, Transaction } from '../cluster/transaction.js'
+import { type PartitionRecords, producerEpoch, Transaction } from '../cluster/transaction.js'
 import type { Incarnation } from '../format/headers.js'
 import type { MemberId, Role } from '../format/names.js'
-import type { CoordinationLog } from './coordination-log.js'
-import { leaseTombstone, registrationTombstone } from './coordination-records.js'
-import type { Services } from './services.js'
+import type { Services } from './context/services.js'
+import type { CoordinationLog } from './logs/coordination-log.js'
+import { leaseTombstone, registrationTombstone } from './logs/coordination-records.js'
 
 /** Whose lease ends, and who leaves the queue with it. */
 export interface Leaving {

@@ -2,7 +2,7 @@
  * Questions that any broker of the list can answer. When an answer takes long, the next broker is asked too: the first one may be silent,
  * as after a crash of its machine, and would cost a whole request timeout.
  */
-import type { Runtime, Timer } from '../runtime.js'
+import type { Runtime, Timer } from '../base/runtime.js'
 import type { ApiName, ApiRequest, ApiResponse, ClusterConnection, RequestOptions } from './connection.js'
 
 /** Doubles with each broker, so that a slow cluster is not asked again and again. */

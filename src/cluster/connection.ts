@@ -5,7 +5,7 @@
  * travels: `src/kafka` implements them on sockets, `src/testing/memory` on virtual time. No caller may depend on which one it has.
  * An implementation must not retry, cache or interpret an answer: it returns error codes as the numbers that the broker sent.
  */
-import type { Runtime } from '../runtime.js'
+import type { Runtime } from '../base/runtime.js'
 
 /** A broker's address, as Metadata and FindCoordinator answer it. */
 export interface Node {

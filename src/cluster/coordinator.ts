@@ -4,17 +4,36 @@
  *
  * Only for requests that are safe to repeat. A plain mint is not: see `mint.ts`.
  */
-import type { CoordinationError } from '../errors.js'
-import { isCoordinationError } from '../errors.js'
-import type { Runtime } from '../runtime.js'
+import { type CoordinationError, isCoordinationError } from '../base/errors.js'
+import type { Runtime } from '../base/runtime.js'
 import { askAnyBroker } from './any-broker.js'
-import type { ApiName, ApiRequest, ApiResponse, Channel, ClusterConnection, Node } from './connection.js'
-import { RequestFailure } from './connection.js'
-import type { Attempted, Disposition } from './error-table.js'
-import { dispositionOf, isUnknownTopic, kafkaErrorName, refusalError } from './error-table.js'
+import {
+  type ApiName,
+  type ApiRequest,
+  type ApiResponse,
+  type Channel,
+  type ClusterConnection,
+  type Node,
+  RequestFailure,
+} from './connection.js'
+import {
+  type Bound,
+  backoffMs,
+  concurrentTransactionsDelayMs,
+  isPast,
+  metadataLagMs,
+  pause,
+  requestDeadline,
+} from './deadline.js'
+import {
+  type Attempted,
+  type Disposition,
+  dispositionOf,
+  isUnknownTopic,
+  kafkaErrorName,
+  refusalError,
+} from './error-table.js'
 import { permanentError, throwIfPermanent, Unanswered, unauthorizedError } from './failures.js'
-import type { Bound } from './schedule.js'
-import { backoffMs, concurrentTransactionsDelayMs, isPast, metadataLagMs, pause, requestDeadline } from './schedule.js'
 
 /** Whose coordinator is meant. */
 export interface CoordinatorKey {

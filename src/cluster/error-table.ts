@@ -4,8 +4,7 @@
  * The table does not say what an answer means for a term: `fenced` may be a lost race, a finished resignation or a lost leadership, and
  * the caller knows which.
  */
-import type { CoordinationError } from '../errors.js'
-import { coordinationError } from '../errors.js'
+import { type CoordinationError, coordinationError } from '../base/errors.js'
 import type { ApiName } from './connection.js'
 
 /** What a caller does after an answer. */

@@ -4,12 +4,9 @@
  * A failure of the cluster or the network may be repeated or told as `TRANSPORT`. A fault of this library is neither: it is thrown
  * as it is.
  */
-import type { CoordinationError } from '../errors.js'
-import { coordinationError, isCoordinationError } from '../errors.js'
-import type { ApiName } from './connection.js'
-import { RequestFailure } from './connection.js'
-import type { Attempted } from './error-table.js'
-import { refusalError } from './error-table.js'
+import { type CoordinationError, coordinationError, isCoordinationError } from '../base/errors.js'
+import { type ApiName, RequestFailure } from './connection.js'
+import { type Attempted, refusalError } from './error-table.js'
 
 /** Base of the failures that the files of this folder throw to each other. */
 export class OperatingFailure extends Error {}

@@ -3,13 +3,11 @@
  *
  * It must not cache: a cluster is upgraded while clients run.
  */
-import type { Runtime } from '../runtime.js'
+import type { Runtime } from '../base/runtime.js'
 import { askAnyBroker } from './any-broker.js'
-import type { ClusterConnection } from './connection.js'
-import { RequestFailure } from './connection.js'
+import { type ClusterConnection, RequestFailure } from './connection.js'
+import { type Bound, backoffMs, isPast, pause, requestDeadline } from './deadline.js'
 import { throwIfPermanent } from './failures.js'
-import type { Bound } from './schedule.js'
-import { backoffMs, isPast, pause, requestDeadline } from './schedule.js'
 
 /**
  * The finalized `transaction.version` of the cluster; 0 where it has none (before Kafka 4.0). Asked again after a failure, until the bound

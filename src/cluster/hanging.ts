@@ -3,12 +3,11 @@
  *
  * Kafka 4.3 and 4.4 leave one behind in a partition that has no leader when its marker is due.
  */
+
+import type { Bound } from './deadline.js'
 import type { ProducerPair } from './mint.js'
-import type { Bound } from './schedule.js'
-import type { Survey } from './survey.js'
-import { byLeader, mayRead } from './survey.js'
-import type { TransactionDependencies } from './transaction.js'
-import { producerEpoch, Transaction } from './transaction.js'
+import { byLeader, mayRead, type Survey } from './survey.js'
+import { producerEpoch, Transaction, type TransactionDependencies } from './transaction.js'
 
 /** A transaction without a marker, as the leader of a partition knows it. */
 export interface OpenTransaction {

@@ -3,18 +3,14 @@
  *
  * No mint may rest on such a look (I10): a challenger looks on the `mint` channel, in its turn. Nothing is repeated.
  */
-import type { CoordinationError } from '../errors.js'
-import type { Runtime } from '../runtime.js'
-import type { ClusterConnection, Node } from './connection.js'
-import { RequestFailure } from './connection.js'
-import type { Coordinators } from './coordinator.js'
-import { transactionKey } from './coordinator.js'
+import type { CoordinationError } from '../base/errors.js'
+import type { Runtime } from '../base/runtime.js'
+import { type ClusterConnection, type Node, RequestFailure } from './connection.js'
+import { type Coordinators, transactionKey } from './coordinator.js'
+import { type Bound, isPast } from './deadline.js'
 import { dispositionOf } from './error-table.js'
 import { throwIfPermanent, unauthorizedError } from './failures.js'
-import type { LookAnswer } from './mint.js'
-import { lookAnswer } from './mint.js'
-import type { Bound } from './schedule.js'
-import { isPast } from './schedule.js'
+import { type LookAnswer, lookAnswer } from './mint.js'
 
 /** What looks need of their cluster. */
 export interface LookDependencies {

@@ -5,11 +5,11 @@
  * here: a caller that finds a leader wrong calls `forget` and asks again on its own schedule.
  */
 
-import type { Runtime } from '../runtime.js'
+import type { Runtime } from '../base/runtime.js'
 import { askAnyBroker } from './any-broker.js'
 import type { ClusterConnection, MetadataTopic, Node, RequestOptions } from './connection.js'
+import { metadataLagMs } from './deadline.js'
 import { dispositionOf } from './error-table.js'
-import { metadataLagMs } from './schedule.js'
 
 /** A partition's leader and the epoch in which it leads. */
 export interface PartitionLeader {

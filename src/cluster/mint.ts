@@ -4,15 +4,12 @@
  * A plain mint is written in the tick in which it is called or not at all, and is never repeated (I10). Whether to mint is the caller's
  * decision, made in the tick in which a look is answered.
  */
-import type { Runtime } from '../runtime.js'
-import type { ClusterConnection, Node, TransactionDescription } from './connection.js'
-import { RequestFailure } from './connection.js'
-import type { Answered, Coordinators } from './coordinator.js'
-import { transactionKey } from './coordinator.js'
+import type { Runtime } from '../base/runtime.js'
+import { type ClusterConnection, type Node, RequestFailure, type TransactionDescription } from './connection.js'
+import { type Answered, type Coordinators, transactionKey } from './coordinator.js'
+import { type Bound, backoffMs, isPast, pause, type Waiting, waitWithin } from './deadline.js'
 import { dispositionOf, refusalError } from './error-table.js'
 import { OperatingFailure, throwIfPermanent } from './failures.js'
-import type { Bound, Waiting } from './schedule.js'
-import { backoffMs, isPast, pause, waitWithin } from './schedule.js'
 
 /** A producer id with its epoch, as InitProducerId answers them. */
 export interface ProducerPair {

@@ -1,8 +1,7 @@
 /** Appends records outside a transaction. A lost answer may double them. */
-import { coordinationError } from '../errors.js'
-import type { ProduceDependencies } from './produce.js'
-import { produceUntilAnswered } from './produce.js'
-import type { Bound } from './schedule.js'
+import { coordinationError } from '../base/errors.js'
+import type { Bound } from './deadline.js'
+import { type ProduceDependencies, produceUntilAnswered } from './produce.js'
 import type { PartitionRecords } from './transaction.js'
 
 /** Resolves with the first offset in each partition. `what` names the records in an error. @throws `TOPIC`, `UNAUTHORIZED`; `TRANSPORT` at the deadline. */

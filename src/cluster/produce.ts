@@ -3,14 +3,12 @@
  *
  * Each leader gets one request with all its partitions. The caller has assigned the sequence numbers.
  */
-import type { Runtime } from '../runtime.js'
-import type { ClusterConnection, ProducedBatch } from './connection.js'
-import { RequestFailure } from './connection.js'
+import type { Runtime } from '../base/runtime.js'
+import { type ClusterConnection, type ProducedBatch, RequestFailure } from './connection.js'
+import { type Bound, backoffMs, isPast, pause, requestDeadline } from './deadline.js'
 import { dispositionOf, kafkaErrorName, refusalError } from './error-table.js'
 import { throwIfPermanent } from './failures.js'
 import type { Metadata, PartitionLeader } from './metadata.js'
-import type { Bound } from './schedule.js'
-import { backoffMs, isPast, pause, requestDeadline } from './schedule.js'
 
 /** One batch and where it goes. */
 export interface PartitionBatch {

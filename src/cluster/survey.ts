@@ -4,28 +4,25 @@
  * A missing permission, a silent broker or an old one is such a reason and never an exception, so that the other questions go on. Nothing
  * in the cluster is changed, and no answer is judged here.
  */
-import { isCoordinationError } from '../errors.js'
-import type { Runtime } from '../runtime.js'
+import { isCoordinationError } from '../base/errors.js'
+import type { Runtime } from '../base/runtime.js'
 import { askAnyBroker } from './any-broker.js'
-import type {
-  AclBinding,
-  ActiveProducer,
-  ApiName,
-  ApiRequest,
-  ApiResponse,
-  ClusterConnection,
-  MetadataTopic,
-  Node,
-  TransactionDescription,
+import {
+  type AclBinding,
+  type ActiveProducer,
+  type ApiName,
+  type ApiRequest,
+  type ApiResponse,
+  type ClusterConnection,
+  type MetadataTopic,
+  type Node,
+  RequestFailure,
+  type TransactionDescription,
 } from './connection.js'
-import { RequestFailure } from './connection.js'
-import type { Coordinators, FoundCoordinators } from './coordinator.js'
-import { transactionKey } from './coordinator.js'
-import type { Attempted } from './error-table.js'
-import { dispositionOf, kafkaErrorName, refusalError } from './error-table.js'
+import { type Coordinators, type FoundCoordinators, transactionKey } from './coordinator.js'
+import { type Bound, backoffMs, isPast, pause, requestDeadline, withinTime } from './deadline.js'
+import { type Attempted, dispositionOf, kafkaErrorName, refusalError } from './error-table.js'
 import { isOperatingFailure } from './failures.js'
-import type { Bound } from './schedule.js'
-import { backoffMs, isPast, pause, requestDeadline, withinTime } from './schedule.js'
 
 /** The answer to a question, or why there is none. */
 export type Asked<T> =

@@ -3,16 +3,14 @@
  *
  * An existing topic is never changed: a wrong setting is refused, with the value found and the value wanted.
  */
-import { coordinationError } from '../errors.js'
-import type { Runtime } from '../runtime.js'
+import { coordinationError } from '../base/errors.js'
+import type { Runtime } from '../base/runtime.js'
 import { askAnyBroker } from './any-broker.js'
-import type { ApiResponse, ClusterConnection, MetadataTopic } from './connection.js'
-import { RequestFailure } from './connection.js'
+import { type ApiResponse, type ClusterConnection, type MetadataTopic, RequestFailure } from './connection.js'
+import { type Bound, backoffMs, isPast, pause, requestDeadline } from './deadline.js'
 import { dispositionOf, kafkaErrorName, refusalError } from './error-table.js'
 import { throwIfPermanent } from './failures.js'
 import type { Metadata } from './metadata.js'
-import type { Bound } from './schedule.js'
-import { backoffMs, isPast, pause, requestDeadline } from './schedule.js'
 
 /** What is wanted of the topic. */
 export interface TopicWish {

@@ -4,13 +4,12 @@
  * Nothing is produced to a partition before AddPartitionsToTxn answered 0 for it (I11). The sequence numbers of the epoch and its taint
  * (I9) are kept here. The caller runs one transaction at a time and decides what a failure means for the term.
  */
-import type { CoordinationError } from '../errors.js'
-import { isCoordinationError } from '../errors.js'
-import type { Instant } from '../runtime.js'
-import { instantOf } from '../runtime.js'
+import { type CoordinationError, isCoordinationError } from '../base/errors.js'
+import { type Instant, instantOf } from '../base/runtime.js'
 import { bytesOf, inBatches, nextSequence } from './batches.js'
 import type { Compression, ProducedRecord } from './connection.js'
 import type { Answered, CoordinatorKey, Coordinators } from './coordinator.js'
+import type { Bound } from './deadline.js'
 import {
   dispositionOf,
   isCommitRefused,
@@ -21,9 +20,7 @@ import {
 } from './error-table.js'
 import { OperatingFailure, transportError, Unanswered } from './failures.js'
 import type { ProducerPair } from './mint.js'
-import type { PartitionBatch, ProduceDependencies, ProduceOutcome } from './produce.js'
-import { produceUntilAnswered } from './produce.js'
-import type { Bound } from './schedule.js'
+import { type PartitionBatch, type ProduceDependencies, type ProduceOutcome, produceUntilAnswered } from './produce.js'
 
 /** Records for one partition, in order. */
 export interface PartitionRecords {

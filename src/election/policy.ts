@@ -5,7 +5,7 @@
  * Checks values and their relations before any I/O. It must not know any clock. Every rule of this folder that waits takes
  * its lengths from here.
  */
-import { coordinationError } from '../errors.js'
+import { coordinationError } from '../base/errors.js'
 
 /** Lengths in milliseconds, each a positive whole number. */
 export interface LeasePolicy {

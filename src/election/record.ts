@@ -4,7 +4,7 @@
  * Total: no bytes make it throw. It decides nothing about whether a lease counts (I7) and keeps no state; the fold of
  * `role-state.ts` does both.
  */
-import { isCoordinationError } from '../errors.js'
+import { isCoordinationError } from '../base/errors.js'
 import {
   decodeIncarnation,
   decodeTerm,

@@ -3,33 +3,32 @@
 /// <reference lib="esnext.disposable" preserve="true" />
 
 import type { IncomingMessage, ServerResponse } from 'node:http'
+import { badValueError } from '../base/config-errors.js'
 import type { AskOptions } from '../client/client.js'
-import { badValueError } from '../client/config-errors.js'
-import type { ClientInternals } from '../client/internals.js'
-import { internalsOf } from '../client/internals.js'
+import { type ClientInternals, internalsOf } from '../client/internals.js'
 import { parseEntityName } from '../format/fleet/names.js'
 import { parseMemberId } from '../format/names.js'
-import type { PlannedMove } from './balance/dry-run.js'
-import { plannedMoves } from './balance/dry-run.js'
+import { type PlannedMove, plannedMoves } from './balance/dry-run.js'
 import type { OpenOptions } from './entities/entities.js'
 import type { OwnedEntity } from './entities/handle.js'
-import type { LogSource } from './log/log-source.js'
-import { logSourceOf } from './log/log-source.js'
+import { type LogSource, logSourceOf } from './log/log-source.js'
 import { describeEntity, describeMembers, parseObservedName } from './observe/describe.js'
-import type { PastOwner } from './observe/history.js'
-import { ownersOverTime } from './observe/history.js'
-import type { EntityFilter, EntityPage } from './observe/list.js'
-import { listEntities } from './observe/list.js'
+import { ownersOverTime, type PastOwner } from './observe/history.js'
+import { type EntityFilter, type EntityPage, listEntities } from './observe/list.js'
 import type { EntityStatus, MemberStatus } from './observe/status.js'
 import { EntityWatch } from './observe/watch.js'
 import { Operator } from './operate/operator.js'
-import type { FleetOptions, FleetSettings } from './options.js'
-import { askOptionsIn, checkOptions, checkWeight, fleetSettingsOf } from './options.js'
-import type { FleetHealth } from './participation.js'
-import { Participation } from './participation.js'
+import {
+  askOptionsIn,
+  checkOptions,
+  checkWeight,
+  type FleetOptions,
+  type FleetSettings,
+  fleetSettingsOf,
+} from './options.js'
+import { type FleetHealth, Participation } from './participation.js'
 import { fetchFromOwner } from './routing/fetch.js'
-import type { Forwarder, ForwardOptions } from './routing/forward.js'
-import { forward } from './routing/forward.js'
+import { type Forwarder, type ForwardOptions, forward } from './routing/forward.js'
 import { Router } from './routing/router.js'
 import type { Shard } from './shards/shard.js'
 import { defineSet } from './shards/shard-set.js'

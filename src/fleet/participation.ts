@@ -1,10 +1,11 @@
 /** The membership of this process in a fleet: it begins with `join` or the first `lead`, ends with `leave`, and may begin again. */
+
+import { coordinationError, isCoordinationError } from '../base/errors.js'
+import { withSignal } from '../base/linked-signal.js'
 import type { ClientInternals, FleetCensus } from '../client/internals.js'
+import { withinTime } from '../cluster/deadline.js'
 import { OperatingFailure } from '../cluster/failures.js'
-import { withinTime } from '../cluster/schedule.js'
-import { coordinationError, isCoordinationError } from '../errors.js'
 import type { EntityName } from '../format/fleet/names.js'
-import { withSignal } from '../linked-signal.js'
 import { Balancer } from './balance/balancer.js'
 import { Entities } from './entities/entities.js'
 import type { OwnedEntity } from './entities/handle.js'

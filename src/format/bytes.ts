@@ -5,7 +5,7 @@
  * the byte offset at which it was found. No file but this one may index into record bytes. It must not know what a key, a
  * registration or a lease is. It uses nothing of Node, so that the format runs wherever a `Uint8Array` does.
  */
-import { type CoordinationErrorOf, coordinationError } from '../errors.js'
+import { type CoordinationErrorOf, coordinationError } from '../base/errors.js'
 
 /** The smallest and the greatest signed 64-bit integer. */
 export const minInt64: bigint = -(2n ** 63n)

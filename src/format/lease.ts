@@ -6,7 +6,7 @@
  * (I1), never by anything in this record. The member named here may differ from who wrote it; whether a lease counts at all
  * is the fold's question (I7).
  */
-import { coordinationError } from '../errors.js'
+import { coordinationError } from '../base/errors.js'
 import {
   byteReader,
   byteWriter,

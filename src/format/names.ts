@@ -5,7 +5,7 @@
  * change case: two byte sequences are two names, in every port of this format (NFC and NFD of one word are two roles).
  * NUL, blanks and a byte order mark are legal.
  */
-import { coordinationError } from '../errors.js'
+import { coordinationError } from '../base/errors.js'
 import { type ByteReader, formatError, isWellFormed, readInt16, readUtf8, utf8, utf8Text } from './bytes.js'
 
 declare const roleBrand: unique symbol

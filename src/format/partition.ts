@@ -5,7 +5,7 @@
  * that may import `murmurhash`, whose default export, seed and sign are traps: version 2, Kafka's seed, sign bit cut off.
  */
 import murmurhash from 'murmurhash'
-import { coordinationError } from '../errors.js'
+import { coordinationError } from '../base/errors.js'
 import { parseRole, roleBytes } from './names.js'
 
 const kafkaSeed = 0x9747b28c

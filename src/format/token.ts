@@ -4,7 +4,7 @@
  * It is the *identity* of a term and no more. It must not be used to tell which of two leaders is the later one: ids are
  * handed out in blocks, and an exhausted or expired id is replaced by any other, smaller ones included. The term orders.
  */
-import { coordinationError } from '../errors.js'
+import { coordinationError } from '../base/errors.js'
 import { maxInt16, maxInt64 } from './bytes.js'
 
 const tokenText = /^(0|[1-9]\d{0,18}):(0|[1-9]\d{0,4})$/

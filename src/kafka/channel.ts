@@ -5,6 +5,8 @@
  * credentials, and refuses `onlyIfIdle` requests that would have to wait (I10). Nothing is repeated: after a failure the next request opens
  * a new link. Every rejection is a `RequestFailure`; its `written` is false only while no byte was handed to the socket (I9).
  */
+
+import type { Runtime, Timer } from '../base/runtime.js'
 import {
   type ApiName,
   type ApiRequest,
@@ -15,7 +17,6 @@ import {
   type RequestTimes,
   resetCostsAnother,
 } from '../cluster/connection.js'
-import type { Runtime, Timer } from '../runtime.js'
 import type { KafkajsBrokerPool } from './kafkajs-internals.js'
 import { type Destination, Link } from './link.js'
 import type { Codec } from './protocol/codec.js'

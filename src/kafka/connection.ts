@@ -4,6 +4,8 @@
  * `channel.ts` keeps the deadlines and `link.ts` the socket. The user's `Kafka` lends its configuration and nothing else: its own
  * connections and cluster metadata are not touched.
  */
+
+import { nextTurn, type Runtime } from '../base/runtime.js'
 import {
   type ApiName,
   type ApiRequest,
@@ -15,7 +17,6 @@ import {
   RequestFailure,
   type RequestOptions,
 } from '../cluster/connection.js'
-import { nextTurn, type Runtime } from '../runtime.js'
 import { compressBatches, encodeAhead } from './bytes/compression.js'
 import { usualLengthOf } from './bytes/record-batch.js'
 import { Channel, type LogIns, type OnThrottled } from './channel.js'

@@ -6,7 +6,7 @@
  * used are the cluster metadata (one topic without a leader stalls it), retries, timeouts, and codecs other than those of the dial.
  */
 import type { Socket } from 'node:net'
-import { coordinationError } from '../errors.js'
+import { coordinationError } from '../base/errors.js'
 
 /** A request in kafkajs's queue. Its callbacks run inside a socket's `data` handler and must not throw. */
 export interface QueueEntry {

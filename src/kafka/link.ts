@@ -8,10 +8,9 @@
  */
 import type { Socket } from 'node:net'
 import { TLSSocket } from 'node:tls'
+import { longestTimeoutMs, type Runtime, type Timer } from '../base/runtime.js'
 import { type Node, RequestFailure } from '../cluster/connection.js'
 import { isLogInRefusal } from '../cluster/error-table.js'
-import type { Runtime, Timer } from '../runtime.js'
-import { longestTimeoutMs } from '../runtime.js'
 import {
   connectionOf,
   type KafkajsBroker,

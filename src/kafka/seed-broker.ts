@@ -1,7 +1,7 @@
 /**
  * Chooses the next broker of the user's kafkajs list, and refuses a list with which no connection can ever be made.
  */
-import { coordinationError } from '../errors.js'
+import { coordinationError } from '../base/errors.js'
 import type { KafkajsBrokerPool, KafkajsConnectionPool } from './kafkajs-internals.js'
 
 const wayOut = 'write each as host:port, such as localhost:9092'

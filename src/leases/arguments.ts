@@ -1,5 +1,5 @@
 /** The checks of what callers give to the lease store. Each throws `CONFIG`, before any request is sent. */
-import { badValueError } from '../client/config-errors.js'
+import { badValueError } from '../base/config-errors.js'
 import { checkNames as checkOptionNames } from '../client/options.js'
 import { maxInt32 } from '../format/bytes.js'
 import { storeNameBytes } from '../format/fleet/store-key.js'

@@ -1,5 +1,5 @@
 /** Spreads the partitions of a group over the members of a service, with as few moves as possible. Pure. */
-import { share } from '../fleet/shards/share.js'
+import { share } from '../base/share.js'
 import { checkInteger, checkList, checkNames, mostPartitions } from './arguments.js'
 import type { PartitionLease, ServiceMember } from './results.js'
 

@@ -4,13 +4,11 @@
  * A holder counts the ttl from before it sent the row, and everybody else from the row's receipt. So a signal is due before another owner can
  * acquire the lease.
  */
-import { coordinationError } from '../errors.js'
+import { coordinationError } from '../base/errors.js'
+import type { Runtime, Timer } from '../base/runtime.js'
 import type { LeaseKey } from '../format/fleet/store-key.js'
-import type { Runtime, Timer } from '../runtime.js'
-import type { HeldLease } from './results.js'
-import { heldLease } from './results.js'
-import type { Entry, LeaseEntry } from './table/view.js'
-import { endOf, rowName } from './table/view.js'
+import { type HeldLease, heldLease } from './results.js'
+import { type Entry, endOf, type LeaseEntry, rowName } from './table/view.js'
 
 interface Holding {
   readonly lease: HeldLease

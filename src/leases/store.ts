@@ -1,21 +1,19 @@
 /**
  * The calls of the lease store. Each says which row it wants in place of the present one, and `table/` makes that a compare-and-swap in the log.
  */
+
+import { coordinationError } from '../base/errors.js'
+import { longestTimeoutMs, wallNow } from '../base/runtime.js'
 import type { CoordinationClient } from '../client/client.js'
-import type { ClientInternals } from '../client/internals.js'
-import { internalsOf } from '../client/internals.js'
-import type { Bound } from '../cluster/schedule.js'
-import { coordinationError } from '../errors.js'
+import { type ClientInternals, internalsOf } from '../client/internals.js'
+import type { Bound } from '../cluster/deadline.js'
 import type { LeaseKey } from '../format/fleet/store-key.js'
 import { encodeLeaseRow, encodeNodeRow } from '../format/fleet/store-rows.js'
-import { longestTimeoutMs, wallNow } from '../runtime.js'
 import { checkHeartbeat, checkInteger, checkNames, checkStoreOptions, distinctPartitions } from './arguments.js'
 import { HeldLeases } from './held-leases.js'
-import type { HeldLease, PartitionLease, ServiceMember } from './results.js'
-import { partitionLease, serviceMember } from './results.js'
+import { type HeldLease, type PartitionLease, partitionLease, type ServiceMember, serviceMember } from './results.js'
 import type { RowListener } from './table/log.js'
-import type { Table } from './table/table.js'
-import { tombstone } from './table/table.js'
+import { type Table, tombstone } from './table/table.js'
 import { Tables } from './table/tables.js'
 import { type LeaseEntry, rowName } from './table/view.js'
 

@@ -1,17 +1,15 @@
 /** Connects clients to a registry. A registry takes each name once, so its clients share the metrics. */
+
+import { badValueError } from '../base/config-errors.js'
+import { coordinationError } from '../base/errors.js'
+import { whenAborted } from '../base/linked-signal.js'
 import type { CoordinationClient } from '../client/client.js'
-import { badValueError } from '../client/config-errors.js'
 import { internalsOf } from '../client/internals.js'
 import { checkNames } from '../client/options.js'
-import { coordinationError } from '../errors.js'
-import { whenAborted } from '../linked-signal.js'
-import type { GaugeSource } from './gauges.js'
-import { registerGauges } from './gauges.js'
-import type { AnyRegistry, Instruments } from './instruments.js'
-import { registerInstruments } from './instruments.js'
+import { type GaugeSource, registerGauges } from './gauges.js'
+import { type AnyRegistry, type Instruments, registerInstruments } from './instruments.js'
 import { observerFor, zeroRole } from './observer.js'
-import type { KnownLabels } from './role-labels.js'
-import { roleLabeller } from './role-labels.js'
+import { type KnownLabels, roleLabeller } from './role-labels.js'
 
 /** Options of `collectMetrics`. */
 export interface MetricsOptions {

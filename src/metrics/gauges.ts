@@ -1,6 +1,6 @@
 /** The gauges of state. Each scrape reads them from the clients' memory, so a series ends with its role, fleet or client. */
 import { Gauge, type Registry } from 'prom-client'
-import type { RoleHealth } from '../client/health.js'
+import type { RoleHealth } from '../client/context/health.js'
 import type { FleetCensus } from '../client/internals.js'
 import type { AnyRegistry } from './instruments.js'
 

@@ -1,10 +1,10 @@
 /** Turns the events and operations of one client into counts and times. */
-import type { Observer } from '../client/diagnostics.js'
-import { traceOutcome } from '../client/trace-outcome.js'
-import type { TraceFields, TraceName, TraceSubject } from '../client/tracing.js'
-import type { ErrorCode } from '../errors.js'
-import { isCoordinationError } from '../errors.js'
-import type { Runtime } from '../runtime.js'
+
+import { type ErrorCode, isCoordinationError } from '../base/errors.js'
+import type { Runtime } from '../base/runtime.js'
+import type { Observer } from '../telemetry/diagnostics.js'
+import { traceOutcome } from '../telemetry/trace-outcome.js'
+import type { TraceFields, TraceName, TraceSubject } from '../telemetry/tracing.js'
 import type { Instruments } from './instruments.js'
 
 type Settled = PromiseSettledResult<unknown>

@@ -2,15 +2,22 @@
 // For the declarations of users whose `lib` does not name it.
 /// <reference lib="esnext.disposable" preserve="true" />
 import { tracingChannel } from 'node:diagnostics_channel'
-import type { Span, Tracer, TracerProvider } from '@opentelemetry/api'
-import { context, diag, propagation, ROOT_CONTEXT, SpanKind, trace } from '@opentelemetry/api'
-import { badValueError } from '../client/config-errors.js'
+import {
+  context,
+  diag,
+  propagation,
+  ROOT_CONTEXT,
+  type Span,
+  SpanKind,
+  type Tracer,
+  type TracerProvider,
+  trace,
+} from '@opentelemetry/api'
+import { badValueError } from '../base/config-errors.js'
 import { checkNames } from '../client/options.js'
-import type { TraceName } from '../client/tracing.js'
-import { traceNames, tracingChannelName } from '../client/tracing.js'
+import { type TraceName, traceNames, tracingChannelName } from '../telemetry/tracing.js'
 import { packageVersion } from '../version.js'
-import type { Operation } from './spans.js'
-import { attributesOf, recordEnd, spanName } from './spans.js'
+import { attributesOf, type Operation, recordEnd, spanName } from './spans.js'
 
 /** Options of `startTracing`. */
 export interface TracingOptions {

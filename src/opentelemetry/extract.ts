@@ -1,6 +1,5 @@
 /** Reads trace context from the headers of consumed messages, with the application's propagator. */
-import type { Context, Link, TextMapGetter } from '@opentelemetry/api'
-import { propagation, ROOT_CONTEXT, trace } from '@opentelemetry/api'
+import { type Context, type Link, propagation, ROOT_CONTEXT, type TextMapGetter, trace } from '@opentelemetry/api'
 import type { GuardedMessage } from '../client/write/records.js'
 
 /** A message of kafkajs, or one that this library has read. */

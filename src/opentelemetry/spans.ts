@@ -3,10 +3,9 @@
  *
  * OpenTelemetry's conventions for messaging are not stable, so all attributes but `error.type` are the library's own.
  */
-import type { Attributes, Span } from '@opentelemetry/api'
-import { SpanStatusCode } from '@opentelemetry/api'
-import { type Action, traceOutcome } from '../client/trace-outcome.js'
-import type { TraceFields, TraceMessage, TraceName } from '../client/tracing.js'
+import { type Attributes, type Span, SpanStatusCode } from '@opentelemetry/api'
+import { type Action, traceOutcome } from '../telemetry/trace-outcome.js'
+import type { TraceFields, TraceMessage, TraceName } from '../telemetry/tracing.js'
 
 /** The message of any channel. */
 export type Operation = TraceMessage<'acquire'> & Partial<TraceFields['write'] & TraceFields['entity']>

@@ -5,8 +5,8 @@
  * among all instances of the process. Each look-up gets a new instance, because the package's cache has no bound.
  */
 import { SchemaRegistry as Client } from '@kafkajs/confluent-schema-registry'
-import type { Bound } from '../cluster/schedule.js'
-import { coordinationError, isCoordinationError } from '../errors.js'
+import { coordinationError, isCoordinationError } from '../base/errors.js'
+import type { Bound } from '../cluster/deadline.js'
 import { jsonOptions, withDefaultId } from './json-options.js'
 import type { CodecOptions, RegistrySettings } from './options.js'
 import { requestSchema } from './requests.js'

@@ -1,10 +1,10 @@
 /** The options of a registry and of its codecs, and their checks. No message shows a credential. */
 import type { Agent } from 'node:http'
 import { unescape as percentDecoded } from 'node:querystring'
-import { badValueError } from '../client/config-errors.js'
+import { badValueError } from '../base/config-errors.js'
+import { coordinationError } from '../base/errors.js'
+import { type Runtime, systemRuntime } from '../base/runtime.js'
 import { checkNames, checkSignal, checkTimeout } from '../client/options.js'
-import { coordinationError } from '../errors.js'
-import { type Runtime, systemRuntime } from '../runtime.js'
 
 export interface SchemaRegistryOptions {
   /** Where the registry serves Confluent's API, such as `http://registry:8081`. */

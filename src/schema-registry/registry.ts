@@ -4,14 +4,20 @@
  * A codec holds its compiled schema, so writing never asks the registry. The calls that may ask it are refused inside `transact`, so no
  * transaction waits for a registry.
  */
-import { isCalledWithinAny } from '../client/reentrancy.js'
+
+import { coordinationError } from '../base/errors.js'
+import { withSignal } from '../base/linked-signal.js'
+import { isCalledWithinAny } from '../base/reentrancy.js'
 import { Leadership } from '../client/term/leadership.js'
 import type { Codec } from '../client/write/codec.js'
-import { coordinationError } from '../errors.js'
-import { withSignal } from '../linked-signal.js'
 import { lookUpId, lookUpSchema } from './lookups.js'
-import type { CodecOptions, RegistrySettings, SchemaRegistryOptions } from './options.js'
-import { checkCodecArguments, registrySettingsOf } from './options.js'
+import {
+  type CodecOptions,
+  checkCodecArguments,
+  type RegistrySettings,
+  registrySettingsOf,
+  type SchemaRegistryOptions,
+} from './options.js'
 import { SchemaCache } from './schema-cache.js'
 import type { Schema } from './schemas.js'
 import { decodeValue, encodeValue, type RecordSource, unframe } from './values.js'

@@ -1,9 +1,9 @@
 /** GET requests for schemas, repeated until a deadline. Nothing here writes to the registry. */
 import { get as httpGet, type IncomingMessage } from 'node:http'
 import { get as httpsGet } from 'node:https'
-import { type Bound, backoffMs, waitWithin } from '../cluster/schedule.js'
-import { type CoordinationError, coordinationError, isCoordinationError } from '../errors.js'
-import { sleep } from '../runtime.js'
+import { type CoordinationError, coordinationError, isCoordinationError } from '../base/errors.js'
+import { sleep } from '../base/runtime.js'
+import { type Bound, backoffMs, waitWithin } from '../cluster/deadline.js'
 import type { RegistrySettings } from './options.js'
 
 /** The registry's answer about one schema. */

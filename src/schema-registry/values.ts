@@ -1,6 +1,6 @@
 /** Values in Confluent's wire format: a zero byte, the schema id in four bytes, then the body. Pure. */
-import { badValueError } from '../client/config-errors.js'
-import { type CoordinationError, coordinationError, type ErrorDetails } from '../errors.js'
+import { badValueError } from '../base/config-errors.js'
+import { type CoordinationError, coordinationError, type ErrorDetails } from '../base/errors.js'
 import { Misfit, type Schema } from './schemas.js'
 
 /** Where bytes were read, for errors. */

@@ -5,8 +5,7 @@
  * Moving the clock calls each timer that falls due, in order, and lets the promises that depend on it run before the next timer.
  * Random numbers come from a seed, so a test that moves the clock in the same way sees the same run.
  */
-import type { Runtime, Timer } from '../runtime.js'
-import { nextTurn } from '../runtime.js'
+import { nextTurn, type Runtime, type Timer } from '../base/runtime.js'
 import { seededRandom } from './seeded-random.js'
 
 interface Due {

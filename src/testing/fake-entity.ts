@@ -3,13 +3,11 @@
  *
  * No fleet has to be joined first, and its clock stands still. Test a whole fleet with a `MemoryCluster`.
  */
-import { badValueError, unknownNameError } from '../client/config-errors.js'
-import type { CoordinationError } from '../errors.js'
-import { coordinationError } from '../errors.js'
+import { badValueError, unknownNameError } from '../base/config-errors.js'
+import { type CoordinationError, coordinationError } from '../base/errors.js'
 import { Handle, type OwnedEntity } from '../fleet/entities/handle.js'
 import { entityRole, parseEntityName, parseFleetName } from '../format/fleet/names.js'
-import type { FakeLeadership, LossCode } from './fake-leadership.js'
-import { fakeLeadership } from './fake-leadership.js'
+import { type FakeLeadership, fakeLeadership, type LossCode } from './fake-leadership.js'
 import type { CommittedRecord } from './memory/committed-record.js'
 import type { CommittedGroupOffsets } from './recorded-connection.js'
 

@@ -1,5 +1,5 @@
 /** The public list of `mandate/testing`: named exports only. */
-export { coordinationError } from '../errors.js'
+export { coordinationError } from '../base/errors.js'
 export type { ManualClockOptions } from './clock.js'
 export { ManualClock } from './clock.js'
 export { type DevBroker, startDevBroker } from './dev-broker/dev-broker.js'

@@ -14,8 +14,7 @@ import type {
 } from '../cluster/connection.js'
 import { ForwardingConnection } from './forwarding-connection.js'
 import type { MemoryCluster } from './memory/cluster.js'
-import type { CommittedRecord } from './memory/committed-record.js'
-import { committedRecord } from './memory/committed-record.js'
+import { type CommittedRecord, committedRecord } from './memory/committed-record.js'
 
 /** Consumer offsets that one transaction committed for a group. */
 export interface CommittedGroupOffsets {

@@ -5,14 +5,15 @@
  * decides nothing: no rule of succession is asked, no answer is judged, and no lost answer is made good.
  */
 import { Kafka, logLevel } from 'kafkajs'
-import { leaseRecord, leaseTombstone, registrationRecord } from '../../src/client/coordination-records.js'
+import { systemRuntime } from '../../src/base/runtime.js'
+import { leaseRecord, leaseTombstone, registrationRecord } from '../../src/client/logs/coordination-records.js'
 import type { ClusterConnection, FetchedBatch, Node, ProducedRecord } from '../../src/cluster/connection.js'
 import type { ProducerPair } from '../../src/cluster/mint.js'
 import type { Incarnation } from '../../src/format/headers.js'
-import { parseMemberId, parseRole, type Role } from '../../src/format/names.js'
+import type { Role } from '../../src/format/names.js'
+import { parseMemberId, parseRole } from '../../src/format/names.js'
 import { FencingToken } from '../../src/format/token.js'
 import { openKafkaConnection } from '../../src/kafka/connection.js'
-import { systemRuntime } from '../../src/runtime.js'
 
 /** A role's token with the sequence number of its next record. */
 export interface BareTerm {

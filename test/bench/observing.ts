@@ -1,8 +1,8 @@
 /** The cost of metrics and tracing for a guarded write, and of their hook while nobody listens. */
 import { Kafka, logLevel } from 'kafkajs'
-import { diagnosticsTo } from '../../src/client/diagnostics.js'
 import { tracedSend } from '../../src/client/write/traced-send.js'
 import { CoordinationClient } from '../../src/index.js'
+import { diagnosticsTo } from '../../src/telemetry/diagnostics.js'
 import type { Measure, Subject } from './measure.js'
 import { placeOn } from './place.js'
 

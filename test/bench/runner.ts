@@ -1,7 +1,7 @@
 /**
  * Runs subjects of a measure, each in a process of its own, and lets them take turns.
  */
-import { whenAborted } from '../../src/linked-signal.js'
+import { whenAborted } from '../../src/base/linked-signal.js'
 import { Child } from '../support/child.js'
 import type { Bench, Measure } from './measure.js'
 import type { Outcome } from './result.js'

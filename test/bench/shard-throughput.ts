@@ -4,11 +4,12 @@
  */
 import { randomBytes, randomUUID } from 'node:crypto'
 import type { EachBatchPayload, RetryOptions } from 'kafkajs'
-import { deferred } from '../../src/cluster/schedule.js'
+import { deferred } from '../../src/cluster/deadline.js'
 import type { Shard } from '../../src/fleet/index.js'
 import { aborted } from '../support/aborted.js'
 import { deleteTopics, makeTopics } from '../support/topics.js'
-import { type Bench, loadFleet, loadLibrary, type Measure, type Subject } from './measure.js'
+import type { Bench, Measure, Subject } from './measure.js'
+import { loadFleet, loadLibrary } from './measure.js'
 import { placeOn } from './place.js'
 import { kafkaOf, missingJava, quickRetries, startJava } from './writes.js'
 

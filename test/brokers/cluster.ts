@@ -5,15 +5,17 @@
  * Whatever it starts ends with it: at `stop()`, when this process exits or is interrupted, and, because each broker
  * watches its standard input, even when this process is killed. It uses no shell and never repeats a failed start.
  */
-import { type ChildProcess, spawn } from 'node:child_process'
+import type { ChildProcess } from 'node:child_process'
+import { spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { closeSync, existsSync, mkdirSync, mkdtempSync, openSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { setTimeout as delay } from 'node:timers/promises'
-import { withSignal } from '../../src/linked-signal.js'
+import { withSignal } from '../../src/base/linked-signal.js'
 import { freePorts } from '../support/free-ports.js'
-import { defaultKafkaVersion, javaArguments, type KafkaArtifacts, kafkaArtifacts } from './artifacts.js'
+import type { KafkaArtifacts } from './artifacts.js'
+import { defaultKafkaVersion, javaArguments, kafkaArtifacts } from './artifacts.js'
 import { internalPartitions, untilBrokersKnown, untilCoordinatorsReady } from './ready.js'
 
 export type TransactionVersion = 0 | 2

@@ -1,7 +1,7 @@
 /** A machine that was suspended is noticed within a second of waking; nothing runs while nobody listens. */
 
 import { describe, expect, test } from 'vitest'
-import { ClockJumpDetector } from '../../src/client/clock-jump-detector.js'
+import { ClockJumpDetector } from '../../src/client/context/clock-jump-detector.js'
 import { ManualClock } from '../../src/testing/clock.js'
 
 describe('the clock watch', () => {

@@ -1,6 +1,6 @@
 /** How a refused value is told: what it is, without what it holds. */
 import { describe, expect, test } from 'vitest'
-import { badValueError, unknownNameError } from '../../src/client/config-errors.js'
+import { badValueError, unknownNameError } from '../../src/base/config-errors.js'
 
 describe('a refusal', () => {
   test.each([

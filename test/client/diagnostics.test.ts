@@ -2,9 +2,9 @@
 
 import diagnosticsChannel from 'node:diagnostics_channel'
 import { afterEach, describe, expect, test } from 'vitest'
-import type { DiagnosticMessages, Logger } from '../../src/client/diagnostics.js'
-import { diagnosticChannelName, diagnosticsTo } from '../../src/client/diagnostics.js'
-import { nextTurn } from '../../src/runtime.js'
+import { nextTurn } from '../../src/base/runtime.js'
+import type { DiagnosticMessages, Logger } from '../../src/telemetry/diagnostics.js'
+import { diagnosticChannelName, diagnosticsTo } from '../../src/telemetry/diagnostics.js'
 
 const resigned: DiagnosticMessages['resigned'] = {
   role: 'orders',

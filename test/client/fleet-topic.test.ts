@@ -1,6 +1,6 @@
 /** What a client wants of the fleets' topic. */
 import { expect, test } from 'vitest'
-import { fleetTopicWish } from '../../src/client/fleet-topic.js'
+import { fleetTopicWish } from '../../src/client/logs/topic-specs.js'
 import { settingsOf } from '../../src/client/options.js'
 import { MemoryCluster } from '../../src/testing/memory/cluster.js'
 

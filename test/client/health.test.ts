@@ -1,10 +1,10 @@
 /** What a client tells of its roles, and when that is not healthy. */
 
 import { describe, expect, test } from 'vitest'
-import type { TermHealth } from '../../src/client/health.js'
-import { HealthBook } from '../../src/client/health.js'
+import { coordinationError } from '../../src/base/errors.js'
+import type { TermHealth } from '../../src/client/context/health.js'
+import { HealthBook } from '../../src/client/context/health.js'
 import { leasePolicy } from '../../src/election/policy.js'
-import { coordinationError } from '../../src/errors.js'
 import { parseMemberId, parseRole } from '../../src/format/names.js'
 import { FencingToken } from '../../src/format/token.js'
 import { CoordinationClient } from '../../src/index.js'

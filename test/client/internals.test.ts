@@ -2,7 +2,7 @@
 import { beforeEach, describe, expect, test } from 'vitest'
 import { internalsOf } from '../../src/client/internals.js'
 import type { ProducedRecord } from '../../src/cluster/connection.js'
-import type { Bound } from '../../src/cluster/schedule.js'
+import type { Bound } from '../../src/cluster/deadline.js'
 import type { Transaction } from '../../src/cluster/transaction.js'
 import type { Leadership } from '../../src/index.js'
 import { CoordinationClient } from '../../src/index.js'

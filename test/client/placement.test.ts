@@ -1,6 +1,6 @@
 /** Roles that were written while the coordination topic had another partition count. */
 import { describe, expect, test } from 'vitest'
-import { formerCountOf } from '../../src/client/placement.js'
+import { formerCountOf } from '../../src/client/logs/former-partition-count.js'
 import { parseRole, rolePartition } from '../../src/index.js'
 
 const roles = Array.from({ length: 200 }, (_, index) => parseRole(`role-${index}`))

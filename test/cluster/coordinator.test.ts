@@ -1,7 +1,7 @@
 /** Requests to a coordinator: found once, found again when an answer says so, repeated on the right schedule, bounded. */
 import { describe, expect, test } from 'vitest'
+import { coordinationError } from '../../src/base/errors.js'
 import { transportError, Unanswered } from '../../src/cluster/failures.js'
-import { coordinationError } from '../../src/errors.js'
 import { lost, unreachable } from '../support/scripted-connection.js'
 import type { World } from './support.js'
 import { node, otherNode, pair, requestTimeoutMs, role, watched, world } from './support.js'

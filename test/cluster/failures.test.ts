@@ -1,9 +1,9 @@
 import { describe, expect, test } from 'vitest'
+import { coordinationError } from '../../src/base/errors.js'
 import { RequestFailure } from '../../src/cluster/connection.js'
 import { transportError, Unanswered } from '../../src/cluster/failures.js'
 import { LookFailure } from '../../src/cluster/mint.js'
 import { TransactionFailure } from '../../src/cluster/transaction.js'
-import { coordinationError } from '../../src/errors.js'
 
 describe('transportError', () => {
   test.each([

@@ -2,9 +2,9 @@
 
 import { describe, expect, test } from 'vitest'
 import type { ApiRequest, ApiResponse, FetchedBatch, MetadataTopic, Node } from '../../src/cluster/connection.js'
-import type { PartitionReader } from '../../src/cluster/follower.js'
-import { Follower, restMs } from '../../src/cluster/follower.js'
 import type { TopicIdentity } from '../../src/cluster/metadata.js'
+import type { PartitionReader } from '../../src/cluster/read/follower.js'
+import { Follower, restMs } from '../../src/cluster/read/follower.js'
 import { LongPolls } from '../support/long-polls.js'
 import type { SeenRequest, Step } from '../support/scripted-connection.js'
 import { lost, unreachable } from '../support/scripted-connection.js'

@@ -1,8 +1,8 @@
 /** Commit and abort markers resolved by hand: what settles, what is dropped, what hangs. */
 import { describe, expect, test } from 'vitest'
 import type { FetchedBatch } from '../../src/cluster/connection.js'
-import type { OpenTransactions } from '../../src/cluster/markers.js'
-import { oldestOpenOffset, settleBatch } from '../../src/cluster/markers.js'
+import type { OpenTransactions } from '../../src/cluster/read/markers.js'
+import { oldestOpenOffset, settleBatch } from '../../src/cluster/read/markers.js'
 
 const P = 4_000n
 

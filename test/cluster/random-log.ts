@@ -1,7 +1,7 @@
 /**
  * Random logs of one partition as a Fetch could bring them, and what a committed reader must see of one, found out the slow way.
  *
- * The reference looks for the marker that decides each batch; it must share nothing with `cluster/markers.ts`.
+ * The reference looks for the marker that decides each batch; it must share nothing with `cluster/read/markers.ts`.
  */
 import fc from 'fast-check'
 import type { FetchedBatch } from '../../src/cluster/connection.js'

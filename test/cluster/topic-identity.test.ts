@@ -1,6 +1,6 @@
 /** When a topic is taken for another one: by answers that agree over a while, never by one that nobody confirmed. */
 import { expect, test } from 'vitest'
-import { TopicIdentityCheck } from '../../src/cluster/topic-identity.js'
+import { TopicIdentityCheck } from '../../src/cluster/read/topic-identity.js'
 import { unreachable } from '../support/scripted-connection.js'
 import { metadataOf, requestTimeoutMs, topicOf, world } from './support.js'
 

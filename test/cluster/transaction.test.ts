@@ -1,8 +1,8 @@
 /** Transactions under one token: the order of I11, the doubt of I9, and what each answer makes of the epoch. */
 import { describe, expect, test } from 'vitest'
+import { sleep } from '../../src/base/runtime.js'
 import type { PartitionRecords, ProducerEpoch, TransactionFailure } from '../../src/cluster/transaction.js'
 import { producerEpoch, Transaction } from '../../src/cluster/transaction.js'
-import { sleep } from '../../src/runtime.js'
 import { lost, unreachable } from '../support/scripted-connection.js'
 import type { World } from './support.js'
 import {

@@ -5,6 +5,7 @@
  */
 import { inspect } from 'node:util'
 import { expect } from 'vitest'
+import { sleep } from '../../src/base/runtime.js'
 import type {
   ApiName,
   ApiRequest,
@@ -15,7 +16,6 @@ import type {
   ProducedRecord,
   TransactionDescription,
 } from '../../src/cluster/connection.js'
-import { sleep } from '../../src/runtime.js'
 import { freshName } from '../brokers/suites.js'
 import type { Target } from './target.js'
 

@@ -3,8 +3,9 @@
  *
  * Data and interfaces only. A target answers and moves; it judges nothing.
  */
+
+import type { Runtime } from '../../src/base/runtime.js'
 import type { ClusterConnection, Node } from '../../src/cluster/connection.js'
-import type { Runtime } from '../../src/runtime.js'
 import type { ServedName, ServedRequest, ServedResponse } from '../../src/testing/memory/served.js'
 
 /** What is known of a target before it runs: cases are chosen, and answers foretold, by it. */

@@ -4,9 +4,10 @@
  * It says how each is started, moved and ended, and which of them a form of the suite has; the cases are not its matter.
  */
 import { Kafka, logLevel } from 'kafkajs'
+import type { Runtime } from '../../src/base/runtime.js'
+import { systemRuntime } from '../../src/base/runtime.js'
 import type { ClusterConnection, Node } from '../../src/cluster/connection.js'
 import { openKafkaConnection } from '../../src/kafka/connection.js'
-import { type Runtime, systemRuntime } from '../../src/runtime.js'
 import { ManualClock } from '../../src/testing/clock.js'
 import { startDevBroker } from '../../src/testing/dev-broker/dev-broker.js'
 import { MemoryCluster } from '../../src/testing/memory/cluster.js'

@@ -5,16 +5,16 @@
  * it fails there.
  */
 import { describe, expect, test } from 'vitest'
-import type { DiagnosticMessages, DiagnosticName } from '../../src/client/diagnostics.js'
-import { diagnosticChannelName } from '../../src/client/diagnostics.js'
+import type { ErrorCode, ErrorDetails, FencedReason } from '../../src/base/errors.js'
+import { coordinationError } from '../../src/base/errors.js'
+import { systemRuntime } from '../../src/base/runtime.js'
 import type { ClientOptions } from '../../src/client/options.js'
 import { settingsOf } from '../../src/client/options.js'
 import { isPermanent } from '../../src/client/term-errors.js'
 import type { VerifyCode } from '../../src/client/verify/finding.js'
-import type { ErrorCode, ErrorDetails, FencedReason } from '../../src/errors.js'
-import { coordinationError } from '../../src/errors.js'
 import { codecs } from '../../src/kafka/protocol/codecs.js'
-import { systemRuntime } from '../../src/runtime.js'
+import type { DiagnosticMessages, DiagnosticName } from '../../src/telemetry/diagnostics.js'
+import { diagnosticChannelName } from '../../src/telemetry/diagnostics.js'
 import { servedApis } from '../../src/testing/dev-broker/served-apis.js'
 import { sectionOf, tableOf, textOf, unquoted } from './pages.js'
 

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest'
+import { isCoordinationError } from '../../src/base/errors.js'
 import { leasePolicy, longestLeaseMs, renewsWithMargin } from '../../src/election/policy.js'
-import { isCoordinationError } from '../../src/errors.js'
 
 function refusal(options: Parameters<typeof leasePolicy>[0]): { readonly option: unknown; readonly message: string } {
   try {

@@ -1,13 +1,14 @@
 /** The examples of effects outside Kafka, run by their commands: real processes, a real PostgreSQL. */
 import { afterAll, beforeAll, expect, onTestFinished, test, vi } from 'vitest'
-import { deferred } from '../../src/cluster/schedule.js'
+import { deferred } from '../../src/cluster/deadline.js'
 import { describeWithKafka } from '../brokers/suites.js'
 import { describeUnless } from '../support/describe-unless.js'
 import { rounds } from '../support/form.js'
 import { kindsByTurn } from '../support/kinds.js'
 import { Program } from '../support/program.js'
 import { projectPath } from '../support/project-root.js'
-import { missingServer, postgresql, type Server, startServer } from '../support/servers.js'
+import type { Server } from '../support/servers.js'
+import { missingServer, postgresql, startServer } from '../support/servers.js'
 
 interface Database {
   query(text: string): Promise<unknown>

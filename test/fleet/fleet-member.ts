@@ -6,9 +6,7 @@
 
 import { internalsOf } from '../../src/client/internals.js'
 import type { ProducedRecord } from '../../src/cluster/connection.js'
-import type { Bound } from '../../src/cluster/schedule.js'
-import type { ClaimOutcome } from '../../src/fleet/claims/claims.js'
-import { Claims } from '../../src/fleet/claims/claims.js'
+import type { Bound } from '../../src/cluster/deadline.js'
 import type { FleetLog } from '../../src/fleet/log/fleet-log.js'
 import { openFleetLog } from '../../src/fleet/log/fleet-log.js'
 import type { EntityOwner } from '../../src/fleet/log/fleet-view.js'
@@ -20,6 +18,8 @@ import { memberRole, parseFleetName } from '../../src/format/fleet/names.js'
 import type { MemberId } from '../../src/format/names.js'
 import { parseMemberId } from '../../src/format/names.js'
 import type { CoordinationClient, Leadership } from '../../src/index.js'
+import type { ClaimOutcome } from '../../src/table/claims.js'
+import { Claims } from '../../src/table/claims.js'
 
 export const fleet: FleetName = parseFleetName('tenants')
 

@@ -1,6 +1,6 @@
 /** Fleets on the cluster in memory, as programs use them. */
 import { describe, expect, test } from 'vitest'
-import { isCoordinationError } from '../../src/errors.js'
+import { isCoordinationError } from '../../src/base/errors.js'
 import { rounds } from '../support/form.js'
 import { clock, cluster, failure, join, open, pause, record, stageEachTest, use, values } from './memory-stage.js'
 

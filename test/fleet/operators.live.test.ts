@@ -1,7 +1,7 @@
 /** What operators do to a fleet with Kafka's own tools: they give too few rights, and they delete rows. */
 import { AclOperationTypes, AclPermissionTypes, AclResourceTypes, Kafka, logLevel, ResourcePatternTypes } from 'kafkajs'
 import { expect, test } from 'vitest'
-import { isCoordinationError } from '../../src/errors.js'
+import { isCoordinationError } from '../../src/base/errors.js'
 import { Fleet } from '../../src/fleet/index.js'
 import { encodeFleetKey } from '../../src/format/fleet/key.js'
 import { parseEntityName } from '../../src/format/fleet/names.js'

@@ -1,7 +1,7 @@
 /** What names a role or a member, and how a refusal reads. */
 import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
-import { isCoordinationError } from '../../src/errors.js'
+import { isCoordinationError } from '../../src/base/errors.js'
 import { memberBytes, memberOfBytes, parseMemberId, parseRole, roleBytes, roleOfBytes } from '../../src/format/names.js'
 import { rounds } from '../support/form.js'
 

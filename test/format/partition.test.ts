@@ -1,7 +1,7 @@
 /** `rolePartition` against Kafka's published hashes and an oracle of its own. */
 import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
-import { isCoordinationError } from '../../src/errors.js'
+import { isCoordinationError } from '../../src/base/errors.js'
 import { rolePartition } from '../../src/format/partition.js'
 import { rounds } from '../support/form.js'
 import { murmur2 } from './murmur2.js'

@@ -1,4 +1,4 @@
-import { isCoordinationError } from '../../src/errors.js'
+import { isCoordinationError } from '../../src/base/errors.js'
 
 /** Throws unless `error` is `FORMAT`, and names a part of `thing` and a place within `bytes`. Without `expect`, which costs far more than decoding. */
 export function checkRefusal(error: unknown, thing: string, parts: readonly string[], bytes: Uint8Array): void {

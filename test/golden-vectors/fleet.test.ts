@@ -4,7 +4,7 @@
  * The expected values come from the file alone; nothing here computes one with the code under test.
  */
 import { describe, expect, it, test } from 'vitest'
-import { isCoordinationError } from '../../src/errors.js'
+import { isCoordinationError } from '../../src/base/errors.js'
 import type { EntityReason, EntityRow } from '../../src/format/fleet/entity.js'
 import { decodeEntityRow, encodeEntityRow } from '../../src/format/fleet/entity.js'
 import type { FleetKey } from '../../src/format/fleet/key.js'

@@ -4,7 +4,7 @@
  * The expected values come from the files alone; nothing here computes one with the code under test.
  */
 import { describe, expect, it } from 'vitest'
-import { isCoordinationError } from '../../src/errors.js'
+import { isCoordinationError } from '../../src/base/errors.js'
 import {
   compareIncarnations,
   decodeIncarnation,
@@ -12,7 +12,8 @@ import {
   encodeIncarnation,
   encodeTerm,
 } from '../../src/format/headers.js'
-import { type CoordinationKey, decodeKey, encodeKey } from '../../src/format/key.js'
+import type { CoordinationKey } from '../../src/format/key.js'
+import { decodeKey, encodeKey } from '../../src/format/key.js'
 import { decodeLease, encodeLease } from '../../src/format/lease.js'
 import { parseMemberId, parseRole } from '../../src/format/names.js'
 import { rolePartition } from '../../src/format/partition.js'

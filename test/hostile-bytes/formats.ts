@@ -1,6 +1,6 @@
 /** The decoders of the project's own formats, with the golden vectors as samples. */
 import { readFileSync } from 'node:fs'
-import { isCoordinationError } from '../../src/errors.js'
+import { isCoordinationError } from '../../src/base/errors.js'
 import { routeField, routeText, trailOf, unreachableField } from '../../src/fleet/routing/trail.js'
 import { decodeEntityRow } from '../../src/format/fleet/entity.js'
 import { decodeFleetKey, decodeKeyFor, knownFleet } from '../../src/format/fleet/key.js'
@@ -19,7 +19,8 @@ import { decodeRegistration } from '../../src/format/registration.js'
 import { StaleTermGuard } from '../../src/index.js'
 import { projectPath } from '../support/project-root.js'
 import { WireWriter } from '../support/wire.js'
-import { type Decoder, repeated } from './fuzz.js'
+import type { Decoder } from './fuzz.js'
+import { repeated } from './fuzz.js'
 
 const published = (path: string): string => readFileSync(projectPath('golden-vectors', path), 'utf8')
 const lines = ['v0', 'fleet-v0'].flatMap((folder) => published(`${folder}/vectors.tsv`).split('\n'))

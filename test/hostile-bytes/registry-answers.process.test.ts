@@ -1,6 +1,6 @@
 /** Damaged answers of a schema registry, over HTTP. */
 import { expect, test } from 'vitest'
-import { isCoordinationError } from '../../src/errors.js'
+import { isCoordinationError } from '../../src/base/errors.js'
 import { avroOrder } from '../schema-registry/orders.js'
 import { StubRegistry } from '../schema-registry/stub.js'
 import { rounds } from '../support/form.js'

@@ -1,7 +1,8 @@
 /** Values in the wire format of a schema registry, read by their own schema and by one that skips fields. */
 import avsc from 'avsc'
-import { isCoordinationError } from '../../src/errors.js'
-import { avroSchema, type CompiledAvro, jsonSchema, type Schema } from '../../src/schema-registry/schemas.js'
+import { isCoordinationError } from '../../src/base/errors.js'
+import type { CompiledAvro, Schema } from '../../src/schema-registry/schemas.js'
+import { avroSchema, jsonSchema } from '../../src/schema-registry/schemas.js'
 import { decodeValue, encodeValue, unframe } from '../../src/schema-registry/values.js'
 import { avroRecord } from '../schema-registry/orders.js'
 import type { Decoder } from './fuzz.js'

@@ -1,6 +1,7 @@
 /** What goes wrong in other schedulers, tried on whole clients and a cluster in memory. Long waits are steps of all wall clocks. */
 import { Registry } from 'prom-client'
 import { afterEach, beforeAll, beforeEach, expect, test, vi } from 'vitest'
+import { sleep } from '../../src/base/runtime.js'
 import { internalsOf } from '../../src/client/internals.js'
 import { parseCron } from '../../src/client/jobs/cron.js'
 import { runOncePer } from '../../src/client/jobs/once.js'
@@ -8,7 +9,6 @@ import { planFrom } from '../../src/client/jobs/plan.js'
 import type { Leadership, ScheduleOptions } from '../../src/index.js'
 import { rolePartition } from '../../src/index.js'
 import { collectMetrics } from '../../src/metrics/index.js'
-import { sleep } from '../../src/runtime.js'
 import { Stage } from '../known-failures/stage.js'
 import { rounds } from '../support/form.js'
 

@@ -4,6 +4,7 @@
 import { setTimeout as pause } from 'node:timers/promises'
 import { Kafka, logLevel } from 'kafkajs'
 import { afterAll, beforeAll, expect, test, vi } from 'vitest'
+import { systemRuntime } from '../../src/base/runtime.js'
 import type {
   ApiName,
   ApiRequest,
@@ -14,7 +15,6 @@ import type {
   RequestOptions,
 } from '../../src/cluster/connection.js'
 import { openKafkaConnection } from '../../src/kafka/connection.js'
-import { systemRuntime } from '../../src/runtime.js'
 import { describeWithKafka, freshName } from '../brokers/suites.js'
 
 /** Coordinators that are still starting: 14, 15 and 16; and 51, a transaction whose markers are still being written. */

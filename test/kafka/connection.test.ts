@@ -1,31 +1,25 @@
 import { createHook } from 'node:async_hooks'
 import { once } from 'node:events'
 import { connect, Socket } from 'node:net'
-import { Kafka, type KafkaConfig, logLevel } from 'kafkajs'
+import type { KafkaConfig } from 'kafkajs'
+import { Kafka, logLevel } from 'kafkajs'
 import { afterEach, describe, expect, test } from 'vitest'
-import {
-  type ApiRequest,
-  type ApiResponse,
-  type Channel,
-  type ClusterConnection,
-  type Node,
-  RequestFailure,
-  type RequestOptions,
+import type { Runtime } from '../../src/base/runtime.js'
+import { systemRuntime } from '../../src/base/runtime.js'
+import type {
+  ApiRequest,
+  ApiResponse,
+  Channel,
+  ClusterConnection,
+  Node,
+  RequestOptions,
 } from '../../src/cluster/connection.js'
+import { RequestFailure } from '../../src/cluster/connection.js'
 import { openKafkaConnection } from '../../src/kafka/connection.js'
-import type { Runtime } from '../../src/runtime.js'
-import { systemRuntime } from '../../src/runtime.js'
 import { ManualClock } from '../../src/testing/clock.js'
 import { WireWriter } from '../support/wire.js'
-import {
-  answerVersions,
-  endTxnAnswer,
-  type Script,
-  type ScriptedBroker,
-  startScriptedBroker,
-  usualRanges,
-  versionsAnswer,
-} from './scripted-broker.js'
+import type { Script, ScriptedBroker } from './scripted-broker.js'
+import { answerVersions, endTxnAnswer, startScriptedBroker, usualRanges, versionsAnswer } from './scripted-broker.js'
 
 const cleanUps: (() => Promise<void> | void)[] = []
 

@@ -1,7 +1,7 @@
 /** Failures of fencing tokens: a take-over sent as a recovery, epochs that run out, ids that the broker forgets, mints by strangers. */
 import { afterEach, beforeEach, expect, test } from 'vitest'
+import { sleep } from '../../src/base/runtime.js'
 import type { Leadership } from '../../src/index.js'
-import { sleep } from '../../src/runtime.js'
 import { Stage } from './stage.js'
 
 const role = 'prod.orders'

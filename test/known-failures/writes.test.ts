@@ -1,6 +1,6 @@
 /** Failures of transactional producers: busy coordinators, mixed up timeouts, transactions that hang. */
 import { afterEach, beforeEach, expect, test } from 'vitest'
-import { sleep } from '../../src/runtime.js'
+import { sleep } from '../../src/base/runtime.js'
 import { Stage } from './stage.js'
 
 const role = 'controller'

@@ -1,5 +1,5 @@
 /** A cluster in memory whose logs stay short, so that neither its heap nor the time of a new reader grows with the rounds. */
-import type { Runtime } from '../../src/runtime.js'
+import type { Runtime } from '../../src/base/runtime.js'
 import { MemoryCluster } from '../../src/testing/index.js'
 
 export const topic = 'leaks'

@@ -1,6 +1,6 @@
 /** Sockets, timers, listeners and heap of a process stay flat while it repeats its work. Two controls show that a leak is seen. */
 import { describe, expect, onTestFinished, test } from 'vitest'
-import { backgroundRuntime } from '../../src/runtime.js'
+import { backgroundRuntime } from '../../src/base/runtime.js'
 import { startDevBroker } from '../../src/testing/index.js'
 import { Child } from '../support/child.js'
 import { percentile, rounds, tell } from '../support/form.js'

@@ -1,8 +1,9 @@
 /** The work that is repeated. A scenario sets up what stays, and gives the function for one round. */
 import assert from 'node:assert/strict'
+import type { Runtime } from '../../src/base/runtime.js'
+import { sleep } from '../../src/base/runtime.js'
 import { Fleet } from '../../src/fleet/index.js'
 import type { CoordinationClient } from '../../src/index.js'
-import { type Runtime, sleep } from '../../src/runtime.js'
 import { aborted } from '../support/aborted.js'
 
 export interface Stage {

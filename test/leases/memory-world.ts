@@ -1,9 +1,9 @@
 /** Processes with lease stores on a cluster in memory. They share a monotonic clock; each has a wall clock of its own, and so have the brokers. */
 import { pino } from 'pino'
+import type { Runtime } from '../../src/base/runtime.js'
+import { sleep } from '../../src/base/runtime.js'
 import { CoordinationClient } from '../../src/index.js'
 import { LeaseStore } from '../../src/leases/index.js'
-import type { Runtime } from '../../src/runtime.js'
-import { sleep } from '../../src/runtime.js'
 import { ManualClock } from '../../src/testing/clock.js'
 import { MemoryCluster } from '../../src/testing/memory/cluster.js'
 import type { MemoryLink } from '../../src/testing/memory/connection.js'

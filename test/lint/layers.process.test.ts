@@ -174,7 +174,7 @@ const cases: Readonly<Record<string, { readonly refused: readonly string[]; read
       },
     ]),
   ),
-  'src/client/connect.ts': {
+  'src/client/context/connect.ts': {
     refused: [...clock, ...use('../testing/a.js', '../cli/a.js', 'kafkajs', 'murmurhash', ...timeOfNode)],
     passed: use('../kafka/dialer.js', '../cluster/connection.js'),
   },
@@ -314,7 +314,7 @@ const cases: Readonly<Record<string, { readonly refused: readonly string[]; read
     ],
     passed: use('./client/a.js', './format/key.js', './errors.js'),
   },
-  'src/runtime.ts': { refused: [], passed: [...clock, ...use(...timeOfNode)] },
+  'src/base/runtime.ts': { refused: [], passed: [...clock, ...use(...timeOfNode)] },
   'test/any.ts': {
     refused: ["export * from './other.js'"],
     passed: [...clock, ...use('kafkajs', '../src/kafka/a.js')],

@@ -3,15 +3,15 @@
  * come whenever they like.
  *
  * What the log says, and whether a claim may be committed, is asked of `src`: the markers, the codecs, the view and the judge. What stands here is
- * what surrounds them: the order of a claim as `fleet/claims/claims.ts` has it, and what a broker does.
+ * what surrounds them: the order of a claim as `table/claims.ts` has it, and what a broker does.
  */
 import type { ProducedRecord } from '../../src/cluster/connection.js'
-import { keyText } from '../../src/fleet/claims/judge.js'
 import { encodeEntityRow } from '../../src/format/fleet/entity.js'
 import { encodeFleetKey } from '../../src/format/fleet/key.js'
 import { encodeMemberRow } from '../../src/format/fleet/member.js'
 import type { MemberId } from '../../src/format/names.js'
 import { parseMemberId } from '../../src/format/names.js'
+import { keyText } from '../../src/table/judge.js'
 import type { Model, Step } from './checker.js'
 import { judgements, newestSeen, ownersSeen, settledAt } from './claim-reader.js'
 import { decidedOffsets, trueOwner } from './claim-truth.js'

@@ -3,10 +3,8 @@
  *
  * How far a process has read is searched in full: wherever one batch more would make it see something else, both cases are taken.
  */
-import type { OpenTransactions } from '../../src/cluster/markers.js'
-import { oldestOpenOffset, settleBatch } from '../../src/cluster/markers.js'
-import type { Objection } from '../../src/fleet/claims/judge.js'
-import { firstOpenOffsets, keyText, objectionTo } from '../../src/fleet/claims/judge.js'
+import type { OpenTransactions } from '../../src/cluster/read/markers.js'
+import { oldestOpenOffset, settleBatch } from '../../src/cluster/read/markers.js'
 import type { FleetView } from '../../src/fleet/log/fleet-view.js'
 import {
   emptyFleetFold,
@@ -16,6 +14,8 @@ import {
   takeRecord,
 } from '../../src/fleet/log/fleet-view.js'
 import type { MemberId } from '../../src/format/names.js'
+import type { Objection } from '../../src/table/judge.js'
+import { firstOpenOffsets, keyText, objectionTo } from '../../src/table/judge.js'
 import { entity, entityKey, fleet } from './claim-world.js'
 import type { Log } from './world.js'
 

@@ -30,8 +30,8 @@ export interface ProgramRun {
 
 /** What the model needs of the project: folders, and files at their top. */
 const parts = [
-  ...['src/errors.ts', 'src/election', 'src/format', 'src/cluster/markers.ts'],
-  ...['src/fleet/claims/judge.ts', 'src/fleet/log/fleet-view.ts', 'test/model'],
+  ...['src/base/errors.ts', 'src/election', 'src/format', 'src/cluster/read/markers.ts'],
+  ...['src/table/judge.ts', 'src/fleet/log/fleet-view.ts', 'test/model'],
 ]
 /** Above what its searches allow themselves. */
 const longestRunMs = 14_400_000

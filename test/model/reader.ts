@@ -1,10 +1,11 @@
 /**
  * How a process of the model reads the log: markers, records, fold and the first sight of its own registration, by the functions of `src`
- * and in the order in which `client/coordination-log.ts` and `client/contender.ts` call them.
+ * and in the order in which `client/logs/coordination-log.ts` and `client/contender.ts` call them.
  *
  * It must not judge what it read.
  */
-import { type OpenTransactions, oldestOpenOffset, settleBatch } from '../../src/cluster/markers.js'
+import type { OpenTransactions } from '../../src/cluster/read/markers.js'
+import { oldestOpenOffset, settleBatch } from '../../src/cluster/read/markers.js'
 import type { Look } from '../../src/election/look.js'
 import { readRecord } from '../../src/election/record.js'
 import { applyLook, applyRecord, forgetBelow, registrationOf, wantsLook } from '../../src/election/role-state.js'

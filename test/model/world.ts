@@ -6,14 +6,16 @@
  * never changed.
  */
 import type { FetchedBatch, ProducedRecord } from '../../src/cluster/connection.js'
-import type { OpenTransactions } from '../../src/cluster/markers.js'
-import { type LeasePolicy, leasePolicy } from '../../src/election/policy.js'
+import type { OpenTransactions } from '../../src/cluster/read/markers.js'
+import type { LeasePolicy } from '../../src/election/policy.js'
+import { leasePolicy } from '../../src/election/policy.js'
 import type { Receipt } from '../../src/election/receipt.js'
 import type { RoleState } from '../../src/election/role-state.js'
 import type { StrangerMemory } from '../../src/election/stranger.js'
 import type { Evaluation, Self } from '../../src/election/succession.js'
 import type { Incarnation } from '../../src/format/headers.js'
-import { type MemberId, parseMemberId, parseRole, type Role } from '../../src/format/names.js'
+import type { MemberId, Role } from '../../src/format/names.js'
+import { parseMemberId, parseRole } from '../../src/format/names.js'
 import { FencingToken } from '../../src/format/token.js'
 
 export const role: Role = parseRole('controller')

@@ -3,10 +3,11 @@
  *
  * It behaves as an application would; faults come from outside.
  */
+
+import { sleep } from '../../src/base/runtime.js'
 import type { ApiName, ApiRequest } from '../../src/cluster/connection.js'
 import type { Leadership } from '../../src/index.js'
 import { CoordinationClient, isCoordinationError } from '../../src/index.js'
-import { sleep } from '../../src/runtime.js'
 import type { ManualClock } from '../../src/testing/clock.js'
 import { MemoryConnection } from '../../src/testing/memory/connection.js'
 import type { ServingCluster } from '../../src/testing/memory/served.js'

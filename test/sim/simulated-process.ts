@@ -4,7 +4,7 @@
  *
  * It knows nothing of Kafka. All of its chance comes from the seed.
  */
-import type { Runtime, Timer } from '../../src/runtime.js'
+import type { Runtime, Timer } from '../../src/base/runtime.js'
 import type { ManualClock } from '../../src/testing/clock.js'
 import { seededRandom } from '../../src/testing/seeded-random.js'
 

@@ -1,6 +1,6 @@
 /** A runtime whose clock runs faster or slower than the machine's, as on a host with a bad clock. */
-import type { Runtime } from '../../src/runtime.js'
-import { systemRuntime } from '../../src/runtime.js'
+import type { Runtime } from '../../src/base/runtime.js'
+import { systemRuntime } from '../../src/base/runtime.js'
 
 /** The machine's runtime with clocks and timers that run `rate` times as fast from now on. */
 export function runtimeAtRate(rate: number): Runtime {

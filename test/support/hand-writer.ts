@@ -6,13 +6,14 @@
  */
 import { setTimeout as delay } from 'node:timers/promises'
 import type { Kafka } from 'kafkajs'
+import { systemRuntime } from '../../src/base/runtime.js'
 import type { FetchedBatch } from '../../src/cluster/connection.js'
 import { encodeIncarnation, encodeTerm, incarnationHeader, termHeader } from '../../src/format/headers.js'
 import { encodeKey, encodeLease, encodeRegistration, FencingToken, parseMemberId, parseRole } from '../../src/index.js'
 import { openKafkaConnection } from '../../src/kafka/connection.js'
-import { systemRuntime } from '../../src/runtime.js'
 import { freshName } from '../brokers/suites.js'
-import { HandMade, type HandMadeRecord, noPair, type Pair, untilIdle } from './hand-made.js'
+import type { HandMadeRecord, Pair } from './hand-made.js'
+import { HandMade, noPair, untilIdle } from './hand-made.js'
 
 /** What a lease record says, wherever it is not the default. */
 export interface LeaseClaim {

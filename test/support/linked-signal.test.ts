@@ -1,7 +1,7 @@
 /** Joining several signals into one, and removing the listeners again. */
 import { getEventListeners } from 'node:events'
 import { describe, expect, test } from 'vitest'
-import { linkedSignal, whenAborted } from '../../src/linked-signal.js'
+import { linkedSignal, whenAborted } from '../../src/base/linked-signal.js'
 
 const listenersOf = (signal: AbortSignal): number => getEventListeners(signal, 'abort').length
 

@@ -1,5 +1,5 @@
 /** The Fetches of a scripted broker that wait for something to read. */
-import type { Runtime } from '../../src/runtime.js'
+import type { Runtime } from '../../src/base/runtime.js'
 
 export class LongPolls {
   readonly #runtime: Runtime

@@ -3,7 +3,7 @@ import { once } from 'node:events'
 import { connect } from 'node:net'
 import { Worker } from 'node:worker_threads'
 import { expect, test } from 'vitest'
-import { systemRuntime } from '../../src/runtime.js'
+import { systemRuntime } from '../../src/base/runtime.js'
 
 /** Answers on a thread of its own, and says so in the memory that it shares with the one that waits. */
 const answeringServer = `

@@ -1,6 +1,6 @@
 /** The clock that a test moves: what it does on the way, in which order, and where it stops. */
 import { describe, expect, test } from 'vitest'
-import { sleep } from '../../src/runtime.js'
+import { sleep } from '../../src/base/runtime.js'
 import { ManualClock } from '../../src/testing/clock.js'
 
 describe('advance', () => {

@@ -5,15 +5,13 @@
  * caching the page.
  */
 import type { IncomingMessage, ServerResponse } from 'node:http'
-import { isCoordinationError } from '../../errors.js'
+import { isCoordinationError } from '../../base/errors.js'
 import { versioned } from '../output/results.js'
 import type { ReadableRuns } from '../readable-runs.js'
 import type { EventStreams } from './event-streams.js'
-import type { FleetAnswer } from './fleet-answers.js'
-import { fleetAnswers } from './fleet-answers.js'
+import { type FleetAnswer, fleetAnswers } from './fleet-answers.js'
 import type { FleetBook } from './fleet-book.js'
-import type { Histories } from './histories.js'
-import { timelineOf } from './histories.js'
+import { type Histories, timelineOf } from './histories.js'
 import { hostName, mayCall } from './host-check.js'
 import type { ConsoleClient, Observer } from './observer.js'
 import type { PageFile } from './page-files.js'

@@ -5,7 +5,7 @@
  * more memory than a fast one. A page that reads nothing for a minute is disconnected.
  */
 import type { ServerResponse } from 'node:http'
-import type { Runtime, Timer } from '../../runtime.js'
+import type { Runtime, Timer } from '../../base/runtime.js'
 
 /** Where the streams read what they send. */
 export interface EventSource {

@@ -5,11 +5,11 @@
  * open, and for each request. The list adds what a watch does not report: renewals, the queue, the coordinator's answer about each token, the
  * members of fleets, and whether the cluster answers at all.
  */
+
+import { isCoordinationError } from '../../base/errors.js'
+import { whenAborted } from '../../base/linked-signal.js'
+import { type Runtime, sleep } from '../../base/runtime.js'
 import type { CoordinationClient } from '../../client/client.js'
-import { isCoordinationError } from '../../errors.js'
-import { whenAborted } from '../../linked-signal.js'
-import type { Runtime } from '../../runtime.js'
-import { sleep } from '../../runtime.js'
 import type { FleetBook } from './fleet-book.js'
 import type { RoleBook } from './role-book.js'
 

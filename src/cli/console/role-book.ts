@@ -3,13 +3,13 @@
  *
  * The observer fills it. It keeps 100 terms a role, and forgets a role an hour after it is gone from the topic.
  */
+
+import type { Runtime } from '../../base/runtime.js'
 import type { TermEnding } from '../../election/history.js'
 import type { LeadershipStatus } from '../../election/status.js'
 import type { MemberId } from '../../format/names.js'
 import type { FencingToken } from '../../format/token.js'
-import type { Runtime } from '../../runtime.js'
-import type { RoleFinding } from './findings.js'
-import { findingsOf } from './findings.js'
+import { findingsOf, type RoleFinding } from './findings.js'
 
 /** What the page shows of a role. */
 export interface RoleView {

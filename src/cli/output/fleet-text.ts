@@ -1,6 +1,7 @@
 /** Writes the members and entities of a fleet for people. */
+
+import { systemRuntime } from '../../base/runtime.js'
 import type { EntityStatus, MemberStatus, PlannedMove } from '../../fleet/index.js'
-import { systemRuntime } from '../../runtime.js'
 import { printable } from './printable.js'
 import { tableText } from './results.js'
 import { localTime, nothing } from './status-text.js'

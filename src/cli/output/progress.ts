@@ -1,8 +1,7 @@
 /**
  * Shows a person what the program waits for: one line on standard error, rewritten each second. Shows nothing if standard error is no terminal.
  */
-import type { Timer } from '../../runtime.js'
-import { systemRuntime } from '../../runtime.js'
+import { systemRuntime, type Timer } from '../../base/runtime.js'
 import { printable } from './printable.js'
 import { errorIsTerminal, writeError } from './standard-error.js'
 

@@ -8,7 +8,7 @@
  */
 import { write } from 'node:fs'
 import { isatty } from 'node:tty'
-import { systemRuntime } from '../../runtime.js'
+import { systemRuntime } from '../../base/runtime.js'
 
 const standardError = 2
 const mostQueuedBytes = 262_144

@@ -6,10 +6,8 @@
 import { type ChildProcess, spawn } from 'node:child_process'
 import { accessSync, constants, statSync } from 'node:fs'
 import { delimiter, join } from 'node:path'
-import type { Timer } from '../../runtime.js'
-import { systemRuntime } from '../../runtime.js'
-import type { ExitStatus } from '../exit-codes.js'
-import { CommandError, exitCodes } from '../exit-codes.js'
+import { systemRuntime, type Timer } from '../../base/runtime.js'
+import { CommandError, type ExitStatus, exitCodes } from '../exit-codes.js'
 import { tell } from '../output/tell.js'
 
 /** Where the system looks for a command when PATH is not set. */

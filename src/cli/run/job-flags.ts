@@ -1,6 +1,5 @@
 /** The flags that make the command of `run` a job with recorded runs. */
-import type { FlagTable } from '../flags.js'
-import { duration, oneOf, text } from '../flags.js'
+import { duration, type FlagTable, oneOf, text } from '../flags.js'
 
 export interface JobFlags {
   readonly cron?: string

@@ -1,13 +1,12 @@
 /** `run --cron` and `run --once-per`: turns the ends of a command into the outcomes of runs. */
+
+import { whenAborted } from '../../base/linked-signal.js'
+import { dateOf } from '../../base/runtime.js'
 import { internalsOf } from '../../client/internals.js'
 import { parseCron } from '../../client/jobs/cron.js'
-import type { OncePer } from '../../client/jobs/once.js'
-import { runOncePer } from '../../client/jobs/once.js'
+import { type OncePer, runOncePer } from '../../client/jobs/once.js'
 import type { CoordinationClient, DueRun, Leadership } from '../../index.js'
-import { whenAborted } from '../../linked-signal.js'
-import { dateOf } from '../../runtime.js'
-import type { ExitStatus } from '../exit-codes.js'
-import { exitCodes, usageError } from '../exit-codes.js'
+import { type ExitStatus, exitCodes, usageError } from '../exit-codes.js'
 import type { JobFlags } from './job-flags.js'
 import type { Ending } from './lease-guard.js'
 

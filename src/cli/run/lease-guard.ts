@@ -3,10 +3,10 @@
  *
  * The command gets TERM so early that it has its whole grace before another member may lead. `run` sends the signals.
  */
+
+import { linkedSignal } from '../../base/linked-signal.js'
+import { type Runtime, sleep } from '../../base/runtime.js'
 import type { Leadership } from '../../client/term/leadership.js'
-import { linkedSignal } from '../../linked-signal.js'
-import type { Runtime } from '../../runtime.js'
-import { sleep } from '../../runtime.js'
 
 /** The command must get TERM now, and KILL at `killAt`. */
 export interface Ending {

@@ -4,11 +4,10 @@
  * A role is called taken only if the cluster names a holder. If the cluster does not answer, or lets nobody lead, the message and the exit code
  * say so: a scheduler must not take that for "another machine does the job".
  */
-import { isCoordinationError } from '../../errors.js'
+import { isCoordinationError } from '../../base/errors.js'
+import { linkedSignal } from '../../base/linked-signal.js'
+import { type Runtime, sleep } from '../../base/runtime.js'
 import type { CoordinationClient, Leadership, RoleHealth } from '../../index.js'
-import { linkedSignal } from '../../linked-signal.js'
-import type { Runtime } from '../../runtime.js'
-import { sleep } from '../../runtime.js'
 import { CommandError, exitCodes } from '../exit-codes.js'
 
 /** The part of a client that a wait uses. */

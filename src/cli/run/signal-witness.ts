@@ -5,8 +5,7 @@
  * apart. So this process keeps a child that does nothing (`cat` without input): if that child dies of the same signal, the others had it too.
  */
 import { type ChildProcess, spawn } from 'node:child_process'
-import type { Timer } from '../../runtime.js'
-import { systemRuntime } from '../../runtime.js'
+import { systemRuntime, type Timer } from '../../base/runtime.js'
 
 /** A signal reaches all processes within much less time, also on a busy machine. */
 const sameTimeMs = 200

@@ -3,7 +3,7 @@
  *
  * A signal that went to the command too, as Ctrl-C does, is not sent to it again: some programs give up their work at the second one.
  */
-import { systemRuntime } from '../../runtime.js'
+import { systemRuntime } from '../../base/runtime.js'
 import { endProcess } from '../process-end.js'
 import { SignalWitness } from './signal-witness.js'
 

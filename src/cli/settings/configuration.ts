@@ -7,8 +7,17 @@
 import { join } from 'node:path'
 import { usageError } from '../exit-codes.js'
 import { certificatesIn, keyIn, pemIn } from './pem.js'
-import type { Environment, Files, KafkaFlags, Setting, SettingName, Settings } from './setting-sources.js'
-import { gatherSettings, readFileOf, systemFiles } from './setting-sources.js'
+import {
+  type Environment,
+  type Files,
+  gatherSettings,
+  type KafkaFlags,
+  readFileOf,
+  type Setting,
+  type SettingName,
+  type Settings,
+  systemFiles,
+} from './setting-sources.js'
 
 /** How to connect and log in to a cluster. */
 export interface KafkaSettings {

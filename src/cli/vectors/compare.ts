@@ -5,8 +5,7 @@
  * a difference.
  */
 import { decodeText } from '../text-file.js'
-import type { Column } from './columns.js'
-import { columnsOf } from './columns.js'
+import { type Column, columnsOf } from './columns.js'
 import { fieldAt, type Layout } from './layouts.js'
 
 /** One difference between the printed lines and the published ones. */

@@ -1,8 +1,7 @@
 /** `mandate check-token`: asks the broker whether a token is the newest of its role. */
 import { exitCodes } from '../exit-codes.js'
 import { openOutput } from '../output/results.js'
-import type { ClusterFlags } from '../session.js'
-import { withSession } from '../session.js'
+import { type ClusterFlags, withSession } from '../session.js'
 
 export interface CheckTokenFlags extends ClusterFlags {
   readonly output?: string

@@ -2,14 +2,12 @@
 import { Fleet } from '../../fleet/index.js'
 import { hostName } from '../console/host-check.js'
 import { startConsole } from '../console/server.js'
-import type { ExitStatus } from '../exit-codes.js'
-import { usageError } from '../exit-codes.js'
+import { type ExitStatus, usageError } from '../exit-codes.js'
 import { writeOutput } from '../output/standard-output.js'
 import { tell } from '../output/tell.js'
 import { readableRuns } from '../readable-runs.js'
 import { EndedBySignal, Signals } from '../run/signals.js'
-import type { ClusterFlags } from '../session.js'
-import { withSession } from '../session.js'
+import { type ClusterFlags, withSession } from '../session.js'
 
 export interface ConsoleFlags extends ClusterFlags {
   readonly host: string

@@ -5,8 +5,7 @@ import { printableLines } from '../output/printable.js'
 import { openOutput } from '../output/results.js'
 import { errorIsTerminal } from '../output/standard-error.js'
 import { statusBlock } from '../output/status-text.js'
-import type { ClusterFlags } from '../session.js'
-import { withSession } from '../session.js'
+import { type ClusterFlags, withSession } from '../session.js'
 
 export interface DeposeFlags extends ClusterFlags {
   readonly output?: string

@@ -1,8 +1,9 @@
 /** `mandate describe` and `mandate roles`: print who holds the named roles, or all of them. */
+
+import { sleep, systemRuntime } from '../../base/runtime.js'
 import type { LeadershipStatus } from '../../election/status.js'
 import { newWithJson } from '../../format/json.js'
 import type { CoordinationClient, PastRun } from '../../index.js'
-import { sleep, systemRuntime } from '../../runtime.js'
 import { exitCodes } from '../exit-codes.js'
 import { showProgress } from '../output/progress.js'
 import { openOutput } from '../output/results.js'
@@ -10,8 +11,7 @@ import { runsBlock } from '../output/runs-text.js'
 import { rolesTable, statusBlock } from '../output/status-text.js'
 import { tell } from '../output/tell.js'
 import { readableRuns } from '../readable-runs.js'
-import type { ClusterFlags } from '../session.js'
-import { withSession } from '../session.js'
+import { type ClusterFlags, withSession } from '../session.js'
 
 export interface DescribeFlags extends ClusterFlags {
   readonly waitMs?: number

@@ -1,5 +1,5 @@
 /** `mandate dev-broker`: serves a Kafka for development from the memory of this process until a signal ends it. */
-import { whenAborted } from '../../linked-signal.js'
+import { whenAborted } from '../../base/linked-signal.js'
 import { startDevBroker } from '../../testing/index.js'
 import { exitCodes, usageError } from '../exit-codes.js'
 import { writeOutput } from '../output/standard-output.js'

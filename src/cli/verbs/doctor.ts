@@ -4,8 +4,7 @@ import { exitCodes } from '../exit-codes.js'
 import { printable } from '../output/printable.js'
 import { showProgress } from '../output/progress.js'
 import { openOutput } from '../output/results.js'
-import type { ClusterFlags } from '../session.js'
-import { withSession } from '../session.js'
+import { type ClusterFlags, withSession } from '../session.js'
 
 export interface DoctorFlags extends ClusterFlags {
   readonly output?: string

@@ -1,12 +1,12 @@
 /** `mandate fleet drain`, `move` and `weight`: write a request, and with `--wait-ms` wait until the member has carried it out. */
+
+import { sleep, systemRuntime } from '../../base/runtime.js'
 import type { Fleet, MemberStatus } from '../../fleet/index.js'
-import { sleep, systemRuntime } from '../../runtime.js'
 import { exitCodes, usageError } from '../exit-codes.js'
 import { printable } from '../output/printable.js'
 import { openOutput } from '../output/results.js'
 import { tell } from '../output/tell.js'
-import type { FleetShowFlags } from './fleet.js'
-import { withFleet } from './fleet.js'
+import { type FleetShowFlags, withFleet } from './fleet.js'
 
 interface RequestFlags extends FleetShowFlags {
   readonly waitMs?: number

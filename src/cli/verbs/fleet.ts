@@ -4,8 +4,7 @@ import { exitCodes } from '../exit-codes.js'
 import { entityChangeLine, entityTable, membersTable, planTable } from '../output/fleet-text.js'
 import { openOutput, streamUntilUnread } from '../output/results.js'
 import { tell } from '../output/tell.js'
-import type { ClusterFlags } from '../session.js'
-import { withSession } from '../session.js'
+import { type ClusterFlags, withSession } from '../session.js'
 import type { WatchFlags } from './watch.js'
 
 export interface FleetShowFlags extends WatchFlags {

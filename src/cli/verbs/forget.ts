@@ -1,12 +1,12 @@
 /** `mandate forget`: removes the note and the runs of a role. It leads the role for that, because only a leader's records count. */
+
+import { systemRuntime } from '../../base/runtime.js'
 import { internalsOf } from '../../client/internals.js'
 import { leasePolicy } from '../../election/policy.js'
-import { systemRuntime } from '../../runtime.js'
 import { exitCodes } from '../exit-codes.js'
 import { tell } from '../output/tell.js'
 import { waitForRole } from '../run/role-wait.js'
-import type { ClusterFlags } from '../session.js'
-import { withSession } from '../session.js'
+import { type ClusterFlags, withSession } from '../session.js'
 
 /** Ends with 4 if a member holds the role. */
 export async function forget(role: string, flags: ClusterFlags): Promise<number> {

@@ -2,8 +2,7 @@
 import { exitCodes, usageError } from '../exit-codes.js'
 import { showProgress } from '../output/progress.js'
 import { openOutput } from '../output/results.js'
-import type { ClusterFlags } from '../session.js'
-import { withSession } from '../session.js'
+import { type ClusterFlags, withSession } from '../session.js'
 
 export interface InitFlags extends ClusterFlags {
   readonly output?: string

@@ -4,26 +4,22 @@
  * The command starts after the first lease is committed, and is gone before the lease can run out. The role is resigned after the command is
  * gone. Kafka does not refuse what the command writes after a loss: docs/command-line.md says what that means.
  */
+
+import { sleep, systemRuntime } from '../../base/runtime.js'
 import type { LeaseOptions } from '../../client/options.js'
 import { isPermanent } from '../../client/term-errors.js'
-import type { LeasePolicy } from '../../election/policy.js'
-import { leasePolicy } from '../../election/policy.js'
+import { type LeasePolicy, leasePolicy } from '../../election/policy.js'
 import type { Leadership } from '../../index.js'
-import { sleep, systemRuntime } from '../../runtime.js'
-import type { ExitStatus } from '../exit-codes.js'
-import { exitCodes, signalExitCode, usageError } from '../exit-codes.js'
+import { type ExitStatus, exitCodes, signalExitCode, usageError } from '../exit-codes.js'
 import { showProgress } from '../output/progress.js'
 import { tell } from '../output/tell.js'
 import { Command, checkCommand } from '../run/command.js'
 import type { JobFlags } from '../run/job-flags.js'
-import type { CommandEnd, Job } from '../run/jobs.js'
-import { checkJobFlags, runOnSchedule, runUnlessDone } from '../run/jobs.js'
-import type { Ending } from '../run/lease-guard.js'
-import { untilEnding } from '../run/lease-guard.js'
+import { type CommandEnd, checkJobFlags, type Job, runOnSchedule, runUnlessDone } from '../run/jobs.js'
+import { type Ending, untilEnding } from '../run/lease-guard.js'
 import { isSilent, waitForRole } from '../run/role-wait.js'
 import { EndedBySignal, isEndSignal, Signals } from '../run/signals.js'
-import type { ClusterFlags } from '../session.js'
-import { withSession } from '../session.js'
+import { type ClusterFlags, withSession } from '../session.js'
 
 export interface RunFlags extends ClusterFlags, JobFlags {
   readonly memberId?: string

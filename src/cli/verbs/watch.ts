@@ -2,8 +2,7 @@
 import { exitCodes } from '../exit-codes.js'
 import { openOutput, streamUntilUnread } from '../output/results.js'
 import { changeLine } from '../output/status-text.js'
-import type { ClusterFlags } from '../session.js'
-import { withSession } from '../session.js'
+import { type ClusterFlags, withSession } from '../session.js'
 
 export interface WatchFlags extends ClusterFlags {
   readonly output?: string

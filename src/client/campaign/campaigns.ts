@@ -4,23 +4,21 @@
  * A caller who aborts is answered promptly; what the campaign left with the broker is taken back in the background, and the next campaign for
  * that role waits for it. How a role is won is in `campaign.ts`.
  */
+
+import { type CoordinationError, coordinationError, isCoordinationError } from '../../base/errors.js'
+import { linkedSignal, withSignal } from '../../base/linked-signal.js'
+import { sleep } from '../../base/runtime.js'
 import { transportError } from '../../cluster/failures.js'
 import { expiryOf } from '../../election/lease-entry.js'
-import type { LeasePolicy } from '../../election/policy.js'
-import { leasePolicy } from '../../election/policy.js'
-import type { CoordinationError } from '../../errors.js'
-import { coordinationError, isCoordinationError } from '../../errors.js'
+import { type LeasePolicy, leasePolicy } from '../../election/policy.js'
 import type { Role } from '../../format/names.js'
-import { linkedSignal, withSignal } from '../../linked-signal.js'
-import { sleep } from '../../runtime.js'
-import type { CoordinationLog } from '../coordination-log.js'
-import type { CampaignHealth } from '../health.js'
-import type { AcquireOptions } from '../options.js'
-import { checkAcquireOptions, leaseOptionsOf } from '../options.js'
-import type { Services } from '../services.js'
+import { traced } from '../../telemetry/tracing.js'
+import type { CampaignHealth } from '../context/health.js'
+import type { Services } from '../context/services.js'
+import type { CoordinationLog } from '../logs/coordination-log.js'
+import { type AcquireOptions, checkAcquireOptions, leaseOptionsOf } from '../options.js'
 import { Leadership } from '../term/leadership.js'
 import type { WonTerm } from '../term/won-term.js'
-import { traced } from '../tracing.js'
 import { Campaign } from './campaign.js'
 import { withStallAlert } from './stall-alert.js'
 

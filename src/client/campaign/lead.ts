@@ -3,11 +3,10 @@
  *
  * Two works of a role never run at the same time.
  */
-import { isCoordinationError } from '../../errors.js'
-import { withSignal } from '../../linked-signal.js'
-import type { Runtime } from '../../runtime.js'
-import { sleep } from '../../runtime.js'
-import { longestPauseMs } from '../health.js'
+import { isCoordinationError } from '../../base/errors.js'
+import { withSignal } from '../../base/linked-signal.js'
+import { type Runtime, sleep } from '../../base/runtime.js'
+import { longestPauseMs } from '../context/health.js'
 import type { Leadership } from '../term/leadership.js'
 import { isPermanent } from '../term-errors.js'
 

@@ -3,12 +3,13 @@
  *
  * How a role is led again and again is in `lead.ts`.
  */
+
+import { withCallerLines } from '../../base/caller-lines.js'
+import { linkedSignal } from '../../base/linked-signal.js'
+import { isCalledWithin, trackCallback } from '../../base/reentrancy.js'
 import type { Role } from '../../format/names.js'
-import { linkedSignal } from '../../linked-signal.js'
-import { withCallerLines } from '../caller-lines.js'
+import type { Services } from '../context/services.js'
 import type { LeadOptions } from '../options.js'
-import { isCalledWithin, trackCallback } from '../reentrancy.js'
-import type { Services } from '../services.js'
 import type { Leadership } from '../term/leadership.js'
 import type { Campaigns } from './campaigns.js'
 import { leadForEver } from './lead.js'

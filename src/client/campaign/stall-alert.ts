@@ -2,8 +2,8 @@
  * Alerts a program whose campaign has failed for a while although brokers answer, such as where the transaction coordinator is not available.
  * Without a logger the program would wait in silence.
  */
-import type { CampaignHealth } from '../health.js'
-import type { Services } from '../services.js'
+import type { CampaignHealth } from '../context/health.js'
+import type { Services } from '../context/services.js'
 
 /** Kafka takes up to 14 s to go on after the crash of a broker, which is no reason for an alert. */
 const stalledAfterMs = 20_000

@@ -1,7 +1,7 @@
 /** For how long a role had no leader, as the member that won it saw that. */
 import type { LeaseEntry } from '../../election/lease-entry.js'
 import type { Receipt } from '../../election/receipt.js'
-import type { AcquireSplit } from '../diagnostics.js'
+import type { AcquireSplit } from '../../telemetry/diagnostics.js'
 
 /** `last` is the last record of the term before. A member that registered after it has no time: nobody may have wanted the role for days. */
 export function takeOverTime(

@@ -1,8 +1,8 @@
 /** Turns a cron expression into due times. The only file that knows croner, whose timers are not used. */
 
 import type * as Croner from 'croner'
-import { dateOf } from '../../runtime.js'
-import { badValueError } from '../config-errors.js'
+import { badValueError } from '../../base/config-errors.js'
+import { dateOf } from '../../base/runtime.js'
 
 /** The first due time after an instant, both in ms since 1970. Due times are whole seconds. */
 export type NextDue = (after: number) => number

@@ -4,16 +4,15 @@
  * A run is committed as `running` before its work begins, so only the holder of the newest token can begin one. Time is the append time of the
  * leader's own records plus monotonic time: no member's wall clock decides anything.
  */
-import { backoffMs } from '../../cluster/schedule.js'
-import { coordinationError, isCoordinationError } from '../../errors.js'
+
+import { coordinationError, isCoordinationError } from '../../base/errors.js'
+import { sleep } from '../../base/runtime.js'
+import { backoffMs } from '../../cluster/deadline.js'
 import { runSlots } from '../../format/notes/key.js'
-import type { DueRow, RunRow } from '../../format/notes/rows.js'
-import { encodeDueRow, encodeRunRow } from '../../format/notes/rows.js'
+import { type DueRow, encodeDueRow, encodeRunRow, type RunRow } from '../../format/notes/rows.js'
 import { notesTopic } from '../../format/notes/topic.js'
-import { sleep } from '../../runtime.js'
-import type { RoleRows } from '../notes-view.js'
-import { newestRunsFirst, noRows } from '../notes-view.js'
-import type { Services } from '../services.js'
+import type { Services } from '../context/services.js'
+import { newestRunsFirst, noRows, type RoleRows } from '../logs/notes-view.js'
 import type { Leadership } from '../term/leadership.js'
 import type { NotesRecord } from '../term/term-notes.js'
 

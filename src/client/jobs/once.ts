@@ -1,5 +1,5 @@
 /** Runs a job that an outside scheduler starts on several machines, unless another start in the same period has done it. */
-import type { Services } from '../services.js'
+import type { Services } from '../context/services.js'
 import type { Leadership } from '../term/leadership.js'
 import { Journal } from './journal.js'
 import type { MakeUp } from './plan.js'

@@ -1,10 +1,10 @@
 /** The runs of a role as any process can tell them. */
-import type { Bound } from '../../cluster/schedule.js'
+import type { Bound } from '../../cluster/deadline.js'
 import type { Role } from '../../format/names.js'
 import type { DueRow, MissReason, RunOutcome, RunRow } from '../../format/notes/rows.js'
-import { newestRunsFirst } from '../notes-view.js'
+import type { Services } from '../context/services.js'
+import { newestRunsFirst } from '../logs/notes-view.js'
 import { describeRole } from '../observe/describe.js'
-import type { Services } from '../services.js'
 
 /** The run for which a scheduled job is called. */
 export interface DueRun {

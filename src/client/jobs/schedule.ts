@@ -1,10 +1,10 @@
 /** The work that `schedule` gives to `lead`: waits for each due time, and runs the job between two records of the journal. */
+
+import { badValueError } from '../../base/config-errors.js'
+import { dateOf, sleep } from '../../base/runtime.js'
 import type { RunRow } from '../../format/notes/rows.js'
-import { dateOf, sleep } from '../../runtime.js'
-import { badValueError } from '../config-errors.js'
-import type { AcquireOptions } from '../options.js'
-import { acquireOptionNames, checkNames, checkSignal, checkWork } from '../options.js'
-import type { Services } from '../services.js'
+import type { Services } from '../context/services.js'
+import { type AcquireOptions, acquireOptionNames, checkNames, checkSignal, checkWork } from '../options.js'
 import type { Leadership } from '../term/leadership.js'
 import { parseCron } from './cron.js'
 import { Journal } from './journal.js'

@@ -4,22 +4,20 @@
  *
  * It must not write, and no decision about a term may rest on what it gives.
  */
+
+import { isCoordinationError } from '../../base/errors.js'
+import { type Bound, concurrentTransactionsDelayMs, pause } from '../../cluster/deadline.js'
 import { transportError } from '../../cluster/failures.js'
 import { lookAtAll } from '../../cluster/looks.js'
 import type { LookAnswer } from '../../cluster/mint.js'
-import type { Bound } from '../../cluster/schedule.js'
-import { concurrentTransactionsDelayMs, pause } from '../../cluster/schedule.js'
-import type { Authority } from '../../election/authority.js'
-import { authorityOf } from '../../election/authority.js'
+import { type Authority, authorityOf } from '../../election/authority.js'
 import { isBeingFinished } from '../../election/look.js'
 import type { RoleState } from '../../election/role-state.js'
-import type { LeadershipStatus } from '../../election/status.js'
-import { holdsAnything, leadershipStatus } from '../../election/status.js'
-import { isCoordinationError } from '../../errors.js'
+import { holdsAnything, type LeadershipStatus, leadershipStatus } from '../../election/status.js'
 import type { Role } from '../../format/names.js'
 import type { FencingToken } from '../../format/token.js'
-import type { CoordinationLog } from '../coordination-log.js'
-import type { Services } from '../services.js'
+import type { Services } from '../context/services.js'
+import type { CoordinationLog } from '../logs/coordination-log.js'
 
 interface Observed {
   readonly log: CoordinationLog

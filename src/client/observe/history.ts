@@ -3,16 +3,15 @@
  *
  * The state that the follower keeps has the newest lease alone, so the role's partition is read from the start again. It must not write.
  */
+
+import { coordinationError } from '../../base/errors.js'
+import { type Bound, requestDeadline } from '../../cluster/deadline.js'
 import { transportError } from '../../cluster/failures.js'
-import { scanPartition } from '../../cluster/scan.js'
-import type { Bound } from '../../cluster/schedule.js'
-import { requestDeadline } from '../../cluster/schedule.js'
-import type { PastTerm } from '../../election/history.js'
-import { TermHistory } from '../../election/history.js'
+import { scanPartition } from '../../cluster/read/scan.js'
+import { type PastTerm, TermHistory } from '../../election/history.js'
 import { readRecord } from '../../election/record.js'
-import { coordinationError } from '../../errors.js'
 import type { Role } from '../../format/names.js'
-import type { Services } from '../services.js'
+import type { Services } from '../context/services.js'
 
 /** A bound on memory for a role that changes hands all the time. */
 const mostTerms = 1_000

@@ -3,24 +3,22 @@
  *
  * No rule is asked, because the operator wants the holder gone, healthy or not. It must not lead.
  */
+
+import { coordinationError } from '../../base/errors.js'
+import { type Bound, backoffMs, concurrentTransactionsDelayMs, isPast, pause } from '../../cluster/deadline.js'
 import { transportError } from '../../cluster/failures.js'
-import type { LookAnswer, ProducerPair } from '../../cluster/mint.js'
-import { LookFailure } from '../../cluster/mint.js'
-import type { Bound } from '../../cluster/schedule.js'
-import { backoffMs, concurrentTransactionsDelayMs, isPast, pause } from '../../cluster/schedule.js'
+import { type LookAnswer, LookFailure, type ProducerPair } from '../../cluster/mint.js'
+import { type Minted, mintTwice } from '../../cluster/mint-twice.js'
 import { missingRightIn, TransactionFailure } from '../../cluster/transaction.js'
 import { isBeingFinished } from '../../election/look.js'
 import type { LeadershipStatus } from '../../election/status.js'
 import { holderOf } from '../../election/succession.js'
-import { coordinationError } from '../../errors.js'
 import type { Role } from '../../format/names.js'
 import type { FencingToken } from '../../format/token.js'
-import type { CoordinationLog } from '../coordination-log.js'
-import type { Minted } from '../mint-twice.js'
-import { mintTwice } from '../mint-twice.js'
+import type { Services } from '../context/services.js'
+import type { CoordinationLog } from '../logs/coordination-log.js'
 import { observeRole } from '../observe/describe.js'
 import { replicationTimeoutMs } from '../options.js'
-import type { Services } from '../services.js'
 import { wedgedAfterMs, wedgedError } from '../term-errors.js'
 import { vacate } from '../vacate.js'
 

@@ -5,19 +5,19 @@
  * Terms are offsets, so in a topic that was made again they begin below those that a fence outside Kafka has seen. The padding means nothing to any
  * port: in the coordination topic it is tombstones of registrations that never were.
  */
+
+import { coordinationError } from '../../base/errors.js'
+import { wallNow } from '../../base/runtime.js'
 import type { ProducedRecord } from '../../cluster/connection.js'
+import type { Bound } from '../../cluster/deadline.js'
 import { appendPlain } from '../../cluster/plain-append.js'
-import type { Bound } from '../../cluster/schedule.js'
 import { ensureTopic } from '../../cluster/topic.js'
-import { coordinationError } from '../../errors.js'
 import { paddingKey } from '../../format/fleet/key.js'
-import type { Role } from '../../format/names.js'
-import { parseMemberId, parseRole } from '../../format/names.js'
+import { parseMemberId, parseRole, type Role } from '../../format/names.js'
 import { rolePartition } from '../../format/partition.js'
-import { wallNow } from '../../runtime.js'
-import { registrationTombstone } from '../coordination-records.js'
-import { fleetTopicWish, notesTopicWish } from '../fleet-topic.js'
-import type { Services } from '../services.js'
+import type { Services } from '../context/services.js'
+import { registrationTombstone } from '../logs/coordination-records.js'
+import { fleetTopicWish, notesTopicWish } from '../logs/topic-specs.js'
 
 /** The coordination topic as `prepareTopic` left it. */
 export interface PreparedTopic {

@@ -3,13 +3,14 @@
  *
  * It takes a second at most, and must not send anything under the token.
  */
+
+import type { CoordinationError, FencedReason, TermDetails } from '../../base/errors.js'
+import { withSignal } from '../../base/linked-signal.js'
 import type { LookAnswer } from '../../cluster/mint.js'
 import { isTimeoutAbort } from '../../election/look.js'
 import type { LossSeen } from '../../election/loss.js'
-import type { CoordinationError, FencedReason, TermDetails } from '../../errors.js'
 import type { FencingToken } from '../../format/token.js'
-import { withSignal } from '../../linked-signal.js'
-import type { Services } from '../services.js'
+import type { Services } from '../context/services.js'
 import { fencedError, supersededError } from '../term-errors.js'
 import type { WonTerm } from './won-term.js'
 

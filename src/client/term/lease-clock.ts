@@ -4,9 +4,9 @@
  *
  * It says when to renew and when to stop, and does neither. Clocks never decide whether a write counts (I6).
  */
+
+import { type Instant, longestSince, type Runtime, type Timer } from '../../base/runtime.js'
 import type { LeasePolicy } from '../../election/policy.js'
-import type { Instant, Runtime, Timer } from '../../runtime.js'
-import { longestSince } from '../../runtime.js'
 import { renewalReserveMs } from '../options.js'
 
 /** Each may be called more than once. */

@@ -3,11 +3,12 @@
  *
  * The lane decides when a renewal runs.
  */
-import { backoffMs } from '../../cluster/schedule.js'
-import { isCoordinationError } from '../../errors.js'
-import type { Services } from '../services.js'
+
+import { isCoordinationError } from '../../base/errors.js'
+import { backoffMs } from '../../cluster/deadline.js'
+import { traced } from '../../telemetry/tracing.js'
+import type { Services } from '../context/services.js'
 import { isPermanent } from '../term-errors.js'
-import { traced } from '../tracing.js'
 import type { Job } from '../write/lane.js'
 import type { LeaseClock } from './lease-clock.js'
 import type { TermState } from './term-state.js'

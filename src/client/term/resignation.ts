@@ -3,13 +3,13 @@
  *
  * No transaction of the term may be open: the leadership drains its lane first. It must not end the term: the leadership does.
  */
-import type { ProducerPair } from '../../cluster/mint.js'
-import { mintExpecting } from '../../cluster/mint.js'
-import type { Bound } from '../../cluster/schedule.js'
+
+import type { Bound } from '../../cluster/deadline.js'
+import { mintExpecting, type ProducerPair } from '../../cluster/mint.js'
 import { abortStrayTransaction } from '../../cluster/transaction.js'
 import { registrationOf } from '../../election/role-state.js'
 import { compareIncarnations } from '../../format/headers.js'
-import type { Services } from '../services.js'
+import type { Services } from '../context/services.js'
 import { vacate } from '../vacate.js'
 import type { WonTerm } from './won-term.js'
 

@@ -4,15 +4,15 @@
  * The mint of a term is answered only after the last transaction of the term before has its markers. So a read to the end has all that earlier
  * leaders committed, and they can add nothing.
  */
-import type { Bound } from '../../cluster/schedule.js'
+
+import { wallNow } from '../../base/runtime.js'
+import type { Bound } from '../../cluster/deadline.js'
 import type { Transaction } from '../../cluster/transaction.js'
-import type { NotesKey } from '../../format/notes/key.js'
-import { encodeNotesKey, runSlots } from '../../format/notes/key.js'
+import { encodeNotesKey, type NotesKey, runSlots } from '../../format/notes/key.js'
 import { notesPartitions } from '../../format/notes/topic.js'
 import { rolePartition } from '../../format/partition.js'
-import { wallNow } from '../../runtime.js'
-import type { RoleRows } from '../notes-view.js'
-import type { Services } from '../services.js'
+import type { Services } from '../context/services.js'
+import type { RoleRows } from '../logs/notes-view.js'
 import type { WonTerm } from './won-term.js'
 
 /** A null value removes the row. */

@@ -3,11 +3,11 @@
  *
  * It finds the reason where the broker gives none, and sends nothing under the token. What an end sets off is the leadership's.
  */
-import type { LossSeen } from '../../election/loss.js'
-import { lossSeen } from '../../election/loss.js'
-import type { CoordinationError, TermDetails } from '../../errors.js'
-import type { TermFields } from '../diagnostics.js'
-import type { Services } from '../services.js'
+
+import type { CoordinationError, TermDetails } from '../../base/errors.js'
+import { type LossSeen, lossSeen } from '../../election/loss.js'
+import type { TermFields } from '../../telemetry/diagnostics.js'
+import type { Services } from '../context/services.js'
 import { leaseExpiredError, termEndedError } from '../term-errors.js'
 import { inquireFence } from './fence-inquiry.js'
 import type { LeaseClock } from './lease-clock.js'

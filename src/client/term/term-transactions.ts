@@ -4,13 +4,13 @@
  * A commit is reported only when the broker has answered it (I2), and an answer that was lost ends the term (I9). One transaction at a time:
  * the leadership's lane sees to it.
  */
-import type { Bound } from '../../cluster/schedule.js'
-import type { GroupOffsets, PartitionRecords } from '../../cluster/transaction.js'
-import { Transaction, TransactionFailure } from '../../cluster/transaction.js'
-import { coordinationError } from '../../errors.js'
-import { leaseRecord } from '../coordination-records.js'
+
+import { coordinationError } from '../../base/errors.js'
+import type { Bound } from '../../cluster/deadline.js'
+import { type GroupOffsets, type PartitionRecords, Transaction, TransactionFailure } from '../../cluster/transaction.js'
+import type { Services } from '../context/services.js'
+import { leaseRecord } from '../logs/coordination-records.js'
 import { endTimeoutMs, replicationTimeoutMs } from '../options.js'
-import type { Services } from '../services.js'
 import { isPermanent } from '../term-errors.js'
 import { refusedError } from '../write/group-commit.js'
 import type { LeaseClock } from './lease-clock.js'

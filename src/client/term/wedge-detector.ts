@@ -4,14 +4,14 @@
  *
  * What it finds becomes the cause of the error with which the term may end. It ends nothing itself: the broker may recover in time.
  */
+
+import type { CoordinationError } from '../../base/errors.js'
+import type { Timer } from '../../base/runtime.js'
 import type { CoordinatorKey } from '../../cluster/coordinator.js'
 import { isBeingFinished } from '../../election/look.js'
-import type { CoordinationError } from '../../errors.js'
 import type { Role } from '../../format/names.js'
-import type { Timer } from '../../runtime.js'
-import type { Services } from '../services.js'
-import type { Unfinished } from '../term-errors.js'
-import { wedgedAfterMs, wedgedError } from '../term-errors.js'
+import type { Services } from '../context/services.js'
+import { type Unfinished, wedgedAfterMs, wedgedError } from '../term-errors.js'
 
 const lookAgainMs = 1_000
 

@@ -1,12 +1,13 @@
 /** A term that a challenge has just won: everything that its leadership needs. */
+
+import type { Instant } from '../../base/runtime.js'
 import type { ProducerEpoch } from '../../cluster/transaction.js'
 import type { LeasePolicy } from '../../election/policy.js'
 import type { Incarnation } from '../../format/headers.js'
 import type { Role } from '../../format/names.js'
 import type { FencingToken } from '../../format/token.js'
-import type { Instant } from '../../runtime.js'
-import type { CoordinationLog } from '../coordination-log.js'
-import type { AcquireSplit } from '../diagnostics.js'
+import type { AcquireSplit } from '../../telemetry/diagnostics.js'
+import type { CoordinationLog } from '../logs/coordination-log.js'
 
 export interface WonTerm {
   readonly role: Role

@@ -11,13 +11,11 @@ import type {
   Node,
   TransactionDescription,
 } from '../../cluster/connection.js'
-import type { Asked } from '../../cluster/survey.js'
-import { operations } from '../../cluster/survey.js'
+import { type Asked, operations } from '../../cluster/survey.js'
 import { isBeingFinished } from '../../election/look.js'
 import { fleetPartitions } from '../../format/fleet/topic.js'
 import { notesPartitions } from '../../format/notes/topic.js'
-import type { Judgement, VerifySeverity } from './finding.js'
-import { notChecked } from './finding.js'
+import { type Judgement, notChecked, type VerifySeverity } from './finding.js'
 
 /** A request that the library sends, in the one version that it sends. */
 export interface PinnedVersion {

@@ -3,17 +3,24 @@
  *
  * It asks nothing. It compares wall clocks, with minutes of tolerance, so nothing about a term may rest on it.
  */
-import type { SettledRecord } from '../../cluster/markers.js'
-import type { PartitionScan } from '../../cluster/scan.js'
+import type { SettledRecord } from '../../cluster/read/markers.js'
+import type { PartitionScan } from '../../cluster/read/scan.js'
 import type { LeaseEntry } from '../../election/lease-entry.js'
 import type { LeasePolicy } from '../../election/policy.js'
 import { readRecord } from '../../election/record.js'
-import type { Finding, RegistrationEntry, RoleState } from '../../election/role-state.js'
-import { applyLook, applyRecord, emptyRoleState, forgetBelow, wantsLook } from '../../election/role-state.js'
+import {
+  applyLook,
+  applyRecord,
+  emptyRoleState,
+  type Finding,
+  forgetBelow,
+  type RegistrationEntry,
+  type RoleState,
+  wantsLook,
+} from '../../election/role-state.js'
 import type { Role } from '../../format/names.js'
 import { rolePartition } from '../../format/partition.js'
-import type { Judgement } from './finding.js'
-import { notChecked } from './finding.js'
+import { type Judgement, notChecked } from './finding.js'
 
 /** What a look at a role showed. */
 export interface RoleLook {

@@ -1,6 +1,7 @@
 /** Judges the addresses that members of fleets have told. Pure: `verify.ts` reads the topic. */
-import type { SettledRecord } from '../../cluster/markers.js'
-import { isCoordinationError } from '../../errors.js'
+
+import { isCoordinationError } from '../../base/errors.js'
+import type { SettledRecord } from '../../cluster/read/markers.js'
 import { decodeFleetKey } from '../../format/fleet/key.js'
 import { decodeMemberRow } from '../../format/fleet/member.js'
 import { isTombstone } from '../../format/tombstone.js'

@@ -5,24 +5,22 @@
  * A question without an answer becomes a finding. It must not change anything. It reads the topic by itself and not through the client's log,
  * which refuses a topic with wrong settings.
  */
+
+import { coordinationError } from '../../base/errors.js'
+import { wallNow } from '../../base/runtime.js'
 import type { ApiResponse, MetadataTopic, Node, TransactionDescription } from '../../cluster/connection.js'
+import { type Bound, pause } from '../../cluster/deadline.js'
 import { dispositionOf, kafkaErrorName, refusalError } from '../../cluster/error-table.js'
-import type { SettledRecord } from '../../cluster/markers.js'
-import type { PartitionScan } from '../../cluster/scan.js'
-import { scanPartition } from '../../cluster/scan.js'
-import type { Bound } from '../../cluster/schedule.js'
-import { pause } from '../../cluster/schedule.js'
-import type { Asked } from '../../cluster/survey.js'
-import { byLeader, mayRead, Survey } from '../../cluster/survey.js'
+import type { SettledRecord } from '../../cluster/read/markers.js'
+import { type PartitionScan, scanPartition } from '../../cluster/read/scan.js'
+import { type Asked, byLeader, mayRead, Survey } from '../../cluster/survey.js'
 import { isBeingFinished } from '../../election/look.js'
-import { coordinationError } from '../../errors.js'
 import { fleetTopic } from '../../format/fleet/topic.js'
 import { notesTopic } from '../../format/notes/topic.js'
-import { wallNow } from '../../runtime.js'
-import { sentVersions } from '../connect.js'
-import type { Services } from '../services.js'
-import type { BrokerFacts, TopicCheck } from './cluster-findings.js'
+import { sentVersions } from '../context/connect.js'
+import type { Services } from '../context/services.js'
 import {
+  type BrokerFacts,
   judgeBrokers,
   judgeOptionalTopic,
   judgeProducers,
@@ -33,11 +31,10 @@ import {
   judgeTransactionLog,
   judgeTransactions,
   numberOf,
+  type TopicCheck,
 } from './cluster-findings.js'
-import type { Judgement, VerifyFinding } from './finding.js'
-import { notChecked, orderedFindings } from './finding.js'
-import type { RoleLook } from './log-findings.js'
-import { LogReading } from './log-findings.js'
+import { type Judgement, notChecked, orderedFindings, type VerifyFinding } from './finding.js'
+import { LogReading, type RoleLook } from './log-findings.js'
 import { MemberAddresses } from './member-findings.js'
 
 const transactionLog = '__transaction_state'

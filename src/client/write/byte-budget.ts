@@ -1,5 +1,5 @@
 /** A bound on the bytes that wait to be sent. Callers for whom there is no room wait, first come first served. */
-import { whenAborted } from '../../linked-signal.js'
+import { whenAborted } from '../../base/linked-signal.js'
 
 interface Waiter {
   readonly bytes: number

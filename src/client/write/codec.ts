@@ -4,7 +4,7 @@
  * Encoding is synchronous and happens in the call of `send`. So calls keep their order, the caller may change its objects afterwards, and no
  * transaction waits for a codec.
  */
-import { badValueError } from '../config-errors.js'
+import { badValueError } from '../../base/config-errors.js'
 import type { GuardedMessage, GuardedRecord } from './records.js'
 
 /** Turns the value of a message into bytes or text. `mandate/schema-registry` makes codecs; `{ encode: JSON.stringify }` is one too. */

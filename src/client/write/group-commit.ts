@@ -4,12 +4,17 @@
  * A call of which the broker refuses a record or an offset is rejected as a whole, and the others run again in their order. Any other failure
  * rejects all calls of the transaction.
  */
-import type { GroupOffsets, PartitionRecords, Refusal } from '../../cluster/transaction.js'
-import { missingRightOf, TransactionFailure } from '../../cluster/transaction.js'
-import { coordinationError } from '../../errors.js'
+
+import { coordinationError } from '../../base/errors.js'
+import {
+  type GroupOffsets,
+  missingRightOf,
+  type PartitionRecords,
+  type Refusal,
+  TransactionFailure,
+} from '../../cluster/transaction.js'
 import type { Job } from './lane.js'
-import type { SharedCalls, WaitingCall } from './send-call.js'
-import { shareTransaction, tellAppended } from './send-call.js'
+import { type SharedCalls, shareTransaction, tellAppended, type WaitingCall } from './send-call.js'
 import type { TransactionSize } from './transaction-size.js'
 
 /** What the leadership does for a group. */

@@ -5,16 +5,15 @@
  * After a send that failed, the transaction is aborted even if the callback catches the error. Commit and abort are in `term-transactions.ts`.
  */
 
-import type { Bound } from '../../cluster/schedule.js'
+import { coordinationError } from '../../base/errors.js'
+import { whenAborted } from '../../base/linked-signal.js'
+import type { Runtime } from '../../base/runtime.js'
+import type { Bound } from '../../cluster/deadline.js'
 import type { PartitionRecords, Transaction } from '../../cluster/transaction.js'
-import { coordinationError } from '../../errors.js'
 import type { Role } from '../../format/names.js'
-import { whenAborted } from '../../linked-signal.js'
-import type { Runtime } from '../../runtime.js'
 import type { Sendable } from './codec.js'
 import type { GuardedOffsets, RecordPosition } from './records.js'
-import type { PreparedCall, SendOptions, WaitingCall } from './send-call.js'
-import { resolveAll, shareTransaction } from './send-call.js'
+import { type PreparedCall, resolveAll, type SendOptions, shareTransaction, type WaitingCall } from './send-call.js'
 
 /** What a `transact` callback writes with. It rejects after the callback has ended or its time is up. */
 export interface TransactionScope {

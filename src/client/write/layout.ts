@@ -1,7 +1,8 @@
 /** Lays the messages of calls that share a transaction out by partition, and turns their offsets back into the positions of each call. */
+
+import { coordinationError } from '../../base/errors.js'
 import type { ProducedRecord } from '../../cluster/connection.js'
 import type { PartitionRecords } from '../../cluster/transaction.js'
-import { coordinationError } from '../../errors.js'
 import { newWithJson } from '../../format/json.js'
 import { keyPartition } from '../../format/partition.js'
 import type { PreparedSend, RecordPosition } from './records.js'

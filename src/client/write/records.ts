@@ -4,13 +4,12 @@
  * Bytes are copied when the call is made, so that the caller may use its buffers again.
  */
 
+import { badValueError, unknownNameError } from '../../base/config-errors.js'
+import { type Runtime, wallNow } from '../../base/runtime.js'
 import { recordBytes } from '../../cluster/batches.js'
 import type { ProducedRecord, RecordHeader } from '../../cluster/connection.js'
 import type { GroupOffsets } from '../../cluster/transaction.js'
 import type { WithJson } from '../../format/json.js'
-import type { Runtime } from '../../runtime.js'
-import { wallNow } from '../../runtime.js'
-import { badValueError, unknownNameError } from '../config-errors.js'
 import { copyOf } from './byte-copy.js'
 
 /** One message of a record, as kafkajs has it. */

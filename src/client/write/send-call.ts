@@ -4,14 +4,19 @@
  * Prepares a call by `records.ts`, and lays those that share a transaction out by `layout.ts`.
  */
 
+import { coordinationError, isCoordinationError } from '../../base/errors.js'
 import type { GroupOffsets } from '../../cluster/transaction.js'
-import { coordinationError, isCoordinationError } from '../../errors.js'
 import { checkSendOptions } from '../options.js'
 import { type AnyRecord, encoded, type Sendable } from './codec.js'
 import { checkPartitions, type Layout, layOut, positionsOf } from './layout.js'
 import { mergeOffsets } from './merge-offsets.js'
-import type { GuardedOffsets, GuardedRecord, PreparedSend, RecordPosition } from './records.js'
-import { prepareOffsets } from './records.js'
+import {
+  type GuardedOffsets,
+  type GuardedRecord,
+  type PreparedSend,
+  prepareOffsets,
+  type RecordPosition,
+} from './records.js'
 
 /** Options of `send`. */
 export interface SendOptions {

@@ -5,11 +5,9 @@
  * checked yet, so anything malformed is handed on unchanged for `prepareSend` to refuse.
  */
 
-import type { Observed, TraceSubject } from '../tracing.js'
-import { isTraced, traced } from '../tracing.js'
+import { isTraced, type Observed, type TraceSubject, traced } from '../../telemetry/tracing.js'
 import type { Sendable } from './codec.js'
-import type { GuardedMessage, GuardedRecord } from './records.js'
-import { plainHeaders } from './records.js'
+import { type GuardedMessage, type GuardedRecord, plainHeaders } from './records.js'
 
 export function tracedSend<Given extends Sendable, T>(
   observed: Observed,

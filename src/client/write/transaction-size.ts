@@ -4,7 +4,7 @@
  * All writes of a term share one line with its renewals. A quota or a slow link can make megabytes take longer than the lease, so a
  * transaction is small until larger ones have proved quick.
  */
-import type { Runtime } from '../../runtime.js'
+import type { Runtime } from '../../base/runtime.js'
 
 const leastBytes = 16 * 1024
 const mostBytes = 8 * 1024 * 1024

@@ -1,21 +1,17 @@
 /** Every 5 s: measures this member's load, publishes it, and hands off what the planner names. */
-import type { Services } from '../../client/services.js'
-import type { LoadRow } from '../../format/fleet/load.js'
-import { utilisationOf } from '../../format/fleet/load.js'
+
+import { type Timer, wallNow } from '../../base/runtime.js'
+import type { Services } from '../../client/context/services.js'
+import { type LoadRow, utilisationOf } from '../../format/fleet/load.js'
 import type { EntityName } from '../../format/fleet/names.js'
-import type { Timer } from '../../runtime.js'
-import { wallNow } from '../../runtime.js'
 import type { Entities } from '../entities/entities.js'
 import { requestedMove } from '../log/requests.js'
 import type { Member } from '../member/member.js'
-import type { EntityLoad, LoadMove } from '../placement/moves.js'
-import { hottestOf, restMs } from '../placement/moves.js'
-import type { Plan } from '../placement/planner.js'
-import { emptyPlan, nextPlan } from '../placement/planner.js'
+import { type EntityLoad, hottestOf, type LoadMove, restMs } from '../placement/moves.js'
+import { emptyPlan, nextPlan, type Plan } from '../placement/planner.js'
 import { saturationAfter, tickMs, unsaturated } from '../placement/saturation.js'
 import { motives, surveyOf } from '../placement/survey.js'
-import type { Measurement } from './meter.js'
-import { entityLoads, Meter } from './meter.js'
+import { entityLoads, type Measurement, Meter } from './meter.js'
 
 export interface BalancerOptions {
   readonly services: Services

@@ -1,8 +1,7 @@
 /** Runs the planner for every member, on what the log tells of their entities. */
 import { isShard } from '../../format/fleet/names.js'
 import type { MemberId } from '../../format/names.js'
-import type { FleetView } from '../log/fleet-view.js'
-import { loadOf, ownerOf } from '../log/fleet-view.js'
+import { type FleetView, loadOf, ownerOf } from '../log/fleet-view.js'
 import { requestedMove } from '../log/requests.js'
 import type { MemberStatus } from '../observe/status.js'
 import type { EntityLoad } from '../placement/moves.js'

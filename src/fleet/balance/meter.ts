@@ -1,8 +1,7 @@
 /** Measures the load of this process from one tick to the next, and estimates each entity's part of it. */
-import { badValueError } from '../../client/config-errors.js'
-import type { Axes } from '../../format/fleet/load.js'
-import { utilisationOf } from '../../format/fleet/load.js'
-import type { Runtime } from '../../runtime.js'
+import { badValueError } from '../../base/config-errors.js'
+import type { Runtime } from '../../base/runtime.js'
+import { type Axes, utilisationOf } from '../../format/fleet/load.js'
 import type { Member } from '../member/member.js'
 import type { Tally } from '../member/traffic.js'
 import type { EntityLoad } from '../placement/moves.js'

@@ -4,8 +4,7 @@ import type { EntityName } from '../../format/fleet/names.js'
 import type { MemberId } from '../../format/names.js'
 import { requestedMove } from '../log/requests.js'
 import type { Membership } from '../member/membership.js'
-import type { LastTerm } from './last-term.js'
-import { rowAfter, vacantRow } from './last-term.js'
+import { type LastTerm, rowAfter, vacantRow } from './last-term.js'
 import type { Barrier, Throttle } from './pacing.js'
 
 /** How a term ends in order. Without `handoff` the entity becomes vacant. */

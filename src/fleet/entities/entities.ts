@@ -3,20 +3,16 @@
  *
  * `served-entities.ts` has the terms of this member. The log decides who owns what.
  */
-import type { CoordinationError } from '../../errors.js'
-import { coordinationError } from '../../errors.js'
-import type { EntityName } from '../../format/fleet/names.js'
-import { isShard, parseEntityName } from '../../format/fleet/names.js'
+import { type CoordinationError, coordinationError } from '../../base/errors.js'
+import { withSignal } from '../../base/linked-signal.js'
+import { type EntityName, isShard, parseEntityName } from '../../format/fleet/names.js'
 import type { MemberId } from '../../format/names.js'
-import { withSignal } from '../../linked-signal.js'
 import type { EntityOwner } from '../log/fleet-view.js'
-import type { Candidate, Placement, PlacementContext } from '../placement/placement.js'
-import { placed } from '../placement/placement.js'
+import { type Candidate, type Placement, type PlacementContext, placed } from '../placement/placement.js'
 import type { OwnedEntity } from './handle.js'
 import { IdleList } from './idle-list.js'
 import { isTurnedDown } from './last-term.js'
-import type { HandoffOptions, Move } from './served-entities.js'
-import { ServedEntities } from './served-entities.js'
+import { type HandoffOptions, type Move, ServedEntities } from './served-entities.js'
 import type { EntityContext, HandleKind, ServedEntity, TermControl } from './served-entity.js'
 
 /** Options of `open`. */

@@ -1,5 +1,5 @@
 /** Things that expire a fixed time after they were added. One timer serves all of them, because a member may hold 100,000. */
-import type { Runtime, Timer } from '../../runtime.js'
+import type { Runtime, Timer } from '../../base/runtime.js'
 
 export class IdleList<T> {
   readonly #runtime: Runtime

@@ -1,7 +1,6 @@
 /** How an entity's last term ended, and the row that a term leaves behind: pure rules. */
-import { coordinationError } from '../../errors.js'
-import type { EntityRow } from '../../format/fleet/entity.js'
-import { encodeEntityRow } from '../../format/fleet/entity.js'
+import { coordinationError } from '../../base/errors.js'
+import { type EntityRow, encodeEntityRow } from '../../format/fleet/entity.js'
 import type { MemberId } from '../../format/names.js'
 
 /** How an entity's last term ended. */

@@ -4,21 +4,20 @@
  * While a session runs, every name that the log gives to it has a term here. A name has one term at a time, so no `start` begins before the last
  * `finish` has settled. Where an entity should be is not decided here.
  */
-import { Deadlines } from '../../cluster/deadlines.js'
-import { withinTime } from '../../cluster/schedule.js'
-import type { CoordinationError } from '../../errors.js'
+import { Deadlines } from '../../base/deadlines.js'
+import type { CoordinationError } from '../../base/errors.js'
+import { withSignal } from '../../base/linked-signal.js'
+import { wallNow } from '../../base/runtime.js'
+import { withinTime } from '../../cluster/deadline.js'
 import type { EntityReason } from '../../format/fleet/entity.js'
 import type { FleetKey } from '../../format/fleet/key.js'
 import type { EntityName } from '../../format/fleet/names.js'
 import type { MemberId } from '../../format/names.js'
-import { withSignal } from '../../linked-signal.js'
-import { wallNow } from '../../runtime.js'
 import { unused } from './ending.js'
 import { IdleList } from './idle-list.js'
 import { lastTermIn } from './last-term.js'
 import { Barrier, Throttle } from './pacing.js'
-import type { EntityContext, TermKeeper } from './served-entity.js'
-import { ServedEntity } from './served-entity.js'
+import { type EntityContext, ServedEntity, type TermKeeper } from './served-entity.js'
 
 export interface ServedEntitiesOptions<State> extends EntityContext<State> {
   /** Infinity = terms never go idle. */

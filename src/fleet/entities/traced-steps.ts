@@ -1,11 +1,10 @@
 /** Traces the steps and the sends of one term of an entity. */
 
-import type { TraceFields, TraceSubject } from '../../client/tracing.js'
-import { isTraced, traced } from '../../client/tracing.js'
 import type { Sendable } from '../../client/write/codec.js'
 import type { RecordPosition } from '../../client/write/records.js'
 import type { SendOptions } from '../../client/write/send-call.js'
 import { tracedSend } from '../../client/write/traced-send.js'
+import { isTraced, type TraceFields, type TraceSubject, traced } from '../../telemetry/tracing.js'
 import type { EntityTerm, Membership } from '../member/membership.js'
 
 export type Step = TraceFields['entity']['step']

@@ -5,19 +5,27 @@
  * It decides nothing. Rows come from the follower of the fleet's partition, and `fleet-view.ts` says what they mean.
  */
 
-import type { Diagnostics } from '../../client/diagnostics.js'
-import { fleetTopicWish } from '../../client/fleet-topic.js'
-import type { Services } from '../../client/services.js'
-import type { EndReached, Follower, PartitionReader } from '../../cluster/follower.js'
-import type { SettledRecord } from '../../cluster/markers.js'
-import type { Bound } from '../../cluster/schedule.js'
-import type { CoordinationError } from '../../errors.js'
+import type { CoordinationError } from '../../base/errors.js'
+import type { Services } from '../../client/context/services.js'
+import { fleetTopicWish } from '../../client/logs/topic-specs.js'
+import type { Bound } from '../../cluster/deadline.js'
+import type { EndReached, Follower, PartitionReader } from '../../cluster/read/follower.js'
+import type { SettledRecord } from '../../cluster/read/markers.js'
 import type { FleetKey } from '../../format/fleet/key.js'
 import type { EntityName, FleetName } from '../../format/fleet/names.js'
 import { fleetPartitions } from '../../format/fleet/topic.js'
 import { rolePartition } from '../../format/partition.js'
-import type { EntityOwner, FleetFold, FleetView } from './fleet-view.js'
-import { emptyFleetFold, forgetTombstones, newestOffsetOf, ownerOf, takeRecord } from './fleet-view.js'
+import type { Diagnostics } from '../../telemetry/diagnostics.js'
+import {
+  type EntityOwner,
+  emptyFleetFold,
+  type FleetFold,
+  type FleetView,
+  forgetTombstones,
+  newestOffsetOf,
+  ownerOf,
+  takeRecord,
+} from './fleet-view.js'
 
 /** A row whose transaction is neither committed nor aborted as far as this process has read. */
 export interface OpenRow {

@@ -4,21 +4,16 @@
  * The newest row of a key is the truth, by offset and in whatever order the rows settled. So a reader of the compacted log knows the same as one
  * of the whole log. A view is changed in place, because a fleet may have 100,000 entities.
  */
-import type { SettledRecord } from '../../cluster/markers.js'
-import { isCoordinationError } from '../../errors.js'
+
+import { isCoordinationError } from '../../base/errors.js'
+import type { SettledRecord } from '../../cluster/read/markers.js'
 import { isSameBytes } from '../../format/bytes.js'
-import type { EntityRow } from '../../format/fleet/entity.js'
-import { decodeEntityRow } from '../../format/fleet/entity.js'
-import type { FleetKey, KnownFleet } from '../../format/fleet/key.js'
-import { decodeKeyFor, knownFleet } from '../../format/fleet/key.js'
-import type { LoadRow } from '../../format/fleet/load.js'
-import { decodeLoadRow } from '../../format/fleet/load.js'
-import type { MemberRow } from '../../format/fleet/member.js'
-import { decodeMemberRow } from '../../format/fleet/member.js'
-import type { EntityName, FleetName } from '../../format/fleet/names.js'
-import { isShard } from '../../format/fleet/names.js'
-import type { RequestRow } from '../../format/fleet/request.js'
-import { decodeRequestRow } from '../../format/fleet/request.js'
+import { decodeEntityRow, type EntityRow } from '../../format/fleet/entity.js'
+import { decodeKeyFor, type FleetKey, type KnownFleet, knownFleet } from '../../format/fleet/key.js'
+import { decodeLoadRow, type LoadRow } from '../../format/fleet/load.js'
+import { decodeMemberRow, type MemberRow } from '../../format/fleet/member.js'
+import { type EntityName, type FleetName, isShard } from '../../format/fleet/names.js'
+import { decodeRequestRow, type RequestRow } from '../../format/fleet/request.js'
 import type { MemberId } from '../../format/names.js'
 import { isTombstone } from '../../format/tombstone.js'
 

@@ -3,13 +3,13 @@
  *
  * Only a member makes the fleets' topic. To all others a missing topic is an empty fleet.
  */
-import { fleetTopicWish } from '../../client/fleet-topic.js'
-import type { Services } from '../../client/services.js'
-import { isCoordinationError } from '../../errors.js'
+
+import { isCoordinationError } from '../../base/errors.js'
+import { withSignal } from '../../base/linked-signal.js'
+import type { Services } from '../../client/context/services.js'
+import { fleetTopicWish } from '../../client/logs/topic-specs.js'
 import type { FleetName } from '../../format/fleet/names.js'
-import { withSignal } from '../../linked-signal.js'
-import type { FleetLog } from './fleet-log.js'
-import { openFleetLog } from './fleet-log.js'
+import { type FleetLog, openFleetLog } from './fleet-log.js'
 
 /** A topic that was missing is looked for again after this time. */
 export const lookAgainMs = 1_000

@@ -4,26 +4,25 @@
  *
  * Every member watches the leases of the others. One of them acts, in an order that all compute alike; the next one follows if nothing happened.
  */
-import type { CoordinationLog } from '../../client/coordination-log.js'
+
+import { isCoordinationError } from '../../base/errors.js'
+import type { Timer } from '../../base/runtime.js'
+import type { Services } from '../../client/context/services.js'
+import type { CoordinationLog } from '../../client/logs/coordination-log.js'
 import { mintUntilAnswered, untilVacant } from '../../client/operate/depose.js'
-import type { Services } from '../../client/services.js'
 import type { Leadership } from '../../client/term/leadership.js'
 import { vacate } from '../../client/vacate.js'
+import type { Bound } from '../../cluster/deadline.js'
 import { abortHanging } from '../../cluster/hanging.js'
 import { lookAtAll } from '../../cluster/looks.js'
-import type { Bound } from '../../cluster/schedule.js'
 import { expiryOf } from '../../election/lease-entry.js'
 import { wantsLook } from '../../election/role-state.js'
-import { isCoordinationError } from '../../errors.js'
 import { memberRole } from '../../format/fleet/names.js'
-import type { MemberId } from '../../format/names.js'
-import { parseRole } from '../../format/names.js'
-import type { Timer } from '../../runtime.js'
+import { type MemberId, parseRole } from '../../format/names.js'
 import type { FleetLog } from '../log/fleet-log.js'
 import { sessionOf } from '../log/fleet-view.js'
 import { buryingOrder, lastOutage } from './burying-order.js'
-import type { RowWriter } from './rows.js'
-import { lastRowsOf } from './rows.js'
+import { lastRowsOf, type RowWriter } from './rows.js'
 
 export interface BurialsOptions {
   readonly services: Services

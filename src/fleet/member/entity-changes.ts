@@ -4,15 +4,14 @@
  * A row is made when its transaction has begun, and only while the log still shows the term that it is about. So a row is never written twice after an
  * unanswered commit, and never over the row of a later owner.
  */
+
+import { type Runtime, sleep } from '../../base/runtime.js'
 import { recordBytes } from '../../cluster/batches.js'
 import type { ProducedRecord } from '../../cluster/connection.js'
-import type { Deferred } from '../../cluster/schedule.js'
-import { backoffMs, deferred } from '../../cluster/schedule.js'
+import { backoffMs, type Deferred, deferred } from '../../cluster/deadline.js'
 import type { EntityRow } from '../../format/fleet/entity.js'
 import type { EntityName } from '../../format/fleet/names.js'
-import type { Runtime } from '../../runtime.js'
-import { sleep } from '../../runtime.js'
-import { mostBatchBytes, Withdrawn } from '../claims/claims.js'
+import { mostBatchBytes, Withdrawn } from '../../table/claims.js'
 import type { Membership } from './membership.js'
 import type { RowCommit } from './row-commit.js'
 import type { RowWriter } from './rows.js'

@@ -1,18 +1,16 @@
 /** Checks, copies and stamps the records of an entity's `send`. A call may be written much later, when the caller has changed its objects. */
 
-import type { Services } from '../../client/services.js'
+import { coordinationError } from '../../base/errors.js'
+import type { Timer } from '../../base/runtime.js'
+import type { Services } from '../../client/context/services.js'
 import type { Sendable } from '../../client/write/codec.js'
 import { prepareSend } from '../../client/write/records.js'
-import type { PreparedCall, SendOptions } from '../../client/write/send-call.js'
-import { prepareCall } from '../../client/write/send-call.js'
+import { type PreparedCall, prepareCall, type SendOptions } from '../../client/write/send-call.js'
 import type { RecordHeader } from '../../cluster/connection.js'
-import { coordinationError } from '../../errors.js'
-import type { FleetName } from '../../format/fleet/names.js'
-import { entityRole } from '../../format/fleet/names.js'
+import { entityRole, type FleetName } from '../../format/fleet/names.js'
 import { fleetTopic } from '../../format/fleet/topic.js'
 import { stampHeaders } from '../../format/stamp.js'
 import type { FencingToken } from '../../format/token.js'
-import type { Timer } from '../../runtime.js'
 import type { EntityTerm } from './membership.js'
 
 type Stamp = readonly RecordHeader[]

@@ -4,15 +4,14 @@
  * The next leader of a role ends such a transaction by its first write, because it has the same transactional id. The next owner of an entity has
  * another id. So members look for them, in the topics that their clients use.
  */
+
+import { sleep, wallNow } from '../../base/runtime.js'
+import type { Services } from '../../client/context/services.js'
 import { mintUntilAnswered, untilVacant, vacateDeposed } from '../../client/operate/depose.js'
-import type { Services } from '../../client/services.js'
-import type { OpenTransaction } from '../../cluster/hanging.js'
-import { abortHanging, asHanging, openTransactionsIn } from '../../cluster/hanging.js'
-import type { Bound } from '../../cluster/schedule.js'
+import type { Bound } from '../../cluster/deadline.js'
+import { abortHanging, asHanging, type OpenTransaction, openTransactionsIn } from '../../cluster/hanging.js'
 import { Survey } from '../../cluster/survey.js'
-import type { Role } from '../../format/names.js'
-import { parseRole } from '../../format/names.js'
-import { sleep, wallNow } from '../../runtime.js'
+import { parseRole, type Role } from '../../format/names.js'
 import type { FleetLog } from '../log/fleet-log.js'
 
 /** Each answer lists all producers, so members of a larger fleet look less often: after one lease more for each so many members. */

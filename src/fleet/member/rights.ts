@@ -1,8 +1,9 @@
 /** Whether this process may bury other members of its fleet. Otherwise a dead one would keep its entities for ever. */
-import type { Services } from '../../client/services.js'
-import type { Bound } from '../../cluster/schedule.js'
+
+import { coordinationError } from '../../base/errors.js'
+import type { Services } from '../../client/context/services.js'
+import type { Bound } from '../../cluster/deadline.js'
 import { Survey } from '../../cluster/survey.js'
-import { coordinationError } from '../../errors.js'
 import type { FleetName } from '../../format/fleet/names.js'
 
 /**

@@ -3,15 +3,15 @@
  *
  * Nobody gets a term before `begin` has resolved for it. What a term is used for is not decided here.
  */
-import type { LeadTools } from '../../client/campaign/lead.js'
-import { leadForEver } from '../../client/campaign/lead.js'
+
+import { isCoordinationError } from '../../base/errors.js'
+import { whenAborted, withSignal } from '../../base/linked-signal.js'
+import { type LeadTools, leadForEver } from '../../client/campaign/lead.js'
 import type { ClientInternals } from '../../client/internals.js'
 import type { Leadership } from '../../client/term/leadership.js'
 import { isPermanent } from '../../client/term-errors.js'
-import { isCoordinationError } from '../../errors.js'
 import type { Role } from '../../format/names.js'
 import type { FencingToken } from '../../format/token.js'
-import { whenAborted, withSignal } from '../../linked-signal.js'
 
 export interface TermUser {
   /** Called after each mint. Where it throws, the role is led again after a pause; a permanent error ends it for good. */

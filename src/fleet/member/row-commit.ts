@@ -1,9 +1,10 @@
 /** Writes rows to a fleet's log in a transaction that holds nothing else. */
+
+import type { Runtime } from '../../base/runtime.js'
 import type { Leadership } from '../../client/term/leadership.js'
 import type { ProducedRecord } from '../../cluster/connection.js'
-import type { Runtime } from '../../runtime.js'
-import { Withdrawn } from '../claims/claims.js'
-import { hasHangingRows } from '../claims/judge.js'
+import { Withdrawn } from '../../table/claims.js'
+import { hasHangingRows } from '../../table/judge.js'
 import type { FleetLog } from '../log/fleet-log.js'
 
 export interface RowPlace {

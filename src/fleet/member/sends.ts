@@ -5,16 +5,14 @@
  * because the next mint of the role ends the old transaction for certain.
  */
 
+import { isCoordinationError } from '../../base/errors.js'
 import type { Leadership } from '../../client/term/leadership.js'
 import type { Sendable } from '../../client/write/codec.js'
 import type { PreparedSend, RecordPosition } from '../../client/write/records.js'
 import type { PreparedCall, SendOptions } from '../../client/write/send-call.js'
-import type { AppendedRecord, Outcome } from '../../cluster/outcome.js'
-import type { Deferred } from '../../cluster/schedule.js'
-import { deferred } from '../../cluster/schedule.js'
-import { isCoordinationError } from '../../errors.js'
-import type { EntityRecords } from './entity-records.js'
-import { restamped } from './entity-records.js'
+import { type Deferred, deferred } from '../../cluster/deadline.js'
+import type { AppendedRecord, Outcome } from '../../cluster/read/outcome.js'
+import { type EntityRecords, restamped } from './entity-records.js'
 import type { EntityTerm } from './membership.js'
 import type { RoleTerms } from './role-terms.js'
 import type { Traffic } from './traffic.js'

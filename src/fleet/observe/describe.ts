@@ -1,19 +1,17 @@
 /** Answers `describe` and `members` from logs that were read to ends asked for after the call. It must not write. */
+
+import { isCoordinationError } from '../../base/errors.js'
 import type { ClientInternals } from '../../client/internals.js'
 import { describeRole, statusOf } from '../../client/observe/describe.js'
+import type { Bound } from '../../cluster/deadline.js'
 import { lookAtAll } from '../../cluster/looks.js'
-import type { Bound } from '../../cluster/schedule.js'
 import type { LeadershipStatus } from '../../election/status.js'
-import { isCoordinationError } from '../../errors.js'
-import type { EntityName, FleetName } from '../../format/fleet/names.js'
-import { memberRole, parseEntityName, shardName } from '../../format/fleet/names.js'
-import type { MemberId } from '../../format/names.js'
-import { parseRole } from '../../format/names.js'
+import { type EntityName, type FleetName, memberRole, parseEntityName, shardName } from '../../format/fleet/names.js'
+import { type MemberId, parseRole } from '../../format/names.js'
 import type { FleetLog } from '../log/fleet-log.js'
 import type { LogSource } from '../log/log-source.js'
 import { isBarred } from '../log/requests.js'
-import type { EntityStatus, MemberStatus } from './status.js'
-import { entityStatus, memberStatus, vacantStatus } from './status.js'
+import { type EntityStatus, entityStatus, type MemberStatus, memberStatus, vacantStatus } from './status.js'
 
 /** The name of an entity, or that of a shard as `/SET/NUMBER`. @throws `CONFIG` */
 export function parseObservedName(fleet: FleetName, text: string): EntityName {

@@ -1,13 +1,11 @@
 /** Lists the entities and shards that have an owner, a page at a time. */
 import type { ClientInternals } from '../../client/internals.js'
-import type { Bound } from '../../cluster/schedule.js'
+import type { Bound } from '../../cluster/deadline.js'
 import type { EntityName } from '../../format/fleet/names.js'
-import type { FleetView } from '../log/fleet-view.js'
-import { ownerOf } from '../log/fleet-view.js'
+import { type FleetView, ownerOf } from '../log/fleet-view.js'
 import type { LogSource } from '../log/log-source.js'
 import { memberRoles } from './describe.js'
-import type { EntityStatus } from './status.js'
-import { entityStatus } from './status.js'
+import { type EntityStatus, entityStatus } from './status.js'
 
 export interface EntityFilter {
   /** Only those of this member. */

@@ -3,12 +3,13 @@
  *
  * A lease counts as expired only after its partition was read to the end. So a process that is cut off from Kafka goes on routing by what it knows.
  */
+
+import { sleep } from '../../base/runtime.js'
 import type { ClientInternals } from '../../client/internals.js'
 import { Watch } from '../../client/observe/watch.js'
 import type { LeadershipState } from '../../election/status.js'
 import { memberRole } from '../../format/fleet/names.js'
 import type { MemberId } from '../../format/names.js'
-import { sleep } from '../../runtime.js'
 import type { FleetLog } from '../log/fleet-log.js'
 import { sessionOf } from '../log/fleet-view.js'
 

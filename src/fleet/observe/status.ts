@@ -4,11 +4,9 @@ import type { EntityReason } from '../../format/fleet/entity.js'
 import { utilisationOf } from '../../format/fleet/load.js'
 import type { MemberRow } from '../../format/fleet/member.js'
 import type { EntityName } from '../../format/fleet/names.js'
-import type { WithJson } from '../../format/json.js'
-import { newWithJson } from '../../format/json.js'
+import { newWithJson, type WithJson } from '../../format/json.js'
 import type { MemberId } from '../../format/names.js'
-import type { FleetView } from '../log/fleet-view.js'
-import { loadOf, ownerOf, sessionOf } from '../log/fleet-view.js'
+import { type FleetView, loadOf, ownerOf, sessionOf } from '../log/fleet-view.js'
 import { isBarred, isGone } from '../log/requests.js'
 
 interface EntityFields {

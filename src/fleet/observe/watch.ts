@@ -3,18 +3,17 @@
  *
  * It keeps the names that have changed and not their changes, so a slow reader needs no more memory.
  */
+
+import { linkedSignal, whenAborted, withSignal } from '../../base/linked-signal.js'
+import { sleep } from '../../base/runtime.js'
 import type { ClientInternals } from '../../client/internals.js'
-import { deferred } from '../../cluster/schedule.js'
+import { deferred } from '../../cluster/deadline.js'
 import type { EntityName } from '../../format/fleet/names.js'
 import type { MemberId } from '../../format/names.js'
-import { linkedSignal, whenAborted, withSignal } from '../../linked-signal.js'
-import { sleep } from '../../runtime.js'
 import type { FleetLog } from '../log/fleet-log.js'
-import type { LogSource } from '../log/log-source.js'
-import { lookAgainMs } from '../log/log-source.js'
+import { type LogSource, lookAgainMs } from '../log/log-source.js'
 import { peersOf } from './peers.js'
-import type { EntityStatus } from './status.js'
-import { entityStatus, vacantStatus } from './status.js'
+import { type EntityStatus, entityStatus, vacantStatus } from './status.js'
 
 /** Reports the named entities, or all that have an owner (undefined). The cluster is asked from the first `next` on. */
 export class EntityWatch implements AsyncIterableIterator<EntityStatus> {

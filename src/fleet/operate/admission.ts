@@ -1,13 +1,10 @@
 /** Turns the calls of an operator into requests, or refuses them with `CONFIG` or `DECOMMISSIONED`: pure rules over the view. */
-import type { CoordinationError } from '../../errors.js'
-import { coordinationError } from '../../errors.js'
+import { type CoordinationError, coordinationError } from '../../base/errors.js'
 import type { RequestKey } from '../../format/fleet/key.js'
-import type { EntityName } from '../../format/fleet/names.js'
-import { isShard } from '../../format/fleet/names.js'
+import { type EntityName, isShard } from '../../format/fleet/names.js'
 import type { RequestRow } from '../../format/fleet/request.js'
 import type { MemberId } from '../../format/names.js'
-import type { FleetView } from '../log/fleet-view.js'
-import { ownerOf, sessionOf } from '../log/fleet-view.js'
+import { type FleetView, ownerOf, sessionOf } from '../log/fleet-view.js'
 import { isGone, isToDrain, requestedMove } from '../log/requests.js'
 import { decommissionedError } from '../member/member.js'
 

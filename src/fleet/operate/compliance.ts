@@ -3,10 +3,11 @@
  *
  * Each round compares the log with the member's state. So a request survives an aborted transaction and a lost term, and needs no answer.
  */
+
+import type { Runtime, Timer } from '../../base/runtime.js'
 import type { EntityName } from '../../format/fleet/names.js'
 import type { RequestRow } from '../../format/fleet/request.js'
 import type { MemberId } from '../../format/names.js'
-import type { Runtime, Timer } from '../../runtime.js'
 import { IdleList } from '../entities/idle-list.js'
 import type { HandoffOptions, Move } from '../entities/served-entities.js'
 import type { TermControl } from '../entities/served-entity.js'

@@ -1,9 +1,10 @@
 /** Checks an operator's request against the log, and appends it outside a transaction. It needs no membership; `compliance.ts` carries requests out. */
+
+import { coordinationError } from '../../base/errors.js'
 import type { AskOptions } from '../../client/client.js'
 import type { ClientInternals } from '../../client/internals.js'
+import type { Bound } from '../../cluster/deadline.js'
 import { appendPlain } from '../../cluster/plain-append.js'
-import type { Bound } from '../../cluster/schedule.js'
-import { coordinationError } from '../../errors.js'
 import { isSameBytes } from '../../format/bytes.js'
 import { encodeFleetKey } from '../../format/fleet/key.js'
 import type { EntityName } from '../../format/fleet/names.js'
@@ -12,8 +13,15 @@ import type { FleetLog } from '../log/fleet-log.js'
 import type { FleetView } from '../log/fleet-view.js'
 import type { LogSource } from '../log/log-source.js'
 import { rowWriter } from '../member/rows.js'
-import type { MoveOptions, Request } from './admission.js'
-import { admitCancel, admitDrain, admitMove, admitWeight, throwIfGone } from './admission.js'
+import {
+  admitCancel,
+  admitDrain,
+  admitMove,
+  admitWeight,
+  type MoveOptions,
+  type Request,
+  throwIfGone,
+} from './admission.js'
 
 export class Operator {
   readonly #client: ClientInternals

@@ -4,8 +4,17 @@ import type { EntityName } from '../../format/fleet/names.js'
 import type { MemberId } from '../../format/names.js'
 import { highest } from './placement.js'
 import { hashOf, rendezvousScore } from './rendezvous.js'
-import type { Means, Measure, Motive, Standing, Survey } from './survey.js'
-import { busyAbove, excessOf, fullAbove, shouldGive } from './survey.js'
+import {
+  busyAbove,
+  excessOf,
+  fullAbove,
+  type Means,
+  type Measure,
+  type Motive,
+  type Standing,
+  type Survey,
+  shouldGive,
+} from './survey.js'
 
 /** An entity, with its part of its owner's load and bytes per second. */
 export interface EntityLoad {

@@ -1,11 +1,18 @@
 /** Decides at each tick whether a member gives entities away, and why: pure rules over the survey and the member's own measurements. */
 import type { EntityName } from '../../format/fleet/names.js'
 import type { MemberId } from '../../format/names.js'
-import type { EntityLoad, LoadMove } from './moves.js'
-import { afterMove, canBeRelieved, movesFor } from './moves.js'
+import { afterMove, canBeRelieved, type EntityLoad, type LoadMove, movesFor } from './moves.js'
 import { tickMs } from './saturation.js'
-import type { Motive, Standing, Survey } from './survey.js'
-import { motives, settlingMs, shouldGive, takersFor, ticksPerTurn } from './survey.js'
+import {
+  type Motive,
+  motives,
+  type Standing,
+  type Survey,
+  settlingMs,
+  shouldGive,
+  takersFor,
+  ticksPerTurn,
+} from './survey.js'
 
 /** The member that plans. */
 export interface Giver {

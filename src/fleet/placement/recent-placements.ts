@@ -1,10 +1,8 @@
 /** Placement that remembers its choices until the view shows them. Without that, `count` would send a whole burst to the member that had the fewest. */
 import type { EntityName } from '../../format/fleet/names.js'
 import type { MemberId } from '../../format/names.js'
-import type { FleetView } from '../log/fleet-view.js'
-import { ownerOf } from '../log/fleet-view.js'
-import type { Candidate, PlacementContext } from './placement.js'
-import { placed } from './placement.js'
+import { type FleetView, ownerOf } from '../log/fleet-view.js'
+import { type Candidate, type PlacementContext, placed } from './placement.js'
 
 /** A choice that has led to no claim in this time is forgotten. */
 const longestClaimMs = 5_000

@@ -1,6 +1,5 @@
 /** When a member has too much load: pure rules. */
-import type { LoadRow } from '../../format/fleet/load.js'
-import { utilisationOf } from '../../format/fleet/load.js'
+import { type LoadRow, utilisationOf } from '../../format/fleet/load.js'
 
 /** Members measure, publish and plan once in this time. */
 export const tickMs = 5_000

@@ -1,8 +1,7 @@
 /** Which members should give entities away, and which can take them: a pure summary of the view, alike in all processes. */
 import { utilisationOf } from '../../format/fleet/load.js'
 import type { MemberId } from '../../format/names.js'
-import type { FleetView } from '../log/fleet-view.js'
-import { loadOf } from '../log/fleet-view.js'
+import { type FleetView, loadOf } from '../log/fleet-view.js'
 import { joinedIn, leastByteGap, leastGap, longestDeployMs } from './placement.js'
 import { relievedBelow, tickMs } from './saturation.js'
 

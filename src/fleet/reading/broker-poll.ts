@@ -3,12 +3,12 @@
  *
  * A feed cannot join a Fetch that waits at the broker. So the wait is short after a feed has come or become full, and grows while nothing changes.
  */
-import type { Services } from '../../client/services.js'
+
+import { withSignal } from '../../base/linked-signal.js'
+import type { Services } from '../../client/context/services.js'
 import type { ApiRequest, Channel, CommittedPartition, Node } from '../../cluster/connection.js'
+import { type Deferred, deferred } from '../../cluster/deadline.js'
 import { dispositionOf } from '../../cluster/error-table.js'
-import type { Deferred } from '../../cluster/schedule.js'
-import { deferred } from '../../cluster/schedule.js'
-import { withSignal } from '../../linked-signal.js'
 import type { Feed } from './feed.js'
 import { checkAnswer, oneRequest } from './source.js'
 

@@ -7,8 +7,7 @@
 import type { GuardedOffsets } from '../../client/write/records.js'
 import type { GroupOffsets } from '../../cluster/transaction.js'
 import type { Feed } from './feed.js'
-import type { Batch } from './messages.js'
-import { messageOf } from './messages.js'
+import { type Batch, messageOf } from './messages.js'
 
 export class Cursor {
   readonly feed: Feed

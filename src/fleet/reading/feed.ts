@@ -1,10 +1,10 @@
 /** The queue between the fetches of one partition and its reader. Batches wait here packed, but for those that the reader takes next. */
+
+import { coordinationError, isCoordinationError } from '../../base/errors.js'
 import type { CommittedPartition, PackedBatch, UnpackedBatch } from '../../cluster/connection.js'
-import { coordinationError, isCoordinationError } from '../../errors.js'
 import { committedBatches } from './committed.js'
 import type { ReadRecord } from './messages.js'
-import type { Source } from './source.js'
-import { nameOf } from './source.js'
+import { nameOf, type Source } from './source.js'
 
 /** A step forward in the log. Markers, aborted records and jumps make steps without a batch. */
 interface Step {

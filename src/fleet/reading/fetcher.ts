@@ -1,9 +1,10 @@
 /** Keeps feeds filled: follows each partition from leader to leader, and finds the place to go on where an offset has left the log. */
-import type { Services } from '../../client/services.js'
+
+import { sleep } from '../../base/runtime.js'
+import type { Services } from '../../client/context/services.js'
 import type { Channel, CommittedPartition, Node } from '../../cluster/connection.js'
+import { backoffMs } from '../../cluster/deadline.js'
 import { dispositionOf } from '../../cluster/error-table.js'
-import { backoffMs } from '../../cluster/schedule.js'
-import { sleep } from '../../runtime.js'
 import { BrokerPoll } from './broker-poll.js'
 import type { Feed } from './feed.js'
 import type { Cause } from './holdups.js'

@@ -3,15 +3,15 @@
  *
  * Kafka accepts the offsets of a shard while consumers of the group read the same partition. So reading begins only while the group has no members.
  */
-import type { Services } from '../../client/services.js'
+
+import { coordinationError } from '../../base/errors.js'
+import { sleep } from '../../base/runtime.js'
+import type { Services } from '../../client/context/services.js'
 import type { ApiRequest, ApiResponse } from '../../cluster/connection.js'
+import { backoffMs } from '../../cluster/deadline.js'
 import { isUndecidedOffset } from '../../cluster/error-table.js'
-import { backoffMs } from '../../cluster/schedule.js'
-import { coordinationError } from '../../errors.js'
-import { sleep } from '../../runtime.js'
 import type { OldTransactions } from './old-transactions.js'
-import type { Source } from './source.js'
-import { checkAnswer, nameOf, oneRequest, persist, readingOf } from './source.js'
+import { checkAnswer, nameOf, oneRequest, persist, readingOf, type Source } from './source.js'
 
 interface GroupState {
   readonly hasConsumers: boolean

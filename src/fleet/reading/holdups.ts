@@ -1,6 +1,7 @@
 /** Reports why readers wait, once a wait has lasted for 5 s: in the log, on a diagnostics channel, and for `health`. */
-import type { DiagnosticMessages, Diagnostics } from '../../client/diagnostics.js'
-import type { Runtime, Timer } from '../../runtime.js'
+
+import type { Runtime, Timer } from '../../base/runtime.js'
+import type { DiagnosticMessages, Diagnostics } from '../../telemetry/diagnostics.js'
 
 export interface Cause {
   readonly reason: DiagnosticMessages['shard-waiting']['reason']

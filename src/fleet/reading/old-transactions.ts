@@ -1,8 +1,7 @@
 /** Names the transactions that hold up a reader, as far as this principal may describe them. */
-import type { Services } from '../../client/services.js'
+import type { Services } from '../../client/context/services.js'
 import type { TransactionDescription } from '../../cluster/connection.js'
-import type { Asked } from '../../cluster/survey.js'
-import { Survey } from '../../cluster/survey.js'
+import { type Asked, Survey } from '../../cluster/survey.js'
 import { patienceMs } from './holdups.js'
 import { oneRequest } from './source.js'
 

@@ -1,6 +1,7 @@
 /** The parts that the readers of one member share, and a regular look for consumers and partitions that have come since they began. */
-import type { Services } from '../../client/services.js'
-import type { Timer } from '../../runtime.js'
+
+import type { Timer } from '../../base/runtime.js'
+import type { Services } from '../../client/context/services.js'
 import { Fetcher } from './fetcher.js'
 import { Group } from './group.js'
 import { Holdups } from './holdups.js'

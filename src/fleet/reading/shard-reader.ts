@@ -1,19 +1,18 @@
 /** `read` and `table` of one shard: the door of this folder. */
-import { partitionCountOf } from '../../client/write/partition-count.js'
+
+import { coordinationError, isCoordinationError } from '../../base/errors.js'
+import { linkedSignal, whenAborted, withSignal } from '../../base/linked-signal.js'
+import { sleep } from '../../base/runtime.js'
 import type { GuardedOffsets } from '../../client/write/records.js'
-import { deferred } from '../../cluster/schedule.js'
+import { deferred } from '../../cluster/deadline.js'
+import { partitionCountOf } from '../../cluster/partition-count.js'
 import type { GroupOffsets } from '../../cluster/transaction.js'
-import { coordinationError, isCoordinationError } from '../../errors.js'
-import { linkedSignal, whenAborted, withSignal } from '../../linked-signal.js'
-import { sleep } from '../../runtime.js'
 import { Cursor } from './cursor.js'
 import { Feed } from './feed.js'
 import type { Group } from './group.js'
 import type { Batch, ReadRecord } from './messages.js'
-import type { Reading } from './reading.js'
-import { mismatchOf } from './reading.js'
-import type { Source } from './source.js'
-import { nameOf, offsetAt, oneRequest } from './source.js'
+import { mismatchOf, type Reading } from './reading.js'
+import { nameOf, offsetAt, oneRequest, type Source } from './source.js'
 import { tableOf } from './table.js'
 
 export interface ReadShard {

@@ -1,14 +1,13 @@
 /** A partition that a shard reads, and the questions about it that are repeated until Kafka answers. */
-import type { Services } from '../../client/services.js'
-import type { ApiName } from '../../cluster/connection.js'
-import { RequestFailure } from '../../cluster/connection.js'
-import type { Attempted } from '../../cluster/error-table.js'
-import { dispositionOf, kafkaErrorName, refusalError } from '../../cluster/error-table.js'
+
+import { withSignal } from '../../base/linked-signal.js'
+import { sleep } from '../../base/runtime.js'
+import type { Services } from '../../client/context/services.js'
+import { type ApiName, RequestFailure } from '../../cluster/connection.js'
+import { backoffMs } from '../../cluster/deadline.js'
+import { type Attempted, dispositionOf, kafkaErrorName, refusalError } from '../../cluster/error-table.js'
 import { OperatingFailure, throwIfPermanent } from '../../cluster/failures.js'
 import type { PartitionLeader } from '../../cluster/metadata.js'
-import { backoffMs } from '../../cluster/schedule.js'
-import { withSignal } from '../../linked-signal.js'
-import { sleep } from '../../runtime.js'
 import type { Cause, NoteHoldup } from './holdups.js'
 
 export interface Source {

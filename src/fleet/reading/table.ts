@@ -1,5 +1,5 @@
 /** Folds the records of a partition into the newest value of each key. */
-import { coordinationError } from '../../errors.js'
+import { coordinationError } from '../../base/errors.js'
 import type { ReadRecord } from './messages.js'
 
 /** @throws `FORMAT` for a key that has a value and is not UTF-8: as text, different keys would become one. */

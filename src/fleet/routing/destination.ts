@@ -2,12 +2,10 @@
 import type { MemberRow } from '../../format/fleet/member.js'
 import type { EntityName } from '../../format/fleet/names.js'
 import type { MemberId } from '../../format/names.js'
-import type { FleetView } from '../log/fleet-view.js'
-import { ownerOf, sessionOf } from '../log/fleet-view.js'
+import { type FleetView, ownerOf, sessionOf } from '../log/fleet-view.js'
 import type { Placement } from '../placement/placement.js'
 import type { RecentPlacements } from '../placement/recent-placements.js'
-import type { Trail } from './trail.js'
-import { originOf } from './trail.js'
+import { originOf, type Trail } from './trail.js'
 
 export interface Target {
   readonly kind: 'member'

@@ -1,7 +1,7 @@
 /** A request that this process has received, with its response: when it is over, and the answers that the library gives itself. */
 import type { IncomingMessage, OutgoingHttpHeaders, ServerResponse } from 'node:http'
 import type { Socket } from 'node:net'
-import { whenAborted } from '../../linked-signal.js'
+import { whenAborted } from '../../base/linked-signal.js'
 
 export interface Exchange {
   readonly request: IncomingMessage

@@ -1,9 +1,8 @@
 /** `Fleet.fetch`: the global `fetch`, sent to the member that serves an entity. */
-import { badValueError } from '../../client/config-errors.js'
-import type { CoordinationError } from '../../errors.js'
-import { coordinationError } from '../../errors.js'
+import { badValueError } from '../../base/config-errors.js'
+import { type CoordinationError, coordinationError } from '../../base/errors.js'
+import { linkedSignal } from '../../base/linked-signal.js'
 import type { EntityName } from '../../format/fleet/names.js'
-import { linkedSignal } from '../../linked-signal.js'
 import type { Hop, Router } from './router.js'
 import { noTrail, routeField, unreachableField } from './trail.js'
 

@@ -7,9 +7,8 @@
 import type { ClientRequest, IncomingMessage, OutgoingMessage } from 'node:http'
 import http from 'node:http'
 import https from 'node:https'
-import { whenAborted } from '../../linked-signal.js'
-import type { Exchange } from './exchange.js'
-import { isOver, reply, sentUrl, whenOver } from './exchange.js'
+import { whenAborted } from '../../base/linked-signal.js'
+import { type Exchange, isOver, reply, sentUrl, whenOver } from './exchange.js'
 import { answerHeaders, hasBody, requestHeaders } from './headers.js'
 import type { Hop } from './router.js'
 

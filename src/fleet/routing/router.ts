@@ -3,21 +3,20 @@
  *
  * Every route ends: a process tries each member once, and a request is passed on five times at most.
  */
+
+import { withSignal } from '../../base/linked-signal.js'
 import type { ClientInternals } from '../../client/internals.js'
+import { withinTime } from '../../cluster/deadline.js'
 import { OperatingFailure } from '../../cluster/failures.js'
-import { withinTime } from '../../cluster/schedule.js'
 import type { EntityName } from '../../format/fleet/names.js'
 import type { MemberId } from '../../format/names.js'
-import { withSignal } from '../../linked-signal.js'
 import type { FleetLog } from '../log/fleet-log.js'
 import type { LogSource } from '../log/log-source.js'
 import { peersOf } from '../observe/peers.js'
 import type { Placement } from '../placement/placement.js'
 import { RecentPlacements } from '../placement/recent-placements.js'
-import type { Unserved } from './destination.js'
-import { destinationOf, unserved } from './destination.js'
-import type { Trail } from './trail.js'
-import { mostHops, routeText } from './trail.js'
+import { destinationOf, type Unserved, unserved } from './destination.js'
+import { mostHops, routeText, type Trail } from './trail.js'
 
 /** One step to another process. */
 export interface Hop {

@@ -1,11 +1,10 @@
 /** Applies the fair share to a fleet's view: who takes part in a set, and which number of shards is in force. Pure. */
+
+import { share } from '../../base/share.js'
 import type { MemberRow } from '../../format/fleet/member.js'
-import type { EntityName } from '../../format/fleet/names.js'
-import { isShard } from '../../format/fleet/names.js'
+import { type EntityName, isShard } from '../../format/fleet/names.js'
 import type { MemberId } from '../../format/names.js'
-import type { FleetView } from '../log/fleet-view.js'
-import { ownerOf, sessionOf } from '../log/fleet-view.js'
-import { share } from './share.js'
+import { type FleetView, ownerOf, sessionOf } from '../log/fleet-view.js'
 
 /** A member whose row lists the set. */
 export interface Participant {

@@ -1,14 +1,12 @@
 /** One set of shards as a call of `lead` names it, and its plan by the member's view and clock. */
-import { badValueError } from '../../client/config-errors.js'
+import { badValueError } from '../../base/config-errors.js'
+import type { Services } from '../../client/context/services.js'
 import { checkWork } from '../../client/options.js'
-import type { Services } from '../../client/services.js'
-import type { EntityName, FleetName } from '../../format/fleet/names.js'
-import { shardName } from '../../format/fleet/names.js'
+import { type EntityName, type FleetName, shardName } from '../../format/fleet/names.js'
 import type { MemberId } from '../../format/names.js'
 import type { Membership } from '../member/membership.js'
 import { longestDeployMs } from '../placement/placement.js'
-import type { Plan } from './plan.js'
-import { isOwnedUnderOtherNumber, participantsIn, planOf } from './plan.js'
+import { isOwnedUnderOtherNumber, type Plan, participantsIn, planOf } from './plan.js'
 import type { Work } from './worker.js'
 
 export interface SetDefinition {

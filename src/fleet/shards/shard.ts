@@ -1,10 +1,10 @@
 /** The handle that one call of the user's work gets. It ends with that call, so a call that has failed cannot write beside the next one. */
-import { badValueError } from '../../client/config-errors.js'
+import { badValueError } from '../../base/config-errors.js'
+import { isCoordinationError } from '../../base/errors.js'
+import { linkedSignal } from '../../base/linked-signal.js'
 import { checkNames } from '../../client/options.js'
 import { checkTopicName, prepareOffsets } from '../../client/write/records.js'
-import { isCoordinationError } from '../../errors.js'
 import { maxInt16 } from '../../format/bytes.js'
-import { linkedSignal } from '../../linked-signal.js'
 import type { Ownership } from '../entities/handle.js'
 import type { Traffic } from '../member/traffic.js'
 import type { Batch } from '../reading/messages.js'

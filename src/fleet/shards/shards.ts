@@ -4,22 +4,21 @@
  * A shard is an entity that never goes idle, so claims, handoffs and losses are those of `ServedEntities`. Members that plan differently cost a move,
  * and never make two owners.
  */
-import type { Services } from '../../client/services.js'
-import { deferred } from '../../cluster/schedule.js'
-import { coordinationError, isCoordinationError } from '../../errors.js'
-import type { EntityName } from '../../format/fleet/names.js'
-import { isShard } from '../../format/fleet/names.js'
+
+import { coordinationError, isCoordinationError } from '../../base/errors.js'
+import { withSignal } from '../../base/linked-signal.js'
+import type { Timer } from '../../base/runtime.js'
+import type { Services } from '../../client/context/services.js'
+import { deferred } from '../../cluster/deadline.js'
+import { type EntityName, isShard } from '../../format/fleet/names.js'
 import type { MemberId } from '../../format/names.js'
-import { withSignal } from '../../linked-signal.js'
-import type { Timer } from '../../runtime.js'
 import type { Ownership } from '../entities/handle.js'
 import { ServedEntities } from '../entities/served-entities.js'
 import type { TermControl } from '../entities/served-entity.js'
 import type { Member } from '../member/member.js'
 import { Reading } from '../reading/reading.js'
 import { parseShardName } from './plan.js'
-import type { SetDefinition } from './shard-set.js'
-import { coldStartMs, ShardSet } from './shard-set.js'
+import { coldStartMs, type SetDefinition, ShardSet } from './shard-set.js'
 import { Worker } from './worker.js'
 
 /** The first regular round ends the wait of a cold start. */

@@ -1,10 +1,10 @@
 /** Runs the user's work for one term of a shard, and again after each throw or early return. */
-import { backoffMs } from '../../cluster/schedule.js'
-import { coordinationError } from '../../errors.js'
-import { linkedSignal } from '../../linked-signal.js'
-import { sleep } from '../../runtime.js'
-import type { Shard, ShardTerm } from './shard.js'
-import { openShard } from './shard.js'
+
+import { coordinationError } from '../../base/errors.js'
+import { linkedSignal } from '../../base/linked-signal.js'
+import { sleep } from '../../base/runtime.js'
+import { backoffMs } from '../../cluster/deadline.js'
+import { openShard, type Shard, type ShardTerm } from './shard.js'
 
 export type Work = (shard: Shard) => Promise<void>
 

@@ -15,8 +15,7 @@ import {
   writeInt64,
   writeString,
 } from '../bytes.js'
-import type { MemberId } from '../names.js'
-import { memberBytes, readMember, readMemberOrNone } from '../names.js'
+import { type MemberId, memberBytes, readMember, readMemberOrNone } from '../names.js'
 import { formatVersion, readVersion } from '../version.js'
 import {
   atLeast,

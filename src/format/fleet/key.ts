@@ -7,8 +7,16 @@
 import { byteReader, byteWriter, expectEnd, isSameUpTo, readInt16, writeInt16, writeString } from '../bytes.js'
 import type { MemberId } from '../names.js'
 import { formatVersion, readVersion } from '../version.js'
-import type { EntityName, FleetName } from './names.js'
-import { bytesInFleet, fleetBytes, parseEntityName, readEntity, readFleet, readMemberOfFleet } from './names.js'
+import {
+  bytesInFleet,
+  type EntityName,
+  type FleetName,
+  fleetBytes,
+  parseEntityName,
+  readEntity,
+  readFleet,
+  readMemberOfFleet,
+} from './names.js'
 
 /** The request of an operator, within its fleet. */
 export type RequestKey =

@@ -3,8 +3,9 @@
  *
  * The load has a key of its own, so that its churn never rewrites the row that routing depends on.
  */
-import type { ByteReader, ByteWriter } from '../bytes.js'
 import {
+  type ByteReader,
+  type ByteWriter,
   byteReader,
   byteWriter,
   expectEnd,

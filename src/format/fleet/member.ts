@@ -3,9 +3,9 @@
  *
  * A tombstone of its key ends a member. The row of a decommissioned member stays for ever, as `gone`.
  */
-import { coordinationError } from '../../errors.js'
-import type { ByteReader } from '../bytes.js'
+import { coordinationError } from '../../base/errors.js'
 import {
+  type ByteReader,
   byteReader,
   byteWriter,
   expectEnd,

@@ -4,10 +4,19 @@
  * `FLEET/MEMBER` is the role by which a member is fenced, and `FLEET/ENTITY` stamps the records of an entity. So both have to be names of roles,
  * and a fleet's name has no slash. Names are taken as they are, like those of roles. The only file that makes a `FleetName` or an `EntityName`.
  */
-import type { ByteReader } from '../bytes.js'
-import { formatError, maxInt32, utf8Length } from '../bytes.js'
-import type { MemberId, NameRule, Role } from '../names.js'
-import { maxNameBytes, nameBytes, nameError, parseRole, readMember, readName, shown } from '../names.js'
+import { type ByteReader, formatError, maxInt32, utf8Length } from '../bytes.js'
+import {
+  type MemberId,
+  maxNameBytes,
+  type NameRule,
+  nameBytes,
+  nameError,
+  parseRole,
+  type Role,
+  readMember,
+  readName,
+  shown,
+} from '../names.js'
 
 declare const fleetBrand: unique symbol
 declare const entityBrand: unique symbol

@@ -4,8 +4,7 @@
  * No broker fences an operator. So a request names the session or term that it is meant for, and one that comes late changes nothing.
  */
 import { byteReader, byteWriter, expectEnd, readInt64, writeBytes, writeInt16, writeInt64 } from '../bytes.js'
-import type { MemberId } from '../names.js'
-import { memberBytes, readMember } from '../names.js'
+import { type MemberId, memberBytes, readMember } from '../names.js'
 import { formatVersion, readVersion } from '../version.js'
 import { readWeight, weightField } from './member.js'
 import {

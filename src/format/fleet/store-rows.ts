@@ -3,9 +3,9 @@
  *
  * The string is the owner of a lease, or the address of a node. A tombstone releases the lease, or removes the node.
  */
-import { coordinationError } from '../../errors.js'
-import type { ByteReader } from '../bytes.js'
+import { coordinationError } from '../../base/errors.js'
 import {
+  type ByteReader,
   byteReader,
   byteWriter,
   expectEnd,

@@ -4,9 +4,9 @@
  * `count i16`, then for each field `tag i16 | size i16 | bytes`, in rising order of the tags. Readers skip tags that they do not know. Size and
  * bytes of a text are a string, so a text needs no second length.
  */
-import { coordinationError } from '../../errors.js'
-import type { ByteReader } from '../bytes.js'
+import { coordinationError } from '../../base/errors.js'
 import {
+  type ByteReader,
   byteWriter,
   expectEnd,
   formatError,

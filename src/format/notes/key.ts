@@ -1,7 +1,6 @@
 /** The key of a record on the topic of notes: `version i16 = 0 | kind i16 (0 note, 1 due, 2 run) | role string`, and for a run `slot i16`. */
 import { byteReader, byteWriter, expectEnd, formatError, readInt16, writeInt16, writeString } from '../bytes.js'
-import type { Role } from '../names.js'
-import { readRole, roleBytes } from '../names.js'
+import { type Role, readRole, roleBytes } from '../names.js'
 import { formatVersion, readVersion } from '../version.js'
 
 /** A role's runs take turns in so many keys, so that compaction removes the older runs. */

@@ -3,9 +3,9 @@
  *
  * golden-vectors/notes.md has the body of each kind. Ask `isTombstone` before decoding. Decoders throw `FORMAT`.
  */
-import { coordinationError } from '../../errors.js'
-import type { ByteReader } from '../bytes.js'
+import { coordinationError } from '../../base/errors.js'
 import {
+  type ByteReader,
   byteReader,
   byteWriter,
   expectEnd,
@@ -28,8 +28,7 @@ import {
   offsetField,
   readTaggedFields,
 } from '../fleet/tagged-fields.js'
-import type { MemberId } from '../names.js'
-import { memberBytes, readMember } from '../names.js'
+import { type MemberId, memberBytes, readMember } from '../names.js'
 import { formatVersion, readVersion } from '../version.js'
 
 export interface Author {

@@ -4,7 +4,7 @@
  * Node.js has gzip, and zstd from 22.15 and 23.8 on. The other codecs come from packages that the user installs. Each is loaded at its first batch.
  */
 import zlib from 'node:zlib'
-import { coordinationError, isCoordinationError } from '../../errors.js'
+import { coordinationError, isCoordinationError } from '../../base/errors.js'
 import { lz4Bound } from './lz4-bound.js'
 import { MalformedError, Reader } from './reader.js'
 

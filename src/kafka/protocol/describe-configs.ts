@@ -1,7 +1,6 @@
 /** DescribeConfigs 4: the effective configuration of one topic, or of the broker that is asked. */
 import type { ApiResponse } from '../../cluster/connection.js'
-import type { Reader } from '../bytes/reader.js'
-import { MalformedError } from '../bytes/reader.js'
+import { MalformedError, type Reader } from '../bytes/reader.js'
 import type { Writer } from '../bytes/writer.js'
 import type { Codec, Decoded } from './codec.js'
 

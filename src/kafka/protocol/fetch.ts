@@ -1,7 +1,7 @@
 /**
  * Fetch 12, without a session. Version 12 is the last one that names topics by name.
  *
- * The library's own topics are read at isolation 0, and `cluster/markers.ts` resolves the markers. Users' topics are read at isolation 1.
+ * The library's own topics are read at isolation 0, and `cluster/read/markers.ts` resolves the markers. Users' topics are read at isolation 1.
  */
 import type { ApiRequest, CommittedPartition } from '../../cluster/connection.js'
 import type { Unpacked } from '../bytes/decompression.js'

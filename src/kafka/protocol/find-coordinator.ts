@@ -1,7 +1,6 @@
 /** FindCoordinator 4: the brokers that coordinate groups or transactional ids. The batched form, with one key or many. */
 
-import type { Reader } from '../bytes/reader.js'
-import { MalformedError } from '../bytes/reader.js'
+import { MalformedError, type Reader } from '../bytes/reader.js'
 import type { Writer } from '../bytes/writer.js'
 import type { Codec } from './codec.js'
 

@@ -1,13 +1,13 @@
 /** Follows one partition of the fleets' topic, and keeps the view of its leases and nodes. It writes nothing. */
-import type { Services } from '../../client/services.js'
-import type { Follower } from '../../cluster/follower.js'
-import type { SettledRecord } from '../../cluster/markers.js'
-import type { CoordinationError } from '../../errors.js'
+
+import type { CoordinationError } from '../../base/errors.js'
+import { instantOf } from '../../base/runtime.js'
+import type { Services } from '../../client/context/services.js'
+import type { Follower } from '../../cluster/read/follower.js'
+import type { SettledRecord } from '../../cluster/read/markers.js'
 import { decoded, forgetBelow } from '../../fleet/log/fleet-view.js'
 import { decodeStoreKey } from '../../format/fleet/store-key.js'
-import { instantOf } from '../../runtime.js'
-import type { Entry, StoreView } from './view.js'
-import { dateBy, emptyStoreView, finishRead, rowName, takeStoreRecord } from './view.js'
+import { dateBy, type Entry, emptyStoreView, finishRead, rowName, type StoreView, takeStoreRecord } from './view.js'
 
 /** Each is called in the tick in which records were read. */
 export interface RowListener {

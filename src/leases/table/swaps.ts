@@ -4,14 +4,14 @@
  *
  * A swap waits behind an open row of its key. If the writer of that row stands still, its transaction is aborted from here.
  */
-import type { Services } from '../../client/services.js'
-import type { SettledRecord } from '../../cluster/markers.js'
-import type { Bound } from '../../cluster/schedule.js'
-import { Claims } from '../../fleet/claims/claims.js'
-import { keyText } from '../../fleet/claims/judge.js'
-import type { StoreKey } from '../../format/fleet/store-key.js'
-import { encodeStoreKey } from '../../format/fleet/store-key.js'
-import { sleep } from '../../runtime.js'
+
+import { sleep } from '../../base/runtime.js'
+import type { Services } from '../../client/context/services.js'
+import type { Bound } from '../../cluster/deadline.js'
+import type { SettledRecord } from '../../cluster/read/markers.js'
+import { encodeStoreKey, type StoreKey } from '../../format/fleet/store-key.js'
+import { Claims } from '../../table/claims.js'
+import { keyText } from '../../table/judge.js'
 import type { OwnRow, StoreLog } from './log.js'
 import { rowName } from './view.js'
 import type { Writer } from './writer.js'

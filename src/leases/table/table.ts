@@ -1,17 +1,15 @@
 /** The rows in one partition of the fleets' topic as a table: read them, change one by what it holds, and sweep out those that ended long ago. */
-import type { Services } from '../../client/services.js'
-import type { Bound } from '../../cluster/schedule.js'
-import { backoffMs, isPast } from '../../cluster/schedule.js'
-import { coordinationError, isCoordinationError } from '../../errors.js'
+
+import { coordinationError, isCoordinationError } from '../../base/errors.js'
+import { withSignal } from '../../base/linked-signal.js'
+import { sleep } from '../../base/runtime.js'
+import type { Services } from '../../client/context/services.js'
+import { type Bound, backoffMs, isPast } from '../../cluster/deadline.js'
 import { paddingKey } from '../../format/fleet/key.js'
 import type { StoreKey } from '../../format/fleet/store-key.js'
-import { withSignal } from '../../linked-signal.js'
-import { sleep } from '../../runtime.js'
 import type { StoreLog } from './log.js'
-import type { ValueMaker } from './swaps.js'
-import { Swaps } from './swaps.js'
-import type { Entry } from './view.js'
-import { endOf, entriesOf, hasDoubt, rowName } from './view.js'
+import { Swaps, type ValueMaker } from './swaps.js'
+import { type Entry, endOf, entriesOf, hasDoubt, rowName } from './view.js'
 import type { Writer } from './writer.js'
 
 /** A row that cannot be read, as one of a later version, never runs out. */

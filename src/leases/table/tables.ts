@@ -3,17 +3,17 @@
  *
  * Stores with a writer each would fence one another, because a client has one transactional id for them.
  */
-import { fleetTopicWish } from '../../client/fleet-topic.js'
-import type { Services } from '../../client/services.js'
+
+import { coordinationError } from '../../base/errors.js'
+import { withSignal } from '../../base/linked-signal.js'
+import type { Services } from '../../client/context/services.js'
+import { fleetTopicWish } from '../../client/logs/topic-specs.js'
+import type { Bound } from '../../cluster/deadline.js'
 import { transportError } from '../../cluster/failures.js'
-import type { Follower } from '../../cluster/follower.js'
-import type { Bound } from '../../cluster/schedule.js'
-import { coordinationError } from '../../errors.js'
+import type { Follower } from '../../cluster/read/follower.js'
 import { fleetPartitions } from '../../format/fleet/topic.js'
 import { rolePartition } from '../../format/partition.js'
-import { withSignal } from '../../linked-signal.js'
-import type { RowListener } from './log.js'
-import { StoreLog } from './log.js'
+import { type RowListener, StoreLog } from './log.js'
 import { Table } from './table.js'
 import { Writer } from './writer.js'
 

@@ -5,14 +5,12 @@
  * age counts only as far as two measures agree: the reader's wall clock against the writer's, and the append times of the brokers. So no single
  * wrong clock ends a lease early.
  */
-import type { SettledRecord } from '../../cluster/markers.js'
-import type { RowsUnderWay } from '../../fleet/log/fleet-view.js'
-import { takeRow } from '../../fleet/log/fleet-view.js'
-import type { LeaseKey, NodeKey, StoreKey } from '../../format/fleet/store-key.js'
-import { scopeOf } from '../../format/fleet/store-key.js'
-import type { LeaseRow, NodeRow } from '../../format/fleet/store-rows.js'
-import { decodeLeaseRow, decodeNodeRow } from '../../format/fleet/store-rows.js'
-import type { Instant } from '../../runtime.js'
+
+import type { Instant } from '../../base/runtime.js'
+import type { SettledRecord } from '../../cluster/read/markers.js'
+import { type RowsUnderWay, takeRow } from '../../fleet/log/fleet-view.js'
+import { type LeaseKey, type NodeKey, type StoreKey, scopeOf } from '../../format/fleet/store-key.js'
+import { decodeLeaseRow, decodeNodeRow, type LeaseRow, type NodeRow } from '../../format/fleet/store-rows.js'
 
 interface Received {
   readonly offset: bigint

@@ -4,21 +4,20 @@
  * The token only orders these transactions, and no lease depends on it. So the writer mints a new one after any doubt, and another process may
  * mint the id to abort a transaction that stands in its way.
  */
-import type { Services } from '../../client/services.js'
+
+import { coordinationError } from '../../base/errors.js'
+import { sleep, wallNow } from '../../base/runtime.js'
+import type { Services } from '../../client/context/services.js'
 import { isPermanent } from '../../client/term-errors.js'
 import type { ProducedRecord } from '../../cluster/connection.js'
+import type { Bound } from '../../cluster/deadline.js'
 import { refusalError } from '../../cluster/error-table.js'
 import { OperatingFailure, transportError } from '../../cluster/failures.js'
-import type { SettledRecord } from '../../cluster/markers.js'
-import type { LookAnswer, Turn } from '../../cluster/mint.js'
-import { mintExpecting } from '../../cluster/mint.js'
-import type { Bound } from '../../cluster/schedule.js'
-import type { ProducerEpoch } from '../../cluster/transaction.js'
-import { producerEpoch, Transaction, TransactionFailure } from '../../cluster/transaction.js'
-import { coordinationError } from '../../errors.js'
+import { type LookAnswer, mintExpecting, type Turn } from '../../cluster/mint.js'
+import type { SettledRecord } from '../../cluster/read/markers.js'
+import { type ProducerEpoch, producerEpoch, Transaction, TransactionFailure } from '../../cluster/transaction.js'
 import { storeTransactionalId, writerHeader } from '../../format/fleet/store-rows.js'
 import { memberBytes, memberOfBytes } from '../../format/names.js'
-import { sleep, wallNow } from '../../runtime.js'
 
 /** The default of the brokers' `transaction.max.timeout.ms`. */
 const longestTransactionMs = 900_000

@@ -5,8 +5,8 @@
  * `src/testing/memory` is the cluster.
  */
 import type { Socket } from 'node:net'
+import { systemRuntime } from '../../base/runtime.js'
 import type { Node } from '../../cluster/connection.js'
-import { systemRuntime } from '../../runtime.js'
 import { MemoryCluster } from '../memory/cluster.js'
 import type { ServingCluster } from '../memory/served.js'
 import { converse } from './conversation.js'

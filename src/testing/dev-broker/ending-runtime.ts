@@ -2,7 +2,7 @@
  * A runtime whose timers can all be cancelled at once. Otherwise a long poll, or the next search for timed-out transactions, would keep the
  * process alive for seconds after the dev broker is closed.
  */
-import type { Runtime, Timer } from '../../runtime.js'
+import type { Runtime, Timer } from '../../base/runtime.js'
 
 export interface EndingRuntime extends Runtime {
   /** Cancels every timer. Timers that are set later are never called. */

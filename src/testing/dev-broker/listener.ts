@@ -5,7 +5,7 @@
  * listens on the same port again.
  */
 import { createServer, type Server, type Socket } from 'node:net'
-import { type Runtime, sleep } from '../../runtime.js'
+import { type Runtime, sleep } from '../../base/runtime.js'
 import type { DevBrokerLogger } from './log.js'
 
 export interface ListenerOptions {

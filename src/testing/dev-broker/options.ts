@@ -1,5 +1,5 @@
 /** The dev broker's options, and their checks. Whether a port is free shows only when the broker listens. */
-import { coordinationError } from '../../errors.js'
+import { coordinationError } from '../../base/errors.js'
 import type { ServingCluster } from '../memory/served.js'
 import type { DevBrokerLogger } from './log.js'
 

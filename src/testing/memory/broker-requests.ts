@@ -3,8 +3,9 @@
  *
  * `cluster.ts` has already applied a test's faults and checked that the broker runs.
  */
+
+import type { Runtime } from '../../base/runtime.js'
 import type { Node } from '../../cluster/connection.js'
-import type { Runtime } from '../../runtime.js'
 import type { Brokers } from './brokers.js'
 import { code } from './codes.js'
 import type { GroupCoordinators } from './group-coordinators.js'
@@ -14,10 +15,12 @@ import { describeProducers, fetch, listOffsets, produce } from './partition-requ
 import { ofEachPartition, refusalOf } from './refusal.js'
 import { seamVersions } from './seam-versions.js'
 import type { ServedName, ServedRequest, ServedResponse, ServedTable } from './served.js'
-import type { Topic, Topics } from './topics.js'
-import { absenceOf, consumerOffsetsTopic, isInternal } from './topics.js'
-import type { TransactionCoordinators } from './transaction-coordinators.js'
-import { maxTransactionTimeoutMs, transactionalIdExpiryMs } from './transaction-coordinators.js'
+import { absenceOf, consumerOffsetsTopic, isInternal, type Topic, type Topics } from './topics.js'
+import {
+  maxTransactionTimeoutMs,
+  type TransactionCoordinators,
+  transactionalIdExpiryMs,
+} from './transaction-coordinators.js'
 
 /** The parts of a cluster. */
 export interface ClusterParts {

@@ -2,9 +2,8 @@
  * The cluster's controller: it starts, stops, kills and pauses brokers, and elects a new leader for the partitions of a broker that is
  * gone.
  */
-import type { Runtime, Timer } from '../../runtime.js'
-import type { Partition, TakeOver } from './partition.js'
-import { noLeader } from './partition.js'
+import type { Runtime, Timer } from '../../base/runtime.js'
+import { noLeader, type Partition, type TakeOver } from './partition.js'
 import type { ClusterTimings } from './timings.js'
 import type { Topics } from './topics.js'
 

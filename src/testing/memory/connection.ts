@@ -4,21 +4,23 @@
  * It behaves like TCP: requests of one connection are served one at a time and answered in order, a request that was sent before a
  * reset may still arrive, and neither side notices a silent network.
  */
-import type {
-  ApiName,
-  ApiRequest,
-  ApiResponse,
-  Channel as ChannelName,
-  ClusterConnection,
-  ConnectableCluster,
-  Node,
-  PackedBatch,
-  RequestFailureKind,
-  RequestOptions,
-  RequestTimes,
+
+import type { Runtime, Timer } from '../../base/runtime.js'
+import {
+  type ApiName,
+  type ApiRequest,
+  type ApiResponse,
+  type Channel as ChannelName,
+  type ClusterConnection,
+  type ConnectableCluster,
+  type Node,
+  type PackedBatch,
+  RequestFailure,
+  type RequestFailureKind,
+  type RequestOptions,
+  type RequestTimes,
+  resetCostsAnother,
 } from '../../cluster/connection.js'
-import { RequestFailure, resetCostsAnother } from '../../cluster/connection.js'
-import type { Runtime, Timer } from '../../runtime.js'
 import { offsetsOfPartitions } from './group-offsets.js'
 import { bytesOf } from './log.js'
 import { ofEachPartition } from './refusal.js'

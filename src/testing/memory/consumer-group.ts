@@ -3,7 +3,7 @@
  *
  * An answer that has to wait for other members is a promise.
  */
-import type { Runtime, Timer } from '../../runtime.js'
+import type { Runtime, Timer } from '../../base/runtime.js'
 import { code } from './codes.js'
 import { unjoined } from './refusal.js'
 import type { GroupMember, GroupProtocol, ServedRequest, ServedResponse } from './served.js'

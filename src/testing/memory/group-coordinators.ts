@@ -3,17 +3,15 @@
  *
  * `consumer-group.ts` has the members, `group-offsets.ts` the offsets. A group exists from its first member or offset until it is deleted.
  */
-import type { Runtime } from '../../runtime.js'
+import type { Runtime } from '../../base/runtime.js'
 import { code } from './codes.js'
 import { ConsumerGroup } from './consumer-group.js'
 import type { CommittedOffset, GroupOffsets } from './group-offsets.js'
-import type { Partition } from './partition.js'
-import { noLeader } from './partition.js'
+import { noLeader, type Partition } from './partition.js'
 import { ofEachPartition, refusalOf } from './refusal.js'
 import type { GroupMember, ServedRequest, ServedResponse } from './served.js'
 import { hashedPartition } from './string-hash.js'
-import type { Topics } from './topics.js'
-import { consumerOffsetsTopic } from './topics.js'
+import { consumerOffsetsTopic, type Topics } from './topics.js'
 import type { TransactionCoordinators } from './transaction-coordinators.js'
 
 export interface GroupCoordinatorsOptions {

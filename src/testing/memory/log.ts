@@ -4,8 +4,14 @@
  * It knows no broker, replica or clock. An offset is used once; only `truncate` frees offsets.
  */
 import type { ProducedBatch } from '../../cluster/connection.js'
-import type { BatchVerdict, ProducerState } from './producer-state.js'
-import { judgeBatch, noSequence, noteBatch, noteMarker } from './producer-state.js'
+import {
+  type BatchVerdict,
+  judgeBatch,
+  noSequence,
+  noteBatch,
+  noteMarker,
+  type ProducerState,
+} from './producer-state.js'
 import type { StoredBatch, StoredRecord } from './served.js'
 
 /** What the broker adds to a batch when it appends it. */

@@ -3,16 +3,15 @@
  *
  * Produce waits for replication and Fetch for new records; nothing else waits.
  */
+
+import type { Runtime } from '../../base/runtime.js'
 import type { ProducedBatch } from '../../cluster/connection.js'
-import type { Runtime } from '../../runtime.js'
 import { code } from './codes.js'
 import { bytesOf } from './log.js'
-import type { Partition } from './partition.js'
-import { noLeader } from './partition.js'
+import { noLeader, type Partition } from './partition.js'
 import { ofEachPartition, unfetched, unlisted, unproduced } from './refusal.js'
 import type { FetchedPartition, ServedRequest, ServedResponse } from './served.js'
-import type { Topics } from './topics.js'
-import { isInternal } from './topics.js'
+import { isInternal, type Topics } from './topics.js'
 import type { TransactionCoordinators } from './transaction-coordinators.js'
 
 export interface PartitionServices {

@@ -3,7 +3,7 @@
  *
  * All replicas share one log. Records above the high watermark stand for those that followers do not have yet.
  */
-import type { Runtime } from '../../runtime.js'
+import type { Runtime } from '../../base/runtime.js'
 import { PartitionLog } from './log.js'
 import type { ClusterTimings } from './timings.js'
 

@@ -3,31 +3,32 @@
  *
  * `transactional-id.ts` computes each next state; this file has the delays and the changes of coordinator.
  */
-import type { Runtime, Timer } from '../../runtime.js'
+import type { Runtime, Timer } from '../../base/runtime.js'
 import { code } from './codes.js'
 import type { GroupOffsets } from './group-offsets.js'
-import type { Partition } from './partition.js'
-import { noLeader } from './partition.js'
+import { noLeader, type Partition } from './partition.js'
 import type { ProducerIds } from './producer-ids.js'
 import { undescribed } from './refusal.js'
 import type { ServedRequest, ServedResponse } from './served.js'
 import { hashedPartition } from './string-hash.js'
 import type { ClusterTimings } from './timings.js'
-import type { Topics } from './topics.js'
-import { consumerOffsetsTopic, transactionStateTopic } from './topics.js'
-import type { Decision, EnlistedPartition, Pair, TransactionalState } from './transactional-id.js'
+import { consumerOffsetsTopic, type Topics, transactionStateTopic } from './topics.js'
 import {
   completedState,
+  type Decision,
   decideEnd,
   decideEnlist,
   decideMint,
+  type EnlistedPartition,
   fencedState,
   freshState,
   isPrepared,
   isUnfinished,
   lastEpoch,
+  type Pair,
   pairAfter,
   partitionKey,
+  type TransactionalState,
 } from './transactional-id.js'
 
 /** Kafka's defaults of `transaction.max.timeout.ms` and `transactional.id.expiration.ms`. */

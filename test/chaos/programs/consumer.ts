@@ -1,10 +1,12 @@
 /** A role that reads with a stock kafkajs consumer, and commits each result with `sendOffsets`. */
 import { setTimeout as delay } from 'node:timers/promises'
-import { type EachBatchPayload, Kafka, logLevel } from 'kafkajs'
+import type { EachBatchPayload } from 'kafkajs'
+import { Kafka, logLevel } from 'kafkajs'
+import { withSignal } from '../../../src/base/linked-signal.js'
 import type { Leadership } from '../../../src/index.js'
-import { withSignal } from '../../../src/linked-signal.js'
 import { note, task } from './setup.js'
-import { type Send, write } from './write.js'
+import type { Send } from './write.js'
+import { write } from './write.js'
 
 const patienceMs = 10_000
 const retryMs = 1_000

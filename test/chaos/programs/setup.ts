@@ -1,9 +1,10 @@
 /** The part that members and the watcher share: a journal, a client whose wall clock can be set, and the commands of the run. */
 import { createInterface } from 'node:readline'
 import { Kafka, logLevel } from 'kafkajs'
+import { systemRuntime } from '../../../src/base/runtime.js'
 import { CoordinationClient } from '../../../src/index.js'
-import { systemRuntime } from '../../../src/runtime.js'
-import { type Journal, openJournal } from '../journal.js'
+import type { Journal } from '../journal.js'
+import { openJournal } from '../journal.js'
 import { leaseMs } from '../workload.js'
 
 export interface Task {

@@ -1,4 +1,6 @@
 /** The log of a fleet with 100 members and 100,000 entities. The members only lead their roles: as `Fleet`s each would keep all rows in memory. */
+
+import { systemRuntime } from '../../../src/base/runtime.js'
 import type { ProducedRecord } from '../../../src/cluster/connection.js'
 import { rowWriter } from '../../../src/fleet/member/rows.js'
 import type { EntityReason } from '../../../src/format/fleet/entity.js'
@@ -9,7 +11,6 @@ import { parseMemberId } from '../../../src/format/names.js'
 import { rolePartition } from '../../../src/format/partition.js'
 import type { Leadership } from '../../../src/index.js'
 import { CoordinationClient } from '../../../src/index.js'
-import { systemRuntime } from '../../../src/runtime.js'
 import { MemoryCluster } from '../../../src/testing/index.js'
 
 export const hottest = '<img src=x> a+b&c#d'

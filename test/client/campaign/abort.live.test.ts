@@ -5,12 +5,14 @@
 import { setTimeout as delay } from 'node:timers/promises'
 import { Kafka, logLevel } from 'kafkajs'
 import { beforeAll, describe, expect, test } from 'vitest'
+import type { Runtime } from '../../../src/base/runtime.js'
+import { systemRuntime } from '../../../src/base/runtime.js'
 import { CoordinationClient } from '../../../src/index.js'
-import { type Runtime, systemRuntime } from '../../../src/runtime.js'
 import { describeWithKafka, freshName } from '../../brokers/suites.js'
 import { runtimeAtRate } from '../../support/clock-rate.js'
 import { registeredMembers, roleInLog } from '../../support/coordination-topic.js'
-import { type RequestMatch, startFrameProxy } from '../../support/frame-proxy.js'
+import type { RequestMatch } from '../../support/frame-proxy.js'
+import { startFrameProxy } from '../../support/frame-proxy.js'
 import { lookWhenFinished } from '../../support/look.js'
 
 const leaseMs = 6_000

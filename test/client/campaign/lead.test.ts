@@ -1,10 +1,10 @@
 /** `lead`: one work at a time, led again after a loss, wound up on the caller's abort. */
 
 import { describe, expect, test, vi } from 'vitest'
+import type { CoordinationError } from '../../../src/base/errors.js'
+import { coordinationError } from '../../../src/base/errors.js'
 import { leadForEver } from '../../../src/client/campaign/lead.js'
 import type { Leadership } from '../../../src/client/term/leadership.js'
-import type { CoordinationError } from '../../../src/errors.js'
-import { coordinationError } from '../../../src/errors.js'
 import { ManualClock } from '../../../src/testing/clock.js'
 import { watched } from '../../cluster/support.js'
 

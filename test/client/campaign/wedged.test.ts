@@ -1,17 +1,17 @@
 /** A role whose last transaction the broker cannot finish: who is told, and that the campaign goes on until it passes. */
 
 import { expect, test } from 'vitest'
+import { isCoordinationError } from '../../../src/base/errors.js'
+import { nextTurn } from '../../../src/base/runtime.js'
 import { Campaign } from '../../../src/client/campaign/campaign.js'
-import type { Logger } from '../../../src/client/diagnostics.js'
-import { diagnosticsTo } from '../../../src/client/diagnostics.js'
+import { openServices } from '../../../src/client/context/services.js'
 import { settingsOf } from '../../../src/client/options.js'
-import { openServices } from '../../../src/client/services.js'
 import { WedgeDetector } from '../../../src/client/term/wedge-detector.js'
 import type { FetchedBatch, ProducedBatch } from '../../../src/cluster/connection.js'
 import { transactionKey } from '../../../src/cluster/coordinator.js'
-import { isCoordinationError } from '../../../src/errors.js'
 import { parseRole } from '../../../src/format/names.js'
-import { nextTurn } from '../../../src/runtime.js'
+import type { Logger } from '../../../src/telemetry/diagnostics.js'
+import { diagnosticsTo } from '../../../src/telemetry/diagnostics.js'
 import { ManualClock } from '../../../src/testing/clock.js'
 import { ScriptedConnection } from '../../support/scripted-connection.js'
 

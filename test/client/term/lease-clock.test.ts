@@ -1,7 +1,7 @@
 import { expect, test, vi } from 'vitest'
+import { instantOf } from '../../../src/base/runtime.js'
 import { LeaseClock } from '../../../src/client/term/lease-clock.js'
 import { leasePolicy } from '../../../src/election/policy.js'
-import { instantOf } from '../../../src/runtime.js'
 import { ManualClock } from '../../../src/testing/clock.js'
 
 /** Confirms each renewal in the instant in which it is due, and notes the instants. */

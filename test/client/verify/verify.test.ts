@@ -3,7 +3,7 @@
  * questions and its reading end when a cluster misbehaves.
  */
 import { describe, expect, test } from 'vitest'
-import { sentVersions } from '../../../src/client/connect.js'
+import { sentVersions } from '../../../src/client/context/connect.js'
 import type { BrokerFacts, TopicCheck } from '../../../src/client/verify/cluster-findings.js'
 import {
   judgeBrokers,
@@ -20,9 +20,9 @@ import { notChecked, orderedFindings } from '../../../src/client/verify/finding.
 import type { LogContext, RoleLook } from '../../../src/client/verify/log-findings.js'
 import { LogReading } from '../../../src/client/verify/log-findings.js'
 import type { FetchedBatch, MetadataTopic, TransactionDescription } from '../../../src/cluster/connection.js'
-import type { SettledRecord } from '../../../src/cluster/markers.js'
-import type { PartitionScan } from '../../../src/cluster/scan.js'
-import { scanPartition } from '../../../src/cluster/scan.js'
+import type { SettledRecord } from '../../../src/cluster/read/markers.js'
+import type { PartitionScan } from '../../../src/cluster/read/scan.js'
+import { scanPartition } from '../../../src/cluster/read/scan.js'
 import type { Asked } from '../../../src/cluster/survey.js'
 import { Survey } from '../../../src/cluster/survey.js'
 import { leasePolicy } from '../../../src/election/policy.js'

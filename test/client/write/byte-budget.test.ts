@@ -1,8 +1,8 @@
 /** The bound on bytes that wait: first come first served, one of any size alone, nobody left behind. */
 
 import { describe, expect, test } from 'vitest'
+import { nextTurn } from '../../../src/base/runtime.js'
 import { ByteBudget } from '../../../src/client/write/byte-budget.js'
-import { nextTurn } from '../../../src/runtime.js'
 
 const never = new AbortController().signal
 

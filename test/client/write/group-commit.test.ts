@@ -1,6 +1,7 @@
 /** Group commit: who shares a transaction, in which order, and who is told what when some of it is refused. */
 
 import { describe, expect, test } from 'vitest'
+import { coordinationError } from '../../../src/base/errors.js'
 import { GroupCommit } from '../../../src/client/write/group-commit.js'
 import type { GuardedOffsets, GuardedRecord } from '../../../src/client/write/records.js'
 import { prepareSend } from '../../../src/client/write/records.js'
@@ -8,7 +9,6 @@ import { prepareCall } from '../../../src/client/write/send-call.js'
 import { TransactionSize } from '../../../src/client/write/transaction-size.js'
 import type { GroupOffsets, PartitionRecords, Refusal } from '../../../src/cluster/transaction.js'
 import { TransactionFailure } from '../../../src/cluster/transaction.js'
-import { coordinationError } from '../../../src/errors.js'
 import { ManualClock } from '../../../src/testing/clock.js'
 
 const runtime = new ManualClock()

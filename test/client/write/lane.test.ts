@@ -1,9 +1,9 @@
 /** The one lane: one job at a time, urgent ones first, and nobody waits for ever. */
 
 import { describe, expect, test } from 'vitest'
+import { nextTurn } from '../../../src/base/runtime.js'
 import type { Job } from '../../../src/client/write/lane.js'
 import { Lane } from '../../../src/client/write/lane.js'
-import { nextTurn } from '../../../src/runtime.js'
 
 function begin() {
   const log: string[] = []

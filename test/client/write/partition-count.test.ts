@@ -1,6 +1,6 @@
 /** How many partitions a topic has, where the cluster tells, refuses, or does not answer. */
 import { describe, expect, test } from 'vitest'
-import { partitionCountOf } from '../../../src/client/write/partition-count.js'
+import { partitionCountOf } from '../../../src/cluster/partition-count.js'
 import { topicOf, watched, world } from '../../cluster/support.js'
 import { unreachable } from '../../support/scripted-connection.js'
 

@@ -1,10 +1,10 @@
 /** What callers send: every bad field refused before any I/O, nothing of theirs changed, partitions as Java chooses them. */
 
 import { describe, expect, test } from 'vitest'
-import type { TraceObserver } from '../../../src/client/tracing.js'
 import { checkPartitions, layOut, positionsOf } from '../../../src/client/write/layout.js'
 import { prepareOffsets, prepareSend } from '../../../src/client/write/records.js'
 import { tracedSend } from '../../../src/client/write/traced-send.js'
+import type { TraceObserver } from '../../../src/telemetry/tracing.js'
 import { ManualClock } from '../../../src/testing/clock.js'
 
 const runtime = new ManualClock()

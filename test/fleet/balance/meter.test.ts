@@ -3,12 +3,12 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { availableParallelism, tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
-import { usableCores } from '../../../src/cores.js'
+import { usableCores } from '../../../src/base/cores.js'
+import { systemRuntime } from '../../../src/base/runtime.js'
 import type { Measurement } from '../../../src/fleet/balance/meter.js'
 import { entityLoads, Meter } from '../../../src/fleet/balance/meter.js'
 import { Traffic } from '../../../src/fleet/member/traffic.js'
 import type { EntityName } from '../../../src/format/fleet/names.js'
-import { systemRuntime } from '../../../src/runtime.js'
 
 function metered() {
   let now = 0

@@ -1,11 +1,11 @@
 /** Claims of members that want the same entities, on the cluster in memory. */
 import { beforeEach, describe, expect, test } from 'vitest'
-import type { ClaimOutcome } from '../../../src/fleet/claims/claims.js'
 import type { EntityOwner } from '../../../src/fleet/log/fleet-view.js'
 import type { EntityName } from '../../../src/format/fleet/names.js'
 import { parseEntityName } from '../../../src/format/fleet/names.js'
 import { parseMemberId } from '../../../src/format/names.js'
 import { CoordinationClient } from '../../../src/index.js'
+import type { ClaimOutcome } from '../../../src/table/claims.js'
 import { ManualClock } from '../../../src/testing/clock.js'
 import { MemoryCluster } from '../../../src/testing/memory/cluster.js'
 import { watched } from '../../cluster/support.js'

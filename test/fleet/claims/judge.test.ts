@@ -1,7 +1,7 @@
 /** The three rules by which a claim may be committed. */
 import { expect, test } from 'vitest'
-import type { NameInLog, Objection } from '../../../src/fleet/claims/judge.js'
-import { firstOpenOffsets, keyText, objectionTo } from '../../../src/fleet/claims/judge.js'
+import type { NameInLog, Objection } from '../../../src/table/judge.js'
+import { firstOpenOffsets, keyText, objectionTo } from '../../../src/table/judge.js'
 
 const vacant: NameInLog = { isVacant: true, newestOffset: undefined, firstOpenOffset: undefined }
 

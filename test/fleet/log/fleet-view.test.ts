@@ -1,7 +1,7 @@
 /** What the rows of a fleet mean, and that no reader knows anything else than another. */
 import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
-import type { SettledRecord } from '../../../src/cluster/markers.js'
+import type { SettledRecord } from '../../../src/cluster/read/markers.js'
 import type { FleetFold } from '../../../src/fleet/log/fleet-view.js'
 import {
   emptyFleetFold,

@@ -1,8 +1,8 @@
 /** `shard.read` and `shard.table` on the cluster in memory. A name in brackets is a public report of the same case in another client. */
 import { subscribe, unsubscribe } from 'node:diagnostics_channel'
 import { describe, expect, onTestFinished, test, vi } from 'vitest'
+import { sleep } from '../../../src/base/runtime.js'
 import type { Batch, Shard } from '../../../src/fleet/index.js'
-import { sleep } from '../../../src/runtime.js'
 import type { RequestMatch } from '../../../src/testing/memory/fault-rules.js'
 import { Partition } from '../../../src/testing/memory/partition.js'
 import { aborted } from '../../support/aborted.js'

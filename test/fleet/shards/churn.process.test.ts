@@ -1,7 +1,7 @@
 /** Members come, leave and are cut off, leaders move and answers are lost, in an order that a seed chooses. */
 import { expect, test } from 'vitest'
+import { sleep } from '../../../src/base/runtime.js'
 import type { Shard } from '../../../src/fleet/index.js'
-import { sleep } from '../../../src/runtime.js'
 import { seededRandom } from '../../../src/testing/seeded-random.js'
 import { rounds } from '../../support/form.js'
 import { clock, cluster, stageEachTest } from '../memory-stage.js'

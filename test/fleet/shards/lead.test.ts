@@ -1,7 +1,7 @@
 /** `fleet.lead` on the cluster in memory: who serves which shard, and how the work begins and ends. */
 import { describe, expect, test } from 'vitest'
+import { sleep } from '../../../src/base/runtime.js'
 import type { Shard } from '../../../src/fleet/index.js'
-import { sleep } from '../../../src/runtime.js'
 import { aborted } from '../../support/aborted.js'
 import { clock, failure, record, stageEachTest } from '../memory-stage.js'
 import type { Leader } from './stage.js'

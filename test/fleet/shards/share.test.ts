@@ -1,8 +1,8 @@
 /** The fair share as a pure function. */
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
-import type { Taker } from '../../../src/fleet/shards/share.js'
-import { share } from '../../../src/fleet/shards/share.js'
+import type { Taker } from '../../../src/base/share.js'
+import { share } from '../../../src/base/share.js'
 
 type Owners = readonly (number | undefined)[]
 

@@ -1,15 +1,9 @@
 /** What names a fleet, an entity and a shard, and how a refusal reads. */
 import { describe, expect, it } from 'vitest'
-import { isCoordinationError } from '../../../src/errors.js'
+import { isCoordinationError } from '../../../src/base/errors.js'
 import { encodeFleetKey } from '../../../src/format/fleet/key.js'
-import {
-  entityRole,
-  type FleetName,
-  memberRole,
-  parseEntityName,
-  parseFleetName,
-  shardName,
-} from '../../../src/format/fleet/names.js'
+import type { FleetName } from '../../../src/format/fleet/names.js'
+import { entityRole, memberRole, parseEntityName, parseFleetName, shardName } from '../../../src/format/fleet/names.js'
 import { parseMemberId } from '../../../src/format/names.js'
 
 const orders = parseFleetName('orders')

@@ -4,8 +4,9 @@
  * Arguments: the task, the file, and for `mutations` the seed and their number. Standard error names each decoder before it is fed.
  */
 import { Session } from 'node:inspector/promises'
-import { nextTurn } from '../../../src/runtime.js'
-import { attempt, type Decoder, fuzz, type Tally, usedBytes } from '../fuzz.js'
+import { nextTurn } from '../../../src/base/runtime.js'
+import type { Decoder, Tally } from '../fuzz.js'
+import { attempt, fuzz, usedBytes } from '../fuzz.js'
 
 interface Cost {
   readonly cpuMs: number

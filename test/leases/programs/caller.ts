@@ -1,9 +1,9 @@
 /** A process that makes the calls of a lease store which its standard input names. It closes its client when the input ends. */
 import { createInterface } from 'node:readline'
 import { Kafka, logLevel } from 'kafkajs'
+import { systemRuntime } from '../../../src/base/runtime.js'
 import { CoordinationClient } from '../../../src/index.js'
 import { LeaseStore } from '../../../src/leases/index.js'
-import { systemRuntime } from '../../../src/runtime.js'
 import type { Store } from '../contract.js'
 
 const [topic, ...brokers] = process.argv.slice(2)

@@ -1,6 +1,7 @@
 /** A fleet after its last fault: every entity finds an owner, all members name that owner, and all calls settle. */
+
+import { sleep } from '../../../src/base/runtime.js'
 import { isCoordinationError } from '../../../src/index.js'
-import { sleep } from '../../../src/runtime.js'
 import type { FleetLife } from './life.js'
 import type { FleetWorld } from './world.js'
 

@@ -3,11 +3,12 @@
  *
  * The users are careless in every way that the API allows: they give up, ignore signals, leave sends unawaited, and throw in `start` and `finish`.
  */
+
+import { sleep } from '../../../src/base/runtime.js'
 import type { LastTerm, OwnedEntity, Ownership } from '../../../src/fleet/index.js'
 import { Fleet } from '../../../src/fleet/index.js'
 import type { CoordinationClient } from '../../../src/index.js'
 import { isCoordinationError } from '../../../src/index.js'
-import { sleep } from '../../../src/runtime.js'
 import { aborted } from '../../support/aborted.js'
 import type { SimulatedNetwork } from '../simulated-network.js'
 import type { SimulatedProcess } from '../simulated-process.js'

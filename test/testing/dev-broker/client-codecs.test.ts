@@ -4,12 +4,13 @@
  */
 import { Kafka, logLevel } from 'kafkajs'
 import { afterAll, beforeAll, expect, test } from 'vitest'
+import { systemRuntime } from '../../../src/base/runtime.js'
 import type { ApiName, ApiRequest, ClusterConnection, Node } from '../../../src/cluster/connection.js'
 import { openKafkaConnection } from '../../../src/kafka/connection.js'
 import { codecs } from '../../../src/kafka/protocol/codecs.js'
-import { systemRuntime } from '../../../src/runtime.js'
 import { servedApis } from '../../../src/testing/dev-broker/served-apis.js'
-import { type DevBroker, startDevBroker } from '../../../src/testing/index.js'
+import type { DevBroker } from '../../../src/testing/index.js'
+import { startDevBroker } from '../../../src/testing/index.js'
 import { answer, ScriptedServing } from './scripted-serving.js'
 
 const identity = { transactionalId: 'role', producerId: 2n ** 62n, producerEpoch: 32_766 }

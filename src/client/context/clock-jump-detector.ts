@@ -4,7 +4,7 @@
  *
  * All leaderships of a client share one timer.
  */
-import type { Runtime, Timer } from '../runtime.js'
+import type { Runtime, Timer } from '../../base/runtime.js'
 
 /** A difference between both clocks that is taken for a jump, in ms. */
 const clockJumpMs = 1_000

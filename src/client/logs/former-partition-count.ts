@@ -4,8 +4,8 @@
  * The count decides in which partition a role lies. With another count, a process would read the wrong partition and take every role for
  * vacant.
  */
-import type { Role } from '../format/names.js'
-import { rolePartition } from '../format/partition.js'
+import type { Role } from '../../format/names.js'
+import { rolePartition } from '../../format/partition.js'
 
 /** What the roles of a partition show of the count that they were written with. */
 export interface FormerCount {

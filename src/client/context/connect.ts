@@ -1,15 +1,16 @@
 /**
  * Turns the `kafka` option into the connection seam: the only file of this folder that knows of `src/kafka`.
  */
-import type { ClusterConnection, ConnectableCluster } from '../cluster/connection.js'
-import { coordinationError } from '../errors.js'
-import { isSupported } from '../kafka/bytes/compression.js'
-import { openKafkaConnection } from '../kafka/connection.js'
-import { codecs } from '../kafka/protocol/codecs.js'
-import type { Runtime } from '../runtime.js'
-import { checkNode } from '../version.js'
-import type { Diagnostics } from './diagnostics.js'
-import type { Settings } from './options.js'
+
+import { coordinationError } from '../../base/errors.js'
+import type { Runtime } from '../../base/runtime.js'
+import type { ClusterConnection, ConnectableCluster } from '../../cluster/connection.js'
+import { isSupported } from '../../kafka/bytes/compression.js'
+import { openKafkaConnection } from '../../kafka/connection.js'
+import { codecs } from '../../kafka/protocol/codecs.js'
+import type { Diagnostics } from '../../telemetry/diagnostics.js'
+import { checkNode } from '../../version.js'
+import type { Settings } from '../options.js'
 
 /**
  * @throws `CONFIG` or `UNSUPPORTED` if `kafka` is neither a kafkajs `Kafka` that this library can use nor a `MemoryCluster`; either on a Node.js

@@ -3,14 +3,12 @@
  *
  * It waits for the marker and does nothing to get one: a mint of the transactional id ends the transaction, and so does the coordinator in time.
  */
-import type { Runtime } from '../runtime.js'
-import type { ClusterConnection, FetchedBatch } from './connection.js'
-import { RequestFailure } from './connection.js'
-import { dispositionOf, refusalError } from './error-table.js'
-import { OperatingFailure, throwIfPermanent } from './failures.js'
-import type { Metadata } from './metadata.js'
-import type { Bound } from './schedule.js'
-import { backoffMs, isPast, pause, requestDeadline } from './schedule.js'
+import type { Runtime } from '../../base/runtime.js'
+import { type ClusterConnection, type FetchedBatch, RequestFailure } from '../connection.js'
+import { type Bound, backoffMs, isPast, pause, requestDeadline } from '../deadline.js'
+import { dispositionOf, refusalError } from '../error-table.js'
+import { OperatingFailure, throwIfPermanent } from '../failures.js'
+import type { Metadata } from '../metadata.js'
 
 export interface OutcomeDependencies {
   readonly connection: ClusterConnection

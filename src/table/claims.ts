@@ -6,17 +6,15 @@
  * other again and again.
  */
 
-import { recordBytes } from '../../cluster/batches.js'
-import type { ProducedRecord } from '../../cluster/connection.js'
-import { Deadlines } from '../../cluster/deadlines.js'
-import type { Bound } from '../../cluster/schedule.js'
-import type { Transaction } from '../../cluster/transaction.js'
-import { coordinationError, isCoordinationError } from '../../errors.js'
-import { whenAborted } from '../../linked-signal.js'
-import type { Runtime } from '../../runtime.js'
-import { sleep } from '../../runtime.js'
-import type { Objection, OpenRow } from './judge.js'
-import { firstOpenOffsets, hasHangingRows, keyText, objectionTo } from './judge.js'
+import { Deadlines } from '../base/deadlines.js'
+import { coordinationError, isCoordinationError } from '../base/errors.js'
+import { whenAborted } from '../base/linked-signal.js'
+import { type Runtime, sleep } from '../base/runtime.js'
+import { recordBytes } from '../cluster/batches.js'
+import type { ProducedRecord } from '../cluster/connection.js'
+import type { Bound } from '../cluster/deadline.js'
+import type { Transaction } from '../cluster/transaction.js'
+import { firstOpenOffsets, hasHangingRows, keyText, type Objection, type OpenRow, objectionTo } from './judge.js'
 
 /** `won`: the row at `offset` is the newest of the name. `lost`: somebody else has it. */
 export type ClaimOutcome<Owner> =

@@ -4,11 +4,11 @@
  *
  * It must not decide whether to mint: a challenge decides by the rules, an operator without them.
  */
-import type { ProducerPair, Turn } from '../cluster/mint.js'
-import { mintExpecting } from '../cluster/mint.js'
-import type { Bound } from '../cluster/schedule.js'
+
+import type { Services } from '../client/context/services.js'
 import type { Role } from '../format/names.js'
-import type { Services } from './services.js'
+import type { Bound } from './deadline.js'
+import { mintExpecting, type ProducerPair, type Turn } from './mint.js'
 
 /** What came of both mints. */
 export type Minted =

@@ -3,16 +3,15 @@
  *
  * It must not decide when one is written.
  */
-import type { ProducedRecord } from '../cluster/connection.js'
-import type { Incarnation } from '../format/headers.js'
-import { encodeIncarnation, encodeTerm, incarnationHeader, termHeader } from '../format/headers.js'
-import { encodeKey } from '../format/key.js'
-import { encodeLease } from '../format/lease.js'
-import type { MemberId, Role } from '../format/names.js'
-import { encodeRegistration } from '../format/registration.js'
-import type { FencingToken } from '../format/token.js'
-import type { Runtime } from '../runtime.js'
-import { wallNow } from '../runtime.js'
+
+import { type Runtime, wallNow } from '../../base/runtime.js'
+import type { ProducedRecord } from '../../cluster/connection.js'
+import { encodeIncarnation, encodeTerm, type Incarnation, incarnationHeader, termHeader } from '../../format/headers.js'
+import { encodeKey } from '../../format/key.js'
+import { encodeLease } from '../../format/lease.js'
+import type { MemberId, Role } from '../../format/names.js'
+import { encodeRegistration } from '../../format/registration.js'
+import type { FencingToken } from '../../format/token.js'
 
 /** The member that writes, and in which of its campaigns. */
 export interface Author {

@@ -1,9 +1,10 @@
 /** What a client wants of the fleets' topic and of the topic of notes, whoever looks for them. */
-import type { TopicWish } from '../cluster/topic.js'
-import { coordinationError } from '../errors.js'
-import { fleetPartitions, fleetTopic } from '../format/fleet/topic.js'
-import { notesPartitions, notesTopic } from '../format/notes/topic.js'
-import type { Settings } from './options.js'
+
+import { coordinationError } from '../../base/errors.js'
+import type { TopicWish } from '../../cluster/topic.js'
+import { fleetPartitions, fleetTopic } from '../../format/fleet/topic.js'
+import { notesPartitions, notesTopic } from '../../format/notes/topic.js'
+import type { Settings } from '../options.js'
 
 /** Kafka's limit for names of topics. */
 const mostTopicCharacters = 249

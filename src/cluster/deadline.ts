@@ -1,7 +1,6 @@
 /** The two schedules on which requests are repeated, and the bound on every wait. */
-import { whenAborted } from '../linked-signal.js'
-import type { Runtime } from '../runtime.js'
-import { sleep } from '../runtime.js'
+import { whenAborted } from '../base/linked-signal.js'
+import { type Runtime, sleep } from '../base/runtime.js'
 import { OperatingFailure } from './failures.js'
 
 /** When a wait ends: at a monotonic instant, or earlier by a signal. */

@@ -2,9 +2,10 @@
  * Remembers why requests to the cluster fail: as the cause of calls that get no answer in time, and to alert a program that has waited for some
  * seconds.
  */
-import type { Node } from '../cluster/connection.js'
-import type { Runtime } from '../runtime.js'
-import type { Diagnostics } from './diagnostics.js'
+
+import type { Runtime } from '../../base/runtime.js'
+import type { Node } from '../../cluster/connection.js'
+import type { Diagnostics } from '../../telemetry/diagnostics.js'
 
 const silentForMs = 5_000
 

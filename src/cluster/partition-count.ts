@@ -1,13 +1,12 @@
 /** Asks the cluster how many partitions a guarded topic has. `records.ts` chooses the partition of a message by that. */
-import { RequestFailure } from '../../cluster/connection.js'
-import { dispositionOf, isTopicForbidden, kafkaErrorName, refusalError } from '../../cluster/error-table.js'
-import { throwIfPermanent } from '../../cluster/failures.js'
-import type { Metadata } from '../../cluster/metadata.js'
-import type { Bound } from '../../cluster/schedule.js'
-import { backoffMs, isPast, pause } from '../../cluster/schedule.js'
-import type { CoordinationError } from '../../errors.js'
-import { coordinationError } from '../../errors.js'
-import type { Runtime } from '../../runtime.js'
+
+import { type CoordinationError, coordinationError } from '../base/errors.js'
+import type { Runtime } from '../base/runtime.js'
+import { RequestFailure } from './connection.js'
+import { type Bound, backoffMs, isPast, pause } from './deadline.js'
+import { dispositionOf, isTopicForbidden, kafkaErrorName, refusalError } from './error-table.js'
+import { throwIfPermanent } from './failures.js'
+import type { Metadata } from './metadata.js'
 
 /**
  * The partition count of a topic. The cluster is asked if the count is not known or is below `atLeast`, and again after a failure until the bound

@@ -2,7 +2,7 @@
  * Gives the errors of public calls the lines of the program that called. An error that is made when a broker answers has a stack that begins in
  * the socket, so it names no line of that program.
  */
-import { CoordinationError, isCoordinationError } from '../errors.js'
+import { CoordinationError, isCoordinationError } from './errors.js'
 
 /**
  * A copy of a library error whose stack names who awaits the call. It has to be made within the async function that was called, after its

@@ -3,7 +3,7 @@
  *
  * The content of an object is never shown, because it may be a record's payload or credentials. Nor are the user and password of a URL.
  */
-import { type CoordinationError, coordinationError } from '../errors.js'
+import { type CoordinationError, coordinationError } from './errors.js'
 
 /** The `CONFIG` of a bad value. */
 export function badValueError(name: string, value: unknown, wanted: string): CoordinationError {

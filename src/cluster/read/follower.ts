@@ -5,21 +5,15 @@
  * the high watermark of a Fetch, which may go back after a leader move (I12). Offsets, and so terms, are comparable only while the topic
  * stays the same: the follower stops when the topic was made again, gained partitions or lost records.
  */
-import type { CoordinationError } from '../errors.js'
-import { coordinationError } from '../errors.js'
-import type { Instant, Runtime } from '../runtime.js'
-import { instantOf, longestSince, sleep } from '../runtime.js'
-import type { ApiResponse, Channel, ClusterConnection, Node } from './connection.js'
-import { RequestFailure } from './connection.js'
-import { dispositionOf, kafkaErrorName, refusalError } from './error-table.js'
-import { throwIfPermanent } from './failures.js'
-import type { OpenBatch, OpenTransactions, SettledRecord } from './markers.js'
-import { oldestOpenOffset, settleBatch } from './markers.js'
-import type { Metadata, PartitionLeader, TopicIdentity } from './metadata.js'
-import type { Bound, Waiting } from './schedule.js'
-import { backoffMs, isPast, pause, requestDeadline, waitWithin } from './schedule.js'
-import type { TopicChange } from './topic-identity.js'
-import { TopicIdentityCheck } from './topic-identity.js'
+import { type CoordinationError, coordinationError } from '../../base/errors.js'
+import { type Instant, instantOf, longestSince, type Runtime, sleep } from '../../base/runtime.js'
+import { type ApiResponse, type Channel, type ClusterConnection, type Node, RequestFailure } from '../connection.js'
+import { type Bound, backoffMs, isPast, pause, requestDeadline, type Waiting, waitWithin } from '../deadline.js'
+import { dispositionOf, kafkaErrorName, refusalError } from '../error-table.js'
+import { throwIfPermanent } from '../failures.js'
+import type { Metadata, PartitionLeader, TopicIdentity } from '../metadata.js'
+import { type OpenBatch, type OpenTransactions, oldestOpenOffset, type SettledRecord, settleBatch } from './markers.js'
+import { type TopicChange, TopicIdentityCheck } from './topic-identity.js'
 
 /** Receives what happens in a followed partition, synchronously and in log order. */
 export interface PartitionReader {

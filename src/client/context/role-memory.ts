@@ -4,12 +4,12 @@
  *
  * It must not decide anything: the rules of succession and the judgement of looks do.
  */
-import type { ProducerPair } from '../cluster/mint.js'
-import type { Incarnation } from '../format/headers.js'
-import type { Role } from '../format/names.js'
-import type { FencingToken } from '../format/token.js'
-import type { Runtime } from '../runtime.js'
-import { wallNow } from '../runtime.js'
+
+import { type Runtime, wallNow } from '../../base/runtime.js'
+import type { ProducerPair } from '../../cluster/mint.js'
+import type { Incarnation } from '../../format/headers.js'
+import type { Role } from '../../format/names.js'
+import type { FencingToken } from '../../format/token.js'
 
 export interface RoleMemory {
   /** Tokens of terms that ended otherwise than by resigning. A lease under one of them is this process's own (I9). */

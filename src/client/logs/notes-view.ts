@@ -3,14 +3,12 @@
  *
  * All rows of a role are written under one transactional id, so they settle in the order of their offsets.
  */
-import type { SettledRecord } from '../cluster/markers.js'
-import type { LeadershipStatus } from '../election/status.js'
-import type { WithJson } from '../format/json.js'
-import { newWithJson } from '../format/json.js'
-import type { NotesKey } from '../format/notes/key.js'
-import type { DueRow, RunRow } from '../format/notes/rows.js'
-import { decodeDueRow, decodeNoteRow, decodeRunRow } from '../format/notes/rows.js'
-import { isTombstone } from '../format/tombstone.js'
+import type { SettledRecord } from '../../cluster/read/markers.js'
+import type { LeadershipStatus } from '../../election/status.js'
+import { newWithJson, type WithJson } from '../../format/json.js'
+import type { NotesKey } from '../../format/notes/key.js'
+import { type DueRow, decodeDueRow, decodeNoteRow, decodeRunRow, type RunRow } from '../../format/notes/rows.js'
+import { isTombstone } from '../../format/tombstone.js'
 
 /** A role's note, and the leader that wrote it. Prints as JSON, the term as text. */
 export type RoleNote = WithJson<{ readonly text: string; readonly memberId: string; readonly term: bigint }>

@@ -1,5 +1,5 @@
 /** The word for how an operation ended, which metrics and spans share. */
-import { isCoordinationError } from '../errors.js'
+import { isCoordinationError } from '../base/errors.js'
 import type { TraceFields, TraceName } from './tracing.js'
 
 /** An operation, with the steps of an entity told apart. */

@@ -3,9 +3,9 @@
  *
  * It also reports which requests got an answer. It must not repeat or change a request.
  */
-import type { ClusterConnection, Node } from '../cluster/connection.js'
-import { RequestFailure } from '../cluster/connection.js'
-import { coordinationError } from '../errors.js'
+
+import { coordinationError } from '../../base/errors.js'
+import { type ClusterConnection, type Node, RequestFailure } from '../../cluster/connection.js'
 
 /** Each is called before the request settles. */
 export interface RequestObserver {

@@ -4,11 +4,11 @@
  * Offsets, and so terms, are comparable only while that holds. Each Metadata answer counts, whoever asked for it; without one, the check
  * asks every 10 s. A change is reported once answers have shown it for 2 s.
  */
-import { isCoordinationError } from '../errors.js'
-import type { Runtime, Timer } from '../runtime.js'
-import { RequestFailure } from './connection.js'
-import type { Metadata, TopicIdentity } from './metadata.js'
-import { metadataLagMs } from './schedule.js'
+import { isCoordinationError } from '../../base/errors.js'
+import type { Runtime, Timer } from '../../base/runtime.js'
+import { RequestFailure } from '../connection.js'
+import { metadataLagMs } from '../deadline.js'
+import type { Metadata, TopicIdentity } from '../metadata.js'
 
 /** A fact of the topic that is not what it was. */
 export interface TopicChange {

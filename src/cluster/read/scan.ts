@@ -4,16 +4,13 @@
  * Unlike the follower it also reads a topic with wrong settings. It uses the `work` channel, in steps small enough for the other requests
  * there.
  */
-import { isCoordinationError } from '../errors.js'
-import type { Runtime } from '../runtime.js'
-import type { ApiName, ClusterConnection, FetchedBatch, Node } from './connection.js'
-import { RequestFailure } from './connection.js'
-import { dispositionOf, kafkaErrorName } from './error-table.js'
-import { isOperatingFailure, OperatingFailure } from './failures.js'
-import type { OpenTransactions, SettledRecord } from './markers.js'
-import { oldestOpenOffset, settleBatch } from './markers.js'
-import type { Bound } from './schedule.js'
-import { backoffMs, isPast, pause, requestDeadline, withinTime } from './schedule.js'
+import { isCoordinationError } from '../../base/errors.js'
+import type { Runtime } from '../../base/runtime.js'
+import { type ApiName, type ClusterConnection, type FetchedBatch, type Node, RequestFailure } from '../connection.js'
+import { type Bound, backoffMs, isPast, pause, requestDeadline, withinTime } from '../deadline.js'
+import { dispositionOf, kafkaErrorName } from '../error-table.js'
+import { isOperatingFailure, OperatingFailure } from '../failures.js'
+import { type OpenTransactions, oldestOpenOffset, type SettledRecord, settleBatch } from './markers.js'
 
 /** What reading a partition found besides its records. */
 export interface PartitionScan {

@@ -4,11 +4,12 @@
  *
  * It must not decide anything: no term ends and no campaign stops because of what is kept here.
  */
-import type { LeasePolicy } from '../election/policy.js'
-import { type WithJson, withJson } from '../format/json.js'
-import type { MemberId, Role } from '../format/names.js'
-import type { FencingToken } from '../format/token.js'
-import type { Runtime } from '../runtime.js'
+
+import type { Runtime } from '../../base/runtime.js'
+import type { LeasePolicy } from '../../election/policy.js'
+import { type WithJson, withJson } from '../../format/json.js'
+import type { MemberId, Role } from '../../format/names.js'
+import type { FencingToken } from '../../format/token.js'
 
 /**
  * - `leading`: this process holds the role.

@@ -3,29 +3,30 @@
  *
  * The follower brings records; `election/role-state.ts` makes a role's state of them. Nothing is decided here.
  */
-import type { EndReached, Follower, PartitionReader } from '../cluster/follower.js'
-import type { SettledRecord } from '../cluster/markers.js'
-import type { LookAnswer } from '../cluster/mint.js'
-import type { Bound } from '../cluster/schedule.js'
-import { readRecord } from '../election/record.js'
-import { applyRuns } from '../election/renewal-runs.js'
-import type { Finding, RoleState } from '../election/role-state.js'
+
+import { type CoordinationError, coordinationError } from '../../base/errors.js'
+import { withSignal } from '../../base/linked-signal.js'
+import type { Runtime } from '../../base/runtime.js'
+import type { Bound } from '../../cluster/deadline.js'
+import type { LookAnswer } from '../../cluster/mint.js'
+import type { EndReached, Follower, PartitionReader } from '../../cluster/read/follower.js'
+import type { SettledRecord } from '../../cluster/read/markers.js'
+import { readRecord } from '../../election/record.js'
+import { applyRuns } from '../../election/renewal-runs.js'
 import {
   applyLook,
   applyRecord,
   emptyRoleState,
+  type Finding,
   forgetBelow,
   nameProducer,
+  type RoleState,
   withKnownReceipts,
-} from '../election/role-state.js'
-import type { CoordinationError } from '../errors.js'
-import { coordinationError } from '../errors.js'
-import type { Role } from '../format/names.js'
-import { rolePartition } from '../format/partition.js'
-import { withSignal } from '../linked-signal.js'
-import type { Runtime } from '../runtime.js'
-import type { Diagnostics } from './diagnostics.js'
-import { formerCountOf } from './placement.js'
+} from '../../election/role-state.js'
+import type { Role } from '../../format/names.js'
+import { rolePartition } from '../../format/partition.js'
+import type { Diagnostics } from '../../telemetry/diagnostics.js'
+import { formerCountOf } from './former-partition-count.js'
 
 interface PartitionFold {
   roles: Map<Role, RoleState>
