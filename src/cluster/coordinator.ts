@@ -16,15 +16,7 @@ import {
   type Node,
   RequestFailure,
 } from './connection.js'
-import {
-  type Bound,
-  backoffMs,
-  concurrentTransactionsDelayMs,
-  isPast,
-  metadataLagMs,
-  pause,
-  requestDeadline,
-} from './deadline.js'
+import { type Bound, isPast, pause, requestDeadline } from './deadline.js'
 import {
   type Attempted,
   type Disposition,
@@ -34,6 +26,8 @@ import {
   refusalError,
 } from './error-table.js'
 import { permanentError, throwIfPermanent, Unanswered, unauthorizedError } from './failures.js'
+import { metadataLagMs } from './metadata.js'
+import { backoffMs, concurrentTransactionsDelayMs } from './retry.js'
 
 /** Whose coordinator is meant. */
 export interface CoordinatorKey {

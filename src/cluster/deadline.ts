@@ -1,5 +1,6 @@
-/** The two schedules on which requests are repeated, and the bound on every wait. */
+/** The deadline that every wait has, and the waits that honour it. */
 import { whenAborted } from '../base/linked-signal.js'
+import { deferred } from '../base/promises.js'
 import { type Runtime, sleep } from '../base/runtime.js'
 import { OperatingFailure } from './failures.js'
 
@@ -23,29 +24,6 @@ export function requestDeadline(runtime: Runtime, requestTimeoutMs: number, boun
 }
 
 /**
- * How far the metadata of a broker may lag behind. A missing or changed topic is believed only after answers have shown it for this time: a
- * broker may not have heard yet of a topic that was made just now.
- */
-export const metadataLagMs = 2_000
-
-/** A timer takes a millisecond longer than it says. In that time a broker finishes most transactions. */
-const concurrentTransactionsDelaysMs = [0, 0, 0, 0, 0, 0, 0, 0, 1, 1, 2, 5, 10, 20] as const
-
-/**
- * How long to wait before repetition `attempt` (from 0) of a request that was answered CONCURRENT_TRANSACTIONS. Short, because on
- * a quiet replicated coordinator each request is what moves the transaction on; else it takes 300 to 600 ms.
- */
-export function concurrentTransactionsDelayMs(attempt: number): number {
-  return concurrentTransactionsDelaysMs[attempt] ?? 20
-}
-
-/** A back-off that doubles from 20 ms to 1 s, with jitter of a half, for repetition `attempt` (from 0). */
-export function backoffMs(runtime: Runtime, attempt: number): number {
-  const ceiling = Math.min(20 * 2 ** Math.min(attempt, 10), 1_000)
-  return ceiling / 2 + runtime.random() * (ceiling / 2)
-}
-
-/**
  * Waits `delayMs`, or to the bound's deadline where that is earlier; rejects with the signal's reason on abort. A delay of 0 waits
  * for nothing.
  */
@@ -53,22 +31,6 @@ export async function pause(runtime: Runtime, delayMs: number, bound: Bound): Pr
   bound.signal?.throwIfAborted()
   if (delayMs <= 0) return
   await sleep(runtime, Math.min(delayMs, Math.max(0, bound.deadline - runtime.monotonicNow())), bound.signal)
-}
-
-/** A promise that is settled from outside. */
-export interface Deferred<T> {
-  readonly promise: Promise<T>
-  resolve(value: T): void
-  reject(reason: unknown): void
-}
-
-export function deferred<T>(): Deferred<T> {
-  let resolve: (value: T) => void = () => undefined
-  let reject: (reason: unknown) => void = () => undefined
-  const promise = new Promise<T>((...settlers) => {
-    ;[resolve, reject] = settlers
-  })
-  return { promise, resolve, reject }
 }
 
 /** A promise that its owner settles, unless its bound ends first. */

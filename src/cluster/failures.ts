@@ -6,7 +6,7 @@
  */
 import { type CoordinationError, coordinationError, isCoordinationError } from '../base/errors.js'
 import { type ApiName, RequestFailure } from './connection.js'
-import { type Attempted, refusalError } from './error-table.js'
+import { type Attempted, dispositionOf, kafkaErrorName, refusalError } from './error-table.js'
 
 /** Base of the failures that the files of this folder throw to each other. */
 export class OperatingFailure extends Error {}
@@ -42,6 +42,19 @@ export function isOperatingFailure(error: unknown): boolean {
 export function throwIfPermanent(failure: RequestFailure, attempted: Attempted): void {
   const error = permanentError(failure, attempted)
   if (error !== undefined) throw error
+}
+
+/** Throws unless another attempt may succeed. */
+export function checkRetriable(error: unknown, attempted: Attempted): asserts error is Error {
+  if (error instanceof RequestFailure) throwIfPermanent(error, attempted)
+  else if (!(error instanceof OperatingFailure)) throw error
+}
+
+/** Throws the caller's error for a permanent code, and an `OperatingFailure` for any other code but 0. */
+export function checkAnswer(api: ApiName, errorCode: number, attempted: Attempted): void {
+  const disposition = dispositionOf(api, errorCode)
+  if (disposition === 'permanent') throw refusalError(api, errorCode, attempted)
+  if (disposition !== 'ok') throw new OperatingFailure(`${api} answered ${kafkaErrorName(errorCode)}`)
 }
 
 /** The error that `throwIfPermanent` throws; undefined where a repetition may succeed. */

@@ -8,7 +8,6 @@
 import type { Runtime } from '../base/runtime.js'
 import { askAnyBroker } from './any-broker.js'
 import type { ClusterConnection, MetadataTopic, Node, RequestOptions } from './connection.js'
-import { metadataLagMs } from './deadline.js'
 import { dispositionOf } from './error-table.js'
 
 /** A partition's leader and the epoch in which it leads. */
@@ -36,6 +35,12 @@ export type TopicLook =
   /** `isCertain` is false while a broker may not have heard yet of a topic that was made just now. */
   | { readonly kind: 'absent'; readonly isCertain: boolean }
   | { readonly kind: 'refused'; readonly errorCode: number }
+
+/**
+ * How far the metadata of a broker may lag behind. A missing or changed topic is believed only after answers have shown it for this time: a
+ * broker may not have heard yet of a topic that was made just now.
+ */
+export const metadataLagMs = 2_000
 
 /** A topic may gain partitions, which changes where keys go, so its count is asked for again after this time (kafkajs's own default). */
 const longestCountAgeMs = 300_000

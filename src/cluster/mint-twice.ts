@@ -5,10 +5,9 @@
  * It must not decide whether to mint: a challenge decides by the rules, an operator without them.
  */
 
-import type { Services } from '../client/context/services.js'
-import type { Role } from '../format/names.js'
+import { Coordinators } from './coordinator.js'
 import type { Bound } from './deadline.js'
-import { mintExpecting, type ProducerPair, type Turn } from './mint.js'
+import { Minting, mintExpecting, type ProducerPair, type Turn } from './mint.js'
 
 /** What came of both mints. */
 export type Minted =
@@ -25,9 +24,9 @@ export type Minted =
  * call (I10). `secondBound` is asked for the bound of the second once the first has deposed whoever led.
  */
 export async function mintTwice(
-  { coordinators, memory }: Pick<Services, 'coordinators' | 'memory'>,
+  { coordinators, minting }: { readonly coordinators: Coordinators; readonly minting: Minting },
   turn: Turn,
-  role: Role,
+  role: string,
   transactionTimeoutMs: number,
   bound: Bound,
   secondBound: () => Bound,
@@ -36,11 +35,11 @@ export async function mintTwice(
   const first = await turn.mint(transactionTimeoutMs, coordinators.requestDeadline(bound))
   if (first.kind === 'look-again') return { kind: 'busy' }
   if (first.kind === 'failed') return { kind: 'failed', cause: first.cause }
-  memory.unusedMints.set(role, first.pair)
+  minting.unusedPairs.set(role, first.pair)
   if (isEnough(first.pair)) return { kind: 'minted', pair: first.pair }
   // Needed whatever transaction.version the cluster runs: any client may end its transactions by EndTxn 5, which hands out the next epoch.
   const pair = await mintExpecting(coordinators, role, first.pair, transactionTimeoutMs, secondBound())
   if (pair === undefined) return { kind: 'overtaken' }
-  memory.unusedMints.set(role, pair)
+  minting.unusedPairs.set(role, pair)
   return { kind: 'minted', pair }
 }

@@ -7,9 +7,10 @@
 import type { Runtime } from '../base/runtime.js'
 import { type ClusterConnection, type Node, RequestFailure, type TransactionDescription } from './connection.js'
 import { type Answered, type Coordinators, transactionKey } from './coordinator.js'
-import { type Bound, backoffMs, isPast, pause, type Waiting, waitWithin } from './deadline.js'
+import { type Bound, type Waiting, waitWithin } from './deadline.js'
 import { dispositionOf, refusalError } from './error-table.js'
 import { OperatingFailure, throwIfPermanent } from './failures.js'
+import { retry } from './retry.js'
 
 /** A producer id with its epoch, as InitProducerId answers them. */
 export interface ProducerPair {
@@ -55,6 +56,8 @@ interface TurnQueue {
 
 /** Hands out turns on the `mint` channel of each broker. */
 export class Minting {
+  /** The pair that this process minted last for each id, until a lease is committed under it. Such a pair is no stranger's. */
+  readonly unusedPairs: Map<string, ProducerPair> = new Map()
   readonly #connection: ClusterConnection
   readonly #coordinators: Coordinators
   readonly #runtime: Runtime
@@ -96,17 +99,13 @@ export class Minting {
    * @throws the last failure, when the bound ends it first.
    */
   async look(role: string, bound: Bound, right: NeededRight = 'Describe'): Promise<LookAnswer> {
-    for (let attempt = 0; ; attempt++) {
-      const turn = await this.takeTurn(role, 'challenge', bound, undefined, right)
-      try {
-        return await turn.look(bound)
-      } catch (error) {
-        if (!(error instanceof LookFailure) || isPast(this.#runtime, bound)) throw error
-      } finally {
-        turn.release()
-      }
-      await pause(this.#runtime, backoffMs(this.#runtime, attempt), bound)
+    const check = (error: unknown): void => {
+      if (!(error instanceof LookFailure)) throw error
     }
+    return await retry(this.#runtime, bound, { check }, async () => {
+      const turn = await this.takeTurn(role, 'challenge', bound, undefined, right)
+      return await turn.look(bound).finally(() => turn.release())
+    })
   }
 
   #coordinatorOf(role: string, operation: NeededRight, bound: Bound): Promise<Node> {

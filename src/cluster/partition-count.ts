@@ -1,12 +1,12 @@
-/** Asks the cluster how many partitions a guarded topic has. `records.ts` chooses the partition of a message by that. */
+/** Asks the cluster how many partitions a user's topic has. */
 
 import { type CoordinationError, coordinationError } from '../base/errors.js'
 import type { Runtime } from '../base/runtime.js'
-import { RequestFailure } from './connection.js'
-import { type Bound, backoffMs, isPast, pause } from './deadline.js'
+import type { Bound } from './deadline.js'
 import { dispositionOf, isTopicForbidden, kafkaErrorName, refusalError } from './error-table.js'
-import { throwIfPermanent } from './failures.js'
+import { OperatingFailure } from './failures.js'
 import type { Metadata } from './metadata.js'
+import { retryRequest } from './retry.js'
 
 /**
  * The partition count of a topic. The cluster is asked if the count is not known or is below `atLeast`, and again after a failure until the bound
@@ -21,40 +21,23 @@ export async function partitionCountOf(
   bound: Bound,
   operation: 'Read' | 'Write' = 'Write',
 ): Promise<number> {
-  for (let attempt = 0; ; attempt++) {
-    let problem: string
-    let cause: unknown
-    try {
-      const count = await metadata.partitionCountOf(topic, atLeast, { deadline: bound.deadline })
-      if (typeof count === 'number') return count
-      if (count.kind === 'absent') {
-        problem = 'it does not exist'
-        if (count.isCertain) throw refusedTopic(topic, `Topic '${topic}' does not exist; make it, or mend its name`, 3)
-      } else {
-        problem = `Metadata answered ${kafkaErrorName(count.errorCode)}`
-        if (isTopicForbidden(count.errorCode)) {
-          const missing = refusalError('Metadata', count.errorCode, {
-            operation,
-            resource: `topic '${topic}'`,
-          })
-          throw refusedTopic(topic, missing.message, count.errorCode, missing)
-        }
-        if (dispositionOf('Metadata', count.errorCode) === 'permanent') {
-          throw refusedTopic(topic, `The broker refused to tell of topic '${topic}': ${problem}`, count.errorCode)
-        }
-      }
-    } catch (error) {
-      if (!(error instanceof RequestFailure)) throw error
-      throwIfPermanent(error, { operation: 'Describe', resource: `topic '${topic}'` })
-      problem = error.message
-      cause = error
+  const resource = `topic '${topic}'`
+  return await retryRequest(runtime, { operation: 'Describe', resource }, bound, async () => {
+    const count = await metadata.partitionCountOf(topic, atLeast, { deadline: bound.deadline })
+    if (typeof count === 'number') return count
+    if (count.kind === 'absent') {
+      if (count.isCertain) throw refusedTopic(topic, `Topic '${topic}' does not exist; make it, or mend its name`, 3)
+      throw new OperatingFailure('it does not exist')
     }
-    await pause(runtime, backoffMs(runtime, attempt), bound)
-    if (isPast(runtime, bound)) {
-      const message = `The partitions of topic '${topic}' could not be asked for: ${problem}`
-      throw coordinationError('TRANSPORT', message, { retriable: true }, { cause })
+    const { errorCode } = count
+    if (isTopicForbidden(errorCode)) {
+      const missing = refusalError('Metadata', errorCode, { operation, resource })
+      throw refusedTopic(topic, missing.message, errorCode, missing)
     }
-  }
+    const problem = `Metadata answered ${kafkaErrorName(errorCode)}`
+    if (dispositionOf('Metadata', errorCode) !== 'permanent') throw new OperatingFailure(problem)
+    throw refusedTopic(topic, `The broker refused to describe ${resource}: ${problem}`, errorCode)
+  })
 }
 
 function refusedTopic(topic: string, message: string, kafkaCode: number, cause?: Error): CoordinationError {

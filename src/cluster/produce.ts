@@ -5,10 +5,11 @@
  */
 import type { Runtime } from '../base/runtime.js'
 import { type ClusterConnection, type ProducedBatch, RequestFailure } from './connection.js'
-import { type Bound, backoffMs, isPast, pause, requestDeadline } from './deadline.js'
+import { type Bound, isPast, pause, requestDeadline } from './deadline.js'
 import { dispositionOf, kafkaErrorName, refusalError } from './error-table.js'
 import { throwIfPermanent } from './failures.js'
 import type { Metadata, PartitionLeader } from './metadata.js'
+import { backoffMs } from './retry.js'
 
 /** One batch and where it goes. */
 export interface PartitionBatch {

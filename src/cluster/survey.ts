@@ -20,9 +20,10 @@ import {
   type TransactionDescription,
 } from './connection.js'
 import { type Coordinators, type FoundCoordinators, transactionKey } from './coordinator.js'
-import { type Bound, backoffMs, isPast, pause, requestDeadline, withinTime } from './deadline.js'
+import { type Bound, isPast, pause, requestDeadline, withinTime } from './deadline.js'
 import { type Attempted, dispositionOf, kafkaErrorName, refusalError } from './error-table.js'
 import { isOperatingFailure } from './failures.js'
+import { backoffMs } from './retry.js'
 
 /** The answer to a question, or why there is none. */
 export type Asked<T> =

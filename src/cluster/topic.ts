@@ -6,11 +6,12 @@
 import { coordinationError } from '../base/errors.js'
 import type { Runtime } from '../base/runtime.js'
 import { askAnyBroker } from './any-broker.js'
-import { type ApiResponse, type ClusterConnection, type MetadataTopic, RequestFailure } from './connection.js'
-import { type Bound, backoffMs, isPast, pause, requestDeadline } from './deadline.js'
+import type { ApiResponse, ClusterConnection, MetadataTopic } from './connection.js'
+import { type Bound, requestDeadline } from './deadline.js'
 import { dispositionOf, kafkaErrorName, refusalError } from './error-table.js'
-import { throwIfPermanent } from './failures.js'
+import { checkAnswer, OperatingFailure } from './failures.js'
 import type { Metadata } from './metadata.js'
+import { retryRequest } from './retry.js'
 
 /** What is wanted of the topic. */
 export interface TopicWish {
@@ -146,41 +147,6 @@ function misfit(topic: string, setting: string, found: string, wanted: string): 
   )
 }
 
-/** Repeats `attempt` until it is done, a failure is permanent, or the bound ends. */
-async function untilDone<T>(
-  { runtime, requestTimeoutMs }: TopicDependencies,
-  what: { operation: string; resource: string },
-  bound: Bound,
-  attempt: (deadline: number) => Promise<{ readonly done: T } | { readonly again: string }>,
-): Promise<T> {
-  let problem = 'no broker answered'
-  let cause: unknown
-  for (let count = 0; ; count++) {
-    bound.signal?.throwIfAborted()
-    // Report the problem of the last attempt: one more would only report that its deadline had passed.
-    if (count > 0 && isPast(runtime, bound)) {
-      throw coordinationError(
-        'TRANSPORT',
-        `${what.operation} on ${what.resource} failed: ${problem}`,
-        { retriable: true },
-        { cause },
-      )
-    }
-    try {
-      const result = await attempt(requestDeadline(runtime, requestTimeoutMs, bound))
-      if ('done' in result) return result.done
-      problem = result.again
-      cause = undefined
-    } catch (error) {
-      if (!(error instanceof RequestFailure)) throw error
-      throwIfPermanent(error, what)
-      problem = error.message
-      cause = error
-    }
-    await pause(runtime, backoffMs(runtime, count), bound)
-  }
-}
-
 interface FoundTopic {
   readonly found: MetadataTopic
   readonly warnings: readonly string[]
@@ -191,22 +157,22 @@ async function findOrCreate(dependencies: TopicDependencies, wish: TopicWish, bo
   let warnings: readonly string[] = []
   const describe = { operation: 'Describe', resource: `topic '${wish.topic}'` }
   let asked = false
-  const found = await untilDone<MetadataTopic>(dependencies, describe, bound, async (deadline) => {
+  const found = await retryRequest(runtime, describe, bound, async () => {
+    const deadline = requestDeadline(runtime, dependencies.requestTimeoutMs, bound)
     const look = await metadata.look(wish.topic, { deadline })
     if (look.kind === 'found') {
       const leaderless = look.topic.partitions.filter(({ leaderId }) => leaderId < 0)
-      if (asked && leaderless.length > 0) return { again: `${leaderless.length} partitions have no leader yet` }
-      return { done: look.topic }
+      if (asked && leaderless.length > 0)
+        throw new OperatingFailure(`${leaderless.length} partitions have no leader yet`)
+      return look.topic
     }
     if (look.kind === 'refused') {
       // READ includes DESCRIBE, and would be refused next.
-      if (dispositionOf('Metadata', look.errorCode) === 'permanent')
-        throw refusalError('Metadata', look.errorCode, { ...describe, operation: 'Read' })
-      return { again: `Metadata answered ${kafkaErrorName(look.errorCode)}` }
+      checkAnswer('Metadata', look.errorCode, { ...describe, operation: 'Read' })
     }
-    if (asked) return { again: 'the topic was made and is not known everywhere yet' }
+    if (asked) throw new OperatingFailure('the topic was made and is not known everywhere yet')
     if (!wish.create) {
-      if (!look.isCertain) return { again: 'the topic does not exist' }
+      if (look.kind !== 'absent' || !look.isCertain) throw new OperatingFailure('the topic does not exist')
       throw coordinationError(
         'TOPIC',
         `Topic '${wish.topic}' does not exist and createTopic is false; make it with ${wish.partitions} partitions and cleanup.policy=compact`,
@@ -252,12 +218,11 @@ async function findOrCreate(dependencies: TopicDependencies, wish: TopicWish, bo
       asked = true
       warnings = leftOutWarnings
     }
-    return {
-      again:
-        disposition === 'ok'
-          ? 'the topic was made just now'
-          : `CreateTopics answered ${kafkaErrorName(created.errorCode)}`,
-    }
+    throw new OperatingFailure(
+      disposition === 'ok'
+        ? 'the topic was made just now'
+        : `CreateTopics answered ${kafkaErrorName(created.errorCode)}`,
+    )
   })
   return { found, warnings }
 }
@@ -286,20 +251,17 @@ async function readSettings(
   bound: Bound,
 ): Promise<ReadonlyMap<string, string | null> | undefined> {
   const attempted = { operation: 'DescribeConfigs', resource: `topic '${topic}'` }
-  return await untilDone<ReadonlyMap<string, string | null> | undefined>(
-    dependencies,
-    attempted,
-    bound,
-    async (deadline) => {
-      const request = { api: 'DescribeConfigs', topic } as const
-      const described = await askAnyBroker(dependencies.connection, dependencies.runtime, request, { deadline })
-      const disposition = dispositionOf('DescribeConfigs', described.errorCode)
-      if (disposition === 'ok') return { done: described.configs }
-      if (disposition !== 'permanent')
-        return { again: `DescribeConfigs answered ${kafkaErrorName(described.errorCode)}` }
-      const refusal = refusalError('DescribeConfigs', described.errorCode, attempted)
-      if (refusal.code === 'UNAUTHORIZED') return { done: undefined }
-      throw refusal
-    },
-  )
+  const { connection, runtime, requestTimeoutMs } = dependencies
+  return await retryRequest(runtime, attempted, bound, async () => {
+    const deadline = requestDeadline(runtime, requestTimeoutMs, bound)
+    const request = { api: 'DescribeConfigs', topic } as const
+    const described = await askAnyBroker(connection, runtime, request, { deadline })
+    const disposition = dispositionOf('DescribeConfigs', described.errorCode)
+    if (disposition === 'ok') return described.configs
+    if (disposition !== 'permanent')
+      throw new OperatingFailure(`DescribeConfigs answered ${kafkaErrorName(described.errorCode)}`)
+    const refusal = refusalError('DescribeConfigs', described.errorCode, attempted)
+    if (refusal.code === 'UNAUTHORIZED') return undefined
+    throw refusal
+  })
 }

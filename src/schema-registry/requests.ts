@@ -2,8 +2,8 @@
 import { get as httpGet, type IncomingMessage } from 'node:http'
 import { get as httpsGet } from 'node:https'
 import { type CoordinationError, coordinationError, isCoordinationError } from '../base/errors.js'
-import { sleep } from '../base/runtime.js'
-import { type Bound, backoffMs, waitWithin } from '../cluster/deadline.js'
+import { type Bound, waitWithin } from '../cluster/deadline.js'
+import { retry, untilAborted } from '../cluster/retry.js'
 import type { RegistrySettings } from './options.js'
 
 /** The registry's answer about one schema. */
@@ -26,20 +26,16 @@ export async function requestSchema(settings: RegistrySettings, url: string, bou
   const { runtime, timeoutMs } = settings
   const over = new AbortController()
   let failure = registryError(url, `did not answer within timeoutMs (${timeoutMs} ms)`)
-  const repeat = async (): Promise<SchemaAnswer> => {
-    for (let attempt = 0; ; attempt++) {
-      try {
-        return await requestOnce(settings, url, over.signal)
-      } catch (error) {
-        if (isCoordinationError(error, 'CONFIG')) throw error
-        if (isCoordinationError(error, 'REGISTRY') && !error.retriable) throw error
-        failure = isCoordinationError(error, 'REGISTRY') ? error : unreachableError(url, error)
-      }
-      await sleep(runtime, backoffMs(runtime, attempt), over.signal)
-    }
+  const check = (error: unknown): void => {
+    if (isCoordinationError(error, 'CONFIG')) throw error
+    if (isCoordinationError(error, 'REGISTRY') && !error.retriable) throw error
+    failure = isCoordinationError(error, 'REGISTRY') ? error : unreachableError(url, error)
   }
   const wait = waitWithin<SchemaAnswer>(runtime, bound, () => failure)
-  repeat().then(wait.resolve, wait.reject)
+  retry(runtime, untilAborted(over.signal), { check }, () => requestOnce(settings, url, over.signal)).then(
+    wait.resolve,
+    wait.reject,
+  )
   return await wait.ended.finally(() => over.abort())
 }
 

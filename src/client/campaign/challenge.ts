@@ -279,7 +279,7 @@ export class Challenge {
   }
 
   #isOwnUnusedMint({ found, producerId, producerEpoch }: LookAnswer): boolean {
-    const unused = this.#services.memory.unusedMints.get(this.#role)
+    const unused = this.#services.minting.unusedPairs.get(this.#role)
     return found && unused?.producerId === producerId && unused.producerEpoch === producerEpoch
   }
 
@@ -324,7 +324,7 @@ export class Challenge {
       this.#signal.throwIfAborted()
       await transaction.end(true, { ...bound, replicationTimeoutMs: endTimeoutMs(settings) })
       if (epoch.taint !== undefined) throw new TransactionFailure({ kind: 'failed' }, epoch.taint)
-      memory.unusedMints.delete(role)
+      this.#services.minting.unusedPairs.delete(role)
       if (longestSince(runtime, leaseSentAt) > this.#policy.leaseMs - renewalReserveMs(this.#policy)) {
         // Nobody may be given a term that ends before it can be renewed. The next challenge takes the role over from this token at once.
         rememberEndedToken(memory, role, token)

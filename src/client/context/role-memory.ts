@@ -1,12 +1,10 @@
 /**
- * What a client remembers of each role from one campaign to the next: the tokens that it lost, the pair that it minted last, and its newest
- * incarnation.
+ * What a client remembers of each role from one campaign to the next: the tokens that it lost, and its newest incarnation.
  *
  * It must not decide anything: the rules of succession and the judgement of looks do.
  */
 
 import { type Runtime, wallNow } from '../../base/runtime.js'
-import type { ProducerPair } from '../../cluster/mint.js'
 import type { Incarnation } from '../../format/headers.js'
 import type { Role } from '../../format/names.js'
 import type { FencingToken } from '../../format/token.js'
@@ -14,15 +12,13 @@ import type { FencingToken } from '../../format/token.js'
 export interface RoleMemory {
   /** Tokens of terms that ended otherwise than by resigning. A lease under one of them is this process's own (I9). */
   readonly endedTokens: Map<Role, readonly FencingToken[]>
-  /** The pair that this process minted last, until a lease is committed under it. A look that shows this pair shows no stranger. */
-  readonly unusedMints: Map<Role, ProducerPair>
   readonly incarnations: Map<Role, Incarnation>
 }
 
 const mostEndedTokens = 16
 
 export function emptyRoleMemory(): RoleMemory {
-  return { endedTokens: new Map(), unusedMints: new Map(), incarnations: new Map() }
+  return { endedTokens: new Map(), incarnations: new Map() }
 }
 
 /** Remembers that a token of this process no longer leads; the newest tokens of each role are kept. */

@@ -6,8 +6,7 @@
  */
 
 import { coordinationError, isCoordinationError } from '../../base/errors.js'
-import { sleep } from '../../base/runtime.js'
-import { backoffMs } from '../../cluster/deadline.js'
+import { retry, untilAborted } from '../../cluster/retry.js'
 import { runSlots } from '../../format/notes/key.js'
 import { type DueRow, encodeDueRow, encodeRunRow, type RunRow } from '../../format/notes/rows.js'
 import { notesTopic } from '../../format/notes/topic.js'
@@ -114,14 +113,10 @@ export class Journal {
   async #persist<T>(step: () => Promise<T>): Promise<T> {
     const { runtime, diagnostics } = this.#services
     const { role } = this.#leadership
-    for (let attempt = 0; ; attempt++) {
-      try {
-        return await step()
-      } catch (error) {
-        if (!isCoordinationError(error, 'TRANSPORT') && !isCoordinationError(error, 'TRANSACTION_ABORTED')) throw error
-        if (attempt === 0) diagnostics.alert({ role, err: error }, `The runs of '${role}' wait for the topic of notes`)
-        await sleep(runtime, backoffMs(runtime, attempt), this.#signal)
-      }
+    const check = (error: unknown, attempt: number): void => {
+      if (!isCoordinationError(error, 'TRANSPORT') && !isCoordinationError(error, 'TRANSACTION_ABORTED')) throw error
+      if (attempt === 0) diagnostics.alert({ role, err: error }, `The runs of '${role}' wait for the topic of notes`)
     }
+    return await retry(runtime, untilAborted(this.#signal), { check }, step)
   }
 }

@@ -6,10 +6,11 @@
  */
 
 import { isCoordinationError } from '../../base/errors.js'
-import { type Bound, concurrentTransactionsDelayMs, pause } from '../../cluster/deadline.js'
+import { type Bound, pause } from '../../cluster/deadline.js'
 import { transportError } from '../../cluster/failures.js'
 import { lookAtAll } from '../../cluster/looks.js'
 import type { LookAnswer } from '../../cluster/mint.js'
+import { concurrentTransactionsDelayMs } from '../../cluster/retry.js'
 import { type Authority, authorityOf } from '../../election/authority.js'
 import { isBeingFinished } from '../../election/look.js'
 import type { RoleState } from '../../election/role-state.js'

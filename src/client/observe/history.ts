@@ -5,7 +5,7 @@
  */
 
 import { coordinationError } from '../../base/errors.js'
-import { type Bound, requestDeadline } from '../../cluster/deadline.js'
+import type { Bound } from '../../cluster/deadline.js'
 import { transportError } from '../../cluster/failures.js'
 import { scanPartition } from '../../cluster/read/scan.js'
 import { type PastTerm, TermHistory } from '../../election/history.js'
@@ -18,36 +18,26 @@ const mostTerms = 1_000
 
 /** The terms of the role that its partition still has records of, oldest first, the newest thousand. */
 export async function historyOf(services: Services, role: Role, bound: Bound): Promise<readonly PastTerm[]> {
-  const { connection, metadata, minting, runtime, settings } = services
-  const { requestTimeoutMs, topic } = settings
+  const { minting, settings, transactions } = services
   try {
     const log = await services.log(bound)
     await log.readToEnd(role, bound)
     // The look names the role's producer id. Leases under an id that nobody has named do not count (I7).
     log.applyLook(role, await minting.look(role, bound))
-    const partition = log.partitionOf(role)
-    const deadline = requestDeadline(runtime, requestTimeoutMs, bound)
-    const leader = await metadata.leaderOf(topic, partition, { deadline })
-    if (leader === undefined) throw unread(role, `partition ${partition} of topic '${topic}' has no leader`)
     const history = new TermHistory(role, log.stateOf(role)?.named ?? [], mostTerms)
     const { problem } = await scanPartition(
-      { connection, runtime, requestTimeoutMs },
-      { topic, partition, leader: leader.node },
+      transactions,
+      { topic: settings.topic, partition: log.partitionOf(role) },
       (records, settledBelow) => {
         for (const record of records) history.take(readRecord(record), settledBelow)
       },
       bound,
     )
-    if (problem !== undefined) throw unread(role, problem)
-    return history.terms()
+    if (problem === undefined) return history.terms()
+    const message = `The history of role '${role}' was not read to its end: ${problem}`
+    throw coordinationError('TRANSPORT', message, { retriable: true })
   } catch (error) {
     if (bound.signal?.aborted) throw bound.signal.reason
     throw transportError(error)
   }
-}
-
-function unread(role: Role, problem: string): Error {
-  return coordinationError('TRANSPORT', `The history of role '${role}' was not read to its end: ${problem}`, {
-    retriable: true,
-  })
 }

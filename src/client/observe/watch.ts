@@ -8,9 +8,10 @@
 import { isCoordinationError } from '../../base/errors.js'
 import { linkedSignal, whenAborted, withSignal } from '../../base/linked-signal.js'
 import { sleep, type Timer } from '../../base/runtime.js'
-import { type Bound, backoffMs, pause } from '../../cluster/deadline.js'
+import type { Bound } from '../../cluster/deadline.js'
 import { isOperatingFailure } from '../../cluster/failures.js'
 import { lookAtAll } from '../../cluster/looks.js'
+import { backoffMs, retry, untilAborted } from '../../cluster/retry.js'
 import { type Authority, authorityOf } from '../../election/authority.js'
 import { expiryOf } from '../../election/lease-entry.js'
 import { type RoleState, wantsLook } from '../../election/role-state.js'
@@ -176,20 +177,16 @@ export class Watch implements AsyncIterableIterator<LeadershipStatus> {
   /** Repeats a step until it succeeds, because a watch waits for a cluster that is away. @throws permanent errors */
   async #persist<T>(step: (bound: Bound) => Promise<T>): Promise<T> {
     const { runtime, settings, diagnostics } = this.#services
-    for (let attempt = 0; ; attempt++) {
-      try {
-        this.#signal.throwIfAborted()
-        return await withSignal(step(this.#within(2 * settings.requestTimeoutMs)), this.#signal)
-      } catch (error) {
-        this.#signal.throwIfAborted()
-        if (isPermanent(error) || !isOperatingFailure(error)) throw error
-        if (attempt === 0) diagnostics.warn({ err: error }, 'a watch waits for the cluster')
-        await pause(runtime, backoffMs(runtime, attempt), {
-          deadline: Number.POSITIVE_INFINITY,
-          signal: this.#signal,
-        })
-      }
+    const signal = this.#signal
+    const check = (error: unknown, attempt: number): void => {
+      signal.throwIfAborted()
+      if (isPermanent(error) || !isOperatingFailure(error)) throw error
+      if (attempt === 0) diagnostics.warn({ err: error }, 'a watch waits for the cluster')
     }
+    signal.throwIfAborted()
+    return await retry(runtime, untilAborted(signal), { check }, () =>
+      withSignal(step(this.#within(2 * settings.requestTimeoutMs)), signal),
+    )
   }
 
   /** A bound on waiting, not on requests: one that times out resets its channel, which other requests share. */
@@ -311,10 +308,7 @@ export class Watch implements AsyncIterableIterator<LeadershipStatus> {
         const missing = await this.#lookAt(log, roles, this.#within(settings.requestTimeoutMs))
         for (const role of missing) this.#wanted.add(role)
         failures = missing.length > 0 ? failures + 1 : 0
-        if (failures > 0) {
-          const bound = { deadline: Number.POSITIVE_INFINITY, signal: this.#signal }
-          await pause(runtime, backoffMs(runtime, failures), bound)
-        }
+        if (failures > 0) await sleep(runtime, backoffMs(runtime, failures), this.#signal)
       }
     } catch (error) {
       this.#own.abort(error)

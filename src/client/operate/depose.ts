@@ -5,10 +5,11 @@
  */
 
 import { coordinationError } from '../../base/errors.js'
-import { type Bound, backoffMs, concurrentTransactionsDelayMs, isPast, pause } from '../../cluster/deadline.js'
+import { type Bound, isPast, pause } from '../../cluster/deadline.js'
 import { transportError } from '../../cluster/failures.js'
 import { type LookAnswer, LookFailure, type ProducerPair } from '../../cluster/mint.js'
 import { type Minted, mintTwice } from '../../cluster/mint-twice.js'
+import { backoffMs, concurrentTransactionsDelayMs } from '../../cluster/retry.js'
 import { missingRightIn, TransactionFailure } from '../../cluster/transaction.js'
 import { isBeingFinished } from '../../election/look.js'
 import type { LeadershipStatus } from '../../election/status.js'

@@ -5,7 +5,7 @@
  */
 
 import { isCoordinationError } from '../../base/errors.js'
-import { backoffMs } from '../../cluster/deadline.js'
+import { backoffMs } from '../../cluster/retry.js'
 import { traced } from '../../telemetry/tracing.js'
 import type { Services } from '../context/services.js'
 import { isPermanent } from '../term-errors.js'

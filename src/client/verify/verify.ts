@@ -188,11 +188,11 @@ async function scanTopic(
   bound: Bound,
 ): Promise<readonly PartitionScan[]> {
   const scans = await Promise.all(
-    [...byLeader(partitions, brokers)].map(async ([leader, those]) => {
+    [...byLeader(partitions, brokers).values()].map(async (those) => {
       const done: PartitionScan[] = []
       // One after the other, because the roles that this client leads use the same socket.
       for (const partition of those) {
-        const place = { topic, partition, leader }
+        const place = { topic, partition }
         done.push(await scanPartition(transactions, place, (...read) => take(partition, ...read), bound))
       }
       return done

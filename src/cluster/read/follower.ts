@@ -8,10 +8,12 @@
 import { type CoordinationError, coordinationError } from '../../base/errors.js'
 import { type Instant, instantOf, longestSince, type Runtime, sleep } from '../../base/runtime.js'
 import { type ApiResponse, type Channel, type ClusterConnection, type Node, RequestFailure } from '../connection.js'
-import { type Bound, backoffMs, isPast, pause, requestDeadline, type Waiting, waitWithin } from '../deadline.js'
-import { dispositionOf, kafkaErrorName, refusalError } from '../error-table.js'
-import { throwIfPermanent } from '../failures.js'
+import { type Bound, isPast, pause, type Waiting, waitWithin } from '../deadline.js'
+import { dispositionOf, refusalError } from '../error-table.js'
+import { checkRetriable, OperatingFailure } from '../failures.js'
 import type { Metadata, PartitionLeader, TopicIdentity } from '../metadata.js'
+import { backoffMs } from '../retry.js'
+import { listOffset, readingOf } from './at-leader.js'
 import { type OpenBatch, type OpenTransactions, oldestOpenOffset, type SettledRecord, settleBatch } from './markers.js'
 import { type TopicChange, TopicIdentityCheck } from './topic-identity.js'
 
@@ -345,40 +347,21 @@ export class Follower {
 
   /** Asks the leader for an offset once. Undefined after a failure; the next call looks the leader up again. */
   async #offsetOf(followed: Followed, at: 'earliest' | 'latest', bound: Bound): Promise<bigint | undefined> {
-    const { connection, metadata, runtime, topic, requestTimeoutMs } = this.#options
-    const { partition } = followed
-    const deadline = requestDeadline(runtime, requestTimeoutMs, bound)
-    const leader = await this.#leaderOf(followed, { deadline })
-    if (leader === undefined) return undefined
     try {
-      const answer = await connection.request(
-        leader.node,
-        'work',
-        { api: 'ListOffsets', topic, partitions: [{ partition, currentLeaderEpoch: leader.leaderEpoch, at }] },
-        { deadline },
-      )
-      const found = answer.partitions.find((candidate) => candidate.partition === partition)
-      const disposition = found === undefined ? 'retry-later' : dispositionOf('ListOffsets', found.errorCode)
-      if (found !== undefined && disposition === 'ok' && found.offset >= 0n) return found.offset
-      if (found !== undefined && disposition === 'permanent') throw this.#refusal('ListOffsets', found.errorCode)
-      this.#noteError(followed, `ListOffsets answered ${kafkaErrorName(found?.errorCode ?? -1)}`)
-      if (disposition === 'find-again') metadata.forget(topic, partition)
+      return await listOffset(this.#options, { topic: this.topic, partition: followed.partition }, at, bound)
     } catch (error) {
       this.#noteFailure(followed, error)
+      return undefined
     }
-    return undefined
   }
 
-  #refusal(api: 'ListOffsets' | 'Fetch', errorCode: number): CoordinationError {
-    return refusalError(api, errorCode, { operation: 'Read', resource: `topic '${this.#options.topic}'` })
-  }
-
+  /** @throws a failure that no further attempt can overcome. */
   #noteFailure(followed: Followed, error: unknown): void {
-    if (!(error instanceof RequestFailure)) throw error
-    const { metadata, topic } = this.#options
-    this.#noteError(followed, error.message)
-    metadata.forget(topic, followed.partition)
-    throwIfPermanent(error, { operation: 'Read', resource: `topic '${topic}'` })
+    if (error instanceof RequestFailure || error instanceof OperatingFailure) {
+      this.#noteError(followed, error.message)
+      this.#options.metadata.forget(this.topic, followed.partition)
+    }
+    checkRetriable(error, readingOf(this))
   }
 
   #noteError(followed: Followed, message: string): void {
@@ -550,7 +533,7 @@ export class Follower {
         followed.lastErrorAt = now
         metadata.forget(topic, answer.partition)
         if (disposition === 'permanent') {
-          failWaiters(followed, this.#refusal('Fetch', answer.errorCode))
+          failWaiters(followed, refusalError('Fetch', answer.errorCode, readingOf(this)))
         }
         this.#assign(followed)
       } else if (longestSince(runtime, followed.lastAnswerAt) > longestSilenceMs && followed.reading === undefined) {

@@ -5,11 +5,11 @@
  * there.
  */
 import { isCoordinationError } from '../../base/errors.js'
-import type { Runtime } from '../../base/runtime.js'
-import { type ApiName, type ClusterConnection, type FetchedBatch, type Node, RequestFailure } from '../connection.js'
-import { type Bound, backoffMs, isPast, pause, requestDeadline, withinTime } from '../deadline.js'
-import { dispositionOf, kafkaErrorName } from '../error-table.js'
-import { isOperatingFailure, OperatingFailure } from '../failures.js'
+import type { FetchedBatch } from '../connection.js'
+import { type Bound, isPast, withinTime } from '../deadline.js'
+import { checkRetriable, isOperatingFailure, OperatingFailure } from '../failures.js'
+import { retry } from '../retry.js'
+import { fetchAt, listOffset, type ReadDependencies, readingOf, type TopicPartition } from './at-leader.js'
 import { type OpenTransactions, oldestOpenOffset, type SettledRecord, settleBatch } from './markers.js'
 
 /** What reading a partition found besides its records. */
@@ -26,88 +26,42 @@ export interface PartitionScan {
   readonly newestAppendTime: bigint | undefined
 }
 
-export interface ScanDependencies {
-  readonly connection: ClusterConnection
-  readonly runtime: Runtime
-  readonly requestTimeoutMs: number
-}
-
-/** Small, because a leadership's writes wait behind it on the same socket. */
-const stepBytes = 128 * 1024
 const mostAttempts = 4
-const anyEpoch = -1
 
 /** Reads to the end that was asked for first; `take` gets the settled records, step by step. */
 export async function scanPartition(
-  dependencies: ScanDependencies,
-  { topic, partition, leader }: { readonly topic: string; readonly partition: number; readonly leader: Node },
+  dependencies: ReadDependencies,
+  place: TopicPartition,
   take: (records: readonly SettledRecord[], settledBelow: bigint) => void,
   bound: Bound,
 ): Promise<PartitionScan> {
   const { runtime } = dependencies
-  const log = new Log(partition)
-  const offsetAt = (at: 'earliest' | 'latest'): Promise<bigint> =>
-    once(dependencies, 'ListOffsets', bound, async (deadline) => {
-      const partitions = [{ partition, currentLeaderEpoch: anyEpoch, at }]
-      const request = { api: 'ListOffsets', topic, partitions } as const
-      const answer = await dependencies.connection.request(leader, 'work', request, { deadline })
-      const found = answer.partitions.find((candidate) => candidate.partition === partition)
-      return { errorCode: found?.errorCode ?? -1, value: found?.offset ?? -1n }
-    })
+  const log = new Log(place.partition)
+  const check = (error: unknown, attempt: number): void => {
+    checkRetriable(error, readingOf(place))
+    if (attempt + 1 >= mostAttempts) throw error
+  }
+  const ask = <T>(request: () => Promise<T>): Promise<T> => {
+    bound.signal?.throwIfAborted()
+    return retry(runtime, bound, { check }, () => withinTime(runtime, request(), bound))
+  }
   try {
-    const firstOffset = await offsetAt('earliest')
-    const end = await offsetAt('latest')
+    const firstOffset = await ask(() => listOffset(dependencies, place, 'earliest', bound))
+    const end = await ask(() => listOffset(dependencies, place, 'latest', bound))
     log.begin(firstOffset, end)
     while (log.position < end) {
-      if (isPast(runtime, bound)) throw new StopReading(`the time ended at offset ${log.position} of ${end}`)
-      const batches = await once(dependencies, 'Fetch', bound, async (deadline) => {
-        const partitions = [
-          { partition, currentLeaderEpoch: anyEpoch, offset: log.position, lastFetchedEpoch: anyEpoch },
-        ]
-        const sizes = { maxWaitMs: 0, minBytes: 1, maxBytes: stepBytes, partitionMaxBytes: stepBytes }
-        const request = { api: 'Fetch', ...sizes, topic, partitions } as const
-        const answer = await dependencies.connection.request(leader, 'work', request, { deadline })
-        const found = answer.partitions.find((candidate) => candidate.partition === partition)
-        const isAnswered = dispositionOf('Fetch', answer.errorCode) === 'ok'
-        return { errorCode: isAnswered ? (found?.errorCode ?? -1) : answer.errorCode, value: found?.batches }
-      })
+      if (isPast(runtime, bound)) throw new OperatingFailure(`the time ended at offset ${log.position} of ${end}`)
+      const batches = await ask(() => fetchAt(dependencies, place, log.position, bound))
       const before = log.position
-      const settled = log.append(batches ?? [], runtime.monotonicNow())
+      const settled = log.append(batches, runtime.monotonicNow())
       take(settled, log.settledBelow)
-      if (log.position === before) throw new StopReading(`nothing was read at offset ${before}`)
+      if (log.position === before) throw new OperatingFailure(`nothing was read at offset ${before}`)
     }
     return log.told(undefined)
   } catch (error) {
     if (bound.signal?.aborted) throw bound.signal.reason
     if (!isOperatingFailure(error) || isCoordinationError(error, 'CLOSED')) throw error
     return log.told(error instanceof Error ? error.message : String(error))
-  }
-}
-
-/** The log could not be read further. */
-class StopReading extends OperatingFailure {}
-
-async function once<T>(
-  { runtime, requestTimeoutMs }: ScanDependencies,
-  api: ApiName,
-  bound: Bound,
-  ask: (deadline: number) => Promise<{ readonly errorCode: number; readonly value: T }>,
-): Promise<T> {
-  for (let attempt = 1; ; attempt++) {
-    bound.signal?.throwIfAborted()
-    const isLast = attempt >= mostAttempts || isPast(runtime, bound)
-    try {
-      const deadline = requestDeadline(runtime, requestTimeoutMs, bound)
-      const { errorCode, value } = await withinTime(runtime, ask(deadline), bound)
-      const disposition = dispositionOf(api, errorCode)
-      if (disposition === 'ok') return value
-      if (isLast || disposition === 'permanent') throw new StopReading(`${api} answered ${kafkaErrorName(errorCode)}`)
-    } catch (error) {
-      // Another request on this channel had no answer and reset the channel.
-      const wasCut = error instanceof RequestFailure && error.kind === 'closed'
-      if (isLast || !wasCut) throw error
-    }
-    await pause(runtime, backoffMs(runtime, attempt), bound)
   }
 }
 

@@ -7,8 +7,7 @@
 import { isCoordinationError } from '../../base/errors.js'
 import type { Runtime, Timer } from '../../base/runtime.js'
 import { RequestFailure } from '../connection.js'
-import { metadataLagMs } from '../deadline.js'
-import type { Metadata, TopicIdentity } from '../metadata.js'
+import { type Metadata, metadataLagMs, type TopicIdentity } from '../metadata.js'
 
 /** A fact of the topic that is not what it was. */
 export interface TopicChange {

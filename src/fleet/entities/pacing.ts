@@ -1,7 +1,7 @@
 /** Paces the entities that move together: few calls of the user's functions at a time, and one transaction for their rows. */
 
+import { deferred } from '../../base/promises.js'
 import type { Runtime, Timer } from '../../base/runtime.js'
-import { deferred } from '../../cluster/deadline.js'
 import { IdleList } from './idle-list.js'
 
 const sideBySide = 16

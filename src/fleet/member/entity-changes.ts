@@ -5,10 +5,11 @@
  * unanswered commit, and never over the row of a later owner.
  */
 
+import { type Deferred, deferred } from '../../base/promises.js'
 import { type Runtime, sleep } from '../../base/runtime.js'
 import { recordBytes } from '../../cluster/batches.js'
 import type { ProducedRecord } from '../../cluster/connection.js'
-import { backoffMs, type Deferred, deferred } from '../../cluster/deadline.js'
+import { backoffMs } from '../../cluster/retry.js'
 import type { EntityRow } from '../../format/fleet/entity.js'
 import type { EntityName } from '../../format/fleet/names.js'
 import { mostBatchBytes, Withdrawn } from '../../table/claims.js'

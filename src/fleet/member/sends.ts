@@ -6,11 +6,11 @@
  */
 
 import { isCoordinationError } from '../../base/errors.js'
+import { type Deferred, deferred } from '../../base/promises.js'
 import type { Leadership } from '../../client/term/leadership.js'
 import type { Sendable } from '../../client/write/codec.js'
 import type { PreparedSend, RecordPosition } from '../../client/write/records.js'
 import type { PreparedCall, SendOptions } from '../../client/write/send-call.js'
-import { type Deferred, deferred } from '../../cluster/deadline.js'
 import type { AppendedRecord, Outcome } from '../../cluster/read/outcome.js'
 import { type EntityRecords, restamped } from './entity-records.js'
 import type { EntityTerm } from './membership.js'

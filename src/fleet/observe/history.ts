@@ -3,7 +3,6 @@
 import { coordinationError } from '../../base/errors.js'
 import type { ClientInternals } from '../../client/internals.js'
 import type { Bound } from '../../cluster/deadline.js'
-import { transportError } from '../../cluster/failures.js'
 import type { SettledRecord } from '../../cluster/read/markers.js'
 import { scanPartition } from '../../cluster/read/scan.js'
 import { isSameBytes } from '../../format/bytes.js'
@@ -37,7 +36,6 @@ export async function ownersOverTime(
 ): Promise<readonly PastOwner[]> {
   const log = await source.find(bound.signal)
   if (log === undefined) return []
-  const { topic, partition } = log
   const key = encodeFleetKey({ kind: 'entity', fleet: source.fleet, entity })
   const owners: PastOwner[] = []
   const take = (records: readonly SettledRecord[]): void => {
@@ -47,19 +45,10 @@ export async function ownersOverTime(
       if (owners.length > mostTerms) owners.shift()
     }
   }
-  try {
-    const leader = (await services.metadata.leaderOf(topic, partition, bound))?.node
-    const { problem } =
-      leader === undefined
-        ? { problem: `partition ${partition} of topic '${topic}' has no leader` }
-        : await scanPartition(services.transactions, { topic, partition, leader }, take, bound)
-    if (problem === undefined) return owners
-    throw coordinationError('TRANSPORT', `The history of '${entity}' was not read to its end: ${problem}`, {
-      retriable: true,
-    })
-  } catch (error) {
-    throw transportError(error)
-  }
+  const { problem } = await scanPartition(services.transactions, log, take, bound)
+  if (problem === undefined) return owners
+  const message = `The history of '${entity}' was not read to its end: ${problem}`
+  throw coordinationError('TRANSPORT', message, { retriable: true })
 }
 
 function ownerIn({ value, offset, transactional }: SettledRecord): PastOwner | undefined {

@@ -5,9 +5,9 @@
  */
 
 import { linkedSignal, whenAborted, withSignal } from '../../base/linked-signal.js'
+import { deferred } from '../../base/promises.js'
 import { sleep } from '../../base/runtime.js'
 import type { ClientInternals } from '../../client/internals.js'
-import { deferred } from '../../cluster/deadline.js'
 import type { EntityName } from '../../format/fleet/names.js'
 import type { MemberId } from '../../format/names.js'
 import type { FleetLog } from '../log/fleet-log.js'

@@ -5,12 +5,13 @@
  */
 
 import { withSignal } from '../../base/linked-signal.js'
+import { type Deferred, deferred } from '../../base/promises.js'
 import type { Services } from '../../client/context/services.js'
 import type { ApiRequest, Channel, CommittedPartition, Node } from '../../cluster/connection.js'
-import { type Deferred, deferred } from '../../cluster/deadline.js'
 import { dispositionOf } from '../../cluster/error-table.js'
+import { checkAnswer } from '../../cluster/failures.js'
 import type { Feed } from './feed.js'
-import { checkAnswer, oneRequest } from './source.js'
+import { oneRequest } from './source.js'
 
 interface Polled {
   readonly feed: Feed

@@ -3,13 +3,15 @@
 import { sleep } from '../../base/runtime.js'
 import type { Services } from '../../client/context/services.js'
 import type { Channel, CommittedPartition, Node } from '../../cluster/connection.js'
-import { backoffMs } from '../../cluster/deadline.js'
 import { dispositionOf } from '../../cluster/error-table.js'
+import { checkAnswer, checkRetriable } from '../../cluster/failures.js'
+import { readingOf } from '../../cluster/read/at-leader.js'
+import { backoffMs } from '../../cluster/retry.js'
 import { BrokerPoll } from './broker-poll.js'
 import type { Feed } from './feed.js'
 import type { Cause } from './holdups.js'
 import type { OldTransactions } from './old-transactions.js'
-import { checkAnswer, checkRetriable, leaderOf, nameOf, offsetAt, readingOf, unavailable } from './source.js'
+import { leaderOf, nameOf, offsetAt, unavailable } from './source.js'
 
 /** Hears in words that a feed does not go on where it was. */
 type OnJump = (text: string, to: bigint) => void
@@ -49,7 +51,7 @@ export class Fetcher {
         const isOutOfRange = dispositionOf('Fetch', refusal.errorCode) === 're-read'
         if (!isOutOfRange) checkAnswer('Fetch', refusal.errorCode, readingOf(source))
       } catch (error) {
-        checkRetriable(error, source)
+        checkRetriable(error, readingOf(source))
         refusal = undefined
       }
       source.noteHoldup(unavailable(source))

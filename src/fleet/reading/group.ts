@@ -8,10 +8,12 @@ import { coordinationError } from '../../base/errors.js'
 import { sleep } from '../../base/runtime.js'
 import type { Services } from '../../client/context/services.js'
 import type { ApiRequest, ApiResponse } from '../../cluster/connection.js'
-import { backoffMs } from '../../cluster/deadline.js'
 import { isUndecidedOffset } from '../../cluster/error-table.js'
+import { checkAnswer } from '../../cluster/failures.js'
+import { readingOf } from '../../cluster/read/at-leader.js'
+import { backoffMs } from '../../cluster/retry.js'
 import type { OldTransactions } from './old-transactions.js'
-import { checkAnswer, nameOf, oneRequest, persist, readingOf, type Source } from './source.js'
+import { nameOf, oneRequest, persist, type Source } from './source.js'
 
 interface GroupState {
   readonly hasConsumers: boolean

@@ -2,9 +2,9 @@
 
 import { coordinationError, isCoordinationError } from '../../base/errors.js'
 import { linkedSignal, whenAborted, withSignal } from '../../base/linked-signal.js'
+import { deferred } from '../../base/promises.js'
 import { sleep } from '../../base/runtime.js'
 import type { GuardedOffsets } from '../../client/write/records.js'
-import { deferred } from '../../cluster/deadline.js'
 import { partitionCountOf } from '../../cluster/partition-count.js'
 import type { GroupOffsets } from '../../cluster/transaction.js'
 import { Cursor } from './cursor.js'

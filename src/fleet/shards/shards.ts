@@ -7,9 +7,9 @@
 
 import { coordinationError, isCoordinationError } from '../../base/errors.js'
 import { withSignal } from '../../base/linked-signal.js'
+import { deferred } from '../../base/promises.js'
 import type { Timer } from '../../base/runtime.js'
 import type { Services } from '../../client/context/services.js'
-import { deferred } from '../../cluster/deadline.js'
 import { type EntityName, isShard } from '../../format/fleet/names.js'
 import type { MemberId } from '../../format/names.js'
 import type { Ownership } from '../entities/handle.js'

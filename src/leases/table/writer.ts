@@ -11,9 +11,10 @@ import type { Services } from '../../client/context/services.js'
 import { isPermanent } from '../../client/term-errors.js'
 import type { ProducedRecord } from '../../cluster/connection.js'
 import type { Bound } from '../../cluster/deadline.js'
-import { refusalError } from '../../cluster/error-table.js'
+import { isUnknownTopic, refusalError } from '../../cluster/error-table.js'
 import { OperatingFailure, transportError } from '../../cluster/failures.js'
-import { type LookAnswer, mintExpecting, type Turn } from '../../cluster/mint.js'
+import type { LookAnswer, Turn } from '../../cluster/mint.js'
+import { mintTwice } from '../../cluster/mint-twice.js'
 import type { SettledRecord } from '../../cluster/read/markers.js'
 import { type ProducerEpoch, producerEpoch, Transaction, TransactionFailure } from '../../cluster/transaction.js'
 import { storeTransactionalId, writerHeader } from '../../format/fleet/store-rows.js'
@@ -21,7 +22,6 @@ import { memberBytes, memberOfBytes } from '../../format/names.js'
 
 /** The default of the brokers' `transaction.max.timeout.ms`. */
 const longestTransactionMs = 900_000
-const unknownTopic = 3
 
 export class Writer {
   readonly transactionalId: string
@@ -104,15 +104,12 @@ export class Writer {
 
   /** Two mints, for a token that no earlier process with this member id can have (I3). */
   #mint(bound: Bound): Promise<ProducerEpoch> {
-    const { coordinators } = this.#services
     const id = this.transactionalId
     return this.#afterLook(id, bound, async (turn) => {
-      const first = await turn.mint(this.#timeoutMs, coordinators.requestDeadline(bound))
-      if (first.kind === 'failed')
-        throw new OperatingFailure(`'${id}' was not minted: ${String(first.cause)}`, { cause: first.cause })
-      const pair =
-        first.kind === 'minted' && (await mintExpecting(coordinators, id, first.pair, this.#timeoutMs, bound))
-      if (pair) return producerEpoch(id, pair)
+      const minted = await mintTwice(this.#services, turn, id, this.#timeoutMs, bound, () => bound)
+      if (minted.kind === 'minted') return producerEpoch(id, minted.pair)
+      if (minted.kind === 'failed')
+        throw new OperatingFailure(`'${id}' was not minted: ${String(minted.cause)}`, { cause: minted.cause })
       throw new OperatingFailure(
         `The transactional id '${id}' is busy; try again, and give each process its own memberId`,
       )
@@ -137,7 +134,7 @@ export class Writer {
     // A new token may overcome any other failure, such as a transaction that the coordinator no longer knows.
     if (refusal === undefined) return isPermanent(cause) ? cause : transportError(error)
     // A broker may not have heard yet of a topic that was made just now.
-    if (refusal.kafkaCode === unknownTopic) return transportError(error)
+    if (isUnknownTopic(refusal.kafkaCode)) return transportError(error)
     return refusalError('Produce', refusal.kafkaCode, { operation: 'Write', resource: `topic '${refusal.topic}'` })
   }
 }

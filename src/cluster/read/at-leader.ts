@@ -1,0 +1,87 @@
+/**
+ * Single requests to the leader of a partition, on the `work` channel.
+ *
+ * Each is sent once. After a failure the leader is forgotten, so that the caller's next attempt looks it up again.
+ */
+
+import type { Runtime } from '../../base/runtime.js'
+import type { ClusterConnection, FetchedBatch, RequestOptions } from '../connection.js'
+import { type Bound, requestDeadline } from '../deadline.js'
+import type { Attempted } from '../error-table.js'
+import { checkAnswer, OperatingFailure } from '../failures.js'
+import { Metadata, type PartitionLeader } from '../metadata.js'
+
+export interface ReadDependencies {
+  readonly connection: ClusterConnection
+  readonly metadata: Metadata
+  readonly runtime: Runtime
+  readonly requestTimeoutMs: number
+}
+
+export interface TopicPartition {
+  readonly topic: string
+  readonly partition: number
+}
+
+/** Small, because the writes of this process wait behind the Fetch on the same socket. */
+const stepBytes = 128 * 1024
+
+export function readingOf({ topic }: { readonly topic: string }): Attempted {
+  return { operation: 'Read', resource: `topic '${topic}'` }
+}
+
+/** `latest` is the high watermark, so it lies behind the records of open transactions. Pass a failure to `checkRetriable`. */
+export function listOffset(
+  dependencies: ReadDependencies,
+  place: TopicPartition,
+  at: 'earliest' | 'latest',
+  bound: Bound,
+): Promise<bigint> {
+  const { topic, partition } = place
+  return atLeader(dependencies, place, bound, async ({ node, leaderEpoch: currentLeaderEpoch }, options) => {
+    const request = { api: 'ListOffsets', topic, partitions: [{ partition, currentLeaderEpoch, at }] } as const
+    const answer = await dependencies.connection.request(node, 'work', request, options)
+    const found = answer.partitions.find((candidate) => candidate.partition === partition)
+    if (found !== undefined) checkAnswer('ListOffsets', found.errorCode, readingOf(place))
+    if (found === undefined || found.offset < 0n) throw new OperatingFailure('ListOffsets answered no offset')
+    return found.offset
+  })
+}
+
+/** The next batches at isolation 0; none at the end of the log. Pass a failure to `checkRetriable`. */
+export function fetchAt(
+  dependencies: ReadDependencies,
+  place: TopicPartition,
+  offset: bigint,
+  bound: Bound,
+): Promise<readonly FetchedBatch[]> {
+  const { topic, partition } = place
+  return atLeader(dependencies, place, bound, async ({ node, leaderEpoch: currentLeaderEpoch }, options) => {
+    const partitions = [{ partition, currentLeaderEpoch, offset, lastFetchedEpoch: -1 }]
+    const sizes = { maxWaitMs: 0, minBytes: 1, maxBytes: stepBytes, partitionMaxBytes: stepBytes }
+    const request = { api: 'Fetch', ...sizes, topic, partitions } as const
+    const answer = await dependencies.connection.request(node, 'work', request, options)
+    checkAnswer('Fetch', answer.errorCode, readingOf(place))
+    const found = answer.partitions.find((candidate) => candidate.partition === partition)
+    if (found === undefined) throw new OperatingFailure('Fetch did not answer for the partition')
+    checkAnswer('Fetch', found.errorCode, readingOf(place))
+    return found.batches
+  })
+}
+
+async function atLeader<T>(
+  { metadata, runtime, requestTimeoutMs }: ReadDependencies,
+  { topic, partition }: TopicPartition,
+  bound: Bound,
+  ask: (leader: PartitionLeader, options: RequestOptions) => Promise<T>,
+): Promise<T> {
+  const options = { deadline: requestDeadline(runtime, requestTimeoutMs, bound) }
+  try {
+    const leader = await metadata.leaderOf(topic, partition, options)
+    if (leader === undefined) throw new OperatingFailure(`partition ${partition} of topic '${topic}' has no leader`)
+    return await ask(leader, options)
+  } catch (error) {
+    metadata.forget(topic, partition)
+    throw error
+  }
+}
