@@ -1,6 +1,7 @@
 /** The deadline that every wait has, and the waits that honour it. */
+
+import { deferred } from '../base/deferred.js'
 import { whenAborted } from '../base/linked-signal.js'
-import { deferred } from '../base/promises.js'
 import { type Runtime, sleep } from '../base/runtime.js'
 import { OperatingFailure } from './failures.js'
 

@@ -186,7 +186,7 @@ export class Fleet<State = undefined> implements AsyncDisposable {
     const members = await this.#client.ask(options, 'plan()', (bound) =>
       describeMembers(this.#client, this.#source, bound),
     )
-    const view = this.#source.log?.view
+    const view = this.#source.current?.view
     return view === undefined ? [] : plannedMoves(view, members, this.#client.services.runtime.wallNow())
   }
 

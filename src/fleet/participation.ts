@@ -207,7 +207,7 @@ export class Participation<State> {
         : (member?.ended?.message ??
           lapse ??
           workloads.find((workload) => workload.problem !== undefined)?.problem ??
-          orphansIn(this.#source.log) ??
+          orphansIn(this.#source.current) ??
           (unservedMs > leaseMs ? 'A dead member owns entities, and no member has taken over' : undefined))
     return { isReady, isHealthy: problem === undefined, unservedMs, ...(problem !== undefined && { problem }) }
   }

@@ -39,6 +39,21 @@ export interface TermFields {
   readonly term: string
 }
 
+/** Names a partition of one of the library's topics. */
+interface PartitionFields {
+  /** Absent for the coordination topic. */
+  readonly topic?: string
+  /** Of a fleet's log; `/leases` for the lease store. */
+  readonly fleet?: string
+  readonly partition: number
+}
+
+interface RecordFields extends PartitionFields {
+  readonly role?: string
+  readonly offset: string
+  readonly reason: string
+}
+
 /** The messages by channel name without its prefix `mandate:`. Instants are text or ms; 64-bit numbers are decimal text. */
 export interface DiagnosticMessages {
   acquired: TermFields & AcquireSplit
@@ -54,21 +69,8 @@ export interface DiagnosticMessages {
     /** Details of the outcome. */
     readonly reason?: string
   }
-  'foreign-record': {
-    readonly role?: string
-    /** Where the record is of a fleet and not of the coordination topic. */
-    readonly fleet?: string
-    readonly partition: number
-    readonly offset: string
-    readonly reason: string
-  }
-  'unreadable-record': {
-    readonly role?: string
-    readonly fleet?: string
-    readonly partition: number
-    readonly offset: string
-    readonly reason: string
-  }
+  'foreign-record': RecordFields
+  'unreadable-record': RecordFields
   'shard-waiting': {
     readonly fleet: string
     readonly shard: string
@@ -89,7 +91,7 @@ export interface DiagnosticMessages {
     readonly lastDueAt?: number | undefined
     readonly reason?: string | undefined
   }
-  reread: { readonly fleet?: string; readonly partition: number; readonly state: 'started' | 'caught-up' }
+  reread: PartitionFields & { readonly state: 'started' | 'caught-up' }
   transaction: TermFields & {
     /** `committed`, `aborted` or `unknown`. */
     readonly outcome: string

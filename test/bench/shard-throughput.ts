@@ -4,7 +4,7 @@
  */
 import { randomBytes, randomUUID } from 'node:crypto'
 import type { EachBatchPayload, RetryOptions } from 'kafkajs'
-import { deferred } from '../../src/base/promises.js'
+import { deferred } from '../../src/base/deferred.js'
 import type { Shard } from '../../src/fleet/index.js'
 import { aborted } from '../support/aborted.js'
 import { deleteTopics, makeTopics } from '../support/topics.js'

@@ -72,8 +72,8 @@ const channelFields: { [Name in DiagnosticName]: Fields<DiagnosticMessages[Name]
   resigned: { ...termFields, durationMs: true, outcome: true },
   challenge: { role: true, member: true, by: true, outcome: true, reason: true },
   transaction: { ...termFields, outcome: true, records: true, guardedRecords: true, durationMs: true },
-  'foreign-record': { role: true, fleet: true, partition: true, offset: true, reason: true },
-  'unreadable-record': { role: true, fleet: true, partition: true, offset: true, reason: true },
+  'foreign-record': { role: true, topic: true, fleet: true, partition: true, offset: true, reason: true },
+  'unreadable-record': { role: true, topic: true, fleet: true, partition: true, offset: true, reason: true },
   'shard-waiting': { fleet: true, shard: true, topic: true, reason: true, state: true },
   run: {
     role: true,
@@ -87,7 +87,7 @@ const channelFields: { [Name in DiagnosticName]: Fields<DiagnosticMessages[Name]
     lastDueAt: true,
     reason: true,
   },
-  reread: { fleet: true, partition: true, state: true },
+  reread: { topic: true, fleet: true, partition: true, state: true },
 }
 
 const verifyCodes: Record<VerifyCode, true> = {

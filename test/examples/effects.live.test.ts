@@ -1,6 +1,6 @@
 /** The examples of effects outside Kafka, run by their commands: real processes, a real PostgreSQL. */
 import { afterAll, beforeAll, expect, onTestFinished, test, vi } from 'vitest'
-import { deferred } from '../../src/base/promises.js'
+import { deferred } from '../../src/base/deferred.js'
 import { describeWithKafka } from '../brokers/suites.js'
 import { describeUnless } from '../support/describe-unless.js'
 import { rounds } from '../support/form.js'

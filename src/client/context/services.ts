@@ -4,7 +4,6 @@
  * Made once per client, and only here.
  */
 
-import { withSignal } from '../../base/linked-signal.js'
 import type { Runtime } from '../../base/runtime.js'
 import type { Channel, ClusterConnection } from '../../cluster/connection.js'
 import { Coordinators } from '../../cluster/coordinator.js'
@@ -15,6 +14,7 @@ import { Minting } from '../../cluster/mint.js'
 import { Follower, longPollMs } from '../../cluster/read/follower.js'
 import { ensureTopic, type TopicWish } from '../../cluster/topic.js'
 import type { TransactionDependencies } from '../../cluster/transaction.js'
+import { LazyTopic } from '../../table/lazy-topic.js'
 import type { Diagnostics } from '../../telemetry/diagnostics.js'
 import { CoordinationLog } from '../logs/coordination-log.js'
 import { NotesLog } from '../logs/notes-log.js'
@@ -66,7 +66,6 @@ export function openServices(settings: Settings, cluster: ClusterConnection, dia
   const metadata = new Metadata(connection, runtime)
   const coordinators = new Coordinators(connection, runtime, requestTimeoutMs)
   const followers = new Set<Follower>()
-  let opening: Promise<CoordinationLog> | undefined
   let isClosed = false
 
   async function follow(
@@ -88,13 +87,14 @@ export function openServices(settings: Settings, cluster: ClusterConnection, dia
     return { follower, partitions: facts.partitions }
   }
 
-  async function openLog(bound: Bound): Promise<CoordinationLog> {
+  async function openLog(): Promise<CoordinationLog> {
     const { createTopic: create, partitions, partitionsAreFixed, replicationFactor } = settings
     const wish = { topic, create, partitions, partitionsAreFixed, replicationFactor }
-    const followed = await follow(wish, 'poll', bound)
+    const followed = await follow(wish, 'poll', { deadline: runtime.monotonicNow() + 2 * requestTimeoutMs })
     return new CoordinationLog(followed.follower, followed.partitions, runtime, diagnostics)
   }
 
+  const log = new LazyTopic({ metadata, runtime, requestTimeoutMs, topic: () => topic, open: openLog })
   return {
     settings,
     runtime,
@@ -109,14 +109,7 @@ export function openServices(settings: Settings, cluster: ClusterConnection, dia
     transactions: { connection, metadata, runtime, requestTimeoutMs, coordinators },
     memory: emptyRoleMemory(),
     notes: new NotesLog({ settings, metadata, diagnostics, follow }),
-    log(bound) {
-      // Shared by every caller, so one caller's signal must not end it for the others.
-      opening ??= openLog({ deadline: runtime.monotonicNow() + 2 * requestTimeoutMs }).catch((error: unknown) => {
-        opening = undefined
-        throw error
-      })
-      return withSignal(opening, bound.signal)
-    },
+    log: ({ signal }) => log.create(signal),
     follow,
     transactionVersion: (bound) => transactionVersionOf(connection, runtime, requestTimeoutMs, bound),
     close() {

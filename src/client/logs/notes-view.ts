@@ -3,12 +3,16 @@
  *
  * All rows of a role are written under one transactional id, so they settle in the order of their offsets.
  */
+
+import { isCoordinationError } from '../../base/errors.js'
 import type { SettledRecord } from '../../cluster/read/markers.js'
 import type { LeadershipStatus } from '../../election/status.js'
 import { newWithJson, type WithJson } from '../../format/json.js'
-import type { NotesKey } from '../../format/notes/key.js'
+import type { Role } from '../../format/names.js'
+import { decodeNotesKey, type NotesKey } from '../../format/notes/key.js'
 import { type DueRow, decodeDueRow, decodeNoteRow, decodeRunRow, type RunRow } from '../../format/notes/rows.js'
 import { isTombstone } from '../../format/tombstone.js'
+import type { TableRules } from '../../table/table-view.js'
 
 /** A role's note, and the leader that wrote it. Prints as JSON, the term as text. */
 export type RoleNote = WithJson<{ readonly text: string; readonly memberId: string; readonly term: bigint }>
@@ -27,8 +31,27 @@ export interface RoleRows {
 
 export const noRows: RoleRows = { runs: [] }
 
+export type NotesView = Map<Role, RoleRows>
+
+/** A role counts as changed only if its note has changed. */
+export const notesRules: TableRules<NotesView, Role> = {
+  empty: () => new Map(),
+  take(view, record) {
+    if (!record.transactional) return { kind: 'foreign', reason: 'written outside a transaction' }
+    try {
+      const key = decodeNotesKey(record.key ?? new Uint8Array(0))
+      if (key !== undefined) view.set(key.role, withRecord(view.get(key.role) ?? noRows, key, record))
+      return key?.kind === 'note' ? { kind: 'taken', key: key.role } : { kind: 'skipped' }
+    } catch (error) {
+      if (!isCoordinationError(error, 'FORMAT')) throw error
+      return { kind: 'unreadable', reason: error.message }
+    }
+  },
+  rebuilt: (view, earlier) => [...new Set([...earlier.keys(), ...view.keys()])],
+}
+
 /** @throws `FORMAT`. */
-export function withRecord(rows: RoleRows, key: NotesKey, { value, appendTime, receivedAt }: SettledRecord): RoleRows {
+function withRecord(rows: RoleRows, key: NotesKey, { value, appendTime, receivedAt }: SettledRecord): RoleRows {
   const bytes = isTombstone(value) ? undefined : value
   const receipt = { appendTime, receivedAt }
   switch (key.kind) {

@@ -19,13 +19,8 @@ export function fleetTopicWish(settings: Settings, create: boolean): Required<To
 }
 
 /** @throws as `fleetTopicWish`. */
-export function notesTopicWish(settings: Settings): Required<TopicWish> {
-  return wishBeside(settings, {
-    of: 'notes',
-    topic: notesTopic(settings.topic),
-    partitions: notesPartitions,
-    create: true,
-  })
+export function notesTopicWish(settings: Settings, create: boolean): Required<TopicWish> {
+  return wishBeside(settings, { of: 'notes', topic: notesTopic(settings.topic), partitions: notesPartitions, create })
 }
 
 function wishBeside(

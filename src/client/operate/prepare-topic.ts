@@ -73,7 +73,7 @@ export async function prepareCoordinationTopic(
   const { settings, runtime, transactions, diagnostics } = services
   const { topic } = settings
   const fleetWish = withFleet ? fleetTopicWish(settings, true) : undefined
-  const notesWish = withNotes ? notesTopicWish(settings) : undefined
+  const notesWish = withNotes ? notesTopicWish(settings, true) : undefined
   const { partitions } = await services.log(bound)
   const all = lengtheningsOf(topic, partitions, (partition) =>
     registrationTombstone(paddingRole(partition, partitions), parseMemberId('-'), runtime),

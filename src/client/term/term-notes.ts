@@ -9,8 +9,6 @@ import { wallNow } from '../../base/runtime.js'
 import type { Bound } from '../../cluster/deadline.js'
 import type { Transaction } from '../../cluster/transaction.js'
 import { encodeNotesKey, type NotesKey, runSlots } from '../../format/notes/key.js'
-import { notesPartitions } from '../../format/notes/topic.js'
-import { rolePartition } from '../../format/partition.js'
 import type { Services } from '../context/services.js'
 import type { RoleRows } from '../logs/notes-view.js'
 import type { WonTerm } from './won-term.js'
@@ -35,7 +33,6 @@ export function termNotes(
   transact: Transact,
   signal: AbortSignal,
 ): TermNotes {
-  const partition = rolePartition(role, notesPartitions)
   const soon = (): Bound => ({
     deadline: runtime.monotonicNow() + 3 * settings.requestTimeoutMs,
     answersUntil: Number.POSITIVE_INFINITY,
@@ -43,20 +40,19 @@ export function termNotes(
   })
   return {
     async read() {
-      const follower = await notes.open(partition, soon())
-      await follower.readToEnd(partition, soon())
+      await (await notes.open(role, signal)).readToEnd(soon())
       return notes.rowsOf(role)
     },
     async write(given) {
-      const follower = await notes.open(partition, soon())
-      const { topic } = follower
+      const table = await notes.open(role, signal)
+      const { topic, partition } = table
       const timestamp = wallNow(runtime)
       const records = given.map(([key, value]) => ({ key: encodeNotesKey(key), value, headers: [], timestamp }))
       const offset = await transact(async (transaction, bound) => {
         await transaction.send([{ topic, partition, records }], bound)
         return transaction.lastOffset(topic, partition)
       })
-      if (offset !== undefined) await follower.readTo(partition, offset, soon(), token.producerId)
+      if (offset !== undefined) await table.readMarker(token.producerId, offset, soon())
       return notes.rowsOf(role)
     },
     async forget() {

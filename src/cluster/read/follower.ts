@@ -144,6 +144,7 @@ export class Follower {
   /** Follows a partition until the follower closes. */
   follow(partition: number, reader: PartitionReader): void {
     if (this.#followed.has(partition)) throw new Error(`partition ${partition} is followed already`)
+    if (this.isClosed) return
     const followed: Followed = {
       partition,
       reader,

@@ -78,7 +78,6 @@ export class ServedEntities<State> {
       membership.listen({ running: () => this.#takeUpAll(), lost: (error) => this.#lose(error) }),
       membership.log.listen({
         changed: (keys) => (keys === undefined ? this.#takeUpAll() : this.#takeUpChanged(keys)),
-        hidden: () => undefined,
         ended: () => undefined,
       }),
     ]

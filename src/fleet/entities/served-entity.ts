@@ -6,9 +6,9 @@
  */
 
 import type { Deadlines } from '../../base/deadlines.js'
+import { type Deferred, deferred } from '../../base/deferred.js'
 import type { CoordinationError } from '../../base/errors.js'
 import { whenAborted } from '../../base/linked-signal.js'
-import { type Deferred, deferred } from '../../base/promises.js'
 import { type Runtime, sleep, wallNow } from '../../base/runtime.js'
 import type { Sendable } from '../../client/write/codec.js'
 import type { RecordPosition } from '../../client/write/records.js'

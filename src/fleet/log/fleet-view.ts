@@ -5,7 +5,6 @@
  * of the whole log. A view is changed in place, because a fleet may have 100,000 entities.
  */
 
-import { isCoordinationError } from '../../base/errors.js'
 import type { SettledRecord } from '../../cluster/read/markers.js'
 import { isSameBytes } from '../../format/bytes.js'
 import { decodeEntityRow, type EntityRow } from '../../format/fleet/entity.js'
@@ -15,21 +14,15 @@ import { decodeMemberRow, type MemberRow } from '../../format/fleet/member.js'
 import { type EntityName, type FleetName, isShard } from '../../format/fleet/names.js'
 import { decodeRequestRow, type RequestRow } from '../../format/fleet/request.js'
 import type { MemberId } from '../../format/names.js'
-import { isTombstone } from '../../format/tombstone.js'
-
-/** The newest row of a key, which is not a tombstone. */
-export interface NewestRow<Row> {
-  readonly offset: bigint
-  /** Undefined where it cannot be read, as one of a later version of the format. */
-  readonly row: Row | undefined
-}
-
-/** The rows of one kind, by the name that they are about. */
-export interface Rows<Name, Row> {
-  readonly newest: ReadonlyMap<Name, NewestRow<Row>>
-  /** Offsets of tombstones behind which an older row of the same name may still settle. */
-  readonly tombstones: ReadonlyMap<Name, bigint>
-}
+import {
+  decoded,
+  emptyRows,
+  type MutableRows,
+  type NewestRow,
+  type Rows,
+  type TakenRecord,
+  takeRow,
+} from '../../table/rows.js'
 
 export interface FleetView {
   readonly fleet: FleetName
@@ -101,19 +94,14 @@ function sessionIn({ isGone, session }: MemberRow, offset: bigint): bigint | und
   return isGone ? undefined : (session ?? offset)
 }
 
-export interface RowsUnderWay<Name, Row> extends Rows<Name, Row> {
-  readonly newest: Map<Name, NewestRow<Row>>
-  readonly tombstones: Map<Name, bigint>
-}
-
 /** A view to which records are added. */
 export interface FleetFold extends FleetView, KnownFleet {
-  readonly members: RowsUnderWay<MemberId, MemberRow>
-  readonly entities: RowsUnderWay<EntityName, EntityRow>
-  readonly loads: RowsUnderWay<MemberId, LoadRow>
+  readonly members: MutableRows<MemberId, MemberRow>
+  readonly entities: MutableRows<EntityName, EntityRow>
+  readonly loads: MutableRows<MemberId, LoadRow>
   readonly requests: Readonly<
-    Record<'weight' | 'drain' | 'decommission', RowsUnderWay<MemberId, RequestRow>> & {
-      move: RowsUnderWay<EntityName, RequestRow>
+    Record<'weight' | 'drain' | 'decommission', MutableRows<MemberId, RequestRow>> & {
+      move: MutableRows<EntityName, RequestRow>
     }
   >
   readonly owned: Map<bigint, number>
@@ -122,24 +110,13 @@ export interface FleetFold extends FleetView, KnownFleet {
   readonly joinedAt: Map<MemberId, number>
 }
 
-/** What became of a record. */
-export type TakenRecord =
-  | { readonly kind: 'taken'; readonly key: FleetKey }
-  /** The view knows that there is a row, if there is a key, and nothing more. */
-  | { readonly kind: 'unreadable'; readonly key?: FleetKey; readonly reason: string }
-  /** It was written outside a transaction, so no broker has checked who wrote it. It changes nothing here, but compaction keeps it in place of the row. */
-  | { readonly kind: 'foreign'; readonly key: FleetKey }
-  /** Of another fleet, of an unknown kind, or older than the newest row of its key. */
-  | { readonly kind: 'skipped' }
-
 export function emptyFleetFold(fleet: FleetName): FleetFold {
-  const rows = () => ({ newest: new Map(), tombstones: new Map() })
   return {
     ...knownFleet(fleet),
-    members: rows(),
-    entities: rows(),
-    loads: rows(),
-    requests: { weight: rows(), drain: rows(), decommission: rows(), move: rows() },
+    members: emptyRows(),
+    entities: emptyRows(),
+    loads: emptyRows(),
+    requests: { weight: emptyRows(), drain: emptyRows(), decommission: emptyRows(), move: emptyRows() },
     owned: new Map(),
     ownedShards: new Map(),
     joinedAt: new Map(),
@@ -147,11 +124,14 @@ export function emptyFleetFold(fleet: FleetName): FleetFold {
 }
 
 /** Adds a settled record. */
-export function takeRecord(fold: FleetFold, record: SettledRecord): TakenRecord {
+export function takeRecord(fold: FleetFold, record: SettledRecord): TakenRecord<FleetKey> {
   const { value: key, reason } = decoded(record.key ?? new Uint8Array(0), (bytes) => decodeKeyFor(fold, bytes))
   if (key === undefined) return { kind: 'unreadable', reason }
   if (key.kind === 'unknown' || key.fleet !== fold.fleet) return { kind: 'skipped' }
-  if (!record.transactional && !(key.kind in fold.requests)) return { kind: 'foreign', key }
+  if (!record.transactional && !(key.kind in fold.requests)) {
+    const row = `${key.kind} '${'member' in key ? key.member : key.entity}'`
+    return { kind: 'foreign', key, reason: `written outside a transaction, over the row of ${row}` }
+  }
   const taken = takeByKind(fold, key, record)
   if (taken === 'older') return { kind: 'skipped' }
   return taken === undefined ? { kind: 'taken', key } : { kind: 'unreadable', key, reason: taken.reason }
@@ -216,43 +196,4 @@ export function forgetTombstones({ members, entities, loads, requests }: FleetFo
   forgetBelow(entities.tombstones, settledBelow)
   forgetBelow(loads.tombstones, settledBelow)
   for (const { tombstones } of Object.values(requests)) forgetBelow<string>(tombstones, settledBelow)
-}
-
-/** The offsets lie in the order in which they settled, which is about their own: one that is kept a little longer does no harm. */
-export function forgetBelow<Name>(tombstones: Map<Name, bigint>, settledBelow: bigint): void {
-  for (const [name, offset] of tombstones) {
-    if (offset >= settledBelow) return
-    tombstones.delete(name)
-  }
-}
-
-export function takeRow<Name, Row>(
-  { newest, tombstones }: RowsUnderWay<Name, Row>,
-  name: Name,
-  { offset, value }: SettledRecord,
-  decode: (bytes: Uint8Array) => Row,
-): 'older' | { readonly reason: string } | undefined {
-  const known = newest.get(name)?.offset ?? tombstones.get(name)
-  if (known !== undefined && known > offset) return 'older'
-  tombstones.delete(name)
-  if (isTombstone(value)) {
-    newest.delete(name)
-    tombstones.set(name, offset)
-    return undefined
-  }
-  const { value: row, reason } = decoded(value, decode)
-  newest.set(name, { offset, row })
-  return row === undefined ? { reason } : undefined
-}
-
-export function decoded<T>(
-  bytes: Uint8Array,
-  decode: (bytes: Uint8Array) => T,
-): { readonly value: T; readonly reason: '' } | { readonly value: undefined; readonly reason: string } {
-  try {
-    return { value: decode(bytes), reason: '' }
-  } catch (error) {
-    if (isCoordinationError(error, 'FORMAT')) return { value: undefined, reason: error.message }
-    throw error
-  }
 }

@@ -4,11 +4,11 @@
  * Only a member makes the fleets' topic. To all others a missing topic is an empty fleet.
  */
 
-import { isCoordinationError } from '../../base/errors.js'
-import { withSignal } from '../../base/linked-signal.js'
+import type { Runtime } from '../../base/runtime.js'
 import type { Services } from '../../client/context/services.js'
 import { fleetTopicWish } from '../../client/logs/topic-specs.js'
 import type { FleetName } from '../../format/fleet/names.js'
+import { LazyTopic } from '../../table/lazy-topic.js'
 import { type FleetLog, openFleetLog } from './fleet-log.js'
 
 /** A topic that was missing is looked for again after this time. */
@@ -24,66 +24,28 @@ export function logSourceOf(services: Services, fleet: FleetName): LogSource {
   return source
 }
 
-export class LogSource {
+export class LogSource extends LazyTopic<FleetLog> {
   readonly fleet: FleetName
-  readonly #services: Services
-  #log: FleetLog | undefined
-  #opening: Promise<FleetLog> | undefined
+  readonly #runtime: Runtime
   #missedAt = Number.NEGATIVE_INFINITY
 
   constructor(services: Services, fleet: FleetName) {
+    super({
+      ...services.transactions,
+      topic: () => fleetTopicWish(services.settings, false).topic,
+      open: (create) => openFleetLog(services, fleet, { create }, { deadline: Number.POSITIVE_INFINITY }),
+    })
     this.fleet = fleet
-    this.#services = services
+    this.#runtime = services.runtime
   }
 
-  /** The log, once it is open. */
-  get log(): FleetLog | undefined {
-    return this.#log
-  }
-
-  /** The log for a member, which makes a missing topic. Throws the signal's reason, or as `openFleetLog`. */
-  async create(signal: AbortSignal): Promise<FleetLog> {
-    // An opening under way may be one that does not make the topic.
-    await withSignal(Promise.allSettled([this.#opening]), signal)
-    return await withSignal(this.#open(true), signal)
-  }
-
-  /** The log, or undefined while the topic is missing. Throws the signal's reason, or as `openFleetLog`. */
-  async find(signal: AbortSignal | undefined): Promise<FleetLog | undefined> {
-    try {
-      if (this.#opening === undefined && (await withSignal(this.#isMissing(), signal))) return undefined
-      return await withSignal(this.#open(false), signal)
-    } catch (error) {
-      if (isCoordinationError(error, 'TOPIC') && error.setting === 'existence') return undefined
-      throw error
-    }
-  }
-
-  /** One answer is enough here. The check of a topic waits for two seconds before it calls it missing. */
-  async #isMissing(): Promise<boolean> {
-    const { metadata, runtime, settings } = this.#services
-    const now = runtime.monotonicNow()
-    if (now < this.#missedAt + lookAgainMs) return true
-    const { topic } = fleetTopicWish(settings, false)
-    // After a failure the opening asks again, and reports what cannot be mended.
-    const look = await metadata.look(topic, { deadline: now + settings.requestTimeoutMs }).catch(() => undefined)
-    if (look?.kind !== 'absent') return false
-    this.#missedAt = now
-    return true
-  }
-
-  /** All callers share the opening, so it has no caller's signal or deadline. It ends with the client at the latest. */
-  #open(create: boolean): Promise<FleetLog> {
-    this.#opening ??= openFleetLog(this.#services, this.fleet, { create }, { deadline: Number.POSITIVE_INFINITY }).then(
-      (log) => {
-        this.#log = log
-        return log
-      },
-      (error: unknown) => {
-        this.#opening = undefined
-        throw error
-      },
-    )
-    return this.#opening
+  /** A gateway calls this for each request, so a missing topic is remembered for a moment. */
+  override async find(signal: AbortSignal | undefined): Promise<FleetLog | undefined> {
+    signal?.throwIfAborted()
+    const now = this.#runtime.monotonicNow()
+    if (!this.isUsed && now < this.#missedAt + lookAgainMs) return undefined
+    const log = await super.find(signal)
+    if (log === undefined) this.#missedAt = now
+    return log
   }
 }

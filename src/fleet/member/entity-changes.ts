@@ -5,7 +5,7 @@
  * unanswered commit, and never over the row of a later owner.
  */
 
-import { type Deferred, deferred } from '../../base/promises.js'
+import { type Deferred, deferred } from '../../base/deferred.js'
 import { type Runtime, sleep } from '../../base/runtime.js'
 import { recordBytes } from '../../cluster/batches.js'
 import type { ProducedRecord } from '../../cluster/connection.js'

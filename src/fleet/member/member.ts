@@ -128,7 +128,6 @@ export class Member implements Membership {
       leadership: () => this.#terms.leadership,
     })
     this.#unlisten = log.listen({
-      changed: () => undefined,
       hidden: (keys) => void this.#repair(keys),
       ended: (error) => void this.#terms.stop(error),
     })

@@ -5,8 +5,8 @@
  * because the next mint of the role ends the old transaction for certain.
  */
 
+import { type Deferred, deferred } from '../../base/deferred.js'
 import { isCoordinationError } from '../../base/errors.js'
-import { type Deferred, deferred } from '../../base/promises.js'
 import type { Leadership } from '../../client/term/leadership.js'
 import type { Sendable } from '../../client/write/codec.js'
 import type { PreparedSend, RecordPosition } from '../../client/write/records.js'

@@ -11,7 +11,7 @@ import { encodeFleetKey } from '../../format/fleet/key.js'
 import type { EntityName } from '../../format/fleet/names.js'
 import { newWithJson, type WithJson } from '../../format/json.js'
 import { isTombstone } from '../../format/tombstone.js'
-import { decoded } from '../log/fleet-view.js'
+import { decoded } from '../../table/rows.js'
 import type { LogSource } from '../log/log-source.js'
 
 interface OwnerFields {

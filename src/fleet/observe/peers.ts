@@ -56,7 +56,6 @@ export class Peers {
         if (keys === undefined) updateAll()
         else for (const key of keys) if (key.kind === 'member') this.#update(key.member)
       },
-      hidden: () => undefined,
       ended: () => undefined,
     })
     updateAll()

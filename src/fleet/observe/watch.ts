@@ -4,8 +4,8 @@
  * It keeps the names that have changed and not their changes, so a slow reader needs no more memory.
  */
 
+import { deferred } from '../../base/deferred.js'
 import { linkedSignal, whenAborted, withSignal } from '../../base/linked-signal.js'
-import { deferred } from '../../base/promises.js'
 import { sleep } from '../../base/runtime.js'
 import type { ClientInternals } from '../../client/internals.js'
 import type { EntityName } from '../../format/fleet/names.js'
@@ -76,7 +76,6 @@ export class EntityWatch implements AsyncIterableIterator<EntityStatus> {
     const members = new Set<MemberId | undefined>()
     const unlistenLog = log.listen({
       changed: (keys) => this.#mark(log, keys?.flatMap((key) => (key.kind === 'entity' ? key.entity : [])) ?? all()),
-      hidden: () => undefined,
       ended: () => this.#news.resolve(),
     })
     const unlistenPeers = peers.listen((member) => {

@@ -57,7 +57,6 @@ export class Compliance {
         changed: (keys) => {
           if (keys?.some(({ kind }) => kind in member.log.view.requests) ?? true) this.#round()
         },
-        hidden: () => undefined,
         ended: () => undefined,
       }),
     ]

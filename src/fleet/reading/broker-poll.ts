@@ -4,8 +4,8 @@
  * A feed cannot join a Fetch that waits at the broker. So the wait is short after a feed has come or become full, and grows while nothing changes.
  */
 
+import { type Deferred, deferred } from '../../base/deferred.js'
 import { withSignal } from '../../base/linked-signal.js'
-import { type Deferred, deferred } from '../../base/promises.js'
 import type { Services } from '../../client/context/services.js'
 import type { ApiRequest, Channel, CommittedPartition, Node } from '../../cluster/connection.js'
 import { dispositionOf } from '../../cluster/error-table.js'

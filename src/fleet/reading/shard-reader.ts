@@ -1,8 +1,8 @@
 /** `read` and `table` of one shard: the door of this folder. */
 
+import { deferred } from '../../base/deferred.js'
 import { coordinationError, isCoordinationError } from '../../base/errors.js'
 import { linkedSignal, whenAborted, withSignal } from '../../base/linked-signal.js'
-import { deferred } from '../../base/promises.js'
 import { sleep } from '../../base/runtime.js'
 import type { GuardedOffsets } from '../../client/write/records.js'
 import { partitionCountOf } from '../../cluster/partition-count.js'

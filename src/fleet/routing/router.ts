@@ -64,7 +64,7 @@ export class Router {
     const { runtime, settings } = this.#client.services
     const self = settings.memberId
     this.#client.closing.throwIfAborted()
-    const log = this.#source.log ?? (await this.#findLog(signal))
+    const log = this.#source.current ?? (await this.#findLog(signal))
     if ('why' in log) return log
     log.throwIfEnded()
     const peers = peersOf(this.#client, log)

@@ -5,9 +5,9 @@
  * and never make two owners.
  */
 
+import { deferred } from '../../base/deferred.js'
 import { coordinationError, isCoordinationError } from '../../base/errors.js'
 import { withSignal } from '../../base/linked-signal.js'
-import { deferred } from '../../base/promises.js'
 import type { Timer } from '../../base/runtime.js'
 import type { Services } from '../../client/context/services.js'
 import { type EntityName, isShard } from '../../format/fleet/names.js'
@@ -50,7 +50,6 @@ export class Shards {
           if (keys?.some((key) => (key.kind === 'entity' ? isShard(key.entity) : key.kind === 'member')) !== false)
             this.#replan()
         },
-        hidden: () => undefined,
         ended: () => undefined,
       }),
     ]

@@ -1,12 +1,13 @@
 /** Follows one partition of the fleets' topic, and keeps the view of its leases and nodes. It writes nothing. */
 
 import type { CoordinationError } from '../../base/errors.js'
-import { instantOf } from '../../base/runtime.js'
+import { instantOf, type Runtime } from '../../base/runtime.js'
 import type { Services } from '../../client/context/services.js'
 import type { Follower } from '../../cluster/read/follower.js'
 import type { SettledRecord } from '../../cluster/read/markers.js'
-import { decoded, forgetBelow } from '../../fleet/log/fleet-view.js'
 import { decodeStoreKey } from '../../format/fleet/store-key.js'
+import { decoded, forgetBelow, type TakenRecord } from '../../table/rows.js'
+import { type TableRules, TableView } from '../../table/table-view.js'
 import { dateBy, type Entry, emptyStoreView, finishRead, rowName, type StoreView, takeStoreRecord } from './view.js'
 
 /** Each is called in the tick in which records were read. */
@@ -24,86 +25,66 @@ export interface OwnRow {
   committedAt: bigint | undefined
 }
 
-export class StoreLog {
-  readonly follower: Follower
-  readonly partition: number
-  /** By offset. The writer of a row adds and removes it. */
-  readonly ownRows: Map<bigint, OwnRow> = new Map()
-  readonly #services: Services
-  readonly #listener: RowListener
-  /** While the partition is read anew, the view from before. */
-  #shown = emptyStoreView()
-  #fold = this.#shown
+/** The rules of the store's rows. A class, because the rules also date rows and recognise those of this process. */
+class StoreRules implements TableRules<StoreView, string> {
+  readonly ownRows = new Map<bigint, OwnRow>()
+  readonly #runtime: Runtime
   #last: SettledRecord | undefined
 
-  constructor(services: Services, follower: Follower, partition: number, listener: RowListener) {
-    this.follower = follower
-    this.partition = partition
-    this.#services = services
-    this.#listener = listener
-    follower.follow(partition, {
-      started: () => {
-        this.#fold = emptyStoreView()
-      },
-      records: (records, settledBelow) => {
-        for (const record of records) this.#take(record)
-        forgetBelow(this.#fold.rows.tombstones, settledBelow)
-      },
-      caughtUp: () => this.#show(),
-      topicChanged: (error) => listener.ended(error),
-      undecodable: (offset, reason) => this.#tell('unreadable-record', offset, reason),
-    })
+  constructor(runtime: Runtime) {
+    this.#runtime = runtime
   }
 
-  get view(): StoreView {
-    return this.#shown
+  empty(): StoreView {
+    return emptyStoreView()
   }
 
-  /** The records whose markers were not read yet. */
-  *openRows(): Generator<SettledRecord> {
-    for (const batches of this.follower.openTransactions(this.partition).values()) {
-      for (const { records } of batches) yield* records
-    }
-  }
-
-  /** Dates the rows from before this reader began for good, by the last record that was read. */
-  settleAges(): void {
-    if (this.#last !== undefined) dateBy(this.#shown, this.#last)
-    this.#shown.undated.clear()
-  }
-
-  #take(record: SettledRecord): void {
+  take(view: StoreView, record: SettledRecord): TakenRecord<string> {
     const { offset } = record
     if (offset > (this.#last?.offset ?? -1n)) this.#last = record
-    const { value: key, reason } = decoded(record.key ?? new Uint8Array(0), decodeStoreKey)
-    if (key === undefined) this.#tell('unreadable-record', offset, reason)
-    if (key === undefined || key.kind === 'unknown') return
-    const name = rowName(key)
-    if (!record.transactional) {
-      this.#tell('foreign-record', offset, `written outside a transaction, over the row of ${name}`)
-      return
-    }
+    const { value: storeKey, reason } = decoded(record.key ?? new Uint8Array(0), decodeStoreKey)
+    if (storeKey === undefined) return { kind: 'unreadable', reason }
+    if (storeKey.kind === 'unknown') return { kind: 'skipped' }
+    const key = rowName(storeKey)
+    if (!record.transactional)
+      return { kind: 'foreign', reason: `written outside a transaction, over the row of ${key}` }
     const own = this.ownRows.get(offset)
     if (own !== undefined) own.committedAt = offset
-    const fault = takeStoreRecord(this.#fold, key, record, own?.author)
-    if (fault !== undefined) this.#tell('unreadable-record', offset, `${name}: ${fault}`)
-    if (this.#fold === this.#shown) this.#tellChanged(name)
+    const fault = takeStoreRecord(view, storeKey, record, own?.author)
+    return fault === undefined ? { kind: 'taken', key } : { kind: 'unreadable', key, reason: `${key}: ${fault}` }
   }
 
-  #show(): void {
-    const earlier = this.#shown
-    this.#shown = this.#fold
-    finishRead(this.#shown, earlier, instantOf(this.#services.runtime))
-    if (this.#last !== undefined) dateBy(this.#shown, this.#last)
-    for (const name of earlier.rows.newest.keys()) this.#tellChanged(name)
+  settled(view: StoreView, offset: bigint): void {
+    forgetBelow(view.rows.tombstones, offset)
   }
 
-  #tellChanged(name: string): void {
-    this.#listener.changed(name, this.#shown.rows.newest.get(name)?.row)
+  rebuilt(view: StoreView, earlier: StoreView): readonly string[] {
+    finishRead(view, earlier, instantOf(this.#runtime))
+    this.date(view)
+    return [...earlier.rows.newest.keys()]
   }
 
-  #tell(event: 'unreadable-record' | 'foreign-record', offset: bigint, reason: string): void {
-    const place = { partition: this.partition, offset: String(offset) }
-    this.#services.diagnostics.tell(event, { fleet: '/leases', ...place, reason })
+  date(view: StoreView): void {
+    if (this.#last !== undefined) dateBy(view, this.#last)
+  }
+}
+
+/** The keys are those of `rowName`. */
+export class StoreLog extends TableView<StoreView, string> {
+  /** By offset. The writer of a row adds and removes it. */
+  readonly ownRows: Map<bigint, OwnRow>
+  readonly #rules: StoreRules
+
+  constructor({ runtime, diagnostics }: Services, follower: Follower, partition: number) {
+    const rules = new StoreRules(runtime)
+    super({ follower, partition, diagnostics, fleet: '/leases' }, rules)
+    this.ownRows = rules.ownRows
+    this.#rules = rules
+  }
+
+  /** Fixes the age of the rows that are older than this reader, by the last record that was read. */
+  settleAges(): void {
+    this.#rules.date(this.view)
+    this.view.undated.clear()
   }
 }

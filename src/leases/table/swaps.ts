@@ -89,7 +89,6 @@ export class Swaps {
 
   #beginBurst(): Burst {
     const log = this.#log
-    const { follower, partition } = log
     const newest = (name: string): bigint | undefined => log.view.rows.newest.get(name)?.offset
     const claims = new Claims<Swap, 'replaced'>({
       role: this.#writer.transactionalId,
@@ -97,13 +96,13 @@ export class Swaps {
       requestTimeoutMs: this.#services.settings.requestTimeoutMs,
       transact: (job) => this.#writer.transact(job),
       log: {
-        topic: follower.topic,
-        partition,
+        topic: log.topic,
+        partition: log.partition,
         ownerOf: ({ name, expected }) => (newest(name) === expected ? undefined : 'replaced'),
         newestOffsetOf: ({ name, committedAt }) => committedAt ?? newest(name) ?? log.view.rows.tombstones.get(name),
         openRows: () => log.openRows(),
-        readTo: (offset, bound) => follower.readTo(partition, offset, bound),
-        readMarker: (producerId, offset, bound) => follower.readTo(partition, offset, bound, producerId),
+        readTo: (offset, bound) => log.readTo(offset, bound),
+        readMarker: (producerId, offset, bound) => log.readMarker(producerId, offset, bound),
       },
     })
     const burst = { claims, swaps: new Set<Swap>(), over: new AbortController() }

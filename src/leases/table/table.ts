@@ -116,8 +116,7 @@ export class Table {
   }
 
   async #readToEnd(): Promise<void> {
-    const { follower, partition } = this.#log
-    await follower.readToEnd(partition, this.#writer.bound())
+    await this.#log.readToEnd(this.#writer.bound())
     if (!hasDoubt(this.#log.view, this.#services.runtime.monotonicNow())) return
     try {
       await this.#appendPadding()
@@ -130,18 +129,12 @@ export class Table {
 
   /** A quiet log has no recent append time, so a reader that needs one writes a record that means nothing. */
   async #appendPadding(): Promise<void> {
-    const { follower, partition } = this.#log
-    const { topic } = follower
+    const { topic, partition } = this.#log
     const written = await this.#writer.transact(async (transaction, bound) => {
       await transaction.send([{ topic, partition, records: [this.#writer.record(paddingKey, null)] }], bound)
       return transaction
     })
-    await follower.readTo(
-      partition,
-      written.lastOffset(topic, partition) ?? 0n,
-      this.#writer.bound(),
-      written.producerId,
-    )
+    await this.#log.readMarker(written.producerId, written.lastOffset(topic, partition) ?? 0n, this.#writer.bound())
   }
 
   /** Sweeps all groups and services of the partition, because nobody may be left of the one that a row belongs to. */

@@ -5,14 +5,14 @@
  */
 
 import { coordinationError } from '../../base/errors.js'
-import { withSignal } from '../../base/linked-signal.js'
 import type { Services } from '../../client/context/services.js'
 import { fleetTopicWish } from '../../client/logs/topic-specs.js'
 import type { Bound } from '../../cluster/deadline.js'
-import { transportError } from '../../cluster/failures.js'
 import type { Follower } from '../../cluster/read/follower.js'
+import type { TopicWish } from '../../cluster/topic.js'
 import { fleetPartitions } from '../../format/fleet/topic.js'
 import { rolePartition } from '../../format/partition.js'
+import { LazyTopic } from '../../table/lazy-topic.js'
 import { type RowListener, StoreLog } from './log.js'
 import { Table } from './table.js'
 import { Writer } from './writer.js'
@@ -26,11 +26,19 @@ export class Tables {
   /** By partition of the topic. */
   readonly #tables = new Map<number, Table>()
   readonly #closed = new AbortController()
-  #following: Promise<Follower> | undefined
+  readonly #topic: LazyTopic<Follower>
 
   private constructor(services: Services) {
     this.#services = services
     this.#writer = new Writer(services, this.#closed.signal)
+    const wish = (): TopicWish => fleetTopicWish(services.settings, true)
+    const open = async (): Promise<Follower> => {
+      const { follower } = await services.follow(wish(), 'fleet /leases', this.#writer.bound())
+      // The last store may have closed meanwhile.
+      if (this.#closed.signal.aborted) follower.close()
+      return follower
+    }
+    this.#topic = new LazyTopic({ ...services.transactions, topic: () => wish().topic, open })
   }
 
   /** The tables of a client. They stay open until the last user has detached. */
@@ -45,13 +53,13 @@ export class Tables {
     if (!this.#users.delete(user) || this.#users.size > 0) return
     tablesOfClients.delete(this.#services)
     this.#closed.abort(coordinationError('CLOSED', 'The lease store is closed', {}))
-    this.#following?.then((follower) => follower.close()).catch(() => undefined)
+    this.#topic.current?.close()
   }
 
   /** The table of a group or service, read to its end. */
   async read(scope: string, bound: Bound): Promise<Table> {
     bound.signal?.throwIfAborted()
-    const follower = await withSignal(this.#follower(), bound.signal)
+    const follower = await this.#topic.create(bound.signal)
     const partition = rolePartition(scope, fleetPartitions)
     const table = this.#tables.get(partition) ?? this.#open(follower, partition)
     await table.read(bound)
@@ -62,23 +70,14 @@ export class Tables {
     await Promise.all([...this.#tables.values()].map((table) => table.removeRowsOf(user, bound)))
   }
 
-  #follower(): Promise<Follower> {
-    this.#following ??= this.#services
-      .follow(fleetTopicWish(this.#services.settings, true), 'fleet /leases', this.#writer.bound())
-      .then(
-        ({ follower }) => follower,
-        (error: unknown) => {
-          this.#following = undefined
-          throw transportError(error)
-        },
-      )
-    return this.#following
-  }
-
   #open(follower: Follower, partition: number): Table {
-    const log = new StoreLog(this.#services, follower, partition, {
-      changed: (name, entry) => {
-        for (const user of this.#users) user.changed(name, entry)
+    const log = new StoreLog(this.#services, follower, partition)
+    log.listen({
+      changed: (names = []) => {
+        for (const name of names) {
+          const entry = log.view.rows.newest.get(name)?.row
+          for (const user of this.#users) user.changed(name, entry)
+        }
       },
       ended: (error) => {
         for (const user of this.#users) user.ended(error)

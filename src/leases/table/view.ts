@@ -8,9 +8,9 @@
 
 import type { Instant } from '../../base/runtime.js'
 import type { SettledRecord } from '../../cluster/read/markers.js'
-import { type RowsUnderWay, takeRow } from '../../fleet/log/fleet-view.js'
 import { type LeaseKey, type NodeKey, type StoreKey, scopeOf } from '../../format/fleet/store-key.js'
 import { decodeLeaseRow, decodeNodeRow, type LeaseRow, type NodeRow } from '../../format/fleet/store-rows.js'
+import { emptyRows, type MutableRows, takeRow } from '../../table/rows.js'
 
 interface Received {
   readonly offset: bigint
@@ -27,7 +27,7 @@ export type Entry = LeaseEntry | NodeEntry
 
 export interface StoreView {
   /** By `rowName`. */
-  readonly rows: RowsUnderWay<string, Entry>
+  readonly rows: MutableRows<string, Entry>
   /** The readable rows of each group and service. */
   readonly scopes: Map<string, Set<Entry>>
   /** Rows from before the reader began, with the monotonic instant at which the wall clocks say that they were written. */
@@ -35,7 +35,7 @@ export interface StoreView {
 }
 
 export function emptyStoreView(): StoreView {
-  return { rows: { newest: new Map(), tombstones: new Map() }, scopes: new Map(), undated: new Map() }
+  return { rows: emptyRows(), scopes: new Map(), undated: new Map() }
 }
 
 /** Tells a row from all others, in maps and in messages. */

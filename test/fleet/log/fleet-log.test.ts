@@ -1,13 +1,15 @@
 /** The log of a fleet as a client reads it, on the cluster in memory. */
 import { beforeEach, describe, expect, test } from 'vitest'
 import { internalsOf } from '../../../src/client/internals.js'
-import type { FleetListener, FleetLog } from '../../../src/fleet/log/fleet-log.js'
+import type { FleetLog } from '../../../src/fleet/log/fleet-log.js'
 import { openFleetLog } from '../../../src/fleet/log/fleet-log.js'
 import { sessionOf } from '../../../src/fleet/log/fleet-view.js'
+import type { FleetKey } from '../../../src/format/fleet/key.js'
 import type { FleetName } from '../../../src/format/fleet/names.js'
 import { parseEntityName, parseFleetName } from '../../../src/format/fleet/names.js'
 import { parseMemberId } from '../../../src/format/names.js'
 import { CoordinationClient } from '../../../src/index.js'
+import type { TableListener } from '../../../src/table/table-view.js'
 import { ManualClock } from '../../../src/testing/clock.js'
 import { MemoryCluster } from '../../../src/testing/memory/cluster.js'
 import { entityRecord, FleetMember, fleet, memberRecord } from '../fleet-member.js'
@@ -36,7 +38,7 @@ const join = (memberId: string): Promise<FleetMember> => clock.settle(FleetMembe
 
 function listenTo(log: FleetLog): { readonly told: string[]; readonly unlisten: () => void } {
   const told: string[] = []
-  const listener: FleetListener = {
+  const listener: TableListener<FleetKey> = {
     changed: (keys) => told.push(`changed ${keys?.map(({ kind }) => kind).join(' ')}`),
     hidden: (keys) => told.push(`hidden ${keys.map(({ kind }) => kind).join(' ')}`),
     ended: ({ code }) => told.push(`ended ${code}`),

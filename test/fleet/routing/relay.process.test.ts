@@ -4,7 +4,7 @@ import { createServer, request } from 'node:http'
 import { connect } from 'node:net'
 import { text } from 'node:stream/consumers'
 import { expect, test } from 'vitest'
-import { deferred } from '../../../src/base/promises.js'
+import { deferred } from '../../../src/base/deferred.js'
 import { stageEachTest } from '../memory-stage.js'
 import { call, driven, listen, member, nextRequest, ownerAndOther } from './http-stage.js'
 

@@ -4,21 +4,19 @@
 
 import fc from 'fast-check'
 import { describe, expect, it, vi } from 'vitest'
-import { decoded } from '../../../src/fleet/log/fleet-view.js'
-import { decodeEntityRow, type EntityRow, encodeEntityRow } from '../../../src/format/fleet/entity.js'
-import {
-  decodeFleetKey,
-  decodeKeyFor,
-  encodeFleetKey,
-  type FleetKey,
-  knownFleet,
-} from '../../../src/format/fleet/key.js'
-import { decodeMemberRow, encodeMemberRow, type MemberRow } from '../../../src/format/fleet/member.js'
+import type { EntityRow } from '../../../src/format/fleet/entity.js'
+import { decodeEntityRow, encodeEntityRow } from '../../../src/format/fleet/entity.js'
+import type { FleetKey } from '../../../src/format/fleet/key.js'
+import { decodeFleetKey, decodeKeyFor, encodeFleetKey, knownFleet } from '../../../src/format/fleet/key.js'
+import type { MemberRow } from '../../../src/format/fleet/member.js'
+import { decodeMemberRow, encodeMemberRow } from '../../../src/format/fleet/member.js'
 import { parseEntityName, parseFleetName, shardName } from '../../../src/format/fleet/names.js'
-import { decodeStoreKey, encodeStoreKey, type StoreKey } from '../../../src/format/fleet/store-key.js'
+import type { StoreKey } from '../../../src/format/fleet/store-key.js'
+import { decodeStoreKey, encodeStoreKey } from '../../../src/format/fleet/store-key.js'
 import type { LeaseRow, NodeRow } from '../../../src/format/fleet/store-rows.js'
 import { decodeLeaseRow, decodeNodeRow, encodeLeaseRow, encodeNodeRow } from '../../../src/format/fleet/store-rows.js'
 import { parseMemberId } from '../../../src/format/names.js'
+import { decoded } from '../../../src/table/rows.js'
 import { rounds } from '../../support/form.js'
 import { checkRefusal } from '../refusal.js'
 

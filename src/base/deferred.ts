@@ -1,6 +1,5 @@
-/** Promises that are settled from outside, or shared between callers. */
-
 /** A promise that is settled from outside. */
+
 export interface Deferred<T> {
   readonly promise: Promise<T>
   resolve(value: T): void
@@ -14,16 +13,4 @@ export function deferred<T>(): Deferred<T> {
     ;[resolve, reject] = settlers
   })
   return { promise, resolve, reject }
-}
-
-/** Calls `open` at first use, and gives all callers its promise. After a failure the next caller opens again. */
-export function openOnce<T>(open: () => Promise<T>): () => Promise<T> {
-  let opening: Promise<T> | undefined
-  return () => {
-    opening ??= open().catch((error: unknown) => {
-      opening = undefined
-      throw error
-    })
-    return opening
-  }
 }

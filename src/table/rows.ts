@@ -1,0 +1,82 @@
+/**
+ * The newest row of each key in a compacted log. Pure.
+ *
+ * The row with the highest offset counts, in whatever order the transactions settled. So a reader of the compacted log
+ * knows the same as a reader of the whole log.
+ */
+
+import { isCoordinationError } from '../base/errors.js'
+import type { SettledRecord } from '../cluster/read/markers.js'
+import { isTombstone } from '../format/tombstone.js'
+
+/** The newest row of a key, which is not a tombstone. */
+export interface NewestRow<Row> {
+  readonly offset: bigint
+  /** Undefined where it cannot be read, as one of a later version of the format. */
+  readonly row: Row | undefined
+}
+
+/** The rows of one kind, by the name that they are about. */
+export interface Rows<Name, Row> {
+  readonly newest: ReadonlyMap<Name, NewestRow<Row>>
+  /** Offsets of tombstones behind which an older row of the same name may still settle. */
+  readonly tombstones: ReadonlyMap<Name, bigint>
+}
+
+export interface MutableRows<Name, Row> extends Rows<Name, Row> {
+  readonly newest: Map<Name, NewestRow<Row>>
+  readonly tombstones: Map<Name, bigint>
+}
+
+/** The effect of a record on a view. */
+export type TakenRecord<Key> =
+  | { readonly kind: 'taken'; readonly key: Key }
+  /** With a key, the view now knows that the row exists, but not its content. */
+  | { readonly kind: 'unreadable'; readonly key?: Key; readonly reason: string }
+  /** Written outside a transaction, so no broker has checked the writer. The view ignores it, but compaction does not. */
+  | { readonly kind: 'foreign'; readonly key?: Key; readonly reason: string }
+  /** Meant for another reader, of an unknown kind, or older than the newest row of its key. */
+  | { readonly kind: 'skipped' }
+
+export function emptyRows<Name, Row>(): MutableRows<Name, Row> {
+  return { newest: new Map(), tombstones: new Map() }
+}
+
+/** The offsets lie in the order in which they settled, which is about their own: one that is kept a little longer does no harm. */
+export function forgetBelow<Name>(tombstones: Map<Name, bigint>, settledBelow: bigint): void {
+  for (const [name, offset] of tombstones) {
+    if (offset >= settledBelow) return
+    tombstones.delete(name)
+  }
+}
+
+export function takeRow<Name, Row>(
+  { newest, tombstones }: MutableRows<Name, Row>,
+  name: Name,
+  { offset, value }: SettledRecord,
+  decode: (bytes: Uint8Array) => Row,
+): 'older' | { readonly reason: string } | undefined {
+  const known = newest.get(name)?.offset ?? tombstones.get(name)
+  if (known !== undefined && known > offset) return 'older'
+  tombstones.delete(name)
+  if (isTombstone(value)) {
+    newest.delete(name)
+    tombstones.set(name, offset)
+    return undefined
+  }
+  const { value: row, reason } = decoded(value, decode)
+  newest.set(name, { offset, row })
+  return row === undefined ? { reason } : undefined
+}
+
+export function decoded<T>(
+  bytes: Uint8Array,
+  decode: (bytes: Uint8Array) => T,
+): { readonly value: T; readonly reason: '' } | { readonly value: undefined; readonly reason: string } {
+  try {
+    return { value: decode(bytes), reason: '' }
+  } catch (error) {
+    if (isCoordinationError(error, 'FORMAT')) return { value: undefined, reason: error.message }
+    throw error
+  }
+}
