@@ -5,17 +5,27 @@
 export type { CoordinationErrorOf, ErrorCode, ErrorDetails, FencedReason, TermDetails } from './base/errors.js'
 export { CoordinationError, isCoordinationError } from './base/errors.js'
 export type { Runtime, Timer } from './base/runtime.js'
-export type { AskOptions, DeposeOptions, DescribeOptions, PrepareTopicOptions } from './client/client.js'
+export type { PrepareTopicOptions } from './client/client.js'
 export { CoordinationClient } from './client/client.js'
 export type { ClientHealth, RoleActivity, RoleHealth } from './client/context/health.js'
+export type { OncePerOptions } from './client/jobs/once.js'
 export type { DueRun, PastRun } from './client/jobs/runs.js'
 export type { ScheduleOptions } from './client/jobs/schedule.js'
 export type { RoleNote, StatusWithNote } from './client/logs/notes-view.js'
 export type { PaddingProgress, PreparedTopic } from './client/operate/prepare-topic.js'
-export type { AcquireOptions, ClientOptions, LeadOptions, LeaseOptions } from './client/options.js'
+export type {
+  AcquireOptions,
+  AskOptions,
+  DeposeOptions,
+  DescribeOptions,
+  LeadOptions,
+  LeaseOptions,
+} from './client/options.js'
+export type { ClientOptions } from './client/settings.js'
 export type { Admission, ConsumedHeaders, SavedTerms } from './client/stale-term-guard.js'
 export { StaleTermGuard } from './client/stale-term-guard.js'
-export type { Leadership, ResignOutcome } from './client/term/leadership.js'
+export type { Leadership } from './client/term/leadership.js'
+export type { ResignOutcome } from './client/term/term.js'
 export type { VerifyCode, VerifyFinding, VerifySeverity } from './client/verify/finding.js'
 export type { Codec, CodecRecord, Sendable } from './client/write/codec.js'
 export type { TransactionScope } from './client/write/guarded-transaction.js'

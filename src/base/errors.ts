@@ -149,3 +149,32 @@ export function isCoordinationError(error: unknown, code?: ErrorCode): boolean {
   if (typeof error !== 'object' || error === null || !(brand in error)) return false
   return code === undefined || ('code' in error && error.code === code)
 }
+
+/** Whether trying again with the same program, settings and permissions can never help. */
+const permanent: Readonly<Record<ErrorCode, boolean>> = {
+  FENCED: false,
+  LEASE_EXPIRED: false,
+  SUPERSEDED: true,
+  TERM_ENDED: false,
+  RESIGNED: false,
+  CLOSED: true,
+  COMMIT_UNKNOWN: false,
+  TRANSACTION_ABORTED: false,
+  REFUSED: false,
+  DECOMMISSIONED: false,
+  NOT_OWNER: false,
+  SCHEMA: false,
+  REGISTRY: false,
+  FORMAT: false,
+  CONFIG: true,
+  TOPIC: true,
+  UNAUTHORIZED: true,
+  WEDGED: false,
+  UNSUPPORTED: true,
+  TRANSPORT: false,
+}
+
+/** Whether `acquire`, `lead` and `watch` give up with this error in place of trying again. */
+export function isPermanent(error: unknown): boolean {
+  return isCoordinationError(error) && permanent[error.code]
+}

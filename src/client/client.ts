@@ -1,5 +1,5 @@
 /**
- * `CoordinationClient`, which applications use. It checks arguments, hands each call to the room that does the work, and winds everything up
+ * `CoordinationClient`, which applications use. It checks arguments, hands each call to the folder that does the work, and winds everything up
  * when it is closed.
  */
 // For the declarations of users whose `lib` does not name it.
@@ -8,9 +8,9 @@
 import { withCallerLines } from '../base/caller-lines.js'
 import { type CoordinationError, coordinationError } from '../base/errors.js'
 import { linkedSignal, withSignal } from '../base/linked-signal.js'
+import { checkNames, checkWork } from '../base/option-checks.js'
 import { sleep } from '../base/runtime.js'
 import type { ClusterConnection } from '../cluster/connection.js'
-import type { Bound } from '../cluster/deadline.js'
 import type { PastTerm } from '../election/history.js'
 import { renewsWithMargin } from '../election/policy.js'
 import type { LeadershipStatus } from '../election/status.js'
@@ -21,10 +21,11 @@ import { Campaigns } from './campaign/campaigns.js'
 import { Leads } from './campaign/leads.js'
 import { connect } from './context/connect.js'
 import type { ClientHealth } from './context/health.js'
-import { openServices, type Services } from './context/services.js'
-import { lendInternals } from './internals.js'
+import { type ClientServices, openServices } from './context/services.js'
+import { type OncePerOptions, runOncePer } from './jobs/once.js'
 import { type DueRun, type PastRun, runsOf } from './jobs/runs.js'
 import { type ScheduleOptions, scheduledWork } from './jobs/schedule.js'
+import { type Closer, type FleetCensus, lendInternals } from './lent.js'
 import { type StatusWithNote, withNote } from './logs/notes-view.js'
 import { checkTokenOf, describeAll, describeRole } from './observe/describe.js'
 import { historyOf } from './observe/history.js'
@@ -33,51 +34,28 @@ import { deposeHolder } from './operate/depose.js'
 import { type PaddingProgress, type PreparedTopic, prepareCoordinationTopic } from './operate/prepare-topic.js'
 import {
   type AcquireOptions,
-  type ClientOptions,
+  type AskOptions,
   checkAskOptions,
   checkCloseOptions,
   checkDescribeOptions,
   checkLeadOptions,
   checkPrepareOptions,
   checkWatchOptions,
-  checkWork,
+  type DeposeOptions,
+  type DescribeOptions,
   type LeadOptions,
   leaseOptionsOf,
   listOfRoles,
-  settingsOf,
+  type Question,
 } from './options.js'
-import type { Leadership } from './term/leadership.js'
+import { type ClientOptions, settingsOf } from './settings.js'
+import { Leadership, termOf } from './term/leadership.js'
 import type { VerifyFinding } from './verify/finding.js'
 import { verifyCluster } from './verify/verify.js'
 
 const defaultCloseTimeoutMs = 10_000
 /** A seal without its tombstone would keep the next member waiting longer than no resignation at all. */
 const leastResignationMs = 250
-
-/** Options of the calls that ask the cluster a question. */
-export interface AskOptions {
-  /** Ends the call, which rejects with its reason. */
-  readonly signal?: AbortSignal | undefined
-  /** How long the answer may take, in ms. Default three times the client's `requestTimeoutMs`. */
-  readonly timeoutMs?: number | undefined
-}
-
-/** Asks the cluster until the bound ends. */
-export type Question<T> = (bound: Bound & { readonly signal: AbortSignal }) => Promise<T>
-
-/** Options of `describe`. */
-export interface DescribeOptions extends AskOptions {
-  /** Reads the role's note too. Default false. */
-  readonly notes?: boolean | undefined
-}
-
-/** Options of `depose`. */
-export interface DeposeOptions extends AskOptions {
-  /**
-   * Ends only the term with this token. Where another term has begun by then, that term goes on and its state is returned: compare the tokens.
-   */
-  readonly token?: FencingToken | string | undefined
-}
 
 /** Options of `prepareTopic`. */
 export interface PrepareTopicOptions extends AskOptions {
@@ -96,10 +74,10 @@ export interface PrepareTopicOptions extends AskOptions {
  * first call. An open client keeps the process alive until `close`.
  */
 export class CoordinationClient implements AsyncDisposable {
-  readonly #services: Services
+  readonly #services: ClientServices
   readonly #campaigns: Campaigns
   readonly #leads: Leads
-  readonly #closers = new Set<(timeoutMs: number | undefined) => Promise<void>>()
+  readonly #closers = new Set<Closer>()
   readonly #closing = new AbortController()
   #closed: Promise<void> | undefined
 
@@ -111,13 +89,15 @@ export class CoordinationClient implements AsyncDisposable {
     this.#services = openServices(settings, connection, diagnostics)
     this.#campaigns = new Campaigns(this.#services, this.#closing.signal)
     this.#leads = new Leads(this.#services, this.#campaigns, this.#closing.signal)
+    const fleets = new Set<() => FleetCensus>()
     lendInternals(this, {
       services: this.#services,
-      campaigns: this.#campaigns,
-      closers: this.#closers,
-      fleets: new Set(),
       closing: this.#closing.signal,
       ask: (options, what, question) => this.#ask(options, what, question),
+      acquire: (role, signal) => this.#campaigns.acquire(role, { signal }),
+      onClose: (closer) => addUntilUndone(this.#closers, closer),
+      registerFleet: (census) => addUntilUndone(fleets, census),
+      fleets: () => [...fleets].map((census) => census()),
     })
     if (!renewsWithMargin(settings.policy)) {
       const { renewIntervalMs, leaseMs } = settings.policy
@@ -144,7 +124,7 @@ export class CoordinationClient implements AsyncDisposable {
     this.#throwIfClosed()
     const parsed = parseRole(role)
     try {
-      return await this.#campaigns.acquire(parsed, options)
+      return new Leadership(await this.#campaigns.acquire(parsed, options))
     } catch (error) {
       throw withCallerLines(error, options.signal?.reason)
     }
@@ -159,7 +139,8 @@ export class CoordinationClient implements AsyncDisposable {
     this.#throwIfClosed()
     const parsed = parseRole(role)
     try {
-      return await this.#campaigns.tryAcquire(parsed, options)
+      const term = await this.#campaigns.tryAcquire(parsed, options)
+      return term && new Leadership(term)
     } catch (error) {
       throw withCallerLines(error, options.signal?.reason)
     }
@@ -181,7 +162,7 @@ export class CoordinationClient implements AsyncDisposable {
     this.#throwIfClosed()
     checkWork(work)
     checkLeadOptions(options)
-    return await this.#leads.run(parseRole(role), work, options)
+    return await this.#leads.run(parseRole(role), (term) => work(new Leadership(term)), options)
   }
 
   /**
@@ -200,6 +181,44 @@ export class CoordinationClient implements AsyncDisposable {
     this.#throwIfClosed()
     const scheduled = await scheduledWork(this.#services, cron, work, options)
     await this.#leads.run(parseRole(role), scheduled, { ...leaseOptionsOf(options), signal: options.signal })
+  }
+
+  /**
+   * Runs `work` unless a run of the leadership's role began within the last `periodMs`, and records it as a run. It is for
+   * jobs that an outside scheduler starts on several machines. Resolves with whether `work` was called.
+   *
+   * @throws what `work` threw, after the run was recorded as failed; as `Leadership.note`.
+   */
+  async runOncePer(
+    leadership: Leadership,
+    periodMs: number,
+    work: (run: DueRun) => Promise<void>,
+    options: OncePerOptions = {},
+  ): Promise<boolean> {
+    this.#throwIfClosed()
+    return await runOncePer(this.#services, termOf(leadership), periodMs, work, options)
+  }
+
+  /**
+   * Removes the note and the runs of a role. Only a leader may write them, so this leads the role for a moment. Resolves
+   * with `not-free` if another member leads or goes first, and with `no-topic` if there is no topic of notes.
+   *
+   * @throws as `tryAcquire` and `Leadership.note`.
+   */
+  async forget(
+    role: string,
+    options: { readonly signal?: AbortSignal | undefined } = {},
+  ): Promise<'removed' | 'not-free' | 'no-topic'> {
+    const parsed = parseRole(role)
+    checkNames('forget', options, new Set(['signal']))
+    const hasTopic = await this.#ask(options, `forget('${role}')`, (bound) =>
+      this.#services.notes.readIfPresent([], bound),
+    )
+    if (!hasTopic) return 'no-topic'
+    const term = await this.#campaigns.tryAcquire(parsed, options)
+    if (term === undefined) return 'not-free'
+    await term.notes.forget().finally(() => term.resign())
+    return 'removed'
   }
 
   /**
@@ -417,6 +436,11 @@ export class CoordinationClient implements AsyncDisposable {
     works.abandon()
     this.#services.close()
   }
+}
+
+function addUntilUndone<T>(set: Set<T>, item: T): () => void {
+  set.add(item)
+  return () => void set.delete(item)
 }
 
 function closedError(): CoordinationError {

@@ -1,54 +1,19 @@
 /**
- * What a client lends to the layers above it: its services and its campaigns.
+ * The door through which fleets, lease stores and the other entries use a client. They import no other file of `client/`.
  *
- * The package does not export this file. So a layer such as the fleet shares the client's connection, roles and term handles, and users see none of it.
+ * The package does not export this file, so users see none of it.
  */
-
-import { coordinationError } from '../base/errors.js'
-import type { Campaigns } from './campaign/campaigns.js'
-import type { AskOptions, CoordinationClient, Question } from './client.js'
-import type { Services } from './context/services.js'
-
-/** The part that this process has in a fleet. */
-export interface FleetCensus {
-  readonly fleet: string
-  readonly entities: number
-  readonly unservedMs: number
-  /** These are absent until the process has joined. */
-  readonly load?: number
-  readonly isSaturated?: boolean
-  readonly isStranded?: boolean
-}
-
-export interface ClientInternals {
-  readonly services: Services
-  readonly campaigns: Campaigns
-  /** Called by `close` before any role is resigned, with the time that it may take in ms, if the caller named one. They must not throw. */
-  readonly closers: Set<(timeoutMs: number | undefined) => Promise<void>>
-  /** One function for each fleet of which the client is a member. The metrics call them. */
-  readonly fleets: Set<() => FleetCensus>
-  /** Aborts with `CLOSED` once the closers have settled. */
-  readonly closing: AbortSignal
-  /** Answers a question within the caller's time, as `describe` does. `what` names the call in the error. */
-  ask<T>(options: AskOptions, what: string, question: Question<T>): Promise<T>
-}
-
-const internals = new WeakMap<CoordinationClient, ClientInternals>()
-
-/** Called once, by the constructor of the client. */
-export function lendInternals(client: CoordinationClient, lent: ClientInternals): void {
-  internals.set(client, lent)
-}
-
-/** @throws `CONFIG` for anything that the constructor of this copy of the package did not make. */
-export function internalsOf(client: CoordinationClient): ClientInternals {
-  const lent = internals.get(client)
-  if (lent === undefined) {
-    throw coordinationError(
-      'CONFIG',
-      'client is no CoordinationClient of this copy of the package; where two copies are installed, import both classes from one',
-      { option: 'client' },
-    )
-  }
-  return lent
-}
+export { type LeadTools, leadForEver } from './campaign/lead.js'
+export type { Services } from './context/services.js'
+export { type ClientInternals, type FleetCensus, internalsOf } from './lent.js'
+export type { CoordinationLog } from './logs/coordination-log.js'
+export { fleetTopicWish } from './logs/topic-specs.js'
+export { describeRole, statusOf } from './observe/describe.js'
+export { Watch } from './observe/watch.js'
+export { mintUntilAnswered, untilVacant, vacateDeposed } from './operate/depose.js'
+export { termOf } from './term/leadership.js'
+export { Term } from './term/term.js'
+export { vacate } from './vacate.js'
+export { checkTopicName, type PreparedSend, prepareOffsets, prepareSend } from './write/records.js'
+export { type PreparedCall, prepareCall } from './write/send-call.js'
+export { tracedSend } from './write/traced-send.js'

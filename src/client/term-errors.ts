@@ -1,17 +1,10 @@
 /**
- * The words of the errors with which a campaign or a term ends, and which error codes are permanent.
+ * The words of the errors with which a campaign or a term ends.
  *
  * It must not decide that a term has ended.
  */
 
-import {
-  type CoordinationError,
-  coordinationError,
-  type ErrorCode,
-  type FencedReason,
-  isCoordinationError,
-  type TermDetails,
-} from '../base/errors.js'
+import { type CoordinationError, coordinationError, type FencedReason, type TermDetails } from '../base/errors.js'
 import type { LookAnswer } from '../cluster/mint.js'
 import type { Successor } from '../election/loss.js'
 import type { Superseding } from '../election/succession.js'
@@ -78,33 +71,4 @@ export function wedgedError(role: string, look: Unfinished | undefined): Coordin
     `The broker has not finished the last transaction of '${role}' (${look?.state ?? 'CONCURRENT_TRANSACTIONS'}): a partition of it is offline or cannot take its marker: ${partitions.join(', ') || 'unknown'}; bring it back, or follow the runbook in docs/operations.md`,
     { role, partitions },
   )
-}
-
-/** Whether trying again with the same program, settings and permissions can never help. */
-const permanent: Readonly<Record<ErrorCode, boolean>> = {
-  FENCED: false,
-  LEASE_EXPIRED: false,
-  SUPERSEDED: true,
-  TERM_ENDED: false,
-  RESIGNED: false,
-  CLOSED: true,
-  COMMIT_UNKNOWN: false,
-  TRANSACTION_ABORTED: false,
-  REFUSED: false,
-  DECOMMISSIONED: false,
-  NOT_OWNER: false,
-  SCHEMA: false,
-  REGISTRY: false,
-  FORMAT: false,
-  CONFIG: true,
-  TOPIC: true,
-  UNAUTHORIZED: true,
-  WEDGED: false,
-  UNSUPPORTED: true,
-  TRANSPORT: false,
-}
-
-/** Whether `acquire`, `lead` and `watch` give up with this error in place of trying again. */
-export function isPermanent(error: unknown): boolean {
-  return isCoordinationError(error) && permanent[error.code]
 }

@@ -4,10 +4,10 @@
 
 import type { IncomingMessage, ServerResponse } from 'node:http'
 import { badValueError } from '../base/config-errors.js'
-import type { AskOptions } from '../client/client.js'
 import { type ClientInternals, internalsOf } from '../client/internals.js'
 import { parseEntityName } from '../format/fleet/names.js'
 import { parseMemberId } from '../format/names.js'
+import type { AskOptions } from '../index.js'
 import { type PlannedMove, plannedMoves } from './balance/dry-run.js'
 import type { OpenOptions } from './entities/entities.js'
 import type { OwnedEntity } from './entities/handle.js'

@@ -1,10 +1,10 @@
 /** The options of a fleet: what they mean, their defaults, and what is refused before any request. */
 
 import { badValueError } from '../base/config-errors.js'
-import type { AskOptions, CoordinationClient } from '../client/client.js'
+import { checkNames, checkSignal } from '../base/option-checks.js'
 import { internalsOf } from '../client/internals.js'
-import { checkNames, checkSignal } from '../client/options.js'
 import { type FleetName, memberRole, parseFleetName } from '../format/fleet/names.js'
+import type { AskOptions, CoordinationClient } from '../index.js'
 import type { OwnedEntity, Ownership } from './entities/handle.js'
 import type { LastTerm } from './entities/last-term.js'
 import type { EntityHooks } from './entities/served-entity.js'

@@ -76,6 +76,7 @@ export class Participation<State> {
       ...this.#seat?.balancer.census,
     }
   }
+  #registrations: readonly (() => void)[] = []
   #entry: Entry<State> | undefined
   #seat: Seat<State> | undefined
   #leaving: { readonly done: Promise<void>; readonly deadline: LeaveDeadline } | undefined
@@ -164,8 +165,7 @@ export class Participation<State> {
       const deadline = new LeaveDeadline(this.#client.services)
       const done = this.#leave(deadline).finally(() => {
         deadline.cancel()
-        this.#client.closers.delete(this.#closer)
-        this.#client.fleets.delete(this.#census)
+        for (const unregister of this.#registrations) unregister()
         this.#entry = undefined
         this.#seat = undefined
         this.#leaving = undefined
@@ -214,8 +214,7 @@ export class Participation<State> {
 
   #beginEntry(isJoined: boolean): Entry<State> {
     const unwanted = new AbortController()
-    this.#client.closers.add(this.#closer)
-    this.#client.fleets.add(this.#census)
+    this.#registrations = [this.#client.onClose(this.#closer), this.#client.registerFleet(this.#census)]
     return { seat: this.#takeSeat(isJoined, unwanted.signal), unwanted, callers: 0 }
   }
 

@@ -1,6 +1,6 @@
 /** The checks of what callers give to the lease store. Each throws `CONFIG`, before any request is sent. */
 import { badValueError } from '../base/config-errors.js'
-import { checkNames as checkOptionNames } from '../client/options.js'
+import { checkNames } from '../base/option-checks.js'
 import { maxInt32 } from '../format/bytes.js'
 import { storeNameBytes } from '../format/fleet/store-key.js'
 import { encodeNodeRow } from '../format/fleet/store-rows.js'
@@ -12,10 +12,10 @@ export function checkStoreOptions(options: unknown): void {
   if (typeof options !== 'object' || options === null || !('client' in options)) {
     throw badValueError('options', options, '{ client }, with a CoordinationClient')
   }
-  checkOptionNames('LeaseStore', options, new Set(['client']))
+  checkNames('LeaseStore', options, new Set(['client']))
 }
 
-export function checkNames(names: Partial<Record<'group' | 'owner' | 'service' | 'node', string>>): void {
+export function checkIdentifiers(names: Partial<Record<'group' | 'owner' | 'service' | 'node', string>>): void {
   for (const option of ['group', 'owner', 'service', 'node'] as const) {
     if (option in names) storeNameBytes(option, names[option])
   }

@@ -1,6 +1,6 @@
 /** Spreads the partitions of a group over the members of a service, with as few moves as possible. Pure. */
 import { share } from '../base/share.js'
-import { checkInteger, checkList, checkNames, mostPartitions } from './arguments.js'
+import { checkIdentifiers, checkInteger, checkList, mostPartitions } from './arguments.js'
 import type { PartitionLease, ServiceMember } from './results.js'
 
 /** The next step of one node. Both lists are in rising order. */
@@ -22,7 +22,7 @@ export function fairShare(
   members: readonly ServiceMember[],
   leases: readonly PartitionLease[],
 ): FairShare {
-  checkNames({ node, group })
+  checkIdentifiers({ node, group })
   checkInteger('partitions', partitions, 0, mostPartitions)
   checkList('members', members, 'the list that members() resolves with', (member) => Array.isArray(member?.groups))
   checkList('leases', leases, 'the list that owners() resolves with', (lease) => typeof lease?.group === 'string')

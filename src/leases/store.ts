@@ -4,12 +4,12 @@
 
 import { coordinationError } from '../base/errors.js'
 import { longestTimeoutMs, wallNow } from '../base/runtime.js'
-import type { CoordinationClient } from '../client/client.js'
 import { type ClientInternals, internalsOf } from '../client/internals.js'
 import type { Bound } from '../cluster/deadline.js'
 import type { LeaseKey } from '../format/fleet/store-key.js'
 import { encodeLeaseRow, encodeNodeRow } from '../format/fleet/store-rows.js'
-import { checkHeartbeat, checkInteger, checkNames, checkStoreOptions, distinctPartitions } from './arguments.js'
+import type { CoordinationClient } from '../index.js'
+import { checkHeartbeat, checkIdentifiers, checkInteger, checkStoreOptions, distinctPartitions } from './arguments.js'
 import { HeldLeases } from './held-leases.js'
 import { type HeldLease, type PartitionLease, partitionLease, type ServiceMember, serviceMember } from './results.js'
 import type { RowListener } from './table/log.js'
@@ -36,6 +36,7 @@ export class LeaseStore implements AsyncDisposable {
   readonly #tables: Tables
   readonly #calls = new Set<Promise<unknown>>()
   readonly #closing = new AbortController()
+  readonly #unregister: () => void
   #closed: Promise<void> | undefined
 
   /** Sends no request. @throws `CONFIG` */
@@ -48,12 +49,12 @@ export class LeaseStore implements AsyncDisposable {
       ended: (error) => this.#held.endAll(error),
     }
     this.#tables = Tables.attach(this.#client.services, this.#user)
-    this.#client.closers.add(this.#closeWithin)
+    this.#unregister = this.#client.onClose(this.#closeWithin)
   }
 
   /** Takes a partition that is free, released or expired. An owner that holds it already extends it and keeps the epoch. Undefined: another owner holds it. */
   async acquire(group: string, partition: number, owner: string, ttlMs: number): Promise<HeldLease | undefined> {
-    checkNames({ group, owner })
+    checkIdentifiers({ group, owner })
     checkInteger('partition', partition, 0)
     checkInteger('ttlMs', ttlMs, 1)
     const key: LeaseKey = { kind: 'lease', group, partition }
@@ -75,7 +76,7 @@ export class LeaseStore implements AsyncDisposable {
     owner: string,
     ttlMs: number,
   ): Promise<readonly HeldLease[]> {
-    checkNames({ group, owner })
+    checkIdentifiers({ group, owner })
     checkInteger('ttlMs', ttlMs, 1)
     const keys = distinctPartitions(partitions).map((partition): LeaseKey => ({ kind: 'lease', group, partition }))
     return await this.#call('renew', group, async (table, bound) => {
@@ -90,7 +91,7 @@ export class LeaseStore implements AsyncDisposable {
 
   /** Frees a partition, so that others can take it at once. The lease's signal aborts first. False: the owner did not hold it. */
   async release(group: string, partition: number, owner: string): Promise<boolean> {
-    checkNames({ group, owner })
+    checkIdentifiers({ group, owner })
     checkInteger('partition', partition, 0)
     const key: LeaseKey = { kind: 'lease', group, partition }
     this.#held.release(key, owner)
@@ -109,7 +110,7 @@ export class LeaseStore implements AsyncDisposable {
 
   /** The live leases, by partition. */
   async owners(group: string): Promise<readonly PartitionLease[]> {
-    checkNames({ group })
+    checkIdentifiers({ group })
     const entries = await this.#call('owners', group, async (table) => table.liveIn(group))
     const leases = entries.filter((entry) => entry.kind === 'lease').map(partitionLease)
     return leases.sort((a, b) => a.partition - b.partition)
@@ -123,7 +124,7 @@ export class LeaseStore implements AsyncDisposable {
     ttlMs: number,
     groups: readonly string[] = [],
   ): Promise<ServiceMember> {
-    checkNames({ service, node })
+    checkIdentifiers({ service, node })
     checkHeartbeat(address, ttlMs, groups)
     const member = { node, address, groups: [...groups] }
     const value = (): Uint8Array =>
@@ -136,7 +137,7 @@ export class LeaseStore implements AsyncDisposable {
 
   /** Removes the node at once. It keeps the leases that it has not released. */
   async leave(service: string, node: string): Promise<void> {
-    checkNames({ service, node })
+    checkIdentifiers({ service, node })
     await this.#call('leave', service, (table, bound) =>
       table.change({ kind: 'node', service, node }, this.#user, bound, (live) => live && tombstone),
     )
@@ -144,7 +145,7 @@ export class LeaseStore implements AsyncDisposable {
 
   /** The live members, by node. */
   async members(service: string): Promise<readonly ServiceMember[]> {
-    checkNames({ service })
+    checkIdentifiers({ service })
     const entries = await this.#call('members', service, async (table) => table.liveIn(service))
     const members = entries.filter((entry) => entry.kind === 'node').map(serviceMember)
     return members.sort((a, b) => (a.node < b.node ? -1 : 1))
@@ -228,6 +229,6 @@ export class LeaseStore implements AsyncDisposable {
       )
     }
     this.#tables.detach(this.#user)
-    this.#client.closers.delete(this.#closeWithin)
+    this.#unregister()
   }
 }

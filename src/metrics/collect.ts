@@ -3,9 +3,9 @@
 import { badValueError } from '../base/config-errors.js'
 import { coordinationError } from '../base/errors.js'
 import { whenAborted } from '../base/linked-signal.js'
+import { checkNames } from '../base/option-checks.js'
 import type { CoordinationClient } from '../client/client.js'
 import { internalsOf } from '../client/internals.js'
-import { checkNames } from '../client/options.js'
 import { type GaugeSource, registerGauges } from './gauges.js'
 import { type AnyRegistry, type Instruments, registerInstruments } from './instruments.js'
 import { observerFor, zeroRole } from './observer.js'
@@ -44,7 +44,7 @@ export function collectMetrics(options: MetricsOptions): void {
   const labelOf = roleLabeller(services, shared, roleLabel)
   shared.sources.set(client, {
     roles: () => client.health().roles.map((health) => [labelOf(health.role), health]),
-    fleets: () => [...fleets].map((count) => count()).map((census) => [census.fleet, census]),
+    fleets: () => fleets().map((census) => [census.fleet, census]),
   })
   services.diagnostics.observers.add(observerFor(shared.instruments, labelOf, services.runtime))
   whenAborted(closing, () => shared.sources.delete(client))

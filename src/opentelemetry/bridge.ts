@@ -14,7 +14,7 @@ import {
   trace,
 } from '@opentelemetry/api'
 import { badValueError } from '../base/config-errors.js'
-import { checkNames } from '../client/options.js'
+import { checkNames } from '../base/option-checks.js'
 import { type TraceName, traceNames, tracingChannelName } from '../telemetry/tracing.js'
 import { packageVersion } from '../version.js'
 import { attributesOf, type Operation, recordEnd, spanName } from './spans.js'

@@ -3,8 +3,8 @@ import type { Agent } from 'node:http'
 import { unescape as percentDecoded } from 'node:querystring'
 import { badValueError } from '../base/config-errors.js'
 import { coordinationError } from '../base/errors.js'
+import { checkNames, checkSignal, checkTimeout } from '../base/option-checks.js'
 import { type Runtime, systemRuntime } from '../base/runtime.js'
-import { checkNames, checkSignal, checkTimeout } from '../client/options.js'
 
 export interface SchemaRegistryOptions {
   /** Where the registry serves Confluent's API, such as `http://registry:8081`. */

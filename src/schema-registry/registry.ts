@@ -8,7 +8,7 @@
 import { coordinationError } from '../base/errors.js'
 import { withSignal } from '../base/linked-signal.js'
 import { isCalledWithinAny } from '../base/reentrancy.js'
-import { Leadership } from '../client/term/leadership.js'
+import { Term } from '../client/term/term.js'
 import type { Codec } from '../client/write/codec.js'
 import { lookUpId, lookUpSchema } from './lookups.js'
 import {
@@ -89,7 +89,7 @@ export class SchemaRegistry {
 
 /** Refuses also when the schema is cached, so that the mistake shows in the first test and not at the first new version. */
 function refuseInTransaction(call: string): void {
-  if (!isCalledWithinAny(Leadership)) return
+  if (!isCalledWithinAny(Term)) return
   const message = `${call}() was called inside transact(), where a slow registry would hold the transaction open; call it before`
   throw coordinationError('CONFIG', message, {})
 }

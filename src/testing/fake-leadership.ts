@@ -8,10 +8,11 @@
 import { badValueError, unknownNameError } from '../base/config-errors.js'
 import { type CoordinationError, isCoordinationError, type TermDetails } from '../base/errors.js'
 import { instantOf } from '../base/runtime.js'
-import { openServices, type Services } from '../client/context/services.js'
+import { type ClientServices, openServices } from '../client/context/services.js'
 import { CoordinationLog } from '../client/logs/coordination-log.js'
-import { settingsOf } from '../client/options.js'
-import { Leadership } from '../client/term/leadership.js'
+import { settingsOf } from '../client/settings.js'
+import { Leadership, termOf } from '../client/term/leadership.js'
+import { Term } from '../client/term/term.js'
 import type { WonTerm } from '../client/term/won-term.js'
 import { fencedError, leaseExpiredError, supersededError, termEndedError } from '../client/term-errors.js'
 import { Follower } from '../cluster/read/follower.js'
@@ -88,7 +89,7 @@ export function fakeLeadership(options: FakeLeadershipOptions): FakeLeadership {
   const configs = { 'cleanup.policy': 'compact', 'message.timestamp.type': 'LogAppendTime' }
   cluster.createTopic(notesTopic(settings.topic), { partitions: notesPartitions, configs })
   const services = openServices(settings, connection, diagnosticsTo(undefined))
-  return new FakeTerm(services, cluster, connection, {
+  return new FakeHandle(services, cluster, connection, {
     role,
     policy: { ...leasePolicy({}), leaseMs: remainingMs },
     incarnation: { id: new Uint8Array(16), birth: 0n, registeredAt: 0n },
@@ -102,7 +103,7 @@ export function fakeLeadership(options: FakeLeadershipOptions): FakeLeadership {
 }
 
 /** The coordination log that the handle asks for. No partition of it is ever read, because the test decides when the term ends. */
-function logOf({ connection, metadata, runtime, settings, diagnostics }: Services): CoordinationLog {
+function logOf({ connection, metadata, runtime, settings, diagnostics }: ClientServices): CoordinationLog {
   const { topic, requestTimeoutMs } = settings
   const identity = { partitionCount: 1, topicId: undefined }
   const longestSilenceMs = Number.POSITIVE_INFINITY
@@ -110,13 +111,13 @@ function logOf({ connection, metadata, runtime, settings, diagnostics }: Service
   return new CoordinationLog(follower, identity.partitionCount, runtime, diagnostics)
 }
 
-class FakeTerm extends Leadership {
+class FakeHandle extends Leadership {
   readonly #cluster: MemoryCluster
   readonly #connection: RecordedConnection
   readonly #topic: string
 
-  constructor(services: Services, cluster: MemoryCluster, connection: RecordedConnection, won: WonTerm) {
-    super(services, won, () => undefined)
+  constructor(services: ClientServices, cluster: MemoryCluster, connection: RecordedConnection, won: WonTerm) {
+    super(new Term(services, won, () => undefined))
     this.#cluster = cluster
     this.#connection = connection
     this.#topic = services.settings.topic
@@ -136,7 +137,7 @@ class FakeTerm extends Leadership {
       throw badValueError('why', why, `one of ${lossCodes.join(', ')}, or a CoordinationError`)
     // A successor mints a token: the broker aborts the open transaction and refuses its EndTxn.
     this.#cluster.mint(this.role).catch(() => undefined)
-    this.abandon(error)
+    termOf(this).abandon(error)
   }
 }
 

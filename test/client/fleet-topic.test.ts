@@ -1,7 +1,7 @@
 /** What a client wants of the fleets' topic. */
 import { expect, test } from 'vitest'
 import { fleetTopicWish } from '../../src/client/logs/topic-specs.js'
-import { settingsOf } from '../../src/client/options.js'
+import { settingsOf } from '../../src/client/settings.js'
 import { MemoryCluster } from '../../src/testing/memory/cluster.js'
 
 const kafka = new MemoryCluster()

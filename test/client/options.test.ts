@@ -1,16 +1,10 @@
 /** The client's options: defaults, and each check, all before any I/O. */
 
 import { describe, expect, test } from 'vitest'
-import {
-  checkAcquireOptions,
-  checkAskOptions,
-  checkTransactOptions,
-  checkWork,
-  endTimeoutMs,
-  leaseOptionsOf,
-  replicationTimeoutMs,
-  settingsOf,
-} from '../../src/client/options.js'
+import { checkWork } from '../../src/base/option-checks.js'
+import { checkAcquireOptions, checkAskOptions, checkTransactOptions, leaseOptionsOf } from '../../src/client/options.js'
+import { settingsOf } from '../../src/client/settings.js'
+import { endTimeoutMs, replicationTimeoutMs } from '../../src/client/timeouts.js'
 import { leasePolicy } from '../../src/election/policy.js'
 import { ManualClock } from '../../src/testing/clock.js'
 

@@ -1,6 +1,6 @@
 /** Whole clients on a cluster in memory, each with a network and clocks of its own, for one test. */
 
-import type { ClientOptions } from '../../src/client/options.js'
+import type { ClientOptions } from '../../src/client/settings.js'
 import type { Leadership } from '../../src/index.js'
 import { CoordinationClient } from '../../src/index.js'
 import { ManualClock } from '../../src/testing/clock.js'

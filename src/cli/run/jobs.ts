@@ -1,10 +1,10 @@
 /** `run --cron` and `run --once-per`: turns the ends of a command into the outcomes of runs. */
 
-import { whenAborted } from '../../base/linked-signal.js'
+import { linkedSignal, whenAborted } from '../../base/linked-signal.js'
 import { dateOf } from '../../base/runtime.js'
-import { internalsOf } from '../../client/internals.js'
 import { parseCron } from '../../client/jobs/cron.js'
-import { type OncePer, runOncePer } from '../../client/jobs/once.js'
+import type { OncePerOptions } from '../../client/jobs/once.js'
+import { termOf } from '../../client/term/leadership.js'
 import type { CoordinationClient, DueRun, Leadership } from '../../index.js'
 import { type ExitStatus, exitCodes, usageError } from '../exit-codes.js'
 import type { JobFlags } from './job-flags.js'
@@ -50,7 +50,8 @@ export async function runOnSchedule(job: Job, role: string, cron: string, flags:
     isRunning = true
     try {
       const { status, ending } = await execute(job, leadership, run)
-      if (ending !== undefined) leadership.abandonInDoubt('its lease could not be renewed in time', ending.error)
+      if (ending !== undefined)
+        termOf(leadership).abandonInDoubt('its lease could not be renewed in time', ending.error)
       if (status !== exitCodes.ok) throw new Error(`The command ended with ${status}`)
     } finally {
       isRunning = false
@@ -63,15 +64,29 @@ export async function runOnSchedule(job: Job, role: string, cron: string, flags:
   throw endRequested.reason
 }
 
-export async function runUnlessDone(job: Job, leadership: Leadership, once: OncePer): Promise<CommandEnd> {
-  const { services } = internalsOf(job.client)
-  const end = await runOncePer(services, leadership, { ...once, signal: job.endRequested }, async (run) => {
-    const { status, ending } = await execute(job, leadership, run)
-    const outcome = status === exitCodes.ok ? 'done' : 'failed'
-    const isCutOff = ending !== undefined || (outcome === 'failed' && job.endRequested.aborted)
-    return { status, ending, outcome: isCutOff ? 'interrupted' : outcome } as const
-  })
-  return end ?? { status: exitCodes.alreadyRun, ending: undefined }
+export async function runUnlessDone(
+  job: Job,
+  leadership: Leadership,
+  periodMs: number,
+  options: Omit<OncePerOptions, 'signal'>,
+): Promise<CommandEnd> {
+  const lost = new AbortController()
+  const { signal, unlink } = linkedSignal([job.endRequested, lost.signal])
+  const failure = new Error('The command failed, or was cut off')
+  let end: CommandEnd = { status: exitCodes.alreadyRun, ending: undefined }
+  const work = async (run: DueRun): Promise<void> => {
+    end = await execute(job, leadership, run)
+    if (end.ending !== undefined) lost.abort(failure)
+    if (end.ending !== undefined || end.status !== exitCodes.ok) throw failure
+  }
+  try {
+    await job.client.runOncePer(leadership, periodMs, work, { ...options, signal })
+  } catch (error) {
+    if (error !== failure) throw error
+  } finally {
+    unlink()
+  }
+  return end
 }
 
 function execute(job: Job, leadership: Leadership, { dueAt, attempt }: DueRun): Promise<CommandEnd> {

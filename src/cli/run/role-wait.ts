@@ -48,13 +48,14 @@ const tryAgainMs = 250
 /** @throws the reason of `signal`; a `CommandError` with 4 if another member holds the role, with 6 if that is not known. */
 export async function waitForRole(runtime: Runtime, client: WaitingClient, wait: RoleWait): Promise<Leadership> {
   const { role, waitMs } = wait
-  const timeUp = new AbortController()
+  if (waitMs === 0) return await whenFree(runtime, client, wait, () => client.tryAcquire(role, { signal: wait.signal }))
   const over = new AbortController()
+  const timeUp = new AbortController()
   const { signal, unlink } = linkedSignal([wait.signal, timeUp.signal])
   const timer = waitMs ? runtime.setTimer(waitMs, () => timeUp.abort()) : undefined
   void explainDelay(runtime, client, wait, over.signal)
   try {
-    return waitMs === 0 ? await takeIfFree(runtime, client, wait) : await client.acquire(role, { signal })
+    return await client.acquire(role, { signal })
   } catch (error) {
     if (wait.signal.aborted || !timeUp.signal.aborted) throw error
     throw refusalOf(wait, await obstacleOf(client, role, wait.signal))
@@ -65,16 +66,30 @@ export async function waitForRole(runtime: Runtime, client: WaitingClient, wait:
   }
 }
 
-/** Takes the role unless another member holds it. Dead members in front of this one only delay it. */
-async function takeIfFree(runtime: Runtime, client: WaitingClient, wait: RoleWait): Promise<Leadership> {
+/**
+ * Repeats `take`, which gives undefined if it could not lead the role, unless another member holds the role. Dead members
+ * in front of this one only delay it. Throws as `waitForRole`.
+ */
+export async function whenFree<T>(
+  runtime: Runtime,
+  client: WaitingClient,
+  wait: RoleWait,
+  take: () => Promise<T | undefined>,
+): Promise<T> {
   const { role, leaseMs, signal } = wait
   const lastTryAt = runtime.monotonicNow() + leaseMs
-  for (;;) {
-    const leadership = await client.tryAcquire(role, { signal })
-    if (leadership !== undefined) return leadership
-    const obstacle = await obstacleOf(client, role, signal)
-    if (obstacle.kind !== 'free' || runtime.monotonicNow() >= lastTryAt) throw refusalOf(wait, obstacle)
-    await sleep(runtime, tryAgainMs, signal)
+  const over = new AbortController()
+  void explainDelay(runtime, client, wait, over.signal)
+  try {
+    for (;;) {
+      const taken = await take()
+      if (taken !== undefined) return taken
+      const obstacle = await obstacleOf(client, role, signal)
+      if (obstacle.kind !== 'free' || runtime.monotonicNow() >= lastTryAt) throw refusalOf(wait, obstacle)
+      await sleep(runtime, tryAgainMs, signal)
+    }
+  } finally {
+    over.abort()
   }
 }
 

@@ -5,9 +5,9 @@
  * gone. Kafka does not refuse what the command writes after a loss: docs/command-line.md says what that means.
  */
 
+import { isPermanent } from '../../base/errors.js'
 import { sleep, systemRuntime } from '../../base/runtime.js'
 import type { LeaseOptions } from '../../client/options.js'
-import { isPermanent } from '../../client/term-errors.js'
 import { type LeasePolicy, leasePolicy } from '../../election/policy.js'
 import type { Leadership } from '../../index.js'
 import { type ExitStatus, exitCodes, signalExitCode, usageError } from '../exit-codes.js'
@@ -90,7 +90,10 @@ export async function run(role: string, words: readonly string[], flags: RunFlag
             end =
               oncePer === undefined
                 ? await execute(leadership, {})
-                : await runUnlessDone(job, leadership, { periodMs: oncePer, startedAt: beganAt, interrupted })
+                : await runUnlessDone(job, leadership, oncePer, {
+                    waitedMs: systemRuntime.monotonicNow() - beganAt,
+                    interrupted,
+                  })
           } finally {
             await resign(leadership)
           }

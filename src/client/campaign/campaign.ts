@@ -22,7 +22,7 @@ import { compareIncarnations } from '../../format/headers.js'
 import type { Role } from '../../format/names.js'
 import type { CampaignHealth } from '../context/health.js'
 import { nextIncarnation } from '../context/role-memory.js'
-import type { Services } from '../context/services.js'
+import type { ClientServices } from '../context/services.js'
 import type { CoordinationLog } from '../logs/coordination-log.js'
 import { registrationRecord, registrationTombstone } from '../logs/coordination-records.js'
 import type { WonTerm } from '../term/won-term.js'
@@ -34,7 +34,7 @@ const withdrawMs = 2_000
 
 /** A campaign ends when the role is won, the signal aborts, or an error is permanent. */
 export class Campaign {
-  readonly #services: Services
+  readonly #services: ClientServices
   readonly #role: Role
   readonly #policy: LeasePolicy
   readonly #log: CoordinationLog
@@ -50,7 +50,7 @@ export class Campaign {
   #saidAt: number
 
   constructor(
-    services: Services,
+    services: ClientServices,
     log: CoordinationLog,
     role: Role,
     policy: LeasePolicy,

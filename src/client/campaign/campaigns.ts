@@ -14,16 +14,16 @@ import { type LeasePolicy, leasePolicy } from '../../election/policy.js'
 import type { Role } from '../../format/names.js'
 import { traced } from '../../telemetry/tracing.js'
 import type { CampaignHealth } from '../context/health.js'
-import type { Services } from '../context/services.js'
+import type { ClientServices } from '../context/services.js'
 import type { CoordinationLog } from '../logs/coordination-log.js'
 import { type AcquireOptions, checkAcquireOptions, leaseOptionsOf } from '../options.js'
-import { Leadership } from '../term/leadership.js'
+import { Term } from '../term/term.js'
 import type { WonTerm } from '../term/won-term.js'
 import { Campaign } from './campaign.js'
 import { withStallAlert } from './stall-alert.js'
 
 /** How a campaign is to run. */
-interface Terms {
+interface CampaignRules {
   readonly policy: LeasePolicy
   readonly signal: AbortSignal
   /** Give up as soon as the rules say to wait for another member. */
@@ -36,17 +36,17 @@ interface Terms {
 const promptMs = 150
 
 export class Campaigns {
-  readonly #services: Services
+  readonly #services: ClientServices
   readonly #closing: AbortSignal
   /** The roles that this client campaigns for or leads, each with an object that stands for that one campaign. */
   readonly #taken = new Map<Role, object>()
   /** Aborted campaigns whose last requests are under way. */
   readonly #windingUp = new Map<Role, Promise<unknown>>()
-  readonly #leaderships = new Set<Leadership>()
+  readonly #terms = new Set<Term>()
   readonly #underWay = new Set<Promise<void>>()
 
   /** `closing` aborts every campaign. */
-  constructor(services: Services, closing: AbortSignal) {
+  constructor(services: ClientServices, closing: AbortSignal) {
     this.#services = services
     this.#closing = closing
   }
@@ -56,22 +56,22 @@ export class Campaigns {
    *
    * @throws `CONFIG` while this client campaigns for the role or leads it; the signal's reason; a permanent error.
    */
-  async acquire(role: Role, options: AcquireOptions): Promise<Leadership> {
-    const leadership = await this.#run(role, options, false)
-    if (leadership === undefined) throw new Error('a campaign without end was given up')
-    return leadership
+  async acquire(role: Role, options: AcquireOptions): Promise<Term> {
+    const term = await this.#run(role, options, false)
+    if (term === undefined) throw new Error('a campaign without end was given up')
+    return term
   }
 
   /** Leads the role if the rules allow it now. Undefined if another member leads or goes first. @throws any failure */
-  tryAcquire(role: Role, options: AcquireOptions): Promise<Leadership | undefined> {
+  tryAcquire(role: Role, options: AcquireOptions): Promise<Term | undefined> {
     return this.#run(role, options, true)
   }
 
   /** Resigns every leadership but those of some roles. */
   async resignAllBut(roles: ReadonlySet<Role>): Promise<void> {
-    const leaderships = [...this.#leaderships].filter(({ role }) => !roles.has(role))
+    const terms = [...this.#terms].filter(({ role }) => !roles.has(role))
     // `resign` rejects within `transact`. The other roles are given up all the same.
-    await Promise.all(leaderships.map((leadership) => leadership.resign().catch(() => undefined)))
+    await Promise.all(terms.map((term) => term.resign().catch(() => undefined)))
   }
 
   /** Resigns every leadership and resolves when no request of any campaign is under way. */
@@ -82,16 +82,16 @@ export class Campaigns {
 
   /** Resolves when the resignations that have begun are over. */
   async finishResignations(): Promise<void> {
-    const others = [...this.#leaderships].filter(({ isResigning }) => !isResigning)
+    const others = [...this.#terms].filter(({ isResigning }) => !isResigning)
     await this.resignAllBut(new Set(others.map(({ role }) => role)))
   }
 
   /** Ends every leadership that is left, without a request to the cluster. */
   abandonAll(error: CoordinationError): void {
-    for (const leadership of [...this.#leaderships]) leadership.abandon(error)
+    for (const term of [...this.#terms]) term.abandon(error)
   }
 
-  #run(role: Role, options: AcquireOptions, onePass: boolean): Promise<Leadership | undefined> {
+  #run(role: Role, options: AcquireOptions, onePass: boolean): Promise<Term | undefined> {
     const { diagnostics, settings } = this.#services
     const subject = { role, member: settings.memberId }
     const campaign = traced(diagnostics, 'acquire', subject, () => this.#runOnlyOne(role, options, onePass))
@@ -99,7 +99,7 @@ export class Campaigns {
     return campaign
   }
 
-  async #runOnlyOne(role: Role, options: AcquireOptions, onePass: boolean): Promise<Leadership | undefined> {
+  async #runOnlyOne(role: Role, options: AcquireOptions, onePass: boolean): Promise<Term | undefined> {
     checkAcquireOptions(options)
     options.signal?.throwIfAborted()
     if (this.#taken.has(role)) {
@@ -124,10 +124,10 @@ export class Campaigns {
     const woundUp = this.#windUp(campaign, signal).finally(unlink)
     this.#track(woundUp)
     try {
-      const leadership = await withSignal(campaign, signal)
+      const term = await withSignal(campaign, signal)
       if (!signal.aborted) {
-        if (leadership === undefined) letGo()
-        return leadership
+        if (term === undefined) letGo()
+        return term
       }
     } catch (error) {
       if (!signal.aborted) {
@@ -146,12 +146,12 @@ export class Campaigns {
   }
 
   /** Waits until the campaign has ended. A role that was won although the campaign was aborted is resigned. */
-  async #windUp(campaign: Promise<Leadership | undefined>, signal: AbortSignal): Promise<void> {
-    const leadership = await campaign.catch(() => undefined)
-    if (signal.aborted) await leadership?.resign()
+  async #windUp(campaign: Promise<Term | undefined>, signal: AbortSignal): Promise<void> {
+    const term = await campaign.catch(() => undefined)
+    if (signal.aborted) await term?.resign()
   }
 
-  async #openLogAndRun(role: Role, { policy, signal, onePass, onEnd }: Terms): Promise<Leadership | undefined> {
+  async #openLogAndRun(role: Role, { policy, signal, onePass, onEnd }: CampaignRules): Promise<Term | undefined> {
     let opened: CoordinationLog | undefined
     const book = this.#services.health.campaign(role, policy, {
       at: () => opened?.lastAnswerAt(role),
@@ -171,16 +171,16 @@ export class Campaigns {
         health.gone()
         return undefined
       }
-      const leadership: Leadership = new Leadership(this.#services, won, () => {
-        this.#leaderships.delete(leadership)
-        if (leadership.ended === undefined || leadership.isResigning) health.gone()
-        else health.stopped(leadership.ended)
+      const term: Term = new Term(this.#services, won, () => {
+        this.#terms.delete(term)
+        if (term.ended === undefined || term.isResigning) health.gone()
+        else health.stopped(term.ended)
         onEnd()
       })
-      health.led(() => leadership.health)
-      this.#leaderships.add(leadership)
-      leadership.begin()
-      return leadership
+      health.led(() => term.health)
+      this.#terms.add(term)
+      term.begin()
+      return term
     } catch (error) {
       if (signal.aborted || onePass) health.gone()
       else health.stopped(error)

@@ -5,7 +5,7 @@
  * It holds I10 (what surrounds a plain mint) and I5 (the order of winning). `campaign.ts` decides when to challenge.
  */
 
-import { coordinationError, isCoordinationError } from '../../base/errors.js'
+import { coordinationError, isCoordinationError, isPermanent } from '../../base/errors.js'
 import { type Instant, instantOf, longestSince } from '../../base/runtime.js'
 import { type Bound, withinTime } from '../../cluster/deadline.js'
 import { isOperatingFailure } from '../../cluster/failures.js'
@@ -23,12 +23,12 @@ import type { Role } from '../../format/names.js'
 import { FencingToken } from '../../format/token.js'
 import type { AcquireSplit } from '../../telemetry/diagnostics.js'
 import { rememberEndedToken } from '../context/role-memory.js'
-import type { Services } from '../context/services.js'
+import type { ClientServices } from '../context/services.js'
 import type { CoordinationLog } from '../logs/coordination-log.js'
 import { leaseRecord, registrationTombstone } from '../logs/coordination-records.js'
-import { endTimeoutMs, renewalReserveMs, replicationTimeoutMs } from '../options.js'
 import type { WonTerm } from '../term/won-term.js'
-import { isPermanent, supersededError } from '../term-errors.js'
+import { supersededError } from '../term-errors.js'
+import { endTimeoutMs, renewalReserveMs, replicationTimeoutMs } from '../timeouts.js'
 import { takeOverTime } from './take-over-time.js'
 
 /** What came of one challenge. */
@@ -69,7 +69,7 @@ export interface CampaignView {
 
 /** The challenges of one campaign. What one saw of a stranger's mint, the next remembers. */
 export class Challenge {
-  readonly #services: Services
+  readonly #services: ClientServices
   readonly #log: CoordinationLog
   readonly #role: Role
   readonly #policy: LeasePolicy
@@ -78,7 +78,7 @@ export class Challenge {
   #stranger: StrangerMemory | undefined
 
   constructor(
-    services: Services,
+    services: ClientServices,
     log: CoordinationLog,
     role: Role,
     policy: LeasePolicy,

@@ -3,24 +3,23 @@
  *
  * Two works of a role never run at the same time.
  */
-import { isCoordinationError } from '../../base/errors.js'
+import { isCoordinationError, isPermanent } from '../../base/errors.js'
 import { withSignal } from '../../base/linked-signal.js'
 import { type Runtime, sleep } from '../../base/runtime.js'
 import { longestPauseMs } from '../context/health.js'
-import type { Leadership } from '../term/leadership.js'
-import { isPermanent } from '../term-errors.js'
+import type { Term } from '../term/term.js'
 
 /** What `lead` needs of its client. */
 export interface LeadTools {
   readonly runtime: Runtime
-  acquire(signal: AbortSignal): Promise<Leadership>
+  acquire(signal: AbortSignal): Promise<Term>
   /** The work threw while the term lasted. The role is given up. */
-  workThrew(error: unknown, leadership: Leadership): void
+  workThrew(error: unknown, term: Term): void
   /** The work threw after its term had ended. `lead` does not reject with that error. */
   workThrewLate(error: unknown): void
 }
 
-export interface LeadTerms {
+export interface LeadRules {
   /** Aborts when the caller, or the client that closes, wants the work to stop. */
   readonly signal: AbortSignal
   /** Aborts when nobody waits for the work any more. */
@@ -34,30 +33,30 @@ const shortestPauseMs = 100
 /** Resolves with the value of the work, or with undefined when `signal` has aborted and the role is given up. */
 export async function leadForEver<T>(
   tools: LeadTools,
-  work: (leadership: Leadership) => Promise<T>,
-  { signal, abandoned, retriesWork }: LeadTerms,
+  work: (term: Term) => Promise<T>,
+  { signal, abandoned, retriesWork }: LeadRules,
 ): Promise<T | undefined> {
   for (let earlyEnds = 0; !signal.aborted; ) {
-    let leadership: Leadership
+    let term: Term
     try {
-      leadership = await tools.acquire(signal)
+      term = await tools.acquire(signal)
     } catch (error) {
       if (signal.aborted) return undefined
       throw error
     }
     const ledSince = tools.runtime.monotonicNow()
-    const settled = await runWork(tools, leadership, work, signal, abandoned)
+    const settled = await runWork(tools, term, work, signal, abandoned)
     // Only terms that end early, one after the other, make the pause longer.
-    if (tools.runtime.monotonicNow() - ledSince > leadership.leaseMs) earlyEnds = 0
-    const { ended } = leadership
+    if (tools.runtime.monotonicNow() - ledSince > term.leaseMs) earlyEnds = 0
+    const { ended } = term
     if (signal.aborted) {
-      await leadership.resign()
+      await term.resign()
       return settled.kind === 'returned' ? settled.value : undefined
     }
     if (ended === undefined || ended.code === 'RESIGNED') {
-      await leadership.resign()
+      await term.resign()
       if (settled.kind === 'returned') return settled.value
-      tools.workThrew(settled.error, leadership)
+      tools.workThrew(settled.error, term)
       if (!retriesWork) throw settled.error
     } else {
       if (isPermanent(ended)) throw ended
@@ -76,15 +75,15 @@ type Settled<T> = { readonly kind: 'returned'; readonly value: T } | { readonly 
 /** Runs the work until it settles. Once `signal` has aborted, the work has one lease for that, or until `abandoned` aborts. */
 async function runWork<T>(
   { runtime }: LeadTools,
-  leadership: Leadership,
-  work: (leadership: Leadership) => Promise<T>,
+  term: Term,
+  work: (term: Term) => Promise<T>,
   signal: AbortSignal,
   abandoned: AbortSignal,
 ): Promise<Settled<T | undefined>> {
-  const onAbort = (): void => leadership.abortWork(signal.reason)
+  const onAbort = (): void => term.abortWork(signal.reason)
   if (signal.aborted) onAbort()
   signal.addEventListener('abort', onAbort, { once: true })
-  const settled: Promise<Settled<T>> = (async () => await work(leadership))().then(
+  const settled: Promise<Settled<T>> = (async () => await work(term))().then(
     (value): Settled<T> => ({ kind: 'returned', value }),
     (error: unknown): Settled<T> => ({ kind: 'threw', error }),
   )
@@ -92,7 +91,7 @@ async function runWork<T>(
   try {
     return await withSignal(settled, signal)
   } catch {
-    const lapse = withSignal(sleep(runtime, leadership.leaseMs, waited.signal), abandoned).then(
+    const lapse = withSignal(sleep(runtime, term.leaseMs, waited.signal), abandoned).then(
       (): Settled<undefined> => ({ kind: 'returned', value: undefined }),
       (): Settled<undefined> => ({ kind: 'returned', value: undefined }),
     )

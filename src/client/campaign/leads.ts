@@ -8,9 +8,9 @@ import { withCallerLines } from '../../base/caller-lines.js'
 import { linkedSignal } from '../../base/linked-signal.js'
 import { isCalledWithin, trackCallback } from '../../base/reentrancy.js'
 import type { Role } from '../../format/names.js'
-import type { Services } from '../context/services.js'
+import type { ClientServices } from '../context/services.js'
 import type { LeadOptions } from '../options.js'
-import type { Leadership } from '../term/leadership.js'
+import type { Term } from '../term/term.js'
 import type { Campaigns } from './campaigns.js'
 import { leadForEver } from './lead.js'
 
@@ -32,13 +32,13 @@ export interface AwaitedWorks {
 }
 
 export class Leads {
-  readonly #services: Services
+  readonly #services: ClientServices
   readonly #campaigns: Campaigns
   readonly #closing: AbortSignal
   readonly #leads = new Set<Lead>()
 
   /** `closing` tells every work to stop. */
-  constructor(services: Services, campaigns: Campaigns, closing: AbortSignal) {
+  constructor(services: ClientServices, campaigns: Campaigns, closing: AbortSignal) {
     this.#services = services
     this.#campaigns = campaigns
     this.#closing = closing
@@ -46,7 +46,7 @@ export class Leads {
 
   async run<T>(
     role: Role,
-    work: (leadership: Leadership) => Promise<T>,
+    work: (term: Term) => Promise<T>,
     { onError, signal: asked, ...leaseOptions }: LeadOptions,
   ): Promise<T | undefined> {
     const { runtime, diagnostics } = this.#services
@@ -55,14 +55,14 @@ export class Leads {
     const { signal, unlink } = linkedSignal([asked, this.#closing])
     const { run, end } = trackCallback(lead, work)
     const retriesWork = onError === 'retry'
-    let leadership: Leadership | undefined
+    let term: Term | undefined
     let thrown: unknown
     const leading = leadForEver(
       {
         runtime,
         acquire: async (ending) => {
-          leadership = await this.#campaigns.acquire(role, { ...leaseOptions, signal: ending })
-          return leadership
+          term = await this.#campaigns.acquire(role, { ...leaseOptions, signal: ending })
+          return term
         },
         workThrew: (error, { leaseMs }) => {
           thrown = error
@@ -81,7 +81,7 @@ export class Leads {
     try {
       return await leading
     } catch (error) {
-      throw error === thrown ? error : withCallerLines(error, leadership?.ended)
+      throw error === thrown ? error : withCallerLines(error, term?.ended)
     } finally {
       end()
       this.#leads.delete(lead)

@@ -10,7 +10,7 @@ import { openKafkaConnection } from '../../kafka/connection.js'
 import { codecs } from '../../kafka/protocol/codecs.js'
 import type { Diagnostics } from '../../telemetry/diagnostics.js'
 import { checkNode } from '../../version.js'
-import type { Settings } from '../options.js'
+import type { Settings } from '../settings.js'
 
 /**
  * @throws `CONFIG` or `UNSUPPORTED` if `kafka` is neither a kafkajs `Kafka` that this library can use nor a `MemoryCluster`; either on a Node.js

@@ -18,13 +18,14 @@ import { LazyTopic } from '../../table/lazy-topic.js'
 import type { Diagnostics } from '../../telemetry/diagnostics.js'
 import { CoordinationLog } from '../logs/coordination-log.js'
 import { NotesLog } from '../logs/notes-log.js'
-import type { Settings } from '../options.js'
+import type { Settings } from '../settings.js'
 import { ClockJumpDetector } from './clock-jump-detector.js'
 import { closableConnection } from './closable-connection.js'
 import { HealthBook } from './health.js'
 import { RequestFailures } from './request-failures.js'
 import { emptyRoleMemory, type RoleMemory } from './role-memory.js'
 
+/** The services that fleets and lease stores get too. */
 export interface Services {
   readonly settings: Settings
   readonly runtime: Runtime
@@ -34,10 +35,7 @@ export interface Services {
   readonly metadata: Metadata
   readonly coordinators: Coordinators
   readonly minting: Minting
-  readonly clockJumps: ClockJumpDetector
-  readonly health: HealthBook
   readonly transactions: TransactionDependencies
-  readonly memory: RoleMemory
   readonly notes: NotesLog
   /** The log of the coordination topic, found, made and checked at first use. */
   log(bound: Bound): Promise<CoordinationLog>
@@ -45,12 +43,19 @@ export interface Services {
   follow(wish: TopicWish, channel: Channel, bound: Bound): Promise<{ follower: Follower; partitions: number }>
   /** The cluster's `transaction.version`, asked for until the bound ends. */
   transactionVersion(bound: Bound): Promise<number>
+}
+
+/** With those that only campaigns and terms need. */
+export interface ClientServices extends Services {
+  readonly clockJumps: ClockJumpDetector
+  readonly health: HealthBook
+  readonly memory: RoleMemory
   close(): void
 }
 
 const defaultLongestSilenceMs = 15 * 60_000
 
-export function openServices(settings: Settings, cluster: ClusterConnection, diagnostics: Diagnostics): Services {
+export function openServices(settings: Settings, cluster: ClusterConnection, diagnostics: Diagnostics): ClientServices {
   const { runtime, requestTimeoutMs, topic } = settings
   const failures = new RequestFailures(runtime, diagnostics)
   const connection = closableConnection(cluster, {

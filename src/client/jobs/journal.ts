@@ -12,7 +12,7 @@ import { type DueRow, encodeDueRow, encodeRunRow, type RunRow } from '../../form
 import { notesTopic } from '../../format/notes/topic.js'
 import type { Services } from '../context/services.js'
 import { newestRunsFirst, noRows, type RoleRows } from '../logs/notes-view.js'
-import type { Leadership } from '../term/leadership.js'
+import type { Term } from '../term/term.js'
 import type { NotesRecord } from '../term/term-notes.js'
 
 /** A run before it has its number and author. */
@@ -26,27 +26,23 @@ interface JournalOptions {
 
 export class Journal {
   readonly #services: Services
-  readonly #leadership: Leadership
+  readonly #term: Term
   readonly #signal: AbortSignal | undefined
   #rows: RoleRows = noRows
   /** The broker's clock minus the monotonic clock. */
   #offsetMs = Number.NEGATIVE_INFINITY
   #nextNumber = 0
 
-  private constructor(services: Services, leadership: Leadership, signal: AbortSignal | undefined) {
+  private constructor(services: Services, term: Term, signal: AbortSignal | undefined) {
     this.#services = services
-    this.#leadership = leadership
+    this.#term = term
     this.#signal = signal
   }
 
   /** Reads what earlier leaders left, and ends the run that they left open: as `unrecorded` says if that is its end, else as interrupted. */
-  static async open(
-    services: Services,
-    leadership: Leadership,
-    { unrecorded, signal }: JournalOptions,
-  ): Promise<Journal> {
-    const journal = new Journal(services, leadership, signal)
-    journal.#rows = await journal.#persist(() => leadership.notes.read())
+  static async open(services: Services, term: Term, { unrecorded, signal }: JournalOptions): Promise<Journal> {
+    const journal = new Journal(services, term, signal)
+    journal.#rows = await journal.#persist(() => term.notes.read())
     const { last } = journal
     journal.#nextNumber = (last?.number ?? -1) + 1
     // The write also tells the time.
@@ -71,7 +67,7 @@ export class Journal {
 
   /** The next row, which the caller has to record. */
   newRow(outcome: 'running' | 'skipped', run: NewRun): RunRow {
-    const { memberId, term } = this.#leadership
+    const { memberId, number: term } = this.#term
     const beganAt = outcome === 'running' ? this.now() : undefined
     return { attempt: 1, ...run, memberId, term, number: this.#nextNumber++, outcome, beganAt }
   }
@@ -79,7 +75,7 @@ export class Journal {
   /** Commits the runs together with the next due time, which by default stays as it is. Tries for as long as the term lasts. */
   async record(runs: readonly RunRow[], nextDueAt?: number): Promise<void> {
     const { runtime, diagnostics } = this.#services
-    const { role, memberId, term, notes } = this.#leadership
+    const { role, memberId, number: term, notes } = this.#term
     const due = nextDueAt === undefined ? this.due : { memberId, term, dueAt: nextDueAt }
     const records = runs.map(
       (run): NotesRecord => [{ kind: 'run', role, slot: run.number % runSlots }, encodeRunRow(run)],
@@ -92,7 +88,7 @@ export class Journal {
       diagnostics.tell('run', { role, member, term: String(ofTerm), ...run })
     }
     // No job may begin in a process that has stood still for its lease since the commit.
-    if (this.#leadership.remainingMs() === 0) await this.#persist(() => this.#leadership.renew())
+    if (this.#term.remainingMs() === 0) await this.#persist(() => this.#term.renew())
   }
 
   /** The newest record was appended between `sentAt` and its receipt. An estimate within these bounds stays, so a slow answer does not set the clock back. */
@@ -112,7 +108,7 @@ export class Journal {
   /** A row that is written twice replaces itself, so each step may be repeated. */
   async #persist<T>(step: () => Promise<T>): Promise<T> {
     const { runtime, diagnostics } = this.#services
-    const { role } = this.#leadership
+    const { role } = this.#term
     const check = (error: unknown, attempt: number): void => {
       if (!isCoordinationError(error, 'TRANSPORT') && !isCoordinationError(error, 'TRANSACTION_ABORTED')) throw error
       if (attempt === 0) diagnostics.alert({ role, err: error }, `The runs of '${role}' wait for the topic of notes`)

@@ -1,18 +1,24 @@
 /** Runs a job that an outside scheduler starts on several machines, unless another start in the same period has done it. */
+
+import { badValueError } from '../../base/config-errors.js'
+import { checkNames, checkSignal, checkWork } from '../../base/option-checks.js'
 import type { Services } from '../context/services.js'
-import type { Leadership } from '../term/leadership.js'
+import { Term } from '../term/term.js'
 import { Journal } from './journal.js'
-import type { MakeUp } from './plan.js'
+import { makeUpOf } from './plan.js'
 import type { DueRun } from './runs.js'
 
-export interface OncePer {
-  readonly periodMs: number
-  /** Monotonic instant of this start. The wait for the role must not carry a start into the next period. */
-  readonly startedAt: number
-  readonly interrupted: MakeUp
-  /** Ends the wait for the topic of notes, with its reason. */
-  readonly signal?: AbortSignal
+/** Options of `runOncePer`. */
+export interface OncePerOptions {
+  /** How long this start has waited, as for the role, in ms. The wait must not carry it into the next period. Default 0. */
+  readonly waitedMs?: number | undefined
+  /** A crash may cut off a run. With `run`, the next start in the period runs it again. Default `run`. */
+  readonly interrupted?: 'run' | 'skip' | undefined
+  /** Ends the wait for the topic of notes. A work that throws after the abort counts as cut off, and not as failed. */
+  readonly signal?: AbortSignal | undefined
 }
+
+const optionNames: ReadonlySet<string> = new Set(['waitedMs', 'interrupted', 'signal'])
 
 /**
  * A period counts from the start that ran, because starts around the full hour would fall into two periods of the calendar. It ends a tenth
@@ -20,25 +26,41 @@ export interface OncePer {
  */
 const periodShare = 0.9
 
-/** Resolves with what `job` gave, or with undefined if there was nothing to do. */
-export async function runOncePer<End extends { readonly outcome: 'done' | 'failed' | 'interrupted' }>(
+/** Resolves with whether `job` was called. @throws what `job` threw; `CONFIG` for a bad argument */
+export async function runOncePer(
   services: Services,
-  leadership: Leadership,
-  { periodMs, startedAt, interrupted, signal }: OncePer,
-  job: (run: DueRun) => Promise<End>,
-): Promise<End | undefined> {
-  const journal = await Journal.open(services, leadership, { signal })
+  term: Term,
+  periodMs: number,
+  job: (run: DueRun) => Promise<void>,
+  options: OncePerOptions,
+): Promise<boolean> {
+  const { runtime } = services
+  checkWork(job)
+  checkNames('runOncePer', options, optionNames)
+  const { waitedMs = 0, signal } = options
+  checkSignal(signal)
+  if (!(Number.isFinite(periodMs) && periodMs > 0)) throw badValueError('periodMs', periodMs, 'milliseconds above 0')
+  if (!(Number.isFinite(waitedMs) && waitedMs >= 0)) throw badValueError('waitedMs', waitedMs, 'milliseconds from 0')
+  const interrupted = makeUpOf('interrupted', options.interrupted)
+  const startedAt = runtime.monotonicNow() - waitedMs
+  const journal = await Journal.open(services, term, { signal })
   const { last } = journal
-  let run: DueRun = { dueAt: journal.now() - Math.floor(services.runtime.monotonicNow() - startedAt), attempt: 1 }
+  let run: DueRun = { dueAt: journal.now() - Math.floor(runtime.monotonicNow() - startedAt), attempt: 1 }
   if (last !== undefined && last.outcome !== 'skipped' && run.dueAt - last.dueAt < periodShare * periodMs) {
-    if (last.outcome !== 'interrupted' || interrupted === 'skip') return undefined
+    if (last.outcome !== 'interrupted' || interrupted === 'skip') return false
     run = { dueAt: last.dueAt, attempt: last.attempt + 1 }
   }
   signal?.throwIfAborted()
   const row = journal.newRow('running', run)
   await journal.record([row])
-  const end = await job(run)
-  // The next leader finds a run that was cut off by its missing end.
-  if (end.outcome !== 'interrupted') await journal.record([{ ...row, outcome: end.outcome, endedAt: journal.now() }])
-  return end
+  try {
+    await job(run)
+  } catch (error) {
+    // The next leader recognises a run that was cut off by its missing end.
+    const isCutOff = signal?.aborted === true || term.signal.aborted
+    if (!isCutOff) await journal.record([{ ...row, outcome: 'failed', endedAt: journal.now() }])
+    throw error
+  }
+  await journal.record([{ ...row, outcome: 'done', endedAt: journal.now() }])
+  return true
 }

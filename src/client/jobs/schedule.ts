@@ -1,14 +1,15 @@
 /** The work that `schedule` gives to `lead`: waits for each due time, and runs the job between two records of the journal. */
 
-import { badValueError } from '../../base/config-errors.js'
+import { checkNames, checkSignal, checkWork } from '../../base/option-checks.js'
 import { dateOf, sleep } from '../../base/runtime.js'
 import type { RunRow } from '../../format/notes/rows.js'
 import type { Services } from '../context/services.js'
-import { type AcquireOptions, acquireOptionNames, checkNames, checkSignal, checkWork } from '../options.js'
-import type { Leadership } from '../term/leadership.js'
+import { type AcquireOptions, acquireOptionNames } from '../options.js'
+import { Leadership, termOf } from '../term/leadership.js'
+import { Term } from '../term/term.js'
 import { parseCron } from './cron.js'
 import { Journal } from './journal.js'
-import { firstDueAt, planFrom } from './plan.js'
+import { firstDueAt, makeUpOf, planFrom } from './plan.js'
 import type { DueRun } from './runs.js'
 
 /** Options of `schedule`. */
@@ -32,14 +33,12 @@ export async function scheduledWork(
   cron: string,
   job: (leadership: Leadership, run: DueRun) => Promise<void>,
   options: ScheduleOptions,
-): Promise<(leadership: Leadership) => Promise<never>> {
+): Promise<(term: Term) => Promise<never>> {
   checkWork(job)
   checkNames('schedule', options, optionNames)
   checkSignal(options.signal)
-  const { missed = 'run', interrupted = 'run' } = options
-  for (const [name, value] of Object.entries({ missed, interrupted })) {
-    if (value !== 'run' && value !== 'skip') throw badValueError(name, value, "'run' or 'skip'")
-  }
+  const missed = makeUpOf('missed', options.missed)
+  const interrupted = makeUpOf('interrupted', options.interrupted)
   const nextDue = await parseCron(cron, options.timeZone)
   const { runtime, diagnostics } = services
   /** The term may end while this row is written. If this process leads next, the run is then not repeated. */
@@ -58,7 +57,8 @@ export async function scheduledWork(
       const message = `The run of '${role}' that was due at ${dateOf(row.dueAt).toISOString()} failed`
       if (outcome === 'failed') diagnostics.alert({ role, err: error }, message)
     }
-    if (leadership.ended !== undefined) throw leadership.ended
+    const { ended: endOfTerm } = termOf(leadership)
+    if (endOfTerm !== undefined) throw endOfTerm
     const ended = runtime.monotonicNow()
     lastEnd = { ...row, outcome, endedAt: journal.now() }
     await journal.record([lastEnd])
@@ -66,9 +66,10 @@ export async function scheduledWork(
     return journal.now() - (runtime.monotonicNow() - ended)
   }
 
-  return async (leadership) => {
-    const { signal } = leadership
-    const journal = await Journal.open(services, leadership, { unrecorded: lastEnd })
+  return async (term) => {
+    const leadership = new Leadership(term)
+    const { signal } = term
+    const journal = await Journal.open(services, term, { unrecorded: lastEnd })
     const { last, due } = journal
     const leadsSince = journal.now()
     let idleSince = leadsSince

@@ -11,7 +11,7 @@ import { rolePartition } from '../../format/partition.js'
 import { LazyTopic } from '../../table/lazy-topic.js'
 import { TableView } from '../../table/table-view.js'
 import type { Diagnostics } from '../../telemetry/diagnostics.js'
-import type { Settings } from '../options.js'
+import type { Settings } from '../settings.js'
 import { type NotesView, noRows, notesRules, type RoleRows } from './notes-view.js'
 import { notesTopicWish } from './topic-specs.js'
 

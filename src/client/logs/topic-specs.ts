@@ -4,7 +4,7 @@ import { coordinationError } from '../../base/errors.js'
 import type { TopicWish } from '../../cluster/topic.js'
 import { fleetPartitions, fleetTopic } from '../../format/fleet/topic.js'
 import { notesPartitions, notesTopic } from '../../format/notes/topic.js'
-import type { Settings } from '../options.js'
+import type { Settings } from '../settings.js'
 
 /** Kafka's limit for names of topics. */
 const mostTopicCharacters = 249

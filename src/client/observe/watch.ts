@@ -5,7 +5,7 @@
  * For each role it keeps the newest change alone, so a slow reader needs no more memory. It must not write.
  */
 
-import { isCoordinationError } from '../../base/errors.js'
+import { isCoordinationError, isPermanent } from '../../base/errors.js'
 import { linkedSignal, whenAborted, withSignal } from '../../base/linked-signal.js'
 import { sleep, type Timer } from '../../base/runtime.js'
 import type { Bound } from '../../cluster/deadline.js'
@@ -21,7 +21,6 @@ import type { FencingToken } from '../../format/token.js'
 import type { Services } from '../context/services.js'
 import type { CoordinationLog } from '../logs/coordination-log.js'
 import { type RoleNote, type StatusWithNote, withNote } from '../logs/notes-view.js'
-import { isPermanent } from '../term-errors.js'
 import { statusOf } from './describe.js'
 
 /** The parts of a status whose change is reported. */

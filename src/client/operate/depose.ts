@@ -19,8 +19,8 @@ import type { FencingToken } from '../../format/token.js'
 import type { Services } from '../context/services.js'
 import type { CoordinationLog } from '../logs/coordination-log.js'
 import { observeRole } from '../observe/describe.js'
-import { replicationTimeoutMs } from '../options.js'
 import { wedgedAfterMs, wedgedError } from '../term-errors.js'
+import { replicationTimeoutMs } from '../timeouts.js'
 import { vacate } from '../vacate.js'
 
 /**

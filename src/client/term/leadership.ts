@@ -1,53 +1,26 @@
-/**
- * The handle of a term that this process leads: guarded writes, renewals and resignation.
- *
- * It decides in which order things happen: all transactions of the term go through one lane, a due renewal first. `term-transactions.ts` runs
- * them, `renewals.ts` renews the lease, `term-state.ts` knows whether the term goes on.
- */
+/** The handle that users get of a term. `term.ts` does the work. */
 // For the declarations of users whose `lib` does not name it.
 /// <reference lib="esnext.disposable" preserve="true" />
 
-import { withCallerLines } from '../../base/caller-lines.js'
 import { badValueError } from '../../base/config-errors.js'
-import { type CoordinationError, coordinationError } from '../../base/errors.js'
-import { isCalledWithin, trackCallback } from '../../base/reentrancy.js'
-import type { RecordHeader } from '../../cluster/connection.js'
-import type { Bound } from '../../cluster/deadline.js'
-import type { ProducerPair } from '../../cluster/mint.js'
-import { partitionCountOf } from '../../cluster/partition-count.js'
-import { missingRightIn, type Transaction } from '../../cluster/transaction.js'
 import type { MemberId, Role } from '../../format/names.js'
 import { encodeNoteRow } from '../../format/notes/rows.js'
-import { stampHeaders } from '../../format/stamp.js'
-import type { FencingToken } from '../../format/token.js'
-import { traced } from '../../telemetry/tracing.js'
-import type { TermHealth } from '../context/health.js'
-import { rememberEndedToken } from '../context/role-memory.js'
-import type { Services } from '../context/services.js'
+import { FencingToken } from '../../format/token.js'
 import type { RoleNote } from '../logs/notes-view.js'
-import { checkTransactOptions, checkWork } from '../options.js'
-import { resignedError } from '../term-errors.js'
-import { ByteBudget } from '../write/byte-budget.js'
 import type { Sendable } from '../write/codec.js'
-import { GroupCommit, type GroupCommitter } from '../write/group-commit.js'
-import { GuardedTransaction, type TransactionScope } from '../write/guarded-transaction.js'
-import { Lane } from '../write/lane.js'
-import { type GuardedRecord, type PreparedSend, prepareSend, type RecordPosition } from '../write/records.js'
-import { type PreparedCall, prepareCall, type SendOptions } from '../write/send-call.js'
-import { tracedSend } from '../write/traced-send.js'
-import { TransactionSize } from '../write/transaction-size.js'
-import { lossError } from './fence-inquiry.js'
-import { LeaseClock } from './lease-clock.js'
-import { Renewals } from './renewals.js'
-import { seal, vacateSealed } from './resignation.js'
-import { type TermNotes, termNotes } from './term-notes.js'
-import { TermState } from './term-state.js'
-import { TermTransactions } from './term-transactions.js'
-import { WedgeDetector } from './wedge-detector.js'
-import type { WonTerm } from './won-term.js'
+import type { TransactionScope } from '../write/guarded-transaction.js'
+import type { RecordPosition } from '../write/records.js'
+import type { SendOptions } from '../write/send-call.js'
+import type { ResignOutcome, Term } from './term.js'
 
-/** What `resign` found: `resigned` = the token is dead by this resignation; `already-ended` = the term had ended before it could be. */
-export type ResignOutcome = 'resigned' | 'already-ended'
+const terms = new WeakMap<object, Term>()
+
+/** @internal @throws `CONFIG` for anything but a leadership of this copy of the package. */
+export function termOf(leadership: Leadership): Term {
+  const term = terms.get(leadership)
+  if (term === undefined) throw badValueError('leadership', leadership, 'the leadership that acquire or lead gave')
+  return term
+}
 
 /** A term that this process leads, until `signal` aborts. */
 export class Leadership implements AsyncDisposable {
@@ -58,73 +31,21 @@ export class Leadership implements AsyncDisposable {
   /** The ordered fencing number of this term: greater than that of every earlier one of the role. */
   readonly term: bigint
 
-  readonly #services: Services
-  readonly #won: WonTerm
-  readonly #lane: Lane
-  readonly #clock: LeaseClock
-  readonly #wedge: WedgeDetector
-  readonly #state: TermState
-  readonly #transactions: TermTransactions
-  readonly #renewals: Renewals
-  readonly #budget: ByteBudget
-  readonly #transactionSize: TransactionSize
-  /** The headers that name this term in each guarded record. */
-  readonly #stamp: readonly RecordHeader[]
-  /** Behind `signal`: it aborts when the term ends, and before that when the caller of `lead` aborts. */
-  readonly #work = new AbortController()
-  readonly #over = new AbortController()
-  readonly #unlisten: readonly (() => void)[]
-  readonly #onEnd: () => void
-  #lookUnderWay = false
-  #resigning: Promise<ResignOutcome> | undefined
-  /** The partition, modulo the topic's count, of the next messages that have neither key nor partition. */
-  #nextFallback: number
+  readonly #term: Term
 
-  /** @internal Made by the client from a term that was won. `onEnd` is called once, when the term has ended. */
-  constructor(services: Services, won: WonTerm, onEnd: () => void) {
-    const { runtime, settings } = services
-    this.role = won.role
-    this.memberId = settings.memberId
-    this.token = won.token
-    this.term = won.term
-    this.#services = services
-    this.#won = won
-    this.#onEnd = onEnd
-    this.#nextFallback = Math.floor(runtime.random() * 2 ** 16)
-    this.#budget = new ByteBudget(settings.maxQueuedBytes)
-    this.#transactionSize = new TransactionSize(runtime, won.policy.renewIntervalMs)
-    this.#stamp = Object.freeze(settings.stampRecords ? stampHeaders(won) : [])
-    this.#lane = new Lane(() => this.#renewals.job())
-    this.#clock = new LeaseClock(runtime, won.policy, won.leaseSentAt, {
-      renewalDue: () => this.#lane.wake(),
-      late: (sinceConfirmedMs) =>
-        services.diagnostics.tell('renewal-late', { ...this.#state.fields, sinceConfirmedMs }),
-      expired: () => this.#state.endIfExpired(),
-    })
-    this.#wedge = new WedgeDetector(services, won.role, this.#over.signal, (error) =>
-      services.diagnostics.warn({ ...this.#state.fields, err: error }, error.message),
-    )
-    this.#state = new TermState(services, won, this.#clock, this.#wedge, (error) => this.#windUp(error))
-    this.#transactions = new TermTransactions(services, won, this.#clock, this.#wedge, this.#state)
-    this.#renewals = new Renewals(services, this.#clock, this.#state, this.#transactions)
-    const unlistenLog = won.log.listen(won.role, {
-      isPatient: true,
-      changed: () => this.#changed(),
-      topicChanged: (error) => this.#state.end(error),
-    })
-    this.#unlisten = [unlistenLog, services.clockJumps.listen(() => this.#renewNow())]
-  }
-
-  /** @internal Starts the renewals; called once, when the client knows of the handle. */
-  begin(): void {
-    this.#services.diagnostics.tell('acquired', { ...this.#state.fields, ...this.#won.split })
-    this.#clock.start()
-    this.#changed()
+  /** @internal */
+  constructor(term: Term) {
+    this.role = term.role
+    this.memberId = term.memberId
+    this.token = term.token
+    this.term = term.number
+    this.#term = term
+    terms.set(this, term)
   }
 
   /** Aborts once, when the term has ended or `lead`'s caller aborts; `signal.reason` is the error. */
   get signal(): AbortSignal {
-    return this.#work.signal
+    return this.#term.signal
   }
 
   /**
@@ -132,10 +53,7 @@ export class Leadership implements AsyncDisposable {
    * even after code that blocked, and it counts the time for which the machine was suspended.
    */
   remainingMs(): number {
-    if (!this.#state.isUp) return 0
-    const { remainingMs } = this.#clock
-    if (remainingMs === 0) this.#renewNow()
-    return remainingMs
+    return this.#term.remainingMs()
   }
 
   /**
@@ -148,37 +66,7 @@ export class Leadership implements AsyncDisposable {
    * `TRANSACTION_ABORTED`, `TRANSPORT` where nothing was committed; `COMMIT_UNKNOWN` where nobody can tell.
    */
   send<Value>(records: Sendable<Value>, options: SendOptions = {}): Promise<readonly RecordPosition[]> {
-    return tracedSend(this.#services.diagnostics, this.#state.fields, records, (given) =>
-      this.sendPrepared(() => this.#prepareCall(given, options)),
-    )
-  }
-
-  /**
-   * @internal As `send`, for a call with any stamp, such as that of an entity that this member serves. `appended` is called with the positions before
-   * the commit is answered: after a `COMMIT_UNKNOWN` the log tells there what became of the messages.
-   */
-  async sendPrepared(
-    prepare: () => PreparedCall,
-    appended?: (positions: readonly RecordPosition[]) => void,
-  ): Promise<readonly RecordPosition[]> {
-    this.#throwIfClosed('send')
-    const prepared = prepare()
-    // An await costs as much as the rest of a small call.
-    if (!this.#budget.tryTake(prepared.bytes)) await this.#budget.take(prepared.bytes, this.#over.signal)
-    try {
-      // `resign` may have been called meanwhile. It waits for the bytes that were taken, so this send still goes out.
-      if (this.ended !== undefined) throw this.ended
-      return await new Promise((resolve, reject) => {
-        const { last } = this.#lane
-        const group = last instanceof GroupCommit ? last : new GroupCommit(this.#committer(), this.#transactionSize)
-        group.add({ prepared, fallback: this.#nextFallback++, appended, resolve, reject })
-        if (group !== last) this.#lane.add(group)
-      })
-    } catch (error) {
-      throw withCallerLines(error, this.ended)
-    } finally {
-      this.#budget.give(prepared.bytes)
-    }
+    return this.#term.send(records, options)
   }
 
   /**
@@ -193,41 +81,7 @@ export class Leadership implements AsyncDisposable {
     work: (transaction: TransactionScope) => Promise<T>,
     options: { timeoutMs?: number | undefined } = {},
   ): Promise<T> {
-    return this.#traced('transact', () => this.#transact(work, options))
-  }
-
-  async #transact<T>(
-    work: (transaction: TransactionScope) => Promise<T>,
-    options: { timeoutMs?: number | undefined },
-  ): Promise<T> {
-    this.#throwIfClosed('transact')
-    checkWork(work)
-    checkTransactOptions(options)
-    const { timeoutMs } = options
-    // The lane runs in the async context of whoever woke it. The callback must run in the context of this call.
-    const { run, end } = trackCallback(this, work)
-    let thrown: unknown
-    const runAndNote = async (transaction: TransactionScope): Promise<T> => {
-      try {
-        return await run(transaction)
-      } catch (error) {
-        thrown = error
-        throw error
-      }
-    }
-    try {
-      return await new Promise<T>((resolve, reject) => {
-        this.#lane.add({
-          run: () =>
-            this.#runWork(runAndNote, timeoutMs ?? Number.POSITIVE_INFINITY)
-              .finally(end)
-              .then(resolve, reject),
-          refuse: reject,
-        })
-      })
-    } catch (error) {
-      throw error === thrown ? error : withCallerLines(error, this.ended)
-    }
+    return this.#term.transact(work, options)
   }
 
   /**
@@ -236,18 +90,7 @@ export class Leadership implements AsyncDisposable {
    * @throws as `send`.
    */
   renew(): Promise<void> {
-    return this.#traced('renew', () => this.#renew())
-  }
-
-  async #renew(): Promise<void> {
-    this.#throwIfClosed('renew')
-    try {
-      const renewed = this.#renewals.next()
-      this.#lane.wake()
-      await renewed
-    } catch (error) {
-      throw withCallerLines(error, this.ended)
-    }
+    return this.#term.renew()
   }
 
   /**
@@ -257,10 +100,10 @@ export class Leadership implements AsyncDisposable {
    * @throws as `send`; `TOPIC`, `UNAUTHORIZED` for the topic of notes.
    */
   async note(text: string): Promise<void> {
-    this.#throwIfClosed('note')
+    this.#term.throwIfClosed('note')
     if (typeof text !== 'string') throw badValueError('text', text, 'a string, such as JSON.stringify gives')
     const { role, memberId, term } = this
-    await this.notes.write([[{ kind: 'note', role }, encodeNoteRow({ memberId, term, text })]])
+    await this.#term.notes.write([[{ kind: 'note', role }, encodeNoteRow({ memberId, term, text })]])
   }
 
   /**
@@ -269,13 +112,8 @@ export class Leadership implements AsyncDisposable {
    * @throws the reason of the term's end; `TOPIC`, `UNAUTHORIZED`, `TRANSPORT`.
    */
   async lastNote(): Promise<RoleNote | undefined> {
-    this.#state.throwIfEnded()
-    return (await this.notes.read()).note
-  }
-
-  /** @internal The role's rows in the topic of notes. */
-  get notes(): TermNotes {
-    return termNotes(this.#services, this.#won, (fill) => this.runTransaction(fill), this.#over.signal)
+    this.#term.throwIfEnded()
+    return (await this.#term.notes.read()).note
   }
 
   /**
@@ -283,16 +121,7 @@ export class Leadership implements AsyncDisposable {
    * lead at once. Never rejects after the term has ended.
    */
   resign(): Promise<ResignOutcome> {
-    // Once the term has ended nothing would wait, and listeners of `signal` may run within `transact`.
-    if (isCalledWithin(this) && this.ended === undefined) {
-      return Promise.reject(
-        coordinationError('TRANSACTION_ABORTED', 'resign() was called inside transact(); call it after', {
-          role: this.role,
-        }),
-      )
-    }
-    this.#resigning ??= this.#traced('resign', () => this.#resign())
-    return this.#resigning
+    return this.#term.resign()
   }
 
   /** Resigns. */
@@ -303,256 +132,5 @@ export class Leadership implements AsyncDisposable {
   /** The fields that name this term, 64-bit numbers as text. */
   toJSON(): { role: string; memberId: string; token: string; term: string } {
     return { role: this.role, memberId: this.memberId, token: this.token.toString(), term: this.term.toString() }
-  }
-
-  /**
-   * @internal Runs `fill` in a transaction of its own when its turn comes. The transaction is committed when `fill` returns and aborted when it
-   * throws, and `fill` may read what it wrote before it decides.
-   *
-   * @throws as `transact`; what `fill` threw.
-   */
-  async runTransaction<T>(fill: (transaction: Transaction, bound: Bound) => Promise<T>): Promise<T> {
-    this.#throwIfClosed('runTransaction')
-    return await new Promise<T>((resolve, reject) => {
-      const run = (): Promise<void> =>
-        this.#transactions
-          .run(this.#clock.budgetDeadline, fill)
-          .catch(async (error: unknown) => {
-            throw missingRightIn(error) ?? (await this.#transactions.explain(error))
-          })
-          .then(resolve, reject)
-      this.#lane.add({ run, refuse: reject })
-    })
-  }
-
-  /** @internal Aborts `signal` while the term goes on, because the caller of `lead` wants the work to stop. */
-  abortWork(reason: unknown): void {
-    this.#work.abort(reason)
-  }
-
-  /** @internal Why the term ended, or undefined while it goes on. */
-  get ended(): CoordinationError | undefined {
-    return this.#state.ended
-  }
-
-  /** @internal Whether `resign` was called. */
-  get isResigning(): boolean {
-    return this.#resigning !== undefined
-  }
-
-  /** @internal What `health` reports of the term. */
-  get health(): TermHealth {
-    const { remainingMs, confirmedMsAgo } = this.#clock
-    const { isUp, lastFailure } = this.#state
-    const now = this.#services.runtime.monotonicNow()
-    return {
-      memberId: this.memberId,
-      token: this.token,
-      term: this.term,
-      remainingMs: isUp ? remainingMs : 0,
-      confirmedMsAgo,
-      lastFailure: lastFailure === undefined ? undefined : { error: lastFailure.error, msAgo: now - lastFailure.at },
-    }
-  }
-
-  /** @internal For how long others still hold back by the last confirmed lease, in ms, also after the term has ended. */
-  get leaseRestMs(): number {
-    return this.#clock.remainingMs
-  }
-
-  /** @internal Length of a lease of this term, in ms. */
-  get leaseMs(): number {
-    return this.#won.policy.leaseMs
-  }
-
-  /** @internal Ends the term without a request to the cluster, because the client is closed. */
-  abandon(error: CoordinationError): void {
-    this.#state.end(error)
-  }
-
-  /** @internal Ends the term because something that it wrote is in doubt; the next mint decides. */
-  abandonInDoubt(why: string, cause: unknown): void {
-    this.#state.endInDoubt(why, cause)
-  }
-
-  #traced<T>(name: 'transact' | 'renew' | 'resign', operation: () => Promise<T>): Promise<T> {
-    return traced(this.#services.diagnostics, name, this.#state.fields, operation)
-  }
-
-  #throwIfClosed(call: string): void {
-    if (isCalledWithin(this)) {
-      throw coordinationError(
-        'TRANSACTION_ABORTED',
-        `${call}() was called inside transact() of '${this.role}'; use the transaction it was given`,
-        { role: this.role },
-      )
-    }
-    this.#state.throwIfEnded()
-    if (this.#resigning !== undefined) throw resignedError(this.#state.details)
-  }
-
-  #prepareCall(records: Sendable, options: SendOptions): PreparedCall {
-    return prepareCall(records, options, (record) => this.#prepare(record))
-  }
-
-  #prepare(record: GuardedRecord): PreparedSend {
-    const { settings, runtime } = this.#services
-    const prepared = prepareSend(record, this.#stamp, runtime)
-    if (prepared.topic === settings.topic) {
-      throw coordinationError(
-        'CONFIG',
-        `topic '${settings.topic}' is the coordination topic; guarded records go elsewhere`,
-        {
-          option: 'topic',
-        },
-      )
-    }
-    return prepared
-  }
-
-  #committer(): GroupCommitter {
-    return {
-      commit: (entries, offsets, appended) => this.#transactions.commit(entries, offsets, appended),
-      partitionCount: (topic, atLeast) => this.#partitionCount(topic, atLeast),
-    }
-  }
-
-  #partitionCount(topic: string, atLeast: number): Promise<number> {
-    const { runtime, settings } = this.#services
-    const deadline = Math.min(runtime.monotonicNow() + settings.requestTimeoutMs, this.#clock.deadline)
-    return partitionCountOf(this.#services, topic, atLeast, { deadline })
-  }
-
-  async #runWork<T>(work: (transaction: TransactionScope) => Promise<T>, timeoutMs: number): Promise<T> {
-    const { runtime, diagnostics } = this.#services
-    const until = Math.min(this.#clock.budgetDeadline, runtime.monotonicNow() + timeoutMs)
-    const run = this.#transactions.run(until, async (transaction, bound) => {
-      const scope = new GuardedTransaction(this.role, transaction, bound, {
-        trace: (records, send) => tracedSend(diagnostics, { ...this.#state.fields, isInTransact: true }, records, send),
-        prepare: (records, options) => this.#prepareCall(records, options),
-        partitionCount: (topic, atLeast) => this.#partitionCount(topic, atLeast),
-        fallback: () => this.#nextFallback++,
-        compressed: (entries) => this.#transactions.compressed(entries),
-        explain: (error) => this.#transactions.explain(error),
-      })
-      const halfway = runtime.setTimer((until - runtime.monotonicNow()) / 2, () =>
-        diagnostics.warn(this.#state.fields, 'a transact() callback has used half of its time'),
-      )
-      try {
-        return await scope.run(() => work(scope), runtime, this.#over.signal)
-      } finally {
-        halfway.cancel()
-      }
-    })
-    return await run.catch(async (error: unknown) => {
-      throw await this.#transactions.explain(error)
-    })
-  }
-
-  #renewNow(): void {
-    if (this.ended !== undefined || this.#resigning !== undefined) return
-    if (!this.#clock.isRenewalDue) this.#clock.renewIn(0)
-    this.#lane.wake()
-  }
-
-  /** Called in the tick in which records of the role were folded. */
-  #changed(): void {
-    if (!this.#state.isUp) return
-    const seen = this.#state.seenInLog()
-    switch (seen?.kind) {
-      case 'superseded':
-      case 'fenced': {
-        // During a resignation, the answer to the seal tells whether somebody minted first.
-        const error = lossError(this.#state.details, seen)
-        if (error !== undefined && this.#resigning === undefined) this.#state.end(error)
-        break
-      }
-      case 'look':
-        void this.#lookAtCandidates()
-        break
-      case 'renew':
-        this.#renewNow()
-        break
-      case undefined:
-        break
-    }
-  }
-
-  /** Asks the coordinator which producer id is the role's, since a lease under a new id counts only then (I7). */
-  async #lookAtCandidates(): Promise<void> {
-    if (this.#lookUnderWay) return
-    this.#lookUnderWay = true
-    try {
-      const look = await this.#services.minting.look(this.role, {
-        deadline: this.#clock.deadline,
-        signal: this.#over.signal,
-      })
-      this.#won.log.applyLook(this.role, look)
-    } catch {
-      // A renewal makes the broker decide instead.
-      this.#lookUnderWay = false
-      this.#renewNow()
-      return
-    }
-    this.#lookUnderWay = false
-    // Records that arrived meanwhile may need another look.
-    this.#changed()
-  }
-
-  /** What the end of the term sets off. */
-  #windUp(error: CoordinationError): void {
-    this.#clock.stop()
-    for (const unlisten of this.#unlisten) unlisten()
-    this.#lane.stop(error)
-    this.#renewals.refuse(error)
-    if (error.code !== 'RESIGNED') {
-      const { memory, diagnostics } = this.#services
-      rememberEndedToken(memory, this.role, this.token)
-      diagnostics.tell('lost', { ...this.#state.fields, code: error.code, error })
-      // Before the signals abort: their listeners may call `acquire` for the role in the same tick.
-      this.#onEnd()
-    }
-    this.#over.abort(error)
-    this.#work.abort(error)
-  }
-
-  async #resign(): Promise<ResignOutcome> {
-    const { runtime, diagnostics } = this.#services
-    const startedAt = runtime.monotonicNow()
-    // `resign` sets `#resigning` in this tick, which stops the intake of writes. Only then is the rest waited for.
-    await Promise.resolve()
-    if (this.ended !== undefined) return 'already-ended'
-    this.#clock.stopRenewals()
-    const outcome = await this.#sealAndVacate()
-    if (outcome === 'resigned') this.#onEnd()
-    diagnostics.tell('resigned', { ...this.#state.fields, durationMs: runtime.monotonicNow() - startedAt, outcome })
-    return outcome
-  }
-
-  async #sealAndVacate(): Promise<ResignOutcome> {
-    await this.#budget.drained()
-    await this.#lane.drained()
-    if (this.ended !== undefined) return 'already-ended'
-    const bound = this.#transactions.wholeLease
-    let sealed: ProducerPair | undefined
-    try {
-      const sealing = (): Promise<ProducerPair | undefined> => seal(this.#services, this.#won, bound)
-      sealed = await this.#wedge.during(this.#clock.remainingMs, sealing)
-    } catch (error) {
-      this.#state.noteFailure(error)
-      this.#state.endInDoubt('the seal of its resignation was not answered', error)
-      return 'already-ended'
-    }
-    if (sealed === undefined) {
-      await this.#state.fence()
-      return 'already-ended'
-    }
-    this.#state.end(resignedError(this.#state.details))
-    await vacateSealed(this.#services, this.#won, sealed, bound).catch((error: unknown) => {
-      // The token is dead all the same. The next member waits until the lease has run out.
-      const message = 'the tombstone of a resignation was not confirmed'
-      this.#services.diagnostics.warn({ ...this.#state.fields, err: error }, message)
-    })
-    return 'resigned'
   }
 }

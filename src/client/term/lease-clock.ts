@@ -7,7 +7,7 @@
 
 import { type Instant, longestSince, type Runtime, type Timer } from '../../base/runtime.js'
 import type { LeasePolicy } from '../../election/policy.js'
-import { renewalReserveMs } from '../options.js'
+import { renewalReserveMs } from '../timeouts.js'
 
 /** Each may be called more than once. */
 export interface LeaseClockEvents {

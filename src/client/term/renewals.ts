@@ -4,11 +4,10 @@
  * The lane decides when a renewal runs.
  */
 
-import { isCoordinationError } from '../../base/errors.js'
+import { isCoordinationError, isPermanent } from '../../base/errors.js'
 import { backoffMs } from '../../cluster/retry.js'
 import { traced } from '../../telemetry/tracing.js'
 import type { Services } from '../context/services.js'
-import { isPermanent } from '../term-errors.js'
 import type { Job } from '../write/lane.js'
 import type { LeaseClock } from './lease-clock.js'
 import type { TermState } from './term-state.js'

@@ -5,13 +5,12 @@
  * the leadership's lane sees to it.
  */
 
-import { coordinationError } from '../../base/errors.js'
+import { coordinationError, isPermanent } from '../../base/errors.js'
 import type { Bound } from '../../cluster/deadline.js'
 import { type GroupOffsets, type PartitionRecords, Transaction, TransactionFailure } from '../../cluster/transaction.js'
 import type { Services } from '../context/services.js'
 import { leaseRecord } from '../logs/coordination-records.js'
-import { endTimeoutMs, replicationTimeoutMs } from '../options.js'
-import { isPermanent } from '../term-errors.js'
+import { endTimeoutMs, replicationTimeoutMs } from '../timeouts.js'
 import { refusedError } from '../write/group-commit.js'
 import type { LeaseClock } from './lease-clock.js'
 import type { TermState } from './term-state.js'

@@ -3,10 +3,7 @@
 /// <reference lib="esnext.disposable" preserve="true" />
 
 import { coordinationError } from '../../base/errors.js'
-import type { Leadership } from '../../client/term/leadership.js'
-import type { Sendable } from '../../client/write/codec.js'
-import type { RecordPosition } from '../../client/write/records.js'
-import type { SendOptions } from '../../client/write/send-call.js'
+import type { Leadership, RecordPosition, Sendable, SendOptions } from '../../index.js'
 
 /**
  * One entity that this process owns for one term. Functions that take `term`, `signal`, `send`, `renew` or `remainingMs` of a `Leadership` take an

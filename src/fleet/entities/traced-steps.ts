@@ -1,9 +1,7 @@
 /** Traces the steps and the sends of one term of an entity. */
 
-import type { Sendable } from '../../client/write/codec.js'
-import type { RecordPosition } from '../../client/write/records.js'
-import type { SendOptions } from '../../client/write/send-call.js'
-import { tracedSend } from '../../client/write/traced-send.js'
+import { tracedSend } from '../../client/internals.js'
+import type { RecordPosition, Sendable, SendOptions } from '../../index.js'
 import { isTraced, type TraceFields, type TraceSubject, traced } from '../../telemetry/tracing.js'
 import type { EntityTerm, Membership } from '../member/membership.js'
 

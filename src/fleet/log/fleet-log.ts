@@ -1,7 +1,6 @@
 /** The log of one fleet as this process has read it. `fleet-view.ts` says what its rows mean. */
 
-import type { Services } from '../../client/context/services.js'
-import { fleetTopicWish } from '../../client/logs/topic-specs.js'
+import { fleetTopicWish, type Services } from '../../client/internals.js'
 import type { Bound } from '../../cluster/deadline.js'
 import type { Follower } from '../../cluster/read/follower.js'
 import type { FleetKey } from '../../format/fleet/key.js'

@@ -17,6 +17,7 @@ import type { MemberId } from '../../format/names.js'
 import {
   decoded,
   emptyRows,
+  forgetBelow,
   type MutableRows,
   type NewestRow,
   type Rows,

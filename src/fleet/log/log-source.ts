@@ -5,8 +5,7 @@
  */
 
 import type { Runtime } from '../../base/runtime.js'
-import type { Services } from '../../client/context/services.js'
-import { fleetTopicWish } from '../../client/logs/topic-specs.js'
+import { fleetTopicWish, type Services } from '../../client/internals.js'
 import type { FleetName } from '../../format/fleet/names.js'
 import { LazyTopic } from '../../table/lazy-topic.js'
 import { type FleetLog, openFleetLog } from './fleet-log.js'

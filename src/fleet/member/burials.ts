@@ -7,11 +7,14 @@
 
 import { isCoordinationError } from '../../base/errors.js'
 import type { Timer } from '../../base/runtime.js'
-import type { Services } from '../../client/context/services.js'
-import type { CoordinationLog } from '../../client/logs/coordination-log.js'
-import { mintUntilAnswered, untilVacant } from '../../client/operate/depose.js'
-import type { Leadership } from '../../client/term/leadership.js'
-import { vacate } from '../../client/vacate.js'
+import {
+  type CoordinationLog,
+  mintUntilAnswered,
+  type Services,
+  type Term,
+  untilVacant,
+  vacate,
+} from '../../client/internals.js'
 import type { Bound } from '../../cluster/deadline.js'
 import { abortHanging } from '../../cluster/hanging.js'
 import { lookAtAll } from '../../cluster/looks.js'
@@ -30,7 +33,7 @@ export interface BurialsOptions {
   readonly rows: RowWriter
   readonly member: MemberId
   /** The running term of this member's own role; undefined between two terms. Only a member that renews may judge others. */
-  readonly leadership: () => Pick<Leadership, 'health' | 'renew'> | undefined
+  readonly roleTerm: () => Pick<Term, 'health' | 'renew'> | undefined
 }
 
 /** A member's session whose lease has run out, as this process has seen it. */
@@ -123,7 +126,7 @@ export class Burials {
     const absent = [...this.#absences].filter(([, { since }]) => now >= since)
     const expiries = absent.map(([, { since }]) => since)
     this.#noteTrouble(lastOutage(expiries, peers.length, leaseMs))
-    const own = this.#options.leadership()
+    const own = this.#options.roleTerm()
     const mayJudge = this.#mayJudge()
     if (this.#trustedFrom > now) next = Math.min(next, this.#trustedFrom)
     else if (absent.length > 0 && own !== undefined && !mayJudge) {
@@ -143,7 +146,7 @@ export class Burials {
 
   #mayJudge(): boolean {
     this.#noteOwnState()
-    return this.#options.leadership() !== undefined && (this.#confirmedAt ?? 0) >= this.#trustedFrom
+    return this.#options.roleTerm() !== undefined && (this.#confirmedAt ?? 0) >= this.#trustedFrom
   }
 
   /** Brokers that answer with errors cause no failure of a request, so an overdue renewal counts as trouble too. */
@@ -151,7 +154,7 @@ export class Burials {
     const { runtime, settings, failures } = this.#options.services
     const { leaseMs, renewIntervalMs } = settings.policy
     const now = runtime.monotonicNow()
-    const own = this.#options.leadership()
+    const own = this.#options.roleTerm()
     if (own !== undefined) this.#confirmedAt = now - own.health.confirmedMsAgo
     const isOverdue = now - (this.#confirmedAt ?? now) > (renewIntervalMs + leaseMs) / 2
     this.#noteTrouble(isOverdue ? now : failures.lastAt)

@@ -2,15 +2,13 @@
 
 import { coordinationError } from '../../base/errors.js'
 import type { Timer } from '../../base/runtime.js'
-import type { Services } from '../../client/context/services.js'
-import type { Sendable } from '../../client/write/codec.js'
-import { prepareSend } from '../../client/write/records.js'
-import { type PreparedCall, prepareCall, type SendOptions } from '../../client/write/send-call.js'
+import { type PreparedCall, prepareCall, prepareSend, type Services } from '../../client/internals.js'
 import type { RecordHeader } from '../../cluster/connection.js'
 import { entityRole, type FleetName } from '../../format/fleet/names.js'
 import { fleetTopic } from '../../format/fleet/topic.js'
 import { stampHeaders } from '../../format/stamp.js'
 import type { FencingToken } from '../../format/token.js'
+import type { Sendable, SendOptions } from '../../index.js'
 import type { EntityTerm } from './membership.js'
 
 type Stamp = readonly RecordHeader[]

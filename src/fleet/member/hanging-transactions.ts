@@ -6,8 +6,7 @@
  */
 
 import { sleep, wallNow } from '../../base/runtime.js'
-import type { Services } from '../../client/context/services.js'
-import { mintUntilAnswered, untilVacant, vacateDeposed } from '../../client/operate/depose.js'
+import { mintUntilAnswered, type Services, untilVacant, vacateDeposed } from '../../client/internals.js'
 import type { Bound } from '../../cluster/deadline.js'
 import { abortHanging, asHanging, type OpenTransaction, openTransactionsIn } from '../../cluster/hanging.js'
 import { Survey } from '../../cluster/survey.js'

@@ -1,7 +1,7 @@
 /** Divides the time of a `leave`: grace for running work, then `finish`, and at the end the removal of the member's row. */
 import { badValueError } from '../../base/config-errors.js'
 import type { Timer } from '../../base/runtime.js'
-import type { Services } from '../../client/context/services.js'
+import type { Services } from '../../client/internals.js'
 
 const defaultMs = 15_000
 const longestGraceMs = 5_000

@@ -7,22 +7,18 @@
 
 import { type CoordinationError, coordinationError, isCoordinationError } from '../../base/errors.js'
 import { withSignal } from '../../base/linked-signal.js'
-import { sleep, type Timer, wallNow } from '../../base/runtime.js'
-import type { ClientInternals } from '../../client/internals.js'
-import type { Leadership } from '../../client/term/leadership.js'
-import type { Sendable } from '../../client/write/codec.js'
-import type { RecordPosition } from '../../client/write/records.js'
-import type { SendOptions } from '../../client/write/send-call.js'
+import { type Timer, wallNow } from '../../base/runtime.js'
+import type { ClientInternals, Term } from '../../client/internals.js'
 import type { ProducedRecord } from '../../cluster/connection.js'
 import type { Bound } from '../../cluster/deadline.js'
 import { outcomeOf } from '../../cluster/read/outcome.js'
-import { backoffMs } from '../../cluster/retry.js'
 import type { EntityReason, EntityRow } from '../../format/fleet/entity.js'
 import type { FleetKey } from '../../format/fleet/key.js'
 import type { LoadRow } from '../../format/fleet/load.js'
 import type { MemberRow } from '../../format/fleet/member.js'
 import { type EntityName, type FleetName, memberRole } from '../../format/fleet/names.js'
 import type { MemberId } from '../../format/names.js'
+import type { RecordPosition, Sendable, SendOptions } from '../../index.js'
 import { Claims, Withdrawn } from '../../table/claims.js'
 import type { Observed } from '../../telemetry/tracing.js'
 import type { FleetLog } from '../log/fleet-log.js'
@@ -33,6 +29,7 @@ import { EntityChanges } from './entity-changes.js'
 import { EntityRecords } from './entity-records.js'
 import { HangingTransactions } from './hanging-transactions.js'
 import type { Claimed, EntityTerm, MemberFacts, Membership, MembershipListener } from './membership.js'
+import { OwnRow } from './own-row.js'
 import { RoleTerms } from './role-terms.js'
 import { commitRows, type RowCommit, type RowPlace, transactRows } from './row-commit.js'
 import { lastRowsOf, type RowWriter, rowWriter } from './rows.js'
@@ -62,17 +59,13 @@ export class Member implements Membership {
   readonly #hanging: HangingTransactions
   readonly #listeners = new Set<MembershipListener>()
   readonly #unlisten: () => void
-  #facts: MemberFacts
-  /** The facts that the log shows. */
-  #toldFacts: MemberFacts | undefined
-  #telling: Promise<void> = Promise.resolve()
+  readonly #row: OwnRow
   #session: bigint | undefined
   /** Aborts when others may serve the entities of the session, because this member did not renew its lease in time. */
   #serving = new AbortController()
   #leaseEnd: Timer | undefined
   /** Why the last term of the role ended, or why none follows. */
   #lastEnd: CoordinationError | undefined
-  #hasSentRow = false
   #isOver = false
   /** Monotonic ms. */
   #lostAt = 0
@@ -86,13 +79,26 @@ export class Member implements Membership {
     this.diagnostics = client.services.diagnostics
     this.leaseMs = settings.policy.leaseMs
     this.#client = client
-    this.#facts = facts
+    const commit = (roleTerm: Term, fields: MemberFacts): Promise<bigint> => {
+      const row: MemberRow = { ...fields, session: this.#session, isGone: false }
+      return this.#commit(roleTerm, { records: () => [this.#rows.member(this.member, row)] })
+    }
+    this.#row = new OwnRow(
+      {
+        services: client.services,
+        fleet,
+        serving: () => this.#serving.signal,
+        inSession: (call) => this.#inSession(call),
+        commit,
+      },
+      facts,
+    )
     this.#rows = rowWriter(fleet, runtime)
     this.#place = { log, runtime, requestTimeoutMs: settings.requestTimeoutMs }
     this.#terms = new RoleTerms(client, memberRole(fleet, this.member), {
-      begin: (leadership) => this.#beginSession(leadership),
+      begin: (roleTerm) => this.#beginSession(roleTerm),
       running: () => this.#serve(),
-      ended: (leadership) => this.#awaitNextTerm(leadership),
+      ended: (roleTerm) => this.#awaitNextTerm(roleTerm),
       over: (reason) => this.#end(reason),
     })
     this.#sends = new Sends({
@@ -117,7 +123,7 @@ export class Member implements Membership {
       membership: this,
       runtime,
       rows: this.#rows,
-      commit: (rows) => this.#inSession((leadership) => this.#commit(leadership, rows)),
+      commit: (rows) => this.#inSession((roleTerm) => this.#commit(roleTerm, rows)),
     })
     this.#hanging = new HangingTransactions(client.services, log)
     this.#burials = new Burials({
@@ -125,7 +131,7 @@ export class Member implements Membership {
       log,
       rows: this.#rows,
       member: this.member,
-      leadership: () => this.#terms.leadership,
+      roleTerm: () => this.#terms.current,
     })
     this.#unlisten = log.listen({
       hidden: (keys) => void this.#repair(keys),
@@ -144,7 +150,7 @@ export class Member implements Membership {
 
   /** The fields of the member's row, with changes that are not written yet. */
   get facts(): MemberFacts {
-    return this.#facts
+    return this.#row.facts
   }
 
   get ended(): CoordinationError | undefined {
@@ -196,7 +202,7 @@ export class Member implements Membership {
   }
 
   async handoffsArrived(signal: AbortSignal): Promise<void> {
-    await this.#telling
+    await this.#row.settled()
     const bound = { deadline: this.#client.services.runtime.monotonicNow() + longestHandoffMs, signal }
     const lastOffsets = new Map([...this.log.openRows()].map(({ producerId, offset }) => [producerId, offset]))
     await Promise.allSettled([...lastOffsets].map(([id, offset]) => this.log.readMarker(id, offset, bound)))
@@ -224,17 +230,15 @@ export class Member implements Membership {
 
   /** Writes or removes the member's load row. Resolves when the log shows it. Throws as `change`. */
   async publish(row: LoadRow | undefined): Promise<void> {
-    await this.#inSession((leadership) =>
-      this.#commit(leadership, { records: () => [this.#rows.load(this.member, row)] }),
-    )
+    await this.#inSession((roleTerm) => this.#commit(roleTerm, { records: () => [this.#rows.load(this.member, row)] }))
   }
 
   async renew(): Promise<void> {
-    await this.#inSession((leadership) => leadership.renew())
+    await this.#inSession((roleTerm) => roleTerm.renew())
   }
 
   remainingMs(): number {
-    return this.#terms.leadership?.remainingMs() ?? 0
+    return this.#terms.current?.remainingMs() ?? 0
   }
 
   listen(listener: MembershipListener): () => void {
@@ -245,9 +249,7 @@ export class Member implements Membership {
   }
 
   async tell(facts: Partial<MemberFacts>, signal?: AbortSignal): Promise<void> {
-    this.#facts = { ...this.#facts, ...facts }
-    this.#telling = this.#telling.then(() => this.#tellUntilWritten())
-    await withSignal(this.#telling, signal).catch(() => undefined)
+    await withSignal(this.#row.update(facts), signal).catch(() => undefined)
   }
 
   /**
@@ -257,7 +259,7 @@ export class Member implements Membership {
   async leave(signal?: AbortSignal): Promise<void> {
     const reason = leftError(this.fleet)
     // After a loss the others bury this member anyway.
-    const hasRow = this.#hasSentRow && !this.#serving.signal.aborted
+    const hasRow = this.#row.wasSent && !this.#serving.signal.aborted
     // The broker accepts this member's writes until it resigns, so all handles end before its row goes.
     this.#end(reason)
     if (hasRow) await withSignal(this.#removeRow(), signal).catch(() => undefined)
@@ -275,9 +277,9 @@ export class Member implements Membership {
     }
     await this.handoffsArrived(this.#serving.signal)
     // In line with `tell`, because no row of the member may follow this one.
-    this.#telling = this.#telling.then(async () => {
+    await this.#row.enqueue(async () => {
       try {
-        await this.#inSession((leadership) => this.#commit(leadership, { records, check }))
+        await this.#inSession((roleTerm) => this.#commit(roleTerm, { records, check }))
         void this.#terms.stop(decommissionedError(this.fleet, this.member))
       } catch (error) {
         if (error instanceof Withdrawn || this.session === undefined) return
@@ -285,41 +287,18 @@ export class Member implements Membership {
         this.#client.services.diagnostics.warn({ fleet: this.fleet, err: error }, message)
       }
     })
-    await this.#telling
   }
 
   async #removeRow(): Promise<void> {
     await this.#sends.settled()
     const records = (): readonly ProducedRecord[] => this.#lastRows()
-    await this.#terms.run((leadership) => transactRows(this.#place, leadership, { records }))
-  }
-
-  /** After a loss the next session writes the row. */
-  async #tellUntilWritten(): Promise<void> {
-    const { runtime, diagnostics } = this.#client.services
-    const { signal } = this.#serving
-    for (let attempt = 3; this.#toldFacts !== this.#facts && !signal.aborted; attempt++) {
-      await this.#inSession((leadership) => this.#writeRow(leadership)).catch(async (error: unknown) => {
-        if (signal.aborted) return
-        diagnostics.warn({ fleet: this.fleet, err: error }, "The member's row could not be written; trying again")
-        await sleep(runtime, backoffMs(runtime, attempt), signal).catch(() => undefined)
-      })
-    }
-  }
-
-  async #writeRow(leadership: Leadership): Promise<bigint> {
-    const facts = this.#facts
-    this.#hasSentRow = true
-    const row: MemberRow = { ...facts, session: this.#session, isGone: false }
-    const offset = await this.#commit(leadership, { records: () => [this.#rows.member(this.member, row)] })
-    this.#toldFacts = facts
-    return offset
+    await this.#terms.run((roleTerm) => transactRows(this.#place, roleTerm, { records }))
   }
 
   /** Goes on with the session if it stands, or begins one. */
-  async #beginSession(leadership: Leadership): Promise<void> {
+  async #beginSession(roleTerm: Term): Promise<void> {
     const { runtime, settings } = this.#client.services
-    const bound = { deadline: runtime.monotonicNow() + 2 * settings.requestTimeoutMs, signal: leadership.signal }
+    const bound = { deadline: runtime.monotonicNow() + 2 * settings.requestTimeoutMs, signal: roleTerm.signal }
     // Others may have buried this member before the mint. So nothing is written before the log was read to an end asked for after it.
     await this.log.readToEnd(bound)
     if (this.log.view.members.newest.get(this.member)?.row?.isGone === true)
@@ -329,12 +308,12 @@ export class Member implements Membership {
       this.#lose(this.#overError())
       this.#session = undefined
       if (isBarred(this.log.view, this.member)) {
-        await this.#commit(leadership, { records: () => this.#lastRows() })
+        await this.#commit(roleTerm, { records: () => this.#lastRows() })
         throw decommissionedError(this.fleet, this.member)
       }
-      this.#session = await this.#writeRow(leadership)
+      this.#session = await this.#row.write(roleTerm)
     }
-    while (this.#toldFacts !== this.#facts && !this.#isOver) await this.#writeRow(leadership)
+    while (!this.#row.isPublished && !this.#isOver) await this.#row.write(roleTerm)
   }
 
   #serve(): void {
@@ -346,7 +325,7 @@ export class Member implements Membership {
   }
 
   /** The session goes on if the member leads again before its lease runs out. */
-  #awaitNextTerm({ ended, leaseRestMs, role, token, term }: Leadership): void {
+  #awaitNextTerm({ ended, leaseRestMs, role, token, number: term }: Term): void {
     if (ended === undefined || this.#isOver) return
     this.#lastEnd = ended
     if (!maySessionGoOn(ended) || leaseRestMs === 0) {
@@ -379,15 +358,15 @@ export class Member implements Membership {
     this.#serving.abort(reason)
   }
 
-  #commit(leadership: Leadership, rows: RowCommit): Promise<bigint> {
+  #commit(roleTerm: Term, rows: RowCommit): Promise<bigint> {
     const records = (): readonly ProducedRecord[] => {
       if (this.#isOver) throw this.#overError()
       return rows.records()
     }
-    return commitRows(this.#place, leadership, { ...rows, records })
+    return commitRows(this.#place, roleTerm, { ...rows, records })
   }
 
-  #inSession<T>(call: (leadership: Leadership) => Promise<T>): Promise<T> {
+  #inSession<T>(call: (roleTerm: Term) => Promise<T>): Promise<T> {
     return this.#terms.run(call, this.#serving.signal)
   }
 

@@ -1,14 +1,12 @@
 /** What the entities of a fleet need of the member that serves them. `member.ts` implements it. */
 
 import type { CoordinationError } from '../../base/errors.js'
-import type { Sendable } from '../../client/write/codec.js'
-import type { RecordPosition } from '../../client/write/records.js'
-import type { SendOptions } from '../../client/write/send-call.js'
 import type { Bound } from '../../cluster/deadline.js'
 import type { EntityReason, EntityRow } from '../../format/fleet/entity.js'
 import type { MemberRow } from '../../format/fleet/member.js'
 import type { EntityName, FleetName } from '../../format/fleet/names.js'
 import type { MemberId } from '../../format/names.js'
+import type { RecordPosition, Sendable, SendOptions } from '../../index.js'
 import type { Observed } from '../../telemetry/tracing.js'
 import type { FleetLog } from '../log/fleet-log.js'
 import type { EntityOwner } from '../log/fleet-view.js'

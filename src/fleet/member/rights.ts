@@ -1,7 +1,7 @@
 /** Whether this process may bury other members of its fleet. Otherwise a dead one would keep its entities for ever. */
 
 import { coordinationError } from '../../base/errors.js'
-import type { Services } from '../../client/context/services.js'
+import type { Services } from '../../client/internals.js'
 import type { Bound } from '../../cluster/deadline.js'
 import { Survey } from '../../cluster/survey.js'
 import type { FleetName } from '../../format/fleet/names.js'

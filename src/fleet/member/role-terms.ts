@@ -4,28 +4,25 @@
  * Nobody gets a term before `begin` has resolved for it. What a term is used for is not decided here.
  */
 
-import { isCoordinationError } from '../../base/errors.js'
+import { isCoordinationError, isPermanent } from '../../base/errors.js'
 import { whenAborted, withSignal } from '../../base/linked-signal.js'
-import { type LeadTools, leadForEver } from '../../client/campaign/lead.js'
-import type { ClientInternals } from '../../client/internals.js'
-import type { Leadership } from '../../client/term/leadership.js'
-import { isPermanent } from '../../client/term-errors.js'
+import { type ClientInternals, type LeadTools, leadForEver, type Term } from '../../client/internals.js'
 import type { Role } from '../../format/names.js'
 import type { FencingToken } from '../../format/token.js'
 
 export interface TermUser {
   /** Called after each mint. Where it throws, the role is led again after a pause; a permanent error ends it for good. */
-  begin(leadership: Leadership): Promise<void>
+  begin(roleTerm: Term): Promise<void>
   /** The term is lent from this tick on. `ended` follows each call. */
   running(): void
   /** A term that had begun is over. It has ended by itself, unless `stop` was called. */
-  ended(leadership: Leadership): void
+  ended(roleTerm: Term): void
   /** Called once, in the tick from which no term is lent any more. `reason` is that of `stop`, or a permanent error. */
   over(reason: unknown): void
 }
 
 interface Waiter {
-  readonly resolve: (leadership: Leadership) => void
+  readonly resolve: (roleTerm: Term) => void
   readonly reject: (reason: unknown) => void
 }
 
@@ -35,7 +32,7 @@ export class RoleTerms {
   readonly #user: TermUser
   readonly #stopping = new AbortController()
   readonly #settled: Promise<void>
-  #leadership: Leadership | undefined
+  #current: Term | undefined
   #lastToken: FencingToken | undefined
   #waiters: Waiter[] = []
 
@@ -47,8 +44,8 @@ export class RoleTerms {
   }
 
   /** The running term; undefined between two terms. */
-  get leadership(): Leadership | undefined {
-    return this.#leadership
+  get current(): Term | undefined {
+    return this.#current
   }
 
   /** The token of the running term, or of the one before. */
@@ -57,22 +54,22 @@ export class RoleTerms {
   }
 
   /** Resolves with the running term, or with the next one. Rejects with the reason once the role is not led any more. */
-  next(): Promise<Leadership> {
+  next(): Promise<Term> {
     const { signal } = this.#stopping
     if (signal.aborted) return Promise.reject(signal.reason)
-    if (this.#leadership !== undefined) return Promise.resolve(this.#leadership)
+    if (this.#current !== undefined) return Promise.resolve(this.#current)
     return new Promise((resolve, reject) => this.#waiters.push({ resolve, reject }))
   }
 
   /** Runs a call in the running term, and again in the next one where it threw because the term ended. */
-  async run<T>(call: (leadership: Leadership) => Promise<T>, signal?: AbortSignal): Promise<T> {
+  async run<T>(call: (roleTerm: Term) => Promise<T>, signal?: AbortSignal): Promise<T> {
     for (;;) {
       signal?.throwIfAborted()
-      const leadership = await withSignal(this.next(), signal)
+      const roleTerm = await withSignal(this.next(), signal)
       try {
-        return await call(leadership)
+        return await call(roleTerm)
       } catch (error) {
-        if (leadership.ended === undefined) throw error
+        if (roleTerm.ended === undefined) throw error
       }
     }
   }
@@ -84,7 +81,7 @@ export class RoleTerms {
   }
 
   async #lead(): Promise<void> {
-    const { services, campaigns } = this.#client
+    const { services } = this.#client
     const warn = (error: unknown): void =>
       services.diagnostics.warn(
         { role: this.#role, err: error },
@@ -92,22 +89,22 @@ export class RoleTerms {
       )
     const tools: LeadTools = {
       runtime: services.runtime,
-      acquire: (signal) => campaigns.acquire(this.#role, { signal }),
+      acquire: (signal) => this.#client.acquire(this.#role, signal),
       workThrew: warn,
       workThrewLate: warn,
     }
     const { signal } = this.#stopping
     try {
-      await leadForEver(tools, (leadership) => this.#use(leadership), { signal, abandoned: signal, retriesWork: true })
+      await leadForEver(tools, (roleTerm) => this.#use(roleTerm), { signal, abandoned: signal, retriesWork: true })
     } catch (error) {
       this.#stop(error)
     }
   }
 
-  async #use(leadership: Leadership): Promise<void> {
-    const { signal } = leadership
+  async #use(roleTerm: Term): Promise<void> {
+    const { signal } = roleTerm
     try {
-      await this.#user.begin(leadership)
+      await this.#user.begin(roleTerm)
     } catch (error) {
       const isFinal = isPermanent(error) || isCoordinationError(error, 'DECOMMISSIONED')
       if (signal.aborted || !isFinal) throw error
@@ -115,24 +112,24 @@ export class RoleTerms {
       return
     }
     if (signal.aborted) return
-    this.#leadership = leadership
-    this.#lastToken = leadership.token
+    this.#current = roleTerm
+    this.#lastToken = roleTerm.token
     const ended = new Promise<void>((resolve) =>
       whenAborted(signal, () => {
-        this.#leadership = undefined
-        this.#user.ended(leadership)
+        this.#current = undefined
+        this.#user.ended(roleTerm)
         resolve()
       }),
     )
     this.#user.running()
-    for (const { resolve } of this.#waiters.splice(0)) resolve(leadership)
+    for (const { resolve } of this.#waiters.splice(0)) resolve(roleTerm)
     await ended
   }
 
   #stop(reason: unknown): void {
     if (this.#stopping.signal.aborted) return
     this.#stopping.abort(reason)
-    this.#leadership = undefined
+    this.#current = undefined
     for (const { reject } of this.#waiters.splice(0)) reject(reason)
     this.#user.over(reason)
   }

@@ -1,7 +1,7 @@
 /** Writes rows to a fleet's log in a transaction that holds nothing else. */
 
 import type { Runtime } from '../../base/runtime.js'
-import type { Leadership } from '../../client/term/leadership.js'
+import type { Term } from '../../client/internals.js'
 import type { ProducedRecord } from '../../cluster/connection.js'
 import { Withdrawn } from '../../table/claims.js'
 import { hasHangingRows } from '../../table/judge.js'
@@ -22,14 +22,14 @@ export interface RowCommit {
 }
 
 /** Commits rows, and returns the offset of the last one when their marker was read. Before that, the view says nothing about these rows. */
-export async function commitRows(place: RowPlace, leadership: Leadership, rows: RowCommit): Promise<bigint> {
+export async function commitRows(place: RowPlace, roleTerm: Term, rows: RowCommit): Promise<bigint> {
   const { log, runtime, requestTimeoutMs } = place
-  const { producerId, offset } = await transactRows(place, leadership, rows)
+  const { producerId, offset } = await transactRows(place, roleTerm, rows)
   try {
     await log.readMarker(producerId, offset, { deadline: runtime.monotonicNow() + requestTimeoutMs })
   } catch (error) {
     // A mint ends the transaction for certain, so the member leads its role again before it judges by the log.
-    leadership.abandonInDoubt(`the marker of its rows in ${log.topic}-${log.partition} was not read`, error)
+    roleTerm.abandonInDoubt(`the marker of its rows in ${log.topic}-${log.partition} was not read`, error)
     throw error
   }
   return offset
@@ -38,14 +38,14 @@ export async function commitRows(place: RowPlace, leadership: Leadership, rows: 
 /** Appends rows, reads up to them, and commits. Behind hanging rows of this member it aborts instead, and begins again. */
 export async function transactRows(
   place: RowPlace,
-  leadership: Leadership,
+  roleTerm: Term,
   rows: RowCommit,
 ): Promise<{ readonly producerId: bigint; readonly offset: bigint }> {
   const { log, runtime, requestTimeoutMs } = place
   const { topic, partition } = log
   let isBehindHanging = false
   try {
-    return await leadership.runTransaction(async (transaction, bound) => {
+    return await roleTerm.runTransaction(async (transaction, bound) => {
       const { producerId } = transaction
       const [offsets = []] = await transaction.send([{ topic, partition, records: rows.records() }], bound)
       const offset = offsets.at(-1) ?? -1n
@@ -58,6 +58,6 @@ export async function transactRows(
     })
   } catch (error) {
     if (!isBehindHanging) throw error
-    return await transactRows(place, leadership, rows)
+    return await transactRows(place, roleTerm, rows)
   }
 }

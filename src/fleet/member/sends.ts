@@ -7,18 +7,16 @@
 
 import { type Deferred, deferred } from '../../base/deferred.js'
 import { isCoordinationError } from '../../base/errors.js'
-import type { Leadership } from '../../client/term/leadership.js'
-import type { Sendable } from '../../client/write/codec.js'
-import type { PreparedSend, RecordPosition } from '../../client/write/records.js'
-import type { PreparedCall, SendOptions } from '../../client/write/send-call.js'
+import type { PreparedCall, PreparedSend, Term } from '../../client/internals.js'
 import type { AppendedRecord, Outcome } from '../../cluster/read/outcome.js'
+import type { RecordPosition, Sendable, SendOptions } from '../../index.js'
 import { type EntityRecords, restamped } from './entity-records.js'
 import type { EntityTerm } from './membership.js'
 import type { RoleTerms } from './role-terms.js'
 import type { Traffic } from './traffic.js'
 
 export interface SendsOptions {
-  readonly terms: Pick<RoleTerms, 'leadership' | 'lastToken' | 'next'>
+  readonly terms: Pick<RoleTerms, 'current' | 'lastToken' | 'next'>
   readonly records: EntityRecords
   readonly traffic: Traffic
   /** Reads in the log what became of a record. */
@@ -54,7 +52,7 @@ export class Sends {
   readonly #options: SendsOptions
   #calls = 0
   /** The term that has the calls under way. Calls go to a later one only when these have settled, which keeps their order. */
-  #leadership: Leadership | undefined
+  #roleTerm: Term | undefined
   #underWay = 0
   #settled: Deferred<void> | undefined
   /** Calls for the next term. */
@@ -75,14 +73,14 @@ export class Sends {
   send(given: Sendable, options: SendOptions, term: EntityTerm, signal: AbortSignal): Promise<Positions> {
     try {
       const { records, terms, traffic } = this.#options
-      const { leadership, lastToken } = terms
+      const { current: roleTerm, lastToken } = terms
       signal.throwIfAborted()
       if (lastToken === undefined) throw new Error(`'${term.name}' sends before its member has joined`)
       const prepared = records.prepare(given, options, records.stampOf(term, lastToken))
       traffic.count(term.name, prepared.sends.reduce(addMessages, 0), prepared.bytes)
       const call = { prepared, term, signal, number: this.#calls++, appended: [], doubt: undefined }
-      const isInOrder = !this.#isResuming && (leadership === this.#leadership || this.#underWay === 0)
-      return leadership !== undefined && isInOrder ? this.#write(leadership, call, prepared) : this.#postpone(call)
+      const isInOrder = !this.#isResuming && (roleTerm === this.#roleTerm || this.#underWay === 0)
+      return roleTerm !== undefined && isInOrder ? this.#write(roleTerm, call, prepared) : this.#postpone(call)
     } catch (error) {
       return Promise.reject(error)
     }
@@ -101,14 +99,14 @@ export class Sends {
     await this.#settled.promise
   }
 
-  #write(leadership: Leadership, call: Call, prepared: PreparedCall): Promise<Positions> {
+  #write(roleTerm: Term, call: Call, prepared: PreparedCall): Promise<Positions> {
     const noteAppended = (positions: Positions): void => {
       call.appended = positions
     }
-    this.#leadership = leadership
+    this.#roleTerm = roleTerm
     this.#underWay += 1
     call.term.countSends?.(1)
-    return leadership
+    return roleTerm
       .sendPrepared(() => prepared, noteAppended)
       .then(
         (positions) => {
@@ -117,7 +115,7 @@ export class Sends {
         },
         (error: unknown) => {
           this.#noteSettled(call)
-          if (leadership.ended === undefined) throw call.doubt ?? error
+          if (roleTerm.ended === undefined) throw call.doubt ?? error
           return this.#postpone(call, isCoordinationError(error, 'COMMIT_UNKNOWN') ? error : undefined)
         },
       )
@@ -156,12 +154,12 @@ export class Sends {
     if (this.#isResuming) return
     this.#isResuming = true
     await this.settled()
-    if (this.#leadership !== undefined) await this.#inquire(this.#leadership, this.#inDoubt.splice(0))
+    if (this.#roleTerm !== undefined) await this.#inquire(this.#roleTerm, this.#inDoubt.splice(0))
     try {
-      const leadership = await this.#options.terms.next()
+      const roleTerm = await this.#options.terms.next()
       for (const call of this.#waiting.splice(0).sort((a, b) => a.number - b.number)) {
-        const stamp = this.#options.records.stampOf(call.term, leadership.token)
-        this.#write(leadership, call, restamped(call.prepared, stamp)).then(call.resolve, call.reject)
+        const stamp = this.#options.records.stampOf(call.term, roleTerm.token)
+        this.#write(roleTerm, call, restamped(call.prepared, stamp)).then(call.resolve, call.reject)
       }
     } catch (error) {
       for (const { reject, doubt } of this.#waiting.splice(0)) reject(doubt ?? error)
@@ -170,7 +168,7 @@ export class Sends {
   }
 
   /** Settles or repeats the calls of a transaction whose commit was not answered. */
-  async #inquire({ token }: Leadership, calls: readonly HeldCall[]): Promise<void> {
+  async #inquire({ token }: Term, calls: readonly HeldCall[]): Promise<void> {
     const { producerId, producerEpoch } = token
     // Any record tells the outcome of all calls, but this process may lack READ on some topics.
     const byTopic = new Map(calls.flatMap(({ appended }) => appended.map((position) => [position.topic, position])))

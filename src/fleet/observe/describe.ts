@@ -1,8 +1,7 @@
 /** Answers `describe` and `members` from logs that were read to ends asked for after the call. It must not write. */
 
 import { isCoordinationError } from '../../base/errors.js'
-import type { ClientInternals } from '../../client/internals.js'
-import { describeRole, statusOf } from '../../client/observe/describe.js'
+import { type ClientInternals, describeRole, statusOf } from '../../client/internals.js'
 import type { Bound } from '../../cluster/deadline.js'
 import { lookAtAll } from '../../cluster/looks.js'
 import type { LeadershipStatus } from '../../election/status.js'

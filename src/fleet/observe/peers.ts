@@ -5,8 +5,7 @@
  */
 
 import { sleep } from '../../base/runtime.js'
-import type { ClientInternals } from '../../client/internals.js'
-import { Watch } from '../../client/observe/watch.js'
+import { type ClientInternals, Watch } from '../../client/internals.js'
 import type { LeadershipState } from '../../election/status.js'
 import { memberRole } from '../../format/fleet/names.js'
 import type { MemberId } from '../../format/names.js'

@@ -1,7 +1,6 @@
 /** Checks an operator's request against the log, and appends it outside a transaction. It needs no membership; `compliance.ts` carries requests out. */
 
 import { coordinationError } from '../../base/errors.js'
-import type { AskOptions } from '../../client/client.js'
 import type { ClientInternals } from '../../client/internals.js'
 import type { Bound } from '../../cluster/deadline.js'
 import { appendPlain } from '../../cluster/plain-append.js'
@@ -9,6 +8,7 @@ import { isSameBytes } from '../../format/bytes.js'
 import { encodeFleetKey } from '../../format/fleet/key.js'
 import type { EntityName } from '../../format/fleet/names.js'
 import type { MemberId } from '../../format/names.js'
+import type { AskOptions } from '../../index.js'
 import type { FleetLog } from '../log/fleet-log.js'
 import type { FleetView } from '../log/fleet-view.js'
 import type { LogSource } from '../log/log-source.js'

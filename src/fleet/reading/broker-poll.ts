@@ -6,7 +6,7 @@
 
 import { type Deferred, deferred } from '../../base/deferred.js'
 import { withSignal } from '../../base/linked-signal.js'
-import type { Services } from '../../client/context/services.js'
+import type { Services } from '../../client/internals.js'
 import type { ApiRequest, Channel, CommittedPartition, Node } from '../../cluster/connection.js'
 import { dispositionOf } from '../../cluster/error-table.js'
 import { checkAnswer } from '../../cluster/failures.js'

@@ -1,7 +1,7 @@
 /** Keeps feeds filled: follows each partition from leader to leader, and finds the place to go on where an offset has left the log. */
 
 import { sleep } from '../../base/runtime.js'
-import type { Services } from '../../client/context/services.js'
+import type { Services } from '../../client/internals.js'
 import type { Channel, CommittedPartition, Node } from '../../cluster/connection.js'
 import { dispositionOf } from '../../cluster/error-table.js'
 import { checkAnswer, checkRetriable } from '../../cluster/failures.js'

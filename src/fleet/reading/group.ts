@@ -6,7 +6,7 @@
 
 import { coordinationError } from '../../base/errors.js'
 import { sleep } from '../../base/runtime.js'
-import type { Services } from '../../client/context/services.js'
+import type { Services } from '../../client/internals.js'
 import type { ApiRequest, ApiResponse } from '../../cluster/connection.js'
 import { isUndecidedOffset } from '../../cluster/error-table.js'
 import { checkAnswer } from '../../cluster/failures.js'

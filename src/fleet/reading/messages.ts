@@ -1,6 +1,7 @@
 /** The messages and batches that users get, in kafkajs's shape. */
-import type { GuardedOffsets } from '../../client/write/records.js'
+
 import type { UnpackedBatch } from '../../cluster/connection.js'
+import type { GuardedOffsets } from '../../index.js'
 
 /** Messages of one partition, in their order. There is at least one. */
 export interface Batch {

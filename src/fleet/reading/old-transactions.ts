@@ -1,5 +1,5 @@
 /** Names the transactions that hold up a reader, as far as this principal may describe them. */
-import type { Services } from '../../client/context/services.js'
+import type { Services } from '../../client/internals.js'
 import type { TransactionDescription } from '../../cluster/connection.js'
 import { type Asked, Survey } from '../../cluster/survey.js'
 import { patienceMs } from './holdups.js'

@@ -1,7 +1,7 @@
 /** A partition that a shard reads, and the questions about it that are repeated until Kafka answers. */
 
 import { withSignal } from '../../base/linked-signal.js'
-import type { Services } from '../../client/context/services.js'
+import type { Services } from '../../client/internals.js'
 import { checkRetriable, OperatingFailure } from '../../cluster/failures.js'
 import type { PartitionLeader } from '../../cluster/metadata.js'
 import { listOffset, readingOf, type TopicPartition } from '../../cluster/read/at-leader.js'

@@ -1,7 +1,7 @@
 /** One set of shards as a call of `lead` names it, and its plan by the member's view and clock. */
 import { badValueError } from '../../base/config-errors.js'
-import type { Services } from '../../client/context/services.js'
-import { checkWork } from '../../client/options.js'
+import { checkWork } from '../../base/option-checks.js'
+import type { Services } from '../../client/internals.js'
 import { type EntityName, type FleetName, shardName } from '../../format/fleet/names.js'
 import type { MemberId } from '../../format/names.js'
 import type { Membership } from '../member/membership.js'

@@ -2,7 +2,7 @@
 
 import type { CoordinationError } from '../../base/errors.js'
 import { instantOf, type Runtime } from '../../base/runtime.js'
-import type { Services } from '../../client/context/services.js'
+import type { Services } from '../../client/internals.js'
 import type { Follower } from '../../cluster/read/follower.js'
 import type { SettledRecord } from '../../cluster/read/markers.js'
 import { decodeStoreKey } from '../../format/fleet/store-key.js'

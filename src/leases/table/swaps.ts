@@ -6,7 +6,7 @@
  */
 
 import { sleep } from '../../base/runtime.js'
-import type { Services } from '../../client/context/services.js'
+import type { Services } from '../../client/internals.js'
 import type { Bound } from '../../cluster/deadline.js'
 import type { SettledRecord } from '../../cluster/read/markers.js'
 import { encodeStoreKey, type StoreKey } from '../../format/fleet/store-key.js'

@@ -3,7 +3,7 @@
 import { coordinationError, isCoordinationError } from '../../base/errors.js'
 import { withSignal } from '../../base/linked-signal.js'
 import { sleep } from '../../base/runtime.js'
-import type { Services } from '../../client/context/services.js'
+import type { Services } from '../../client/internals.js'
 import { type Bound, isPast } from '../../cluster/deadline.js'
 import { backoffMs } from '../../cluster/retry.js'
 import { paddingKey } from '../../format/fleet/key.js'

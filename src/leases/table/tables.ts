@@ -5,8 +5,7 @@
  */
 
 import { coordinationError } from '../../base/errors.js'
-import type { Services } from '../../client/context/services.js'
-import { fleetTopicWish } from '../../client/logs/topic-specs.js'
+import { fleetTopicWish, type Services } from '../../client/internals.js'
 import type { Bound } from '../../cluster/deadline.js'
 import type { Follower } from '../../cluster/read/follower.js'
 import type { TopicWish } from '../../cluster/topic.js'

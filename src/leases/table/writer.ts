@@ -5,10 +5,9 @@
  * mint the id to abort a transaction that stands in its way.
  */
 
-import { coordinationError } from '../../base/errors.js'
+import { coordinationError, isPermanent } from '../../base/errors.js'
 import { sleep, wallNow } from '../../base/runtime.js'
-import type { Services } from '../../client/context/services.js'
-import { isPermanent } from '../../client/term-errors.js'
+import type { Services } from '../../client/internals.js'
 import type { ProducedRecord } from '../../cluster/connection.js'
 import type { Bound } from '../../cluster/deadline.js'
 import { isUnknownTopic, refusalError } from '../../cluster/error-table.js'

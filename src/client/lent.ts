@@ -1,0 +1,57 @@
+/** The parts of one client that fleets, lease stores and metrics borrow. They get them through `internals.ts`. */
+
+import { coordinationError } from '../base/errors.js'
+import type { Role } from '../format/names.js'
+import type { Services } from './context/services.js'
+import type { AskOptions, Question } from './options.js'
+import { Term } from './term/term.js'
+
+/** The part that this process has in a fleet. */
+export interface FleetCensus {
+  readonly fleet: string
+  readonly entities: number
+  readonly unservedMs: number
+  /** These are absent until the process has joined. */
+  readonly load?: number
+  readonly isSaturated?: boolean
+  readonly isStranded?: boolean
+}
+
+/** Gets the time that it may take in ms, if the caller of `close` named one. It must not reject. */
+export type Closer = (timeoutMs: number | undefined) => Promise<void>
+
+export interface ClientInternals {
+  readonly services: Services
+  /** Aborts with `CLOSED` once the closers have settled. */
+  readonly closing: AbortSignal
+  /** Campaigns for the role until it is won. Throws as `CoordinationClient.acquire`. */
+  acquire(role: Role, signal: AbortSignal): Promise<Term>
+  /** Answers a question within the caller's time, as `describe` does. `what` names the call in the error. */
+  ask<T>(options: AskOptions, what: string, question: Question<T>): Promise<T>
+  /** Lets `close` await `closer` before it resigns any role. Returns how to undo that. */
+  onClose(closer: Closer): () => void
+  /** Adds a fleet to `fleets`. Returns how to remove it. */
+  registerFleet(census: () => FleetCensus): () => void
+  /** The fleets of which the client is a member, for the metrics. */
+  fleets(): readonly FleetCensus[]
+}
+
+const internals = new WeakMap<object, ClientInternals>()
+
+/** Called once, by the constructor of the client. */
+export function lendInternals(client: object, lent: ClientInternals): void {
+  internals.set(client, lent)
+}
+
+/** @throws `CONFIG` for anything that the constructor of this copy of the package did not make. */
+export function internalsOf(client: object): ClientInternals {
+  const lent = internals.get(client)
+  if (lent === undefined) {
+    throw coordinationError(
+      'CONFIG',
+      'client is no CoordinationClient of this copy of the package; where two copies are installed, import both classes from one',
+      { option: 'client' },
+    )
+  }
+  return lent
+}

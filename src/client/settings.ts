@@ -1,0 +1,159 @@
+/** The options of a client: their defaults, and the checks that need no cluster. */
+
+import { badValueError } from '../base/config-errors.js'
+import { coordinationError } from '../base/errors.js'
+import { booleanOption, checkNames, integerOption } from '../base/option-checks.js'
+import { type Runtime, systemRuntime } from '../base/runtime.js'
+import type { Compression } from '../cluster/connection.js'
+import { type LeasePolicy, leasePolicy } from '../election/policy.js'
+import { type MemberId, parseMemberId } from '../format/names.js'
+import type { Logger } from '../telemetry/diagnostics.js'
+import { type LeaseOptions, leaseOptionsOf } from './options.js'
+
+/** Options of a `CoordinationClient`. */
+export interface ClientOptions extends LeaseOptions {
+  /** The kafkajs `Kafka` of the application. It is never closed, and none of its producers or consumers is used. */
+  readonly kafka: unknown
+  /** The clocks, timers and randomness; default this machine's. Tests pass a `ManualClock`. */
+  readonly runtime?: Runtime | undefined
+  /**
+   * The name of this member in the queue of each role; default host, process id and random digits. A stable id, such as a pod's name, lets
+   * a restarted holder take its role back at once. Two processes with one id end with `SUPERSEDED` for the older.
+   */
+  readonly memberId?: string | undefined
+  /** The coordination topic. Default `__coordination_state`. */
+  readonly topic?: string | undefined
+  /** Whether the first call, also of `describe`, makes the coordination topic if it is missing. Default true. */
+  readonly createTopic?: boolean | undefined
+  /** Partitions of a topic that is made. Default 16. If given, an existing topic must have as many. */
+  readonly partitions?: number | undefined
+  /** Replication of a topic that is made. Default 3, or the number of brokers where that is smaller. */
+  readonly replicationFactor?: number | undefined
+  /**
+   * How long one request may take, in ms. Default 5000; by default a leader's writes may take half its lease, if that is longer, up to 12000,
+   * and the end of its transactions 12000. Kafka needs up to 11 s to go on without a broker that crashed, and a commit that is given up before
+   * that ends the term.
+   */
+  readonly requestTimeoutMs?: number | undefined
+  /** How many bytes of records may wait in `send`, per leadership. Further calls wait until there is room. Default 32 MiB. */
+  readonly maxQueuedBytes?: number | undefined
+  /** Whether guarded records carry role, term and token as headers. Default true. */
+  readonly stampRecords?: boolean | undefined
+  /**
+   * How guarded records are compressed; default not at all. `zstd` needs Node.js 22.15 or 23.8. A batch that does not get smaller is sent
+   * uncompressed, and so are all records of the coordination topic.
+   */
+  readonly compression?: 'gzip' | 'zstd' | undefined
+  /** Where to log; default nowhere. */
+  readonly logger?: Logger | undefined
+}
+
+/** The options, complete and checked. */
+export interface Settings {
+  readonly kafka: unknown
+  readonly runtime: Runtime
+  readonly memberId: MemberId
+  readonly topic: string
+  readonly createTopic: boolean
+  readonly partitions: number
+  readonly partitionsAreFixed: boolean
+  readonly replicationFactor: number | undefined
+  readonly leaseOptions: LeaseOptions
+  readonly policy: LeasePolicy
+  readonly requestTimeoutMs: number
+  readonly requestTimeoutIsFixed: boolean
+  readonly maxQueuedBytes: number
+  readonly stampRecords: boolean
+  readonly compression: Compression | undefined
+  readonly logger: Logger | undefined
+}
+
+const optionNames: ReadonlySet<string> = new Set([
+  'kafka',
+  'runtime',
+  'memberId',
+  'topic',
+  'createTopic',
+  'partitions',
+  'replicationFactor',
+  'leaseMs',
+  'renewIntervalMs',
+  'staggerMs',
+  'transactionTimeoutMs',
+  'requestTimeoutMs',
+  'maxQueuedBytes',
+  'stampRecords',
+  'compression',
+  'logger',
+])
+
+const topicName = /^[a-zA-Z0-9._-]{1,249}$/
+
+/** @throws `CONFIG` naming the option, its value and the way out. */
+export function settingsOf(options: ClientOptions): Settings {
+  if (typeof options !== 'object' || options === null)
+    throw badValueError('options', options, 'an object with at least kafka')
+  if (!('kafka' in options)) {
+    const remedy = 'give the kafkajs client by its name: new CoordinationClient({ kafka })'
+    throw coordinationError('CONFIG', `kafka is missing in the options; ${remedy}`, { option: 'kafka' })
+  }
+  checkNames('CoordinationClient', options, optionNames)
+  const topic = options.topic ?? '__coordination_state'
+  if (typeof topic !== 'string' || !topicName.test(topic) || topic === '.' || topic === '..') {
+    throw badValueError('topic', topic, '1 to 249 of a-z A-Z 0-9 . _ -')
+  }
+  const runtime = options.runtime ?? systemRuntime
+  const leaseOptions = leaseOptionsOf(options)
+  return {
+    kafka: options.kafka,
+    runtime,
+    memberId: parseMemberId(options.memberId ?? shortened(runtime.processName())),
+    topic,
+    createTopic: booleanOption('createTopic', options.createTopic, true),
+    partitions: integerOption('partitions', options.partitions, 16, 1, 10_000),
+    partitionsAreFixed: options.partitions !== undefined,
+    replicationFactor:
+      options.replicationFactor === undefined
+        ? undefined
+        : integerOption('replicationFactor', options.replicationFactor, 3, 1, 32_767),
+    leaseOptions,
+    policy: leasePolicy(leaseOptions),
+    requestTimeoutMs: integerOption('requestTimeoutMs', options.requestTimeoutMs, 5_000, 1, 900_000),
+    requestTimeoutIsFixed: options.requestTimeoutMs !== undefined,
+    maxQueuedBytes: integerOption(
+      'maxQueuedBytes',
+      options.maxQueuedBytes,
+      32 * 1024 * 1024,
+      1,
+      Number.MAX_SAFE_INTEGER,
+    ),
+    stampRecords: booleanOption('stampRecords', options.stampRecords, true),
+    compression: compressionOf(options.compression),
+    logger: loggerOf(options.logger),
+  }
+}
+
+function compressionOf(value: unknown): Compression | undefined {
+  if (value === undefined || value === 'gzip' || value === 'zstd') return value
+  throw badValueError('compression', value, "'gzip' or 'zstd'")
+}
+
+function loggerOf(logger: Logger | undefined): Logger | undefined {
+  if (logger === undefined) return undefined
+  for (const level of ['debug', 'info', 'warn', 'error'] as const) {
+    if (typeof logger?.[level] !== 'function') {
+      throw badValueError(
+        'logger',
+        logger,
+        `an object with the functions debug, info, warn and error; ${level} is missing`,
+      )
+    }
+  }
+  return logger
+}
+
+/** The last 249 bytes: a process name's random digits are at its end. */
+function shortened(name: string): string {
+  const ascii = name.replace(/[^\x21-\x7e]/g, '_')
+  return ascii.slice(-249)
+}

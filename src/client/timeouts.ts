@@ -1,0 +1,30 @@
+/** How long the requests of a leader may take. Pure. */
+import type { LeasePolicy } from '../election/policy.js'
+import type { Settings } from './settings.js'
+
+/** Kafka needs up to 11 s to go on without a broker that crashed. */
+const longestReplicationMs = 12_000
+
+/** The last part of a lease, in ms, which is kept for its renewal: nothing else may be under way then. */
+export function renewalReserveMs({ leaseMs, renewIntervalMs }: LeasePolicy): number {
+  return (leaseMs - renewIntervalMs) / 3
+}
+
+/**
+ * How long a leader's request may take if the broker answers only once the replicas have it. By default long enough for Kafka to go on without a
+ * broker that crashed, and short enough that a second renewal fits into the lease after a first that failed.
+ */
+export function replicationTimeoutMs(settings: Settings, { leaseMs }: LeasePolicy): number {
+  const { requestTimeoutMs, requestTimeoutIsFixed } = settings
+  return requestTimeoutIsFixed
+    ? requestTimeoutMs
+    : Math.max(requestTimeoutMs, Math.min(leaseMs / 2, longestReplicationMs))
+}
+
+/**
+ * How long the end of a leader's transaction may take. An answer that is given up ends the term (I9), so it makes no sense to leave time for a
+ * second try.
+ */
+export function endTimeoutMs({ requestTimeoutMs, requestTimeoutIsFixed }: Settings): number {
+  return requestTimeoutIsFixed ? requestTimeoutMs : Math.max(requestTimeoutMs, longestReplicationMs)
+}

@@ -1,0 +1,85 @@
+/** Publishes the fields of a member's own row, one write after the other, so that an older row never follows a newer one. */
+
+import { sleep } from '../../base/runtime.js'
+import { type Services, Term } from '../../client/internals.js'
+import { backoffMs } from '../../cluster/retry.js'
+import type { FleetName } from '../../format/fleet/names.js'
+import type { MemberFacts } from './membership.js'
+
+export interface OwnRowOptions {
+  readonly services: Services
+  readonly fleet: FleetName
+  /** The signal of the running session. */
+  serving(): AbortSignal
+  /** Runs a call in a term of the member's role, and again in the next one if that term ends. */
+  inSession<T>(call: (roleTerm: Term) => Promise<T>): Promise<T>
+  /** Commits the row, and resolves with its offset. */
+  commit(roleTerm: Term, facts: MemberFacts): Promise<bigint>
+}
+
+export class OwnRow {
+  readonly #options: OwnRowOptions
+  #facts: MemberFacts
+  /** The fields that the log shows. */
+  #published: MemberFacts | undefined
+  #lastWrite: Promise<void> = Promise.resolve()
+  #wasSent = false
+
+  constructor(options: OwnRowOptions, facts: MemberFacts) {
+    this.#options = options
+    this.#facts = facts
+  }
+
+  /** With changes that are not written yet. */
+  get facts(): MemberFacts {
+    return this.#facts
+  }
+
+  get isPublished(): boolean {
+    return this.#published === this.#facts
+  }
+
+  /** Whether the log may have a row of this member. */
+  get wasSent(): boolean {
+    return this.#wasSent
+  }
+
+  /** Resolves when the log shows the changed fields, or when the session is lost: the next one writes them. */
+  update(facts: Partial<MemberFacts>): Promise<void> {
+    this.#facts = { ...this.#facts, ...facts }
+    return this.enqueue(() => this.#writeUntilPublished())
+  }
+
+  /** Runs `write`, which must not reject, after all earlier writes of the row. */
+  enqueue(write: () => Promise<void>): Promise<void> {
+    this.#lastWrite = this.#lastWrite.then(write)
+    return this.#lastWrite
+  }
+
+  /** Resolves when the writes that were enqueued so far have ended. */
+  settled(): Promise<void> {
+    return this.#lastWrite
+  }
+
+  /** Writes the row now, and resolves with its offset. */
+  async write(roleTerm: Term): Promise<bigint> {
+    const facts = this.#facts
+    this.#wasSent = true
+    const offset = await this.#options.commit(roleTerm, facts)
+    this.#published = facts
+    return offset
+  }
+
+  async #writeUntilPublished(): Promise<void> {
+    const { services, fleet, serving, inSession } = this.#options
+    const { runtime, diagnostics } = services
+    const signal = serving()
+    for (let attempt = 3; !this.isPublished && !signal.aborted; attempt++) {
+      await inSession((roleTerm) => this.write(roleTerm)).catch(async (error: unknown) => {
+        if (signal.aborted) return
+        diagnostics.warn({ fleet, err: error }, "The member's row could not be written; trying again")
+        await sleep(runtime, backoffMs(runtime, attempt), signal).catch(() => undefined)
+      })
+    }
+  }
+}
