@@ -1,8 +1,8 @@
 /**
  * A `ClusterConnection` whose answers a test writes in advance for each API. It keeps every request.
  *
- * Deadlines, the reset of a channel after a timeout, and `onlyIfIdle` work as on a real connection. A request without a scripted answer
- * rejects.
+ * Deadlines, the reset of a channel after a timeout, and `onlyIfIdle` work as on a real connection. A request without a
+ * scripted answer goes to the cluster behind the script, and rejects if there is none.
  */
 
 import type {
@@ -11,6 +11,7 @@ import type {
   ApiResponse,
   Channel,
   ClusterConnection,
+  ConnectableCluster,
   Node,
   RequestFailureKind,
   RequestOptions,
@@ -35,9 +36,13 @@ export interface Failing {
 
 /**
  * An answer; a failure; `'silent'`: written and never answered, so that its deadline ends it; or a function of the request that
- * gives one of these.
+ * gives one of these. `pass` lets the cluster behind the script answer.
  */
-export type Step<A extends ApiName> = ApiResponse<A> | Failing | 'silent' | ((seen: SeenRequest<A>) => Reply<A>)
+export type Step<A extends ApiName> =
+  | ApiResponse<A>
+  | Failing
+  | 'silent'
+  | ((seen: SeenRequest<A>, pass: () => Promise<ApiResponse<A>>) => Reply<A>)
 type Settled<A extends ApiName> = ApiResponse<A> | Failing | 'silent'
 type Reply<A extends ApiName> = Settled<A> | Promise<Settled<A>>
 
@@ -56,13 +61,15 @@ export class ScriptedConnection implements ClusterConnection {
   readonly seen: SeenRequest[] = []
   readonly resets: { readonly node: number | 'seed'; readonly channel: Channel }[] = []
   readonly #runtime: ManualClock
+  readonly #behind: ClusterConnection | undefined
   readonly #steps = new Map<ApiName, Step<ApiName>[]>()
   readonly #standing = new Map<ApiName, Step<ApiName>>()
   readonly #pending = new Set<Pending>()
   #closed = false
 
-  constructor(runtime: ManualClock) {
+  constructor(runtime: ManualClock, behind?: ConnectableCluster) {
     this.#runtime = runtime
+    this.#behind = behind?.connectCluster(runtime)
   }
 
   /** Answers the next requests of `api`, one step each. */
@@ -112,7 +119,10 @@ export class ScriptedConnection implements ClusterConnection {
     const step = (this.#steps.get(request.api)?.shift() ?? this.#standing.get(request.api)) as unknown as
       | Step<A>
       | undefined
-    if (step === undefined) return Promise.reject(new Error(`the script has no answer to ${request.api}`))
+    const pass = (): Promise<ApiResponse<A>> =>
+      this.#behind?.request<A>(node, channel, request, options) ??
+      Promise.reject(new Error(`the script has no answer to ${request.api}`))
+    if (step === undefined) return pass()
     return new Promise((resolve, reject) => {
       const settle = (finish: () => void): void => {
         if (!this.#pending.delete(pending)) return
@@ -136,7 +146,7 @@ export class ScriptedConnection implements ClusterConnection {
         if (isFailing(reply)) settle(() => reject(failure(reply)))
         else settle(() => resolve(reply))
       }
-      Promise.resolve(typeof step === 'function' ? step(seen) : step).then(take, (error: unknown) =>
+      Promise.resolve(typeof step === 'function' ? step(seen, pass) : step).then(take, (error: unknown) =>
         settle(() => reject(error)),
       )
     })
@@ -144,15 +154,18 @@ export class ScriptedConnection implements ClusterConnection {
 
   leaveSeed(): void {
     this.resets.push({ node: 'seed', channel: 'work' })
+    this.#behind?.leaveSeed()
   }
 
   reset(node: Node, channel: Channel): void {
     this.resets.push({ node: node.id, channel })
+    this.#behind?.reset(node, channel)
     for (const pending of [...this.#pending]) if (isSame(pending, node, channel)) pending.fail('closed')
   }
 
   close(): void {
     this.#closed = true
+    this.#behind?.close()
     for (const pending of [...this.#pending]) pending.fail('closed')
   }
 }

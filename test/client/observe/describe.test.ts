@@ -15,8 +15,8 @@ import { parseMemberId, parseRole } from '../../../src/format/names.js'
 import { FencingToken } from '../../../src/format/token.js'
 import { ManualClock } from '../../../src/testing/clock.js'
 import { watched } from '../../cluster/support.js'
-import { ScriptedCluster } from '../../support/scripted-cluster.js'
-import { lost, unreachable } from '../../support/scripted-connection.js'
+import { clusterWithStates } from '../../support/memory-stage.js'
+import { lost, ScriptedConnection, unreachable } from '../../support/scripted-connection.js'
 
 const role = parseRole('orders')
 const member = parseMemberId('m')
@@ -104,12 +104,12 @@ describe('describe', () => {
 
   test('and all roles are asked for again where one broker of the list does not answer', async () => {
     const runtime = new ManualClock()
-    const cluster = new ScriptedCluster(runtime, { partitions: 1, transactionVersion: 2 })
+    const connection = new ScriptedConnection(runtime, clusterWithStates({ runtime }))
     const settings = settingsOf({ kafka: {}, runtime, memberId: 'm', requestTimeoutMs: 1_000 })
-    const services = openServices(settings, cluster.connection, diagnosticsTo(undefined))
+    const services = openServices(settings, connection, diagnosticsTo(undefined))
     const bound = { deadline: runtime.monotonicNow() + 10_000, answersUntil: Number.POSITIVE_INFINITY }
     for (const ask of [() => describeRole(services, role, bound), () => describeAll(services, bound)]) {
-      cluster.connection.next('ApiVersions', unreachable, lost, 'silent')
+      connection.next('ApiVersions', unreachable, lost, 'silent')
       const told = watched<unknown>(ask())
       await runtime.advance(3_000)
       expect(told.now()).toMatchObject({ state: 'fulfilled' })

@@ -1,4 +1,4 @@
-/** A watch at each of its waits, on a scripted cluster and hand-moved time: what it tells, how it ends, what it leaves behind. */
+/** A watch at each of its waits, on the cluster in memory: what it tells, how it ends, what it leaves behind. */
 
 import { afterEach, describe, expect, test } from 'vitest'
 import { Campaigns } from '../../../src/client/campaign/campaigns.js'
@@ -9,7 +9,7 @@ import { settingsOf } from '../../../src/client/options.js'
 import type { Services } from '../../../src/client/services.js'
 import { openServices } from '../../../src/client/services.js'
 import type { Leadership } from '../../../src/client/term/leadership.js'
-import type { ApiResponse } from '../../../src/cluster/connection.js'
+import type { ClusterConnection } from '../../../src/cluster/connection.js'
 import type { LeadershipStatus } from '../../../src/election/status.js'
 import { encodeKey } from '../../../src/format/key.js'
 import { encodeLease } from '../../../src/format/lease.js'
@@ -18,19 +18,21 @@ import { parseMemberId, parseRole } from '../../../src/format/names.js'
 import { FencingToken } from '../../../src/format/token.js'
 import { nextTurn } from '../../../src/runtime.js'
 import { ManualClock } from '../../../src/testing/clock.js'
+import type { MemoryCluster } from '../../../src/testing/memory/cluster.js'
 import { watched } from '../../cluster/support.js'
-import { ScriptedCluster } from '../../support/scripted-cluster.js'
+import { clusterWithStates, commitAsStranger, states } from '../../support/memory-stage.js'
 import type { SeenRequest } from '../../support/scripted-connection.js'
+import { ScriptedConnection } from '../../support/scripted-connection.js'
 
 const role: Role = parseRole('orders')
-const states = '__coordination_state'
 const leaseMs = 9_000
 const requestTimeoutMs = 1_000
 
 interface World {
   readonly runtime: ManualClock
-  readonly cluster: ScriptedCluster
-  /** Of the watcher. */
+  readonly cluster: MemoryCluster
+  /** The connection and the services are the watcher's. */
+  readonly connection: ScriptedConnection
   readonly services: Services
   watch(roles: readonly Role[] | undefined, signal?: AbortSignal): Watch
 }
@@ -41,20 +43,22 @@ afterEach(() => {
   closing.clear()
 })
 
-function servicesOn(runtime: ManualClock, cluster: ScriptedCluster, memberId: string): Services {
+function servicesOn(runtime: ManualClock, connection: ClusterConnection, memberId: string): Services {
   const settings = settingsOf({ kafka: {}, runtime, memberId, leaseMs, requestTimeoutMs })
-  const services = openServices(settings, cluster.connection, diagnosticsTo(undefined))
+  const services = openServices(settings, connection, diagnosticsTo(undefined))
   closing.add(services)
   return services
 }
 
 function world(): World {
   const runtime = new ManualClock()
-  const cluster = new ScriptedCluster(runtime, { partitions: 1, transactionVersion: 2 })
-  const services = servicesOn(runtime, cluster, 'watcher')
+  const cluster = clusterWithStates({ runtime })
+  const connection = new ScriptedConnection(runtime, cluster)
+  const services = servicesOn(runtime, connection, 'watcher')
   return {
     runtime,
     cluster,
+    connection,
     services,
     watch: (roles, signal) => new Watch(services, roles === undefined ? undefined : new Set(roles), [signal]),
   }
@@ -69,7 +73,10 @@ async function opened({ runtime, services }: World): Promise<CoordinationLog> {
 }
 
 async function lead({ runtime, cluster }: World, led: Role = role, memberId = 'leader'): Promise<Leadership> {
-  const campaigns = new Campaigns(servicesOn(runtime, cluster, memberId), new AbortController().signal)
+  const campaigns = new Campaigns(
+    servicesOn(runtime, cluster.connectCluster(runtime), memberId),
+    new AbortController().signal,
+  )
   const acquiring = watched(campaigns.acquire(led, {}))
   await runtime.advanceUntil(() => acquiring.now().state !== 'pending', 60_000)
   const { value, error } = acquiring.now()
@@ -87,67 +94,33 @@ async function next({ runtime }: World, watch: Watch, mostMs = 30_000): Promise<
 }
 
 /** A lease that says it is of the pair that wrote it, committed under a producer id that is not the role's. */
-function forge(cluster: ScriptedCluster, producerId: bigint): void {
-  const pair = { producerId, producerEpoch: 0 }
-  const value = encodeLease({
-    member: parseMemberId('forger'),
-    token: FencingToken.of(producerId, 0),
-    grantedAt: 0n,
-    deadline: 60_000n,
+function forge({ cluster, runtime }: World): Promise<void> {
+  return commitAsStranger(cluster, runtime, ({ producerId, producerEpoch }) => {
+    const token = FencingToken.of(producerId, producerEpoch)
+    const value = encodeLease({ member: parseMemberId('forger'), token, grantedAt: 0n, deadline: 60_000n })
+    return { key: encodeKey({ kind: 'lease', role }), value }
   })
-  const record = { offset: 0n, key: encodeKey({ kind: 'lease', role }), value, headers: [] }
-  cluster.append(`${states}-0`, { ...pair, transactional: true, records: [record] })
-  cluster.append(`${states}-0`, { ...pair, transactional: true, control: 'commit' })
 }
 
-/** The looks of the watcher: a leader's own go over another channel. */
-function looks({ cluster }: World): readonly SeenRequest<'DescribeTransactions'>[] {
-  return cluster.connection.of('DescribeTransactions').filter(({ channel }) => channel === 'work')
+function looks({ connection }: World): readonly SeenRequest<'DescribeTransactions'>[] {
+  return connection.of('DescribeTransactions')
 }
 
-interface Refusals {
-  readonly DescribeTransactions?: number
-  readonly ListOffsets?: number
-}
-
-/** From now on the cluster answers these codes. */
-function refuse({ cluster }: World, { DescribeTransactions: look, ListOffsets: end }: Refusals): void {
-  const { connection } = cluster
-  if (look !== undefined) {
-    connection.always('DescribeTransactions', ({ request }) => ({
-      transactions: cluster.describe(request).transactions.map((one) => ({ ...one, errorCode: look })),
-    }))
-  }
-  if (end !== undefined) {
-    connection.always('ListOffsets', ({ request }) => ({
-      partitions: cluster.listOffsets(request).partitions.map((one) => ({ ...one, errorCode: end })),
-    }))
-  }
+/** From now on the cluster answers this code. */
+function refuse({ cluster }: World, api: 'DescribeTransactions' | 'ListOffsets', errorCode: number): void {
+  cluster.rule({ api, times: Number.POSITIVE_INFINITY }, { do: 'answer', errorCode })
 }
 
 /** The next polls of the leader and the watcher are answered with OFFSET_OUT_OF_RANGE. */
 function outOfRange({ cluster }: World): void {
-  const step = ({ request }: SeenRequest<'Fetch'>): ApiResponse<'Fetch'> => ({
-    errorCode: 0,
-    partitions: request.partitions.map(({ partition }) => ({
-      partition,
-      errorCode: 1,
-      highWatermark: 0n,
-      logStartOffset: 0n,
-      batches: [],
-    })),
-  })
-  cluster.connection.next('Fetch', step, step)
-  // Something that ends the polls under way.
-  cluster.append(`${states}-0`, {})
+  cluster.rule({ api: 'Fetch', times: 2 }, { do: 'answer', errorCode: 1 })
+  // Something that ends the polls in flight.
+  cluster.append(states, 0, { records: [{ key: Buffer.from('other'), value: null, headers: [], timestamp: 0n }] })
 }
 
 /** From now on only the watcher's looks stay unanswered. */
-function silenceLooks({ cluster }: World): void {
-  const answer = cluster.describe
-  cluster.connection.always('DescribeTransactions', ({ channel, request }) =>
-    channel === 'work' ? 'silent' : answer(request),
-  )
+function silenceLooks({ connection }: World): void {
+  connection.always('DescribeTransactions', 'silent')
 }
 
 describe('a watch', () => {
@@ -168,16 +141,16 @@ describe('a watch', () => {
     const watch = given.watch([role], AbortSignal.abort(new Error('not at all')))
     await expect(watch.next()).rejects.toThrow('not at all')
     await given.runtime.advance(1)
-    expect(given.cluster.connection.seen).toEqual([])
+    expect(given.connection.seen).toEqual([])
   })
 
   test.each([
-    ['a look is refused', 'UNAUTHORIZED', { DescribeTransactions: 53 }],
-    ['its topic is', 'UNAUTHORIZED', { ListOffsets: 29 }],
-  ] as const)('whose first pass cannot ever succeed ends: %s', async (_, code, codes: Refusals) => {
+    ['a look is refused', 'UNAUTHORIZED', 'DescribeTransactions', 53],
+    ['its topic is', 'UNAUTHORIZED', 'ListOffsets', 29],
+  ] as const)('whose first pass cannot ever succeed ends: %s', async (_, code, api, errorCode) => {
     const given = world()
     await lead(given)
-    refuse(given, codes)
+    refuse(given, api, errorCode)
     const told = watched(given.watch([role]).next())
     await given.runtime.advance(5_000)
     expect(told.now().error).toMatchObject({ code })
@@ -188,8 +161,8 @@ describe('a watch', () => {
     await lead(given)
     const watch = given.watch([role])
     await next(given, watch)
-    refuse(given, { DescribeTransactions: 53 })
-    forge(given.cluster, 77n)
+    refuse(given, 'DescribeTransactions', 53)
+    await forge(given)
     await nextTurn()
     await expect(watch.next()).rejects.toMatchObject({ code: 'UNAUTHORIZED' })
 
@@ -197,12 +170,7 @@ describe('a watch', () => {
     await opened(other)
     const first = other.watch([role])
     await next(other, first)
-    other.cluster.connection.always('Metadata', ({ request }) => ({
-      brokers: [{ id: 1, host: 'one', port: 9092 }],
-      clusterId: 'c',
-      controllerId: 1,
-      topics: request.topics.map((topic) => ({ errorCode: 3, topic, partitions: [] })),
-    }))
+    other.cluster.deleteTopic(states)
     await other.runtime.advance(15_000)
     await expect(first.next()).rejects.toMatchObject({ code: 'TOPIC' })
     const told = watched(other.watch([role]).next())
@@ -242,7 +210,7 @@ describe('a watch', () => {
     await leadership.renew()
     expect((await next(given, watch)).state).toBe('held')
     silenceLooks(given)
-    forge(given.cluster, 77n)
+    await forge(given)
     await nextTurn()
     const told = watched(watch.next())
     const resigned = watched(leadership.resign())
@@ -257,17 +225,12 @@ describe('a watch', () => {
     await lead(given)
     const watch = given.watch([role])
     await next(given, watch)
-    const { connection } = given.cluster
     const from = looks(given).length
     // The first half of the round's time goes by before the coordinator is found.
     given.services.coordinators.forget({ keyType: 'transaction', key: role })
-    connection.next('FindCoordinators', async ({ request }) => {
-      await new Promise<void>((resolve) => given.runtime.setTimer(900, resolve))
-      const node = { id: 1, host: 'one', port: 9092 }
-      return { coordinators: request.keys.map((key) => ({ key, errorCode: 0, errorMessage: null, node })) }
-    })
+    given.cluster.rule({ api: 'FindCoordinators' }, { do: 'delay', ms: 900 })
     silenceLooks(given)
-    forge(given.cluster, 77n)
+    await forge(given)
     await given.runtime.advance(950)
     const look = looks(given)[from]
     expect((look?.options.deadline ?? 0) - (look?.at ?? 0)).toBe(requestTimeoutMs)
@@ -281,14 +244,14 @@ describe('a watch', () => {
     await next(given, watch)
     const from = looks(given).length
     for (let forged = 0; forged < 200; forged++) {
-      forge(given.cluster, 1_000_000n + BigInt(forged))
+      await forge(given)
       await given.runtime.advance(5)
     }
     expect(looks(given).length - from).toBeLessThanOrEqual(200)
     // While one is under way, what comes waits for the next.
     silenceLooks(given)
     for (let forged = 0; forged < 100; forged++) {
-      forge(given.cluster, 2_000_000n + BigInt(forged))
+      await forge(given)
       await given.runtime.advance(5)
     }
     expect(looks(given).length - from).toBeLessThanOrEqual(201)

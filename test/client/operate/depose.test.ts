@@ -1,4 +1,4 @@
-/** An operator's deposal at each of its steps, on a scripted cluster and hand-moved time: what it waits for, and what it leaves to others. */
+/** An operator's deposal at each of its steps, on the cluster in memory: what it waits for, and leaves to others. */
 
 import { afterEach, describe, expect, test } from 'vitest'
 import { Campaigns } from '../../../src/client/campaign/campaigns.js'
@@ -8,12 +8,15 @@ import { settingsOf } from '../../../src/client/options.js'
 import type { Services } from '../../../src/client/services.js'
 import { openServices } from '../../../src/client/services.js'
 import type { Leadership } from '../../../src/client/term/leadership.js'
+import type { ClusterConnection } from '../../../src/cluster/connection.js'
 import type { LeadershipStatus } from '../../../src/election/status.js'
 import type { Role } from '../../../src/format/names.js'
 import { parseRole } from '../../../src/format/names.js'
 import { ManualClock } from '../../../src/testing/clock.js'
+import type { MemoryCluster } from '../../../src/testing/memory/cluster.js'
 import { watched } from '../../cluster/support.js'
-import { ScriptedCluster } from '../../support/scripted-cluster.js'
+import { clusterWithStates, states } from '../../support/memory-stage.js'
+import { ScriptedConnection } from '../../support/scripted-connection.js'
 
 const role: Role = parseRole('orders')
 /** Of virtual time. A stranger is waited for by a second and more. */
@@ -21,7 +24,9 @@ const floorMs = 200
 
 interface World {
   readonly runtime: ManualClock
-  readonly cluster: ScriptedCluster
+  readonly cluster: MemoryCluster
+  /** Of the operator. */
+  readonly connection: ScriptedConnection
 }
 
 type Watched<T> = ReturnType<typeof watched<T>>
@@ -32,14 +37,19 @@ afterEach(() => {
   open.clear()
 })
 
-function world(): World {
+function world(brokers = 1): World {
   const runtime = new ManualClock()
-  return { runtime, cluster: new ScriptedCluster(runtime, { partitions: 1, transactionVersion: 2 }) }
+  const cluster = clusterWithStates({ runtime, brokers })
+  return { runtime, cluster, connection: new ScriptedConnection(runtime, cluster) }
 }
 
-function servicesOf({ runtime, cluster }: World, memberId: string): Services {
+function servicesOf(
+  { runtime, cluster }: World,
+  memberId: string,
+  connection: ClusterConnection = cluster.connectCluster(runtime),
+): Services {
   const settings = settingsOf({ kafka: {}, runtime, memberId, leaseMs: 9_000, requestTimeoutMs: 1_000 })
-  const services = openServices(settings, cluster.connection, diagnosticsTo(undefined))
+  const services = openServices(settings, connection, diagnosticsTo(undefined))
   open.add(services)
   return services
 }
@@ -62,7 +72,7 @@ async function outcome<T>({ runtime }: World, of: Watched<T>, mostMs = 30_000): 
 
 function depose(
   given: World,
-  services = servicesOf(given, 'operator'),
+  services = servicesOf(given, 'operator', given.connection),
   signal?: AbortSignal,
 ): Watched<LeadershipStatus> {
   const deadline = given.runtime.monotonicNow() + 15_000
@@ -81,7 +91,7 @@ describe('depose', () => {
   test('of a role that nobody ever held mints nothing, and whoever comes next leads at once', async () => {
     const given = world()
     expect((await outcome(given, depose(given))).state).toBe('vacant')
-    expect(given.cluster.connection.of('InitProducerId')).toEqual([])
+    expect(given.connection.of('InitProducerId')).toEqual([])
     expect(await acquireMs(given)).toBeLessThan(floorMs)
   })
 
@@ -89,9 +99,8 @@ describe('depose', () => {
     const given = world()
     const leadership = await outcome(given, acquire(given, 'leader'))
     await outcome(given, watched(leadership.resign()))
-    const minted = given.cluster.connection.of('InitProducerId').length
     expect((await outcome(given, depose(given))).state).toBe('vacant')
-    expect(given.cluster.connection.of('InitProducerId')).toHaveLength(minted)
+    expect(given.connection.of('InitProducerId')).toEqual([])
     expect(await acquireMs(given)).toBeLessThan(floorMs)
   })
 
@@ -104,52 +113,41 @@ describe('depose', () => {
       expect(await acquireMs(given)).toBeLessThan(floorMs)
     }
     const given = world()
-    given.cluster.mint(role)
+    await given.cluster.mint(role)
     await outcome(given, depose(given))
     expect(await acquireMs(given)).toBeLessThan(floorMs)
   })
 
   test('looks again where a look or a mint fails, and finds the coordinator again', async () => {
-    const given = world()
+    const given = world(2)
+    const { cluster, connection } = given
     await outcome(given, acquire(given, 'leader'))
-    const { connection } = given.cluster
-    const operator = servicesOf(given, 'operator')
-    const other = { id: 2, host: 'two', port: 9092 }
-    let mints = 0
-    connection.always('InitProducerId', ({ node, request }) => {
-      mints += 1
-      if (node !== 'seed' && node.id === 1) return { errorCode: 16, producerId: -1n, producerEpoch: -1 }
-      return given.cluster.initProducerId(request)
+    const first = cluster.coordinatorOf(role)
+    const second = first === 1 ? 2 : 1
+    const refusedLook = cluster.rule({ api: 'DescribeTransactions', skip: 1 }, { do: 'answer', errorCode: 16 })
+    connection.next('InitProducerId', (_, pass) => {
+      cluster.moveCoordinator(role, second)
+      return pass()
     })
-    const looked = connection.of('DescribeTransactions').length
-    connection.always('DescribeTransactions', ({ node, request }) => {
-      const answer = given.cluster.describe(request)
-      const fails =
-        connection.of('DescribeTransactions').length === looked + 2 || (mints > 0 && node !== 'seed' && node.id === 1)
-      if (!fails) return answer
-      return { transactions: answer.transactions.map((one) => ({ ...one, errorCode: 16 })) }
-    })
-    connection.always('FindCoordinator', () => ({
-      errorCode: 0,
-      errorMessage: null,
-      node: mints > 0 ? other : { id: 1, host: 'one', port: 9092 },
-    }))
-    const ended = await outcome(given, depose(given, operator))
+    const ended = await outcome(given, depose(given))
+    expect(refusedLook.treated).toHaveLength(1)
+    expect(connection.of('InitProducerId').slice(0, 2)).toMatchObject([
+      { node: { id: first } },
+      { node: { id: second } },
+    ])
     expect(ended.holder).toBe('leader')
-    expect(given.cluster.logs.get('__coordination_state-0')?.at(-2)?.records[0]?.value).toBeNull()
+    expect(cluster.batches(states, 0).at(-2)?.records[0]?.value).toBeNull()
   })
 
   test('gives its turn back while the coordinator finishes a transaction, and calls that WEDGED in its time only', async () => {
     const given = world()
     await outcome(given, acquire(given, 'leader'))
-    const operator = servicesOf(given, 'operator')
-    let busy = false
-    given.cluster.connection.always('DescribeTransactions', ({ request }) => {
-      const answer = given.cluster.describe(request)
-      if (!busy || !request.transactionalIds.includes(role)) return answer
+    const operator = servicesOf(given, 'operator', given.connection)
+    given.connection.always('DescribeTransactions', async ({ request }, pass) => {
+      const answer = await pass()
+      if (!request.transactionalIds.includes(role)) return answer
       return { transactions: answer.transactions.map((one) => ({ ...one, state: 'PrepareAbort' })) }
     })
-    busy = true
     const from = given.runtime.monotonicNow()
     const deposed = depose(given, operator)
     await given.runtime.advance(3_000)
@@ -164,16 +162,11 @@ describe('depose', () => {
     const given = world()
     await outcome(given, acquire(given, 'leader'))
     const stop = new AbortController()
-    const { connection, initProducerId } = {
-      ...given.cluster,
-      initProducerId: given.cluster.initProducerId.bind(given.cluster),
-    }
-    let mints = 0
-    connection.always('InitProducerId', ({ request }) => {
-      if (++mints === 1) stop.abort(new Error('never mind'))
-      return initProducerId(request)
+    given.connection.next('InitProducerId', (_, pass) => {
+      stop.abort(new Error('never mind'))
+      return pass()
     })
-    const deposed = depose(given, servicesOf(given, 'operator'), stop.signal)
+    const deposed = depose(given, servicesOf(given, 'operator', given.connection), stop.signal)
     await given.runtime.advance(100)
     expect(deposed.now().state).not.toBe('pending')
     expect(await acquireMs(given)).toBeLessThan(floorMs)

@@ -1,4 +1,4 @@
-/** A term from its acquire to every way it ends, on a scripted cluster and hand-moved time. */
+/** A term from its acquire to every way it ends, on the cluster in memory and a manual clock. */
 
 import { AsyncLocalStorage } from 'node:async_hooks'
 import { afterEach, describe, expect, test } from 'vitest'
@@ -15,19 +15,20 @@ import { encodeKey } from '../../../src/format/key.js'
 import type { Role } from '../../../src/format/names.js'
 import { parseMemberId, parseRole } from '../../../src/format/names.js'
 import { rolePartition } from '../../../src/format/partition.js'
-import { sleep } from '../../../src/runtime.js'
 import { ManualClock } from '../../../src/testing/clock.js'
+import type { MemoryCluster } from '../../../src/testing/memory/cluster.js'
 import { addAnswer, watched } from '../../cluster/support.js'
-import { ScriptedCluster } from '../../support/scripted-cluster.js'
-import { lost, unreachable } from '../../support/scripted-connection.js'
+import { codeOf } from '../../support/code-of.js'
+import { clusterWithStates, commitAsStranger, states } from '../../support/memory-stage.js'
+import { lost, ScriptedConnection, unreachable } from '../../support/scripted-connection.js'
 
 const role: Role = parseRole('orders')
-const states = '__coordination_state'
 const job = (value: string) => ({ topic: 'jobs', messages: [{ value, partition: 0 }] })
 
 interface World {
   readonly runtime: ManualClock
-  readonly cluster: ScriptedCluster
+  readonly cluster: MemoryCluster
+  readonly connection: ScriptedConnection
   readonly services: Services
   readonly campaigns: Campaigns
   readonly closing: AbortController
@@ -41,12 +42,20 @@ afterEach(() => {
   for (const { services } of worlds.splice(0)) services.close()
 })
 
-function world(options: { transactionVersion?: number; requestTimeoutMs?: number; partitions?: number } = {}): World {
+interface WorldOptions {
+  readonly transactionVersion?: 0 | 2
+  readonly requestTimeoutMs?: number
+  readonly partitions?: number
+  /** Default: the client's clock. */
+  readonly brokerClock?: ManualClock
+}
+
+function world(options: WorldOptions = {}): World {
   const runtime = new ManualClock()
-  const cluster = new ScriptedCluster(runtime, {
-    partitions: options.partitions ?? 1,
-    transactionVersion: options.transactionVersion ?? 2,
-  })
+  const { brokerClock = runtime, transactionVersion, partitions } = options
+  const cluster = clusterWithStates({ runtime: brokerClock, transactionVersion }, partitions)
+  cluster.createTopic('jobs')
+  const connection = new ScriptedConnection(runtime, cluster)
   const settings = settingsOf({
     kafka: {},
     runtime,
@@ -61,12 +70,13 @@ function world(options: { transactionVersion?: number; requestTimeoutMs?: number
     warn: (message) => told.push({ name: 'warn', message }),
     alert: (message) => told.push({ name: 'alert', message }),
   }
-  const services = openServices(settings, cluster.connection, diagnostics)
+  const services = openServices(settings, connection, diagnostics)
   const closing = new AbortController()
   const campaigns = new Campaigns(services, closing.signal)
   const made: World = {
     runtime,
     cluster,
+    connection,
     services,
     campaigns,
     closing,
@@ -86,54 +96,48 @@ async function lead(given: World = world()): Promise<World & { leadership: Leade
 }
 
 /** The APIs sent since `from` requests had been, without look-ups and the follower's. */
-function sentSince({ cluster }: Pick<World, 'cluster'>, from: number): string[] {
+function sentSince(connection: ScriptedConnection, from: number): string[] {
   const quiet = ['Metadata', 'DescribeConfigs', 'FindCoordinator', 'ApiVersions', 'Fetch', 'ListOffsets']
-  return cluster.connection.seen
+  return connection.seen
     .slice(from)
     .map(({ request }) => request.api)
     .filter((api) => !quiet.includes(api))
 }
 
+const committedJobs = (cluster: MemoryCluster): string[] => cluster.committed('jobs').map(({ value }) => String(value))
+
 describe('acquiring', () => {
-  test.each([2, 0])('on transaction version %d mints a role twice whose last leader is not known', async (version) => {
-    const given = world({ transactionVersion: version })
-    given.cluster.initProducerId({
-      api: 'InitProducerId',
-      transactionalId: role,
-      transactionTimeoutMs: 0,
-      producerId: -1n,
-      producerEpoch: -1,
-    })
-    const known = given.cluster.ids.get(role)
-    if (known !== undefined) known.state = 'CompleteCommit'
-    const { leadership, cluster } = await lead(given)
-    const requests = cluster.connection.of('InitProducerId')
-    expect(requests.map(({ request }) => request.producerEpoch)).toEqual([-1, 1])
-    expect(leadership.token.toString()).toBe('1000:2')
-  })
+  test.each([2, 0] as const)(
+    'on transaction version %d mints a role twice whose last leader is not known',
+    async (version) => {
+      const given = world({ transactionVersion: version })
+      await commitAsStranger(given.cluster, given.runtime, () => ({ key: Buffer.from('other'), value: null }), role)
+      const { leadership, connection } = await lead(given)
+      const requests = connection.of('InitProducerId')
+      expect(requests.map(({ request }) => request.producerEpoch)).toEqual([-1, 1])
+      expect(leadership.token.toString()).toBe('0:2')
+    },
+  )
 
   test('registers while it looks, then mints and commits a lease (I10)', async () => {
-    const { cluster, leadership } = await lead()
-    const sent = sentSince({ cluster }, 0)
+    const { connection, leadership } = await lead()
+    const sent = sentSince(connection, 0)
     expect(sent.slice(0, 2).toSorted()).toEqual(['DescribeTransactions', 'Produce'])
     expect(sent.slice(2)).toEqual(['InitProducerId', 'AddPartitionsToTxn', 'Produce', 'EndTxn'])
-    expect(leadership.token.toString()).toBe('1000:0')
+    expect(leadership.token.toString()).toBe('0:0')
   })
 
   test('has its whole time once its turn has come', async () => {
     const given = world({ requestTimeoutMs: 9_000 })
-    const { runtime, cluster, campaigns, told } = given
+    const { runtime, cluster, connection, campaigns, told } = given
     // Holds the turn until its request times out.
-    cluster.connection.next('DescribeTransactions', 'silent')
+    connection.next('DescribeTransactions', 'silent')
     campaigns.acquire(parseRole('first'), {}).catch(() => undefined)
-    await runtime.advanceUntil(() => cluster.connection.of('DescribeTransactions').length === 1, 2_000)
+    await runtime.advanceUntil(() => connection.of('DescribeTransactions').length === 1, 2_000)
     const next = watched(campaigns.acquire(role, {}))
     await runtime.advance(10)
     // It stands in line by now, and will need longer than what is left then of the time that it began with.
-    cluster.connection.always('ListOffsets', async ({ request }) => {
-      await sleep(runtime, 200)
-      return cluster.listOffsets(request)
-    })
+    cluster.rule({ api: 'ListOffsets', times: Number.POSITIVE_INFINITY }, { do: 'delay', ms: 200 })
     await runtime.advanceUntil(() => next.now().state !== 'pending', 30_000)
     expect(next.now().state).toBe('fulfilled')
     expect(told.filter(({ message }) => 'outcome' in message && message.outcome === 'failed')).toMatchObject([
@@ -142,9 +146,9 @@ describe('acquiring', () => {
   })
 
   test('goes on after a registration that failed while the coordinator was still looked for', async () => {
-    const { cluster, runtime, campaigns } = world()
-    cluster.connection.always('FindCoordinator', 'silent')
-    cluster.connection.always('Produce', unreachable)
+    const { connection, runtime, campaigns } = world()
+    connection.always('FindCoordinator', 'silent')
+    connection.always('Produce', unreachable)
     // A rejection that nobody handles fails this run.
     const acquiring = watched(campaigns.acquire(role, {}))
     await runtime.advance(5_000)
@@ -166,7 +170,7 @@ describe('acquiring', () => {
 
   test('ends at once when aborted, and leaves no timer behind', async () => {
     const given = world()
-    given.cluster.connection.always('Metadata', unreachable)
+    given.connection.always('Metadata', unreachable)
     const abort = new AbortController()
     const acquiring = watched(given.campaigns.acquire(role, { signal: abort.signal }))
     await given.runtime.advance(500)
@@ -178,30 +182,30 @@ describe('acquiring', () => {
 
   test('of a first lease whose commit was answered late leads nothing, and then leads anew', async () => {
     const given = world()
-    given.cluster.connection.next('EndTxn', given.cluster.endsUnheard)
-    const { leadership, cluster } = await lead(given)
-    expect(leadership.token.toString()).toBe('1000:1')
-    expect(cluster.connection.of('EndTxn').map(({ request }) => request.producerEpoch)).toContain(0)
+    given.cluster.rule({ api: 'EndTxn' }, { do: 'cutAnswer' })
+    const { leadership, connection } = await lead(given)
+    expect(leadership.token.toString()).toBe('0:1')
+    expect(connection.of('EndTxn').map(({ request }) => request.producerEpoch)).toContain(0)
   })
 })
 
 describe('renewing', () => {
   test('keeps the token, and the deadline counts from before AddPartitionsToTxn was sent', async () => {
-    const { runtime, leadership, cluster } = await lead()
+    const { runtime, leadership, connection } = await lead()
     const renewed = watched(leadership.renew())
     await runtime.advanceUntil(() => renewed.now().state !== 'pending', 100)
-    const sentAt = cluster.connection.of('AddPartitionsToTxn').at(-1)?.at ?? 0
+    const sentAt = connection.of('AddPartitionsToTxn').at(-1)?.at ?? 0
     expect(leadership.remainingMs()).toBe(sentAt + 9_000 - runtime.monotonicNow())
     await runtime.advance(60_000)
     expect(leadership.signal.aborted).toBe(false)
-    expect(new Set(cluster.connection.of('EndTxn').map(({ request }) => request.producerEpoch))).toEqual(
+    expect(new Set(connection.of('EndTxn').map(({ request }) => request.producerEpoch))).toEqual(
       new Set([leadership.token.producerEpoch]),
     )
   })
 
   test('that fails for good tells `renew` in the words of the library, and the term goes on while it lasts', async () => {
-    const { runtime, leadership, cluster } = await lead()
-    cluster.connection.next('AddPartitionsToTxn', addAnswer(29))
+    const { runtime, leadership, connection } = await lead()
+    connection.next('AddPartitionsToTxn', addAnswer(29))
     const renewed = watched(leadership.renew())
     await runtime.advanceUntil(() => renewed.now().state !== 'pending', 100)
     expect(renewed.now().error).toMatchObject({ code: 'REFUSED', topic: states, kafkaCode: 29 })
@@ -209,13 +213,13 @@ describe('renewing', () => {
   })
 
   test('that fails is tried again on a back-off, also after the clock was set', async () => {
-    const { runtime, leadership, cluster } = await lead()
-    cluster.connection.always('AddPartitionsToTxn', addAnswer(29))
+    const { runtime, leadership, connection } = await lead()
+    connection.always('AddPartitionsToTxn', addAnswer(29))
     runtime.stepWall(3_600_000)
-    const before = cluster.connection.of('AddPartitionsToTxn').length
+    const before = connection.of('AddPartitionsToTxn').length
     await runtime.advance(4_000)
-    expect(cluster.connection.of('AddPartitionsToTxn').length - before).toBeGreaterThan(2)
-    expect(cluster.connection.of('AddPartitionsToTxn').length - before).toBeLessThan(20)
+    expect(connection.of('AddPartitionsToTxn').length - before).toBeGreaterThan(2)
+    expect(connection.of('AddPartitionsToTxn').length - before).toBeLessThan(20)
     expect(leadership.remainingMs()).toBe(0)
     expect(leadership.signal.aborted).toBe(false)
   })
@@ -229,8 +233,8 @@ describe('renewing', () => {
   })
 
   test('that never succeeds ends the term at its deadline: LEASE_EXPIRED, once', async () => {
-    const { runtime, leadership, cluster, told } = await lead()
-    cluster.connection.always('AddPartitionsToTxn', unreachable)
+    const { runtime, leadership, connection, told } = await lead()
+    connection.always('AddPartitionsToTxn', unreachable)
     let aborts = 0
     leadership.signal.addEventListener('abort', () => {
       aborts += 1
@@ -246,19 +250,18 @@ describe('renewing', () => {
   })
 
   test('that was slept through is noticed by the next call, whatever the timers did', async () => {
-    const { runtime, leadership, cluster } = await lead()
+    const { runtime, leadership, connection } = await lead()
     runtime.leap(60_000)
-    const before = cluster.connection.seen.length
+    const before = connection.seen.length
     expect(leadership.remainingMs()).toBe(0)
     await expect(leadership.send(job('x'))).rejects.toMatchObject({ code: 'LEASE_EXPIRED' })
     expect(leadership.signal.aborted).toBe(true)
-    expect(cluster.connection.seen.slice(before).some(({ request }) => request.api === 'Produce')).toBe(false)
+    expect(connection.seen.slice(before).some(({ request }) => request.api === 'Produce')).toBe(false)
   })
 })
 
 test('a broker that let one request go unanswered is looked for again by all', async () => {
-  const { runtime, leadership, cluster } = await lead()
-  const { connection } = cluster
+  const { runtime, leadership, connection } = await lead()
   await runtime.advance(0)
   await leadership.send(job('a')).catch((error: unknown) => error)
   const metadata = (): number => connection.of('Metadata').length
@@ -284,18 +287,17 @@ describe('a coordinator that cannot finish the last transaction', () => {
     state: 'PrepareCommit',
     timeoutMs: 0,
     startTimeMs: 0n,
-    producerId: 1_000n,
+    producerId: 0n,
     producerEpoch: 1,
     topics: [{ topic: 'jobs', partitions: [3] }],
   }
   const wedged = { code: 'WEDGED', role, partitions: ['jobs-3'] }
-  const codeOf = (error: unknown): unknown => (error instanceof Error && 'code' in error ? error.code : undefined)
 
   test('is the cause of the end of the term, named while it lasts and told once', async () => {
-    const { runtime, leadership, cluster, told } = await lead()
+    const { runtime, leadership, connection, told } = await lead()
     await runtime.advanceUntil(() => told.some(({ name }) => name === 'renewed'), 4_000)
-    cluster.connection.always('AddPartitionsToTxn', addAnswer(51))
-    cluster.connection.always('DescribeTransactions', { transactions: [unfinished] })
+    connection.always('AddPartitionsToTxn', addAnswer(51))
+    connection.always('DescribeTransactions', { transactions: [unfinished] })
     const sent = watched(leadership.send(job('a')))
     await runtime.advanceUntil(() => leadership.signal.aborted, 9_500)
     expect(leadership.signal.reason).toMatchObject({ code: 'LEASE_EXPIRED', cause: wedged })
@@ -304,9 +306,9 @@ describe('a coordinator that cannot finish the last transaction', () => {
   })
 
   test('is the cause of a resignation that could not seal', async () => {
-    const { runtime, leadership, cluster } = await lead()
-    cluster.connection.always('InitProducerId', { errorCode: 51, producerId: -1n, producerEpoch: -1 })
-    cluster.connection.always('DescribeTransactions', { transactions: [unfinished] })
+    const { runtime, leadership, connection } = await lead()
+    connection.always('InitProducerId', { errorCode: 51, producerId: -1n, producerEpoch: -1 })
+    connection.always('DescribeTransactions', { transactions: [unfinished] })
     const resigned = watched(leadership.resign())
     await runtime.advanceUntil(() => resigned.now().state !== 'pending', 9_500)
     expect(resigned.now().value).toBe('already-ended')
@@ -314,21 +316,21 @@ describe('a coordinator that cannot finish the last transaction', () => {
   })
 
   test('is not named where a look shows nothing unfinished, nor after it has passed', async () => {
-    const { runtime, leadership, cluster, told } = await lead()
-    cluster.connection.always('AddPartitionsToTxn', addAnswer(51))
+    const { runtime, leadership, connection, told } = await lead()
+    connection.always('AddPartitionsToTxn', addAnswer(51))
     await runtime.advanceUntil(() => leadership.signal.aborted, 9_500)
     expect(leadership.signal.reason).toMatchObject({ code: 'LEASE_EXPIRED' })
     expect(codeOf(leadership.signal.reason.cause)).not.toBe('WEDGED')
     expect(told.filter(({ name }) => name === 'warn')).toEqual([])
 
     const second = await lead()
-    second.cluster.connection.next('AddPartitionsToTxn', ...Array.from({ length: 250 }, () => addAnswer(51)))
-    second.cluster.connection.next('DescribeTransactions', { transactions: [unfinished] })
+    second.connection.next('AddPartitionsToTxn', ...Array.from({ length: 250 }, () => addAnswer(51)))
+    second.connection.next('DescribeTransactions', { transactions: [unfinished] })
     const sent = watched(second.leadership.send(job('a')))
     await second.runtime.advanceUntil(() => sent.now().state !== 'pending', 9_000)
     expect(sent.now().state).toBe('fulfilled')
     expect(second.told.filter(({ name }) => name === 'warn')).toHaveLength(1)
-    second.cluster.connection.always('AddPartitionsToTxn', unreachable)
+    second.connection.always('AddPartitionsToTxn', unreachable)
     await second.runtime.advanceUntil(() => second.leadership.signal.aborted, 20_000)
     expect(codeOf(second.leadership.signal.reason.cause)).not.toBe('WEDGED')
   })
@@ -337,35 +339,29 @@ describe('a coordinator that cannot finish the last transaction', () => {
 describe('a guarded write', () => {
   test('is done after its EndTxn, never before', async () => {
     const { runtime, leadership, cluster } = await lead()
-    let finish: () => void = () => undefined
-    cluster.connection.next('EndTxn', async ({ request }) => {
-      await new Promise<void>((resolve) => {
-        finish = resolve
-      })
-      return cluster.endTxn(request)
-    })
+    cluster.rule({ api: 'EndTxn' }, { do: 'delay', ms: 501 })
     const sent = watched(leadership.send(job('a')))
     await runtime.advance(500)
     expect(sent.now().state).toBe('pending')
-    finish()
-    await runtime.advance(0)
+    await runtime.advance(1)
     expect(sent.now().value).toMatchObject([{ topic: 'jobs', partition: 0, offset: 0n }])
-    expect(cluster.committed('jobs')).toEqual(['a'])
+    expect(committedJobs(cluster)).toEqual(['a'])
   })
 
   test('whose commit is answered at the second asking is done, and the term ends: TERM_ENDED', async () => {
     const { runtime, leadership, cluster } = await lead()
-    cluster.connection.next('EndTxn', cluster.endsUnheard)
+    cluster.rule({ api: 'EndTxn' }, { do: 'cutAnswer' })
     const sent = watched(leadership.send(job('a')))
     await runtime.advance(500)
     expect(sent.now().state).toBe('fulfilled')
     expect(leadership.signal.reason).toMatchObject({ code: 'TERM_ENDED' })
-    expect(cluster.committed('jobs')).toEqual(['a'])
+    expect(committedJobs(cluster)).toEqual(['a'])
   })
 
   test('whose commit nobody answers for certain is COMMIT_UNKNOWN, and the term ends', async () => {
     const { runtime, leadership, cluster } = await lead()
-    cluster.connection.next('EndTxn', cluster.endsUnheard, { errorCode: 90 })
+    cluster.rule({ api: 'EndTxn' }, { do: 'cutAnswer' })
+    cluster.rule({ api: 'EndTxn' }, { do: 'answer', errorCode: 90 })
     const sent = watched(leadership.send(job('a')))
     await runtime.advance(2_000)
     expect(sent.now().error).toMatchObject({ code: 'COMMIT_UNKNOWN', role })
@@ -373,19 +369,19 @@ describe('a guarded write', () => {
   })
 
   test('whose Produce is never answered is no success, and the epoch begins nothing more', async () => {
-    const { runtime, leadership, cluster } = await lead()
-    cluster.connection.always('Produce', lost)
+    const { runtime, leadership, cluster, connection } = await lead()
+    connection.always('Produce', lost)
     const sent = watched(leadership.send(job('a')))
     await runtime.advance(20_000)
     expect(sent.now().state).toBe('rejected')
     expect(['TERM_ENDED', 'LEASE_EXPIRED']).toContain((leadership.signal.reason as { code: string }).code)
-    expect(cluster.committed('jobs')).toEqual([])
+    expect(committedJobs(cluster)).toEqual([])
   })
 
   test('whose addition stays without an answer until late in the lease costs its transaction and not the term', async () => {
-    const { runtime, leadership, cluster, told } = await lead(world({ requestTimeoutMs: 9_000 }))
+    const { runtime, leadership, connection, told } = await lead(world({ requestTimeoutMs: 9_000 }))
     await runtime.advanceUntil(() => told.some(({ name }) => name === 'renewed'), 4_000)
-    cluster.connection.next('AddPartitionsToTxn', 'silent')
+    connection.next('AddPartitionsToTxn', 'silent')
     const sent = watched(leadership.send(job('a')))
     await runtime.advance(9_000)
     expect(sent.now().error).toMatchObject({ code: 'TRANSACTION_ABORTED' })
@@ -393,16 +389,16 @@ describe('a guarded write', () => {
   })
 
   test('of a deposed leader is FENCED, with the reason, and nothing more is sent under the token', async () => {
-    const { runtime, leadership, cluster } = await lead()
-    cluster.mint(role)
-    const from = cluster.connection.seen.length
+    const { runtime, leadership, cluster, connection } = await lead()
+    await cluster.mint(role)
+    const from = connection.seen.length
     const sent = watched(leadership.send(job('a')))
     const next = watched(leadership.send(job('b')))
     await runtime.advance(2_000)
     expect(sent.now().error).toMatchObject({ code: 'FENCED', reason: 'external-mint' })
     expect(next.now().error).toMatchObject({ code: 'FENCED' })
     expect(leadership.signal.reason).toMatchObject({ code: 'FENCED' })
-    expect(sentSince({ cluster } as World, from)).toEqual(['AddPartitionsToTxn', 'DescribeTransactions'])
+    expect(sentSince(connection, from)).toEqual(['AddPartitionsToTxn', 'DescribeTransactions'])
   })
 
   test.each([
@@ -412,8 +408,8 @@ describe('a guarded write', () => {
   ])(
     'over whose open transaction the coordinator shows an abort one epoch up: %s, %d ms after a renewal',
     async (reason, ms) => {
-      const { runtime, leadership, cluster } = await lead()
-      cluster.connection.next('AddPartitionsToTxn', async ({ request }) => {
+      const { runtime, leadership, connection } = await lead()
+      connection.next('AddPartitionsToTxn', async ({ request }) => {
         runtime.leap(ms)
         return {
           topics: request.topics.map((one) => ({
@@ -422,7 +418,7 @@ describe('a guarded write', () => {
           })),
         }
       })
-      cluster.connection.next('DescribeTransactions', ({ request }) => ({
+      connection.next('DescribeTransactions', ({ request }) => ({
         transactions: request.transactionalIds.map((transactionalId) => ({
           errorCode: 0,
           transactionalId,
@@ -441,57 +437,57 @@ describe('a guarded write', () => {
   )
 
   test('that is fenced while nobody tells why ends within a second all the same', async () => {
-    const { runtime, leadership, cluster } = await lead(world({ requestTimeoutMs: 5_000 }))
-    cluster.mint(role)
-    cluster.connection.always('ListOffsets', 'silent')
+    const { runtime, leadership, cluster, connection } = await lead(world({ requestTimeoutMs: 5_000 }))
+    await cluster.mint(role)
+    connection.always('ListOffsets', 'silent')
     const sent = watched(leadership.send(job('a')))
     await runtime.advance(1_100)
     expect(sent.now().error).toMatchObject({ code: 'FENCED', reason: 'unknown' })
   })
 
   test('that is refused together with the riding lease is told, not repeated for ever', async () => {
-    const { runtime, leadership, cluster } = await lead()
+    const { runtime, leadership, connection } = await lead()
     await runtime.advance(2_000)
-    cluster.connection.always('AddPartitionsToTxn', ({ request }) => ({
+    connection.always('AddPartitionsToTxn', ({ request }) => ({
       topics: request.topics.map(({ topic, partitions }) => ({
         topic,
         partitions: partitions.map((partition) => ({ partition, errorCode: topic === states ? 29 : 55 })),
       })),
     }))
-    const before = cluster.connection.of('AddPartitionsToTxn').length
+    const before = connection.of('AddPartitionsToTxn').length
     const sent = watched(leadership.send(job('a')))
     await runtime.advance(100)
     expect(sent.now().state).toBe('rejected')
-    expect(cluster.connection.of('AddPartitionsToTxn').length - before).toBeLessThan(6)
+    expect(connection.of('AddPartitionsToTxn').length - before).toBeLessThan(6)
   })
 })
 
 describe('transact', () => {
   test('without a send carries the lease, so that success means that the broker checked the token (I2)', async () => {
-    const { runtime, leadership, cluster } = await lead()
-    const from = cluster.connection.seen.length
+    const { runtime, leadership, cluster, connection } = await lead()
+    const from = connection.seen.length
     const done = watched(leadership.transact(async () => 'nothing'))
     await runtime.advance(10)
     expect(done.now().value).toBe('nothing')
-    expect(sentSince({ cluster } as World, from)).toEqual(['AddPartitionsToTxn', 'Produce', 'EndTxn'])
-    cluster.mint(role)
+    expect(sentSince(connection, from)).toEqual(['AddPartitionsToTxn', 'Produce', 'EndTxn'])
+    await cluster.mint(role)
     const stale = watched(leadership.transact(async () => 'nothing'))
     await runtime.advance(2_000)
     expect(stale.now().error).toMatchObject({ code: 'FENCED' })
   })
 
   test('whose callback throws before any send ends without a request, with the callback’s error', async () => {
-    const { runtime, leadership, cluster } = await lead()
-    const from = cluster.connection.seen.length
+    const { runtime, leadership, connection } = await lead()
+    const from = connection.seen.length
     const error = new Error('mine')
     const done = watched(leadership.transact(() => Promise.reject(error)))
     await runtime.advance(10)
     expect(done.now().error).toBe(error)
-    expect(sentSince({ cluster } as World, from)).toEqual([])
+    expect(sentSince(connection, from)).toEqual([])
   })
 
   test('whose callback throws after a send is aborted, with the callback’s error', async () => {
-    const { runtime, leadership, cluster } = await lead()
+    const { runtime, leadership, cluster, connection } = await lead()
     const error = new Error('mine')
     const done = watched(
       leadership.transact(async (tx) => {
@@ -501,28 +497,15 @@ describe('transact', () => {
     )
     await runtime.advance(10)
     expect(done.now().error).toBe(error)
-    expect(cluster.connection.of('EndTxn').at(-1)?.request.committed).toBe(false)
-    expect(cluster.committed('jobs')).toEqual([])
+    expect(connection.of('EndTxn').at(-1)?.request.committed).toBe(false)
+    expect(committedJobs(cluster)).toEqual([])
     expect(leadership.signal.aborted).toBe(false)
   })
 
   test('whose time is up is TRANSACTION_ABORTED; a Produce under way is waited for, and the term goes on', async () => {
-    const { runtime, leadership, cluster } = await lead()
-    let answer: () => void = () => undefined
-    const seenBefore = cluster.connection.of('Produce').length
-    cluster.connection.next('Produce', async () => {
-      await new Promise<void>((resolve) => {
-        answer = resolve
-      })
-      return {
-        topics: [
-          {
-            topic: 'jobs',
-            partitions: [{ partition: 0, errorCode: 0, baseOffset: 0n, errorMessage: null, recordErrors: [] }],
-          },
-        ],
-      }
-    })
+    const { runtime, leadership, cluster, connection } = await lead()
+    const seenBefore = connection.of('Produce').length
+    cluster.rule({ api: 'Produce' }, { do: 'delayAnswer', ms: 205 })
     const done = watched(
       leadership.transact(
         async (tx) => {
@@ -532,17 +515,16 @@ describe('transact', () => {
       ),
     )
     await runtime.advance(200)
-    expect(cluster.connection.of('Produce')).toHaveLength(seenBefore + 1)
-    answer()
+    expect(connection.of('Produce')).toHaveLength(seenBefore + 1)
     await runtime.advance(10)
     expect(done.now().error).toMatchObject({ code: 'TRANSACTION_ABORTED' })
-    expect(cluster.connection.of('EndTxn').at(-1)?.request.committed).toBe(false)
+    expect(connection.of('EndTxn').at(-1)?.request.committed).toBe(false)
     await runtime.advance(10_000)
     expect(leadership.signal.aborted).toBe(false)
   })
 
   test('whose callback hangs ends with the term, and sends nothing after it', async () => {
-    const { runtime, leadership, cluster } = await lead()
+    const { runtime, leadership, connection } = await lead()
     let wakeUp: () => void = () => undefined
     let late: ReturnType<typeof watched<unknown>> | undefined
     const done = watched(
@@ -558,11 +540,11 @@ describe('transact', () => {
     leadership.abandon(error)
     await runtime.advance(10)
     expect(done.now().error).toBe(error)
-    const from = cluster.connection.seen.length
+    const from = connection.seen.length
     wakeUp()
     await runtime.advance(10)
     expect(late?.now().error).toBe(error)
-    expect(cluster.connection.seen.length).toBe(from)
+    expect(connection.seen.length).toBe(from)
   })
 
   test('with a send that was refused before it was sent commits nothing, awaited or not', async () => {
@@ -576,7 +558,7 @@ describe('transact', () => {
     )
     await runtime.advance(50)
     expect(done.now().error).toMatchObject({ code: 'REFUSED' })
-    expect(cluster.committed('jobs')).toEqual([])
+    expect(committedJobs(cluster)).toEqual([])
   })
 
   test('refuses calls of the leadership inside it, and only there', async () => {
@@ -629,40 +611,18 @@ class AsyncLocalStorageProbe {
 
 describe('a loss that the log shows', () => {
   test('before any answer does: a look is made for each writer that nobody has named', async () => {
-    const { runtime, cluster } = await lead()
+    const { runtime, cluster, connection } = await lead()
     const key = encodeKey({ kind: 'lease', role })
-    const candidate = (producerId: bigint): void => {
-      const pair = { producerId, producerEpoch: 0, transactional: true }
-      cluster.append(`${states}-0`, { ...pair, records: [{ offset: 0n, key, value: null, headers: [] }] })
-      cluster.append(`${states}-0`, { ...pair, control: 'commit' })
-    }
-    const looks = (): number => cluster.connection.of('DescribeTransactions').length
+    const candidate = (): Promise<void> => commitAsStranger(cluster, runtime, () => ({ key, value: null }))
+    const looks = (): number => connection.of('DescribeTransactions').length
     const before = looks()
-    let answer: () => void = () => undefined
-    cluster.connection.next('DescribeTransactions', async ({ request }) => {
-      await new Promise<void>((resolve) => {
-        answer = resolve
-      })
-      const id = cluster.ids.get(role)
-      return {
-        transactions: request.transactionalIds.map((transactionalId) => ({
-          errorCode: 0,
-          transactionalId,
-          state: 'CompleteCommit',
-          timeoutMs: 0,
-          startTimeMs: -1n,
-          producerId: id?.producerId ?? -1n,
-          producerEpoch: id?.producerEpoch ?? -1,
-          topics: [],
-        })),
-      }
-    })
-    candidate(77n)
+    // Answered after the second candidate has been read.
+    cluster.rule({ api: 'DescribeTransactions' }, { do: 'delay', ms: 2 * (restMs + 10) + 1 })
+    await candidate()
     await runtime.advance(restMs + 10)
     expect(looks() - before).toBe(1)
-    candidate(78n)
+    await candidate()
     await runtime.advance(restMs + 10)
-    answer()
     await runtime.advance(restMs + 10)
     expect(looks() - before).toBe(2)
   })
@@ -670,8 +630,8 @@ describe('a loss that the log shows', () => {
 
 describe('resigning', () => {
   test('finishes what waits, seals with the own pair, and buries lease and registration in one transaction', async () => {
-    const { runtime, leadership, cluster } = await lead()
-    const from = cluster.connection.seen.length
+    const { runtime, leadership, connection } = await lead()
+    const from = connection.seen.length
     const sent = watched(leadership.send(job('a')))
     await runtime.advance(0)
     const resigned = watched(leadership.resign())
@@ -679,7 +639,7 @@ describe('resigning', () => {
     await runtime.advance(50)
     expect(sent.now().state).toBe('fulfilled')
     expect(resigned.now().value).toBe('resigned')
-    expect(sentSince({ cluster } as World, from)).toEqual([
+    expect(sentSince(connection, from)).toEqual([
       'AddPartitionsToTxn',
       'Produce',
       'EndTxn',
@@ -688,28 +648,28 @@ describe('resigning', () => {
       'Produce',
       'EndTxn',
     ])
-    expect(cluster.connection.of('InitProducerId').at(-1)?.request).toMatchObject(leadership.token)
-    const batch = cluster.connection.of('Produce').at(-1)?.request.topics[0]?.partitions[0]?.batch
+    expect(connection.of('InitProducerId').at(-1)?.request).toMatchObject(leadership.token)
+    const batch = connection.of('Produce').at(-1)?.request.topics[0]?.partitions[0]?.batch
     expect(batch?.records.map(({ value }) => value)).toEqual([null, null])
     expect(batch?.producerEpoch).toBe(leadership.token.producerEpoch + 1)
     expect(leadership.signal.reason).toMatchObject({ code: 'RESIGNED' })
   })
 
   test('after somebody else minted writes no tombstone', async () => {
-    const { runtime, leadership, cluster, services } = await lead()
-    cluster.mint(role)
-    const before = cluster.connection.of('Produce').length
+    const { runtime, leadership, cluster, connection, services } = await lead()
+    await cluster.mint(role)
+    const before = connection.of('Produce').length
     const resigned = watched(leadership.resign())
     await runtime.advance(2_000)
     expect(resigned.now().value).toBe('already-ended')
     expect(services.health.health(true).roles, 'its end was asked for').toEqual([])
     expect(leadership.signal.reason).toMatchObject({ code: 'FENCED' })
-    expect(cluster.connection.of('Produce')).toHaveLength(before)
+    expect(connection.of('Produce')).toHaveLength(before)
   })
 
   test('with a seal that nobody answers is already-ended at the deadline, with LEASE_EXPIRED', async () => {
-    const { runtime, leadership, cluster, services } = await lead()
-    cluster.connection.always('InitProducerId', lost)
+    const { runtime, leadership, connection, services } = await lead()
+    connection.always('InitProducerId', lost)
     const resigned = watched(leadership.resign())
     await runtime.advance(10_000)
     expect(resigned.now().value).toBe('already-ended')
@@ -718,8 +678,8 @@ describe('resigning', () => {
   })
 
   test('with a tombstone that nobody answers is resigned: the token is dead', async () => {
-    const { runtime, leadership, cluster } = await lead()
-    cluster.connection.always('AddPartitionsToTxn', lost)
+    const { runtime, leadership, connection } = await lead()
+    connection.always('AddPartitionsToTxn', lost)
     const resigned = watched(leadership.resign())
     await runtime.advance(10_000)
     expect(resigned.now().value).toBe('resigned')
@@ -728,22 +688,17 @@ describe('resigning', () => {
 
   test('does not wait behind a challenger whose partition cannot be read', async () => {
     const led = await lead(world({ partitions: 2 }))
-    const { runtime, cluster, campaigns, leadership } = led
+    const { runtime, cluster, connection, campaigns, leadership } = led
     const own = rolePartition(role, 2)
     const other = parseRole(['a', 'b', 'c', 'd', 'e'].find((one) => rolePartition(one, 2) !== own) ?? '')
     // Behind a dead member, so that the challenge comes later than its registration.
     const incarnation = { id: new Uint8Array(16), birth: 0n, registeredAt: 0n }
-    const { key, value, headers } = registrationRecord(
-      { role: other, memberId: parseMemberId('dead'), incarnation },
-      runtime,
-    )
-    const records = [{ offset: 0n, key, value, headers }]
-    const log = `${states}-${1 - own}`
-    cluster.append(log, { producerId: -1n, producerEpoch: -1, transactional: false, records })
+    const record = registrationRecord({ role: other, memberId: parseMemberId('dead'), incarnation }, runtime)
+    cluster.append(states, 1 - own, { records: [record] })
     // Once the challenger is registered, the partition names an end that nobody ever reaches.
-    cluster.connection.always('ListOffsets', ({ request }) => {
-      const { partitions } = cluster.listOffsets(request)
-      const isRegistered = (cluster.logs.get(log)?.length ?? 0) > 1
+    connection.always('ListOffsets', async (_, pass) => {
+      const { partitions } = await pass()
+      const isRegistered = cluster.batches(states, 1 - own).length > 1
       return {
         partitions: partitions.map((one) => (isRegistered && one.partition !== own ? { ...one, offset: 1_000n } : one)),
       }
@@ -770,20 +725,23 @@ describe('resigning', () => {
 
 describe('closing', () => {
   test('ends every repetition: nothing outlives the client', async () => {
-    const { runtime, leadership, cluster, services, campaigns } = await lead()
-    cluster.connection.always('AddPartitionsToTxn', unreachable)
+    // The broker's timers are on a clock of their own, so that only the client's are counted.
+    const { runtime, leadership, connection, services, campaigns } = await lead(
+      world({ brokerClock: new ManualClock() }),
+    )
+    connection.always('AddPartitionsToTxn', unreachable)
     const renewed = watched(leadership.renew())
     await runtime.advance(100)
     campaigns.abandonAll(coordinationError('CLOSED', 'closed', {}))
     services.close()
     await runtime.advance(1_100)
     expect(renewed.now().state).toBe('rejected')
-    expect(runtime.pendingTimers - cluster.polling).toBe(0)
+    expect(runtime.pendingTimers).toBe(0)
   })
 
   test('while the topic is looked for ends that too', async () => {
-    const { runtime, cluster, services } = world()
-    cluster.connection.always('Metadata', unreachable)
+    const { runtime, connection, services } = world()
+    connection.always('Metadata', unreachable)
     const opening = watched(services.log({ deadline: 60_000 }))
     await runtime.advance(100)
     services.close()

@@ -1,0 +1,41 @@
+/** A `MemoryCluster` that has its coordination topic already, and transactions on it by a producer that is no member. */
+import type { ProducedRecord } from '../../src/cluster/connection.js'
+import type { Runtime } from '../../src/runtime.js'
+import type { MemoryClusterOptions } from '../../src/testing/memory/cluster.js'
+import { MemoryCluster } from '../../src/testing/memory/cluster.js'
+import type { Pair } from '../../src/testing/memory/transactional-id.js'
+
+export const states = '__coordination_state'
+
+export function clusterWithStates(options: MemoryClusterOptions, partitions: number = 1): MemoryCluster {
+  const cluster = new MemoryCluster(options)
+  const configs = { 'cleanup.policy': 'compact', 'message.timestamp.type': 'LogAppendTime' }
+  cluster.createTopic(states, { partitions, configs: { ...configs, 'compression.type': 'uncompressed' } })
+  return cluster
+}
+
+let strangers = 0
+
+/** Commits one record to partition 0 of the coordination topic under a new producer id. Needs a single broker. */
+export async function commitAsStranger(
+  cluster: MemoryCluster,
+  runtime: Runtime,
+  recordOf: (pair: Pair) => Pick<ProducedRecord, 'key' | 'value'>,
+  transactionalId: string = `stranger-${strangers++}`,
+): Promise<void> {
+  const pair = await cluster.mint(transactionalId)
+  const records = [{ ...recordOf(pair), headers: [], timestamp: BigInt(Math.trunc(runtime.wallNow())) }]
+  const batch = { ...pair, baseSequence: 0, transactional: true, records }
+  const topics = [{ topic: states, partitions: [{ partition: 0, batch }] }]
+  const connection = cluster.connectCluster(runtime)
+  for (const request of [
+    { api: 'AddPartitionsToTxn', transactionalId, ...pair, topics: [{ topic: states, partitions: [0] }] },
+    { api: 'Produce', transactionalId, timeoutMs: 1_000, topics },
+    { api: 'EndTxn', transactionalId, ...pair, committed: true },
+  ] as const) {
+    await connection.request('seed', 'work', request, { deadline: runtime.monotonicNow() + 1_000 })
+  }
+  connection.close()
+  const [written, marker] = cluster.batches(states, 0).filter(({ producerId }) => producerId === pair.producerId)
+  if (written === undefined || marker?.control !== 'commit') throw new Error(`${transactionalId} committed nothing`)
+}
