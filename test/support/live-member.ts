@@ -36,6 +36,14 @@ export interface TermText {
   readonly term: string
 }
 
+/** One `acquire` of a member that writes for as long as it leads. */
+export interface Campaign {
+  /** Undefined if the campaign was stopped first. */
+  readonly term: Promise<(TermText & { readonly at: number }) | undefined>
+  /** Ends the wait or the writes, resigns, and closes the client. Resolves with the outcome of `resign`, if it led. */
+  stop(): Promise<unknown>
+}
+
 const started = new Set<Member>()
 
 /** A running member. It ends with its test, at the latest. */
@@ -89,6 +97,29 @@ export class Member {
     const { value, error, at } = await this.ask({ do: 'acquire', role })
     if (error !== undefined) throw new Error(`${this.memberId} failed to acquire: ${JSON.stringify(error)}`)
     return { ...(value as TermText), at }
+  }
+
+  campaign(role: string, writeTo: string): Campaign {
+    const abort = { do: 'abort', role, reason: 'told to stop' } as const
+    let writing: Promise<unknown> | undefined
+    const term = this.ask({ do: 'acquire', role }).then(({ value, error, at }) => {
+      if (error?.message === abort.reason) return undefined
+      if (error !== undefined) throw new Error(`${this.memberId} failed to acquire: ${JSON.stringify(error)}`)
+      writing = this.call({ do: 'write', role, topic: writeTo })
+      return { ...(value as TermText), at }
+    })
+    const stop = async (): Promise<unknown> => {
+      await this.call(abort)
+      let outcome: unknown
+      if ((await term) !== undefined) {
+        // The writes may have begun after the first abort.
+        await Promise.all([this.call(abort), writing])
+        outcome = await this.call({ do: 'resign', role })
+      }
+      await this.call({ do: 'close' })
+      return outcome
+    }
+    return { term, stop }
   }
 
   /** Everything of that name that it has said so far. */

@@ -6,11 +6,12 @@ import { Kafka, logLevel } from 'kafkajs'
 import { afterEach, beforeAll, describe, expect, test } from 'vitest'
 import { type ClientOptions, CoordinationClient, isCoordinationError, type Leadership } from '../../../src/index.js'
 import { describeWithKafka, freshName } from '../../brokers/suites.js'
-import { Child } from '../../support/child.js'
 import { runtimeAtRate } from '../../support/clock-rate.js'
+import { codeOf } from '../../support/code-of.js'
 import { registeredMembers, roleInLog } from '../../support/coordination-topic.js'
 import { tell } from '../../support/form.js'
 import { type Fault, type FrameProxy, type ProxiedRequest, startFrameProxy } from '../../support/frame-proxy.js'
+import { type Campaign, Member } from '../../support/live-member.js'
 import { mintByHand } from '../../support/look.js'
 import { readCommittedLog } from '../../support/raw-log.js'
 import { makeTopics } from '../../support/topics.js'
@@ -419,23 +420,16 @@ describeWithKafka('lead', { nodes: 1, transactionVersion: 2 }, (cluster) => {
   })
 
   describe('of two processes with one memberId', () => {
-    async function younger(role: string): Promise<Child> {
-      const { bootstrap } = cluster()
-      const settings = JSON.stringify({ bootstrap, topic, commands, leaseMs: 10_000 })
-      const child = Child.start('test/client/programs/race-member.js', { arguments: [settings] })
-      undo.push(() => child.kill())
-      child.send({ do: 'prepare', memberId: 'same' })
-      await child.next('ready')
-      child.send({ do: 'campaign', role, write: true })
-      return child
-    }
-
-    async function endWell(child: Child): Promise<void> {
-      child.send({ do: 'stop' })
-      expect(await child.next('stopped')).toMatchObject({ outcome: 'resigned' })
-      child.endInput()
-      expect(await child.ended).toEqual({ code: 0, signal: null })
-      expect(child.events.filter(({ event }) => event === 'refused')).toEqual([])
+    async function younger(role: string): Promise<{ term: Campaign['term']; endWell(): Promise<void> }> {
+      const member = await Member.start({ brokers: cluster().bootstrap, topic, leaseMs: 10_000, memberId: 'same' })
+      undo.push(() => member.discard())
+      const campaign = member.campaign(role, commands)
+      const endWell = async (): Promise<void> => {
+        expect(await campaign.stop()).toBe('resigned')
+        await member.end()
+        expect(member.said('refused')).toEqual([])
+      }
+      return { term: campaign.term, endWell }
     }
 
     test('the older, which leads, ends with SUPERSEDED and does not come back', async () => {
@@ -453,12 +447,12 @@ describeWithKafka('lead', { nodes: 1, transactionVersion: 2 }, (cluster) => {
       expect(leadership.signal.reason).toMatchObject({ code: 'SUPERSEDED' })
       await expect(write(leadership, 'superseded')).rejects.toMatchObject({ code: 'SUPERSEDED' })
 
-      const led = await child.next('led')
-      expect(BigInt(String(led.term))).toBeGreaterThan(leadership.term)
+      const led = await child.term
+      expect(BigInt(led?.term ?? -1)).toBeGreaterThan(leadership.term)
       await client.close()
       const inLog = await roleInLog(cluster().bootstrap, topic, role)
       expect(registeredMembers(inLog), 'the older leaves the registration to the younger').toEqual(['same'])
-      await endWell(child)
+      await child.endWell()
       expect(works.terms).toHaveLength(1)
       expect(await committedValues()).not.toContain('superseded')
       await expectResigned(role)
@@ -473,16 +467,12 @@ describeWithKafka('lead', { nodes: 1, transactionVersion: 2 }, (cluster) => {
       const child = await younger(role)
       await expect(waiting).rejects.toMatchObject({ code: 'SUPERSEDED', role, member: 'same' })
       expect(await holder.resign()).toBe('resigned')
-      await child.next('led')
-      await endWell(child)
+      await child.term
+      await child.endWell()
       await expectResigned(role)
     })
   })
 })
-
-function codeOf(error: unknown): string {
-  return isCoordinationError(error) ? error.code : String(error)
-}
 
 /** When the signal aborts: the instant, by the monotonic clock. */
 function aborted(signal: AbortSignal): Promise<number> {

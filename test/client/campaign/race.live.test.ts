@@ -8,9 +8,9 @@ import { Kafka, logLevel } from 'kafkajs'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { CoordinationClient } from '../../../src/index.js'
 import { describeWithKafka, freshName } from '../../brokers/suites.js'
-import { Child } from '../../support/child.js'
 import { roleInLog, tokensInOrder } from '../../support/coordination-topic.js'
 import { rounds, tell } from '../../support/form.js'
+import { Member, monotonicNow } from '../../support/live-member.js'
 import { type CoordinatorView, lookAt } from '../../support/look.js'
 import { headerText, readCommittedLog } from '../../support/raw-log.js'
 import { makeTopics } from '../../support/topics.js'
@@ -21,7 +21,7 @@ const count = rounds(5, 20)
 describeWithKafka('twelve processes on a free role', { nodes: 1, transactionVersion: 2 }, (cluster) => {
   const topic = freshName('coordination')
   const commands = freshName('commands')
-  const members: Child[] = []
+  const members: Member[] = []
   let observer: CoordinationClient
 
   beforeAll(async () => {
@@ -29,16 +29,13 @@ describeWithKafka('twelve processes on a free role', { nodes: 1, transactionVers
     const kafka = new Kafka({ brokers: [...bootstrap], logLevel: logLevel.NOTHING })
     await makeTopics(bootstrap, [{ topic: commands, numPartitions: 1 }])
     observer = new CoordinationClient({ kafka, topic, memberId: 'observer' })
-    const settings = JSON.stringify({ bootstrap, topic, commands, leaseMs: 30_000 })
-    for (let index = 0; index < processes; index++) {
-      members.push(Child.start('test/client/programs/race-member.js', { arguments: [settings] }))
-    }
-    await Promise.all(members.map((member) => member.next('started')))
+    const setup = { brokers: bootstrap, topic, leaseMs: 30_000, memberId: 'unused' }
+    await Promise.all(Array.from({ length: processes }, async () => members.push(await Member.start(setup))))
   })
 
   afterAll(async () => {
     await observer?.close()
-    await Promise.all(members.map((member) => member.kill()))
+    await Promise.all(members.map((member) => member.discard()))
   })
 
   test(
@@ -51,26 +48,22 @@ describeWithKafka('twelve processes on a free role', { nodes: 1, transactionVers
       const firstLedMs: number[] = []
       for (let round = 0; round < count; round++) {
         const before = await lookAt(bootstrap, role)
-        for (const [index, member] of members.entries()) member.send({ do: 'prepare', memberId: `m${index}-${round}` })
-        await Promise.all(members.map((member) => member.next('ready')))
+        await Promise.all(members.map((member, index) => member.call({ do: 'reopen', memberId: `m${index}-${round}` })))
 
-        const startedAt = Number(process.hrtime.bigint()) / 1e6
-        for (const member of members) member.send({ do: 'campaign', role, write: true })
+        const startedAt = monotonicNow()
+        const campaigns = members.map((member) => member.campaign(role, commands))
         // Whoever is registered has its first evaluation behind it or holds back by the lease that it can read.
         await everybodyWaits(observer, role)
         const holder = (await observer.describe(role)).holder
-        const leader = members.find((_member, index) => `m${index}-${round}` === holder)
+        const leader = campaigns.find((_campaign, index) => `m${index}-${round}` === holder)
         if (leader === undefined) throw new Error(`'${holder}' is none of this round's members`)
-        const others = members.filter((member) => member !== leader)
-        for (const member of others) member.send({ do: 'stop' })
-        await Promise.all(others.map((member) => member.next('stopped')))
+        await Promise.all(campaigns.filter((campaign) => campaign !== leader).map((campaign) => campaign.stop()))
         mints.push(mintsBetween(before, await lookAt(bootstrap, role)))
 
-        leader.send({ do: 'stop' })
-        expect(await leader.next('stopped')).toMatchObject({ outcome: 'resigned' })
-        const wins = members.flatMap((member) => member.events.splice(0).filter(({ event }) => event === 'led'))
-        firstLedMs.push(Math.min(...wins.map(({ at }) => Number(at))) - startedAt)
-        led.push(...wins.map(({ token, term }) => ({ token: String(token), term: BigInt(String(term)) })))
+        expect(await leader.stop()).toBe('resigned')
+        const wins = (await Promise.all(campaigns.map(({ term }) => term))).filter((term) => term !== undefined)
+        firstLedMs.push(Math.min(...wins.map(({ at }) => at)) - startedAt)
+        led.push(...wins.map(({ token, term }) => ({ token, term: BigInt(term) })))
       }
 
       const inLog = await roleInLog(bootstrap, topic, role)
@@ -104,8 +97,7 @@ describeWithKafka('twelve processes on a free role', { nodes: 1, transactionVers
   )
 
   test('every process ends by itself with exit code 0', async () => {
-    for (const member of members) member.endInput()
-    expect(await Promise.all(members.map(({ ended }) => ended))).toEqual(members.map(() => ({ code: 0, signal: null })))
+    await Promise.all(members.map((member) => member.end()))
   })
 })
 

@@ -7,9 +7,9 @@ import { Kafka, logLevel } from 'kafkajs'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { CoordinationClient } from '../../../src/index.js'
 import { describeWithKafka, freshName } from '../../brokers/suites.js'
-import { Child } from '../../support/child.js'
 import { registeredMembers, roleInLog, tokensInOrder } from '../../support/coordination-topic.js'
 import { percentile, rounds, tell } from '../../support/form.js'
+import { Member } from '../../support/live-member.js'
 import { lookAt } from '../../support/look.js'
 
 /** Far longer than any hand-over may take: nobody here leads because a lease ran out. */
@@ -20,7 +20,7 @@ const heldBackMs = 1_000
 describeWithKafka('hand-over by resign', { nodes: 1, transactionVersion: 2 }, (cluster) => {
   const topic = freshName('coordination')
   const roles = { pair: freshName('pair'), queue: freshName('queue') }
-  const members: { readonly id: string; readonly process: Child }[] = []
+  const members: Member[] = []
   let observer: CoordinationClient
 
   beforeAll(async () => {
@@ -30,18 +30,14 @@ describeWithKafka('hand-over by resign', { nodes: 1, transactionVersion: 2 }, (c
       topic,
       memberId: 'observer',
     })
-    const settings = JSON.stringify({ bootstrap, topic, commands: '', leaseMs })
-    for (const id of ['a', 'b', 'c', 'd']) {
-      const process = Child.start('test/client/programs/race-member.js', { arguments: [settings] })
-      process.send({ do: 'prepare', memberId: id })
-      members.push({ id, process })
+    for (const memberId of ['a', 'b', 'c', 'd']) {
+      members.push(await Member.start({ brokers: bootstrap, topic, leaseMs, memberId }))
     }
-    await Promise.all(members.map(({ process }) => process.next('ready')))
   })
 
   afterAll(async () => {
     await observer?.close()
-    await Promise.all(members.map(({ process }) => process.kill()))
+    await Promise.all(members.map((member) => member.discard()))
   })
 
   async function handOver(role: string, between: typeof members, count: number): Promise<readonly number[]> {
@@ -50,10 +46,11 @@ describeWithKafka('hand-over by resign', { nodes: 1, transactionVersion: 2 }, (c
     if (first === undefined) throw new Error('nobody to lead first')
     // It follows the role from before the first lease, so the age of each lease is proven to it.
     expect((await observer.describe(role)).state).toBe('vacant')
-    first.process.send({ do: 'campaign', role, write: false })
-    await first.process.next('led')
-    for (const { process } of others) process.send({ do: 'campaign', role, write: false })
-    const leaders = [first.id]
+    await first.acquire(role)
+    // Not `ask`, whose wait has a limit: the last campaigns stay unanswered until the suite ends.
+    const campaign = ({ child }: Member): void => child.send({ id: role, do: 'acquire', role })
+    for (const member of others) campaign(member)
+    const leaders = [first.memberId]
     const successors: string[] = []
     const latencies: number[] = []
     const before = await lookAt(bootstrap, role)
@@ -61,15 +58,15 @@ describeWithKafka('hand-over by resign', { nodes: 1, transactionVersion: 2 }, (c
     for (let round = 0; round < count; round++) {
       successors.push(await rankZero(observer, role, between.length - 1))
       const waiting = between.filter((member) => member !== leader)
-      leader.process.send({ do: 'resign' })
-      const { outcome, calledAt } = await leader.process.next('resigned')
+      const { value: outcome, startedAt } = await leader.ask({ do: 'resign', role })
       expect(outcome).toBe('resigned')
-      const next = waiting.find(({ id }) => id === successors.at(-1))
+      const next = waiting.find(({ memberId }) => memberId === successors.at(-1))
       if (next === undefined) throw new Error(`'${successors.at(-1)}' is not among those that wait`)
-      const led = await next.process.next('led')
-      leaders.push(next.id)
-      latencies.push(Number(led.at) - Number(calledAt))
-      leader.process.send({ do: 'campaign', role, write: false })
+      const led = await next.child.nextWhere(({ id }) => id === role, 'answer to its acquire')
+      expect(led.error).toBeUndefined()
+      leaders.push(next.memberId)
+      latencies.push(Number(led.at) - startedAt)
+      campaign(leader)
       leader = next
     }
     const after = await lookAt(bootstrap, role)
@@ -84,9 +81,9 @@ describeWithKafka('hand-over by resign', { nodes: 1, transactionVersion: 2 }, (c
     expect(terms.every((term, index) => index === 0 || term > (terms[index - 1] ?? term))).toBe(true)
     expect(after.producerId).toBe(before.producerId)
     expect(after.producerEpoch - before.producerEpoch, 'a seal and a mint each').toBe(2 * count)
-    for (const { process } of between) {
+    for (const member of between) {
       expect(
-        process.events.filter(({ event, code }) => event === 'ended' && code !== 'RESIGNED'),
+        member.said('over').filter(({ error }) => Object(error).code !== 'RESIGNED'),
         'no term ended but by resigning',
       ).toEqual([])
     }
@@ -116,14 +113,7 @@ describeWithKafka('hand-over by resign', { nodes: 1, transactionVersion: 2 }, (c
   )
 
   test('a stopped process leaves no registration, and all end with exit code 0', async () => {
-    for (const { process } of members) {
-      process.send({ do: 'stop' })
-      await process.next('stopped')
-      process.endInput()
-    }
-    expect(await Promise.all(members.map(({ process }) => process.ended))).toEqual(
-      members.map(() => ({ code: 0, signal: null })),
-    )
+    for (const member of members) await member.end()
     for (const role of [roles.pair, roles.queue]) {
       const inLog = await roleInLog(cluster().bootstrap, topic, role)
       expect(registeredMembers(inLog)).toEqual([])

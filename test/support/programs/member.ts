@@ -47,7 +47,7 @@ export type Step = { readonly caught?: boolean } & (
 
 export type Command =
   | { readonly do: 'acquire' | 'tryAcquire'; readonly role: string; readonly options?: LeaseOptions }
-  /** Ends a running `acquire` or `lead` of the role by its signal. */
+  /** Ends a running `acquire`, `lead` or `write` of the role by its signal. */
   | { readonly do: 'abort'; readonly role: string; readonly reason: string }
   /** Leads for ever; each term is told as `leading`. Its work writes to `writeTo`, if that is given, until the term ends. */
   | { readonly do: 'lead'; readonly role: string; readonly options?: LeaseOptions; readonly writeTo?: string }
@@ -67,9 +67,11 @@ export type Command =
   | { readonly do: 'block'; readonly role: string; readonly ms: number; readonly record: GuardedRecord }
   /** `times` times: a renewal, and a guarded write of `value` to `topic`, by `send` and by `transact` in turn. */
   | { readonly do: 'renewAndWrite'; readonly role: string; readonly topic: string; readonly times: number }
-  /** Writes to `topic` without a pause until refused, telling each write. */
+  /** Writes to `topic` without a pause until refused or aborted, telling each write. */
   | { readonly do: 'write'; readonly role: string; readonly topic: string }
   | { readonly do: 'close' }
+  /** Closes the client and opens another, with the same setup and this id. */
+  | { readonly do: 'reopen'; readonly memberId: string }
 
 /** A failure as it travels: the fields of a `CoordinationError`, or name and message of any other. */
 export type MemberFailure = { readonly name: string; readonly message: string; readonly code?: string } & {
@@ -80,7 +82,7 @@ export type MemberFailure = { readonly name: string; readonly message: string; r
 const triesAfterRefusal = 2
 
 const setup: MemberSetup = JSON.parse(process.argv[2] ?? '')
-const client = openClient(setup)
+let client = openClient(setup)
 const leaderships = new Map<string, Leadership>()
 const waits = new Map<string, AbortController>()
 const holds = new Map<string, () => void>()
@@ -148,11 +150,11 @@ async function leadForEver(role: string, options: LeaseOptions, writeTo: string 
   )
 }
 
-async function writeUntilRefused(leadership: Leadership, topic: string): Promise<number> {
+async function writeUntilRefused(leadership: Leadership, topic: string, stop?: AbortSignal): Promise<number> {
   let committed = 0
-  for (let refused = 0; refused <= triesAfterRefusal && !isWoundUp(leadership); ) {
+  for (let refused = 0; refused <= triesAfterRefusal && !isWoundUp(leadership) && stop?.aborted !== true; ) {
     writes += 1
-    const value = `${setup.memberId}-${writes}`
+    const value = `${leadership.memberId}-${writes}`
     const startedAt = now()
     try {
       const [position] = await writeOnce(leadership, topic, value, writes)
@@ -182,7 +184,7 @@ async function renewAndWrite(leadership: Leadership, topic: string, times: numbe
   const positions: unknown[] = []
   for (let turn = 0; turn < times; turn++) {
     await leadership.renew()
-    const [position] = await writeOnce(leadership, topic, `${setup.memberId}-${turn}`, turn)
+    const [position] = await writeOnce(leadership, topic, `${leadership.memberId}-${turn}`, turn)
     positions.push(position)
     tokens.add(leadership.token.toString())
     terms.add(leadership.term)
@@ -290,9 +292,13 @@ async function obey(command: Command): Promise<unknown> {
     case 'renewAndWrite':
       return await renewAndWrite(leadershipOf(command.role), command.topic, command.times)
     case 'write':
-      return await writeUntilRefused(leadershipOf(command.role), command.topic)
+      return await writeUntilRefused(leadershipOf(command.role), command.topic, waitFor(command.role))
     case 'close':
       return await client.close()
+    case 'reopen':
+      await client.close()
+      client = openClient({ ...setup, memberId: command.memberId })
+      return
   }
 }
 
