@@ -125,11 +125,3 @@ export function expectTruth(log: readonly RawRecord[], value: string, said: Told
   else expect(committed.length, `${value}: ${said}`).toBe(said === 'done' ? 1 : 0)
   expect(outcomesOf(log, value), 'nothing hangs').not.toContain('open')
 }
-
-/** Resolves when somebody waits for the role. */
-export async function untilWaiting(client: CoordinationClient, role: string): Promise<void> {
-  for (;;) {
-    const { roster } = await client.describe(role)
-    if (roster.length > 0) return
-  }
-}

@@ -1,9 +1,3 @@
-/**
- * Ends of every kind at every step, on real brokers: `acquire` aborted or its client closed, `resign` and `close` of a leader whose requests
- * are held up or lost, `tryAcquire` that does not come through. What is left in the log makes nobody wait, the process ends by
- * itself, and the user's log shows no error for an answer that was to be expected.
- */
-import { setTimeout as delay } from 'node:timers/promises'
 import { Kafka, type LogEntry, logLevel } from 'kafkajs'
 import { beforeAll, describe, expect, test } from 'vitest'
 import { type ClientOptions, CoordinationClient } from '../../src/index.js'
@@ -14,6 +8,7 @@ import { type Fault, type RequestMatch, startFrameProxy } from '../support/frame
 import { kindsByTurn } from '../support/kinds.js'
 import { discardMembersAfterEach, guardedTopic, Member, monotonicNow, oneRecord } from '../support/live-member.js'
 import { lookAt, mintByHand } from '../support/look.js'
+import { untilWaiting } from '../support/roster.js'
 
 const leaseMs = 8_000
 const lease = { leaseMs, renewIntervalMs: 4_000, staggerMs: 500 }
@@ -70,10 +65,6 @@ describe.each(kindsByTurn())('lifecycle: $name', ({ name, kind }) => {
     ): CoordinationClient {
       const kafka = new Kafka({ brokers: [...bootstrap], logLevel: logLevel.NOTHING })
       return new CoordinationClient({ kafka, memberId, topic, partitions: 1, ...timing, ...options })
-    }
-
-    async function untilWaiting(client: CoordinationClient, role: string): Promise<void> {
-      while ((await client.describe(role)).roster.length === 0) await delay(10)
     }
 
     beforeAll(async () => {

@@ -24,6 +24,7 @@ import { kindsByTurn } from '../support/kinds.js'
 import { discardMembersAfterEach, guardedTopic, Member, oneRecord } from '../support/live-member.js'
 import { lookAt, lookWhenFinished } from '../support/look.js'
 import { readCommittedLog } from '../support/raw-log.js'
+import { untilWaiting } from '../support/roster.js'
 import { outcomesOf } from './doubt.js'
 
 /** Long: nobody here gets a turn because a lease ran out, unless the test says so. */
@@ -47,13 +48,6 @@ describe.each(kindsByTurn())('$name', ({ kind }) => {
     ): CoordinationClient {
       const kafka = new Kafka({ brokers: [...bootstrap], logLevel: logLevel.NOTHING })
       return new CoordinationClient({ kafka, memberId, topic, partitions: 1, leaseMs, ...options })
-    }
-
-    async function untilWaiting(by: CoordinationClient, role: string, members: readonly string[]): Promise<void> {
-      for (;;) {
-        const { roster } = await by.describe(role)
-        if (roster.map(({ memberId }) => String(memberId)).join() === members.join()) return
-      }
     }
 
     async function expectLeads(leadership: Leadership): Promise<void> {

@@ -3,12 +3,14 @@ import { afterEach, beforeEach, describe, expect, test } from 'vitest'
 import { CoordinationClient, isCoordinationError, type Leadership, parseRole, rolePartition } from '../../src/index.js'
 import type { SharedCluster } from '../brokers/global-setup.js'
 import { describeWithKafka, freshName } from '../brokers/suites.js'
+import { codeOf } from '../support/code-of.js'
 import { isLongForm, tell } from '../support/form.js'
 import { type Direction, type FrameProxy, startFrameProxy } from '../support/frame-proxy.js'
 import { kindsByTurn } from '../support/kinds.js'
 import { lookAt } from '../support/look.js'
 import { coordinatorPartition, leadersOf, placedTopic, transactionState } from '../support/placement.js'
 import { readCommittedLog } from '../support/raw-log.js'
+import { untilWaiting } from '../support/roster.js'
 import { endsOf, findingsOf, SteadyWriter } from './steady-writer.js'
 
 const lease = { leaseMs: 5_000, renewIntervalMs: 500, staggerMs: 250, requestTimeoutMs: 3_000 }
@@ -40,10 +42,6 @@ interface Settled {
 async function settled(promise: Promise<unknown>): Promise<Settled> {
   const outcome = await promise.catch((error: unknown) => error)
   return { outcome, at: performance.now() }
-}
-
-function codeOf(outcome: unknown): string {
-  return isCoordinationError(outcome) ? outcome.code : String(outcome)
 }
 
 const opened: { close(): Promise<void> }[] = []
@@ -184,7 +182,7 @@ async function gone({ fault, bootstrap, topic, standby, name, kafka }: Gone): Pr
   const otherRole = freshName('silent')
   const takeOver = standby.acquire(role)
   const held = await standby.acquire(otherRole)
-  await seenInQueue(client, role, 'standby')
+  await untilWaiting(client, role, ['standby'])
   await leadership.renew()
   const confirmedBy = performance.now()
 
@@ -346,13 +344,6 @@ async function aborted({ signal }: Leadership, withinMs: number): Promise<void> 
       { once: true },
     )
   })
-}
-
-async function seenInQueue(client: CoordinationClient, role: string, memberId: string): Promise<void> {
-  for (;;) {
-    const { roster } = await client.describe(role)
-    if (roster.some((member) => member.memberId === memberId)) return
-  }
 }
 
 function valuesOf(records: readonly { readonly value: Buffer | null }[]): readonly string[] {

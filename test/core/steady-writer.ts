@@ -7,6 +7,7 @@
 import { setTimeout as delay } from 'node:timers/promises'
 import type { CoordinationClient, Leadership } from '../../src/index.js'
 import { isCoordinationError } from '../../src/index.js'
+import { codeOf } from '../support/code-of.js'
 import { headerText, type RawRecord, readCommittedLog } from '../support/raw-log.js'
 
 /** What a caller was told of one write. */
@@ -123,7 +124,7 @@ export class SteadyWriter {
         : leadership.transact((transaction) => transaction.send(record)))
       offset = position?.offset
     } catch (error) {
-      outcome = isCoordinationError(error) ? error.code : String(error)
+      outcome = codeOf(error)
       message = error instanceof Error ? error.message : undefined
     }
     const { term } = leadership

@@ -14,7 +14,8 @@ import { kindsByTurn } from '../support/kinds.js'
 import { guardedTopic, oneRecord } from '../support/live-member.js'
 import { lookAt, lookWhenFinished } from '../support/look.js'
 import { readCommittedLog } from '../support/raw-log.js'
-import { expectTruth, Leader, recorded, told, untilWaiting } from './doubt.js'
+import { untilWaiting } from '../support/roster.js'
+import { expectTruth, Leader, recorded, told } from './doubt.js'
 
 const leaseMs = 60_000
 /** Many tests wait for it. An answer that is late where no fault was laid would cost a mint more than they count. */

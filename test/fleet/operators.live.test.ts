@@ -9,11 +9,12 @@ import { parseMemberId } from '../../src/format/names.js'
 import { CoordinationClient } from '../../src/index.js'
 import type { KafkaClusterOptions } from '../brokers/cluster.js'
 import { describeWithOwnKafka } from '../brokers/suites.js'
+import { eventually } from '../support/eventually.js'
 import { readCommittedLog } from '../support/raw-log.js'
 import { makeTopics } from '../support/topics.js'
 import { unmeasuredRuntime } from '../support/unmeasured-runtime.js'
 import { fleet } from './fleet-member.js'
-import { eventually, LiveStage } from './shards/live-stage.js'
+import { LiveStage } from './shards/live-stage.js'
 
 const withRights: KafkaClusterOptions = {
   nodes: 1,

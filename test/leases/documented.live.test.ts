@@ -2,13 +2,14 @@
 import { writeFileSync } from 'node:fs'
 import { AclOperationTypes, AclPermissionTypes, AclResourceTypes, Kafka, logLevel, ResourcePatternTypes } from 'kafkajs'
 import ts from 'typescript'
-import { expect, onTestFinished, test, vi } from 'vitest'
+import { expect, onTestFinished, test } from 'vitest'
 import { CoordinationClient } from '../../src/index.js'
 import { LeaseStore } from '../../src/leases/index.js'
 import type { KafkaClusterOptions } from '../brokers/cluster.js'
 import { describeWithOwnKafka } from '../brokers/suites.js'
 import { textOf } from '../docs/pages.js'
 import { Child } from '../support/child.js'
+import { eventually } from '../support/eventually.js'
 import { isLongForm } from '../support/form.js'
 import { startFrameProxy } from '../support/frame-proxy.js'
 import { projectPath } from '../support/project-root.js'
@@ -24,7 +25,6 @@ const withRights: KafkaClusterOptions = {
 }
 
 const ttlMs = 600_000
-const eventually = <T>(check: () => T | Promise<T>): Promise<T> => vi.waitFor(check, { timeout: 120_000 })
 
 function storeOn(brokers: readonly string[], memberId: string, requestTimeoutMs?: number): LeaseStore {
   const login = memberId === 'app' ? ({ sasl: { mechanism: 'plain', username: 'app', password: 's' } } as const) : {}

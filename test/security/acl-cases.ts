@@ -2,12 +2,13 @@
 import { describe, expect, onTestFinished, test } from 'vitest'
 import type { CoordinationClient } from '../../src/index.js'
 import { freshName } from '../brokers/suites.js'
+import { eventually } from '../support/eventually.js'
 import { isLongForm } from '../support/form.js'
 import { startFrameProxy } from '../support/frame-proxy.js'
 import { documentedUsers, grantOf, type Right, rightsOf } from './documented-acls.js'
 import { placesOf } from './search.js'
 import type { SecuredBroker } from './secured-broker.js'
-import { eventually, Stage } from './stage.js'
+import { Stage } from './stage.js'
 import { record, uses } from './uses.js'
 
 const isSameResource = (a: Right, b: Right): boolean => a.type === b.type && a.name === b.name

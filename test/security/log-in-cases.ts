@@ -2,9 +2,10 @@
 import { setTimeout as delay } from 'node:timers/promises'
 import type { KafkaConfig, SASLOptions } from 'kafkajs'
 import { describe, expect, test } from 'vitest'
+import { eventually } from '../support/eventually.js'
 import { rightsOf } from './documented-acls.js'
 import { bearer, password, type SecuredBroker, tokenOf, wrongPassword } from './secured-broker.js'
-import { eventually, Stage } from './stage.js'
+import { Stage } from './stage.js'
 import { lead, record } from './uses.js'
 
 const mechanisms: readonly (readonly [name: string, accepted: SASLOptions, refused: SASLOptions])[] = [

@@ -3,10 +3,11 @@ import { expect, test } from 'vitest'
 import { exitCodes } from '../../src/cli/exit-codes.js'
 import { freshName } from '../brokers/suites.js'
 import { endRunningAfterEach, startMandate } from '../cli/mandate.js'
+import { eventually } from '../support/eventually.js'
 import { rightsOf } from './documented-acls.js'
 import { placesOf } from './search.js'
 import { password, type SecuredBroker, wrongPassword } from './secured-broker.js'
-import { eventually, Stage } from './stage.js'
+import { Stage } from './stage.js'
 
 function start({ broker }: Stage, [verb = '', ...words]: readonly string[], secret = password) {
   const environment = {

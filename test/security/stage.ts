@@ -4,12 +4,13 @@ import { once } from 'node:events'
 import { createServer } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { Kafka, type KafkaConfig, logLevel } from 'kafkajs'
-import { expect, onTestFinished, vi } from 'vitest'
+import { expect, onTestFinished } from 'vitest'
 import { traceNames, tracingChannelName } from '../../src/client/tracing.js'
 import { Fleet } from '../../src/fleet/index.js'
 import { type ClientOptions, CoordinationClient } from '../../src/index.js'
 import { freshName } from '../brokers/suites.js'
 import { tableOf, unquoted } from '../docs/pages.js'
+import { eventually } from '../support/eventually.js'
 import { unmeasuredRuntime } from '../support/unmeasured-runtime.js'
 import { grantOf, type Names, type Right } from './documented-acls.js'
 import { placesOf } from './search.js'
@@ -19,7 +20,6 @@ import { bearer, type SecuredBroker } from './secured-broker.js'
 export const topics = { input: 'orders', output: 'invoices' } as const
 
 const patientMs = 120_000
-export const eventually = <T>(check: () => T | Promise<T>): Promise<T> => vi.waitFor(check, { timeout: patientMs })
 
 const channels = {
   diagnostics: tableOf('docs/operations.md', '## Diagnostics channels').map(([name]) => unquoted(name)),

@@ -6,10 +6,11 @@ import { decodeMemberRow, encodeMemberRow } from '../../src/format/fleet/member.
 import { parseEntityName, parseFleetName } from '../../src/format/fleet/names.js'
 import { parseMemberId } from '../../src/format/names.js'
 import { freshName } from '../brokers/suites.js'
+import { eventually } from '../support/eventually.js'
 import { readCommittedLog } from '../support/raw-log.js'
 import { rightsOf } from './documented-acls.js'
 import type { SecuredBroker } from './secured-broker.js'
-import { eventually, Stage, serve } from './stage.js'
+import { Stage, serve } from './stage.js'
 
 const topic = '__coordination_fleet'
 

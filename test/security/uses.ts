@@ -4,7 +4,8 @@ import type { Shard } from '../../src/fleet/index.js'
 import type { CoordinationClient, GuardedRecord, Leadership } from '../../src/index.js'
 import { isCoordinationError } from '../../src/index.js'
 import { LeaseStore } from '../../src/leases/index.js'
-import { eventually, type Stage, topics } from './stage.js'
+import { eventually } from '../support/eventually.js'
+import { type Stage, topics } from './stage.js'
 
 type Use = (client: CoordinationClient, stage: Stage) => Promise<void>
 

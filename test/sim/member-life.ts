@@ -10,6 +10,7 @@ import { sleep } from '../../src/runtime.js'
 import type { ManualClock } from '../../src/testing/clock.js'
 import { MemoryConnection } from '../../src/testing/memory/connection.js'
 import type { ServingCluster } from '../../src/testing/memory/served.js'
+import { codeOf } from '../support/code-of.js'
 import type { Counts } from './counts.js'
 import type { Attempt, History, Tenure } from './history.js'
 import { ObservedConnection } from './observed-connection.js'
@@ -363,11 +364,6 @@ export class MemberLife {
     if (leadership.remainingMs() !== 0) history.violations.push(`an ended leadership of '${role}' has time left`)
     await this.#attempt(leadership, 1, (value) => leadership.send({ topic, messages: [{ partition: 0, value }] }))
   }
-}
-
-function codeOf(error: unknown): string {
-  if (isCoordinationError(error)) return error.code
-  return error instanceof Error ? error.message.slice(0, 60) : String(error)
 }
 
 function reasonOf(error: unknown): string {

@@ -3,9 +3,10 @@
  */
 import { describe, expect, test } from 'vitest'
 import type { Leadership } from '../../src/index.js'
-import { CoordinationClient, isCoordinationError, StaleTermGuard } from '../../src/index.js'
+import { CoordinationClient, StaleTermGuard } from '../../src/index.js'
 import type { CommittedRecord, FakeLeadership } from '../../src/testing/index.js'
 import { fakeLeadership, ManualClock, MemoryCluster } from '../../src/testing/index.js'
+import { codeOf } from '../support/code-of.js'
 
 const record = { topic: 'out', messages: [{ value: 'x' }] }
 const bad = { topic: 'out', messages: [{ value: 5 }] } as never
@@ -16,15 +17,11 @@ type Work = (leadership: Leadership) => Promise<unknown>
 /** What came of it, and what was committed. */
 type Outcome = readonly [told: unknown, committed: readonly string[]]
 
-function toldOf(error: unknown): string {
-  return isCoordinationError(error) ? error.code : String(error)
-}
-
 const values = (records: readonly CommittedRecord[]): readonly string[] => records.map(({ value }) => String(value))
 
 async function onFake(work: Work): Promise<Outcome> {
   const leadership = fakeLeadership({ role: 'orders' })
-  const told = await work(leadership).catch(toldOf)
+  const told = await work(leadership).catch(codeOf)
   return [told, values(leadership.committed)]
 }
 
@@ -34,7 +31,7 @@ async function onReal(work: Work): Promise<Outcome> {
   cluster.createTopic('out')
   const client = new CoordinationClient({ kafka: cluster, runtime: clock })
   const leadership = await clock.settle(client.acquire('orders'))
-  const told = await clock.settle(work(leadership).catch(toldOf))
+  const told = await clock.settle(work(leadership).catch(codeOf))
   await clock.settle(client.close())
   return [told, values(cluster.committed('out'))]
 }
@@ -101,7 +98,7 @@ describe('work does the same on the fake and on the real handle', () => {
       async (l) => {
         const writing = l.transact(async (t) => void (await t.send(record)))
         const resigned = await l.resign()
-        return await writing.then(() => resigned, toldOf)
+        return await writing.then(() => resigned, codeOf)
       },
       ['resigned', ['x']],
     ],

@@ -1,8 +1,3 @@
-/**
- * An acquire that is aborted while one of its requests, or the answer to it, is held up in the network: it rejects promptly, and once
- * the network lets go nothing of it is left that stands in another member's way.
- */
-import { setTimeout as delay } from 'node:timers/promises'
 import { Kafka, logLevel } from 'kafkajs'
 import { beforeAll, describe, expect, test } from 'vitest'
 import { CoordinationClient } from '../../../src/index.js'
@@ -12,6 +7,7 @@ import { runtimeAtRate } from '../../support/clock-rate.js'
 import { registeredMembers, roleInLog } from '../../support/coordination-topic.js'
 import { type RequestMatch, startFrameProxy } from '../../support/frame-proxy.js'
 import { lookWhenFinished } from '../../support/look.js'
+import { untilWaiting } from '../../support/roster.js'
 
 const leaseMs = 6_000
 /** Less than any time for which the request that is held up is waited for. */
@@ -254,12 +250,3 @@ describeWithKafka('tryAcquire', { nodes: 1, transactionVersion: 2 }, (cluster) =
     }
   })
 })
-
-/** Resolves when exactly these members wait for the role. */
-async function untilWaiting(client: CoordinationClient, role: string, members: readonly string[]): Promise<void> {
-  for (;;) {
-    const { roster } = await client.describe(role)
-    if (roster.map(({ memberId }) => String(memberId)).join() === members.join()) return
-    await delay(10)
-  }
-}

@@ -10,6 +10,7 @@ import type { GroupOffsets, PartitionRecords, Refusal } from '../../../src/clust
 import { TransactionFailure } from '../../../src/cluster/transaction.js'
 import { coordinationError } from '../../../src/errors.js'
 import { ManualClock } from '../../../src/testing/clock.js'
+import { codeOf } from '../../support/code-of.js'
 
 const runtime = new ManualClock()
 
@@ -90,7 +91,7 @@ function begin(...script: Commit[]) {
       prepared: prepareCall(records, { offsets }, (record) => prepareSend(record, [], runtime)),
       fallback: 2,
       resolve: (positions) => outcomes.push(`${name} ${positions.map((at) => `${at.partition}@${at.offset}`)}`),
-      reject: (error) => outcomes.push(`${name} ${(error as { code?: string }).code ?? error}`),
+      reject: (error) => outcomes.push(`${name} ${codeOf(error)}`),
     })
   }
   const add = (value: string, partition: number | 'any' = 0, topic = 'jobs'): void => {

@@ -8,7 +8,8 @@ import { createInterface } from 'node:readline'
 import { Kafka, logLevel } from 'kafkajs'
 import type { EntityName } from '../../../src/format/fleet/names.js'
 import { parseEntityName } from '../../../src/format/fleet/names.js'
-import { CoordinationClient, isCoordinationError } from '../../../src/index.js'
+import { CoordinationClient } from '../../../src/index.js'
+import { codeOf } from '../../support/code-of.js'
 import { entityRecord, FleetMember, fleet } from '../fleet-member.js'
 
 export interface ClaimerSetup {
@@ -42,7 +43,7 @@ async function claim(names: readonly string[], timeoutMs: number): Promise<objec
         owned.add(entity)
         return [name, 'won', String(outcome.offset)]
       } catch (error) {
-        return [name, 'failed', isCoordinationError(error) ? error.code : String(error)]
+        return [name, 'failed', codeOf(error)]
       }
     }),
   )

@@ -7,8 +7,9 @@ import { expect, test, vi } from 'vitest'
 import type { ConsumedMessage } from '../../../src/fleet/index.js'
 import { describeWithKafka } from '../../brokers/suites.js'
 import { aborted } from '../../support/aborted.js'
+import { eventually } from '../../support/eventually.js'
 import { rounds, tell } from '../../support/form.js'
-import { eventually, LiveStage } from '../shards/live-stage.js'
+import { LiveStage } from '../shards/live-stage.js'
 import { numbers } from '../shards/stage.js'
 
 const { CompressionCodecs, CompressionTypes } = kafkajs

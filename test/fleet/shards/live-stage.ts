@@ -1,18 +1,15 @@
 /** Fresh topics and a fresh group on brokers behind sockets, with members of a fleet and stock kafkajs beside them. */
 import type { Admin, IResourceConfigEntry, KafkaConfig, Producer, Transaction } from 'kafkajs'
 import { Kafka, logLevel } from 'kafkajs'
-import { vi } from 'vitest'
 import type { Shard } from '../../../src/fleet/index.js'
 import { Fleet } from '../../../src/fleet/index.js'
 import { CoordinationClient } from '../../../src/index.js'
 import { freshName } from '../../brokers/suites.js'
+import { eventually } from '../../support/eventually.js'
 import { readCommittedLog } from '../../support/raw-log.js'
 import { makeTopics } from '../../support/topics.js'
 import { unmeasuredRuntime } from '../../support/unmeasured-runtime.js'
 import { warningsTo } from './stage.js'
-
-export const eventually = (isMet: () => unknown): Promise<unknown> =>
-  vi.waitUntil(isMet, { timeout: 180_000, interval: 100 })
 
 /** A slow machine must neither restart a work nor lose the one inquiry after old transactions. */
 const patient = { leaseMs: 120_000, requestTimeoutMs: 30_000 }

@@ -9,10 +9,11 @@ import { type DevBroker, startDevBroker } from '../../../src/testing/index.js'
 import { defaultKafkaVersion, kafkaArtifacts } from '../../brokers/artifacts.js'
 import { describeWithKafka, describeWithOwnKafka } from '../../brokers/suites.js'
 import { aborted } from '../../support/aborted.js'
+import { eventually } from '../../support/eventually.js'
 import { isLongForm, rounds, tell, testWhere } from '../../support/form.js'
 import { kindsByTurn } from '../../support/kinds.js'
 import { projectPath } from '../../support/project-root.js'
-import { eventually, LiveStage } from './live-stage.js'
+import { LiveStage } from './live-stage.js'
 import { numbers } from './stage.js'
 
 /** Writes to the input until the story is over, and expects each value once in the output. */
