@@ -1,4 +1,4 @@
-/** A `MemoryCluster` that has its coordination topic already, and transactions on it by a producer that is no member. */
+/** A `MemoryCluster` that has its coordination topic already, and transactions by a producer that is no member. */
 import type { ProducedRecord } from '../../src/cluster/connection.js'
 import type { Runtime } from '../../src/runtime.js'
 import type { MemoryClusterOptions } from '../../src/testing/memory/cluster.js'

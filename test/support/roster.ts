@@ -2,7 +2,7 @@
 import { setTimeout as delay } from 'node:timers/promises'
 import type { CoordinationClient } from '../../src/index.js'
 
-/** Resolves when exactly `queue` waits, in that order; without `queue`, when anybody waits. Fails if `describe` does. */
+/** Resolves when exactly `queue` waits, in that order; without `queue`, when anybody waits. */
 export async function untilWaiting(by: CoordinationClient, role: string, queue?: readonly string[]): Promise<void> {
   for (;;) {
     const waiting = (await by.describe(role)).roster.map(({ memberId }) => memberId)
