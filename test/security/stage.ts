@@ -3,27 +3,23 @@ import diagnosticsChannel from 'node:diagnostics_channel'
 import { once } from 'node:events'
 import { createServer } from 'node:http'
 import type { AddressInfo } from 'node:net'
-import type { KafkaConfig } from 'kafkajs'
-import { Kafka, logLevel } from 'kafkajs'
-import { expect, onTestFinished, vi } from 'vitest'
+import { Kafka, type KafkaConfig, logLevel } from 'kafkajs'
+import { expect, onTestFinished } from 'vitest'
+import { traceNames, tracingChannelName } from '../../src/client/tracing.js'
 import { Fleet } from '../../src/fleet/index.js'
-import type { ClientOptions } from '../../src/index.js'
-import { CoordinationClient } from '../../src/index.js'
-import { traceNames, tracingChannelName } from '../../src/telemetry/tracing.js'
+import { type ClientOptions, CoordinationClient } from '../../src/index.js'
 import { freshName } from '../brokers/suites.js'
 import { tableOf, unquoted } from '../docs/pages.js'
+import { eventually } from '../support/eventually.js'
 import { unmeasuredRuntime } from '../support/unmeasured-runtime.js'
-import type { Names, Right } from './documented-acls.js'
-import { grantOf } from './documented-acls.js'
+import { grantOf, type Names, type Right } from './documented-acls.js'
 import { placesOf } from './search.js'
-import type { SecuredBroker } from './secured-broker.js'
-import { bearer } from './secured-broker.js'
+import { bearer, type SecuredBroker } from './secured-broker.js'
 
 /** `input` has one message. */
 export const topics = { input: 'orders', output: 'invoices' } as const
 
 const patientMs = 120_000
-export const eventually = <T>(check: () => T | Promise<T>): Promise<T> => vi.waitFor(check, { timeout: patientMs })
 
 const channels = {
   diagnostics: tableOf('docs/operations.md', '## Diagnostics channels').map(([name]) => unquoted(name)),

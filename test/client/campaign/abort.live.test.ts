@@ -1,8 +1,3 @@
-/**
- * An acquire that is aborted while one of its requests, or the answer to it, is held up in the network: it rejects promptly, and once
- * the network lets go nothing of it is left that stands in another member's way.
- */
-import { setTimeout as delay } from 'node:timers/promises'
 import { Kafka, logLevel } from 'kafkajs'
 import { beforeAll, describe, expect, test } from 'vitest'
 import type { Runtime } from '../../../src/base/runtime.js'
@@ -14,6 +9,7 @@ import { registeredMembers, roleInLog } from '../../support/coordination-topic.j
 import type { RequestMatch } from '../../support/frame-proxy.js'
 import { startFrameProxy } from '../../support/frame-proxy.js'
 import { lookWhenFinished } from '../../support/look.js'
+import { untilWaiting } from '../../support/roster.js'
 
 const leaseMs = 6_000
 /** Less than any time for which the request that is held up is waited for. */
@@ -256,12 +252,3 @@ describeWithKafka('tryAcquire', { nodes: 1, transactionVersion: 2 }, (cluster) =
     }
   })
 })
-
-/** Resolves when exactly these members wait for the role. */
-async function untilWaiting(client: CoordinationClient, role: string, members: readonly string[]): Promise<void> {
-  for (;;) {
-    const { roster } = await client.describe(role)
-    if (roster.map(({ memberId }) => String(memberId)).join() === members.join()) return
-    await delay(10)
-  }
-}
