@@ -2,7 +2,8 @@
 //
 //   node examples/compare-vectors.mjs python3 golden-vectors/verify/mandate_vectors.py verify
 //
-// It prints each difference, and ends with 0 only if there is none. docs/ports.md tells how to write such a command.
+// It prints each difference, and ends with 0 only if there is none. docs/reference/ports.md tells how to write such a
+// command.
 
 import { spawnSync } from 'node:child_process'
 import { createRequire } from 'node:module'

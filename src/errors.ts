@@ -79,7 +79,7 @@ export interface ErrorDetails {
   TOPIC: { readonly topic: string; readonly setting?: string; readonly found?: string; readonly wanted?: string }
   /** An ACL or credential is missing. */
   UNAUTHORIZED: { readonly operation: string; readonly resource: string; readonly kafkaCode?: number }
-  /** The broker cannot finish the role's last transaction: see docs/operations.md. */
+  /** The broker cannot finish the role's last transaction: see docs/operations/runbooks.md#wedged. */
   WEDGED: { readonly role: string; readonly partitions: readonly string[] }
   /** The cluster or kafkajs lacks something: upgrade. */
   UNSUPPORTED: { readonly wanted: string }

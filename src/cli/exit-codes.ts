@@ -1,7 +1,7 @@
 /**
  * Every exit code of the command line, and the exit code of each error.
  *
- * docs/command-line.md has the same table, and a test compares the two.
+ * docs/reference/command-line.md has the same table, and a test compares the two.
  */
 import { constants } from 'node:os'
 import type { ErrorCode } from '../errors.js'

@@ -68,7 +68,7 @@ export function wedgedError(role: string, look: Unfinished | undefined): Coordin
   const partitions = look?.partitions ?? []
   return coordinationError(
     'WEDGED',
-    `The broker has not finished the last transaction of '${role}' (${look?.state ?? 'CONCURRENT_TRANSACTIONS'}): a partition of it is offline or cannot take its marker: ${partitions.join(', ') || 'unknown'}; bring it back, or follow the runbook in docs/operations.md`,
+    `The broker has not finished the last transaction of '${role}' (${look?.state ?? 'CONCURRENT_TRANSACTIONS'}): a partition of it is offline or cannot take its marker: ${partitions.join(', ') || 'unknown'}; bring it back, or follow the runbook in docs/operations/runbooks.md#wedged`,
     { role, partitions },
   )
 }

@@ -264,7 +264,7 @@ export class Follower {
     const orElse = isGone ? ', or the brokers are another cluster now, as a dev broker that was started again' : ''
     const error = coordinationError(
       'TOPIC',
-      `Topic '${topic}' changed while it was followed: ${change}${orElse}; its offsets, and with them all terms, may begin again, so stop every member, mend the topic or name a new one, and make new clients; the runbook is in docs/operations.md`,
+      `Topic '${topic}' changed while it was followed: ${change}${orElse}; its offsets, and with them all terms, may begin again, so stop every member, mend the topic or name a new one, and make new clients; the runbook is in docs/operations/runbooks.md#a-deleted-topic`,
       { topic, setting, found, wanted },
     )
     for (const { reader } of this.#stop(error)) reader.topicChanged(error)

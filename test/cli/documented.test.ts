@@ -1,4 +1,4 @@
-/** docs/command-line.md has every verb, flag, default and exit code of the command line. */
+/** docs/reference/command-line.md has every verb, flag, default and exit code of the command line. */
 import type { Command } from 'commander'
 import { describe, expect, test } from 'vitest'
 import { exitCodes } from '../../src/cli/exit-codes.js'
@@ -7,7 +7,7 @@ import { programOf } from '../../src/cli/program.js'
 import { variableNames } from '../../src/cli/settings/setting-sources.js'
 import { tableOf, unquoted } from '../docs/pages.js'
 
-const page = 'docs/command-line.md'
+const page = 'docs/reference/command-line.md'
 // No verb is called.
 const { commands } = programOf('0.0.0', {} as Verbs, [], () => undefined)
 /** `fleet` has no flags of its own, only its verbs have. */

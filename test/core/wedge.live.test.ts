@@ -163,7 +163,7 @@ describe.each(kindsByTurn())('on $name, one record', ({ name: kindName, kind }) 
       }
     })
 
-    test('with its own pair and next sequence swallows one guarded record of it, as docs/security.md says', async () => {
+    test('with its own pair and next sequence swallows one guarded record of it, as docs/operations/security.md says', async () => {
       const { bootstrap } = cluster()
       const stage = new Stage(bootstrap, { ...lease, leaseMs: 60_000, renewIntervalMs: 20_000 })
       try {

@@ -13,7 +13,7 @@ test('the design page defines the invariants that the source cites', () => {
     files.flatMap((file) => [...readFileSync(file, 'utf8').matchAll(/\bI(?:1[0-2]|[1-9])\b/g)].map(([name]) => name)),
   )
   expect(cited.size).toBeGreaterThan(8)
-  const design = textOf('docs/design.md')
+  const design = textOf('docs/internals/design.md')
   for (const name of cited) expect(design).toMatch(new RegExp(`^- \\*\\*${name}\\*\\* `, 'm'))
 })
 
@@ -21,7 +21,7 @@ test('the map of the source has every folder, and no other', () => {
   const folders = source
     .filter((entry) => entry.isDirectory())
     .map((entry) => `${relative(projectPath('src'), join(entry.parentPath, entry.name))}/`)
-  const mapped = tableOf('docs/contributing.md', '### Source').map(([folder]) => unquoted(folder))
+  const mapped = tableOf('docs/internals/contributing.md', '### Source').map(([folder]) => unquoted(folder))
   expect(mapped.toSorted()).toEqual(folders.toSorted())
 })
 
@@ -29,12 +29,14 @@ test('the map of the tests has every folder, and no other', () => {
   const folders = readdirSync(projectPath('test'), { withFileTypes: true })
     .filter((entry) => entry.isDirectory())
     .map((entry) => `${entry.name}/`)
-  const mapped = tableOf('docs/test-suites.md', '## Folders').flatMap(([names]) => unquoted(names).split(', '))
+  const mapped = tableOf('docs/internals/test-suites.md', '## Folders').flatMap(([names]) =>
+    unquoted(names).split(', '),
+  )
   expect(mapped.toSorted()).toEqual(folders.toSorted())
 })
 
 test('the list of the core has every suite, and no other', () => {
   const suites = readdirSync(projectPath('test', 'core')).filter((name) => name.endsWith('.test.ts'))
-  const listed = tableOf('docs/test-suites.md', '## The core on real brokers').map(([name]) => unquoted(name))
+  const listed = tableOf('docs/internals/test-suites.md', '## The core on real brokers').map(([name]) => unquoted(name))
   expect(listed.toSorted()).toEqual(suites.map((name) => name.replace(/\.(live|long)\.test\.ts$/, '')).toSorted())
 })

@@ -3,11 +3,13 @@ import { existsSync } from 'node:fs'
 import { join, normalize } from 'node:path/posix'
 import { describe, expect, test } from 'vitest'
 import { projectPath } from '../support/project-root.js'
-import { pages, textOf } from './pages.js'
+import { filesBelow, pages, textOf } from './pages.js'
 
 const manifest: { files: readonly string[]; scripts: Record<string, string> } = JSON.parse(textOf('package.json'))
 /** npm puts the last three into every package. */
 const shipped: readonly string[] = [...manifest.files, 'README.md', 'LICENSE', 'package.json']
+/** Errors of released versions print this path, and logs outlive an upgrade. The page only links to the runbooks. */
+const forwardingPage = 'docs/operations.md'
 
 interface Link {
   /** From the root of the project. */
@@ -55,7 +57,29 @@ describe.each(pages)('%s', (page) => {
 test('the README links to every page', () => {
   const linked = linksOf('README.md').map(({ path }) => path)
   const others = pages.filter((page) => page.startsWith('docs/') || page === 'CHANGELOG.md')
-  expect(linked).toEqual(expect.arrayContaining(others))
+  expect(others.filter((page) => !linked.includes(page))).toEqual([forwardingPage])
+})
+
+test('the path in the errors of released versions leads to their runbooks', () => {
+  expect(linksOf(forwardingPage).map(({ anchor }) => anchor)).toEqual(
+    expect.arrayContaining(['wedged', 'a-deleted-topic']),
+  )
+})
+
+test('messages, comments and alerts name only pages and headings that exist', () => {
+  const named = ['src', 'examples', 'golden-vectors'].flatMap(filesBelow).flatMap((file) =>
+    [...textOf(file).matchAll(/\b(docs\/[\w./-]+\.md)(?:#([\w-]+))?/g)].map(([, path = '', anchor]) => ({
+      file,
+      path,
+      anchor,
+    })),
+  )
+  expect(named.map(({ anchor }) => anchor)).toContain('wedged')
+  const broken = named.filter(
+    ({ path, anchor }) =>
+      path === forwardingPage || !pages.includes(path) || (anchor !== undefined && !anchorsOf(path).includes(anchor)),
+  )
+  expect(broken).toEqual([])
 })
 
 test('every npm script that is named exists', () => {

@@ -6,10 +6,16 @@ import { projectPath } from '../support/project-root.js'
 export const pages: readonly string[] = [
   'README.md',
   'CHANGELOG.md',
-  'golden-vectors/README.md',
-  'golden-vectors/fleet.md',
-  ...readdirSync(projectPath('docs')).map((name) => `docs/${name}`),
+  ...['docs', 'examples', 'golden-vectors'].flatMap(filesBelow).filter((path) => path.endsWith('.md')),
 ]
+
+/** The files of a folder and of its subfolders, by their paths from the root of the project. */
+export function filesBelow(folder: string): readonly string[] {
+  return readdirSync(projectPath(folder), { withFileTypes: true }).flatMap((entry) => {
+    const path = `${folder}/${entry.name}`
+    return entry.isDirectory() ? filesBelow(path) : [path]
+  })
+}
 
 /** The text of a file of the project. */
 export function textOf(path: string): string {

@@ -139,38 +139,38 @@ const optionDefaults: { [Option in keyof Required<ClientOptions>]: unknown } = {
 
 describe('the tables of the documentation', () => {
   test('name every error code with its fields', () => {
-    const rows = tableOf('docs/reference.md', '## Errors')
+    const rows = tableOf('docs/reference/library.md', '## Errors')
     expect(Object.fromEntries(rows.map(([code, , , fields]) => [unquoted(code), namesIn(fields)]))).toEqual(
       fieldLists(errorFields),
     )
   })
 
   test('say what the caller does about each code', () => {
-    for (const [code, when, action] of tableOf('docs/reference.md', '## Errors'))
+    for (const [code, when, action] of tableOf('docs/reference/library.md', '## Errors'))
       expect([code, when !== '', action !== '']).toEqual([code, true, true])
   })
 
   test('name the errors that end `acquire`', () => {
-    const text = sectionOf('docs/reference.md', '## Errors').replace(/\s+/g, ' ')
+    const text = sectionOf('docs/reference/library.md', '## Errors').replace(/\s+/g, ' ')
     const told = /Only ([^.]*) end it/.exec(text)?.[1]
     const codes = Object.keys(errorFields).filter((code) => isPermanent(coordinationError(code as 'CLOSED', '', {})))
     expect(namesIn(told)).toEqual(codes.toSorted())
   })
 
   test('explain every reason of FENCED', () => {
-    const errors = sectionOf('docs/reference.md', '## Errors')
+    const errors = sectionOf('docs/reference/library.md', '## Errors')
     for (const reason of Object.keys(fencedReasons)) expect(errors).toContain(`\`${reason}\``)
   })
 
   test('name every option', () => {
-    const named = tableOf('docs/reference.md', '## Options').map(([option]) => unquoted(option))
+    const named = tableOf('docs/reference/library.md', '## Options').map(([option]) => unquoted(option))
     expect(named.toSorted()).toEqual(Object.keys(optionDefaults).toSorted())
     for (const option of named) expect(() => settingsOf({ kafka: {}, [option]: undefined })).not.toThrow()
   })
 
   test('give the defaults that the source has', () => {
     const told = Object.fromEntries(
-      tableOf('docs/reference.md', '## Options').map(([option, , byDefault]) => [
+      tableOf('docs/reference/library.md', '## Options').map(([option, , byDefault]) => [
         unquoted(option),
         defaultIn(byDefault),
       ]),
@@ -182,7 +182,7 @@ describe('the tables of the documentation', () => {
 
   test('name every diagnostics channel with its fields', () => {
     const told = Object.fromEntries(
-      tableOf('docs/operations.md', '## Diagnostics channels').map(([channel, , fields]) => [
+      tableOf('docs/operations/runbooks.md', '## Diagnostics channels').map(([channel, , fields]) => [
         unquoted(channel),
         namesIn(fields),
       ]),
@@ -195,7 +195,7 @@ describe('the tables of the documentation', () => {
   })
 
   test('name every code of a check', () => {
-    const told = tableOf('docs/cluster.md', '### Findings').map(([code]) => unquoted(code))
+    const told = tableOf('docs/operations/cluster.md', '### Findings').map(([code]) => unquoted(code))
     expect(told).toEqual(Object.keys(verifyCodes))
   })
 
@@ -206,7 +206,9 @@ describe('the tables of the documentation', () => {
       const [first = name] = sent.get(apiKey) ?? []
       sent.set(apiKey, [first, `${version}`])
     }
-    expect(tableOf('docs/design.md', '### Request versions').map((row) => row.slice(0, 2))).toEqual([...sent.values()])
+    expect(tableOf('docs/internals/design.md', '### Request versions').map((row) => row.slice(0, 2))).toEqual([
+      ...sent.values(),
+    ])
   })
 
   test('give the versions of every request that the dev broker serves', () => {
@@ -214,11 +216,11 @@ describe('the tables of the documentation', () => {
       name,
       minVersion === maxVersion ? `${minVersion}` : `${minVersion}-${maxVersion}`,
     ])
-    expect(tableOf('docs/testing.md', '### Served requests')).toEqual(served)
+    expect(tableOf('docs/guides/testing.md', '### Served requests')).toEqual(served)
   })
 
   test('give the supported versions of the manifest', () => {
-    const versions = sectionOf('docs/reference.md', '## Supported versions')
+    const versions = sectionOf('docs/reference/library.md', '## Supported versions')
     expect(versions).toContain(`| Node.js | ${manifest.engines.node.replace('>=', '')} or newer`)
     expect(versions).toContain(`\`${manifest.peerDependencies.kafkajs}\``)
   })

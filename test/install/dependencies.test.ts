@@ -16,7 +16,7 @@ const brought = Object.entries(lock.packages)
   .filter(({ path, dev }) => path !== '' && (!dev || requiredPackages.some((name) => path === `node_modules/${name}`)))
 
 test('the reference lists every package with its licence, and all are permissive', () => {
-  const listed = tableOf('docs/reference.md', '## Dependencies and licences').flatMap(([names, licence]) =>
+  const listed = tableOf('docs/reference/library.md', '## Dependencies and licences').flatMap(([names, licence]) =>
     unquoted(names)
       .split(', ')
       .map((name) => `${name} ${licence}`),
@@ -26,7 +26,7 @@ test('the reference lists every package with its licence, and all are permissive
 })
 
 test('the reference lists every entry and every optional package', () => {
-  const rows = tableOf('docs/reference.md', '## Entries')
+  const rows = tableOf('docs/reference/library.md', '## Entries')
   expect(new Set(rows.map(([name]) => unquoted(name)))).toEqual(new Set(entries.map(({ name }) => name)))
   for (const name of optionalPackages) expect(rows.join()).toContain(`\`${name}\``)
 })

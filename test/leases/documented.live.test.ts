@@ -85,7 +85,7 @@ describeWithOwnKafka('the lease store of the manual', withRights, (cluster) => {
   })
 
   test('runs all partitions, and hands them on', async () => {
-    const [, source = ''] = /^```ts\n([\s\S]*?)^```$/m.exec(textOf('docs/leases.md')) ?? []
+    const [, source = ''] = /^```ts\n([\s\S]*?)^```$/m.exec(textOf('docs/guides/leases.md')) ?? []
     const loop = projectPath('build', 'test', 'leases', 'documented-loop.mjs')
     writeFileSync(loop, ts.transpile(source, { target: ts.ScriptTarget.ES2022, module: ts.ModuleKind.ES2022 }))
     function start(node: string): Child {

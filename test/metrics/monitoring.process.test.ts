@@ -97,7 +97,10 @@ test('the dashboard and the documentation have every metric, and no other', asyn
   expect(captures(dashboardText, /(mandate_\w+?)(?:_bucket|_sum|_count)?\b/g)).toEqual(
     new Set(metrics.map(({ name }) => name)),
   )
-  const told = tableOf('docs/metrics.md', '## The metrics').map(([name, labels]) => [unquoted(name), unquoted(labels)])
+  const told = tableOf('docs/operations/metrics.md', '## The metrics').map(([name, labels]) => [
+    unquoted(name),
+    unquoted(labels),
+  ])
   const labelled = metrics.map(({ name, values }) => [name, Object.keys(values.at(-1)?.labels ?? {}).join(', ')])
   expect(Object.fromEntries(told)).toEqual(Object.fromEntries(labelled))
 })

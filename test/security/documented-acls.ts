@@ -1,4 +1,6 @@
-/** Reads the ACLs from the tables of docs/security.md, so that the tests grant exactly what a reader would. */
+/**
+ * Reads the ACLs from the tables of docs/operations/security.md, so that the tests grant exactly what a reader would.
+ */
 import { AclOperationTypes, AclResourceTypes, ResourcePatternTypes } from 'kafkajs'
 import { tableOf } from '../docs/pages.js'
 import type { Grant } from './secured-broker.js'
@@ -15,7 +17,7 @@ export interface Right {
 /** The values of the table's placeholders, and the coordination topic if it has another name. */
 export type Names = Readonly<Record<'role' | 'fleet' | 'group' | 'input' | 'output', string> & { topic?: string }>
 
-const page = 'docs/security.md'
+const page = 'docs/operations/security.md'
 const basis = new Map(tableOf(page, '## ACLs').map(([who = '', , base = '']) => [who, base]))
 const rows = tableOf(page, '### Required rights')
 

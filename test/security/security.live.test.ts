@@ -1,4 +1,4 @@
-/** docs/security.md on a real broker. The cases stand in files of their own, and share one start of it. */
+/** docs/operations/security.md on a real broker. The cases stand in files of their own, and share one start of it. */
 
 import { Kafka, logLevel } from 'kafkajs'
 import { afterAll, beforeAll, describe } from 'vitest'

@@ -22,7 +22,7 @@ const patientMs = 120_000
 export const eventually = <T>(check: () => T | Promise<T>): Promise<T> => vi.waitFor(check, { timeout: patientMs })
 
 const channels = {
-  diagnostics: tableOf('docs/operations.md', '## Diagnostics channels').map(([name]) => unquoted(name)),
+  diagnostics: tableOf('docs/operations/runbooks.md', '## Diagnostics channels').map(([name]) => unquoted(name)),
   // All events of an operation share one object, which gets the result or the error later.
   tracing: traceNames.map((name) => `tracing:${tracingChannelName(name)}:start`),
 }

@@ -1,4 +1,7 @@
-/** The calls of each user that docs/security.md lists. A use rejects with the first error that its client reports. */
+/**
+ * The calls of each user that docs/operations/security.md lists. A use rejects with the first error that its client
+ * reports.
+ */
 import { expect } from 'vitest'
 import type { Shard } from '../../src/fleet/index.js'
 import type { CoordinationClient, GuardedRecord, Leadership } from '../../src/index.js'

@@ -2,7 +2,8 @@
  * `mandate run`: waits for a role, runs a command while it leads the role, and resigns.
  *
  * The command starts after the first lease is committed, and is gone before the lease can run out. The role is resigned after the command is
- * gone. Kafka does not refuse what the command writes after a loss: docs/command-line.md says what that means.
+ * gone. Kafka does not refuse what the command writes after a loss: docs/reference/command-line.md says what that
+ * means.
  */
 import type { LeaseOptions } from '../../client/options.js'
 import { isPermanent } from '../../client/term-errors.js'

@@ -555,7 +555,7 @@ export function judgeTransactions(
         found: `${state} since ${Math.round(ageMs / 1_000)} s, with ${partitions.join(', ') || 'no partition'}`,
         wanted: `an end within its timeout of ${timeoutMs} ms`,
         remedy: isFinishing
-          ? 'its markers cannot be written: bring those partitions back, or follow the runbook of WEDGED in docs/operations.md'
+          ? 'its markers cannot be written: bring those partitions back, or follow the runbook of WEDGED in docs/operations/runbooks.md#wedged'
           : 'see the log of its coordinator, which should have aborted it',
         role: transactionalId,
       },

@@ -2,7 +2,8 @@
  * A Kafka cluster in memory: brokers, topics and coordinators, and the methods by which a test stops, moves or disturbs them.
  *
  * `broker-requests.ts` has what a broker answers. Clients reach the cluster in the same process (`connection.ts`) or over TCP (the dev
- * broker); this file knows neither way. What it does not share with a real cluster is listed in `docs/testing.md`.
+ * broker); this file knows neither way. What it does not share with a real cluster is listed in
+ * `docs/guides/testing.md`.
  */
 import type { ClusterConnection, ConnectableCluster, Node, ProducedBatch } from '../../cluster/connection.js'
 import type { Runtime } from '../../runtime.js'
