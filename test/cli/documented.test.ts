@@ -35,7 +35,7 @@ const flagRows: readonly FlagRow[] = [
     const verbs = verbsWithFlags.map(([name]) => name).filter((name) => !withoutKafka.includes(name))
     return { verbs, flag: namesIn(flag).toReversed().join(', '), byDefault }
   }),
-  ...tableOf(page, '### Flags of single verbs').map(([flag, verbs, byDefault = '']) => {
+  ...tableOf(page, '### Flags of single subcommands').map(([flag, verbs, byDefault = '']) => {
     return { verbs: namesIn(verbs), flag: namesIn(flag).toReversed().join(', '), byDefault }
   }),
 ]
@@ -46,7 +46,7 @@ function flagsOf(command: Command): readonly string[] {
 
 describe('the page of the command line', () => {
   test('has every verb, in the order of the help', () => {
-    const told = tableOf(page, '## Verbs').map(([cell]) => /`([a-z-]+)/.exec(cell ?? '')?.[1])
+    const told = tableOf(page, '## Subcommands').map(([cell]) => /`([a-z-]+)/.exec(cell ?? '')?.[1])
     expect(told).toEqual(commands.map((command) => command.name()))
   })
 

@@ -19,7 +19,7 @@ export type Names = Readonly<Record<'role' | 'fleet' | 'group' | 'input' | 'outp
 
 const page = 'docs/operations/security.md'
 const basis = new Map(tableOf(page, '## ACLs').map(([who = '', , base = '']) => [who, base]))
-const rows = tableOf(page, '### Required rights')
+const rows = tableOf(page, '### Required permissions')
 
 export const documentedUsers: readonly string[] = [...new Set([...basis.keys(), ...rows.map(([who = '']) => who)])]
 
