@@ -1,4 +1,4 @@
-/** docs/command-line.md has every verb, flag, default and exit code of the command line. */
+/** docs/reference/command-line.md has every verb, flag, default and exit code of the command line. */
 import type { Command } from 'commander'
 import { describe, expect, test } from 'vitest'
 import { exitCodes } from '../../src/cli/exit-codes.js'
@@ -7,7 +7,7 @@ import { programOf } from '../../src/cli/program.js'
 import { variableNames } from '../../src/cli/settings/setting-sources.js'
 import { tableOf, unquoted } from '../docs/pages.js'
 
-const page = 'docs/command-line.md'
+const page = 'docs/reference/command-line.md'
 // No verb is called.
 const { commands } = programOf('0.0.0', {} as Verbs, [], () => undefined)
 /** `fleet` has no flags of its own, only its verbs have. */
@@ -35,7 +35,7 @@ const flagRows: readonly FlagRow[] = [
     const verbs = verbsWithFlags.map(([name]) => name).filter((name) => !withoutKafka.includes(name))
     return { verbs, flag: namesIn(flag).toReversed().join(', '), byDefault }
   }),
-  ...tableOf(page, '### Flags of single verbs').map(([flag, verbs, byDefault = '']) => {
+  ...tableOf(page, '### Flags of single subcommands').map(([flag, verbs, byDefault = '']) => {
     return { verbs: namesIn(verbs), flag: namesIn(flag).toReversed().join(', '), byDefault }
   }),
 ]
@@ -46,7 +46,7 @@ function flagsOf(command: Command): readonly string[] {
 
 describe('the page of the command line', () => {
   test('has every verb, in the order of the help', () => {
-    const told = tableOf(page, '## Verbs').map(([cell]) => /`([a-z-]+)/.exec(cell ?? '')?.[1])
+    const told = tableOf(page, '## Subcommands').map(([cell]) => /`([a-z-]+)/.exec(cell ?? '')?.[1])
     expect(told).toEqual(commands.map((command) => command.name()))
   })
 
