@@ -5,6 +5,7 @@
  */
 export { type LeadTools, leadForEver } from './campaign/lead.js'
 export type { Services } from './context/services.js'
+export { parseCron } from './jobs/cron.js'
 export { type ClientInternals, type FleetCensus, internalsOf } from './lent.js'
 export type { CoordinationLog } from './logs/coordination-log.js'
 export { fleetTopicWish } from './logs/topic-specs.js'

@@ -1,7 +1,7 @@
 /** The gauges of state. Each scrape reads them from the clients' memory, so a series ends with its role, fleet or client. */
 import { Gauge, type Registry } from 'prom-client'
-import type { RoleHealth } from '../client/context/health.js'
 import type { FleetCensus } from '../client/internals.js'
+import type { RoleHealth } from '../index.js'
 import type { AnyRegistry } from './instruments.js'
 
 /** The present state of one client, each item with the value of its label. */

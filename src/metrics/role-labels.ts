@@ -1,6 +1,6 @@
 /** The values of the label `role`, which must stay few: Prometheus keeps a series for each, and counters never forget one. */
 import { badValueError } from '../base/config-errors.js'
-import type { Services } from '../client/context/services.js'
+import type { Services } from '../client/internals.js'
 
 const mostLabels = 100
 const otherRoles = '(other)'

@@ -1,6 +1,6 @@
 /** Reads trace context from the headers of consumed messages, with the application's propagator. */
 import { type Context, type Link, propagation, ROOT_CONTEXT, type TextMapGetter, trace } from '@opentelemetry/api'
-import type { GuardedMessage } from '../client/write/records.js'
+import type { GuardedMessage } from '../index.js'
 
 /** A message of kafkajs, or one that this library has read. */
 export type TracedMessage = Pick<GuardedMessage, 'headers'>

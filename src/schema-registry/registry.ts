@@ -8,8 +8,8 @@
 import { coordinationError } from '../base/errors.js'
 import { withSignal } from '../base/linked-signal.js'
 import { isCalledWithinAny } from '../base/reentrancy.js'
-import { Term } from '../client/term/term.js'
-import type { Codec } from '../client/write/codec.js'
+import { Term } from '../client/internals.js'
+import type { Codec } from '../index.js'
 import { lookUpId, lookUpSchema } from './lookups.js'
 import {
   type CodecOptions,

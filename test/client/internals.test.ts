@@ -1,6 +1,7 @@
 /** What the layers above a client get of it: its internals, and transactions that they may look at before these end. */
 import { beforeEach, describe, expect, test } from 'vitest'
 import { internalsOf } from '../../src/client/internals.js'
+import { termOf } from '../../src/client/term/leadership.js'
 import type { ProducedRecord } from '../../src/cluster/connection.js'
 import type { Bound } from '../../src/cluster/deadline.js'
 import type { Transaction } from '../../src/cluster/transaction.js'
@@ -39,7 +40,7 @@ const write = (value: string) => async (transaction: Transaction, bound: Bound) 
 
 describe('a transaction with a look at it', () => {
   test('is committed when the job returns, and gives what it returned', async () => {
-    expect(await clock.settle(leadership.runTransaction(write('a')))).toBe(0n)
+    expect(await clock.settle(termOf(leadership).runTransaction(write('a')))).toBe(0n)
     expect(committed()).toEqual(['a'])
   })
 
@@ -49,14 +50,14 @@ describe('a transaction with a look at it', () => {
       await write('b')(transaction, bound)
       throw doubt
     }
-    await expect(clock.settle(leadership.runTransaction(job))).rejects.toBe(doubt)
+    await expect(clock.settle(termOf(leadership).runTransaction(job))).rejects.toBe(doubt)
     await clock.settle(leadership.send({ topic: 'jobs', messages: [{ value: 'c' }] }))
     expect(committed()).toEqual(['c'])
   })
 
   test('shares nothing with sends that wait beside it', async () => {
     const sends = ['d', 'e'].map((value) => leadership.send({ topic: 'jobs', messages: [{ value }] }))
-    const failed = leadership.runTransaction(async (transaction, bound) => {
+    const failed = termOf(leadership).runTransaction(async (transaction, bound) => {
       await write('f')(transaction, bound)
       throw new Error('no')
     })
@@ -68,8 +69,8 @@ describe('a transaction with a look at it', () => {
 
   test('is refused once the term has ended, and where the broker refuses the token', async () => {
     await cluster.mint('pump')
-    await expect(clock.settle(leadership.runTransaction(write('g')))).rejects.toMatchObject({ code: 'FENCED' })
-    await expect(clock.settle(leadership.runTransaction(write('h')))).rejects.toMatchObject({ code: 'FENCED' })
+    await expect(clock.settle(termOf(leadership).runTransaction(write('g')))).rejects.toMatchObject({ code: 'FENCED' })
+    await expect(clock.settle(termOf(leadership).runTransaction(write('h')))).rejects.toMatchObject({ code: 'FENCED' })
     expect(committed()).toEqual([])
   })
 })

@@ -5,6 +5,7 @@
  */
 
 import { internalsOf } from '../../src/client/internals.js'
+import { termOf } from '../../src/client/term/leadership.js'
 import type { ProducedRecord } from '../../src/cluster/connection.js'
 import type { Bound } from '../../src/cluster/deadline.js'
 import type { FleetLog } from '../../src/fleet/log/fleet-log.js'
@@ -76,7 +77,7 @@ export class FleetMember {
       runtime,
       requestTimeoutMs: settings.requestTimeoutMs,
       log,
-      transact: (job) => this.leadership.runTransaction(job),
+      transact: (job) => termOf(this.leadership).runTransaction(job),
     })
   }
 
@@ -113,7 +114,7 @@ async function writeRows(
   records: readonly ProducedRecord[],
 ): Promise<bigint> {
   const { topic, partition } = log
-  const offset = await leadership.runTransaction(async (transaction, bound) => {
+  const offset = await termOf(leadership).runTransaction(async (transaction, bound) => {
     const [offsets] = await transaction.send([{ topic, partition, records }], bound)
     return offsets?.at(-1) ?? -1n
   })

@@ -2,10 +2,9 @@
 import { Registry } from 'prom-client'
 import { afterEach, beforeAll, beforeEach, expect, test, vi } from 'vitest'
 import { sleep } from '../../src/base/runtime.js'
-import { internalsOf } from '../../src/client/internals.js'
 import { parseCron } from '../../src/client/jobs/cron.js'
-import { runOncePer } from '../../src/client/jobs/once.js'
 import { planFrom } from '../../src/client/jobs/plan.js'
+import type { DueRun } from '../../src/client/jobs/runs.js'
 import type { Leadership, ScheduleOptions } from '../../src/index.js'
 import { rolePartition } from '../../src/index.js'
 import { collectMetrics } from '../../src/metrics/index.js'
@@ -276,13 +275,11 @@ test.each([
 
 test('a signal ends a start that waits for the topic of notes', async () => {
   const { client } = stage.member('a')
-  const { services } = internalsOf(client)
   const leadership = await stage.settle(client.acquire('job'))
   stage.cluster.rule({ api: 'CreateTopics', times: 1_000_000 }, { do: 'answer', errorCode: 41 })
   const stop = new AbortController()
-  const once = { periodMs: minute, startedAt: 0, interrupted: 'run', signal: stop.signal } as const
   const ended = vi.fn()
-  runOncePer(services, leadership, once, async () => ({ outcome: 'done' as const })).then(ended, ended)
+  client.runOncePer(leadership, minute, async () => undefined, { signal: stop.signal }).then(ended, ended)
   await stage.clock.advance(20_000)
   stop.abort('TERM')
   await stage.clock.advance(20_000)
@@ -308,24 +305,63 @@ test.each(['drop', 'dropAnswer', 'cut'] as const)(
 
 test('once an hour holds for starts around the full hour, long waits and runs that were cut off', async () => {
   const { client } = stage.member('a')
-  const { services } = internalsOf(client)
   const attemptAt = async (time: string, outcome: 'done' | 'interrupted' = 'done', waitedMs = 0) => {
     setTime(time)
-    const once = {
-      periodMs: 60 * minute,
-      startedAt: services.runtime.monotonicNow() - waitedMs,
-      interrupted: 'run',
-    } as const
-    const led = client.lead('job', (leadership) =>
-      runOncePer(services, leadership, once, async (run) => ({ ...run, outcome })),
-    )
-    return (await stage.settle(led))?.attempt
+    const cutOff = new AbortController()
+    let attempt: number | undefined
+    const work = async (run: DueRun): Promise<void> => {
+      attempt = run.attempt
+      if (outcome === 'interrupted') cutOff.abort('cut off')
+      cutOff.signal.throwIfAborted()
+    }
+    const options = { waitedMs, signal: cutOff.signal }
+    const led = client.lead('job', (leadership) => client.runOncePer(leadership, 60 * minute, work, options))
+    expect(await stage.settle(led.catch((error) => error))).toBe(outcome === 'done' ? attempt !== undefined : 'cut off')
+    return attempt
   }
   expect(await attemptAt('10-02T09:59:59')).toBe(1)
   expect(await attemptAt('10-02T10:00:00.500')).toBeUndefined()
   expect(await attemptAt('10-02T10:58', 'done', 58 * minute)).toBeUndefined()
   expect(await attemptAt('10-02T10:59:57', 'interrupted')).toBe(1)
   expect(await attemptAt('10-02T11:00:01')).toBe(2)
+})
+
+test('a work of runOncePer that throws is recorded as failed, and is not repeated in its period', async () => {
+  const { client } = stage.member('a')
+  const leadership = await stage.settle(client.acquire('job'))
+  const failure = new Error('no report')
+  const once = () => stage.settle(client.runOncePer(leadership, minute, () => Promise.reject(failure)))
+  await expect(once()).rejects.toBe(failure)
+  expect(await once()).toBe(false)
+  expect(await runs()).toMatchObject([{ outcome: 'failed', attempt: 1 }])
+})
+
+test.each([
+  ['periodMs', 0, {}],
+  ['periodMs', '1h', {}],
+  ['waitedMs', minute, { waitedMs: -1 }],
+  ['interrupted', minute, { interrupted: 'again' }],
+  ['wait', minute, { wait: 1 }],
+])('runOncePer refuses a bad %s: %s %j', async (option, periodMs, options) => {
+  const { client } = stage.member('a')
+  const leadership = await stage.settle(client.acquire('job'))
+  const called = client.runOncePer(leadership, periodMs as number, async () => undefined, options as object)
+  await expect(called).rejects.toMatchObject({ code: 'CONFIG', option })
+})
+
+test('forget removes the note and the runs of a free role, and leaves it free', async () => {
+  const { client } = stage.member('a')
+  const other = stage.member('b').client
+  expect(await stage.settle(other.forget('job'))).toBe('no-topic')
+  const leadership = await stage.settle(client.acquire('job'))
+  await stage.settle(client.runOncePer(leadership, minute, () => leadership.note('page 3')))
+  expect(await stage.settle(other.forget('job'))).toBe('not-free')
+  expect(await runs()).toHaveLength(1)
+  await stage.settle(leadership.resign())
+  expect(await stage.settle(other.forget('job'))).toBe('removed')
+  expect(await runs()).toEqual([])
+  const { state, note } = await stage.settle(client.describe('job', { notes: true }))
+  expect({ state, note }).toEqual({ state: 'vacant', note: undefined })
 })
 
 test.each([

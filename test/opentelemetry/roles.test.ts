@@ -2,8 +2,11 @@
 import { tracingChannel } from 'node:diagnostics_channel'
 import { SpanKind, SpanStatusCode } from '@opentelemetry/api'
 import { beforeEach, expect, test } from 'vitest'
-import { CoordinationClient, type GuardedRecord, type Leadership, tracingChannelName } from '../../src/index.js'
-import { linksTo, startTracing, type TracingOptions } from '../../src/opentelemetry/index.js'
+import { termOf } from '../../src/client/term/leadership.js'
+import type { GuardedRecord, Leadership } from '../../src/index.js'
+import { CoordinationClient, tracingChannelName } from '../../src/index.js'
+import type { TracingOptions } from '../../src/opentelemetry/index.js'
+import { linksTo, startTracing } from '../../src/opentelemetry/index.js'
 import { clock, cluster, failure, record, stageEachTest, written } from '../fleet/memory-stage.js'
 import { inSpan, named, pathOfHeader, paths, processor, recordEachTest, spans, tracing } from './recorded-spans.js'
 
@@ -109,10 +112,10 @@ test('a standby that gives up has not failed', async () => {
 })
 
 test('scheduled renewals are traced on request, outside the trace that acquired the role', async () => {
-  await clock.advance(leadership.leaseMs / 2)
+  await clock.advance(termOf(leadership).leaseMs / 2)
   expect(named('mandate.renew')).toEqual([])
   using _ = startTracing({ scheduledRenewals: true })
-  await inSpan('unrelated', () => clock.advance(leadership.leaseMs / 2))
+  await inSpan('unrelated', () => clock.advance(termOf(leadership).leaseMs / 2))
   expect(new Set(paths().slice(3))).toEqual(new Set(['mandate.renew']))
 })
 

@@ -3,9 +3,10 @@
  *
  * A role `FLEET/MEMBER` that `MEMBER` holds points to a fleet. Any program may name its roles so, and only the fleet's log proves it.
  */
-import type { AskOptions } from '../../client/options.js'
+
 import type { LeadershipStatus } from '../../election/status.js'
 import type { Fleet, MemberStatus } from '../../fleet/index.js'
+import type { AskOptions } from '../../index.js'
 
 export type ObservedFleet = Pick<Fleet, 'members' | 'entities' | 'describe' | 'history'>
 

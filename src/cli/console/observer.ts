@@ -9,7 +9,7 @@
 import { isCoordinationError } from '../../base/errors.js'
 import { whenAborted } from '../../base/linked-signal.js'
 import { type Runtime, sleep } from '../../base/runtime.js'
-import type { CoordinationClient } from '../../client/client.js'
+import type { CoordinationClient } from '../../index.js'
 import type { FleetBook } from './fleet-book.js'
 import type { RoleBook } from './role-book.js'
 

@@ -2,10 +2,8 @@
 
 import { linkedSignal, whenAborted } from '../../base/linked-signal.js'
 import { dateOf } from '../../base/runtime.js'
-import { parseCron } from '../../client/jobs/cron.js'
-import type { OncePerOptions } from '../../client/jobs/once.js'
-import { termOf } from '../../client/term/leadership.js'
-import type { CoordinationClient, DueRun, Leadership } from '../../index.js'
+import { parseCron, termOf } from '../../client/internals.js'
+import type { CoordinationClient, DueRun, Leadership, OncePerOptions } from '../../index.js'
 import { type ExitStatus, exitCodes, usageError } from '../exit-codes.js'
 import type { JobFlags } from './job-flags.js'
 import type { Ending } from './lease-guard.js'

@@ -6,7 +6,7 @@
 
 import { linkedSignal } from '../../base/linked-signal.js'
 import { type Runtime, sleep } from '../../base/runtime.js'
-import type { Leadership } from '../../client/term/leadership.js'
+import type { Leadership } from '../../index.js'
 
 /** The command must get TERM now, and KILL at `killAt`. */
 export interface Ending {

@@ -1,5 +1,5 @@
 /** `mandate doctor`: checks the settings of the cluster, and prints for each finding why it matters and how to mend it. */
-import type { VerifyFinding, VerifySeverity } from '../../client/verify/finding.js'
+import type { VerifyFinding, VerifySeverity } from '../../index.js'
 import { exitCodes } from '../exit-codes.js'
 import { printable } from '../output/printable.js'
 import { showProgress } from '../output/progress.js'

@@ -8,9 +8,8 @@
 
 import { isPermanent } from '../../base/errors.js'
 import { sleep, systemRuntime } from '../../base/runtime.js'
-import type { LeaseOptions } from '../../client/options.js'
 import { type LeasePolicy, leasePolicy } from '../../election/policy.js'
-import type { Leadership } from '../../index.js'
+import type { Leadership, LeaseOptions } from '../../index.js'
 import { type ExitStatus, exitCodes, signalExitCode, usageError } from '../exit-codes.js'
 import { showProgress } from '../output/progress.js'
 import { tell } from '../output/tell.js'

@@ -4,7 +4,7 @@ import { describe, expect, test, vi } from 'vitest'
 import type { CoordinationError } from '../../../src/base/errors.js'
 import { coordinationError } from '../../../src/base/errors.js'
 import { leadForEver } from '../../../src/client/campaign/lead.js'
-import type { Leadership } from '../../../src/client/term/leadership.js'
+import type { Term } from '../../../src/client/term/term.js'
 import { ManualClock } from '../../../src/testing/clock.js'
 import { watched } from '../../cluster/support.js'
 
@@ -15,7 +15,7 @@ const lossOf = (code: 'FENCED' | 'TERM_ENDED' | 'LEASE_EXPIRED'): CoordinationEr
     : coordinationError(code, code, details)
 
 /** As much of a leadership as `lead` touches. */
-class Term {
+class StubTerm {
   readonly #work = new AbortController()
   ended: CoordinationError | undefined
   resigned = 0
@@ -41,13 +41,13 @@ class Term {
 }
 
 function begin(
-  work: (term: Term) => Promise<unknown>,
+  work: (term: StubTerm) => Promise<unknown>,
   acquire: (signal: AbortSignal) => Promise<unknown> = async () => undefined,
   retriesWork = false,
 ) {
   const runtime = new ManualClock()
   const abort = new AbortController()
-  const terms: { readonly term: Term; readonly at: number }[] = []
+  const terms: { readonly term: StubTerm; readonly at: number }[] = []
   const dropped: unknown[] = []
   const thrown: unknown[] = []
   const abandoned = new AbortController()
@@ -59,9 +59,9 @@ function begin(
         runtime,
         acquire: async (signal) => {
           await acquire(signal)
-          const term = new Term()
+          const term = new StubTerm()
           terms.push({ term, at: runtime.monotonicNow() })
-          return term as unknown as Leadership
+          return term as unknown as Term
         },
         workThrew: (error) => thrown.push(error),
         workThrewLate: (error) => dropped.push(error),
@@ -70,7 +70,7 @@ function begin(
         working += 1
         mostWorking = Math.max(mostWorking, working)
         try {
-          return await work(leadership as unknown as Term)
+          return await work(leadership as unknown as StubTerm)
         } finally {
           working -= 1
         }
@@ -78,7 +78,7 @@ function begin(
       { signal: abort.signal, abandoned: abandoned.signal, retriesWork },
     ),
   )
-  const last = (): Term => {
+  const last = (): StubTerm => {
     const { term } = terms.at(-1) ?? {}
     if (term === undefined) throw new Error('nothing was led')
     return term
@@ -86,7 +86,7 @@ function begin(
   return { runtime, abort, abandoned, terms, thrown, dropped, led, last, mostWorking: () => mostWorking }
 }
 
-const aborted = (term: Term): Promise<void> =>
+const aborted = (term: StubTerm): Promise<void> =>
   new Promise((resolve) => term.signal.addEventListener('abort', () => resolve()))
 
 describe('lead', () => {

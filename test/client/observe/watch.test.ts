@@ -3,12 +3,12 @@
 import { afterEach, describe, expect, test } from 'vitest'
 import { nextTurn } from '../../../src/base/runtime.js'
 import { Campaigns } from '../../../src/client/campaign/campaigns.js'
-import type { Services } from '../../../src/client/context/services.js'
+import type { ClientServices } from '../../../src/client/context/services.js'
 import { openServices } from '../../../src/client/context/services.js'
 import type { CoordinationLog } from '../../../src/client/logs/coordination-log.js'
 import { Watch } from '../../../src/client/observe/watch.js'
 import { settingsOf } from '../../../src/client/settings.js'
-import type { Leadership } from '../../../src/client/term/leadership.js'
+import { Leadership } from '../../../src/client/term/leadership.js'
 import type { ClusterConnection } from '../../../src/cluster/connection.js'
 import type { LeadershipStatus } from '../../../src/election/status.js'
 import { encodeKey } from '../../../src/format/key.js'
@@ -33,17 +33,17 @@ interface World {
   readonly cluster: MemoryCluster
   /** The connection and the services are the watcher's. */
   readonly connection: ScriptedConnection
-  readonly services: Services
+  readonly services: ClientServices
   watch(roles: readonly Role[] | undefined, signal?: AbortSignal): Watch
 }
 
-const closing = new Set<Services>()
+const closing = new Set<ClientServices>()
 afterEach(() => {
   for (const services of closing) services.close()
   closing.clear()
 })
 
-function servicesOn(runtime: ManualClock, connection: ClusterConnection, memberId: string): Services {
+function servicesOn(runtime: ManualClock, connection: ClusterConnection, memberId: string): ClientServices {
   const settings = settingsOf({ kafka: {}, runtime, memberId, leaseMs, requestTimeoutMs })
   const services = openServices(settings, connection, diagnosticsTo(undefined))
   closing.add(services)
@@ -77,7 +77,7 @@ async function lead({ runtime, cluster }: World, led: Role = role, memberId = 'l
     servicesOn(runtime, cluster.connectCluster(runtime), memberId),
     new AbortController().signal,
   )
-  const acquiring = watched(campaigns.acquire(led, {}))
+  const acquiring = watched(campaigns.acquire(led, {}).then((term) => new Leadership(term)))
   await runtime.advanceUntil(() => acquiring.now().state !== 'pending', 60_000)
   const { value, error } = acquiring.now()
   if (value === undefined) throw error

@@ -2,11 +2,11 @@
 
 import { afterEach, describe, expect, test } from 'vitest'
 import { Campaigns } from '../../../src/client/campaign/campaigns.js'
-import type { Services } from '../../../src/client/context/services.js'
+import type { ClientServices } from '../../../src/client/context/services.js'
 import { openServices } from '../../../src/client/context/services.js'
 import { deposeHolder } from '../../../src/client/operate/depose.js'
 import { settingsOf } from '../../../src/client/settings.js'
-import type { Leadership } from '../../../src/client/term/leadership.js'
+import { Leadership } from '../../../src/client/term/leadership.js'
 import type { ClusterConnection } from '../../../src/cluster/connection.js'
 import type { LeadershipStatus } from '../../../src/election/status.js'
 import type { Role } from '../../../src/format/names.js'
@@ -31,7 +31,7 @@ interface World {
 
 type Watched<T> = ReturnType<typeof watched<T>>
 
-const open = new Set<Services>()
+const open = new Set<ClientServices>()
 afterEach(() => {
   for (const services of open) services.close()
   open.clear()
@@ -47,7 +47,7 @@ function servicesOf(
   { runtime, cluster }: World,
   memberId: string,
   connection: ClusterConnection = cluster.connectCluster(runtime),
-): Services {
+): ClientServices {
   const settings = settingsOf({ kafka: {}, runtime, memberId, leaseMs: 9_000, requestTimeoutMs: 1_000 })
   const services = openServices(settings, connection, diagnosticsTo(undefined))
   open.add(services)
@@ -57,10 +57,10 @@ function servicesOf(
 function acquire(
   given: World,
   memberId: string,
-  services: Services = servicesOf(given, memberId),
+  services: ClientServices = servicesOf(given, memberId),
 ): Watched<Leadership> {
   const campaigns = new Campaigns(services, new AbortController().signal)
-  return watched(campaigns.acquire(role, {}) as Promise<Leadership>)
+  return watched(campaigns.acquire(role, {}).then((term) => new Leadership(term)))
 }
 
 async function outcome<T>({ runtime }: World, of: Watched<T>, mostMs = 30_000): Promise<T> {

@@ -2,19 +2,19 @@
 
 import { AsyncLocalStorage } from 'node:async_hooks'
 import { afterEach, describe, expect, test } from 'vitest'
+import { coordinationError } from '../../../src/base/errors.js'
 import { Campaigns } from '../../../src/client/campaign/campaigns.js'
-import { registrationRecord } from '../../../src/client/coordination-records.js'
-import type { Diagnostics } from '../../../src/client/diagnostics.js'
-import { settingsOf } from '../../../src/client/options.js'
-import type { Services } from '../../../src/client/services.js'
-import { openServices } from '../../../src/client/services.js'
-import type { Leadership } from '../../../src/client/term/leadership.js'
-import { restMs } from '../../../src/cluster/follower.js'
-import { coordinationError } from '../../../src/errors.js'
+import type { ClientServices } from '../../../src/client/context/services.js'
+import { openServices } from '../../../src/client/context/services.js'
+import { registrationRecord } from '../../../src/client/logs/coordination-records.js'
+import { settingsOf } from '../../../src/client/settings.js'
+import { Leadership, termOf } from '../../../src/client/term/leadership.js'
+import { restMs } from '../../../src/cluster/read/follower.js'
 import { encodeKey } from '../../../src/format/key.js'
 import type { Role } from '../../../src/format/names.js'
 import { parseMemberId, parseRole } from '../../../src/format/names.js'
 import { rolePartition } from '../../../src/format/partition.js'
+import type { Diagnostics } from '../../../src/telemetry/diagnostics.js'
 import { ManualClock } from '../../../src/testing/clock.js'
 import type { MemoryCluster } from '../../../src/testing/memory/cluster.js'
 import { addAnswer, watched } from '../../cluster/support.js'
@@ -29,7 +29,7 @@ interface World {
   readonly runtime: ManualClock
   readonly cluster: MemoryCluster
   readonly connection: ScriptedConnection
-  readonly services: Services
+  readonly services: ClientServices
   readonly campaigns: Campaigns
   readonly closing: AbortController
   readonly told: { readonly name: string; readonly message: object }[]
@@ -88,7 +88,7 @@ function world(options: WorldOptions = {}): World {
 }
 
 async function lead(given: World = world()): Promise<World & { leadership: Leadership }> {
-  const acquiring = watched(given.campaigns.acquire(role, {}))
+  const acquiring = watched(given.campaigns.acquire(role, {}).then((term) => new Leadership(term)))
   await given.runtime.advanceUntil(() => acquiring.now().state !== 'pending', 30_000)
   const { value: leadership, error } = acquiring.now()
   if (leadership === undefined) throw error
@@ -134,7 +134,7 @@ describe('acquiring', () => {
     connection.next('DescribeTransactions', 'silent')
     campaigns.acquire(parseRole('first'), {}).catch(() => undefined)
     await runtime.advanceUntil(() => connection.of('DescribeTransactions').length === 1, 2_000)
-    const next = watched(campaigns.acquire(role, {}))
+    const next = watched(campaigns.acquire(role, {}).then((term) => new Leadership(term)))
     await runtime.advance(10)
     // It stands in line by now, and will need longer than what is left then of the time that it began with.
     cluster.rule({ api: 'ListOffsets', times: Number.POSITIVE_INFINITY }, { do: 'delay', ms: 200 })
@@ -150,7 +150,7 @@ describe('acquiring', () => {
     connection.always('FindCoordinator', 'silent')
     connection.always('Produce', unreachable)
     // A rejection that nobody handles fails this run.
-    const acquiring = watched(campaigns.acquire(role, {}))
+    const acquiring = watched(campaigns.acquire(role, {}).then((term) => new Leadership(term)))
     await runtime.advance(5_000)
     expect(acquiring.now().state).toBe('pending')
   })
@@ -172,7 +172,9 @@ describe('acquiring', () => {
     const given = world()
     given.connection.always('Metadata', unreachable)
     const abort = new AbortController()
-    const acquiring = watched(given.campaigns.acquire(role, { signal: abort.signal }))
+    const acquiring = watched(
+      given.campaigns.acquire(role, { signal: abort.signal }).then((term) => new Leadership(term)),
+    )
     await given.runtime.advance(500)
     const reason = new Error('enough')
     abort.abort(reason)
@@ -537,7 +539,7 @@ describe('transact', () => {
     )
     await runtime.advance(10)
     const error = coordinationError('CLOSED', 'closed', {})
-    leadership.abandon(error)
+    termOf(leadership).abandon(error)
     await runtime.advance(10)
     expect(done.now().error).toBe(error)
     const from = connection.seen.length
@@ -703,7 +705,7 @@ describe('resigning', () => {
         partitions: partitions.map((one) => (isRegistered && one.partition !== own ? { ...one, offset: 1_000n } : one)),
       }
     })
-    const acquiring = watched(campaigns.acquire(other, {}))
+    const acquiring = watched(campaigns.acquire(other, {}).then((term) => new Leadership(term)))
     await runtime.advance(3_500)
     const resignedAt = runtime.monotonicNow()
     const resigned = watched(leadership.resign())

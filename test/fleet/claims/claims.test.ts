@@ -1,5 +1,6 @@
 /** Claims of members that want the same entities, on the cluster in memory. */
 import { beforeEach, describe, expect, test } from 'vitest'
+import { termOf } from '../../../src/client/term/leadership.js'
 import type { EntityOwner } from '../../../src/fleet/log/fleet-view.js'
 import type { EntityName } from '../../../src/format/fleet/names.js'
 import { parseEntityName } from '../../../src/format/fleet/names.js'
@@ -47,7 +48,7 @@ async function occupy(member: FleetMember, entities: readonly EntityName[]): Pro
   let abort: () => void = () => undefined
   const { log, client, session, leadership } = member
   const records = entities.map((entity) => entityRecord(entity, { client, session }))
-  const aborted = leadership.runTransaction(async (transaction, bound) => {
+  const aborted = termOf(leadership).runTransaction(async (transaction, bound) => {
     await transaction.send([{ topic: log.topic, partition: log.partition, records }], bound)
     await new Promise((_resolve, reject) => {
       abort = () => reject(new Error('enough'))
@@ -149,8 +150,8 @@ describe('several members', () => {
     const abort = await occupy(one, [acme])
     let transactions = 0
     const { leadership } = other
-    const run = leadership.runTransaction.bind(leadership)
-    leadership.runTransaction = (job) => {
+    const run = termOf(leadership).runTransaction.bind(termOf(leadership))
+    termOf(leadership).runTransaction = (job) => {
       transactions += 1
       return run(job)
     }

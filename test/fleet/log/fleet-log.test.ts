@@ -1,6 +1,7 @@
 /** The log of a fleet as a client reads it, on the cluster in memory. */
 import { beforeEach, describe, expect, test } from 'vitest'
 import { internalsOf } from '../../../src/client/internals.js'
+import { termOf } from '../../../src/client/term/leadership.js'
 import type { FleetLog } from '../../../src/fleet/log/fleet-log.js'
 import { openFleetLog } from '../../../src/fleet/log/fleet-log.js'
 import { sessionOf } from '../../../src/fleet/log/fleet-view.js'
@@ -84,7 +85,7 @@ describe('reading', () => {
     const { told } = listenTo(other.log)
     let offset = -1n
     const { session, client } = one
-    const written = one.leadership.runTransaction(async (transaction, within) => {
+    const written = termOf(one.leadership).runTransaction(async (transaction, within) => {
       const records = [entityRecord(entity, { client, session })]
       const [offsets] = await transaction.send([{ topic, partition: one.log.partition, records }], within)
       offset = offsets?.[0] ?? -1n
@@ -104,7 +105,7 @@ describe('reading', () => {
   test('to an end that was asked for now, past the open transactions of others', async () => {
     const [one, other] = [await join('one'), await join('other')]
     const { partition } = one.log
-    const hanging = one.leadership.runTransaction(async (transaction, within) => {
+    const hanging = termOf(one.leadership).runTransaction(async (transaction, within) => {
       await transaction.send([{ topic, partition, records: [memberRecord(one.client)] }], within)
       await new Promise(() => undefined)
     })
