@@ -49,7 +49,7 @@ import {
   type Question,
 } from './options.js'
 import { type ClientOptions, settingsOf } from './settings.js'
-import { Leadership, termOf } from './term/leadership.js'
+import { type Leadership, termOf } from './term/leadership.js'
 import type { VerifyFinding } from './verify/finding.js'
 import { verifyCluster } from './verify/verify.js'
 
@@ -124,7 +124,7 @@ export class CoordinationClient implements AsyncDisposable {
     this.#throwIfClosed()
     const parsed = parseRole(role)
     try {
-      return new Leadership(await this.#campaigns.acquire(parsed, options))
+      return await this.#campaigns.acquire(parsed, options)
     } catch (error) {
       throw withCallerLines(error, options.signal?.reason)
     }
@@ -139,8 +139,7 @@ export class CoordinationClient implements AsyncDisposable {
     this.#throwIfClosed()
     const parsed = parseRole(role)
     try {
-      const term = await this.#campaigns.tryAcquire(parsed, options)
-      return term && new Leadership(term)
+      return await this.#campaigns.tryAcquire(parsed, options)
     } catch (error) {
       throw withCallerLines(error, options.signal?.reason)
     }
@@ -162,7 +161,7 @@ export class CoordinationClient implements AsyncDisposable {
     this.#throwIfClosed()
     checkWork(work)
     checkLeadOptions(options)
-    return await this.#leads.run(parseRole(role), (term) => work(new Leadership(term)), options)
+    return await this.#leads.run(parseRole(role), work, options)
   }
 
   /**
@@ -215,9 +214,11 @@ export class CoordinationClient implements AsyncDisposable {
       this.#services.notes.readIfPresent([], bound),
     )
     if (!hasTopic) return 'no-topic'
-    const term = await this.#campaigns.tryAcquire(parsed, options)
-    if (term === undefined) return 'not-free'
-    await term.notes.forget().finally(() => term.resign())
+    const leadership = await this.#campaigns.tryAcquire(parsed, options)
+    if (leadership === undefined) return 'not-free'
+    await termOf(leadership)
+      .notes.forget()
+      .finally(() => leadership.resign())
     return 'removed'
   }
 

@@ -4,7 +4,7 @@ import { coordinationError } from '../base/errors.js'
 import type { Role } from '../format/names.js'
 import type { Services } from './context/services.js'
 import type { AskOptions, Question } from './options.js'
-import { Term } from './term/term.js'
+import { Leadership } from './term/leadership.js'
 
 /** The part that this process has in a fleet. */
 export interface FleetCensus {
@@ -25,7 +25,7 @@ export interface ClientInternals {
   /** Aborts with `CLOSED` once the closers have settled. */
   readonly closing: AbortSignal
   /** Campaigns for the role until it is won. Throws as `CoordinationClient.acquire`. */
-  acquire(role: Role, signal: AbortSignal): Promise<Term>
+  acquire(role: Role, signal: AbortSignal): Promise<Leadership>
   /** Answers a question within the caller's time, as `describe` does. `what` names the call in the error. */
   ask<T>(options: AskOptions, what: string, question: Question<T>): Promise<T>
   /** Lets `close` await `closer` before it resigns any role. Returns how to undo that. */

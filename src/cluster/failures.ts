@@ -45,7 +45,7 @@ export function throwIfPermanent(failure: RequestFailure, attempted: Attempted):
 }
 
 /** Throws unless another attempt may succeed. */
-export function checkRetriable(error: unknown, attempted: Attempted): asserts error is Error {
+export function checkRetriable(error: unknown, attempted: Attempted): void {
   if (error instanceof RequestFailure) throwIfPermanent(error, attempted)
   else if (!(error instanceof OperatingFailure)) throw error
 }

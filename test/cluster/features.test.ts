@@ -40,6 +40,6 @@ describe("the cluster's transaction.version", () => {
       transactionVersionOf(connection, runtime, requestTimeoutMs, { deadline: runtime.monotonicNow() + 1_000 }),
     )
     await runtime.advance(1_001)
-    expect(asked.now().error).toMatchObject({ kind: 'unreachable' })
+    expect(asked.now().error).toMatchObject({ code: 'TRANSPORT', cause: { kind: 'unreachable' } })
   })
 })

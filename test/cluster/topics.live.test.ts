@@ -47,6 +47,6 @@ describeWithKafka('on three brokers', { nodes: 3, transactionVersion: 2 }, (clus
       await expect(newcomer.acquire(role)).rejects.toMatchObject({ code: 'TOPIC', setting: 'partitions' })
     }
     // The leader may have noticed the change itself by now.
-    for (const { ended } of leaderships) expect(ended === undefined || ended.code === 'TOPIC').toBe(true)
+    for (const { signal } of leaderships) expect(!signal.aborted || signal.reason.code === 'TOPIC').toBe(true)
   })
 })

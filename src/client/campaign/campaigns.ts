@@ -17,6 +17,7 @@ import type { CampaignHealth } from '../context/health.js'
 import type { ClientServices } from '../context/services.js'
 import type { CoordinationLog } from '../logs/coordination-log.js'
 import { type AcquireOptions, checkAcquireOptions, leaseOptionsOf } from '../options.js'
+import { Leadership } from '../term/leadership.js'
 import { Term } from '../term/term.js'
 import type { WonTerm } from '../term/won-term.js'
 import { Campaign } from './campaign.js'
@@ -56,14 +57,14 @@ export class Campaigns {
    *
    * @throws `CONFIG` while this client campaigns for the role or leads it; the signal's reason; a permanent error.
    */
-  async acquire(role: Role, options: AcquireOptions): Promise<Term> {
-    const term = await this.#run(role, options, false)
-    if (term === undefined) throw new Error('a campaign without end was given up')
-    return term
+  async acquire(role: Role, options: AcquireOptions): Promise<Leadership> {
+    const leadership = await this.#run(role, options, false)
+    if (leadership === undefined) throw new Error('a campaign without end was given up')
+    return leadership
   }
 
   /** Leads the role if the rules allow it now. Undefined if another member leads or goes first. @throws any failure */
-  tryAcquire(role: Role, options: AcquireOptions): Promise<Term | undefined> {
+  tryAcquire(role: Role, options: AcquireOptions): Promise<Leadership | undefined> {
     return this.#run(role, options, true)
   }
 
@@ -91,7 +92,7 @@ export class Campaigns {
     for (const term of [...this.#terms]) term.abandon(error)
   }
 
-  #run(role: Role, options: AcquireOptions, onePass: boolean): Promise<Term | undefined> {
+  #run(role: Role, options: AcquireOptions, onePass: boolean): Promise<Leadership | undefined> {
     const { diagnostics, settings } = this.#services
     const subject = { role, member: settings.memberId }
     const campaign = traced(diagnostics, 'acquire', subject, () => this.#runOnlyOne(role, options, onePass))
@@ -99,7 +100,7 @@ export class Campaigns {
     return campaign
   }
 
-  async #runOnlyOne(role: Role, options: AcquireOptions, onePass: boolean): Promise<Term | undefined> {
+  async #runOnlyOne(role: Role, options: AcquireOptions, onePass: boolean): Promise<Leadership | undefined> {
     checkAcquireOptions(options)
     options.signal?.throwIfAborted()
     if (this.#taken.has(role)) {
@@ -127,7 +128,7 @@ export class Campaigns {
       const term = await withSignal(campaign, signal)
       if (!signal.aborted) {
         if (term === undefined) letGo()
-        return term
+        return term && new Leadership(term)
       }
     } catch (error) {
       if (!signal.aborted) {

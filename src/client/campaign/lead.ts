@@ -7,14 +7,14 @@ import { isCoordinationError, isPermanent } from '../../base/errors.js'
 import { withSignal } from '../../base/linked-signal.js'
 import { type Runtime, sleep } from '../../base/runtime.js'
 import { longestPauseMs } from '../context/health.js'
-import type { Term } from '../term/term.js'
+import { type Leadership, termOf } from '../term/leadership.js'
 
 /** What `lead` needs of its client. */
 export interface LeadTools {
   readonly runtime: Runtime
-  acquire(signal: AbortSignal): Promise<Term>
+  acquire(signal: AbortSignal): Promise<Leadership>
   /** The work threw while the term lasted. The role is given up. */
-  workThrew(error: unknown, term: Term): void
+  workThrew(error: unknown, leaseMs: number): void
   /** The work threw after its term had ended. `lead` does not reject with that error. */
   workThrewLate(error: unknown): void
 }
@@ -33,30 +33,31 @@ const shortestPauseMs = 100
 /** Resolves with the value of the work, or with undefined when `signal` has aborted and the role is given up. */
 export async function leadForEver<T>(
   tools: LeadTools,
-  work: (term: Term) => Promise<T>,
+  work: (leadership: Leadership) => Promise<T>,
   { signal, abandoned, retriesWork }: LeadRules,
 ): Promise<T | undefined> {
   for (let earlyEnds = 0; !signal.aborted; ) {
-    let term: Term
+    let leadership: Leadership
     try {
-      term = await tools.acquire(signal)
+      leadership = await tools.acquire(signal)
     } catch (error) {
       if (signal.aborted) return undefined
       throw error
     }
+    const term = termOf(leadership)
     const ledSince = tools.runtime.monotonicNow()
-    const settled = await runWork(tools, term, work, signal, abandoned)
+    const settled = await runWork(tools, leadership, work, signal, abandoned)
     // Only terms that end early, one after the other, make the pause longer.
     if (tools.runtime.monotonicNow() - ledSince > term.leaseMs) earlyEnds = 0
     const { ended } = term
     if (signal.aborted) {
-      await term.resign()
+      await leadership.resign()
       return settled.kind === 'returned' ? settled.value : undefined
     }
     if (ended === undefined || ended.code === 'RESIGNED') {
-      await term.resign()
+      await leadership.resign()
       if (settled.kind === 'returned') return settled.value
-      tools.workThrew(settled.error, term)
+      tools.workThrew(settled.error, term.leaseMs)
       if (!retriesWork) throw settled.error
     } else {
       if (isPermanent(ended)) throw ended
@@ -75,15 +76,16 @@ type Settled<T> = { readonly kind: 'returned'; readonly value: T } | { readonly 
 /** Runs the work until it settles. Once `signal` has aborted, the work has one lease for that, or until `abandoned` aborts. */
 async function runWork<T>(
   { runtime }: LeadTools,
-  term: Term,
-  work: (term: Term) => Promise<T>,
+  leadership: Leadership,
+  work: (leadership: Leadership) => Promise<T>,
   signal: AbortSignal,
   abandoned: AbortSignal,
 ): Promise<Settled<T | undefined>> {
+  const term = termOf(leadership)
   const onAbort = (): void => term.abortWork(signal.reason)
   if (signal.aborted) onAbort()
   signal.addEventListener('abort', onAbort, { once: true })
-  const settled: Promise<Settled<T>> = (async () => await work(term))().then(
+  const settled: Promise<Settled<T>> = (async () => await work(leadership))().then(
     (value): Settled<T> => ({ kind: 'returned', value }),
     (error: unknown): Settled<T> => ({ kind: 'threw', error }),
   )

@@ -10,7 +10,7 @@ import { isCalledWithin, trackCallback } from '../../base/reentrancy.js'
 import type { Role } from '../../format/names.js'
 import type { ClientServices } from '../context/services.js'
 import type { LeadOptions } from '../options.js'
-import type { Term } from '../term/term.js'
+import { type Leadership, termOf } from '../term/leadership.js'
 import type { Campaigns } from './campaigns.js'
 import { leadForEver } from './lead.js'
 
@@ -46,7 +46,7 @@ export class Leads {
 
   async run<T>(
     role: Role,
-    work: (term: Term) => Promise<T>,
+    work: (leadership: Leadership) => Promise<T>,
     { onError, signal: asked, ...leaseOptions }: LeadOptions,
   ): Promise<T | undefined> {
     const { runtime, diagnostics } = this.#services
@@ -55,16 +55,16 @@ export class Leads {
     const { signal, unlink } = linkedSignal([asked, this.#closing])
     const { run, end } = trackCallback(lead, work)
     const retriesWork = onError === 'retry'
-    let term: Term | undefined
+    let leadership: Leadership | undefined
     let thrown: unknown
     const leading = leadForEver(
       {
         runtime,
         acquire: async (ending) => {
-          term = await this.#campaigns.acquire(role, { ...leaseOptions, signal: ending })
-          return term
+          leadership = await this.#campaigns.acquire(role, { ...leaseOptions, signal: ending })
+          return leadership
         },
-        workThrew: (error, { leaseMs }) => {
+        workThrew: (error, leaseMs) => {
           thrown = error
           health.workThrew(error, leaseMs)
           if (!retriesWork) return
@@ -81,7 +81,7 @@ export class Leads {
     try {
       return await leading
     } catch (error) {
-      throw error === thrown ? error : withCallerLines(error, term?.ended)
+      throw error === thrown ? error : withCallerLines(error, leadership && termOf(leadership).ended)
     } finally {
       end()
       this.#leads.delete(lead)

@@ -5,8 +5,7 @@ import { dateOf, sleep } from '../../base/runtime.js'
 import type { RunRow } from '../../format/notes/rows.js'
 import type { Services } from '../context/services.js'
 import { type AcquireOptions, acquireOptionNames } from '../options.js'
-import { Leadership, termOf } from '../term/leadership.js'
-import { Term } from '../term/term.js'
+import { type Leadership, termOf } from '../term/leadership.js'
 import { parseCron } from './cron.js'
 import { Journal } from './journal.js'
 import { firstDueAt, makeUpOf, planFrom } from './plan.js'
@@ -33,7 +32,7 @@ export async function scheduledWork(
   cron: string,
   job: (leadership: Leadership, run: DueRun) => Promise<void>,
   options: ScheduleOptions,
-): Promise<(term: Term) => Promise<never>> {
+): Promise<(leadership: Leadership) => Promise<never>> {
   checkWork(job)
   checkNames('schedule', options, optionNames)
   checkSignal(options.signal)
@@ -66,10 +65,9 @@ export async function scheduledWork(
     return journal.now() - (runtime.monotonicNow() - ended)
   }
 
-  return async (term) => {
-    const leadership = new Leadership(term)
-    const { signal } = term
-    const journal = await Journal.open(services, term, { unrecorded: lastEnd })
+  return async (leadership) => {
+    const { signal } = leadership
+    const journal = await Journal.open(services, termOf(leadership), { unrecorded: lastEnd })
     const { last, due } = journal
     const leadsSince = journal.now()
     let idleSince = leadsSince

@@ -1,13 +1,19 @@
 /**
  * Single requests to the leader of a partition, on the `work` channel.
  *
- * Each is sent once. After a failure the leader is forgotten, so that the caller's next attempt looks it up again.
+ * Each is sent once. A leader that fails or has moved is forgotten, so that the caller's next attempt looks it up again.
  */
 
 import type { Runtime } from '../../base/runtime.js'
-import type { ClusterConnection, FetchedBatch, RequestOptions } from '../connection.js'
+import {
+  type ApiName,
+  type ClusterConnection,
+  type FetchedBatch,
+  RequestFailure,
+  type RequestOptions,
+} from '../connection.js'
 import { type Bound, requestDeadline } from '../deadline.js'
-import type { Attempted } from '../error-table.js'
+import { type Attempted, dispositionOf } from '../error-table.js'
 import { checkAnswer, OperatingFailure } from '../failures.js'
 import { Metadata, type PartitionLeader } from '../metadata.js'
 
@@ -42,7 +48,7 @@ export function listOffset(
     const request = { api: 'ListOffsets', topic, partitions: [{ partition, currentLeaderEpoch, at }] } as const
     const answer = await dependencies.connection.request(node, 'work', request, options)
     const found = answer.partitions.find((candidate) => candidate.partition === partition)
-    if (found !== undefined) checkAnswer('ListOffsets', found.errorCode, readingOf(place))
+    if (found !== undefined) checkCode(dependencies, place, 'ListOffsets', found.errorCode)
     if (found === undefined || found.offset < 0n) throw new OperatingFailure('ListOffsets answered no offset')
     return found.offset
   })
@@ -61,12 +67,17 @@ export function fetchAt(
     const sizes = { maxWaitMs: 0, minBytes: 1, maxBytes: stepBytes, partitionMaxBytes: stepBytes }
     const request = { api: 'Fetch', ...sizes, topic, partitions } as const
     const answer = await dependencies.connection.request(node, 'work', request, options)
-    checkAnswer('Fetch', answer.errorCode, readingOf(place))
+    checkCode(dependencies, place, 'Fetch', answer.errorCode)
     const found = answer.partitions.find((candidate) => candidate.partition === partition)
     if (found === undefined) throw new OperatingFailure('Fetch did not answer for the partition')
-    checkAnswer('Fetch', found.errorCode, readingOf(place))
+    checkCode(dependencies, place, 'Fetch', found.errorCode)
     return found.batches
   })
+}
+
+function checkCode({ metadata }: ReadDependencies, place: TopicPartition, api: ApiName, errorCode: number): void {
+  if (dispositionOf(api, errorCode) === 'find-again') metadata.forget(place.topic, place.partition)
+  checkAnswer(api, errorCode, readingOf(place))
 }
 
 async function atLeader<T>(
@@ -81,7 +92,7 @@ async function atLeader<T>(
     if (leader === undefined) throw new OperatingFailure(`partition ${partition} of topic '${topic}' has no leader`)
     return await ask(leader, options)
   } catch (error) {
-    metadata.forget(topic, partition)
+    if (error instanceof RequestFailure) metadata.forget(topic, partition)
     throw error
   }
 }

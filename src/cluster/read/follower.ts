@@ -358,10 +358,8 @@ export class Follower {
 
   /** @throws a failure that no further attempt can overcome. */
   #noteFailure(followed: Followed, error: unknown): void {
-    if (error instanceof RequestFailure || error instanceof OperatingFailure) {
-      this.#noteError(followed, error.message)
-      this.#options.metadata.forget(this.topic, followed.partition)
-    }
+    if (error instanceof RequestFailure) this.#options.metadata.forget(this.topic, followed.partition)
+    if (error instanceof RequestFailure || error instanceof OperatingFailure) this.#noteError(followed, error.message)
     checkRetriable(error, readingOf(this))
   }
 

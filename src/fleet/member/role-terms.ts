@@ -6,7 +6,7 @@
 
 import { isCoordinationError, isPermanent } from '../../base/errors.js'
 import { whenAborted, withSignal } from '../../base/linked-signal.js'
-import { type ClientInternals, type LeadTools, leadForEver, type Term } from '../../client/internals.js'
+import { type ClientInternals, type LeadTools, leadForEver, type Term, termOf } from '../../client/internals.js'
 import type { Role } from '../../format/names.js'
 import type { FencingToken } from '../../format/token.js'
 
@@ -95,7 +95,11 @@ export class RoleTerms {
     }
     const { signal } = this.#stopping
     try {
-      await leadForEver(tools, (roleTerm) => this.#use(roleTerm), { signal, abandoned: signal, retriesWork: true })
+      await leadForEver(tools, (leadership) => this.#use(termOf(leadership)), {
+        signal,
+        abandoned: signal,
+        retriesWork: true,
+      })
     } catch (error) {
       this.#stop(error)
     }

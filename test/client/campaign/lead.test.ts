@@ -4,6 +4,7 @@ import { describe, expect, test, vi } from 'vitest'
 import type { CoordinationError } from '../../../src/base/errors.js'
 import { coordinationError } from '../../../src/base/errors.js'
 import { leadForEver } from '../../../src/client/campaign/lead.js'
+import { Leadership, termOf } from '../../../src/client/term/leadership.js'
 import type { Term } from '../../../src/client/term/term.js'
 import { ManualClock } from '../../../src/testing/clock.js'
 import { watched } from '../../cluster/support.js'
@@ -61,7 +62,7 @@ function begin(
           await acquire(signal)
           const term = new StubTerm()
           terms.push({ term, at: runtime.monotonicNow() })
-          return term as unknown as Term
+          return new Leadership(term as unknown as Term)
         },
         workThrew: (error) => thrown.push(error),
         workThrewLate: (error) => dropped.push(error),
@@ -70,7 +71,7 @@ function begin(
         working += 1
         mostWorking = Math.max(mostWorking, working)
         try {
-          return await work(leadership as unknown as StubTerm)
+          return await work(termOf(leadership) as unknown as StubTerm)
         } finally {
           working -= 1
         }

@@ -8,7 +8,7 @@ import { openServices } from '../../../src/client/context/services.js'
 import type { CoordinationLog } from '../../../src/client/logs/coordination-log.js'
 import { Watch } from '../../../src/client/observe/watch.js'
 import { settingsOf } from '../../../src/client/settings.js'
-import { Leadership } from '../../../src/client/term/leadership.js'
+import { type Leadership } from '../../../src/client/term/leadership.js'
 import type { ClusterConnection } from '../../../src/cluster/connection.js'
 import type { LeadershipStatus } from '../../../src/election/status.js'
 import { encodeKey } from '../../../src/format/key.js'
@@ -77,7 +77,7 @@ async function lead({ runtime, cluster }: World, led: Role = role, memberId = 'l
     servicesOn(runtime, cluster.connectCluster(runtime), memberId),
     new AbortController().signal,
   )
-  const acquiring = watched(campaigns.acquire(led, {}).then((term) => new Leadership(term)))
+  const acquiring = watched(campaigns.acquire(led, {}))
   await runtime.advanceUntil(() => acquiring.now().state !== 'pending', 60_000)
   const { value, error } = acquiring.now()
   if (value === undefined) throw error

@@ -6,7 +6,7 @@ import type { ClientServices } from '../../../src/client/context/services.js'
 import { openServices } from '../../../src/client/context/services.js'
 import { deposeHolder } from '../../../src/client/operate/depose.js'
 import { settingsOf } from '../../../src/client/settings.js'
-import { Leadership } from '../../../src/client/term/leadership.js'
+import { type Leadership } from '../../../src/client/term/leadership.js'
 import type { ClusterConnection } from '../../../src/cluster/connection.js'
 import type { LeadershipStatus } from '../../../src/election/status.js'
 import type { Role } from '../../../src/format/names.js'
@@ -60,7 +60,7 @@ function acquire(
   services: ClientServices = servicesOf(given, memberId),
 ): Watched<Leadership> {
   const campaigns = new Campaigns(services, new AbortController().signal)
-  return watched(campaigns.acquire(role, {}).then((term) => new Leadership(term)))
+  return watched(campaigns.acquire(role, {}))
 }
 
 async function outcome<T>({ runtime }: World, of: Watched<T>, mostMs = 30_000): Promise<T> {

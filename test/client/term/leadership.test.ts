@@ -8,7 +8,7 @@ import type { ClientServices } from '../../../src/client/context/services.js'
 import { openServices } from '../../../src/client/context/services.js'
 import { registrationRecord } from '../../../src/client/logs/coordination-records.js'
 import { settingsOf } from '../../../src/client/settings.js'
-import { Leadership, termOf } from '../../../src/client/term/leadership.js'
+import { type Leadership, termOf } from '../../../src/client/term/leadership.js'
 import { restMs } from '../../../src/cluster/read/follower.js'
 import { encodeKey } from '../../../src/format/key.js'
 import type { Role } from '../../../src/format/names.js'
@@ -88,7 +88,7 @@ function world(options: WorldOptions = {}): World {
 }
 
 async function lead(given: World = world()): Promise<World & { leadership: Leadership }> {
-  const acquiring = watched(given.campaigns.acquire(role, {}).then((term) => new Leadership(term)))
+  const acquiring = watched(given.campaigns.acquire(role, {}))
   await given.runtime.advanceUntil(() => acquiring.now().state !== 'pending', 30_000)
   const { value: leadership, error } = acquiring.now()
   if (leadership === undefined) throw error
@@ -134,7 +134,7 @@ describe('acquiring', () => {
     connection.next('DescribeTransactions', 'silent')
     campaigns.acquire(parseRole('first'), {}).catch(() => undefined)
     await runtime.advanceUntil(() => connection.of('DescribeTransactions').length === 1, 2_000)
-    const next = watched(campaigns.acquire(role, {}).then((term) => new Leadership(term)))
+    const next = watched(campaigns.acquire(role, {}))
     await runtime.advance(10)
     // It stands in line by now, and will need longer than what is left then of the time that it began with.
     cluster.rule({ api: 'ListOffsets', times: Number.POSITIVE_INFINITY }, { do: 'delay', ms: 200 })
@@ -150,7 +150,7 @@ describe('acquiring', () => {
     connection.always('FindCoordinator', 'silent')
     connection.always('Produce', unreachable)
     // A rejection that nobody handles fails this run.
-    const acquiring = watched(campaigns.acquire(role, {}).then((term) => new Leadership(term)))
+    const acquiring = watched(campaigns.acquire(role, {}))
     await runtime.advance(5_000)
     expect(acquiring.now().state).toBe('pending')
   })
@@ -172,9 +172,7 @@ describe('acquiring', () => {
     const given = world()
     given.connection.always('Metadata', unreachable)
     const abort = new AbortController()
-    const acquiring = watched(
-      given.campaigns.acquire(role, { signal: abort.signal }).then((term) => new Leadership(term)),
-    )
+    const acquiring = watched(given.campaigns.acquire(role, { signal: abort.signal }))
     await given.runtime.advance(500)
     const reason = new Error('enough')
     abort.abort(reason)
@@ -705,7 +703,7 @@ describe('resigning', () => {
         partitions: partitions.map((one) => (isRegistered && one.partition !== own ? { ...one, offset: 1_000n } : one)),
       }
     })
-    const acquiring = watched(campaigns.acquire(other, {}).then((term) => new Leadership(term)))
+    const acquiring = watched(campaigns.acquire(other, {}))
     await runtime.advance(3_500)
     const resignedAt = runtime.monotonicNow()
     const resigned = watched(leadership.resign())

@@ -640,7 +640,7 @@ describe('questions', () => {
     ]
     connection.next('ListOffsets', offsets(1n), offsets(5n)).next('Fetch', fetched(batches))
     const taken: [bigint[], bigint][] = []
-    const place = { topic: 't', partition: 0, leader: node }
+    const place = { topic: 't', partition: 0 }
     const scanned = watched(
       scanPartition(
         dependencies,
@@ -668,14 +668,30 @@ describe('questions', () => {
       { problem: 'it was not answered in time', end: 3n, newestAppendTime: 500n },
     ],
     ['that gives nothing', [fetched([])], 0, { problem: 'nothing was read at offset 0' }],
-    ['that may not be read', [fetched([], 29)], 0, { problem: 'Fetch answered TOPIC_AUTHORIZATION_FAILED (29)' }],
-    ['of a broker that goes', [fetched([batch(0n, 500n)]), unreachable], 1, { problem: 'unreachable by script' }],
+    [
+      'that may not be read',
+      [fetched([], 29)],
+      0,
+      { problem: expect.stringMatching(/^Read on topic 't' is not allowed: .*TOPIC_AUTHORIZATION_FAILED/) },
+    ],
+    [
+      'whose leader moves',
+      [fetched([batch(0n, 500n)]), fetched([], 6), unreachable, fetched([batch(1n, 600n), batch(2n, 700n)])],
+      3,
+      { problem: undefined },
+    ],
+    [
+      'of a broker that goes',
+      [fetched([batch(0n, 500n)]), unreachable, unreachable, unreachable, unreachable],
+      1,
+      { problem: 'unreachable by script' },
+    ],
   ])('a reading %s', async (_, steps, count, expected) => {
     const { runtime, connection, dependencies } = setUp()
     const soon = { deadline: runtime.monotonicNow() + 900, answersUntil: Number.POSITIVE_INFINITY }
     connection.next('ListOffsets', offsets(0n), offsets(3n)).next('Fetch', ...steps)
     const taken: SettledRecord[] = []
-    const place = { topic: 't', partition: 0, leader: node }
+    const place = { topic: 't', partition: 0 }
     const scanned = watched(scanPartition(dependencies, place, (records) => taken.push(...records), soon))
     await runtime.advance(1_000)
     expect(scanned.now().value).toMatchObject(expected)

@@ -114,7 +114,11 @@ describe('a record', () => {
 
   test('that was written outside a transaction is told and changes nothing', () => {
     const fold = folded(settled(5n, entityKey, entityValue(3n)))
-    expect(takeRecord(fold, settled(6n, entityKey, null, false))).toEqual({ kind: 'foreign', key: entityKey })
+    expect(takeRecord(fold, settled(6n, entityKey, null, false))).toEqual({
+      kind: 'foreign',
+      key: entityKey,
+      reason: "written outside a transaction, over the row of entity 'acme'",
+    })
     expect(newestOffsetOf(fold, entity)).toBe(5n)
   })
 
