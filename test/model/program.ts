@@ -31,7 +31,7 @@ export interface ProgramRun {
 /** What the model needs of the project: folders, and files at their top. */
 const parts = [
   ...['src/base/errors.ts', 'src/election', 'src/format', 'src/cluster/read/markers.ts'],
-  ...['src/table/judge.ts', 'src/fleet/log/fleet-view.ts', 'test/model'],
+  ...['src/table/judge.ts', 'src/table/rows.ts', 'src/fleet/log/fleet-view.ts', 'test/model'],
 ]
 /** Above what its searches allow themselves. */
 const longestRunMs = 14_400_000

@@ -23,7 +23,7 @@ export type SimulatedWorld = 'roles' | 'fleet'
 
 /** The world in which a fault can be found. */
 export function worldOf(mutant: string): SimulatedWorld {
-  return readFileSync(patchOf(mutant), 'utf8').includes('+++ b/src/fleet/') ? 'fleet' : 'roles'
+  return /^\+\+\+ b\/src\/(fleet|table)\//m.test(readFileSync(patchOf(mutant), 'utf8')) ? 'fleet' : 'roles'
 }
 
 /** How a run ended, and what it printed. */
