@@ -29,7 +29,7 @@ import org.apache.kafka.common.serialization.ByteArraySerializer;
  * A member that contends by the rules which the ports of the format share, on Kafka's own Java consumer and producer.
  *
  * One argument, a JSON object: bootstrap, topic, partition, role, memberId, leaseMs, renewMs, staggerMs, commands and writeEveryMs;
- * events on standard output and commands on standard input are JSON lines (fleet-member.ts says which). It mints once per term, as the
+ * events on standard output and commands on standard input are JSON lines (group-member.ts says which). It mints once per term, as the
  * ports do, and its leases go on naming the minted pair while its epoch rises with each commit on transaction.version 2. It knows
  * nothing of this library: whatever that relies on beside the frozen bytes shows here as a fault.
  */

@@ -12,8 +12,8 @@ import { isLongForm, rounds, testWhere } from '../support/form.js'
 import { kindsByTurn } from '../support/kinds.js'
 import { mintByHand } from '../support/look.js'
 import { headerText, readCommittedLog } from '../support/raw-log.js'
-import { discardFleetAfterEach, type Implementation } from './fleet-member.js'
-import { deadlineOf, FleetStage, longLease, longTurns, steadyLease, tellTimes } from './fleet-stage.js'
+import { discardGroupAfterEach, type Implementation } from './group-member.js'
+import { deadlineOf, GroupStage, longLease, longTurns, steadyLease, tellTimes } from './group-stage.js'
 import { JavaMember } from './java-member.js'
 import { describeWithPorts, type Port, ports } from './port-program.js'
 
@@ -26,14 +26,14 @@ const crashes = 6
 // Each test starts up to five processes.
 describe.each(kindsByTurn())('mixed pairs: $name', ({ name, kind }) => {
   describeWithKafka('on one role', kind, (cluster) => {
-    let stage: FleetStage
+    let stage: GroupStage
     beforeEach(async () => {
-      stage = await FleetStage.open(cluster().bootstrap)
+      stage = await GroupStage.open(cluster().bootstrap)
     })
     afterEach(() => stage.close())
-    discardFleetAfterEach()
+    discardGroupAfterEach()
 
-    // A JVM's start is the dearest thing here, and the mixed fleet has one on both versions.
+    // A JVM's start is the dearest thing here, and the mixed group has one on both versions.
     const opponents = isLongForm || kind.transactionVersion === 2 ? ports : (['go'] as const)
     for (const port of opponents) describeWithPorts(`ours and ${port}`, [port], () => withPort(port))
 

@@ -1,5 +1,5 @@
 /**
- * A member of this library that speaks the protocol of the ports' members (fleet-member.ts), so that in a mixed fleet all are alike.
+ * A member of this library that speaks the protocol of the ports' members (group-member.ts), so that in a mixed group all are alike.
  *
  * Beyond it: `status` tells what `describe` says of state and authority too. Its stop is the library's clean one. A contention
  * that fails for good ends the process with exit code 1.
@@ -9,9 +9,9 @@ import { setTimeout as delay } from 'node:timers/promises'
 import { Kafka, logLevel } from 'kafkajs'
 import { CoordinationClient, isCoordinationError, type Leadership } from '../../../src/index.js'
 import { aborted } from '../../support/aborted.js'
-import type { FleetCommand, FleetMemberSetup, FleetStatus, Written } from '../fleet-member.js'
+import type { GroupCommand, GroupMemberSetup, GroupStatus, Written } from '../group-member.js'
 
-const setup: FleetMemberSetup = JSON.parse(process.argv[2] ?? '')
+const setup: GroupMemberSetup = JSON.parse(process.argv[2] ?? '')
 const client = new CoordinationClient({
   kafka: new Kafka({ brokers: [...setup.bootstrap], logLevel: logLevel.NOTHING }),
   memberId: setup.memberId,
@@ -79,7 +79,7 @@ async function resign(): Promise<string> {
   return 'resigned'
 }
 
-async function status(): Promise<FleetStatus & { readonly state: string; readonly authority: string }> {
+async function status(): Promise<GroupStatus & { readonly state: string; readonly authority: string }> {
   const { holder, token, term, lease, roster, state, authority } = await client.describe(setup.role)
   return {
     holder: holder ?? null,
@@ -92,7 +92,7 @@ async function status(): Promise<FleetStatus & { readonly state: string; readonl
   }
 }
 
-async function obey(command: FleetCommand): Promise<unknown> {
+async function obey(command: GroupCommand): Promise<unknown> {
   switch (command.do) {
     case 'status':
       return await status()
@@ -109,7 +109,7 @@ const input = createInterface({ input: process.stdin })
 say('ready')
 contend()
 for await (const line of input) {
-  const { id, ...command }: { readonly id: number } & FleetCommand = JSON.parse(line)
+  const { id, ...command }: { readonly id: number } & GroupCommand = JSON.parse(line)
   obey(command).then(
     (value) => say('answer', { id, value: value ?? null }),
     (error: unknown) => say('answer', { id, error: { name: String(Object(error).name), message: String(error) } }),

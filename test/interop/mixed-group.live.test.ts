@@ -1,5 +1,5 @@
 /**
- * A fleet of all implementations through many take-overs, crashes and resignations in turn, while every leader writes and an observer of
+ * A mixed group of all implementations through many take-overs, crashes and resignations in turn, while every leader writes and an observer of
  * ours describes: then the raw log must show that the role's terms did not mix, and that nobody was told anything else.
  *
  * Some take-overs come unasked: ports challenge after a resignation whatever their rank, so two may mint, and the first one's term
@@ -12,10 +12,10 @@ import { type RoleInLog, tokensInOrder } from '../support/coordination-topic.js'
 import { rounds, tell } from '../support/form.js'
 import { kindsByTurn } from '../support/kinds.js'
 import { readCommittedLog } from '../support/raw-log.js'
-import { type Observation, violationsOf } from './fleet-checker.js'
-import { discardFleetAfterEach, type FleetMember, type Implementation, type Written } from './fleet-member.js'
-import { deadlineOf, FleetStage, shortLease, tellTimes } from './fleet-stage.js'
-import { type FleetTerm, FleetTerms } from './fleet-terms.js'
+import { type Observation, violationsOf } from './group-checker.js'
+import { discardGroupAfterEach, type GroupMember, type Implementation, type Written } from './group-member.js'
+import { deadlineOf, GroupStage, shortLease, tellTimes } from './group-stage.js'
+import { type GroupTerm, GroupTerms } from './group-terms.js'
 import { describeWithPorts, ports } from './port-program.js'
 
 const takeOvers = rounds(6, 50)
@@ -23,7 +23,7 @@ const takeOvers = rounds(6, 50)
 const betweenDescribesMs = 5
 /** What each leader writes at least before it is to go. */
 const leastWritten = 3
-const fleet: readonly (readonly [memberId: string, implementation: Implementation])[] = [
+const group: readonly (readonly [memberId: string, implementation: Implementation])[] = [
   ['ours-1', 'mandate'],
   ...ports.map((port) => [port, port] as const),
   ['ours-2', 'mandate'],
@@ -35,35 +35,35 @@ interface TakeOver {
   readonly way: 'kill' | 'resign'
   /** When it was killed, or told to resign. */
   readonly askedAt: number
-  readonly from: FleetTerm
-  readonly to: FleetTerm
+  readonly from: GroupTerm
+  readonly to: GroupTerm
 }
 
-describe.each(kindsByTurn())('mixed fleet: $name', ({ name, kind }) => {
+describe.each(kindsByTurn())('mixed group: $name', ({ name, kind }) => {
   describeWithKafka('on one role', kind, (cluster) => {
-    let stage: FleetStage
+    let stage: GroupStage
     beforeEach(async () => {
-      stage = await FleetStage.open(cluster().bootstrap)
+      stage = await GroupStage.open(cluster().bootstrap)
     })
     afterEach(() => stage.close())
-    discardFleetAfterEach()
+    discardGroupAfterEach()
 
     /** On transaction.version 2 the token of a port is called current only from a renewal to the next write: that takes luck to see. */
-    const staysCurrent = ({ implementation }: FleetMember): boolean =>
+    const staysCurrent = ({ implementation }: GroupMember): boolean =>
       implementation === 'mandate' || kind.transactionVersion < 2
 
     describeWithPorts(`of ours, ${ports.join(' and ')}`, ports, () => {
       test(`keeps its terms apart over ${takeOvers} take-overs`, { timeout: longestMs }, async () => {
-        const terms = new FleetTerms(longestMs)
-        const living = new Set<FleetMember>()
-        const everyone: FleetMember[] = []
+        const terms = new GroupTerms(longestMs)
+        const living = new Set<GroupMember>()
+        const everyone: GroupMember[] = []
         const start = async (memberId: string, implementation: Implementation): Promise<void> => {
           const member = await stage.start(implementation, memberId, shortLease)
           living.add(member)
           everyone.push(member)
           terms.follow(member)
         }
-        for (const [memberId, implementation] of fleet) await start(memberId, implementation)
+        for (const [memberId, implementation] of group) await start(memberId, implementation)
         const watching = watch(stage)
         const done: TakeOver[] = []
         // Who went last stays away over the next take-over, or two ports would pass the role to and fro.
@@ -106,7 +106,7 @@ describe.each(kindsByTurn())('mixed fleet: $name', ({ name, kind }) => {
         const role = await stage.log()
         const commands = await readCommittedLog(stage.bootstrap, stage.commands)
         const told = everyone.flatMap(toldBy)
-        const ours = new Set(fleet.filter(([, one]) => one === 'mandate').map(([memberId]) => memberId))
+        const ours = new Set(group.filter(([, one]) => one === 'mandate').map(([memberId]) => memberId))
         expect(violationsOf({ role, commands, told, ours, observations })).toEqual([])
 
         const order = tokensInOrder(role)
@@ -129,7 +129,7 @@ describe.each(kindsByTurn())('mixed fleet: $name', ({ name, kind }) => {
   })
 })
 
-function toldBy(member: FleetMember): readonly Written[] {
+function toldBy(member: GroupMember): readonly Written[] {
   return member.said('wrote').map(({ token, n }) => ({ member: member.memberId, token: String(token), n: Number(n) }))
 }
 
@@ -140,7 +140,7 @@ interface Watch {
 }
 
 /** Describes the role without an end, until `end`. */
-function watch(stage: FleetStage): Watch {
+function watch(stage: GroupStage): Watch {
   const observations: Observation[] = []
   const current = new Set<string>()
   const waiters = new Map<string, () => void>()

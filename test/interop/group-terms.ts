@@ -1,21 +1,21 @@
 /**
- * Who leads a fleet now, by what its members say.
+ * Who leads a mixed group now, by what its members say.
  *
  * Members lead unasked too, and what two of them say may arrive in any order, so terms are ordered by their tokens, and by their
  * instants where the producer id is another one. A member reads the clock only once it leads, and may be fenced before that.
  */
 import { FencingToken } from '../../src/index.js'
-import type { FleetMember, Leading } from './fleet-member.js'
+import type { GroupMember, Leading } from './group-member.js'
 
 /** A term as its member told it. */
-export interface FleetTerm extends Leading {
-  readonly by: FleetMember
+export interface GroupTerm extends Leading {
+  readonly by: GroupMember
 }
 
-export class FleetTerms {
+export class GroupTerms {
   readonly #longestMs: number
   readonly #waiters = new Set<() => void>()
-  #newest: FleetTerm | undefined
+  #newest: GroupTerm | undefined
 
   /** A member that does not lead for `longestMs` is not followed any further. */
   constructor(longestMs: number) {
@@ -23,7 +23,7 @@ export class FleetTerms {
   }
 
   /** Takes note of every term of the member, until its process ends. */
-  follow(by: FleetMember): void {
+  follow(by: GroupMember): void {
     const next = (): void => {
       by.leads(this.#longestMs).then(
         (leading) => {
@@ -37,14 +37,14 @@ export class FleetTerms {
   }
 
   /** The newest term, once it is a later one than `last`. */
-  async after(last: FleetTerm | undefined): Promise<FleetTerm> {
+  async after(last: GroupTerm | undefined): Promise<GroupTerm> {
     while (this.#newest === undefined || this.#newest.token === last?.token) {
       await new Promise<void>((resolve) => this.#waiters.add(resolve))
     }
     return this.#newest
   }
 
-  #add(term: FleetTerm): void {
+  #add(term: GroupTerm): void {
     if (this.#newest !== undefined && isOlder(term, this.#newest)) return
     this.#newest = term
     for (const resolve of this.#waiters) resolve()
@@ -52,7 +52,7 @@ export class FleetTerms {
   }
 }
 
-function isOlder(term: FleetTerm, than: FleetTerm): boolean {
+function isOlder(term: GroupTerm, than: GroupTerm): boolean {
   const [one, other] = [FencingToken.parse(term.token), FencingToken.parse(than.token)]
   return one.producerId === other.producerId ? one.producerEpoch < other.producerEpoch : term.at < than.at
 }

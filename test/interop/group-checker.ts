@@ -1,5 +1,5 @@
 /**
- * Judges the run of a mixed fleet by what lies in its two topics, against what its members and an observer told: a list of
+ * Judges the run of a mixed group by what lies in its two topics, against what its members and an observer told: a list of
  * violations, empty when all of it holds.
  *
  * Pure, over what raw-log.ts has read. It knows nothing of implementations but which members are ours, and must not be lenient.
@@ -8,7 +8,7 @@
 import type { Authority } from '../../src/index.js'
 import { type RoleInLog, tokensInOrder } from '../support/coordination-topic.js'
 import type { RawRecord } from '../support/raw-log.js'
-import type { Written } from './fleet-member.js'
+import type { Written } from './group-member.js'
 
 /** One answer of an observer; its instants are of the wall clock that records are stamped by. */
 export interface Observation {
@@ -19,7 +19,7 @@ export interface Observation {
   readonly authority: Authority
 }
 
-export interface FleetRun {
+export interface GroupRun {
   readonly role: RoleInLog
   /** Everything in the topic of guarded records, in offset order. */
   readonly commands: readonly RawRecord[]
@@ -37,7 +37,7 @@ interface Command extends Written {
 }
 
 /** Sentences; none when the run holds. */
-export function violationsOf(run: FleetRun): readonly string[] {
+export function violationsOf(run: GroupRun): readonly string[] {
   const commands = committedCommands(run.commands)
   const order = tokensInOrder(run.role)
   return [
@@ -131,7 +131,7 @@ function toldOtherwise(commands: readonly Command[], told: readonly Written[]): 
 }
 
 /** A token under which something was sent later, and committed, was not superseded. */
-function falselySuperseded(commands: readonly Command[], { role, observations }: FleetRun): readonly string[] {
+function falselySuperseded(commands: readonly Command[], { role, observations }: GroupRun): readonly string[] {
   const lastSent = new Map<string, bigint>()
   const sent = (token: string, at: bigint): void => {
     if (at > (lastSent.get(token) ?? -1n)) lastSent.set(token, at)
@@ -146,7 +146,7 @@ function falselySuperseded(commands: readonly Command[], { role, observations }:
 }
 
 /** A token whose successor had written its first lease before the question is not current. */
-function falselyCurrent({ role, observations }: FleetRun): readonly string[] {
+function falselyCurrent({ role, observations }: GroupRun): readonly string[] {
   const succeededAt = new Map<string, bigint>()
   let current: string | undefined
   for (const { token, raw } of role.leases) {

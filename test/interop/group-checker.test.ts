@@ -1,11 +1,11 @@
 /**
- * The fleet's checker, on a run that holds and on doctored ones: a checker that cannot fail proves nothing.
+ * The checker of mixed groups, on a run that holds and on doctored ones: a checker that cannot fail proves nothing.
  */
 import { describe, expect, test } from 'vitest'
 import type { LeaseInLog } from '../support/coordination-topic.js'
 import type { RawRecord } from '../support/raw-log.js'
-import { type FleetRun, type Observation, violationsOf } from './fleet-checker.js'
-import type { Written } from './fleet-member.js'
+import { type GroupRun, type Observation, violationsOf } from './group-checker.js'
+import type { Written } from './group-member.js'
 
 /** Ours, then a port whose epoch rises with each commit, then ours again. */
 const terms = [
@@ -63,7 +63,7 @@ function run(): Doctored {
 
 function judge({ commands, leases, told, observations }: Doctored): readonly string[] {
   const role = { leases, registrations: [] }
-  const judged: FleetRun = { role, commands, told, observations, ours: new Set(['ours']) }
+  const judged: GroupRun = { role, commands, told, observations, ours: new Set(['ours']) }
   return violationsOf(judged)
 }
 
@@ -163,7 +163,7 @@ const doctorings: readonly (readonly [name: string, doctor: (run: Doctored) => v
   ],
 ]
 
-describe('the checker of mixed fleets', () => {
+describe('the checker of mixed groups', () => {
   test('finds nothing in a run that holds', () => {
     expect(judge(run())).toEqual([])
   })

@@ -1,5 +1,5 @@
 /**
- * A member of a mixed fleet, of whatever implementation, as a process that contends by itself and says what it does.
+ * A member of a mixed group, of whatever implementation, as a process that contends by itself and says what it does.
  *
  * All speak one protocol of JSON lines, so a suite need not know whom it talks to: ports by their own programs, ours by
  * `programs/own-member.ts`. Instants are of the machine's wall clock, the only one that all of them can tell.
@@ -12,7 +12,7 @@ import { type Port, type Program, portProgram } from './port-program.js'
 export type Implementation = 'mandate' | Port
 
 /** What a member is started with. */
-export interface FleetMemberSetup {
+export interface GroupMemberSetup {
   readonly bootstrap: readonly string[]
   readonly topic: string
   readonly partition: number
@@ -33,7 +33,7 @@ export interface Written {
   readonly n: number
 }
 
-export type FleetCommand =
+export type GroupCommand =
   /** Answers its own view of the role. */
   | { readonly do: 'status' }
   /** Answers `resigned` once the lease's tombstone is committed; it does not contend until `contend`. */
@@ -46,7 +46,7 @@ export type FleetCommand =
   | { readonly do: 'stop' }
 
 /** A member's view of the role; `term` is the smallest offset at which it saw the token since another. */
-export interface FleetStatus {
+export interface GroupStatus {
   readonly holder: string | null
   readonly token: string | null
   readonly term: string | null
@@ -61,14 +61,14 @@ export interface Leading {
   readonly at: number
 }
 
-export interface FleetFailure {
+export interface GroupFailure {
   readonly name: string
   readonly message: string
 }
 
-const running = new Set<FleetMember>()
+const running = new Set<GroupMember>()
 
-export class FleetMember {
+export class GroupMember {
   readonly child: Child
   readonly implementation: Implementation
   readonly memberId: string
@@ -81,29 +81,29 @@ export class FleetMember {
   }
 
   /** Starts it; it contends from then on. Resolves when it follows the partition. */
-  static async start(implementation: Implementation, setup: FleetMemberSetup): Promise<FleetMember> {
+  static async start(implementation: Implementation, setup: GroupMemberSetup): Promise<GroupMember> {
     const program = implementation === 'mandate' ? ownProgram() : await portProgram(implementation)
     const child = Child.run(setup.memberId, program.command, [...program.arguments, JSON.stringify(setup)])
-    const member = new FleetMember(child, implementation, setup.memberId)
+    const member = new GroupMember(child, implementation, setup.memberId)
     await child.next('ready')
     return member
   }
 
   /** What came of a command, whether it succeeded or not. */
-  async ask(command: FleetCommand): Promise<{ readonly value: unknown; readonly error: FleetFailure | undefined }> {
+  async ask(command: GroupCommand): Promise<{ readonly value: unknown; readonly error: GroupFailure | undefined }> {
     const said = await this.child.ask(command)
-    return { value: said.value, error: said.error as FleetFailure | undefined }
+    return { value: said.value, error: said.error as GroupFailure | undefined }
   }
 
   /** The value of a command that has to succeed. */
-  async call(command: FleetCommand): Promise<unknown> {
+  async call(command: GroupCommand): Promise<unknown> {
     const { value, error } = await this.ask(command)
     if (error !== undefined) throw new Error(`${this.memberId} failed to ${command.do}: ${JSON.stringify(error)}`)
     return value
   }
 
-  async status(): Promise<FleetStatus> {
-    return (await this.call({ do: 'status' })) as FleetStatus
+  async status(): Promise<GroupStatus> {
+    return (await this.call({ do: 'status' })) as GroupStatus
   }
 
   /** The next term that it leads and no earlier call took. */
@@ -145,7 +145,7 @@ export class FleetMember {
 }
 
 /** To be called once in a suite: members that a failed test left behind are killed. */
-export function discardFleetAfterEach(): void {
+export function discardGroupAfterEach(): void {
   afterEach(async () => {
     await Promise.all([...running].map((member) => member.kill()))
   })

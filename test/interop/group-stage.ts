@@ -9,9 +9,9 @@ import { freshName } from '../brokers/suites.js'
 import { type RoleInLog, roleInLog } from '../support/coordination-topic.js'
 import { percentile, tell } from '../support/form.js'
 import { guardedTopic, partitionOfRole } from '../support/live-member.js'
-import { FleetMember, type FleetMemberSetup, type FleetStatus, type Implementation } from './fleet-member.js'
+import { GroupMember, type GroupMemberSetup, type GroupStatus, type Implementation } from './group-member.js'
 
-export type Timings = Pick<FleetMemberSetup, 'leaseMs' | 'renewMs' | 'staggerMs'>
+export type Timings = Pick<GroupMemberSetup, 'leaseMs' | 'renewMs' | 'staggerMs'>
 
 /** Nobody leads because a lease ran out. */
 export const longLease: Timings = { leaseMs: 60_000, renewMs: 20_000, staggerMs: 1_000 }
@@ -25,7 +25,7 @@ export const steadyLease: Timings = { ...shortLease, leaseMs: 6_000 }
  */
 export const longTurns: Timings = { ...steadyLease, staggerMs: steadyLease.leaseMs }
 
-export class FleetStage {
+export class GroupStage {
   readonly bootstrap: readonly string[]
   readonly topic: string
   readonly role: string
@@ -39,23 +39,23 @@ export class FleetStage {
     this.bootstrap = bootstrap
     this.commands = commands
     this.topic = freshName('coordination')
-    this.role = freshName('fleet')
+    this.role = freshName('group')
     this.partition = partitionOfRole(this.role)
     const kafka = new Kafka({ brokers: [...bootstrap], logLevel: logLevel.NOTHING })
     this.observer = new CoordinationClient({ kafka, topic: this.topic, memberId: 'observer' })
   }
 
   /** Makes the topics; the observer follows the role from before its first record. End it by `close`. */
-  static async open(bootstrap: readonly string[]): Promise<FleetStage> {
-    const stage = new FleetStage(bootstrap, await guardedTopic(bootstrap))
+  static async open(bootstrap: readonly string[]): Promise<GroupStage> {
+    const stage = new GroupStage(bootstrap, await guardedTopic(bootstrap))
     await stage.observer.describe(stage.role)
     return stage
   }
 
-  start(implementation: Implementation, memberId: string, timings: Timings): Promise<FleetMember> {
+  start(implementation: Implementation, memberId: string, timings: Timings): Promise<GroupMember> {
     const { bootstrap, topic, role, partition, commands } = this
     const setup = { bootstrap, topic, partition, role, memberId, commands, writeEveryMs: 20, ...timings }
-    return FleetMember.start(implementation, setup)
+    return GroupMember.start(implementation, setup)
   }
 
   /** What the observer says of the role now. */
@@ -81,7 +81,7 @@ export class FleetStage {
   }
 
   /** Resolves with the first view of the member that is the observer's too; nothing may be under way that goes on changing it. */
-  async untilAgreed(member: FleetMember): Promise<FleetStatus> {
+  async untilAgreed(member: GroupMember): Promise<GroupStatus> {
     for (;;) {
       const [seen, described] = [await member.status(), asSeen(await this.describe())]
       if (JSON.stringify(withoutHolder(seen)) === JSON.stringify(described)) return seen
@@ -98,7 +98,7 @@ export class FleetStage {
 }
 
 /** Ours as a port tells its own: no field of it may say something else. */
-export function asSeen({ holder, token, term, lease, roster }: LeadershipStatus): FleetStatus {
+export function asSeen({ holder, token, term, lease, roster }: LeadershipStatus): GroupStatus {
   return {
     holder: holder ?? null,
     token: token?.toString() ?? null,
@@ -109,7 +109,7 @@ export function asSeen({ holder, token, term, lease, roster }: LeadershipStatus)
 }
 
 /** Those who wait; `describe` tells of no others. */
-function withoutHolder(status: FleetStatus): FleetStatus {
+function withoutHolder(status: GroupStatus): GroupStatus {
   const { holder, token, term, deadline, roster } = status
   return { holder, token, term, deadline, roster: roster.filter(({ rank }) => rank !== null) }
 }
