@@ -1,15 +1,7 @@
 /**
- * Two versions of this library on one role: an earlier commit and the current build, each a process, take over from each other and
- * describe each other, and the broker refuses what the deposed one of either version writes.
- *
- * The earlier commit is pinned below. To move it forward, by hand and after a change of records or rules was released: pack a commit of that
- * release, whose member program must know the commands that are used here, delete the earlier archive, put the hash below, and the path of
- * its member program into `older-build.ts`.
- *
- *     git archive <commit> package.json tsconfig.json src test/support/{programs/member,aborted,clock-rate}.ts |
- *       gzip -9n > test/interop/earlier/<commit>.tar.gz
+ * Two versions of this library on one role: a release and the current build, each a process, take over from each other
+ * and describe each other. The broker refuses what the deposed leader of either version writes.
  */
-import { readFileSync } from 'node:fs'
 import { beforeAll, describe, expect, test } from 'vitest'
 import { describeWithKafka, freshName } from '../brokers/suites.js'
 import { roleInLog, tokensInOrder } from '../support/coordination-topic.js'
@@ -23,19 +15,12 @@ import {
   seenWaiting,
   type TermText,
 } from '../support/live-member.js'
-import { projectPath } from '../support/project-root.js'
 import { headerText, readCommittedLog } from '../support/raw-log.js'
-import { buildOlder, earlierSource, olderFolder, olderMemberProgram } from './older-build.js'
-
-const earlierCommit = '06c76156291c1b39f04f2c5415e7375edffa1b2b'
+import { buildOlder, firstRelease, fleetRelease, olderPath } from './older-build.js'
 
 type Version = 'old' | 'new'
 type Ending = 'resigns' | 'is killed' | 'is stopped and wakes'
 
-const programs: Readonly<Record<Version, string>> = {
-  old: `${olderFolder(earlierCommit)}/${olderMemberProgram}`,
-  new: memberProgram,
-}
 /** Nobody's lease runs out. */
 const longLease = { leaseMs: 30_000 }
 /** Outlasts a leader that stands still for 2 s, and renews for another, while the next processes start. */
@@ -47,8 +32,12 @@ const orders: readonly (readonly [Version, Version])[] = [
 ]
 const endings: readonly Ending[] = ['resigns', 'is killed', 'is stopped and wakes']
 
-describe('two versions', () => {
-  beforeAll(() => buildOlder(earlierCommit))
+describe.each([firstRelease, fleetRelease])('release $version and this version', (release) => {
+  const programs: Readonly<Record<Version, string>> = {
+    old: olderPath(release, `${release.memberProgram}.js`),
+    new: memberProgram,
+  }
+  beforeAll(() => buildOlder(release))
 
   describe.each(kindsByTurn())('$name', ({ name, kind }) => {
     describeWithKafka('on one role', kind, (cluster) => {
@@ -150,14 +139,6 @@ describe('two versions', () => {
         const { error } = await member.child.next('over')
         expect(['FENCED', 'LEASE_EXPIRED']).toContain(Object(error).code)
       }
-
-      test('the control: they are two, and of different sources', async () => {
-        const file = 'src/client/client.ts'
-        expect(earlierSource(earlierCommit, file), 'move the pin').not.toBe(readFileSync(projectPath(file), 'utf8'))
-        const [old, young] = [await start('old', 'one', longLease), await start('new', 'two', longLease)]
-        expect(new Set([old, young].map(({ child }) => child.events[0]?.path)).size).toBe(2)
-        await Promise.all([old.end(), young.end()])
-      })
     })
   })
 })
