@@ -1,19 +1,17 @@
-/** The promises of the command line: verbs, words and flags, exit codes, and variables of the environment. */
-import { readFileSync } from 'node:fs'
+/** The promises of the command line: subcommands, words and flags, the exit code of each error, and the variables that it reads. */
 import type { Command, Option } from 'commander'
-import ts from 'typescript'
-import { exitCodes } from '../../src/cli/exit-codes.js'
-import type { Verbs } from '../../src/cli/program.js'
+import { exitCodeOf, exitCodes } from '../../src/cli/exit-codes.js'
 import { programOf } from '../../src/cli/program.js'
 import { kafkaSettingsOf } from '../../src/cli/settings/configuration.js'
-import { projectPath } from '../support/project-root.js'
-import type { PromiseLine } from './promise-line.js'
+import type { ErrorCode } from '../../src/index.js'
+import { coordinationError } from '../../src/testing/index.js'
+import { given, type PromiseLine } from './promise-line.js'
 
 /** The promises of the command line. */
-export function promisesOfCommandLine(): readonly PromiseLine[] {
-  // No verb is called.
-  const program = programOf('', {} as Verbs, [], () => undefined)
-  return [...commandPromises(program, ''), ...exitPromises(), ...environmentPromises()]
+export function promisesOfCommandLine(errorCodes: readonly string[]): readonly PromiseLine[] {
+  // No subcommand is called.
+  const program = programOf('', {} as never, [], () => undefined)
+  return [...commandPromises(program, ''), ...exitPromises(errorCodes), ...environmentPromises()]
 }
 
 function commandPromises(command: Command, above: string): readonly PromiseLine[] {
@@ -40,7 +38,7 @@ function commandPromises(command: Command, above: string): readonly PromiseLine[
         ...defaults,
       ]
     }),
-    ...command.commands.flatMap((verb) => commandPromises(verb, `${name} `)),
+    ...command.commands.flatMap((subcommand) => commandPromises(subcommand, `${name} `)),
   ]
 }
 
@@ -54,15 +52,14 @@ function typeOf(option: Option): string {
   }
 }
 
-function exitPromises(): readonly PromiseLine[] {
-  return Object.entries(exitCodes).map(([name, code]) => ({
-    name: `exit code ${name}`,
-    way: 'gives',
-    type: String(code),
-  }))
+function exitPromises(errorCodes: readonly string[]): readonly PromiseLine[] {
+  const codeAfter = (code: string): number => exitCodeOf(coordinationError(code as ErrorCode, '', {}))
+  return [
+    ...Object.values(exitCodes).map((code) => given(`exit code ${code}`, String(code))),
+    ...errorCodes.map((code) => given(`exit code after ${code}`, String(codeAfter(code)))),
+  ]
 }
 
-/** Variables that the command line reads, and those that `run` sets for its command. */
 function environmentPromises(): readonly PromiseLine[] {
   const read = new Set<string>()
   const environment = new Proxy<Record<string, string | undefined>>(
@@ -75,12 +72,5 @@ function environmentPromises(): readonly PromiseLine[] {
     },
   )
   kafkaSettingsOf({ brokers: 'localhost:9092' }, environment)
-  const sources = ts.sys.readDirectory(projectPath('src/cli'), ['.ts']).map((path) => readFileSync(path, 'utf8'))
-  const set = sources.flatMap((text) => [...text.matchAll(/^ +(MANDATE_\w+):/gm)].map(([, name = '']) => name))
-  return [
-    ...[...read].map(
-      (name): PromiseLine => ({ name: `environment ${name}`, way: 'takes', type: 'string | undefined' }),
-    ),
-    ...set.map((name): PromiseLine => ({ name: `environment ${name}`, way: 'gives', type: 'string' })),
-  ]
+  return [...read].map((name) => ({ name: `environment ${name}`, way: 'takes', type: 'string | undefined' }))
 }

@@ -8,13 +8,10 @@
  */
 import ts from 'typescript'
 import { projectPath } from '../support/project-root.js'
-import type { PromiseLine } from './promise-line.js'
-import { toText } from './promise-line.js'
-import { compileSurface, entryPaths, publicNames } from './types.js'
+import { compileSurface, exportsOf } from './declarations.js'
+import { ownerOf, placesIn, type Report, toText } from './promise-line.js'
 
 const growingLists: ReadonlySet<string> = new Set(['mandate ErrorCode', 'mandate ErrorDetails', 'mandate VerifyCode'])
-
-type Report = ReadonlyMap<string, PromiseLine>
 
 /**
  * A sentence for each promise that is broken without a reason, and for each reason that is not needed.
@@ -34,7 +31,7 @@ export function broken(
     if (is === undefined) breaks.set(name, `${toText(was)}\n  is gone`)
     else if (!fits(name)) breaks.set(name, `${toText(was)}\n  is now: ${toText(is)}`)
   }
-  const owners = new Set([...released.keys()].map(ownerOf))
+  const owners = placesIn(released)
   for (const [name, is] of today) {
     const isDemanded = is.way !== 'gives' && !mayBeLeftOut(is.type)
     if (!released.has(name) && isDemanded && owners.has(ownerOf(name)) && !growingLists.has(ownerOf(name))) {
@@ -62,32 +59,36 @@ function fitting(released: Report, today: Report, program: ts.Program): (name: s
   if (changed.length === 0) return () => true
   const path = projectPath('test/surface/changed-promises.ts')
   const text = [
-    ...entryPaths.map((entry) => `import type { ${publicNames(program, entry).join(', ')} } from '${entry}'`),
+    ...exportsOf(program).map(({ entry, name }) => `import type { ${name} } from '${entry}'`),
     ...changed.map(
       ({ was, is }, index) => `export type Was${index} = ${was.type}\nexport type Is${index} = ${is.type}`,
     ),
   ].join('\n')
   const compared = compileSurface(new Map([[path, text]]), program)
   const checker = compared.getTypeChecker()
+  // `any` fits everything, and the compiler takes a name that it does not know for `any`.
+  const hasAny = (node: ts.Node): boolean =>
+    (ts.isTypeNode(node) && (checker.getTypeFromTypeNode(node).flags & ts.TypeFlags.Any) !== 0) ||
+    ts.forEachChild(node, hasAny) === true
   const types = new Map<string, ts.Type>()
+  const uncheckable = new Set<ts.Type>()
   const file = compared.getSourceFile(path)
   if (file === undefined) throw new Error(`${path} was not compiled`)
-  for (const statement of file.statements) {
-    if (ts.isTypeAliasDeclaration(statement)) types.set(statement.name.text, checker.getTypeAtLocation(statement.name))
+  for (const statement of file.statements.filter(ts.isTypeAliasDeclaration)) {
+    const type = checker.getTypeAtLocation(statement.name)
+    types.set(statement.name.text, type)
+    if (hasAny(statement.type)) uncheckable.add(type)
   }
   const misfits = changed.filter(({ was }, index) => {
     const [before, now] = [types.get(`Was${index}`), types.get(`Is${index}`)]
     if (before === undefined || now === undefined) throw new Error(`The compiler has no types of ${was.name}`)
+    if (uncheckable.has(before) || uncheckable.has(now)) return true
     const givesMore = was.way !== 'takes' && !growingLists.has(was.name) && !checker.isTypeAssignableTo(now, before)
     const takesLess = (was.way !== 'gives' || growingLists.has(was.name)) && !checker.isTypeAssignableTo(before, now)
     return givesMore || takesLess
   })
   const names = new Set(misfits.map(({ was }) => was.name))
   return (name) => !names.has(name)
-}
-
-function ownerOf(name: string): string {
-  return name.slice(0, name.lastIndexOf('.'))
 }
 
 function mayBeLeftOut(type: string): boolean {

@@ -12,12 +12,31 @@ export interface PromiseLine {
   readonly type: string
 }
 
+export function given(name: string, type: string): PromiseLine {
+  return { name, way: 'gives', type }
+}
+
+/** Promises by their names. */
+export type Report = ReadonlyMap<string, PromiseLine>
+
+/** What the line is a member, a parameter or a result of. */
+export function ownerOf(name: string): string {
+  return name.replace(/(\.\[Symbol\.\w+\]|\.[^.()]+|\(\d*\)|\[[a-z]+\])$/, '')
+}
+
+/** The places whose members, parameters or results the report lists. */
+export function placesIn(report: Report): ReadonlySet<string> {
+  const owners = [...report.keys()].filter((name) => ownerOf(name) !== name).map(ownerOf)
+  // `place{kind}` is one member of the union at `place`.
+  return new Set(owners.flatMap((owner) => [owner, owner.replace(/\{[^{]*\}$/, '')]))
+}
+
 export function toText({ name, way, type }: PromiseLine): string {
   return `${name} ${way} ${type}`
 }
 
 /** The promises of a report, by name. @throws for a line that is none. */
-export function parseReport(text: string): ReadonlyMap<string, PromiseLine> {
+export function parseReport(text: string): Report {
   const lines = text.split('\n').filter((line) => line !== '')
   return new Map(lines.map((line) => [parseLine(line).name, parseLine(line)]))
 }

@@ -1,0 +1,118 @@
+/** The promises of what the command line prints and the console answers: JSON fields, exit codes and variables. */
+import { setTimeout as delay } from 'node:timers/promises'
+import { fieldsOf } from './json-fields.js'
+import { given, type PromiseLine } from './promise-line.js'
+import { Stage } from './stage.js'
+
+/** A new route gets its place here. */
+const routes = [
+  '/healthz',
+  '/api/roles',
+  '/api/roles/orders',
+  '/api/roles?role=orders',
+  '/api/roles/nobody',
+  '/api/runs?role=backup',
+  '/api/fleet/members?fleet=tenants',
+  '/api/fleet/members?fleet=nobody',
+  '/api/fleet/entities?fleet=tenants',
+  '/api/fleet/entity?fleet=tenants&entity=tenant-1',
+  '/api/fleet/history?fleet=tenants&entity=tenant-1',
+]
+
+/** A new subcommand with JSON gets its place in one of these. Questions change nothing, so they run side by side. */
+const questions = [
+  'describe orders backup -o json',
+  'describe orders -o ndjson',
+  'roles -o json',
+  'check-token orders TOKEN -o json',
+  'doctor -o json',
+  'doctor -o ndjson',
+  'fleet show tenants -o json',
+  'fleet show tenants -o ndjson',
+  'fleet show tenants tenant-1 -o json',
+  'fleet plan tenants -o json',
+  'fleet plan tenants -o ndjson',
+]
+const watches = ['watch orders -o ndjson', 'fleet watch tenants tenant-1 -o ndjson']
+const changes = [
+  'depose billing --yes -o json',
+  'fleet weight tenants pod-1 2 -o json',
+  'fleet move tenants tenant-1 pod-2 --wait-ms 300000 -o json',
+  'fleet move tenants tenant-0 pod-2 --wait-ms 0 -o json',
+]
+/** After the moves, which a drained member refuses. */
+const drain = 'fleet drain tenants pod-2 --wait-ms 300000 -o json'
+
+/** Whether these appear depends on timing, or on the findings. The types of the library promise them. */
+const unsteady = /^json .*\.expiresInMs$|^json doctor .*\.topic$/
+
+export async function promisesOfOutput(): Promise<readonly PromiseLine[]> {
+  const stage = new Stage()
+  const lines: PromiseLine[] = []
+
+  async function sample(command: string, token = ''): Promise<void> {
+    const { code, stdout } = await stage.run(`${command.replace('TOKEN', token)} --timeout-ms 300000`.split(' '))
+    const documents = command.endsWith('ndjson') ? stdout.split('\n') : [stdout]
+    const parsed = documents.filter((text) => text !== '').map((text): unknown => JSON.parse(text))
+    lines.push(given(`exit code of ${command}`, String(code)), ...fieldsOf(`json ${command}`, parsed))
+  }
+
+  async function sampleWatch(command: string): Promise<void> {
+    const line = await stage.firstLine(command.split(' '))
+    if (line !== undefined) lines.push(...fieldsOf(`json ${command}`, [JSON.parse(line)]))
+  }
+
+  try {
+    await sample('init --fleet --notes -o json')
+    // The console tells more of a role that it saw change.
+    const url = await openConsole(stage)
+    const [{ token }, variables] = await Promise.all([
+      stage.populate(() => untilListed(url, /"orders"/)),
+      promisesOfRun(stage),
+    ])
+    await Promise.all([...questions.map((command) => sample(command, token)), ...watches.map(sampleWatch)])
+    lines.push(...variables, ...(await promisesOfConsole(url)))
+    await Promise.all(changes.map((command) => sample(command)))
+    await sample(drain)
+    return lines.filter(({ name }) => !unsteady.test(name))
+  } finally {
+    await stage.close()
+  }
+}
+
+/** The variables that `run` sets for a job, and its exit code when the job has run already. */
+async function promisesOfRun(stage: Stage): Promise<readonly PromiseLine[]> {
+  const words = ['run', 'backup', '--once-per', '1h', '--', 'env']
+  const { stdout } = await stage.run(words)
+  const { code } = await stage.run(words)
+  return [
+    ...(stdout.match(/^MANDATE_\w+/gm) ?? []).map((name) => given(`environment ${name}`, 'string')),
+    given('exit code of a second run --once-per', String(code)),
+  ]
+}
+
+async function openConsole(stage: Stage): Promise<string> {
+  const url = await stage.firstLine(['console', '--port', '0'])
+  if (url === undefined) throw new Error('mandate console ended without printing its URL')
+  await (await fetch(new URL('/api/roles', url))).text()
+  return url
+}
+
+/** The console reuses its list of roles for a moment. After a minute the samples are taken anyway, to name what is gone. */
+async function untilListed(url: string, wanted: RegExp): Promise<void> {
+  for (let tries = 0; tries < 600; tries++) {
+    const answer = await fetch(new URL('/api/roles', url))
+    if (!answer.ok || wanted.test(await answer.text())) return
+    await delay(100)
+  }
+}
+
+async function promisesOfConsole(url: string): Promise<readonly PromiseLine[]> {
+  await untilListed(url, /"memberId":"pod-2","state"/)
+  const lines: PromiseLine[] = []
+  for (const route of routes) {
+    const answer = await fetch(new URL(route, url))
+    lines.push(given(`console ${route}`, String(answer.status)), ...fieldsOf(`console ${route}`, [await answer.json()]))
+  }
+  return lines
+}
