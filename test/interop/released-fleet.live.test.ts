@@ -48,7 +48,7 @@ describe.each(kindsByTurn())('$name', ({ kind }) => {
     }
 
     for (const [one, other] of orders) {
-      test.concurrent(`an entity moves between ${one} and ${other} on request, by leave and by a crash`, async (context) => {
+      test.concurrent(`${one}, ${other}: an entity moves on request, by leave and by a crash`, async (context) => {
         const { start, written } = await freshFleet(context)
         const [a, b, c] = await Promise.all([start(one), start(other), start(one)])
         const owners: { readonly owner: string; readonly term: unknown }[] = []
@@ -99,7 +99,7 @@ describe.each(kindsByTurn())('$name', ({ kind }) => {
         await Promise.all([a.end(), c.end()])
       })
 
-      test.concurrent(`shards go on at the offsets of ${one} after its leave, and of ${other} after its crash`, async (context) => {
+      test.concurrent(`${one}, ${other}: shards go on at the offsets after leave and a crash`, async (context) => {
         const { start, written } = await freshFleet(context)
         const [a, b, c] = await Promise.all([start(one), start(other), start(one)])
         const shards = [0, 1]

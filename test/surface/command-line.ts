@@ -1,4 +1,4 @@
-/** The promises of the command line: subcommands, words and flags, the exit code of each error, and the variables that it reads. */
+/** The promises of the command line: subcommands, words, flags, exit codes, and the variables that it reads. */
 import type { Command, Option } from 'commander'
 import { exitCodeOf, exitCodes } from '../../src/cli/exit-codes.js'
 import { programOf } from '../../src/cli/program.js'

@@ -1,8 +1,9 @@
 /**
  * What a released program would miss: the surface of today beside that of the last release.
  *
- * One rule. What a program gets must still be there and be nothing that it could not be before. What a program may hand over must
- * still be taken, and nothing more may be demanded. Everything else is an addition. TypeScript decides which type fits which.
+ * One rule. What a program gets must still be there and be nothing that it could not be before. What a program may
+ * hand over must still be taken, and nothing more may be demanded. Everything else is an addition. TypeScript decides
+ * which type fits which.
  *
  * Lists of codes may grow: the reference tells programs to expect codes that they do not know.
  */
@@ -50,7 +51,7 @@ export function broken(
   ]
 }
 
-/** Whether what is promised today under a name fits what was released. A type that both texts name is compared once, by its own lines. */
+/** Whether today's promise of a name fits the released one. An exported type is compared once, by its own lines. */
 function fitting(released: Report, today: Report, program: ts.Program): (name: string) => boolean {
   const changed = [...released.values()].flatMap((was) => {
     const is = today.get(was.name)

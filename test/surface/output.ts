@@ -98,7 +98,7 @@ async function openConsole(stage: Stage): Promise<string> {
   return url
 }
 
-/** The console reuses its list of roles for a moment. After a minute the samples are taken anyway, to name what is gone. */
+/** The console reuses its list for a moment. After a minute the samples are taken anyway, to name what is gone. */
 async function untilListed(url: string, wanted: RegExp): Promise<void> {
   for (let tries = 0; tries < 600; tries++) {
     const answer = await fetch(new URL('/api/roles', url))

@@ -93,7 +93,8 @@ export class Stage {
   }
 
   async close(): Promise<void> {
-    await Promise.all([...this.#running].map((child) => child.kill('SIGKILL') && once(child, 'exit')))
+    for (const child of this.#running) child.kill('SIGKILL')
+    await Promise.all([...this.#running].map((child) => once(child, 'exit')))
     await this.#open?.close()
     await Promise.all(this.#clients.map((client) => client.close()))
     await (await this.#broker).close()

@@ -8,7 +8,7 @@ import { promisesOfChannels, promisesOfMetrics } from './telemetry.js'
 import { promisesOfTypes } from './types.js'
 import { promisesOfVectors } from './vectors.js'
 
-/** All promises, sorted by name. `program` is what `compileSurface` gave, and `released` what they will be compared with. */
+/** All promises, sorted by name. `program` is what `compileSurface` gave, and `released` the last release's list. */
 export async function publicSurface(
   program: ts.Program,
   released: Report = new Map(),

@@ -2,7 +2,7 @@
  * The promises that stand in the types of the entries.
  *
  * Each member, parameter and result has its own line: `Fleet.drain(2).forGood` is a field of the second parameter, and
- * `Fleet.drain()` is the result. A type that is not exported is spelled out where it is used, so its name is no promise.
+ * `Fleet.drain()` is the result. A type that is not exported is spelled out where it is used, so it may be renamed.
  */
 import ts from 'typescript'
 import { type Export, exportsOf } from './declarations.js'
@@ -10,7 +10,7 @@ import { type PromiseLine, placesIn, type Report } from './promise-line.js'
 
 type Direction = 'gives' | 'takes'
 
-/** By these members of `mandate/testing`, clients and the dev broker reach the cluster. Only their presence is promised. */
+/** Clients and the dev broker reach the cluster in memory by these members. Only their presence is promised. */
 const wiring = /^mandate\/testing .*\.(connectCluster|serve|carry|dial|enter)$/
 
 /** A type that `released` has spelled out stays spelled out in that place, so that exporting it is an addition. */

@@ -1,4 +1,4 @@
-/** The promises of the published golden vectors: a digest of each. A release freezes them, and later ones may only add. */
+/** The promises of the golden vectors: a digest of each. A release freezes them, and later ones may only add. */
 import { createHash } from 'node:crypto'
 import { readdirSync, readFileSync } from 'node:fs'
 import { projectPath } from '../support/project-root.js'
