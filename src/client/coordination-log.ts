@@ -16,10 +16,13 @@ import {
   emptyRoleState,
   forgetBelow,
   nameProducer,
+  newestLeaseOffset,
   withKnownReceipts,
 } from '../election/role-state.js'
 import type { CoordinationError } from '../errors.js'
 import { coordinationError } from '../errors.js'
+import { isSameBytes } from '../format/bytes.js'
+import { encodeKey } from '../format/key.js'
 import type { Role } from '../format/names.js'
 import { rolePartition } from '../format/partition.js'
 import { withSignal } from '../linked-signal.js'
@@ -81,6 +84,23 @@ export class CoordinationLog {
     const fold = this.#folds.get(this.partitionOf(role))
     if (fold === undefined || fold.before !== undefined) return undefined
     return fold.roles.get(role) ?? emptyRoleState(role)
+  }
+
+  /**
+   * Offset of the newest record that was read under the role's lease key, whether it counts, does not count, or still awaits its marker; -1 if
+   * there is none. Undefined while the role's state is not known.
+   */
+  newestLeaseOffset(role: Role): bigint | undefined {
+    const state = this.stateOf(role)
+    if (state === undefined) return undefined
+    const leaseKey = encodeKey({ kind: 'lease', role })
+    let newest = newestLeaseOffset(state)
+    for (const batches of this.#follower.openTransactions(this.partitionOf(role)).values()) {
+      for (const { key, offset } of batches.flatMap(({ records }) => records)) {
+        if (offset > newest && key !== null && isSameBytes(key, leaseKey)) newest = offset
+      }
+    }
+    return newest
   }
 
   /** The partition that holds everything about the role. */

@@ -15,7 +15,6 @@ import { producerEpoch, Transaction, TransactionFailure } from '../../cluster/tr
 import { freshnessLimits, judgeLook, looksFresh, needsSecondMint } from '../../election/look.js'
 import type { LeasePolicy } from '../../election/policy.js'
 import type { RoleState } from '../../election/role-state.js'
-import { newestLeaseOffset } from '../../election/role-state.js'
 import type { StrangerMemory } from '../../election/stranger.js'
 import { judgeStranger } from '../../election/stranger.js'
 import type { Evaluation, Self } from '../../election/succession.js'
@@ -180,7 +179,7 @@ export class Challenge {
       // A look that was held up must not raise the limit for its own age.
       const fastestBefore = turn.fastestLookMs ?? 0
       const isAhead = !isRead
-      const leaseBefore = this.#newestLeaseOffset()
+      const leaseBefore = this.#log.newestLeaseOffset(this.#role)
       // Both are waited for in any case: a request that is left behind would keep the next mint from this channel.
       const [looked, read] = await Promise.allSettled([turn.look(bound), reading])
       if (read.status === 'rejected') throw read.reason
@@ -196,8 +195,8 @@ export class Challenge {
       if (state === undefined || evaluation.decision !== 'challenge') {
         return { kind: 'over', reason: `the rules say ${evaluation.decision}` }
       }
-      // A look says nothing of a lease that was read after it.
-      if (isAhead && this.#newestLeaseOffset() !== leaseBefore) continue
+      // A look says nothing of a lease that was read after it. A lease without its marker may be committed already.
+      if (isAhead && this.#log.newestLeaseOffset(this.#role) !== leaseBefore) continue
       if (transactionVersion === undefined && this.#isLastLeaderForeign()) {
         readAgain()
         continue
@@ -270,12 +269,6 @@ export class Challenge {
         },
       }
     }
-  }
-
-  /** Offset of the newest record under the lease key, counted or not; undefined while the log is being read again. */
-  #newestLeaseOffset(): bigint | undefined {
-    const state = this.#log.stateOf(this.#role)
-    return state === undefined ? undefined : newestLeaseOffset(state)
   }
 
   /** How long this member held back for those in front of it; 0 for one that takes its own role back. */

@@ -1,0 +1,70 @@
+/** A leader learns of its commit before the marker is in the log. A challenger that has read its lease by then must not mint (I10). */
+import { describe, expect, test } from 'vitest'
+import { CoordinationClient, isCoordinationError } from '../../../src/index.js'
+import { ManualClock } from '../../../src/testing/clock.js'
+import { MemoryCluster } from '../../../src/testing/memory/cluster.js'
+import { distantKafka } from '../../support/distant-kafka.js'
+
+const role = 'controller'
+const roundTripMs = 10
+/** Short enough that the first look of the challenger is still young afterwards. */
+const registrationDelayMs = 20
+/** The marker comes before the late registration, between that and the mint which could follow it, or after both. */
+const markerDelaysMs = Array.from({ length: 12 }, (_, step) => 4 * step)
+
+interface Scene {
+  readonly transactionVersion: 0 | 2
+  readonly wasLedBefore: boolean
+  readonly challengerId: string
+}
+
+/** The challenger looks, and its registration is delayed. Meanwhile the member 'leader' acquires the role. */
+async function outcomeOf({ transactionVersion, wasLedBefore, challengerId }: Scene, markerMs: number): Promise<object> {
+  const clock = new ManualClock()
+  const cluster = new MemoryCluster({ runtime: clock, transactionVersion, timings: { markerMs } })
+  const options = { runtime: clock, partitions: 1, staggerMs: 10 }
+  const leader = new CoordinationClient({ ...options, kafka: cluster, memberId: 'leader' })
+  const kafka = distantKafka(clock, cluster, roundTripMs)
+  const challenger = new CoordinationClient({ ...options, kafka, memberId: challengerId })
+  // Connected, the challenger sends its look and its registration at the same time.
+  await clock.settle(challenger.acquire(wasLedBefore ? role : 'another').then((one) => one.resign()))
+  await clock.advance(1_000)
+
+  const codeOf = (error: unknown): unknown => (isCoordinationError(error) ? error.code : error)
+  const outcome: { markerMs: number; challenger: unknown } = { markerMs, challenger: 'waits' }
+  const delayed = cluster.rule({ api: 'Produce' }, { do: 'delay', ms: registrationDelayMs })
+  void challenger
+    .acquire(role)
+    .then(() => 'leads', codeOf)
+    .then((end) => {
+      outcome.challenger = end
+    })
+  await clock.settle(delayed.hit())
+  await clock.advance(1)
+  const leadership = await clock.settle(leader.acquire(role))
+  await clock.advance(2_000)
+  const renewal = await clock.settle(leadership.renew().then(() => 'renews', codeOf))
+  const beforeClose = { ...outcome, leader: renewal }
+  await clock.settle(Promise.all([leader.close(), challenger.close()]))
+  return beforeClose
+}
+
+describe.each([0, 2] as const)(
+  'on transaction.version %i, a late registration deposes nobody',
+  (transactionVersion) => {
+    test.each([
+      { challengerId: 'leader', wasLedBefore: false, challenger: 'SUPERSEDED' },
+      { challengerId: 'leader', wasLedBefore: true, challenger: 'SUPERSEDED' },
+      { challengerId: 'other', wasLedBefore: false, challenger: 'waits' },
+      { challengerId: 'other', wasLedBefore: true, challenger: 'waits' },
+    ])('with the id $challengerId (role led before: $wasLedBefore)', async ({ challenger, ...scene }) => {
+      for (const markerMs of markerDelaysMs) {
+        expect(await outcomeOf({ transactionVersion, ...scene }, markerMs)).toEqual({
+          markerMs,
+          challenger,
+          leader: 'renews',
+        })
+      }
+    })
+  },
+)
