@@ -62,7 +62,9 @@ describe.each(kindsByTurn())('on $name, one record', ({ name: kindName, kind }) 
           key: null,
           value: 'poison',
         })
-        await expect(first.send({ topic: guarded, messages: recordOf('refused') })).rejects.toThrow()
+        await expect(first.send({ topic: guarded, messages: recordOf('refused') })).rejects.toMatchObject({
+          code: 'FENCED',
+        })
         while (!first.signal.aborted) await delay(20)
 
         const waiting = stage.client('waiting', { topic, leaseMs: 30_000 })

@@ -24,7 +24,9 @@ test('a role is acquired, written under, lost to a successor and refused, withou
   await clock.advance(0)
   expect(leadership.signal.aborted).toBe(true)
   link.heal()
-  await expect(clock.settle(leadership.send({ topic: 'commands', messages: [{ value: 'late' }] }))).rejects.toThrow()
+  await expect(
+    clock.settle(leadership.send({ topic: 'commands', messages: [{ value: 'late' }] })),
+  ).rejects.toMatchObject({ code: 'LEASE_EXPIRED' })
   await clock.settle(successor.send({ topic: 'commands', messages: [{ value: 'two' }] }))
   const values = cluster.committed('commands').map(({ value }) => String(value))
   expect(values).toEqual(['one', 'two'])
