@@ -9,10 +9,12 @@ import { entries } from '../support/entries.js'
 
 const root = new URL('../..', import.meta.url).pathname
 
-/** Users rest on these first: fencing, take-over, hand-over, unknown outcomes, and the surface of the last release. */
+/** Users rest on these first: fencing, take-over, hand-over, unknown outcomes, fleets, shards, and the last release's surface. */
 const promises = [
   'test/client/term/{crash,deposed,handover}.live.test.ts',
   'test/core/{deposed-java,unknown-outcomes}.live.test.ts',
+  'test/fleet/takeover.live.test.ts',
+  'test/fleet/shards/exactly-once.live.test.ts',
   'test/surface/surface.process.test.ts',
 ]
 const withProcesses = 'test/**/*.process.test.ts'

@@ -1,7 +1,8 @@
 /** Fresh topics and a fresh group on brokers behind sockets, with members of a fleet and stock kafkajs beside them. */
+import { setTimeout as delay } from 'node:timers/promises'
 import type { Admin, IResourceConfigEntry, KafkaConfig, Producer, Transaction } from 'kafkajs'
 import { Kafka, logLevel } from 'kafkajs'
-import { vi } from 'vitest'
+import { expect, vi } from 'vitest'
 import type { Shard } from '../../../src/fleet/index.js'
 import { Fleet } from '../../../src/fleet/index.js'
 import { CoordinationClient } from '../../../src/index.js'
@@ -9,7 +10,7 @@ import { freshName } from '../../brokers/suites.js'
 import { readCommittedLog } from '../../support/raw-log.js'
 import { makeTopics } from '../../support/topics.js'
 import { unmeasuredRuntime } from '../../support/unmeasured-runtime.js'
-import { warningsTo } from './stage.js'
+import { numbers, warningsTo } from './stage.js'
 
 export const eventually = (isMet: () => unknown): Promise<unknown> =>
   vi.waitUntil(isMet, { timeout: 180_000, interval: 100 })
@@ -120,4 +121,27 @@ export class LiveStage implements AsyncDisposable {
   #kafkaWith(config: Partial<KafkaConfig>): Kafka {
     return new Kafka({ brokers: [...this.#brokers], logLevel: logLevel.NOTHING, connectionTimeout: 20_000, ...config })
   }
+}
+
+/** Writes to the input until the story is over, and expects each value once in the output. */
+export async function underLoad(
+  stage: LiveStage,
+  story: (flows: () => Promise<unknown>) => Promise<void>,
+): Promise<void> {
+  let written = 0
+  let isOver = false
+  const load = async (): Promise<void> => {
+    for (; !isOver; await delay(100)) {
+      await stage.write(numbers(12, written))
+      written += 12
+    }
+  }
+  const flows = (wanted = written + 12) => eventually(async () => (await stage.copied()).length >= wanted)
+  const told = story(flows).finally(() => {
+    isOver = true
+  })
+  await Promise.all([told, load()])
+  await eventually(() => stage.hasNoLag())
+  await flows(written)
+  expect(await stage.copied()).toEqual(numbers(written))
 }

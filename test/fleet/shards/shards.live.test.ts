@@ -1,7 +1,6 @@
 /** Shards beside stock kafkajs, on the dev broker and on real brokers. `test/examples/billing` kills and freezes processes. */
 import { execFile } from 'node:child_process'
 import { delimiter, join } from 'node:path'
-import { setTimeout as delay } from 'node:timers/promises'
 import { promisify } from 'node:util'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import type { Shard } from '../../../src/fleet/index.js'
@@ -12,28 +11,8 @@ import { aborted } from '../../support/aborted.js'
 import { isLongForm, rounds, tell, testWhere } from '../../support/form.js'
 import { kindsByTurn } from '../../support/kinds.js'
 import { projectPath } from '../../support/project-root.js'
-import { eventually, LiveStage } from './live-stage.js'
+import { eventually, LiveStage, underLoad } from './live-stage.js'
 import { numbers } from './stage.js'
-
-/** Writes to the input until the story is over, and expects each value once in the output. */
-async function underLoad(stage: LiveStage, story: (flows: () => Promise<unknown>) => Promise<void>): Promise<void> {
-  let written = 0
-  let isOver = false
-  const load = async (): Promise<void> => {
-    for (; !isOver; await delay(100)) {
-      await stage.write(numbers(12, written))
-      written += 12
-    }
-  }
-  const flows = (wanted = written + 12) => eventually(async () => (await stage.copied()).length >= wanted)
-  const told = story(flows).finally(() => {
-    isOver = true
-  })
-  await Promise.all([told, load()])
-  await eventually(() => stage.hasNoLag())
-  await flows(written)
-  expect(await stage.copied()).toEqual(numbers(written))
-}
 
 function stories(brokers: () => readonly string[]): void {
   test.concurrent('take over from a running kafkajs consumer, and go through a deploy', async () => {

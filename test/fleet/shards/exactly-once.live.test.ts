@@ -1,0 +1,23 @@
+/** The first promise of shards, on both transaction versions. */
+import { expect, test } from 'vitest'
+import { describeWithKafka } from '../../brokers/suites.js'
+import { kinds } from '../../support/kinds.js'
+import { LiveStage, underLoad } from './live-stage.js'
+
+for (const { name, kind } of kinds()) {
+  describeWithKafka(`shards on ${name}`, kind, (cluster) => {
+    test('copy each record once while their member is deposed, and then replaced', async () => {
+      await using stage = await LiveStage.open(cluster().bootstrap, 4)
+      await underLoad(stage, async (flows) => {
+        const first = stage.lead()
+        await flows()
+        const second = stage.lead()
+        const deposed = await second.depose(`${stage.groupId}/${first.memberId}`, { timeoutMs: 60_000 })
+        expect(deposed.token).toBeDefined()
+        await flows()
+        await first.close()
+        await flows()
+      })
+    })
+  })
+}
