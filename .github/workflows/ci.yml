@@ -14,13 +14,14 @@ concurrency:
 
 jobs:
   test:
-    name: Node.js ${{ matrix.node }}
+    name: Node.js ${{ matrix.node }}, shard ${{ matrix.shard }}
     runs-on: ubuntu-latest
-    timeout-minutes: 40
+    timeout-minutes: 90
     strategy:
       fail-fast: false
       matrix:
         node: ["20.19", "22", "24"]
+        shard: [1, 2, 3, 4, 5]
     # .ci/run installs its tools as root on Debian, and Debian 13 has the Java 21 that it needs.
     container:
       image: node:${{ matrix.node }}-trixie
@@ -29,10 +30,13 @@ jobs:
     steps:
       - uses: actions/checkout@v5
         with:
+          # Some tests run earlier commits.
+          fetch-depth: 0
           persist-credentials: false
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
-      - run: .ci/run
-      # .ci/run has these suites only at some commits, and never the git URL.
-      - run: npm run test:package
+      - run: .ci/run --shard ${{ matrix.shard }}/5
+      # Only the long form installs the package from a git URL.
+      - if: matrix.shard == 1
+        run: npm run test:package
         env:
           MANDATE_TEST_FORM: long

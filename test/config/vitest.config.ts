@@ -34,6 +34,7 @@ const config: ViteUserConfig = defineConfig({
     root,
     pool: 'forks',
     maxWorkers: availableParallelism(),
+    coverage: { provider: 'v8', include: ['src/**/*.ts'], reporter: ['json-summary', 'html'], reportOnFailure: true },
     projects: [
       {
         extends: true,

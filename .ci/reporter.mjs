@@ -1,0 +1,27 @@
+/**
+ * A vitest reporter that writes the outcome of each file to `--outputFile`, for `suites.mjs`. Vitest's JSON reporter
+ * leaves out unhandled errors and crashed workers, so a flaky file in the same run would hide them.
+ */
+import { writeFileSync } from 'node:fs'
+import { relative } from 'node:path'
+
+// biome-ignore lint/style/noDefaultExport: vitest loads a reporter by its default export
+export default class Reporter {
+  #config
+
+  onInit(vitest) {
+    this.#config = vitest.config
+  }
+
+  onTestRunEnd(modules, unhandledErrors) {
+    const files = modules.map((module) => ({
+      path: relative(this.#config.root, module.moduleId),
+      state: module.state(),
+      tests: [...module.children.allTests()].map((test) => ({ name: test.fullName, state: test.result().state })),
+    }))
+    const errors = unhandledErrors.map(({ message, VITEST_TEST_PATH: path }) =>
+      path === undefined ? String(message) : `${message} (${relative(this.#config.root, path)})`,
+    )
+    writeFileSync(this.#config.outputFile, JSON.stringify({ files, errors }))
+  }
+}

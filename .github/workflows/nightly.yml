@@ -1,0 +1,61 @@
+name: Nightly
+
+on:
+  schedule:
+    - cron: "17 2 * * *"
+  workflow_dispatch:
+
+permissions:
+  contents: read
+
+jobs:
+  # A flaky file passes CI, and fails here.
+  test:
+    name: transaction.version ${{ matrix.version }}
+    runs-on: ubuntu-latest
+    timeout-minutes: 90
+    strategy:
+      fail-fast: false
+      matrix:
+        include:
+          - { version: 2, turn: 0 }
+          - { version: 0, turn: 1 }
+    container:
+      image: node:24-trixie
+      # Tests kill processes and wait until they are gone, so process 1 must reap orphans.
+      options: --init
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          # Some tests run earlier commits.
+          fetch-depth: 0
+          persist-credentials: false
+      - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
+      - run: .ci/run --no-repeat
+        env:
+          MANDATE_TEST_TURN: ${{ matrix.turn }}
+
+  coverage:
+    name: Coverage by folder
+    runs-on: ubuntu-latest
+    timeout-minutes: 90
+    container:
+      image: node:24-trixie
+      options: --init
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          fetch-depth: 0
+          persist-credentials: false
+      - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
+      - shell: bash
+        run: |
+          source .ci/install
+          npm run test:coverage
+      - if: ${{ !cancelled() }}
+        run: cat coverage/folders.md >> "$GITHUB_STEP_SUMMARY"
+      - if: ${{ !cancelled() }}
+        uses: actions/upload-artifact@v4
+        with:
+          name: coverage
+          path: coverage/
