@@ -75,7 +75,7 @@ export interface ErrorDetails {
   FORMAT: { readonly part: string; readonly offset: number }
   /** A bad option, name, relation or record field, found before any I/O: fix the call. */
   CONFIG: { readonly option?: string }
-  /** The coordination topic is missing, has a wrong policy, or lost what it held: mend it. */
+  /** The coordination topic is missing, has a wrong policy, or lost what it held: fix it. */
   TOPIC: { readonly topic: string; readonly setting?: string; readonly found?: string; readonly wanted?: string }
   /** An ACL or credential is missing. */
   UNAUTHORIZED: { readonly operation: string; readonly resource: string; readonly kafkaCode?: number }

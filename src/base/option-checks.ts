@@ -7,10 +7,10 @@ export function booleanOption(option: string, value: unknown, byDefault: boolean
   return value
 }
 
-export function integerOption(option: string, value: unknown, byDefault: number, least: number, most: number): number {
+export function integerOption(option: string, value: unknown, byDefault: number, min: number, max: number): number {
   if (value === undefined) return byDefault
-  if (typeof value !== 'number' || !Number.isSafeInteger(value) || value < least || value > most) {
-    throw badValueError(option, value, `a whole number from ${least} to ${most}`)
+  if (typeof value !== 'number' || !Number.isSafeInteger(value) || value < min || value > max) {
+    throw badValueError(option, value, `a whole number from ${min} to ${max}`)
   }
   return value
 }

@@ -5,14 +5,14 @@
  */
 
 /** A member that takes shards. */
-export interface Taker<Id> {
+export interface Recipient<Id> {
   readonly id: Id
   readonly weight: number
   /** During a deploy: the member runs the version that joined last. Undefined at other times. */
   readonly isNew?: boolean | undefined
 }
 
-interface Account<Id> extends Taker<Id> {
+interface Account<Id> extends Recipient<Id> {
   /** The member's part of the shards, not rounded. */
   readonly fair: number
   readonly owned: number
@@ -25,19 +25,19 @@ interface Account<Id> extends Taker<Id> {
  */
 export function share<Id>(
   owners: readonly (Id | undefined)[],
-  takers: readonly Taker<Id>[],
+  recipients: readonly Recipient<Id>[],
 ): readonly (Id | undefined)[] {
   const owned = new Map<Id | undefined, number>()
   for (const owner of owners) owned.set(owner, (owned.get(owner) ?? 0) + 1)
   // Whole numbers, so that a part that comes out even has no rounding error.
-  const steps = ({ weight }: Taker<Id>): number => Math.ceil(weight * 1_000)
-  const total = sum(takers.map(steps))
-  const accounts = takers.map((taker) => ({
-    ...taker,
-    fair: (owners.length * steps(taker)) / total,
-    owned: owned.get(taker.id) ?? 0,
+  const steps = ({ weight }: Recipient<Id>): number => Math.ceil(weight * 1_000)
+  const total = sum(recipients.map(steps))
+  const accounts = recipients.map((recipient) => ({
+    ...recipient,
+    fair: (owners.length * steps(recipient)) / total,
+    owned: owned.get(recipient.id) ?? 0,
   }))
-  const isDeploy = takers.some(({ isNew }) => isNew !== undefined)
+  const isDeploy = recipients.some(({ isNew }) => isNew !== undefined)
   const room = (isDeploy ? quotasInDeploy : evenQuotas)(owners.length, accounts)
   const kept = owners.map((owner) => {
     const left = owner === undefined ? 0 : (room.get(owner) ?? 0)

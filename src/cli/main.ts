@@ -7,42 +7,42 @@
 import { isCoordinationError } from '../base/errors.js'
 import { packageVersion } from '../version.js'
 import { CommandError, exitCodeOf, exitCodes } from './exit-codes.js'
+import { printMessage } from './output/print-message.js'
 import { muteError } from './output/standard-error.js'
 import { outputWritten } from './output/standard-output.js'
-import { tell } from './output/tell.js'
 import { endProcess } from './process-end.js'
-import { callVerb, type Verbs } from './program.js'
+import { callSubcommand, type Subcommands } from './program.js'
 
-const verbs: Verbs = {
-  run: async (...typed) => (await import('./verbs/run.js')).run(...typed),
-  forget: async (...typed) => (await import('./verbs/forget.js')).forget(...typed),
-  describe: async (...typed) => (await import('./verbs/describe.js')).describe(...typed),
-  watch: async (...typed) => (await import('./verbs/watch.js')).watch(...typed),
-  checkToken: async (...typed) => (await import('./verbs/check-token.js')).checkToken(...typed),
-  depose: async (...typed) => (await import('./verbs/depose.js')).depose(...typed),
-  showFleet: async (...typed) => (await import('./verbs/fleet.js')).showFleet(...typed),
-  watchFleet: async (...typed) => (await import('./verbs/fleet.js')).watchFleet(...typed),
-  planFleet: async (...typed) => (await import('./verbs/fleet.js')).planFleet(...typed),
-  drainMember: async (...typed) => (await import('./verbs/fleet-requests.js')).drainMember(...typed),
-  moveEntity: async (...typed) => (await import('./verbs/fleet-requests.js')).moveEntity(...typed),
-  setWeight: async (...typed) => (await import('./verbs/fleet-requests.js')).setWeight(...typed),
-  init: async (...typed) => (await import('./verbs/init.js')).init(...typed),
-  doctor: async (...typed) => (await import('./verbs/doctor.js')).doctor(...typed),
-  openConsole: async (...typed) => (await import('./verbs/console.js')).openConsole(...typed),
-  openDevBroker: async (...typed) => (await import('./verbs/dev-broker.js')).openDevBroker(...typed),
-  printVectors: async (flags) => (await import('./verbs/vectors.js')).printVectors(flags),
-  verifyVectors: async (file) => (await import('./verbs/vectors.js')).verifyVectors(file),
+const subcommands: Subcommands = {
+  run: async (...typed) => (await import('./subcommands/run.js')).run(...typed),
+  forget: async (...typed) => (await import('./subcommands/forget.js')).forget(...typed),
+  describe: async (...typed) => (await import('./subcommands/describe.js')).describe(...typed),
+  watch: async (...typed) => (await import('./subcommands/watch.js')).watch(...typed),
+  checkToken: async (...typed) => (await import('./subcommands/check-token.js')).checkToken(...typed),
+  depose: async (...typed) => (await import('./subcommands/depose.js')).depose(...typed),
+  showFleet: async (...typed) => (await import('./subcommands/fleet.js')).showFleet(...typed),
+  watchFleet: async (...typed) => (await import('./subcommands/fleet.js')).watchFleet(...typed),
+  planFleet: async (...typed) => (await import('./subcommands/fleet.js')).planFleet(...typed),
+  drainMember: async (...typed) => (await import('./subcommands/fleet-requests.js')).drainMember(...typed),
+  moveEntity: async (...typed) => (await import('./subcommands/fleet-requests.js')).moveEntity(...typed),
+  setWeight: async (...typed) => (await import('./subcommands/fleet-requests.js')).setWeight(...typed),
+  init: async (...typed) => (await import('./subcommands/init.js')).init(...typed),
+  doctor: async (...typed) => (await import('./subcommands/doctor.js')).doctor(...typed),
+  openConsole: async (...typed) => (await import('./subcommands/console.js')).openConsole(...typed),
+  openDevBroker: async (...typed) => (await import('./subcommands/dev-broker.js')).openDevBroker(...typed),
+  printVectors: async (flags) => (await import('./subcommands/vectors.js')).printVectors(flags),
+  verifyVectors: async (file) => (await import('./subcommands/vectors.js')).verifyVectors(file),
 }
 
-const status = await callVerb(process.argv.slice(2), packageVersion, verbs).catch((error: unknown) => {
+const status = await callSubcommand(process.argv.slice(2), packageVersion, subcommands).catch((error: unknown) => {
   const code = exitCodeOf(error)
   // `--log-level silent` does not hide what is wrong with flags and settings.
   if (code === exitCodes.usage) muteError(false)
-  tell(messageOf(error))
+  printMessage(messageOf(error))
   return code
 })
 const outputProblem = await outputWritten()
-if (outputProblem !== undefined) tell(`Standard output cannot be written: ${outputProblem}`)
+if (outputProblem !== undefined) printMessage(`Standard output cannot be written: ${outputProblem}`)
 // An abandoned connection attempt leaves a timer that would keep Node alive.
 await endProcess(outputProblem === undefined ? status : exitCodes.failed)
 

@@ -1,7 +1,7 @@
 /**
  * What can be typed after `mandate`: the verbs with their operands, flags and help.
  *
- * It parses the words and calls the verb. What a verb does is in `verbs/`, and `main.ts` passes that in as `Verbs`.
+ * It parses the words and calls the verb. What a verb does is in `verbs/`, and `main.ts` passes that in as `Subcommands`.
  */
 import { Command, CommanderError } from 'commander'
 import { type ExitStatus, exitCodes } from './exit-codes.js'
@@ -11,21 +11,21 @@ import { writeError } from './output/standard-error.js'
 import { writeOutput } from './output/standard-output.js'
 import { jobFlags } from './run/job-flags.js'
 import type { ClusterFlags } from './session.js'
-import type { CheckTokenFlags } from './verbs/check-token.js'
-import type { ConsoleFlags } from './verbs/console.js'
-import type { DeposeFlags } from './verbs/depose.js'
-import type { DescribeFlags } from './verbs/describe.js'
-import type { DevBrokerFlags } from './verbs/dev-broker.js'
-import type { DoctorFlags } from './verbs/doctor.js'
-import type { FleetShowFlags } from './verbs/fleet.js'
-import type { DrainFlags, MoveFlags } from './verbs/fleet-requests.js'
-import type { InitFlags } from './verbs/init.js'
-import type { RunFlags } from './verbs/run.js'
-import type { VectorsFlags } from './verbs/vectors.js'
-import type { WatchFlags } from './verbs/watch.js'
+import type { CheckTokenFlags } from './subcommands/check-token.js'
+import type { ConsoleFlags } from './subcommands/console.js'
+import type { DeposeFlags } from './subcommands/depose.js'
+import type { DescribeFlags } from './subcommands/describe.js'
+import type { DevBrokerFlags } from './subcommands/dev-broker.js'
+import type { DoctorFlags } from './subcommands/doctor.js'
+import type { FleetShowFlags } from './subcommands/fleet.js'
+import type { DrainFlags, MoveFlags } from './subcommands/fleet-requests.js'
+import type { InitFlags } from './subcommands/init.js'
+import type { RunFlags } from './subcommands/run.js'
+import type { VectorsFlags } from './subcommands/vectors.js'
+import type { WatchFlags } from './subcommands/watch.js'
 
 /** What each verb does. All resolve with how this process is to end. */
-export interface Verbs {
+export interface Subcommands {
   run(role: string, command: readonly string[], flags: RunFlags): Promise<ExitStatus>
   forget(role: string, flags: ClusterFlags): Promise<number>
   describe(roles: readonly string[], flags: DescribeFlags): Promise<number>
@@ -86,8 +86,8 @@ const waitUntilDone = wholeNumber('<ms>', 'wait so long until it is done, else e
 const initFlags: FlagTable<InitFlags> = {
   partitions: wholeNumber('<count>', 'partitions to make it with (default: 16)'),
   replicationFactor: wholeNumber('<count>', 'replication to make it with (default: 3, or the number of brokers)'),
-  fleet: given('make the topic of fleets too'),
-  notes: given('make the topic of notes and runs too'),
+  fleet: given('make the fleet topic too'),
+  notes: given('make the notes topic too'),
   minOffset: text('<term>', 'lengthen the partitions until every later term is above this one'),
   ...clusterFlags,
   output,
@@ -114,7 +114,7 @@ const devBrokerFlags: FlagTable<DevBrokerFlags> = {
 }
 
 /** One verb: its help, its flags, and what it does with the words that are no flags. */
-interface Verb<Flags> {
+interface Subcommand<Flags> {
   readonly summary?: string
   readonly description: string
   /** Help by operand, such as `<role>`. */
@@ -125,12 +125,16 @@ interface Verb<Flags> {
 }
 
 /** Parses `words` and calls the verb. Resolves with how this process is to end. @throws what the verb throws. */
-export async function callVerb(words: readonly string[], version: string, verbs: Verbs): Promise<ExitStatus> {
+export async function callSubcommand(
+  words: readonly string[],
+  version: string,
+  subcommands: Subcommands,
+): Promise<ExitStatus> {
   // `run` starts the words behind the first `--` as its command, so they are not parsed here.
   const end = words[0] === 'run' ? words.indexOf('--') : -1
   const [own, commandWords] = end < 0 ? [words, []] : [words.slice(0, end), words.slice(end + 1)]
   let status: ExitStatus = exitCodes.ok
-  const program = programOf(version, verbs, commandWords, (ending) => {
+  const program = programOf(version, subcommands, commandWords, (ending) => {
     status = ending
   })
   try {
@@ -146,7 +150,7 @@ export async function callVerb(words: readonly string[], version: string, verbs:
 /** The verbs with their flags. `ended` gets the exit code of the verb that is called. */
 export function programOf(
   version: string,
-  verbs: Verbs,
+  subcommands: Subcommands,
   commandWords: readonly string[],
   ended: (status: ExitStatus) => void,
 ): Command {
@@ -158,13 +162,13 @@ export function programOf(
     .showHelpAfterError('(mandate --help, or mandate VERB --help, tells more)')
     .addHelpText('after', '\nExample:\n  mandate run orders --brokers localhost:9092 -- node worker.js')
 
-  function add<Flags extends object>(parent: Command, name: string, verb: Verb<Flags>): Command {
-    const command = parent.command(name).description(verb.description)
-    if (verb.summary !== undefined) command.summary(verb.summary)
-    for (const [operand, help] of Object.entries(verb.operands ?? {})) command.argument(operand, help)
-    addFlags(command, verb.flags)
-    return command.addHelpText('after', `\nExample:\n  ${verb.example}`).action(async () => {
-      ended(await verb.act(command.args, command.opts<Flags>()))
+  function add<Flags extends object>(parent: Command, name: string, subcommand: Subcommand<Flags>): Command {
+    const command = parent.command(name).description(subcommand.description)
+    if (subcommand.summary !== undefined) command.summary(subcommand.summary)
+    for (const [operand, help] of Object.entries(subcommand.operands ?? {})) command.argument(operand, help)
+    addFlags(command, subcommand.flags)
+    return command.addHelpText('after', `\nExample:\n  ${subcommand.example}`).action(async () => {
+      ended(await subcommand.act(command.args, command.opts<Flags>()))
     })
   }
 
@@ -175,7 +179,7 @@ export function programOf(
     operands: { '<role>': 'the role to lead' },
     flags: runFlags,
     example: 'mandate run nightly-report --wait-ms 0 -- node report.js --all',
-    act: ([role = ''], flags) => verbs.run(role, commandWords, flags),
+    act: ([role = ''], flags) => subcommands.run(role, commandWords, flags),
   })
     .usage('[options] ROLE -- COMMAND [ARGUMENT...]')
     .showHelpAfterError('(the command stands behind --, as in: mandate run nightly-report -- node report.js --all)')
@@ -186,7 +190,7 @@ export function programOf(
     operands: { '[role...]': 'roles; none for all' },
     flags: describeFlags,
     example: 'mandate describe orders -o json',
-    act: (roles, flags) => verbs.describe(roles, flags),
+    act: (roles, flags) => subcommands.describe(roles, flags),
   })
 
   add<DescribeFlags>(program, 'roles', {
@@ -194,7 +198,7 @@ export function programOf(
     description: 'Lists every role that is led, was not given up, or is waited for.',
     flags: describeFlags,
     example: 'mandate roles -o ndjson',
-    act: (_, flags) => verbs.describe([], flags),
+    act: (_, flags) => subcommands.describe([], flags),
   })
 
   add<WatchFlags>(program, 'watch', {
@@ -203,7 +207,7 @@ export function programOf(
     operands: { '[role...]': 'roles; none for all' },
     flags: { ...clusterFlags, output },
     example: 'mandate watch orders -o ndjson',
-    act: (roles, flags) => verbs.watch(roles, flags),
+    act: (roles, flags) => subcommands.watch(roles, flags),
   })
 
   add<CheckTokenFlags>(program, 'check-token', {
@@ -212,7 +216,7 @@ export function programOf(
     operands: { '<role>': 'the role', '<token>': 'producer id and epoch, such as 4242:7' },
     flags: { ...clusterFlags, output, timeoutMs: timeoutMs(15_000) },
     example: 'mandate check-token orders "$MANDATE_TOKEN" && ./ship',
-    act: ([role = '', token = ''], flags) => verbs.checkToken(role, token, flags),
+    act: ([role = '', token = ''], flags) => subcommands.checkToken(role, token, flags),
   })
 
   add<ClusterFlags>(program, 'forget', {
@@ -221,7 +225,7 @@ export function programOf(
     operands: { '<role>': 'the role' },
     flags: clusterFlags,
     example: 'mandate forget nightly-report',
-    act: ([role = ''], flags) => verbs.forget(role, flags),
+    act: ([role = ''], flags) => subcommands.forget(role, flags),
   })
 
   add<DeposeFlags>(program, 'depose', {
@@ -230,7 +234,7 @@ export function programOf(
     operands: { '<role>': 'the role' },
     flags: { yes: given('do not ask'), ...clusterFlags, output, timeoutMs: timeoutMs(15_000) },
     example: 'mandate depose orders --yes',
-    act: ([role = ''], flags) => verbs.depose(role, flags),
+    act: ([role = ''], flags) => subcommands.depose(role, flags),
   })
 
   const fleet = program
@@ -244,7 +248,7 @@ export function programOf(
     operands: { '<fleet>': 'the name of the fleet', '[entity]': 'an entity, or a shard as /SET/NUMBER' },
     flags: fleetFlags,
     example: 'mandate fleet show tenants acme',
-    act: ([name = '', entity], flags) => verbs.showFleet(name, entity, flags),
+    act: ([name = '', entity], flags) => subcommands.showFleet(name, entity, flags),
   })
   add<WatchFlags>(fleet, 'watch', {
     summary: 'print each change of owner, state or term',
@@ -252,7 +256,7 @@ export function programOf(
     operands: { '<fleet>': 'the name of the fleet', '[entity...]': 'entities; none for all' },
     flags: { ...clusterFlags, output },
     example: 'mandate fleet watch tenants -o ndjson',
-    act: ([name = '', ...entities], flags) => verbs.watchFleet(name, entities, flags),
+    act: ([name = '', ...entities], flags) => subcommands.watchFleet(name, entities, flags),
   })
   add<DrainFlags>(fleet, 'drain', {
     summary: 'have a member give everything away',
@@ -265,7 +269,7 @@ export function programOf(
       ...fleetFlags,
     },
     example: 'mandate fleet drain tenants pod-2 --wait-ms 60000',
-    act: ([name = '', member = ''], flags) => verbs.drainMember(name, member, flags),
+    act: ([name = '', member = ''], flags) => subcommands.drainMember(name, member, flags),
   })
   add<MoveFlags>(fleet, 'move', {
     summary: 'move an entity to another member',
@@ -281,7 +285,7 @@ export function programOf(
       ...fleetFlags,
     },
     example: 'mandate fleet move tenants acme pod-3',
-    act: ([name = '', entity = '', to], flags) => verbs.moveEntity(name, entity, to, flags),
+    act: ([name = '', entity = '', to], flags) => subcommands.moveEntity(name, entity, to, flags),
   })
   add<FleetShowFlags>(fleet, 'weight', {
     summary: "change a member's part of the work",
@@ -289,7 +293,7 @@ export function programOf(
     operands: { '<fleet>': 'the name of the fleet', '<member>': "the member's id", '<weight>': '0.001 to 1000000' },
     flags: fleetFlags,
     example: 'mandate fleet weight tenants pod-2 0.5',
-    act: ([name = '', member = '', weight = ''], flags) => verbs.setWeight(name, member, weight, flags),
+    act: ([name = '', member = '', weight = ''], flags) => subcommands.setWeight(name, member, weight, flags),
   })
   add<FleetShowFlags>(fleet, 'plan', {
     summary: 'show what the members would move to spread the load',
@@ -297,7 +301,7 @@ export function programOf(
     operands: { '<fleet>': 'the name of the fleet' },
     flags: fleetFlags,
     example: 'mandate fleet plan tenants',
-    act: ([name = ''], flags) => verbs.planFleet(name, flags),
+    act: ([name = ''], flags) => subcommands.planFleet(name, flags),
   })
 
   add<InitFlags>(program, 'init', {
@@ -305,16 +309,16 @@ export function programOf(
     description: 'Makes the coordination topic if it is missing, and prints what to do after it was deleted.',
     flags: initFlags,
     example: 'mandate init --min-offset 48211',
-    act: (_, flags) => verbs.init(flags),
+    act: (_, flags) => subcommands.init(flags),
   })
 
   add<DoctorFlags>(program, 'doctor', {
     summary: 'check the cluster',
     description:
-      'Prints which settings of the cluster are not as this program needs them, and how to mend them. Ends with 11 for errors, 10 for warnings.',
+      'Prints which settings of the cluster are not as this program needs them, and how to fix them. Ends with 11 for errors, 10 for warnings.',
     flags: { ...clusterFlags, output, timeoutMs: timeoutMs(30_000) },
     example: 'mandate doctor',
-    act: (_, flags) => verbs.doctor(flags),
+    act: (_, flags) => subcommands.doctor(flags),
   })
 
   add<ConsoleFlags>(program, 'console', {
@@ -323,7 +327,7 @@ export function programOf(
       'Serves a read-only page of all roles, live, and prints its address. It has no log-in: keep it on the loopback.',
     flags: consoleFlags,
     example: 'mandate console --port 0',
-    act: (_, flags) => verbs.openConsole(flags),
+    act: (_, flags) => subcommands.openConsole(flags),
   })
 
   add<DevBrokerFlags>(program, 'dev-broker', {
@@ -332,7 +336,7 @@ export function programOf(
       "Serves Kafka's protocol on 127.0.0.1 from memory, for development without a Kafka: it keeps nothing and has no passwords. Prints KAFKA_BROKERS=... when clients can connect.",
     flags: devBrokerFlags,
     example: 'mandate dev-broker --port 9092',
-    act: (_, flags) => verbs.openDevBroker(flags),
+    act: (_, flags) => subcommands.openDevBroker(flags),
   })
 
   const vectors = add<VectorsFlags>(program, 'vectors', {
@@ -343,14 +347,14 @@ export function programOf(
       notes: given('print those of notes and runs, as JSON'),
     },
     example: 'mandate vectors > vectors.tsv',
-    act: (_, flags) => verbs.printVectors(flags),
+    act: (_, flags) => subcommands.printVectors(flags),
   })
   add<object>(vectors, 'verify', {
     description: 'Compares the vectors that another implementation printed with these, and prints the differences.',
     operands: { '<file>': 'what it printed; - for standard input' },
     flags: {},
     example: './port-vectors | mandate vectors verify -',
-    act: ([file = '']) => verbs.verifyVectors(file),
+    act: ([file = '']) => subcommands.verifyVectors(file),
   })
   return program
 }

@@ -30,15 +30,15 @@ export interface ReachOptions {
   /** Ends the wait with its reason. */
   readonly signal: AbortSignal | undefined
   /** Says a sentence to the user. */
-  readonly tell: (sentence: string) => void
+  readonly printMessage: (sentence: string) => void
 }
 
 const nextClientAfterMs = 1_000
-const mostClients = 5
+const maxClients = 5
 
 /** @throws what `open` throws; what `ask` throws once a broker answers; else a `CommandError` with 6. */
 export async function reachCluster(options: ReachOptions): Promise<CoordinationClient> {
-  const { brokers, open, ask, patienceMs, explainAfterMs, tell } = options
+  const { brokers, open, ask, patienceMs, explainAfterMs, printMessage } = options
   const over = new AbortController()
   const { signal, unlink } = linkedSignal([options.signal, over.signal])
   const attempts: Attempt[] = []
@@ -48,7 +48,7 @@ export async function reachCluster(options: ReachOptions): Promise<CoordinationC
     return `The cluster of ${brokers.join(', ')} gave no answer within ${afterMs / 1_000} s${why}`
   }
   const slow = systemRuntime.setTimer(explainAfterMs, () => {
-    if (patienceMs > explainAfterMs) tell(`${unanswered(explainAfterMs)}. Still trying`)
+    if (patienceMs > explainAfterMs) printMessage(`${unanswered(explainAfterMs)}. Still trying`)
   })
 
   async function attemptFrom(
@@ -69,7 +69,7 @@ export async function reachCluster(options: ReachOptions): Promise<CoordinationC
 
   let used: CoordinationClient | undefined
   try {
-    const first = await Promise.any(brokers.slice(0, mostClients).map((_, index) => attemptFrom(index)))
+    const first = await Promise.any(brokers.slice(0, maxClients).map((_, index) => attemptFrom(index)))
     if ('error' in first) throw first.error
     used = first.client
     return used

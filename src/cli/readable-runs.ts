@@ -1,4 +1,4 @@
-/** The runs of a role for `describe` and the console, which must work without the topic of notes. */
+/** The runs of a role for `describe` and the console, which must work without the notes topic. */
 import { isCoordinationError } from '../base/errors.js'
 import type { CoordinationClient, PastRun } from '../index.js'
 

@@ -9,8 +9,8 @@ import { type AskOptions, type ClientOptions, CoordinationClient } from '../inde
 import { CommandError, exitCodes } from './exit-codes.js'
 import { openKafka } from './kafka.js'
 import { openLogger } from './logging.js'
+import { printMessage } from './output/print-message.js'
 import { muteError } from './output/standard-error.js'
-import { tell } from './output/tell.js'
 import { reachCluster } from './reach.js'
 import { kafkaSettingsOf } from './settings/configuration.js'
 import { nameWarning } from './settings/name-warning.js'
@@ -58,7 +58,7 @@ export async function withSession<T>(
   const settings = kafkaSettingsOf(flags, process.env)
   const logger = openLogger(flags.logLevel)
   muteError(flags.logLevel === 'silent')
-  for (const warning of [...settings.warnings, ...nameWarnings(options)]) tell(warning)
+  for (const warning of [...settings.warnings, ...nameWarnings(options)]) printMessage(warning)
   const { connectionTimeoutMs } = settings
   const more = {
     ...(flags.topic === undefined ? {} : { topic: flags.topic }),
@@ -75,7 +75,7 @@ export async function withSession<T>(
     patienceMs: Math.max(answerWithinMs, connectionTimeoutMs + 1_000, options.answerWithinMs ?? 0),
     explainAfterMs: answerWithinMs,
     signal: options.signal,
-    tell,
+    printMessage,
   })
   try {
     return await use({ client, logger })

@@ -25,7 +25,7 @@ import { type ClientServices, openServices } from './context/services.js'
 import { type OncePerOptions, runOncePer } from './jobs/once.js'
 import { type DueRun, type PastRun, runsOf } from './jobs/runs.js'
 import { type ScheduleOptions, scheduledWork } from './jobs/schedule.js'
-import { type Closer, type FleetCensus, lendInternals } from './lent.js'
+import { type Closer, type FleetStats, lendInternals } from './lent.js'
 import { type StatusWithNote, withNote } from './logs/notes-view.js'
 import { checkTokenOf, describeAll, describeRole } from './observe/describe.js'
 import { historyOf } from './observe/history.js'
@@ -55,13 +55,13 @@ import { verifyCluster } from './verify/verify.js'
 
 const defaultCloseTimeoutMs = 10_000
 /** A seal without its tombstone would keep the next member waiting longer than no resignation at all. */
-const leastResignationMs = 250
+const minResignationMs = 250
 
 /** Options of `prepareTopic`. */
 export interface PrepareTopicOptions extends AskOptions {
-  /** Makes and checks the topic of fleets too. Default false. */
+  /** Makes and checks the fleet topic too. Default false. */
   readonly fleet?: boolean | undefined
-  /** Makes and checks the topic of notes and runs too. Default false. */
+  /** Makes and checks the notes topic too. Default false. */
   readonly notes?: boolean | undefined
   /** Every later term will be greater than this one. Default: the terms go on as they are. */
   readonly aboveTerm?: bigint | undefined
@@ -89,15 +89,15 @@ export class CoordinationClient implements AsyncDisposable {
     this.#services = openServices(settings, connection, diagnostics)
     this.#campaigns = new Campaigns(this.#services, this.#closing.signal)
     this.#leads = new Leads(this.#services, this.#campaigns, this.#closing.signal)
-    const fleets = new Set<() => FleetCensus>()
+    const fleets = new Set<() => FleetStats>()
     lendInternals(this, {
       services: this.#services,
       closing: this.#closing.signal,
       ask: (options, what, question) => this.#ask(options, what, question),
       acquire: (role, signal) => this.#campaigns.acquire(role, { signal }),
       onClose: (closer) => addUntilUndone(this.#closers, closer),
-      registerFleet: (census) => addUntilUndone(fleets, census),
-      fleets: () => [...fleets].map((census) => census()),
+      registerFleet: (stats) => addUntilUndone(fleets, stats),
+      fleets: () => [...fleets].map((stats) => stats()),
     })
     if (!renewsWithMargin(settings.policy)) {
       const { renewIntervalMs, leaseMs } = settings.policy
@@ -117,7 +117,7 @@ export class CoordinationClient implements AsyncDisposable {
    * Campaigns for the role until this member leads it. Without a signal it waits for ever. When the signal aborts, the member leaves the
    * queue, if the broker answers. A client campaigns for a role once at a time.
    *
-   * @throws the signal's reason; at once the errors that waiting cannot mend: `SUPERSEDED`, `CONFIG`, `UNAUTHORIZED`, `UNSUPPORTED`, `TOPIC`
+   * @throws the signal's reason; at once the errors that waiting cannot fix: `SUPERSEDED`, `CONFIG`, `UNAUTHORIZED`, `UNSUPPORTED`, `TOPIC`
    * and `CLOSED`.
    */
   async acquire(role: string, options: AcquireOptions = {}): Promise<Leadership> {
@@ -151,7 +151,7 @@ export class CoordinationClient implements AsyncDisposable {
    * while the term lasts, the role is resigned and `onError` decides. When the signal aborts, `leadership.signal` aborts with its reason, `work`
    * has one lease to settle, and `lead` resolves.
    *
-   * @throws what `work` threw, unless `onError` is `retry`; the errors that waiting cannot mend, as `acquire`.
+   * @throws what `work` threw, unless `onError` is `retry`; the errors that waiting cannot fix, as `acquire`.
    */
   async lead<T>(
     role: string,
@@ -200,7 +200,7 @@ export class CoordinationClient implements AsyncDisposable {
 
   /**
    * Removes the note and the runs of a role. Only a leader may write them, so this leads the role for a moment. Resolves
-   * with `not-free` if another member leads or goes first, and with `no-topic` if there is no topic of notes.
+   * with `not-free` if another member leads or goes first, and with `no-topic` if there is no notes topic.
    *
    * @throws as `tryAcquire` and `Leadership.note`.
    */
@@ -210,8 +210,8 @@ export class CoordinationClient implements AsyncDisposable {
   ): Promise<'removed' | 'not-free' | 'no-topic'> {
     const parsed = parseRole(role)
     checkNames('forget', options, new Set(['signal']))
-    const hasTopic = await this.#ask(options, `forget('${role}')`, (bound) =>
-      this.#services.notes.readIfPresent([], bound),
+    const hasTopic = await this.#ask(options, `forget('${role}')`, (deadline) =>
+      this.#services.notes.readIfPresent([], deadline),
     )
     if (!hasTopic) return 'no-topic'
     const leadership = await this.#campaigns.tryAcquire(parsed, options)
@@ -229,7 +229,7 @@ export class CoordinationClient implements AsyncDisposable {
    */
   async runs(role: string, options: AskOptions = {}): Promise<readonly PastRun[]> {
     const parsed = parseRole(role)
-    return await this.#ask(options, `runs('${role}')`, (bound) => runsOf(this.#services, parsed, bound))
+    return await this.#ask(options, `runs('${role}')`, (deadline) => runsOf(this.#services, parsed, deadline))
   }
 
   /**
@@ -241,10 +241,10 @@ export class CoordinationClient implements AsyncDisposable {
     const parsed = parseRole(role)
     checkDescribeOptions(options)
     const { notes, ...ask } = options
-    return await this.#ask(ask, `describe('${role}')`, async (bound) => {
-      const status = await describeRole(this.#services, parsed, bound)
+    return await this.#ask(ask, `describe('${role}')`, async (deadline) => {
+      const status = await describeRole(this.#services, parsed, deadline)
       if (notes !== true) return status
-      await this.#services.notes.readIfPresent([parsed], bound)
+      await this.#services.notes.readIfPresent([parsed], deadline)
       return withNote(status, this.#services.notes.rowsOf(parsed).note)
     })
   }
@@ -255,7 +255,7 @@ export class CoordinationClient implements AsyncDisposable {
    * @throws as `describe`.
    */
   async roles(options: AskOptions = {}): Promise<readonly LeadershipStatus[]> {
-    return await this.#ask(options, 'roles()', (bound) => describeAll(this.#services, bound))
+    return await this.#ask(options, 'roles()', (deadline) => describeAll(this.#services, deadline))
   }
 
   /**
@@ -267,7 +267,7 @@ export class CoordinationClient implements AsyncDisposable {
    */
   async history(role: string, options: AskOptions = {}): Promise<readonly PastTerm[]> {
     const parsed = parseRole(role)
-    return await this.#ask(options, `history('${role}')`, (bound) => historyOf(this.#services, parsed, bound))
+    return await this.#ask(options, `history('${role}')`, (deadline) => historyOf(this.#services, parsed, deadline))
   }
 
   /**
@@ -299,7 +299,7 @@ export class CoordinationClient implements AsyncDisposable {
     const parsed = parseRole(role)
     const { token, ...ask } = options
     const only = token === undefined ? undefined : tokenOf(token)
-    return await this.#ask(ask, `depose('${role}')`, (bound) => deposeHolder(this.#services, parsed, bound, only))
+    return await this.#ask(ask, `depose('${role}')`, (deadline) => deposeHolder(this.#services, parsed, deadline, only))
   }
 
   /**
@@ -315,8 +315,8 @@ export class CoordinationClient implements AsyncDisposable {
   ): Promise<'current' | 'superseded' | 'unknown'> {
     const parsedRole = parseRole(role)
     const parsed = tokenOf(token)
-    return await this.#ask(options, `checkToken('${role}')`, (bound) =>
-      checkTokenOf(this.#services, parsedRole, parsed, bound),
+    return await this.#ask(options, `checkToken('${role}')`, (deadline) =>
+      checkTokenOf(this.#services, parsedRole, parsed, deadline),
     )
   }
 
@@ -340,8 +340,8 @@ export class CoordinationClient implements AsyncDisposable {
     checkPrepareOptions(options)
     const { fleet: withFleet = false, notes: withNotes = false, aboveTerm, onProgress, ...ask } = options
     const padding = aboveTerm === undefined ? undefined : { aboveTerm, onProgress }
-    return await this.#ask(ask, 'prepareTopic()', (bound) =>
-      prepareCoordinationTopic(this.#services, { withFleet, withNotes, padding }, bound),
+    return await this.#ask(ask, 'prepareTopic()', (deadline) =>
+      prepareCoordinationTopic(this.#services, { withFleet, withNotes, padding }, deadline),
     )
   }
 
@@ -352,7 +352,7 @@ export class CoordinationClient implements AsyncDisposable {
    * @throws the signal's reason; `CLOSED`; `UNAUTHORIZED` where the credentials are refused; `TRANSPORT` where nothing answers.
    */
   async verify(options: AskOptions = {}): Promise<readonly VerifyFinding[]> {
-    return await this.#ask(options, 'verify()', (bound) => verifyCluster(this.#services, bound))
+    return await this.#ask(options, 'verify()', (deadline) => verifyCluster(this.#services, deadline))
   }
 
   /**
@@ -376,7 +376,7 @@ export class CoordinationClient implements AsyncDisposable {
     if (this.#closing.signal.aborted) throw closedError()
   }
 
-  /** Answers a question within its time. Requests that are under way then keep their own deadlines, because others share their sockets. */
+  /** Answers a question within its time. Requests that are in flight then keep their own deadlines, because others share their sockets. */
   async #ask<T>(options: AskOptions, what: string, question: Question<T>): Promise<T> {
     this.#throwIfClosed()
     const { runtime, settings } = this.#services
@@ -391,9 +391,9 @@ export class CoordinationClient implements AsyncDisposable {
       const message = `${what} was not answered within ${timeoutMs} ms${cause === undefined ? '' : `: ${cause.message}`}`
       late.abort(coordinationError('TRANSPORT', message, { retriable: true }, { cause }))
     })
-    const deadline = startedAt + timeoutMs
+    const expiresAt = startedAt + timeoutMs
     try {
-      return await withSignal(question({ deadline, answersUntil: Number.POSITIVE_INFINITY, signal }), signal)
+      return await withSignal(question({ expiresAt, answersUntil: Number.POSITIVE_INFINITY, signal }), signal)
     } catch (error) {
       throw withCallerLines(error, options.signal?.reason)
     } finally {
@@ -430,8 +430,7 @@ export class CoordinationClient implements AsyncDisposable {
     const within = (ms: number, task: Promise<void>): Promise<void> =>
       Promise.race([task, sleep(runtime, ms, finished.signal).catch(() => undefined)])
     await within(timeoutMs, windUp())
-    if (timeoutMs < leastResignationMs)
-      await within(leastResignationMs - timeoutMs, this.#campaigns.finishResignations())
+    if (timeoutMs < minResignationMs) await within(minResignationMs - timeoutMs, this.#campaigns.finishResignations())
     finished.abort()
     this.#campaigns.abandonAll(error)
     works.abandon()

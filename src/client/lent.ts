@@ -7,7 +7,7 @@ import type { AskOptions, Question } from './options.js'
 import { Leadership } from './term/leadership.js'
 
 /** The part that this process has in a fleet. */
-export interface FleetCensus {
+export interface FleetStats {
   readonly fleet: string
   readonly entities: number
   readonly unservedMs: number
@@ -31,9 +31,9 @@ export interface ClientInternals {
   /** Lets `close` await `closer` before it resigns any role. Returns how to undo that. */
   onClose(closer: Closer): () => void
   /** Adds a fleet to `fleets`. Returns how to remove it. */
-  registerFleet(census: () => FleetCensus): () => void
+  registerFleet(stats: () => FleetStats): () => void
   /** The fleets of which the client is a member, for the metrics. */
-  fleets(): readonly FleetCensus[]
+  fleets(): readonly FleetStats[]
 }
 
 const internals = new WeakMap<object, ClientInternals>()

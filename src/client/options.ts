@@ -2,7 +2,7 @@
 
 import { badValueError } from '../base/config-errors.js'
 import { booleanOption, checkNames, checkSignal, checkTimeout } from '../base/option-checks.js'
-import type { Bound } from '../cluster/deadline.js'
+import type { Deadline } from '../cluster/deadline.js'
 import { FencingToken } from '../format/token.js'
 
 /** Lengths of a lease in milliseconds. `acquire` and `lead` may override the client's for one role. */
@@ -41,7 +41,7 @@ export interface AskOptions {
 }
 
 /** Asks the cluster until the bound ends. */
-export type Question<T> = (bound: Bound & { readonly signal: AbortSignal }) => Promise<T>
+export type Question<T> = (deadline: Deadline & { readonly signal: AbortSignal }) => Promise<T>
 
 /** Options of `describe`. */
 export interface DescribeOptions extends AskOptions {

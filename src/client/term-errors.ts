@@ -5,7 +5,7 @@
  */
 
 import { type CoordinationError, coordinationError, type FencedReason, type TermDetails } from '../base/errors.js'
-import type { LookAnswer } from '../cluster/mint.js'
+import type { TransactionLookup } from '../cluster/mint.js'
 import type { Successor } from '../election/loss.js'
 import type { Superseding } from '../election/succession.js'
 
@@ -61,14 +61,14 @@ export function supersededError(
 export const wedgedAfterMs = 5_000
 
 /** What the coordinator says of a transaction that it has not finished. */
-export type Unfinished = Pick<LookAnswer, 'state' | 'partitions'>
+export type Unfinished = Pick<TransactionLookup, 'state' | 'partitions'>
 
 /** The error of a role whose last transaction the broker cannot finish. */
-export function wedgedError(role: string, look: Unfinished | undefined): CoordinationError {
-  const partitions = look?.partitions ?? []
+export function wedgedError(role: string, lookup: Unfinished | undefined): CoordinationError {
+  const partitions = lookup?.partitions ?? []
   return coordinationError(
     'WEDGED',
-    `The broker has not finished the last transaction of '${role}' (${look?.state ?? 'CONCURRENT_TRANSACTIONS'}): a partition of it is offline or cannot take its marker: ${partitions.join(', ') || 'unknown'}; bring it back, or follow the runbook in docs/operations/runbooks.md#wedged`,
+    `The broker has not finished the last transaction of '${role}' (${lookup?.state ?? 'CONCURRENT_TRANSACTIONS'}): a partition of it is offline or cannot take its marker: ${partitions.join(', ') || 'unknown'}; bring it back, or follow the runbook in docs/operations/runbooks.md#wedged`,
     { role, partitions },
   )
 }

@@ -5,7 +5,7 @@ import type { Settings } from './settings.js'
 /** Kafka needs up to 11 s to go on without a broker that crashed. */
 const longestReplicationMs = 12_000
 
-/** The last part of a lease, in ms, which is kept for its renewal: nothing else may be under way then. */
+/** The last part of a lease, in ms, which is kept for its renewal: nothing else may be in flight then. */
 export function renewalReserveMs({ leaseMs, renewIntervalMs }: LeasePolicy): number {
   return (leaseMs - renewIntervalMs) / 3
 }

@@ -4,7 +4,7 @@
  * It writes under a pair that this process has just minted and never handed out, so nothing else can be in that transaction. It must not mint.
  */
 
-import type { Bound } from '../cluster/deadline.js'
+import type { Deadline } from '../cluster/deadline.js'
 import type { ProducerPair } from '../cluster/mint.js'
 import { type PartitionRecords, producerEpoch, Transaction } from '../cluster/transaction.js'
 import type { Incarnation } from '../format/headers.js'
@@ -28,7 +28,7 @@ export async function vacate(
   role: Role,
   pair: ProducerPair,
   { incarnation, member }: Leaving,
-  bound: Bound,
+  deadline: Deadline,
   more: readonly PartitionRecords[] = [],
 ): Promise<void> {
   const records = [
@@ -36,6 +36,6 @@ export async function vacate(
     ...(member === undefined ? [] : [registrationTombstone(role, member, runtime)]),
   ]
   const transaction = new Transaction(transactions, producerEpoch(role, pair))
-  await transaction.send([{ topic: settings.topic, partition: log.partitionOf(role), records }, ...more], bound)
-  await transaction.end(true, bound)
+  await transaction.send([{ topic: settings.topic, partition: log.partitionOf(role), records }, ...more], deadline)
+  await transaction.end(true, deadline)
 }

@@ -8,7 +8,7 @@ import type { ApiName, ApiRequest, ApiResponse, ClusterConnection, RequestOption
 /** Doubles with each broker, so that a slow cluster is not asked again and again. */
 const firstPatienceMs = 500
 
-/** The first answer. Only for requests that change nothing. Rejects with a `RequestFailure` when no request is under way any more. */
+/** The first answer. Only for requests that change nothing. Rejects with a `RequestFailure` when no request is in flight any more. */
 export function askAnyBroker<A extends ApiName>(
   connection: ClusterConnection,
   runtime: Runtime,
@@ -16,25 +16,25 @@ export function askAnyBroker<A extends ApiName>(
   options: RequestOptions,
 ): Promise<ApiResponse<A>> {
   return new Promise((resolve, reject) => {
-    let underWay = 0
+    let inFlight = 0
     let patienceMs = firstPatienceMs
     let timer: Timer | undefined
     const ask = (): void => {
-      underWay += 1
+      inFlight += 1
       connection.request<A>('seed', 'work', request, options).then(
         (response) => {
           timer?.cancel()
           resolve(response)
         },
         (error: unknown) => {
-          underWay -= 1
-          if (underWay > 0) return
+          inFlight -= 1
+          if (inFlight > 0) return
           timer?.cancel()
           reject(error)
         },
       )
       timer = runtime.setTimer(patienceMs, () => {
-        if (runtime.monotonicNow() >= options.deadline) return
+        if (runtime.monotonicNow() >= options.expiresAt) return
         connection.leaveSeed()
         patienceMs *= 2
         ask()

@@ -19,7 +19,7 @@ export interface Node {
  * - `poll` carries the long-poll Fetch of the coordination topic and nothing else,
  * - `fleet NAME` carries that of a fleet, because a broker answers the requests of a connection one after the other,
  * - `read NAME` carries the Fetch for the shards of a fleet,
- * - `notes` carries the long-poll Fetch of the topic of notes,
+ * - `notes` carries the long-poll Fetch of the notes topic,
  * - `mint` carries looks, mints and seals, one request at a time (I10),
  * - `work` carries all other requests.
  */
@@ -80,14 +80,14 @@ export interface FetchedBatch {
 }
 
 /** A record batch of a user's topic. The records stay packed until they are needed, because they may be a thousand times larger. */
-export interface PackedBatch
+export interface EncodedBatch
   extends Pick<FetchedBatch, 'lastOffset' | 'partitionLeaderEpoch' | 'producerId' | 'transactional' | 'control'> {
   readonly bytes: number
   /** @throws `UNSUPPORTED` where the package of a codec is missing; any other error for bytes that cannot be read. */
-  unpack(): Promise<UnpackedBatch>
+  decode(): Promise<DecodedBatch>
 }
 
-export interface UnpackedBatch {
+export interface DecodedBatch {
   readonly records: readonly (FetchedRecord & { readonly timestamp: bigint })[]
   readonly bytes: number
 }
@@ -96,7 +96,7 @@ export interface UnpackedBatch {
 export interface CommittedPartition extends Omit<ApiResponse<'Fetch'>['partitions'][number], 'batches'> {
   readonly lastStableOffset: bigint
   readonly abortedTransactions: readonly { readonly producerId: bigint; readonly firstOffset: bigint }[]
-  readonly batches: readonly PackedBatch[]
+  readonly batches: readonly EncodedBatch[]
 }
 
 /** The range of versions of one API, by API key, that a broker speaks. */
@@ -430,7 +430,7 @@ export type ApiResponse<A extends ApiName> = ApiTable[A]['response']
 
 export interface RequestOptions {
   /** Monotonic instant (ms, of the runtime) by which the request settles, dialling included. */
-  readonly deadline: number
+  readonly expiresAt: number
   /**
    * On `mint` only: refuse with `not-idle`, in the same tick and with nothing written, when the channel is not connected, has
    * a request in flight, or is due for SASL re-authentication (I10).
@@ -442,7 +442,7 @@ export interface RequestOptions {
 export type RequestFailureKind =
   /** The deadline passed. */
   | 'timeout'
-  /** The connection closed, or was reset, while the request was under way. */
+  /** The connection closed, or was reset, while the request was in flight. */
   | 'closed'
   /** No connection could be made: refused, unknown host, TLS. */
   | 'unreachable'
@@ -514,11 +514,11 @@ export interface ClusterConnection {
   ): Promise<ApiResponse<A>>
   /** A hint that these batches will probably be produced next, so that they can be encoded while a broker works. Sends nothing. */
   expect?(batches: readonly ProducedBatch[]): void
-  /** Closes the channel; requests under way reject with `closed` in this tick. The next request dials afresh. */
+  /** Closes the channel; requests in flight reject with `closed` in this tick. The next request dials afresh. */
   reset(node: Node, channel: Channel): void
-  /** The next request to `seed` goes to the next broker of the list, unless the present one is still being dialled. Requests under way still get their answers. */
+  /** The next request to `seed` goes to the next broker of the list, unless the present one is still being dialled. Requests in flight still get their answers. */
   leaveSeed(): void
-  /** Closes everything. Requests under way, and all later ones, reject with `closed`. */
+  /** Closes everything. Requests in flight, and all later ones, reject with `closed`. */
   close(): void
 }
 

@@ -16,7 +16,7 @@ import {
   type Node,
   RequestFailure,
 } from './connection.js'
-import { type Bound, isPast, pause, requestDeadline } from './deadline.js'
+import { type Deadline, isPast, pause, requestDeadline } from './deadline.js'
 import {
   type Attempted,
   type Disposition,
@@ -53,7 +53,7 @@ export interface FoundCoordinators {
   readonly refused: ReadonlyMap<string, CoordinationError>
 }
 
-/** A FindCoordinator that is under way. */
+/** A FindCoordinator that is in flight. */
 interface Search {
   readonly answer: Promise<ApiResponse<'FindCoordinator'>>
   readonly deadline: number
@@ -82,15 +82,15 @@ export class Coordinators {
   }
 
   /** The coordinator of `key`: known, or looked for until the bound ends. */
-  async find(key: CoordinatorKey, attempted: Attempted, bound: Bound): Promise<Node> {
+  async find(key: CoordinatorKey, attempted: Attempted, deadline: Deadline): Promise<Node> {
     const known = this.#known.get(nameOf(key))
     if (known !== undefined) return known
     let lastErrorCode: number | undefined
     let lastFailure: unknown
     for (let attempt = 0; ; attempt++) {
-      bound.signal?.throwIfAborted()
+      deadline.signal?.throwIfAborted()
       try {
-        const answer = await this.#askWhere(key, this.requestDeadline(bound))
+        const answer = await this.#askWhere(key, this.requestDeadline(deadline))
         const disposition = dispositionOf('FindCoordinator', answer.errorCode)
         if (disposition === 'ok') {
           this.#known.set(nameOf(key), answer.node)
@@ -107,7 +107,7 @@ export class Coordinators {
         throwIfPermanent(error, attempted)
         lastFailure = error
       }
-      if (isPast(this.#runtime, bound)) {
+      if (isPast(this.#runtime, deadline)) {
         const code = lastErrorCode === undefined ? '' : `, last answer ${kafkaErrorName(lastErrorCode)}`
         throw new Unanswered(
           `No coordinator of ${key.keyType} '${key.key}' was found in time${code}`,
@@ -115,7 +115,7 @@ export class Coordinators {
           lastFailure,
         )
       }
-      await pause(this.#runtime, backoffMs(this.#runtime, attempt), bound)
+      await pause(this.#runtime, backoffMs(this.#runtime, attempt), deadline)
     }
   }
 
@@ -125,9 +125,9 @@ export class Coordinators {
    *
    * @throws CoordinationError where no repetition could succeed.
    */
-  async findAll(ids: readonly string[], bound: Bound): Promise<FoundCoordinators> {
+  async findAll(ids: readonly string[], deadline: Deadline): Promise<FoundCoordinators> {
     const keys = ids.filter((id) => !this.#known.has(nameOf(transactionKey(id))))
-    const refused = keys.length > 0 ? await this.#findMissing(keys, bound) : new Map<string, CoordinationError>()
+    const refused = keys.length > 0 ? await this.#findMissing(keys, deadline) : new Map<string, CoordinationError>()
     const byNode = new Map<number, { readonly node: Node; readonly ids: string[] }>()
     for (const id of ids) {
       const node = this.#known.get(nameOf(transactionKey(id)))
@@ -168,25 +168,25 @@ export class Coordinators {
   }
 
   /** When a request sent now has to be answered. */
-  requestDeadline(bound: Bound): number {
-    return requestDeadline(this.#runtime, this.#requestTimeoutMs, bound)
+  requestDeadline(deadline: Deadline): number {
+    return requestDeadline(this.#runtime, this.#requestTimeoutMs, deadline)
   }
 
-  /** Shares a request that is under way, if that settles in time. */
-  #askWhere({ keyType, key }: CoordinatorKey, deadline: number): Search['answer'] {
+  /** Shares a request that is in flight, if that settles in time. */
+  #askWhere({ keyType, key }: CoordinatorKey, expiresAt: number): Search['answer'] {
     const name = nameOf({ keyType, key })
-    const underWay = this.#searches.get(name)
-    if (underWay !== undefined && underWay.deadline <= deadline) return underWay.answer
+    const inFlight = this.#searches.get(name)
+    if (inFlight !== undefined && inFlight.deadline <= expiresAt) return inFlight.answer
     const request = { api: 'FindCoordinator', keyType, key } as const
-    const answer = askAnyBroker(this.#connection, this.#runtime, request, { deadline }).finally(() =>
+    const answer = askAnyBroker(this.#connection, this.#runtime, request, { expiresAt }).finally(() =>
       this.#searches.delete(name),
     )
-    this.#searches.set(name, { answer, deadline })
+    this.#searches.set(name, { answer, deadline: expiresAt })
     return answer
   }
 
   /** Returns the ids that were refused. */
-  async #findMissing(keys: readonly string[], bound: Bound): Promise<ReadonlyMap<string, CoordinationError>> {
+  async #findMissing(keys: readonly string[], deadline: Deadline): Promise<ReadonlyMap<string, CoordinationError>> {
     const attempted = { operation: 'Describe', resource: `transactional ids such as '${keys[0]}'` }
     const refused = new Map<string, CoordinationError>()
     try {
@@ -194,7 +194,7 @@ export class Coordinators {
         this.#connection,
         this.#runtime,
         { api: 'FindCoordinators', keyType: 'transaction', keys },
-        { deadline: this.requestDeadline(bound) },
+        { expiresAt: this.requestDeadline(deadline) },
       )
       for (const { key, errorCode, node } of answer.coordinators) {
         const disposition = dispositionOf('FindCoordinators', errorCode)
@@ -230,7 +230,7 @@ export class Coordinators {
     request: ApiRequest<A> & { readonly api: A },
     errorCodeOf: (response: ApiResponse<A>) => number,
     attempted: Attempted,
-    bound: Bound,
+    deadline: Deadline,
   ): Promise<Answered<A>> {
     let answerLost = false
     let mayBeApplied = false
@@ -241,18 +241,18 @@ export class Coordinators {
     for (let attempt = 0; ; attempt++) {
       let delayMs: number
       try {
-        if (isPast(this.#runtime, bound)) {
+        if (isPast(this.#runtime, deadline)) {
           throw new Unanswered(
             `${request.api} for ${attempted.resource} came too late to be sent`,
             { answerLost, mayBeApplied, lastErrorCode },
             lastFailure,
           )
         }
-        // A known coordinator is asked in this tick, so that the caller can work while the request is under way.
-        const node = this.#known.get(nameOf(key)) ?? (await this.find(key, attempted, bound))
-        const timeoutMs = bound.replicationTimeoutMs ?? this.#requestTimeoutMs
+        // A known coordinator is asked in this tick, so that the caller can work while the request is in flight.
+        const node = this.#known.get(nameOf(key)) ?? (await this.find(key, attempted, deadline))
+        const timeoutMs = deadline.replicationTimeoutMs ?? this.#requestTimeoutMs
         const response = await this.#connection.request<A>(node, channel, request, {
-          deadline: requestDeadline(this.#runtime, timeoutMs, bound),
+          expiresAt: requestDeadline(this.#runtime, timeoutMs, deadline),
         })
         const errorCode = errorCodeOf(response)
         const disposition = dispositionOf(request.api, errorCode)
@@ -289,7 +289,7 @@ export class Coordinators {
         lastFailure = error
         delayMs = backoffMs(this.#runtime, attempt)
       }
-      if (isPast(this.#runtime, bound)) {
+      if (isPast(this.#runtime, deadline)) {
         const code = lastErrorCode === undefined ? '' : `, last answer ${kafkaErrorName(lastErrorCode)}`
         throw new Unanswered(
           `${request.api} for ${attempted.resource} was not answered in time${code}`,
@@ -297,7 +297,7 @@ export class Coordinators {
           lastFailure,
         )
       }
-      await pause(this.#runtime, delayMs, bound)
+      await pause(this.#runtime, delayMs, deadline)
     }
   }
 }

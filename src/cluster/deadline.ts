@@ -6,9 +6,9 @@ import { type Runtime, sleep } from '../base/runtime.js'
 import { OperatingFailure } from './failures.js'
 
 /** When a wait ends: at a monotonic instant, or earlier by a signal. */
-export interface Bound {
+export interface Deadline {
   /** Nothing more is sent after this monotonic instant. */
-  readonly deadline: number
+  readonly expiresAt: number
   /**
    * Until when a request that was sent before the deadline may still be answered; default: the deadline. A request that times out can reset
    * its channel, with the requests of other roles on it, so a caller's short patience must not be the deadline of a request.
@@ -20,18 +20,18 @@ export interface Bound {
 }
 
 /** When a request that is sent now has to be answered. */
-export function requestDeadline(runtime: Runtime, requestTimeoutMs: number, bound: Bound): number {
-  return Math.min(bound.answersUntil ?? bound.deadline, runtime.monotonicNow() + requestTimeoutMs)
+export function requestDeadline(runtime: Runtime, requestTimeoutMs: number, deadline: Deadline): number {
+  return Math.min(deadline.answersUntil ?? deadline.expiresAt, runtime.monotonicNow() + requestTimeoutMs)
 }
 
 /**
  * Waits `delayMs`, or to the bound's deadline where that is earlier; rejects with the signal's reason on abort. A delay of 0 waits
  * for nothing.
  */
-export async function pause(runtime: Runtime, delayMs: number, bound: Bound): Promise<void> {
-  bound.signal?.throwIfAborted()
+export async function pause(runtime: Runtime, delayMs: number, deadline: Deadline): Promise<void> {
+  deadline.signal?.throwIfAborted()
   if (delayMs <= 0) return
-  await sleep(runtime, Math.min(delayMs, Math.max(0, bound.deadline - runtime.monotonicNow())), bound.signal)
+  await sleep(runtime, Math.min(delayMs, Math.max(0, deadline.expiresAt - runtime.monotonicNow())), deadline.signal)
 }
 
 /** A promise that its owner settles, unless its bound ends first. */
@@ -42,10 +42,10 @@ export interface Waiting<T> {
 }
 
 /** A wait that rejects with the signal's reason on abort, and with the error of `late` at the bound's deadline. */
-export function waitWithin<T>(runtime: Runtime, { deadline, signal }: Bound, late: () => unknown): Waiting<T> {
+export function waitWithin<T>(runtime: Runtime, { expiresAt, signal }: Deadline, late: () => unknown): Waiting<T> {
   signal?.throwIfAborted()
   const { promise: settled, resolve, reject } = deferred<T>()
-  const restMs = deadline - runtime.monotonicNow()
+  const restMs = expiresAt - runtime.monotonicNow()
   const timer = restMs === Number.POSITIVE_INFINITY ? undefined : runtime.setTimer(restMs, () => reject(late()))
   const unlink = signal === undefined ? undefined : whenAborted(signal, () => reject(signal.reason))
   const ended = settled.finally(() => {
@@ -56,14 +56,14 @@ export function waitWithin<T>(runtime: Runtime, { deadline, signal }: Bound, lat
 }
 
 /** The answer, unless the bound ends first. The request itself goes on to its own deadline, because others share its channel. */
-export async function withinTime<T>(runtime: Runtime, answer: Promise<T>, bound: Bound): Promise<T> {
+export async function withinTime<T>(runtime: Runtime, answer: Promise<T>, deadline: Deadline): Promise<T> {
   answer.catch(() => undefined)
-  const wait = waitWithin<T>(runtime, bound, () => new OperatingFailure('it was not answered in time'))
+  const wait = waitWithin<T>(runtime, deadline, () => new OperatingFailure('it was not answered in time'))
   answer.then(wait.resolve, wait.reject)
   return await wait.ended
 }
 
 /** Whether the bound's deadline has passed. */
-export function isPast(runtime: Runtime, bound: Bound): boolean {
-  return runtime.monotonicNow() >= bound.deadline
+export function isPast(runtime: Runtime, deadline: Deadline): boolean {
+  return runtime.monotonicNow() >= deadline.expiresAt
 }

@@ -6,7 +6,7 @@
 import type { Runtime } from '../base/runtime.js'
 import { askAnyBroker } from './any-broker.js'
 import type { ClusterConnection } from './connection.js'
-import { type Bound, requestDeadline } from './deadline.js'
+import { type Deadline, requestDeadline } from './deadline.js'
 import { retryRequest } from './retry.js'
 
 /**
@@ -19,11 +19,11 @@ export async function transactionVersionOf(
   connection: ClusterConnection,
   runtime: Runtime,
   requestTimeoutMs: number,
-  bound: Bound,
+  deadline: Deadline,
 ): Promise<number> {
-  const answer = await retryRequest(runtime, { operation: 'Describe', resource: 'the cluster' }, bound, () => {
-    const deadline = requestDeadline(runtime, requestTimeoutMs, bound)
-    return askAnyBroker(connection, runtime, { api: 'ApiVersions' }, { deadline })
+  const answer = await retryRequest(runtime, { operation: 'Describe', resource: 'the cluster' }, deadline, () => {
+    const expiresAt = requestDeadline(runtime, requestTimeoutMs, deadline)
+    return askAnyBroker(connection, runtime, { api: 'ApiVersions' }, { expiresAt })
   })
   return answer.features.get('transaction.version') ?? 0
 }

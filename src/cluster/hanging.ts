@@ -4,7 +4,7 @@
  * Kafka 4.3 and 4.4 leave one behind in a partition that has no leader when its marker is due.
  */
 
-import type { Bound } from './deadline.js'
+import type { Deadline } from './deadline.js'
 import type { ProducerPair } from './mint.js'
 import { byLeader, mayRead, type Survey } from './survey.js'
 import { producerEpoch, Transaction, type TransactionDependencies } from './transaction.js'
@@ -23,15 +23,15 @@ export interface OpenTransaction {
 export async function openTransactionsIn(
   survey: Survey,
   topics: readonly string[],
-  bound: Bound,
+  deadline: Deadline,
 ): Promise<ReadonlyMap<string, OpenTransaction>> {
   const open = new Map<string, OpenTransaction>()
-  const metadata = await survey.metadata(topics, bound)
+  const metadata = await survey.metadata(topics, deadline)
   if (metadata.kind !== 'answered') return open
   // One topic after the other, because guarded writes use the same sockets.
   for (const { topic, partitions } of metadata.value.topics.filter(mayRead)) {
     const leaders = [...byLeader(partitions, metadata.value.brokers)]
-    const answers = await Promise.all(leaders.map(([leader, led]) => survey.producers(leader, topic, led, bound)))
+    const answers = await Promise.all(leaders.map(([leader, led]) => survey.producers(leader, topic, led, deadline)))
     for (const [partition, producers] of answers.flatMap((one) => (one.kind === 'answered' ? [...one.value] : []))) {
       for (const { producerId, transactionStart: firstOffset, lastTimestamp } of producers) {
         if (firstOffset < 0n) continue
@@ -49,11 +49,11 @@ export async function openTransactionsIn(
 export async function asHanging(
   survey: Survey,
   open: OpenTransaction,
-  bound: Bound,
+  deadline: Deadline,
 ): Promise<{ readonly transactionalId: string | undefined } | undefined> {
-  const transactionalId = await survey.transactionalIdOf(open.producerId, bound)
+  const transactionalId = await survey.transactionalIdOf(open.producerId, deadline)
   if (transactionalId !== undefined) {
-    const described = (await survey.transactions([transactionalId], bound)).get(transactionalId)
+    const described = (await survey.transactions([transactionalId], deadline)).get(transactionalId)
     if (described?.kind !== 'answered') return undefined
     const { topics } = described.value
     if (topics.some(({ topic, partitions }) => topic === open.topic && partitions.includes(open.partition))) {
@@ -61,7 +61,7 @@ export async function asHanging(
     }
   }
   // The marker may have come just before the coordinator answered.
-  const stillOpen = await openTransactionsIn(survey, [open.topic], bound)
+  const stillOpen = await openTransactionsIn(survey, [open.topic], deadline)
   return stillOpen.has(keyOf(open)) ? { transactionalId } : undefined
 }
 
@@ -76,12 +76,12 @@ export async function abortHanging(
   transactionalId: string,
   pair: ProducerPair,
   partitions: readonly Pick<OpenTransaction, 'topic' | 'partition'>[],
-  bound: Bound,
+  deadline: Deadline,
 ): Promise<void> {
   const transaction = new Transaction(dependencies, producerEpoch(transactionalId, pair))
   const entries = partitions.map(({ topic, partition }) => ({ topic, partition, records: [] }))
-  await transaction.send(entries, bound)
-  await transaction.end(false, bound)
+  await transaction.send(entries, deadline)
+  await transaction.end(false, deadline)
 }
 
 function keyOf({

@@ -30,7 +30,7 @@ interface KnownTopic extends TopicIdentity {
 }
 
 /** What Metadata answered about a topic: its partitions, that it does not exist, or another Kafka code. */
-export type TopicLook =
+export type TopicLookup =
   | { readonly kind: 'found'; readonly topic: MetadataTopic }
   /** `isCertain` is false while a broker may not have heard yet of a topic that was made just now. */
   | { readonly kind: 'absent'; readonly isCertain: boolean }
@@ -68,7 +68,7 @@ export class Metadata {
     string,
     { readonly topicId: string | undefined; readonly newest: Map<number, number> }
   >()
-  readonly #underWay = new Map<string, Promise<TopicLook>>()
+  readonly #inFlight = new Map<string, Promise<TopicLookup>>()
 
   constructor(connection: ClusterConnection, runtime: Runtime) {
     this.#connection = connection
@@ -84,12 +84,12 @@ export class Metadata {
   async leaderOf(topic: string, partition: number, options: RequestOptions): Promise<PartitionLeader | undefined> {
     const known = this.#topics.get(topic)?.leaders.get(partition)
     if (known !== undefined) return known
-    await this.look(topic, options)
+    await this.fetchMetadata(topic, options)
     return this.#topics.get(topic)?.leaders.get(partition)
   }
 
   /** What the latest answered look at the topic found, and when it was asked; undefined before one. */
-  latestLook(topic: string): { readonly askedAt: number; readonly found: TopicIdentity | 'absent' } | undefined {
+  latestLookup(topic: string): { readonly askedAt: number; readonly found: TopicIdentity | 'absent' } | undefined {
     const absent = this.#absent.get(topic)
     if (absent !== undefined) return { askedAt: absent.askedAt, found: 'absent' }
     const known = this.#topics.get(topic)
@@ -104,22 +104,22 @@ export class Metadata {
     topic: string,
     atLeast: number,
     options: RequestOptions,
-  ): Promise<number | Exclude<TopicLook, { readonly kind: 'found' }>> {
+  ): Promise<number | Exclude<TopicLookup, { readonly kind: 'found' }>> {
     const known = this.#topics.get(topic)
     if (known !== undefined) {
       const longestAgeMs = known.partitionCount >= atLeast ? longestCountAgeMs : shortestCountAgeMs
       if (this.#runtime.monotonicNow() - known.askedAt < longestAgeMs) return known.partitionCount
     }
-    const look = await this.look(topic, options)
-    return look.kind === 'found' ? look.topic.partitions.length : look
+    const lookup = await this.fetchMetadata(topic, options)
+    return lookup.kind === 'found' ? lookup.topic.partitions.length : lookup
   }
 
-  /** Asks the cluster now; callers that come while an answer is under way share it. */
-  look(topic: string, options: RequestOptions): Promise<TopicLook> {
-    const underWay = this.#underWay.get(topic)
-    if (underWay !== undefined) return underWay
-    const asked = this.#ask(topic, options).finally(() => this.#underWay.delete(topic))
-    this.#underWay.set(topic, asked)
+  /** Asks the cluster now; callers that come while an answer is in flight share it. */
+  fetchMetadata(topic: string, options: RequestOptions): Promise<TopicLookup> {
+    const inFlight = this.#inFlight.get(topic)
+    if (inFlight !== undefined) return inFlight
+    const asked = this.#ask(topic, options).finally(() => this.#inFlight.delete(topic))
+    this.#inFlight.set(topic, asked)
     return asked
   }
 
@@ -139,7 +139,7 @@ export class Metadata {
     this.#doubted.set(`${topic}-${partition}`, leader)
   }
 
-  async #ask(topic: string, options: RequestOptions): Promise<TopicLook> {
+  async #ask(topic: string, options: RequestOptions): Promise<TopicLookup> {
     const askedAt = this.#runtime.monotonicNow()
     const request = { api: 'Metadata', topics: [topic] } as const
     const answer = await askAnyBroker(this.#connection, this.#runtime, request, options)

@@ -6,7 +6,7 @@
  */
 
 import { Coordinators } from './coordinator.js'
-import type { Bound } from './deadline.js'
+import type { Deadline } from './deadline.js'
 import { Minting, mintExpecting, type ProducerPair, type Turn } from './mint.js'
 
 /** What came of both mints. */
@@ -21,24 +21,24 @@ export type Minted =
 
 /**
  * Mints under a turn whose look was just answered: twice, unless `isEnough` of the first pair. The first mint is written in the tick of this
- * call (I10). `secondBound` is asked for the bound of the second once the first has deposed whoever led.
+ * call (I10). `secondDeadline` is asked for the bound of the second once the first has deposed whoever led.
  */
 export async function mintTwice(
   { coordinators, minting }: { readonly coordinators: Coordinators; readonly minting: Minting },
   turn: Turn,
   role: string,
   transactionTimeoutMs: number,
-  bound: Bound,
-  secondBound: () => Bound,
+  deadline: Deadline,
+  secondDeadline: () => Deadline,
   isEnough: (pair: ProducerPair) => boolean = () => false,
 ): Promise<Minted> {
-  const first = await turn.mint(transactionTimeoutMs, coordinators.requestDeadline(bound))
+  const first = await turn.mint(transactionTimeoutMs, coordinators.requestDeadline(deadline))
   if (first.kind === 'look-again') return { kind: 'busy' }
   if (first.kind === 'failed') return { kind: 'failed', cause: first.cause }
   minting.unusedPairs.set(role, first.pair)
   if (isEnough(first.pair)) return { kind: 'minted', pair: first.pair }
   // Needed whatever transaction.version the cluster runs: any client may end its transactions by EndTxn 5, which hands out the next epoch.
-  const pair = await mintExpecting(coordinators, role, first.pair, transactionTimeoutMs, secondBound())
+  const pair = await mintExpecting(coordinators, role, first.pair, transactionTimeoutMs, secondDeadline())
   if (pair === undefined) return { kind: 'overtaken' }
   minting.unusedPairs.set(role, pair)
   return { kind: 'minted', pair }

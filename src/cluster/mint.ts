@@ -7,7 +7,7 @@
 import type { Runtime } from '../base/runtime.js'
 import { type ClusterConnection, type Node, RequestFailure, type TransactionDescription } from './connection.js'
 import { type Answered, type Coordinators, transactionKey } from './coordinator.js'
-import { type Bound, type Waiting, waitWithin } from './deadline.js'
+import { type Deadline, type Waiting, waitWithin } from './deadline.js'
 import { dispositionOf, refusalError } from './error-table.js'
 import { OperatingFailure, throwIfPermanent } from './failures.js'
 import { retry } from './retry.js'
@@ -19,7 +19,7 @@ export interface ProducerPair {
 }
 
 /** What the coordinator answered about a role, and when (monotonic ms). */
-export interface LookAnswer extends ProducerPair {
+export interface TransactionLookup extends ProducerPair {
   /** False when the coordinator does not know the transactional id (105). */
   readonly found: boolean
   readonly state: string
@@ -40,7 +40,7 @@ export type MintOutcome =
 export type TurnPriority = 'seal' | 'challenge'
 
 /** The operation that `UNAUTHORIZED` names if the caller has no right at all on the id. WRITE includes DESCRIBE. */
-type NeededRight = 'Describe' | 'Write'
+type NeededPermission = 'Describe' | 'Write'
 
 interface Waiter {
   readonly priority: TurnPriority
@@ -51,7 +51,7 @@ interface Waiter {
 interface TurnQueue {
   taken: boolean
   readonly waiting: Waiter[]
-  fastestLookMs: number | undefined
+  fastestLookupMs: number | undefined
 }
 
 /** Hands out turns on the `mint` channel of each broker. */
@@ -70,8 +70,8 @@ export class Minting {
   }
 
   /** Finds the role's coordinator, so that the next turn need not. A failure is left to that turn. */
-  prepare(role: string, bound: Bound): void {
-    this.#coordinatorOf(role, 'Write', bound).catch(() => undefined)
+  prepare(role: string, deadline: Deadline): void {
+    this.#coordinatorOf(role, 'Write', deadline).catch(() => undefined)
   }
 
   /**
@@ -81,14 +81,14 @@ export class Minting {
   async takeTurn(
     role: string,
     priority: TurnPriority,
-    bound: Bound,
+    deadline: Deadline,
     prepare: () => void = () => {},
-    right: NeededRight = 'Write',
+    permission: NeededPermission = 'Write',
   ): Promise<Turn> {
-    const node = await this.#coordinatorOf(role, right, bound)
-    bound.signal?.throwIfAborted()
+    const node = await this.#coordinatorOf(role, permission, deadline)
+    deadline.signal?.throwIfAborted()
     const queue = this.#queueOf(node)
-    if (queue.taken) await this.#wait(queue, priority, bound, prepare)
+    if (queue.taken) await this.#wait(queue, priority, deadline, prepare)
     else queue.taken = true
     return new Turn(this.#connection, this.#coordinators, this.#runtime, role, node, queue, () => this.#passOn(queue))
   }
@@ -98,36 +98,40 @@ export class Minting {
    *
    * @throws the last failure, when the bound ends it first.
    */
-  async look(role: string, bound: Bound, right: NeededRight = 'Describe'): Promise<LookAnswer> {
+  async describeTransaction(
+    role: string,
+    deadline: Deadline,
+    permission: NeededPermission = 'Describe',
+  ): Promise<TransactionLookup> {
     const check = (error: unknown): void => {
-      if (!(error instanceof LookFailure)) throw error
+      if (!(error instanceof LookupFailure)) throw error
     }
-    return await retry(this.#runtime, bound, { check }, async () => {
-      const turn = await this.takeTurn(role, 'challenge', bound, undefined, right)
-      return await turn.look(bound).finally(() => turn.release())
+    return await retry(this.#runtime, deadline, { check }, async () => {
+      const turn = await this.takeTurn(role, 'challenge', deadline, undefined, permission)
+      return await turn.describeTransaction(deadline).finally(() => turn.release())
     })
   }
 
-  #coordinatorOf(role: string, operation: NeededRight, bound: Bound): Promise<Node> {
+  #coordinatorOf(role: string, operation: NeededPermission, deadline: Deadline): Promise<Node> {
     const attempted = { operation, resource: `transactional id '${role}'` }
-    return this.#coordinators.find(transactionKey(role), attempted, bound)
+    return this.#coordinators.find(transactionKey(role), attempted, deadline)
   }
 
   #queueOf(node: Node): TurnQueue {
     const known = this.#queues.get(node.id)
     if (known !== undefined) return known
-    const queue: TurnQueue = { taken: false, waiting: [], fastestLookMs: undefined }
+    const queue: TurnQueue = { taken: false, waiting: [], fastestLookupMs: undefined }
     this.#queues.set(node.id, queue)
     return queue
   }
 
-  async #wait(queue: TurnQueue, priority: TurnPriority, bound: Bound, prepare: () => void): Promise<void> {
+  async #wait(queue: TurnQueue, priority: TurnPriority, deadline: Deadline, prepare: () => void): Promise<void> {
     const waiter: Waiter = {
       priority,
       turn: waitWithin(
         this.#runtime,
-        bound,
-        () => new LookFailure('No turn on the coordinator came in time', undefined),
+        deadline,
+        () => new LookupFailure('No turn on the coordinator came in time', undefined),
       ),
       prepare,
     }
@@ -153,7 +157,7 @@ export class Minting {
 }
 
 /** A look that was not answered, or answered with a code that says "later". */
-export class LookFailure extends OperatingFailure {
+export class LookupFailure extends OperatingFailure {
   override readonly name = 'LookFailure'
 
   constructor(message: string, cause: unknown) {
@@ -190,8 +194,8 @@ export class Turn {
   }
 
   /** Round trip of the fastest look that this broker answered, in ms; undefined before the first. */
-  get fastestLookMs(): number | undefined {
-    return this.#queue.fastestLookMs
+  get fastestLookupMs(): number | undefined {
+    return this.#queue.fastestLookupMs
   }
 
   /** Gives the turn back; a second time does nothing. */
@@ -205,9 +209,9 @@ export class Turn {
    *
    * @throws LookFailure when it may be asked again; CoordinationError when no repetition could succeed.
    */
-  async look(bound: Bound): Promise<LookAnswer> {
+  async describeTransaction(deadline: Deadline): Promise<TransactionLookup> {
     const attempted = { operation: 'Describe', resource: `transactional id '${this.#role}'` }
-    bound.signal?.throwIfAborted()
+    deadline.signal?.throwIfAborted()
     const sentAt = this.#runtime.monotonicNow()
     let description: TransactionDescription | undefined
     try {
@@ -215,28 +219,28 @@ export class Turn {
         this.#node,
         'mint',
         { api: 'DescribeTransactions', transactionalIds: [this.#role] },
-        { deadline: this.#coordinators.requestDeadline(bound) },
+        { expiresAt: this.#coordinators.requestDeadline(deadline) },
       )
       description = response.transactions.find(({ transactionalId }) => transactionalId === this.#role)
     } catch (error) {
       if (!(error instanceof RequestFailure)) throw error
       this.#noteError()
       throwIfPermanent(error, attempted)
-      throw new LookFailure(`The coordinator of '${this.#role}' did not answer: ${error.message}`, error)
+      throw new LookupFailure(`The coordinator of '${this.#role}' did not answer: ${error.message}`, error)
     }
     const answeredAt = this.#runtime.monotonicNow()
     if (description === undefined)
-      throw new LookFailure(`The coordinator's answer did not name '${this.#role}'`, undefined)
+      throw new LookupFailure(`The coordinator's answer did not name '${this.#role}'`, undefined)
     const disposition = dispositionOf('DescribeTransactions', description.errorCode)
     if (disposition === 'ok' || disposition === 'absent') {
       const roundTrip = answeredAt - sentAt
-      this.#queue.fastestLookMs = Math.min(this.#queue.fastestLookMs ?? roundTrip, roundTrip)
-      return lookAnswer(description, disposition === 'ok', sentAt, answeredAt)
+      this.#queue.fastestLookupMs = Math.min(this.#queue.fastestLookupMs ?? roundTrip, roundTrip)
+      return transactionLookup(description, disposition === 'ok', sentAt, answeredAt)
     }
     const refusal = refusalError('DescribeTransactions', description.errorCode, attempted)
     if (disposition === 'permanent') throw refusal
     this.#noteError()
-    throw new LookFailure(refusal.message, refusal)
+    throw new LookupFailure(refusal.message, refusal)
   }
 
   /**
@@ -244,7 +248,7 @@ export class Turn {
    *
    * @throws CoordinationError when no mint can succeed.
    */
-  async mint(transactionTimeoutMs: number, deadline: number): Promise<MintOutcome> {
+  async mint(transactionTimeoutMs: number, expiresAt: number): Promise<MintOutcome> {
     const attempted = { operation: 'Write', resource: `transactional id '${this.#role}'` }
     try {
       const answer = this.#connection.request(
@@ -257,7 +261,7 @@ export class Turn {
           producerId: -1n,
           producerEpoch: -1,
         },
-        { deadline, onlyIfIdle: true },
+        { expiresAt, onlyIfIdle: true },
       )
       this.#queue.waiting[0]?.prepare()
       const response = await answer
@@ -277,7 +281,7 @@ export class Turn {
   }
 
   #noteError(): void {
-    this.#queue.fastestLookMs = undefined
+    this.#queue.fastestLookupMs = undefined
     this.#coordinators.noteError(transactionKey(this.#role))
     this.#coordinators.forget(transactionKey(this.#role))
   }
@@ -295,7 +299,7 @@ export async function mintExpecting(
   role: string,
   expected: ProducerPair,
   transactionTimeoutMs: number,
-  bound: Bound,
+  deadline: Deadline,
 ): Promise<ProducerPair | undefined> {
   const attempted = { operation: 'Write', resource: `transactional id '${role}'` }
   const answered: Answered<'InitProducerId'> = await coordinators.ask(
@@ -310,7 +314,7 @@ export async function mintExpecting(
     },
     ({ errorCode }) => errorCode,
     attempted,
-    bound,
+    deadline,
   )
   if (answered.disposition === 'ok') return pairOf(answered.response)
   if (answered.disposition === 'fenced') return undefined
@@ -318,12 +322,12 @@ export async function mintExpecting(
 }
 
 /** A description of a transactional id as the answer to a look. */
-export function lookAnswer(
+export function transactionLookup(
   { state, producerId, producerEpoch, topics }: TransactionDescription,
   found: boolean,
   sentAt: number,
   answeredAt: number,
-): LookAnswer {
+): TransactionLookup {
   const partitions = topics.flatMap(({ topic, partitions: indexes }) => indexes.map((index) => `${topic}-${index}`))
   return { found, state, producerId, producerEpoch, partitions, sentAt, answeredAt }
 }

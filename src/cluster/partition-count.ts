@@ -2,7 +2,7 @@
 
 import { type CoordinationError, coordinationError } from '../base/errors.js'
 import type { Runtime } from '../base/runtime.js'
-import type { Bound } from './deadline.js'
+import type { Deadline } from './deadline.js'
 import { dispositionOf, isTopicForbidden, kafkaErrorName, refusalError } from './error-table.js'
 import { OperatingFailure } from './failures.js'
 import type { Metadata } from './metadata.js'
@@ -18,15 +18,15 @@ export async function partitionCountOf(
   { metadata, runtime }: { readonly metadata: Metadata; readonly runtime: Runtime },
   topic: string,
   atLeast: number,
-  bound: Bound,
+  deadline: Deadline,
   operation: 'Read' | 'Write' = 'Write',
 ): Promise<number> {
   const resource = `topic '${topic}'`
-  return await retryRequest(runtime, { operation: 'Describe', resource }, bound, async () => {
-    const count = await metadata.partitionCountOf(topic, atLeast, { deadline: bound.deadline })
+  return await retryRequest(runtime, { operation: 'Describe', resource }, deadline, async () => {
+    const count = await metadata.partitionCountOf(topic, atLeast, { expiresAt: deadline.expiresAt })
     if (typeof count === 'number') return count
     if (count.kind === 'absent') {
-      if (count.isCertain) throw refusedTopic(topic, `Topic '${topic}' does not exist; make it, or mend its name`, 3)
+      if (count.isCertain) throw refusedTopic(topic, `Topic '${topic}' does not exist; make it, or fix its name`, 3)
       throw new OperatingFailure('it does not exist')
     }
     const { errorCode } = count

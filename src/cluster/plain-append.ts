@@ -1,6 +1,6 @@
 /** Appends records outside a transaction. A lost answer may double them. */
 import { coordinationError } from '../base/errors.js'
-import type { Bound } from './deadline.js'
+import type { Deadline } from './deadline.js'
 import { type ProduceDependencies, produceUntilAnswered } from './produce.js'
 import type { PartitionRecords } from './transaction.js'
 
@@ -9,13 +9,13 @@ export async function appendPlain(
   dependencies: ProduceDependencies,
   what: string,
   targets: readonly PartitionRecords[],
-  bound: Bound,
+  deadline: Deadline,
 ): Promise<readonly bigint[]> {
   const batches = targets.map(({ topic, partition, records }) => {
     const batch = { producerId: -1n, producerEpoch: -1, baseSequence: -1, transactional: false, records }
     return { topic, partition, batch }
   })
-  const outcomes = await produceUntilAnswered(dependencies, null, batches, bound)
+  const outcomes = await produceUntilAnswered(dependencies, null, batches, deadline)
   return outcomes.map((outcome, index) => {
     const { topic = '', partition = 0 } = targets[index] ?? {}
     if (outcome.kind === 'appended') return outcome.baseOffset

@@ -5,7 +5,7 @@
  */
 import type { Runtime } from '../base/runtime.js'
 import { type ClusterConnection, type ProducedBatch, RequestFailure } from './connection.js'
-import { type Bound, isPast, pause, requestDeadline } from './deadline.js'
+import { type Deadline, isPast, pause, requestDeadline } from './deadline.js'
 import { dispositionOf, kafkaErrorName, refusalError } from './error-table.js'
 import { throwIfPermanent } from './failures.js'
 import type { Metadata, PartitionLeader } from './metadata.js'
@@ -64,7 +64,7 @@ export async function produceUntilAnswered(
   dependencies: ProduceDependencies,
   transactionalId: string | null,
   batches: readonly PartitionBatch[],
-  bound: Bound,
+  deadline: Deadline,
 ): Promise<readonly ProduceOutcome[]> {
   const { runtime, metadata } = dependencies
   const outcomes = new Map<number, ProduceOutcome>()
@@ -77,10 +77,10 @@ export async function produceUntilAnswered(
   }))
   for (let attempt = 0; ; attempt++) {
     // The bound may have passed while this process was suspended; nothing may be written then.
-    if (isPast(runtime, bound)) break
+    if (isPast(runtime, deadline)) break
     const byLeader = new Map<number, { leader: PartitionLeader; pending: Pending[] }>()
     for (const entry of pending) {
-      const leader = await findLeader(dependencies, entry, bound)
+      const leader = await findLeader(dependencies, entry, deadline)
       if (leader === undefined) continue
       const group = byLeader.get(leader.node.id) ?? { leader, pending: [] }
       group.pending.push(entry)
@@ -88,13 +88,13 @@ export async function produceUntilAnswered(
     }
     await Promise.all(
       [...byLeader.values()].map(({ leader, pending: group }) =>
-        produceOnce(dependencies, transactionalId, leader, group, bound, outcomes),
+        produceOnce(dependencies, transactionalId, leader, group, deadline, outcomes),
       ),
     )
     pending = pending.filter(({ index }) => !outcomes.has(index))
-    if (pending.length === 0 || bound.signal?.aborted === true) break
+    if (pending.length === 0 || deadline.signal?.aborted === true) break
     for (const { target } of pending) metadata.forget(target.topic, target.partition)
-    await pause(runtime, backoffMs(runtime, attempt), { deadline: bound.deadline })
+    await pause(runtime, backoffMs(runtime, attempt), { expiresAt: deadline.expiresAt })
   }
   for (const { index, target, written, problem } of pending) {
     outcomes.set(index, {
@@ -114,12 +114,12 @@ export async function produceUntilAnswered(
 async function findLeader(
   { metadata, runtime, requestTimeoutMs }: ProduceDependencies,
   entry: Pending,
-  bound: Bound,
+  deadline: Deadline,
 ): Promise<PartitionLeader | undefined> {
   const { topic, partition } = entry.target
   try {
-    const deadline = requestDeadline(runtime, requestTimeoutMs, bound)
-    const leader = await metadata.leaderOf(topic, partition, { deadline })
+    const expiresAt = requestDeadline(runtime, requestTimeoutMs, deadline)
+    const leader = await metadata.leaderOf(topic, partition, { expiresAt })
     if (leader === undefined) entry.problem = { message: 'its partition has no leader', cause: undefined }
     return leader
   } catch (error) {
@@ -134,11 +134,11 @@ async function produceOnce(
   transactionalId: string | null,
   leader: PartitionLeader,
   group: readonly Pending[],
-  bound: Bound,
+  deadline: Deadline,
   outcomes: Map<number, ProduceOutcome>,
 ): Promise<void> {
-  const deadline = requestDeadline(runtime, bound.replicationTimeoutMs ?? requestTimeoutMs, bound)
-  const timeoutMs = Math.max(1, Math.floor((deadline - runtime.monotonicNow()) * brokersShare))
+  const expiresAt = requestDeadline(runtime, deadline.replicationTimeoutMs ?? requestTimeoutMs, deadline)
+  const timeoutMs = Math.max(1, Math.floor((expiresAt - runtime.monotonicNow()) * brokersShare))
   const topics = new Map<string, { partition: number; batch: ProducedBatch }[]>()
   for (const { target } of group) {
     const partitions = topics.get(target.topic) ?? []
@@ -155,7 +155,7 @@ async function produceOnce(
         timeoutMs,
         topics: [...topics].map(([topic, partitions]) => ({ topic, partitions })),
       },
-      { deadline },
+      { expiresAt },
     )
     for (const entry of group) {
       const { topic, partition } = entry.target

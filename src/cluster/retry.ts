@@ -6,7 +6,7 @@
 
 import { coordinationError } from '../base/errors.js'
 import type { Runtime } from '../base/runtime.js'
-import { type Bound, isPast, pause } from './deadline.js'
+import { type Deadline, isPast, pause } from './deadline.js'
 import type { Attempted } from './error-table.js'
 import { checkRetriable } from './failures.js'
 
@@ -18,22 +18,27 @@ export interface RetryRules {
 }
 
 /** Runs `step` until it succeeds. The first attempt is always made; a later one only before the deadline and the abort. */
-export async function retry<T>(runtime: Runtime, bound: Bound, rules: RetryRules, step: () => Promise<T>): Promise<T> {
+export async function retry<T>(
+  runtime: Runtime,
+  deadline: Deadline,
+  rules: RetryRules,
+  step: () => Promise<T>,
+): Promise<T> {
   for (let attempt = 0; ; attempt++) {
     try {
       return await step()
     } catch (error) {
       rules.check(error, attempt)
-      if (!isPast(runtime, bound)) await pause(runtime, backoffMs(runtime, attempt), bound)
+      if (!isPast(runtime, deadline)) await pause(runtime, backoffMs(runtime, attempt), deadline)
       // An attempt at the deadline could only report that the deadline has passed.
-      if (isPast(runtime, bound)) throw rules.late === undefined ? error : rules.late(error)
+      if (isPast(runtime, deadline)) throw rules.late === undefined ? error : rules.late(error)
     }
   }
 }
 
 /** No deadline: only the signal ends the wait. */
-export function untilAborted(signal: AbortSignal | undefined): Bound {
-  return { deadline: Number.POSITIVE_INFINITY, ...(signal && { signal }) }
+export function untilAborted(signal: AbortSignal | undefined): Deadline {
+  return { expiresAt: Number.POSITIVE_INFINITY, ...(signal && { signal }) }
 }
 
 /**
@@ -44,15 +49,15 @@ export function untilAborted(signal: AbortSignal | undefined): Bound {
 export function retryRequest<T>(
   runtime: Runtime,
   attempted: Attempted,
-  bound: Bound,
+  deadline: Deadline,
   step: () => Promise<T>,
 ): Promise<T> {
   const late = (cause: unknown): Error => {
     const message = `${attempted.operation} on ${attempted.resource} failed: ${(cause as Error).message}`
     return coordinationError('TRANSPORT', message, { retriable: true }, { cause })
   }
-  if (bound.signal?.aborted) return Promise.reject(bound.signal.reason)
-  return retry(runtime, bound, { check: (error) => checkRetriable(error, attempted), late }, step)
+  if (deadline.signal?.aborted) return Promise.reject(deadline.signal.reason)
+  return retry(runtime, deadline, { check: (error) => checkRetriable(error, attempted), late }, step)
 }
 
 /** A timer takes a millisecond longer than it says. In that time a broker finishes most transactions. */

@@ -20,7 +20,7 @@ import {
   type TransactionDescription,
 } from './connection.js'
 import { type Coordinators, type FoundCoordinators, transactionKey } from './coordinator.js'
-import { type Bound, isPast, pause, requestDeadline, withinTime } from './deadline.js'
+import { type Deadline, isPast, pause, requestDeadline, withinTime } from './deadline.js'
 import { type Attempted, dispositionOf, kafkaErrorName, refusalError } from './error-table.js'
 import { isOperatingFailure } from './failures.js'
 import { backoffMs } from './retry.js'
@@ -49,9 +49,9 @@ export interface SurveyDependencies {
 /** Kafka's numbers of the operations that matter here. */
 export const operations = { all: 2, read: 3, write: 4, describe: 8, describeConfigs: 10 } as const
 
-const mostAttempts = 6
+const maxAttempts = 6
 /** More ids in one request would delay other requests on the channel. */
-const mostIdsAtOnce = 500
+const maxIdsAtOnce = 500
 /** No coordinator ever assigns this producer id, so a request under it is refused before it changes anything. */
 const nobodysProducerId = 2n ** 63n - 1n
 
@@ -64,47 +64,51 @@ export class Survey {
   }
 
   /** The brokers and the named topics, with what this principal may do with each. */
-  metadata(topics: readonly string[], bound: Bound): Promise<Asked<ApiResponse<'Metadata'>>> {
+  metadata(topics: readonly string[], deadline: Deadline): Promise<Asked<ApiResponse<'Metadata'>>> {
     const attempted = { operation: 'Describe', resource: 'the cluster' }
     const request = { api: 'Metadata', topics, withAuthorizedOperations: true } as const
-    return this.#ask('seed', request, () => 0, attempted, bound)
+    return this.#ask('seed', request, () => 0, attempted, deadline)
   }
 
-  apiVersions(node: Node, bound: Bound): Promise<Asked<ApiResponse<'ApiVersions'>>> {
+  apiVersions(node: Node, deadline: Deadline): Promise<Asked<ApiResponse<'ApiVersions'>>> {
     const attempted = { operation: 'Describe', resource: `broker ${node.id}` }
-    return this.#ask(node, { api: 'ApiVersions' }, ({ errorCode }) => errorCode, attempted, bound)
+    return this.#ask(node, { api: 'ApiVersions' }, ({ errorCode }) => errorCode, attempted, deadline)
   }
 
-  async brokerSettings(node: Node, bound: Bound): Promise<Asked<ReadonlyMap<string, string | null>>> {
+  async brokerSettings(node: Node, deadline: Deadline): Promise<Asked<ReadonlyMap<string, string | null>>> {
     const attempted = { operation: 'DescribeConfigs', resource: 'the cluster' }
     const request = { api: 'DescribeBrokerConfigs', broker: node.id } as const
     return mapAnswer(
-      await this.#ask(node, request, ({ errorCode }) => errorCode, attempted, bound),
+      await this.#ask(node, request, ({ errorCode }) => errorCode, attempted, deadline),
       ({ configs }) => configs,
     )
   }
 
-  async topicSettings(topic: string, bound: Bound): Promise<Asked<ReadonlyMap<string, string | null>>> {
+  async topicSettings(topic: string, deadline: Deadline): Promise<Asked<ReadonlyMap<string, string | null>>> {
     const attempted = { operation: 'DescribeConfigs', resource: `topic '${topic}'` }
     const request = { api: 'DescribeConfigs', topic } as const
     return mapAnswer(
-      await this.#ask('seed', request, ({ errorCode }) => errorCode, attempted, bound),
+      await this.#ask('seed', request, ({ errorCode }) => errorCode, attempted, deadline),
       ({ configs }) => configs,
     )
   }
 
   /** The ACLs of the topic; `absent` where the cluster has no authorizer. */
-  async acls(topic: string, bound: Bound): Promise<Asked<readonly AclBinding[]>> {
+  async acls(topic: string, deadline: Deadline): Promise<Asked<readonly AclBinding[]>> {
     const attempted = { operation: 'Describe', resource: 'the cluster' }
     const request = { api: 'DescribeAcls', topic } as const
     return mapAnswer(
-      await this.#ask('seed', request, ({ errorCode }) => errorCode, attempted, bound),
+      await this.#ask('seed', request, ({ errorCode }) => errorCode, attempted, deadline),
       ({ bindings }) => bindings,
     )
   }
 
   /** Ids of transactions at this coordinator that were begun longer ago than that and have not ended. */
-  async unfinishedTransactions(node: Node, longerThanMs: number, bound: Bound): Promise<Asked<readonly string[]>> {
+  async unfinishedTransactions(
+    node: Node,
+    longerThanMs: number,
+    deadline: Deadline,
+  ): Promise<Asked<readonly string[]>> {
     const attempted = { operation: 'Describe', resource: `the transactions of broker ${node.id}` }
     const request = {
       api: 'ListTransactions',
@@ -112,19 +116,19 @@ export class Survey {
       longerThanMs,
     } as const
     return mapAnswer(
-      await this.#ask(node, request, ({ errorCode }) => errorCode, attempted, bound),
+      await this.#ask(node, request, ({ errorCode }) => errorCode, attempted, deadline),
       ({ transactions }) => transactions.map(({ transactionalId }) => transactionalId),
     )
   }
 
   /** Asks all coordinators. They leave out the ids that this principal may not describe. */
-  async transactionalIdOf(producerId: bigint, bound: Bound): Promise<string | undefined> {
-    const metadata = await this.metadata([], bound)
+  async transactionalIdOf(producerId: bigint, deadline: Deadline): Promise<string | undefined> {
+    const metadata = await this.metadata([], deadline)
     if (metadata.kind !== 'answered') return undefined
     const attempted = { operation: 'Describe', resource: `the transactions of producer ${producerId}` }
     const request = { api: 'ListTransactions', states: [], producerIds: [producerId], longerThanMs: -1 } as const
     const answers = await Promise.all(
-      metadata.value.brokers.map((node) => this.#ask(node, request, ({ errorCode }) => errorCode, attempted, bound)),
+      metadata.value.brokers.map((node) => this.#ask(node, request, ({ errorCode }) => errorCode, attempted, deadline)),
     )
     return answers.flatMap((asked) => (asked.kind === 'answered' ? asked.value.transactions : []))[0]?.transactionalId
   }
@@ -134,14 +138,14 @@ export class Survey {
     node: Node,
     topic: string,
     partitions: readonly number[],
-    bound: Bound,
+    deadline: Deadline,
   ): Promise<Asked<ReadonlyMap<number, readonly ActiveProducer[]>>> {
     const attempted = { operation: 'Read', resource: `topic '${topic}'` }
     const firstError = ({ partitions: answers }: ApiResponse<'DescribeProducers'>): number =>
       answers.find(({ errorCode }) => dispositionOf('DescribeProducers', errorCode) !== 'ok')?.errorCode ?? 0
     const request = { api: 'DescribeProducers', topic, partitions } as const
     return mapAnswer(
-      await this.#ask(node, request, firstError, attempted, bound),
+      await this.#ask(node, request, firstError, attempted, deadline),
       (answer) => new Map(answer.partitions.map(({ partition, producers }) => [partition, producers])),
     )
   }
@@ -149,13 +153,15 @@ export class Survey {
   /** What the coordinators know about each id. */
   async transactions(
     ids: readonly string[],
-    bound: Bound,
+    deadline: Deadline,
   ): Promise<ReadonlyMap<string, Asked<TransactionDescription>>> {
     const answers = new Map<string, Asked<TransactionDescription>>()
-    for (let from = 0; from < ids.length; from += mostIdsAtOnce) {
-      const some = ids.slice(from, from + mostIdsAtOnce)
-      const coordinators = await this.#coordinatorsOf(some, bound)
-      await Promise.all(coordinators.groups.map(({ node, ids: those }) => this.#describe(node, those, bound, answers)))
+    for (let from = 0; from < ids.length; from += maxIdsAtOnce) {
+      const some = ids.slice(from, from + maxIdsAtOnce)
+      const coordinators = await this.#coordinatorsOf(some, deadline)
+      await Promise.all(
+        coordinators.groups.map(({ node, ids: those }) => this.#describe(node, those, deadline, answers)),
+      )
       for (const id of some) if (!answers.has(id)) answers.set(id, coordinators.failureOf(id))
     }
     return answers
@@ -165,8 +171,8 @@ export class Survey {
    * Whether this principal may write under the transactional id, asked by ending a transaction that nobody can have begun: the broker
    * checks the permission first and the producer id next.
    */
-  async mayWriteUnder(id: string, bound: Bound): Promise<Asked<boolean>> {
-    const coordinators = await this.#coordinatorsOf([id], bound)
+  async mayWriteUnder(id: string, deadline: Deadline): Promise<Asked<boolean>> {
+    const coordinators = await this.#coordinatorsOf([id], deadline)
     const [group] = coordinators.groups
     if (group === undefined) return coordinators.failureOf(id)
     const asked = await this.#ask(
@@ -180,7 +186,7 @@ export class Survey {
       },
       ({ errorCode }) => errorCode,
       { operation: 'Write', resource: `transactional id '${id}'` },
-      bound,
+      deadline,
     )
     if (asked.kind === 'forbidden') return { kind: 'answered', value: false }
     // The broker checks the permission first, so a refusal of the producer id proves that the permission is there.
@@ -190,19 +196,19 @@ export class Survey {
 
   async #coordinatorsOf(
     ids: readonly string[],
-    bound: Bound,
+    deadline: Deadline,
   ): Promise<{ readonly groups: FoundCoordinators['groups']; readonly failureOf: (id: string) => NoAnswer }> {
     const { coordinators, runtime } = this.#dependencies
     try {
-      const { groups, refused } = await withinTime(runtime, coordinators.findAll(ids, bound), bound)
+      const { groups, refused } = await withinTime(runtime, coordinators.findAll(ids, deadline), deadline)
       const failureOf = (id: string): NoAnswer => {
         const error = refused.get(id)
-        if (error !== undefined) return outcomeOf(error, bound)
+        if (error !== undefined) return outcomeOf(error, deadline)
         return { kind: 'unanswered', reason: 'its coordinator could not be found' }
       }
       return { groups, failureOf }
     } catch (error) {
-      const failure = outcomeOf(error, bound)
+      const failure = outcomeOf(error, deadline)
       return { groups: [], failureOf: () => failure }
     }
   }
@@ -210,12 +216,12 @@ export class Survey {
   async #describe(
     node: Node,
     ids: readonly string[],
-    bound: Bound,
+    deadline: Deadline,
     answers: Map<string, Asked<TransactionDescription>>,
   ): Promise<void> {
     const attempted = { operation: 'Describe', resource: `transactional ids such as '${ids[0]}'` }
     const request = { api: 'DescribeTransactions', transactionalIds: ids } as const
-    const asked = await this.#ask(node, request, () => 0, attempted, bound)
+    const asked = await this.#ask(node, request, () => 0, attempted, deadline)
     if (asked.kind !== 'answered') {
       for (const id of ids) {
         this.#dependencies.coordinators.forget(transactionKey(id))
@@ -238,31 +244,31 @@ export class Survey {
     request: ApiRequest<A> & { readonly api: A },
     errorCodeOf: (response: ApiResponse<A>) => number,
     attempted: Attempted,
-    bound: Bound,
+    deadline: Deadline,
   ): Promise<Asked<ApiResponse<A>>> {
     const { connection, runtime, requestTimeoutMs } = this.#dependencies
     let last: Asked<ApiResponse<A>> = { kind: 'unanswered', reason: 'it came too late to be asked' }
-    for (let attempt = 0; attempt < mostAttempts && !isPast(runtime, bound); attempt++) {
-      bound.signal?.throwIfAborted()
+    for (let attempt = 0; attempt < maxAttempts && !isPast(runtime, deadline); attempt++) {
+      deadline.signal?.throwIfAborted()
       try {
-        const deadline = requestDeadline(runtime, requestTimeoutMs, bound)
+        const expiresAt = requestDeadline(runtime, requestTimeoutMs, deadline)
         const asked =
           node === 'seed'
-            ? askAnyBroker<A>(connection, runtime, request, { deadline })
-            : connection.request<A>(node, 'work', request, { deadline })
-        const response = await withinTime(runtime, asked, bound)
+            ? askAnyBroker<A>(connection, runtime, request, { expiresAt })
+            : connection.request<A>(node, 'work', request, { expiresAt })
+        const response = await withinTime(runtime, asked, deadline)
         const errorCode = errorCodeOf(response)
         const outcome = outcomeOfCode(request.api, errorCode, attempted)
         if (outcome === undefined) return { kind: 'answered', value: response }
         if (outcome.kind !== 'unanswered') return outcome
         last = outcome
       } catch (error) {
-        last = outcomeOf(error, bound, attempted)
+        last = outcomeOf(error, deadline, attempted)
         // Another attempt at `seed` asks the next broker of the list; a named broker would only be asked again.
         const mayBeAnother = node === 'seed' || (error instanceof RequestFailure && error.kind === 'closed')
         if (last.kind !== 'unanswered' || !mayBeAnother) return last
       }
-      await pause(runtime, backoffMs(runtime, attempt), bound)
+      await pause(runtime, backoffMs(runtime, attempt), deadline)
     }
     return last
   }
@@ -304,7 +310,7 @@ function outcomeOfCode(api: ApiName, errorCode: number, attempted: Attempted): N
 }
 
 /** @throws the signal's reason, `CLOSED`, and faults of this library. */
-function outcomeOf(error: unknown, { signal }: Bound, attempted?: Attempted): NoAnswer {
+function outcomeOf(error: unknown, { signal }: Deadline, attempted?: Attempted): NoAnswer {
   if (signal?.aborted) throw signal.reason
   if (!isOperatingFailure(error) || isCoordinationError(error, 'CLOSED')) throw error
   const reason = error instanceof Error ? error.message : String(error)

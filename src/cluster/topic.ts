@@ -7,14 +7,14 @@ import { coordinationError } from '../base/errors.js'
 import type { Runtime } from '../base/runtime.js'
 import { askAnyBroker } from './any-broker.js'
 import type { ApiResponse, ClusterConnection, MetadataTopic } from './connection.js'
-import { type Bound, requestDeadline } from './deadline.js'
+import { type Deadline, requestDeadline } from './deadline.js'
 import { dispositionOf, kafkaErrorName, refusalError } from './error-table.js'
 import { checkAnswer, OperatingFailure } from './failures.js'
 import type { Metadata } from './metadata.js'
 import { retryRequest } from './retry.js'
 
 /** What is wanted of the topic. */
-export interface TopicWish {
+export interface TopicSpec {
   readonly topic: string
   readonly create: boolean
   /** Partitions to create it with; an existing topic must have as many where `partitionsAreFixed`. */
@@ -81,34 +81,38 @@ function settingsFor(replicationFactor: number): ReadonlyMap<string, string> {
  *
  * @throws `TOPIC` when it is missing or does not fit; `UNAUTHORIZED`, `UNSUPPORTED`; `TRANSPORT` at the deadline.
  */
-export async function ensureTopic(dependencies: TopicDependencies, wish: TopicWish, bound: Bound): Promise<TopicFacts> {
-  const { found, warnings } = await findOrCreate(dependencies, wish, bound)
+export async function ensureTopic(
+  dependencies: TopicDependencies,
+  spec: TopicSpec,
+  deadline: Deadline,
+): Promise<TopicFacts> {
+  const { found, warnings } = await findOrCreate(dependencies, spec, deadline)
   const partitions = found.partitions.length
-  if (wish.partitionsAreFixed && partitions !== wish.partitions) {
-    throw misfit(wish.topic, 'partitions', String(partitions), String(wish.partitions))
+  if (spec.partitionsAreFixed && partitions !== spec.partitions) {
+    throw misfit(spec.topic, 'partitions', String(partitions), String(spec.partitions))
   }
-  const configs = await readSettings(dependencies, wish.topic, bound)
+  const configs = await readSettings(dependencies, spec.topic, deadline)
   if (configs === undefined) {
     return {
       partitions,
       topicId: found.topicId,
       deleteRetentionMs: undefined,
-      warnings: [...warnings, `The settings of topic '${wish.topic}' could not be read: no DESCRIBE_CONFIGS`],
+      warnings: [...warnings, `The settings of topic '${spec.topic}' could not be read: no DESCRIBE_CONFIGS`],
     }
   }
   const replicas = Math.min(...found.partitions.map((partition) => partition.replicas.length))
-  refuseMisfits(wish, configs, replicas)
+  refuseMisfits(spec, configs, replicas)
   const retention = Number(configs.get('delete.retention.ms') ?? Number.NaN)
   return {
     partitions,
     topicId: found.topicId,
     deleteRetentionMs: Number.isFinite(retention) ? retention : undefined,
-    warnings: [...warnings, ...warningsOf(wish.topic, configs)],
+    warnings: [...warnings, ...warningsOf(spec.topic, configs)],
   }
 }
 
 function refuseMisfits(
-  { topic, needsAppendTime = false }: TopicWish,
+  { topic, needsAppendTime = false }: TopicSpec,
   configs: ReadonlyMap<string, string | null>,
   replicas: number,
 ): void {
@@ -152,40 +156,40 @@ interface FoundTopic {
   readonly warnings: readonly string[]
 }
 
-async function findOrCreate(dependencies: TopicDependencies, wish: TopicWish, bound: Bound): Promise<FoundTopic> {
+async function findOrCreate(dependencies: TopicDependencies, spec: TopicSpec, deadline: Deadline): Promise<FoundTopic> {
   const { connection, metadata, runtime } = dependencies
   let warnings: readonly string[] = []
-  const describe = { operation: 'Describe', resource: `topic '${wish.topic}'` }
+  const describe = { operation: 'Describe', resource: `topic '${spec.topic}'` }
   let asked = false
-  const found = await retryRequest(runtime, describe, bound, async () => {
-    const deadline = requestDeadline(runtime, dependencies.requestTimeoutMs, bound)
-    const look = await metadata.look(wish.topic, { deadline })
-    if (look.kind === 'found') {
-      const leaderless = look.topic.partitions.filter(({ leaderId }) => leaderId < 0)
+  const found = await retryRequest(runtime, describe, deadline, async () => {
+    const expiresAt = requestDeadline(runtime, dependencies.requestTimeoutMs, deadline)
+    const lookup = await metadata.fetchMetadata(spec.topic, { expiresAt })
+    if (lookup.kind === 'found') {
+      const leaderless = lookup.topic.partitions.filter(({ leaderId }) => leaderId < 0)
       if (asked && leaderless.length > 0)
         throw new OperatingFailure(`${leaderless.length} partitions have no leader yet`)
-      return look.topic
+      return lookup.topic
     }
-    if (look.kind === 'refused') {
+    if (lookup.kind === 'refused') {
       // READ includes DESCRIBE, and would be refused next.
-      checkAnswer('Metadata', look.errorCode, { ...describe, operation: 'Read' })
+      checkAnswer('Metadata', lookup.errorCode, { ...describe, operation: 'Read' })
     }
     if (asked) throw new OperatingFailure('the topic was made and is not known everywhere yet')
-    if (!wish.create) {
-      if (look.kind !== 'absent' || !look.isCertain) throw new OperatingFailure('the topic does not exist')
+    if (!spec.create) {
+      if (lookup.kind !== 'absent' || !lookup.isCertain) throw new OperatingFailure('the topic does not exist')
       throw coordinationError(
         'TOPIC',
-        `Topic '${wish.topic}' does not exist and createTopic is false; make it with ${wish.partitions} partitions and cleanup.policy=compact`,
-        { topic: wish.topic, setting: 'existence', found: 'missing', wanted: 'present' },
+        `Topic '${spec.topic}' does not exist and createTopic is false; make it with ${spec.partitions} partitions and cleanup.policy=compact`,
+        { topic: spec.topic, setting: 'existence', found: 'missing', wanted: 'present' },
       )
     }
-    const { brokers } = await askAnyBroker(connection, runtime, { api: 'Metadata', topics: [] }, { deadline })
-    const replicationFactor = wish.replicationFactor ?? Math.min(3, Math.max(1, brokers.length))
+    const { brokers } = await askAnyBroker(connection, runtime, { api: 'Metadata', topics: [] }, { expiresAt })
+    const replicationFactor = spec.replicationFactor ?? Math.min(3, Math.max(1, brokers.length))
     const create = (configs: ReadonlyMap<string, string>): Promise<ApiResponse<'CreateTopics'>> => {
-      const { topic, partitions } = wish
+      const { topic, partitions } = spec
       const timeoutMs = dependencies.requestTimeoutMs
       const request = { api: 'CreateTopics', topic, partitions, replicationFactor, configs, timeoutMs } as const
-      return connection.request('seed', 'work', request, { deadline })
+      return connection.request('seed', 'work', request, { expiresAt })
     }
     const leftOutWarnings: string[] = []
     let configs = settingsFor(replicationFactor)
@@ -195,7 +199,7 @@ async function findOrCreate(dependencies: TopicDependencies, wish: TopicWish, bo
       const accepted = withoutRefused(configs, created.errorMessage ?? '')
       const leftOut = [...configs.keys()].filter((setting) => !accepted.has(setting)).join(', ')
       leftOutWarnings.push(
-        `Topic '${wish.topic}' is made without ${leftOut}, which the cluster refused (${created.errorMessage ?? kafkaErrorName(created.errorCode)}); mandate doctor tells what that means`,
+        `Topic '${spec.topic}' is made without ${leftOut}, which the cluster refused (${created.errorMessage ?? kafkaErrorName(created.errorCode)}); mandate doctor tells what that means`,
       )
       configs = accepted
       created = await create(configs)
@@ -204,13 +208,13 @@ async function findOrCreate(dependencies: TopicDependencies, wish: TopicWish, bo
     if (disposition === 'permanent' || disposition === 'refuse') {
       const refusal = refusalError('CreateTopics', created.errorCode, {
         operation: 'Create',
-        resource: `topic '${wish.topic}'`,
+        resource: `topic '${spec.topic}'`,
       })
       if (refusal.code === 'UNAUTHORIZED') throw refusal
       throw coordinationError(
         'TOPIC',
-        `Topic '${wish.topic}' could not be made with ${wish.partitions} partitions and replication ${replicationFactor}: ${created.errorMessage ?? refusal.message}`,
-        { topic: wish.topic },
+        `Topic '${spec.topic}' could not be made with ${spec.partitions} partitions and replication ${replicationFactor}: ${created.errorMessage ?? refusal.message}`,
+        { topic: spec.topic },
         { cause: refusal },
       )
     }
@@ -248,14 +252,14 @@ function withoutRefused(configs: ReadonlyMap<string, string>, message: string): 
 async function readSettings(
   dependencies: TopicDependencies,
   topic: string,
-  bound: Bound,
+  deadline: Deadline,
 ): Promise<ReadonlyMap<string, string | null> | undefined> {
   const attempted = { operation: 'DescribeConfigs', resource: `topic '${topic}'` }
   const { connection, runtime, requestTimeoutMs } = dependencies
-  return await retryRequest(runtime, attempted, bound, async () => {
-    const deadline = requestDeadline(runtime, requestTimeoutMs, bound)
+  return await retryRequest(runtime, attempted, deadline, async () => {
+    const expiresAt = requestDeadline(runtime, requestTimeoutMs, deadline)
     const request = { api: 'DescribeConfigs', topic } as const
-    const described = await askAnyBroker(connection, runtime, request, { deadline })
+    const described = await askAnyBroker(connection, runtime, request, { expiresAt })
     const disposition = dispositionOf('DescribeConfigs', described.errorCode)
     if (disposition === 'ok') return described.configs
     if (disposition !== 'permanent')

@@ -9,7 +9,7 @@ import { type Instant, instantOf } from '../base/runtime.js'
 import { bytesOf, inBatches, nextSequence } from './batches.js'
 import type { Compression, ProducedRecord } from './connection.js'
 import type { Answered, CoordinatorKey, Coordinators } from './coordinator.js'
-import type { Bound } from './deadline.js'
+import type { Deadline } from './deadline.js'
 import {
   dispositionOf,
   isCommitRefused,
@@ -47,7 +47,7 @@ export interface Refusal {
 }
 
 /** The `UNAUTHORIZED` that names the ACL on the topic, if the lack of one is the reason of the refusal. */
-export function missingRightOf({ topic, consumerGroupId, kafkaCode }: Refusal): CoordinationError | undefined {
+export function missingPermissionOf({ topic, consumerGroupId, kafkaCode }: Refusal): CoordinationError | undefined {
   if (!isTopicForbidden(kafkaCode)) return undefined
   const resource = `topic '${topic}'`
   return consumerGroupId === undefined
@@ -55,10 +55,10 @@ export function missingRightOf({ topic, consumerGroupId, kafkaCode }: Refusal): 
     : refusalError('TxnOffsetCommit', kafkaCode, { operation: 'Read', resource })
 }
 
-/** The same for a failed transaction on the library's own topics, where no caller has a record to mend. */
-export function missingRightIn(failure: unknown): CoordinationError | undefined {
+/** The same for a failed transaction on the library's own topics, where no caller has a record to fix. */
+export function missingPermissionIn(failure: unknown): CoordinationError | undefined {
   return refusalsOf(failure)
-    ?.map(missingRightOf)
+    ?.map(missingPermissionOf)
     .find((error) => error !== undefined)
 }
 
@@ -172,21 +172,21 @@ export class Transaction {
 
   /**
    * Produces records and commits consumer offsets, side by side because they go to other brokers. Resolves as `send`. Rejects only when both have
-   * settled: a request that is still under way would outlive the transaction (I9).
+   * settled: a request that is still in flight would outlive the transaction (I9).
    *
    * @throws TransactionFailure with the refusals of both.
    */
   async write(
     entries: readonly PartitionRecords[],
     offsets: readonly GroupOffsets[],
-    bound: Bound,
+    deadline: Deadline,
   ): Promise<readonly (readonly bigint[])[]> {
     // The coordinator adds partitions and groups one after the other.
-    const planned = await this.#enlistAndPlan(entries, bound)
-    if (offsets.length === 0) return await this.#produceAll(planned, bound)
+    const planned = await this.#enlistAndPlan(entries, deadline)
+    if (offsets.length === 0) return await this.#produceAll(planned, deadline)
     const [sent, committed] = await Promise.allSettled([
-      this.#produceAll(planned, bound),
-      this.#sendAllOffsets(offsets, bound),
+      this.#produceAll(planned, deadline),
+      this.#sendAllOffsets(offsets, deadline),
     ])
     if (sent.status === 'fulfilled' && committed.status === 'fulfilled') return sent.value
     throw worstOf([sent, committed].flatMap((one) => (one.status === 'rejected' ? [one.reason] : [])))
@@ -198,13 +198,13 @@ export class Transaction {
    *
    * @throws TransactionFailure
    */
-  send(entries: readonly PartitionRecords[], bound: Bound): Promise<readonly (readonly bigint[])[]> {
-    return this.write(entries, [], bound)
+  send(entries: readonly PartitionRecords[], deadline: Deadline): Promise<readonly (readonly bigint[])[]> {
+    return this.write(entries, [], deadline)
   }
 
   /** Resolves with the batches of each entry when they may be produced (I11). They are made while the coordinator works. */
-  async #enlistAndPlan(entries: readonly PartitionRecords[], bound: Bound): Promise<PartitionBatch[][]> {
-    const enlisting = this.#enlist(entries, bound)
+  async #enlistAndPlan(entries: readonly PartitionRecords[], deadline: Deadline): Promise<PartitionBatch[][]> {
+    const enlisting = this.#enlist(entries, deadline)
     const planned = entries.map((entry) => this.#plan(entry))
     if (entries.some(({ topic, partition }) => this.enlistedAt(topic, partition) === undefined)) this.#expect(planned)
     await enlisting
@@ -217,7 +217,7 @@ export class Transaction {
   }
 
   /** Produces the batches of each entry one after the other, and those of different entries together. */
-  async #produceAll(waiting: PartitionBatch[][], bound: Bound): Promise<readonly (readonly bigint[])[]> {
+  async #produceAll(waiting: PartitionBatch[][], deadline: Deadline): Promise<readonly (readonly bigint[])[]> {
     const offsets: bigint[][] = waiting.map(() => [])
     for (;;) {
       const active = waiting.flatMap((batches, entry) => {
@@ -227,7 +227,7 @@ export class Transaction {
       if (active.length === 0) return offsets
       this.#expect(waiting)
       const batches = active.map(({ target }) => target)
-      const outcomes = await this.#produce(batches, bound)
+      const outcomes = await this.#produce(batches, deadline)
       const refusals: Refusal[] = []
       active.forEach(({ entry, target: { topic, partition, batch } }, index) => {
         const { records, compression } = batch
@@ -264,7 +264,7 @@ export class Transaction {
    *
    * @throws TransactionFailure
    */
-  async sendOffsets(offsets: GroupOffsets, bound: Bound): Promise<void> {
+  async sendOffsets(offsets: GroupOffsets, deadline: Deadline): Promise<void> {
     const { coordinators } = this.#dependencies
     const { consumerGroupId: groupId, topics } = offsets
     const attempted = { operation: 'Read', resource: `group '${groupId}'` }
@@ -279,7 +279,7 @@ export class Transaction {
           { api: 'AddOffsetsToTxn', ...identity, groupId },
           ({ errorCode }) => errorCode,
           attempted,
-          bound,
+          deadline,
         )
         if (added.answerLost) this.#epoch.additionLost = true
         if (added.disposition === 'fenced') throw fenced(this.#epoch)
@@ -295,11 +295,11 @@ export class Transaction {
         { api: 'TxnOffsetCommit', ...identity, groupId, topics },
         (response) => firstError('TxnOffsetCommit', response.topics),
         attempted,
-        bound,
+        deadline,
       )
       if (committed.answerLost) this.#taint(`an answer to TxnOffsetCommit for group '${groupId}' was lost`)
       if (committed.disposition === 'fenced') throw fenced(this.#epoch)
-      if (committed.disposition === 'check-fence') await this.#askWhetherFenced(committed.errorCode, bound)
+      if (committed.disposition === 'check-fence') await this.#askWhetherFenced(committed.errorCode, deadline)
       if (committed.disposition === 'refuse') {
         const refusals = committed.response.topics.flatMap(({ topic, partitions }) =>
           partitions
@@ -332,7 +332,7 @@ export class Transaction {
    *
    * @throws TransactionFailure `commit-unknown` when a commit may or may not have happened.
    */
-  async end(committed: boolean, bound: Bound): Promise<void> {
+  async end(committed: boolean, deadline: Deadline): Promise<void> {
     if (!this.#begun) return
     const { coordinators } = this.#dependencies
     const attempted = { operation: 'Write', resource: `transactional id '${this.#epoch.transactionalId}'` }
@@ -344,7 +344,7 @@ export class Transaction {
         { api: 'EndTxn', ...this.#identity(), committed },
         ({ errorCode }) => errorCode,
         attempted,
-        bound,
+        deadline,
       )
       if (answered.answerLost) this.#taint(`an answer to EndTxn(${word}) was lost`)
       if (answered.disposition === 'ok') return
@@ -377,11 +377,11 @@ export class Transaction {
   }
 
   /** One group after the other. A refusal does not keep the later groups from their answers, so that all refusals are known at once. */
-  async #sendAllOffsets(groups: readonly GroupOffsets[], bound: Bound): Promise<void> {
+  async #sendAllOffsets(groups: readonly GroupOffsets[], deadline: Deadline): Promise<void> {
     const refusals: Refusal[] = []
     for (const offsets of groups) {
       try {
-        await this.sendOffsets(offsets, bound)
+        await this.sendOffsets(offsets, deadline)
       } catch (error) {
         const ofGroup = refusalsOf(error)
         if (ofGroup === undefined) throw error
@@ -391,11 +391,11 @@ export class Transaction {
     if (refusals.length > 0) throw refused(refusals)
   }
 
-  async #enlist(entries: readonly PartitionRecords[], bound: Bound): Promise<void> {
+  async #enlist(entries: readonly PartitionRecords[], deadline: Deadline): Promise<void> {
     const missing = entries.filter(({ topic, partition }) => this.enlistedAt(topic, partition) === undefined)
     if (missing.length === 0) return
     const sentAt = instantOf(this.#dependencies.runtime)
-    const answered = await this.#addPartitions(missing, bound)
+    const answered = await this.#addPartitions(missing, deadline)
     if (answered.disposition === 'ok') {
       for (const { topic, partition } of missing) this.#enlistedAt.set(nameOf(topic, partition), sentAt)
       return
@@ -426,7 +426,7 @@ export class Transaction {
 
   async #addPartitions(
     entries: readonly { readonly topic: string; readonly partition: number }[],
-    bound: Bound,
+    deadline: Deadline,
   ): Promise<Answered<'AddPartitionsToTxn'>> {
     const topics = new Map<string, number[]>()
     for (const { topic, partition } of entries) topics.set(topic, [...(topics.get(topic) ?? []), partition])
@@ -443,7 +443,7 @@ export class Transaction {
         },
         (response) => firstError('AddPartitionsToTxn', response.topics),
         { operation: 'Write', resource: `transactional id '${this.#epoch.transactionalId}'` },
-        bound,
+        deadline,
       )
       if (answered.answerLost) this.#epoch.additionLost = true
       return answered
@@ -475,9 +475,9 @@ export class Transaction {
     return baseSequence === batch.baseSequence ? planned : { topic, partition, batch: { ...batch, baseSequence } }
   }
 
-  async #produce(batches: readonly PartitionBatch[], bound: Bound): Promise<readonly ProduceOutcome[]> {
+  async #produce(batches: readonly PartitionBatch[], deadline: Deadline): Promise<readonly ProduceOutcome[]> {
     const send = (again: readonly PartitionBatch[]): Promise<readonly ProduceOutcome[]> =>
-      produceUntilAnswered(this.#dependencies, this.#epoch.transactionalId, again, bound).catch((error: unknown) => {
+      produceUntilAnswered(this.#dependencies, this.#epoch.transactionalId, again, deadline).catch((error: unknown) => {
         this.#taint('a Produce was given up')
         throw asFailure(error)
       })
@@ -485,7 +485,7 @@ export class Transaction {
     try {
       const doubtful = outcomes.find((outcome) => outcome.kind === 'check-fence')
       if (doubtful?.kind === 'check-fence') {
-        await this.#askWhetherFenced(doubtful.errorCode, bound)
+        await this.#askWhetherFenced(doubtful.errorCode, deadline)
         const again = batches.filter((_batch, index) => outcomes[index]?.kind === 'check-fence')
         const second = [...(await send(again))]
         outcomes = outcomes.map((outcome) => (outcome.kind === 'check-fence' ? (second.shift() ?? outcome) : outcome))
@@ -525,7 +525,7 @@ export class Transaction {
   }
 
   /** 48 after a good AddPartitionsToTxn: adding once more is answered 90 if the token is fenced. */
-  async #askWhetherFenced(errorCode: number, bound: Bound): Promise<void> {
+  async #askWhetherFenced(errorCode: number, deadline: Deadline): Promise<void> {
     const enlisted = [...this.#enlistedAt.keys()].map((name) => {
       const dash = name.lastIndexOf('-')
       return { topic: name.slice(0, dash), partition: Number(name.slice(dash + 1)) }
@@ -533,7 +533,7 @@ export class Transaction {
     if (enlisted.length === 0) {
       throw new TransactionFailure({ kind: 'failed' }, `The transaction answered ${kafkaErrorName(errorCode)}`)
     }
-    const answered = await this.#addPartitions(enlisted, bound)
+    const answered = await this.#addPartitions(enlisted, deadline)
     if (answered.disposition === 'fenced') throw fenced(this.#epoch)
   }
 
@@ -560,7 +560,7 @@ export class Transaction {
 export async function abortStrayTransaction(
   { coordinators }: TransactionDependencies,
   { transactionalId, pair, additionLost }: ProducerEpoch,
-  bound: Bound,
+  deadline: Deadline,
 ): Promise<void> {
   if (!additionLost) return
   // Any answer will do: 48 means that there is no such transaction, and a fenced token is refused at the next request.
@@ -570,7 +570,7 @@ export async function abortStrayTransaction(
     { api: 'EndTxn', transactionalId, ...pair, committed: false },
     ({ errorCode }) => errorCode,
     { operation: 'Write', resource: `transactional id '${transactionalId}'` },
-    bound,
+    deadline,
   )
 }
 

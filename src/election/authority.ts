@@ -5,7 +5,7 @@
  * never called superseded, and a fenced or sealed one never current. It informs; the broker alone decides (I1).
  */
 import type { FencingToken } from '../format/token.js'
-import { isOwnCommit, type Look, referenceOf } from './look.js'
+import { isOwnCommit, type Lookup, referenceOf } from './lookup.js'
 import type { RoleState } from './role-state.js'
 
 export type Authority = 'current' | 'superseded' | 'unknown'
@@ -14,24 +14,29 @@ export type Authority = 'current' | 'superseded' | 'unknown'
  * The authority of `token`, by a state of the log and a look that was sent after it. Read and look once more before you report anything but
  * `current`.
  */
-export function authorityOf(token: FencingToken, state: RoleState, look: Look, transactionVersion: number): Authority {
+export function authorityOf(
+  token: FencingToken,
+  state: RoleState,
+  lookup: Lookup,
+  transactionVersion: number,
+): Authority {
   // The coordinator forgets an id only when nobody has used it for days; no token of it can commit any more.
-  if (!look.found) return 'superseded'
+  if (!lookup.found) return 'superseded'
   const { lease } = state
-  const above = look.producerId === token.producerId ? look.producerEpoch - token.producerEpoch : undefined
+  const above = lookup.producerId === token.producerId ? lookup.producerEpoch - token.producerEpoch : undefined
 
   if (lease?.kind === 'lease' && lease.token.equals(token)) {
     const { pair, risesPerCommit } = referenceOf(lease, transactionVersion)
-    const aboveLease = look.producerId === pair.producerId ? look.producerEpoch - pair.producerEpoch : undefined
+    const aboveLease = lookup.producerId === pair.producerId ? lookup.producerEpoch - pair.producerEpoch : undefined
     if (aboveLease === 0) return 'current'
-    if (risesPerCommit) return aboveLease === 1 && isOwnCommit(look.state) ? 'current' : 'unknown'
+    if (risesPerCommit) return aboveLease === 1 && isOwnCommit(lookup.state) ? 'current' : 'unknown'
     // A lease that came after the look was sent may be of a mint that the look did not see.
-    return look.sentAt >= lease.receivedAt ? 'superseded' : 'unknown'
+    return lookup.sentAt >= lease.receivedAt ? 'superseded' : 'unknown'
   }
   // The role's lease is not of this token: it was minted and has not led yet, or it sealed a resignation.
   if (above === 0) return 'unknown'
   // Ids never come back, so the coordinator's own is the later one, however small.
-  if (above === undefined) return look.sentAt >= (lease?.receivedAt ?? look.sentAt) ? 'superseded' : 'unknown'
+  if (above === undefined) return lookup.sentAt >= (lease?.receivedAt ?? lookup.sentAt) ? 'superseded' : 'unknown'
   if (above < 0) return 'unknown'
   const passedInLog =
     lease !== undefined &&

@@ -44,14 +44,14 @@ type Draft = { -readonly [Field in keyof PastTermFields]: PastTermFields[Field] 
 /** The newest terms of one role, from the records of its partition in the order in which they settle. */
 export class TermHistory {
   readonly #role: Role
-  readonly #mostTerms: number
+  readonly #maxTerms: number
   readonly #terms: Draft[] = []
   #state: RoleState
 
   /** `named`: the producer ids that are known to be the role's. */
-  constructor(role: Role, named: Iterable<bigint>, mostTerms: number) {
+  constructor(role: Role, named: Iterable<bigint>, maxTerms: number) {
     this.#role = role
-    this.#mostTerms = mostTerms
+    this.#maxTerms = maxTerms
     this.#state = emptyRoleState(role, { named })
   }
 
@@ -81,7 +81,7 @@ export class TermHistory {
     } else {
       if (open !== undefined) end(open, 'succeeded', timeOf(lease))
       this.#terms.push(begun(lease))
-      if (this.#terms.length > this.#mostTerms) this.#terms.shift()
+      if (this.#terms.length > this.#maxTerms) this.#terms.shift()
     }
   }
 }

@@ -62,9 +62,9 @@ function part(leaseMs: number, divisor: number): number {
   return Math.max(1, Math.floor(leaseMs / divisor))
 }
 
-function checked(option: keyof LeasePolicy, value: unknown, limit: number, least: number = 1): number {
-  if (typeof value !== 'number' || !Number.isInteger(value) || value < least || value > limit) {
-    return refuse(option, value, `must be a whole number of milliseconds from ${least} to ${limit}`)
+function checked(option: keyof LeasePolicy, value: unknown, limit: number, min: number = 1): number {
+  if (typeof value !== 'number' || !Number.isInteger(value) || value < min || value > limit) {
+    return refuse(option, value, `must be a whole number of milliseconds from ${min} to ${limit}`)
   }
   return value
 }

@@ -71,9 +71,9 @@ export interface Applied {
 }
 
 /** Any writer to the topic can invent producer ids, so the number remembered is limited. */
-const mostCandidates = 8
+const maxCandidates = 8
 /** A producer id serves for thousands of terms, so an id that 64 others followed writes no more. */
-const mostNamed = 64
+const maxNamed = 64
 
 /** A role of which nothing was read. `named` carries the known producer ids over into a re-read. */
 export function emptyRoleState(role: Role, options: { readonly named?: Iterable<bigint> } = {}): RoleState {
@@ -112,7 +112,7 @@ export function forgetBelow(state: RoleState, offset: bigint): RoleState {
 }
 
 /** Whether a look could change what the lease key holds. */
-export function wantsLook(state: RoleState): boolean {
+export function needsLookup(state: RoleState): boolean {
   return state.candidates.some((candidate) => !candidate.refuted && candidate.entry.offset > offsetOf(state.lease))
 }
 
@@ -126,7 +126,7 @@ export function nameProducer(state: RoleState, producerId: bigint): RoleState {
   if (state.named.has(producerId)) return state
   const named = new Set(state.named).add(producerId)
   for (const oldest of named) {
-    if (named.size <= mostNamed) break
+    if (named.size <= maxNamed) break
     named.delete(oldest)
   }
   const candidate = state.candidates.find((one) => one.producerId === producerId)
@@ -144,20 +144,20 @@ export function nameProducer(state: RoleState, producerId: bigint): RoleState {
  * earlier producer ids of the role, and where the coordinator no longer knows the role they are left from an expired id. A lease that counts
  * from now on and cannot be read is a finding too.
  */
-export function applyLook(
+export function applyLookup(
   state: RoleState,
-  look: { readonly found: boolean; readonly producerId: bigint; readonly sentAt: number },
+  lookup: { readonly found: boolean; readonly producerId: bigint; readonly sentAt: number },
 ): { readonly state: RoleState; readonly findings: readonly Finding[] } {
-  const named = look.found && look.producerId >= 0n ? nameProducer(state, look.producerId) : state
+  const named = lookup.found && lookup.producerId >= 0n ? nameProducer(state, lookup.producerId) : state
   const { lease } = named
   const unread =
     lease !== state.lease && lease?.kind === 'unreadable' ? [unreadable(state.role, lease.offset, lease.reason)] : []
-  const refuted = named.candidates.filter((one) => !one.refuted && one.firstReceivedAt <= look.sentAt)
+  const refuted = named.candidates.filter((one) => !one.refuted && one.firstReceivedAt <= lookup.sentAt)
   if (refuted.length === 0) return { state: named, findings: unread }
   const candidates = named.candidates.map((one) => (refuted.includes(one) ? { ...one, refuted: true } : one))
-  const above = look.found ? refuted.filter((one) => one.entry.offset > beginningOf(lease)) : []
+  const above = lookup.found ? refuted.filter((one) => one.entry.offset > beginningOf(lease)) : []
   const findings = above.map((one) =>
-    foreign(state.role, one.entry.offset, `producer id ${one.producerId}, where a look shows ${look.producerId}`),
+    foreign(state.role, one.entry.offset, `producer id ${one.producerId}, where a look shows ${lookup.producerId}`),
   )
   return { state: { ...named, candidates }, findings: [...unread, ...findings] }
 }
@@ -247,7 +247,7 @@ function applyLease(state: RoleState, read: LeaseRead): Applied {
   }
   const others = state.candidates.filter((one) => one !== known)
   const place = others.findLastIndex((one) => one.entry.offset < offset) + 1
-  const candidates = others.toSpliced(place, 0, candidate).slice(-mostCandidates)
+  const candidates = others.toSpliced(place, 0, candidate).slice(-maxCandidates)
   const uncountedOffset = higherOffset(offset, state.uncountedOffset)
   const applied: Applied = { state: { ...state, candidates, uncountedOffset } }
   if (!refuted) return applied

@@ -9,7 +9,7 @@ import type { MemberId, Role } from '../format/names.js'
 import type { FencingToken } from '../format/token.js'
 import type { Authority } from './authority.js'
 import { ageIsProven, type Receipt, seenAt } from './receipt.js'
-import { type RoleState, wantsLook } from './role-state.js'
+import { needsLookup, type RoleState } from './role-state.js'
 import { roster } from './succession.js'
 
 /**
@@ -105,14 +105,14 @@ export function leadershipStatus(state: RoleState | undefined, context: StatusCo
 
 /** Whether there is anything to say of the role: somebody waits, or something is under its lease key. */
 export function holdsAnything(state: RoleState): boolean {
-  if (state.registrations.length > 0 || wantsLook(state)) return true
+  if (state.registrations.length > 0 || needsLookup(state)) return true
   return state.lease !== undefined && state.lease.kind !== 'tombstone'
 }
 
 function withoutLease(state: RoleState | undefined): LeadershipState {
   if (state === undefined) return 'unknown'
   if (state.lease?.kind === 'unreadable') return 'unreadable'
-  return state.lease === undefined && wantsLook(state) ? 'unknown' : 'vacant'
+  return state.lease === undefined && needsLookup(state) ? 'unknown' : 'vacant'
 }
 
 function waiting(state: RoleState): readonly WaitingMember[] {

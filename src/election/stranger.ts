@@ -3,10 +3,10 @@
  * explain.
  *
  * The stranger gets time to write its first lease. The wait has a limit, so that a process which mints again and again without a lease does
- * not block the role. Only for looks that `judgeLook` calls `stranger`.
+ * not block the role. Only for looks that `judgeLookup` calls `stranger`.
  */
 import type { HeaderPair } from './lease-entry.js'
-import type { Look } from './look.js'
+import type { Lookup } from './lookup.js'
 
 /** What a challenger remembers of the looks that showed a stranger. Forget it when a look shows none. */
 export interface StrangerMemory {
@@ -39,7 +39,7 @@ const standMs = 1000
  */
 export function judgeStranger(
   memory: StrangerMemory | undefined,
-  look: Look,
+  lookup: Lookup,
   context: {
     /** Monotonic ms. */
     readonly now: number
@@ -49,14 +49,14 @@ export function judgeStranger(
     readonly slot: number
     readonly leaseMs: number
     /** Whether the log was read to an end that was asked for after the answer of the look *before* this one. */
-    readonly readToEndSinceLastLook: boolean
+    readonly readToEndSinceLastLookup: boolean
   },
 ): StrangerJudgement {
-  const { now, lastErrorAt, readToEndSinceLastLook } = context
-  const pair: HeaderPair = look.found
-    ? { producerId: look.producerId, producerEpoch: look.producerEpoch }
+  const { now, lastErrorAt, readToEndSinceLastLookup } = context
+  const pair: HeaderPair = lookup.found
+    ? { producerId: lookup.producerId, producerEpoch: lookup.producerEpoch }
     : { producerId: -1n, producerEpoch: -1 }
-  const since = memory?.since ?? look.answeredAt
+  const since = memory?.since ?? lookup.answeredAt
   const giveUpAt = Math.max(context.slot, since) + context.leaseMs
   const verdict = now >= giveUpAt ? 'mint' : 'wait'
 
@@ -66,12 +66,12 @@ export function judgeStranger(
     memory.pair.producerEpoch === pair.producerEpoch &&
     (lastErrorAt === undefined || lastErrorAt < memory.stoodSince)
   // Without a read after the first look, the stranger's lease may be in the log and not read yet.
-  if (!unbroken || (!readToEndSinceLastLook && !memory.stoodLongEnough)) {
-    const fresh: StrangerMemory = { since, pair, stoodSince: look.answeredAt, stoodLongEnough: false }
-    return { verdict, until: Math.min(look.answeredAt + standMs, giveUpAt), memory: fresh }
+  if (!unbroken || (!readToEndSinceLastLookup && !memory.stoodLongEnough)) {
+    const fresh: StrangerMemory = { since, pair, stoodSince: lookup.answeredAt, stoodLongEnough: false }
+    return { verdict, until: Math.min(lookup.answeredAt + standMs, giveUpAt), memory: fresh }
   }
-  if (readToEndSinceLastLook && memory.stoodLongEnough) return { verdict: 'mint', until: now, memory }
-  const stoodLongEnough = look.sentAt - memory.stoodSince >= standMs
+  if (readToEndSinceLastLookup && memory.stoodLongEnough) return { verdict: 'mint', until: now, memory }
+  const stoodLongEnough = lookup.sentAt - memory.stoodSince >= standMs
   const until = stoodLongEnough ? now : Math.min(memory.stoodSince + standMs, giveUpAt)
   return { verdict, until, memory: { ...memory, stoodLongEnough } }
 }

@@ -155,36 +155,38 @@ export class Fleet<State = undefined> implements AsyncDisposable {
   /** Tells where an entity or a shard is, and why. @throws as `describe` of the client */
   async describe(entity: string, options: AskOptions = {}): Promise<EntityStatus> {
     const name = parseObservedName(this.#settings.fleet, entity)
-    return await this.#client.ask(options, `describe('${entity}')`, (bound) =>
-      describeEntity(this.#client, this.#source, name, bound),
+    return await this.#client.ask(options, `describe('${entity}')`, (deadline) =>
+      describeEntity(this.#client, this.#source, name, deadline),
     )
   }
 
   /** The owners of an entity or a shard that compaction has left, oldest first, at most 100. It reads the fleet's whole log. @throws as `describe` */
   async history(entity: string, options: AskOptions = {}): Promise<readonly PastOwner[]> {
     const name = parseObservedName(this.#settings.fleet, entity)
-    return await this.#client.ask(options, `history('${entity}')`, (bound) =>
-      ownersOverTime(this.#client, this.#source, name, bound),
+    return await this.#client.ask(options, `history('${entity}')`, (deadline) =>
+      ownersOverTime(this.#client, this.#source, name, deadline),
     )
   }
 
   /** A page of the entities and shards that have an owner. @throws as `describe` */
   async entities(options: AskOptions & EntityFilter = {}): Promise<EntityPage> {
     const ask = askOptionsIn('entities', options, { owner: 'string', contains: 'string', after: 'string' })
-    return await this.#client.ask(ask, 'entities()', (bound) =>
-      listEntities(this.#client, this.#source, options, bound),
+    return await this.#client.ask(ask, 'entities()', (deadline) =>
+      listEntities(this.#client, this.#source, options, deadline),
     )
   }
 
   /** The members, in the order of their ids. @throws as `describe` */
   async members(options: AskOptions = {}): Promise<readonly MemberStatus[]> {
-    return await this.#client.ask(options, 'members()', (bound) => describeMembers(this.#client, this.#source, bound))
+    return await this.#client.ask(options, 'members()', (deadline) =>
+      describeMembers(this.#client, this.#source, deadline),
+    )
   }
 
   /** Tells what the members would move next if the load stayed as it is. Nothing is moved. It needs no membership. @throws as `describe` */
   async plan(options: AskOptions = {}): Promise<readonly PlannedMove[]> {
-    const members = await this.#client.ask(options, 'plan()', (bound) =>
-      describeMembers(this.#client, this.#source, bound),
+    const members = await this.#client.ask(options, 'plan()', (deadline) =>
+      describeMembers(this.#client, this.#source, deadline),
     )
     const view = this.#source.current?.view
     return view === undefined ? [] : plannedMoves(view, members, this.#client.services.runtime.wallNow())

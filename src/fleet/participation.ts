@@ -2,7 +2,7 @@
 
 import { coordinationError, isCoordinationError } from '../base/errors.js'
 import { withSignal } from '../base/linked-signal.js'
-import type { ClientInternals, FleetCensus } from '../client/internals.js'
+import type { ClientInternals, FleetStats } from '../client/internals.js'
 import { withinTime } from '../cluster/deadline.js'
 import { OperatingFailure } from '../cluster/failures.js'
 import type { EntityName } from '../format/fleet/names.js'
@@ -14,9 +14,9 @@ import { atSameAddress } from './log/fleet-view.js'
 import type { LogSource } from './log/log-source.js'
 import { LeaveDeadline } from './member/leave-deadline.js'
 import { leftError, Member } from './member/member.js'
-import { checkRights } from './member/rights.js'
+import { checkPermissions } from './member/permissions.js'
 import { orphansIn } from './observe/peers.js'
-import { Compliance } from './operate/compliance.js'
+import { Reconciler } from './operate/reconciler.js'
 import type { FleetSettings } from './options.js'
 import type { SetDefinition } from './shards/shard-set.js'
 import { Shards } from './shards/shards.js'
@@ -45,18 +45,18 @@ export interface Workload {
 }
 
 /** A running membership. */
-export interface Seat<State> {
+export interface ActiveMembership<State> {
   readonly member: Member
   readonly entities: Entities<State>
   readonly balancer: Balancer
-  readonly compliance: Compliance
+  readonly reconciler: Reconciler
   /** `leave` and `health` cover everything in this set. */
   readonly workloads: Set<Workload>
 }
 
 /** An attempt to become a member, which all callers share. It is given up when the last of them stops waiting. */
 interface Entry<State> {
-  readonly seat: Promise<Seat<State>>
+  readonly membership: Promise<ActiveMembership<State>>
   readonly unwanted: AbortController
   callers: number
 }
@@ -66,19 +66,19 @@ export class Participation<State> {
   readonly #settings: FleetSettings<State>
   readonly #source: LogSource
   readonly #closer = (timeoutMs: number | undefined): Promise<void> => this.leave(timeoutMs)
-  readonly #census = (): FleetCensus => {
-    const member = this.#seat?.member
+  readonly #stats = (): FleetStats => {
+    const member = this.#membership?.member
     const entities = member?.session === undefined ? 0 : (member.log.view.owned.get(member.session) ?? 0)
     return {
       fleet: this.#settings.fleet,
       entities,
       unservedMs: this.health().unservedMs,
-      ...this.#seat?.balancer.census,
+      ...this.#membership?.balancer.stats,
     }
   }
   #registrations: readonly (() => void)[] = []
   #entry: Entry<State> | undefined
-  #seat: Seat<State> | undefined
+  #membership: ActiveMembership<State> | undefined
   #leaving: { readonly done: Promise<void>; readonly deadline: LeaveDeadline } | undefined
   #leaveCalls = 0
   #leftEntities: Entities<State> | undefined
@@ -92,11 +92,11 @@ export class Participation<State> {
   }
 
   /**
-   * The entities of the running membership. After `leave` they are those of the last one, which send callers to other members. An entry under way
+   * The entities of the running membership. After `leave` they are those of the last one, which send callers to other members. An entry in flight
    * is awaited for one lease.
    */
   async entities(signal: AbortSignal | undefined): Promise<Entities<State>> {
-    if (this.#seat !== undefined) return this.#seat.entities
+    if (this.#membership !== undefined) return this.#membership.entities
     const { runtime, settings } = this.#client.services
     const noMember = `This process is no member of the fleet '${this.#settings.fleet}'`
     this.#client.closing.throwIfAborted()
@@ -104,9 +104,9 @@ export class Participation<State> {
       if (this.#leftEntities !== undefined) return this.#leftEntities
       throw coordinationError('CONFIG', `${noMember}; call join() first`, { option: 'fleet' })
     }
-    const deadline = runtime.monotonicNow() + settings.policy.leaseMs
+    const expiresAt = runtime.monotonicNow() + settings.policy.leaseMs
     try {
-      return (await withinTime(runtime, this.#entry.seat, { deadline, ...(signal && { signal }) })).entities
+      return (await withinTime(runtime, this.#entry.membership, { expiresAt, ...(signal && { signal }) })).entities
     } catch (error) {
       if (!(error instanceof OperatingFailure)) throw error
       throw coordinationError('TRANSPORT', `${noMember} yet: join() still waits; try again`, { retriable: true })
@@ -115,17 +115,17 @@ export class Participation<State> {
 
   /** As `Entities.hold`. Undefined = this process is no member. */
   async hold(entity: EntityName): Promise<OwnedEntity<State> | undefined> {
-    if (this.#seat === undefined && this.#entry !== undefined) {
+    if (this.#membership === undefined && this.#entry !== undefined) {
       // Others route to this member as soon as they have read its row, which may be before it has.
       const { runtime, settings } = this.#client.services
-      const deadline = runtime.monotonicNow() + settings.requestTimeoutMs
-      await withinTime(runtime, this.#entry.seat, { deadline }).catch(() => undefined)
+      const expiresAt = runtime.monotonicNow() + settings.requestTimeoutMs
+      await withinTime(runtime, this.#entry.membership, { expiresAt }).catch(() => undefined)
     }
-    return await this.#seat?.entities.hold(entity, undefined)
+    return await this.#membership?.entities.hold(entity, undefined)
   }
 
   /** Makes this process a member, unless it is one. Placement gives it entities only with `isJoined`. Throws as `Fleet.join`. */
-  async enter(signal: AbortSignal | undefined, isJoined = false): Promise<Seat<State>> {
+  async enter(signal: AbortSignal | undefined, isJoined = false): Promise<ActiveMembership<State>> {
     signal?.throwIfAborted()
     const leaveCalls = this.#leaveCalls
     if (this.#leaving !== undefined) await withSignal(this.#leaving.done, signal)
@@ -134,12 +134,12 @@ export class Participation<State> {
     const entry = this.#entry
     entry.callers += 1
     try {
-      const seat = await withSignal(entry.seat, signal)
-      if (seat.member.ended !== undefined) throw seat.member.ended
-      return seat
+      const membership = await withSignal(entry.membership, signal)
+      if (membership.member.ended !== undefined) throw membership.member.ended
+      return membership
     } finally {
       entry.callers -= 1
-      const isUnwanted = entry.callers === 0 && this.#seat === undefined && this.#entry === entry
+      const isUnwanted = entry.callers === 0 && this.#membership === undefined && this.#entry === entry
       if (isUnwanted && this.#leaving === undefined) void this.leave()
     }
   }
@@ -149,7 +149,7 @@ export class Participation<State> {
     const { fleet, facts } = this.#settings
     const { member } = await this.enter(signal, true)
     if (member.log.view.members.newest.get(member.member)?.row?.isJoined !== true) {
-      await member.tell({ isJoined: true }, signal)
+      await member.updateRow({ isJoined: true }, signal)
       signal?.throwIfAborted()
     }
     const twin = facts.address === undefined ? undefined : atSameAddress(member.log.view, member.member)
@@ -167,7 +167,7 @@ export class Participation<State> {
         deadline.cancel()
         for (const unregister of this.#registrations) unregister()
         this.#entry = undefined
-        this.#seat = undefined
+        this.#membership = undefined
         this.#leaving = undefined
       })
       this.#leaving = { done, deadline }
@@ -191,11 +191,11 @@ export class Participation<State> {
   }
 
   health(): FleetHealth {
-    const hasSession = this.#seat?.member.session !== undefined
-    const isReady = hasSession && this.#leaving === undefined && this.#seat?.member.facts.isDraining === false
-    const workloads = [...(this.#seat?.workloads ?? [])]
+    const hasSession = this.#membership?.member.session !== undefined
+    const isReady = hasSession && this.#leaving === undefined && this.#membership?.member.facts.isDraining === false
+    const workloads = [...(this.#membership?.workloads ?? [])]
     const [longest] = workloads.flatMap(({ longestWait }) => longestWait ?? []).sort((a, b) => b.ms - a.ms)
-    const member = this.#leaving === undefined ? this.#seat?.member : undefined
+    const member = this.#leaving === undefined ? this.#membership?.member : undefined
     const { leaseMs } = this.#client.services.settings.policy
     const waitedMs = longest?.ms ?? 0
     const unservedMs = Math.max(waitedMs, member?.orphanedMs ?? 0)
@@ -214,17 +214,17 @@ export class Participation<State> {
 
   #beginEntry(isJoined: boolean): Entry<State> {
     const unwanted = new AbortController()
-    this.#registrations = [this.#client.onClose(this.#closer), this.#client.registerFleet(this.#census)]
-    return { seat: this.#takeSeat(isJoined, unwanted.signal), unwanted, callers: 0 }
+    this.#registrations = [this.#client.onClose(this.#closer), this.#client.registerFleet(this.#stats)]
+    return { membership: this.#beginMembership(isJoined, unwanted.signal), unwanted, callers: 0 }
   }
 
-  async #takeSeat(isJoined: boolean, signal: AbortSignal): Promise<Seat<State>> {
+  async #beginMembership(isJoined: boolean, signal: AbortSignal): Promise<ActiveMembership<State>> {
     const { services } = this.#client
     const { runtime, diagnostics, settings } = services
     const { fleet, facts, hooks, idleMs, placement } = this.#settings
     // A `leave` whose time was up may still be giving up the member's role.
     await this.#lastMember?.leave(signal)
-    await checkRights(services, fleet, { deadline: runtime.monotonicNow() + settings.requestTimeoutMs, signal })
+    await checkPermissions(services, fleet, { expiresAt: runtime.monotonicNow() + settings.requestTimeoutMs, signal })
     const log = await this.#source.create(signal)
     const member = new Member(this.#client, log, fleet, { ...facts, isJoined })
     this.#lastMember = member
@@ -240,38 +240,38 @@ export class Participation<State> {
     const balancer = new Balancer({ services, member, entities, load: this.#settings.load })
     const workloads = new Set<Workload>([entities])
     const terms = (): readonly TermControl[] => [...workloads].flatMap((workload) => [...(workload.terms?.() ?? [])])
-    const compliance = new Compliance({ member, runtime, weight: facts.weight, entities, terms })
-    const seat = { member, entities, workloads, compliance, balancer }
+    const reconciler = new Reconciler({ member, runtime, weight: facts.weight, entities, terms })
+    const membership = { member, entities, workloads, reconciler, balancer }
     try {
       await member.joined(signal)
     } catch (error) {
-      await vacate(seat, this.#leaving?.deadline.forMembership)
+      await vacate(membership, this.#leaving?.deadline.forMembership)
       throw error
     }
-    this.#seat = seat
-    return seat
+    this.#membership = membership
+    return membership
   }
 
   async #leave(deadline: LeaveDeadline): Promise<void> {
     const entry = this.#entry
     if (entry === undefined) return
     entry.unwanted.abort(leftError(this.#settings.fleet))
-    const seat = await withSignal(entry.seat, deadline.forMembership).catch(() => undefined)
-    if (seat === undefined) return
-    this.#leftEntities = seat.entities
-    seat.balancer.stop()
+    const membership = await withSignal(entry.membership, deadline.forMembership).catch(() => undefined)
+    if (membership === undefined) return
+    this.#leftEntities = membership.entities
+    membership.balancer.stop()
     // The row is queued before those of the entities, so nothing has to wait for it.
-    seat.compliance.leave()
-    await Promise.all([...seat.workloads].map((workload) => workload.endAll(deadline.forWork, deadline.graceMs)))
-    await vacate(seat, deadline.forMembership)
+    membership.reconciler.leave()
+    await Promise.all([...membership.workloads].map((workload) => workload.endAll(deadline.forWork, deadline.graceMs)))
+    await vacate(membership, deadline.forMembership)
   }
 }
 
 async function vacate<State>(
-  { member, workloads, compliance, balancer }: Seat<State>,
+  { member, workloads, reconciler, balancer }: ActiveMembership<State>,
   signal: AbortSignal | undefined,
 ): Promise<void> {
-  compliance.close()
+  reconciler.close()
   balancer.stop()
   await member.leave(signal)
   for (const workload of workloads) workload.close()

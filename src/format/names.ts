@@ -65,9 +65,9 @@ export function readRole(reader: ByteReader, field: string): Role {
   return readName(reader, field) as Role
 }
 
-/** Reads a string that is the name of a member, of at most `mostBytes`. Throws `FORMAT`. */
-export function readMember(reader: ByteReader, field: string, mostBytes: number = maxNameBytes): MemberId {
-  return readName(reader, field, mostBytes) as MemberId
+/** Reads a string that is the name of a member, of at most `maxBytes`. Throws `FORMAT`. */
+export function readMember(reader: ByteReader, field: string, maxBytes: number = maxNameBytes): MemberId {
+  return readName(reader, field, maxBytes) as MemberId
 }
 
 /** Reads a string that is the name of a member or empty, which stands for none. Throws `FORMAT`. */
@@ -87,13 +87,13 @@ export interface NameRule {
   readonly thing: string
   /** The option that the `CONFIG` error carries. */
   readonly option: string
-  readonly mostBytes: number
+  readonly maxBytes: number
   /** Ends the advice of a refusal where the rule has more to say. */
   readonly more?: () => string
 }
 
-const roleRule: NameRule = { thing: 'role name', option: 'role', mostBytes: maxNameBytes }
-const memberRule: NameRule = { thing: 'member id', option: 'memberId', mostBytes: maxNameBytes }
+const roleRule: NameRule = { thing: 'role name', option: 'role', maxBytes: maxNameBytes }
+const memberRule: NameRule = { thing: 'member id', option: 'memberId', maxBytes: maxNameBytes }
 
 /** The bytes of a name that keeps the rule. Throws `CONFIG`. */
 export function nameBytes(rule: NameRule, text: unknown): Uint8Array {
@@ -104,13 +104,13 @@ export function nameBytes(rule: NameRule, text: unknown): Uint8Array {
   if (!isWellFormed(text)) throw nameError(rule, `${shown(text)} has a lone surrogate, which UTF-8 cannot hold`)
   const bytes = utf8(text)
   if (bytes.byteLength === 0) throw nameError(rule, '"" is 0 bytes long')
-  if (bytes.byteLength > rule.mostBytes) throw nameError(rule, `${shown(text)} is ${bytes.byteLength} bytes long`)
+  if (bytes.byteLength > rule.maxBytes) throw nameError(rule, `${shown(text)} is ${bytes.byteLength} bytes long`)
   return bytes
 }
 
 /** The `CONFIG` error for a name that breaks the rule. */
-export function nameError({ thing, option, mostBytes, more = () => '' }: NameRule, why: string): Error {
-  return coordinationError('CONFIG', `${thing} ${why}; use 1 to ${mostBytes} bytes of well-formed text${more()}`, {
+export function nameError({ thing, option, maxBytes, more = () => '' }: NameRule, why: string): Error {
+  return coordinationError('CONFIG', `${thing} ${why}; use 1 to ${maxBytes} bytes of well-formed text${more()}`, {
     option,
   })
 }
@@ -120,21 +120,21 @@ export function shown(text: string): string {
   return text.length <= 256 ? JSON.stringify(text) : `${JSON.stringify(text.slice(0, 256))}...`
 }
 
-/** Reads a string that is a name of at most `mostBytes`. Throws `FORMAT`. */
-export function readName(reader: ByteReader, field: string, mostBytes: number = maxNameBytes): string {
+/** Reads a string that is a name of at most `maxBytes`. Throws `FORMAT`. */
+export function readName(reader: ByteReader, field: string, maxBytes: number = maxNameBytes): string {
   const start = reader.offset
-  const text = readText(reader, field, mostBytes, 'name')
+  const text = readText(reader, field, maxBytes, 'name')
   if (text === '') throw formatError(reader, field, start, 'empty name')
   return text
 }
 
-/** Reads a string of at most `mostBytes`; `what` is the word for it in an error. Throws `FORMAT`. */
-export function readText(reader: ByteReader, field: string, mostBytes: number, what = 'text'): string {
+/** Reads a string of at most `maxBytes`; `what` is the word for it in an error. Throws `FORMAT`. */
+export function readText(reader: ByteReader, field: string, maxBytes: number, what = 'text'): string {
   const start = reader.offset
   const size = readInt16(reader, field)
   if (size < 0) throw formatError(reader, field, start, `negative length ${size}`)
-  if (size > mostBytes) {
-    throw formatError(reader, field, start, `overlong ${what} of ${size} bytes, at most ${mostBytes} are allowed`)
+  if (size > maxBytes) {
+    throw formatError(reader, field, start, `overlong ${what} of ${size} bytes, at most ${maxBytes} are allowed`)
   }
   const text = readUtf8(reader, field, size)
   if (text === undefined) throw formatError(reader, field, start + 2, 'invalid UTF-8')

@@ -85,13 +85,13 @@ export class Channel {
   request<A extends ApiName>(
     codec: Codec<A>,
     request: ApiRequest<A>,
-    { deadline, onlyIfIdle }: RequestOptions,
+    { expiresAt, onlyIfIdle }: RequestOptions,
   ): Promise<ApiResponse<A>> {
     const label = `${codec.name} to ${this.#target()} on channel ${this.#options.name}`
     const busy = onlyIfIdle === true ? this.#whyNotIdle() : undefined
     if (busy !== undefined) return rejected('not-idle', `${label} was not sent: ${busy}`)
     const startedAt = this.#runtime.monotonicNow()
-    if (deadline <= startedAt) return rejected('timeout', `${label} was not sent: its deadline had passed`)
+    if (expiresAt <= startedAt) return rejected('timeout', `${label} was not sent: its deadline had passed`)
     return new Promise((resolve, reject) => {
       const exchange: Exchange = {
         label,
@@ -99,7 +99,7 @@ export class Channel {
         apiKey: codec.apiKey,
         apiVersion: codec.version,
         startedAt,
-        deadline,
+        deadline: expiresAt,
         encode: (correlationId, clientId) => encodeFrame(codec, request, correlationId, clientId),
         succeed: (payload) => {
           const { throttleMs, response } = decodePayload(codec, payload)
@@ -108,7 +108,7 @@ export class Channel {
         },
         fail: reject,
         written: false,
-        timer: this.#runtime.setTimer(deadline - startedAt, () => this.#expire(exchange)),
+        timer: this.#runtime.setTimer(expiresAt - startedAt, () => this.#expire(exchange)),
       }
       this.#idleTimer?.cancel()
       this.#waiting.push(exchange)
@@ -116,7 +116,7 @@ export class Channel {
     })
   }
 
-  /** Closes the link. All requests under way reject with `kind` in this tick. */
+  /** Closes the link. All requests in flight reject with `kind` in this tick. */
   reset(kind: RequestFailureKind, message: string, cause?: unknown): void {
     const waiting = this.#waiting.splice(0)
     this.#disconnect(kind, message, cause)
@@ -138,7 +138,7 @@ export class Channel {
     for (const exchange of sent) this.#fail(exchange, kind, message, cause)
   }
 
-  /** Closes the link, and calls `closed`, as soon as nothing is under way. Nothing may be sent through it any more. */
+  /** Closes the link, and calls `closed`, as soon as nothing is in flight. Nothing may be sent through it any more. */
   closeWhenIdle(closed: () => void): void {
     this.#onClosed = closed
     this.#closeIfLeft()

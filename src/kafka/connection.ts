@@ -27,7 +27,7 @@ import { codecs } from './protocol/codecs.js'
 
 const mintIdleCloseMs = 60_000
 /** Fewer bytes are encoded in less time than a turn of the event loop takes. */
-const leastBytesAhead = 8_192
+const minBytesAhead = 8_192
 
 /**
  * Sends requests with the sockets, TLS, SASL and brokers of the user's kafkajs `Kafka`. Opens nothing until the first request.
@@ -47,7 +47,7 @@ class KafkaConnection implements ClusterConnection {
   readonly #runtime: Runtime
   readonly #onThrottled: OnThrottled
   readonly #channels = new Map<string, Channel>()
-  /** Channels that `leaveSeed` replaced and that still have requests under way. */
+  /** Channels that `leaveSeed` replaced and that still have requests in flight. */
   readonly #left = new Set<Channel>()
   readonly #logIns: LogIns = { accepted: false }
   #closed = false
@@ -74,7 +74,7 @@ class KafkaConnection implements ClusterConnection {
   }
 
   expect(batches: readonly ProducedBatch[]): void {
-    if (batches.reduce((bytes, { records }) => bytes + usualLengthOf(records), 0) < leastBytesAhead) return
+    if (batches.reduce((bytes, { records }) => bytes + usualLengthOf(records), 0) < minBytesAhead) return
     // The request before theirs is written first. A batch that cannot be encoded fails again in its own request.
     nextTurn()
       .then(() => batches.forEach(encodeAhead))

@@ -6,7 +6,7 @@ import { storeNameBytes } from '../format/fleet/store-key.js'
 import { encodeNodeRow } from '../format/fleet/store-rows.js'
 
 /** The most partitions that one call may name. */
-export const mostPartitions = 100_000
+export const maxPartitions = 100_000
 
 export function checkStoreOptions(options: unknown): void {
   if (typeof options !== 'object' || options === null || !('client' in options)) {
@@ -21,9 +21,9 @@ export function checkIdentifiers(names: Partial<Record<'group' | 'owner' | 'serv
   }
 }
 
-export function checkInteger(name: string, value: number, least: number, most: number = maxInt32): void {
-  if (Number.isInteger(value) && value >= least && value <= most) return
-  throw badValueError(name, value, `an integer from ${least} to ${most}`)
+export function checkInteger(name: string, value: number, min: number, max: number = maxInt32): void {
+  if (Number.isInteger(value) && value >= min && value <= max) return
+  throw badValueError(name, value, `an integer from ${min} to ${max}`)
 }
 
 export function checkList<Item>(
@@ -46,12 +46,12 @@ export function checkHeartbeat(address: string, ttlMs: number, groups: readonly 
 
 /** Each partition once, in rising order. */
 export function distinctPartitions(partitions: Iterable<number>): readonly number[] {
-  const refusal = (): Error => badValueError('partitions', partitions, `a list of at most ${mostPartitions} partitions`)
+  const refusal = (): Error => badValueError('partitions', partitions, `a list of at most ${maxPartitions} partitions`)
   if (typeof partitions?.[Symbol.iterator] !== 'function') throw refusal()
   const all: number[] = []
   for (const partition of partitions) {
     checkInteger('partition', partition, 0)
-    if (all.push(partition) > mostPartitions) throw refusal()
+    if (all.push(partition) > maxPartitions) throw refusal()
   }
   return [...new Set(all)].sort((a, b) => a - b)
 }

@@ -1,6 +1,6 @@
 /** Spreads the partitions of a group over the members of a service, with as few moves as possible. Pure. */
 import { share } from '../base/share.js'
-import { checkIdentifiers, checkInteger, checkList, mostPartitions } from './arguments.js'
+import { checkIdentifiers, checkInteger, checkList, maxPartitions } from './arguments.js'
 import type { PartitionLease, ServiceMember } from './results.js'
 
 /** The next step of one node. Both lists are in rising order. */
@@ -23,7 +23,7 @@ export function fairShare(
   leases: readonly PartitionLease[],
 ): FairShare {
   checkIdentifiers({ node, group })
-  checkInteger('partitions', partitions, 0, mostPartitions)
+  checkInteger('partitions', partitions, 0, maxPartitions)
   checkList('members', members, 'the list that members() resolves with', (member) => Array.isArray(member?.groups))
   checkList('leases', leases, 'the list that owners() resolves with', (lease) => typeof lease?.group === 'string')
   const owners = new Map(

@@ -5,7 +5,7 @@
 import { coordinationError } from '../base/errors.js'
 import { longestTimeoutMs, wallNow } from '../base/runtime.js'
 import { type ClientInternals, internalsOf } from '../client/internals.js'
-import type { Bound } from '../cluster/deadline.js'
+import type { Deadline } from '../cluster/deadline.js'
 import type { LeaseKey } from '../format/fleet/store-key.js'
 import { encodeLeaseRow, encodeNodeRow } from '../format/fleet/store-rows.js'
 import type { CoordinationClient } from '../index.js'
@@ -58,10 +58,10 @@ export class LeaseStore implements AsyncDisposable {
     checkInteger('partition', partition, 0)
     checkInteger('ttlMs', ttlMs, 1)
     const key: LeaseKey = { kind: 'lease', group, partition }
-    return await this.#call('acquire', group, async (table, bound) => {
+    return await this.#call('acquire', group, async (table, deadline) => {
       // The second attempt is for a process that stood still during the first.
       for (let attempt = 0; attempt < 2; attempt++) {
-        const outcome = await this.#writeLease(table, key, { owner, ttlMs, mayTake: true }, bound)
+        const outcome = await this.#writeLease(table, key, { owner, ttlMs, mayTake: true }, deadline)
         if (outcome !== 'over') return outcome
       }
       const message = `The lease on ${rowName(key)} was over before Kafka had confirmed it; try again, or use a ttlMs above ${ttlMs}`
@@ -79,9 +79,9 @@ export class LeaseStore implements AsyncDisposable {
     checkIdentifiers({ group, owner })
     checkInteger('ttlMs', ttlMs, 1)
     const keys = distinctPartitions(partitions).map((partition): LeaseKey => ({ kind: 'lease', group, partition }))
-    return await this.#call('renew', group, async (table, bound) => {
-      const wish = { owner, ttlMs, mayTake: false }
-      const writes = keys.map((key) => this.#writeLease(table, key, wish, bound))
+    return await this.#call('renew', group, async (table, deadline) => {
+      const spec = { owner, ttlMs, mayTake: false }
+      const writes = keys.map((key) => this.#writeLease(table, key, spec, deadline))
       // `close` waits for this call, so no write may outlast it.
       await Promise.allSettled(writes)
       const outcomes = await Promise.all(writes)
@@ -95,8 +95,8 @@ export class LeaseStore implements AsyncDisposable {
     checkInteger('partition', partition, 0)
     const key: LeaseKey = { kind: 'lease', group, partition }
     this.#held.release(key, owner)
-    return await this.#call('release', group, async (table, bound) => {
-      const offset = await table.change(key, this.#user, bound, (live) => {
+    return await this.#call('release', group, async (table, deadline) => {
+      const offset = await table.change(key, this.#user, deadline, (live) => {
         if (live?.kind !== 'lease' || live.owner !== owner) return undefined
         return () => {
           // An earlier call may have acquired the lease since this one began.
@@ -129,8 +129,8 @@ export class LeaseStore implements AsyncDisposable {
     const member = { node, address, groups: [...groups] }
     const value = (): Uint8Array =>
       encodeNodeRow({ ...member, ttlMs, writtenAt: wallNow(this.#client.services.runtime) })
-    await this.#call('heartbeat', service, (table, bound) =>
-      table.change({ kind: 'node', service, node }, this.#user, bound, () => value),
+    await this.#call('heartbeat', service, (table, deadline) =>
+      table.change({ kind: 'node', service, node }, this.#user, deadline, () => value),
     )
     return member
   }
@@ -138,8 +138,8 @@ export class LeaseStore implements AsyncDisposable {
   /** Removes the node at once. It keeps the leases that it has not released. */
   async leave(service: string, node: string): Promise<void> {
     checkIdentifiers({ service, node })
-    await this.#call('leave', service, (table, bound) =>
-      table.change({ kind: 'node', service, node }, this.#user, bound, (live) => live && tombstone),
+    await this.#call('leave', service, (table, deadline) =>
+      table.change({ kind: 'node', service, node }, this.#user, deadline, (live) => live && tombstone),
     )
   }
 
@@ -165,9 +165,9 @@ export class LeaseStore implements AsyncDisposable {
   }
 
   /** Runs a call on the table of a group or service, which has been read to its end. */
-  async #call<T>(name: string, scope: string, work: (table: Table, bound: Bound) => Promise<T>): Promise<T> {
-    return await this.#client.ask({ signal: this.#closing.signal }, `${name} of '${scope}'`, (bound) => {
-      const call = this.#tables.read(scope, bound).then((table) => work(table, bound))
+  async #call<T>(name: string, scope: string, work: (table: Table, deadline: Deadline) => Promise<T>): Promise<T> {
+    return await this.#client.ask({ signal: this.#closing.signal }, `${name} of '${scope}'`, (deadline) => {
+      const call = this.#tables.read(scope, deadline).then((table) => work(table, deadline))
       this.#calls.add(call)
       return call.finally(() => this.#calls.delete(call))
     })
@@ -178,14 +178,14 @@ export class LeaseStore implements AsyncDisposable {
     table: Table,
     key: LeaseKey,
     { owner, ttlMs, mayTake }: { readonly owner: string; readonly ttlMs: number; readonly mayTake: boolean },
-    bound: Bound,
+    deadline: Deadline,
   ): Promise<HeldLease | 'over' | undefined> {
     const { runtime } = this.#client.services
     let sentAt = 0
     let epoch: bigint | undefined
     // Renewals would otherwise keep a partition for ever whose work has stopped with its signal.
     const mayHold = (entry: LeaseEntry): boolean => entry.owner === owner && (mayTake || !this.#held.isStopped(entry))
-    const offset = await table.change(key, this.#user, bound, (live) => {
+    const offset = await table.change(key, this.#user, deadline, (live) => {
       const isOwn = live?.kind === 'lease' && mayHold(live)
       if (live === undefined ? !mayTake : !isOwn) return undefined
       epoch = isOwn ? live.epoch : undefined
@@ -216,10 +216,10 @@ export class LeaseStore implements AsyncDisposable {
       await this.#client.ask(
         { timeoutMs: Math.min(Math.max(timeoutMs, 1), longestTimeoutMs) },
         'close',
-        async (bound) => {
-          // Calls whose commits are under way still add rows.
+        async (deadline) => {
+          // Calls whose commits are in flight still add rows.
           await Promise.allSettled(this.#calls)
-          await this.#tables.removeRowsOf(this.#user, bound)
+          await this.#tables.removeRowsOf(this.#user, deadline)
         },
       )
     } catch (err) {

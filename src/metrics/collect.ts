@@ -44,7 +44,7 @@ export function collectMetrics(options: MetricsOptions): void {
   const labelOf = roleLabeller(services, shared, roleLabel)
   shared.sources.set(client, {
     roles: () => client.health().roles.map((health) => [labelOf(health.role), health]),
-    fleets: () => fleets().map((census) => [census.fleet, census]),
+    fleets: () => fleets().map((stats) => [stats.fleet, stats]),
   })
   services.diagnostics.observers.add(observerFor(shared.instruments, labelOf, services.runtime))
   whenAborted(closing, () => shared.sources.delete(client))

@@ -1,13 +1,13 @@
 /** The gauges of state. Each scrape reads them from the clients' memory, so a series ends with its role, fleet or client. */
 import { Gauge, type Registry } from 'prom-client'
-import type { FleetCensus } from '../client/internals.js'
+import type { FleetStats } from '../client/internals.js'
 import type { RoleHealth } from '../index.js'
 import type { AnyRegistry } from './instruments.js'
 
 /** The present state of one client, each item with the value of its label. */
 export interface GaugeSource {
   roles(): readonly (readonly [label: string, RoleHealth])[]
-  fleets(): readonly (readonly [label: string, FleetCensus])[]
+  fleets(): readonly (readonly [label: string, FleetStats])[]
 }
 
 interface Definition<Item> {
@@ -47,7 +47,7 @@ const ofRoles: readonly Definition<RoleHealth>[] = [
   },
 ]
 
-const ofFleets: readonly Definition<FleetCensus>[] = [
+const ofFleets: readonly Definition<FleetStats>[] = [
   {
     name: 'mandate_fleet_entities',
     help: 'Entities and shards that this process owns.',

@@ -2,7 +2,7 @@
 import { badValueError } from '../base/config-errors.js'
 import type { Services } from '../client/internals.js'
 
-const mostLabels = 100
+const maxLabels = 100
 const otherRoles = '(other)'
 
 /** The labels of one registry. */
@@ -40,7 +40,7 @@ export function roleLabeller(
     const chosen = choose(role)
     if (labels.has(chosen)) return chosen
     const label =
-      labels.size < mostLabels ? chosen : fallBack(role, `${mostLabels} labels are in use; group roles with roleLabel`)
+      labels.size < maxLabels ? chosen : fallBack(role, `${maxLabels} labels are in use; group roles with roleLabel`)
     if (!labels.has(label)) introduce(label)
     labels.add(label)
     return label

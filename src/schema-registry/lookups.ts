@@ -6,7 +6,7 @@
  */
 import { SchemaRegistry as Client } from '@kafkajs/confluent-schema-registry'
 import { coordinationError, isCoordinationError } from '../base/errors.js'
-import type { Bound } from '../cluster/deadline.js'
+import type { Deadline } from '../cluster/deadline.js'
 import { jsonOptions, withDefaultId } from './json-options.js'
 import type { CodecOptions, RegistrySettings } from './options.js'
 import { requestSchema } from './requests.js'
@@ -34,9 +34,9 @@ export async function lookUpSchema(settings: RegistrySettings, id: number): Prom
 /** All requests of the client share one deadline. */
 function clientOf(settings: RegistrySettings, signal?: AbortSignal): Client {
   const { url: host, avro, json, runtime, timeoutMs } = settings
-  const bound: Bound = { deadline: runtime.monotonicNow() + timeoutMs, ...(signal !== undefined && { signal }) }
+  const deadline: Deadline = { expiresAt: runtime.monotonicNow() + timeoutMs, ...(signal !== undefined && { signal }) }
   const respond = async (url: string, referenceName: unknown): Promise<never> => {
-    const answer = await requestSchema(settings, url, bound)
+    const answer = await requestSchema(settings, url, deadline)
     checkType(url, answer.schemaType ?? 'AVRO')
     const isJsonReference = answer.schemaType === 'JSON' && typeof referenceName === 'string'
     const schema = isJsonReference ? withDefaultId(answer.schema, referenceName) : answer.schema

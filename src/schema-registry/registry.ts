@@ -32,7 +32,7 @@ export interface RegistryCodec<Value> extends Codec<Value> {
   decode(bytes: Uint8Array | null | undefined, source?: RecordSource): Promise<Value | null>
 }
 
-const mostSchemas = 1_000
+const maxSchemas = 1_000
 
 /**
  * Reads schemas from a registry, and never registers one. It keeps nothing open.
@@ -43,7 +43,7 @@ const mostSchemas = 1_000
  */
 export class SchemaRegistry {
   readonly #settings: RegistrySettings
-  readonly #schemas = new SchemaCache(mostSchemas, (id) => lookUpSchema(this.#settings, id))
+  readonly #schemas = new SchemaCache(maxSchemas, (id) => lookUpSchema(this.#settings, id))
 
   /** @throws `CONFIG` */
   constructor(options: SchemaRegistryOptions) {

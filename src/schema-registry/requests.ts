@@ -2,7 +2,7 @@
 import { get as httpGet, type IncomingMessage } from 'node:http'
 import { get as httpsGet } from 'node:https'
 import { type CoordinationError, coordinationError, isCoordinationError } from '../base/errors.js'
-import { type Bound, waitWithin } from '../cluster/deadline.js'
+import { type Deadline, waitWithin } from '../cluster/deadline.js'
 import { retry, untilAborted } from '../cluster/retry.js'
 import type { RegistrySettings } from './options.js'
 
@@ -13,7 +13,7 @@ export interface SchemaAnswer {
   readonly schemaType?: string
 }
 
-const mostAnswerBytes = 16 * 2 ** 20
+const maxAnswerBytes = 16 * 2 ** 20
 
 const remedies: Readonly<Record<number, string>> = {
   401: '; check the option auth',
@@ -22,7 +22,11 @@ const remedies: Readonly<Record<number, string>> = {
 }
 
 /** @throws `REGISTRY`; `CONFIG` for a bad token; the reason of the bound's signal. */
-export async function requestSchema(settings: RegistrySettings, url: string, bound: Bound): Promise<SchemaAnswer> {
+export async function requestSchema(
+  settings: RegistrySettings,
+  url: string,
+  deadline: Deadline,
+): Promise<SchemaAnswer> {
   const { runtime, timeoutMs } = settings
   const over = new AbortController()
   let failure = registryError(url, `did not answer within timeoutMs (${timeoutMs} ms)`)
@@ -31,7 +35,7 @@ export async function requestSchema(settings: RegistrySettings, url: string, bou
     if (isCoordinationError(error, 'REGISTRY') && !error.retriable) throw error
     failure = isCoordinationError(error, 'REGISTRY') ? error : unreachableError(url, error)
   }
-  const wait = waitWithin<SchemaAnswer>(runtime, bound, () => failure)
+  const wait = waitWithin<SchemaAnswer>(runtime, deadline, () => failure)
   retry(runtime, untilAborted(over.signal), { check }, () => requestOnce(settings, url, over.signal)).then(
     wait.resolve,
     wait.reject,
@@ -54,8 +58,7 @@ async function requestOnce(settings: RegistrySettings, url: string, signal: Abor
   let bytes = 0
   for await (const chunk of response) {
     bytes += chunk.length
-    if (bytes > mostAnswerBytes)
-      throw registryError(url, 'answered with more than 16 MiB; check the option url', status)
+    if (bytes > maxAnswerBytes) throw registryError(url, 'answered with more than 16 MiB; check the option url', status)
     chunks.push(chunk)
   }
   const body = fieldsOf(Buffer.concat(chunks))

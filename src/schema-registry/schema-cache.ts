@@ -2,15 +2,15 @@
 import type { Schema } from './schemas.js'
 
 export class SchemaCache {
-  readonly #most: number
+  readonly #max: number
   readonly #lookUp: (id: number) => Promise<Schema>
   /** The least recently used first. */
   readonly #known = new Map<number, Schema>()
   /** Apart from the known ones, so that unknown ids push no schema out while the registry is away. */
   readonly #lookups = new Map<number, Promise<Schema>>()
 
-  constructor(most: number, lookUp: (id: number) => Promise<Schema>) {
-    this.#most = most
+  constructor(max: number, lookUp: (id: number) => Promise<Schema>) {
+    this.#max = max
     this.#lookUp = lookUp
   }
 
@@ -30,7 +30,7 @@ export class SchemaCache {
   #remember(schema: Schema): Schema {
     this.#known.delete(schema.id)
     this.#known.set(schema.id, schema)
-    if (this.#known.size > this.#most) {
+    if (this.#known.size > this.#max) {
       const [oldest = schema.id] = this.#known.keys()
       this.#known.delete(oldest)
     }

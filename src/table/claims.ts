@@ -12,7 +12,7 @@ import { whenAborted } from '../base/linked-signal.js'
 import { type Runtime, sleep } from '../base/runtime.js'
 import { recordBytes } from '../cluster/batches.js'
 import type { ProducedRecord } from '../cluster/connection.js'
-import type { Bound } from '../cluster/deadline.js'
+import type { Deadline } from '../cluster/deadline.js'
 import type { Transaction } from '../cluster/transaction.js'
 import { firstOpenOffsets, hasHangingRows, keyText, type Objection, type OpenRow, objectionTo } from './judge.js'
 
@@ -32,9 +32,9 @@ export interface ClaimedLog<Name, Owner> {
   /** The rows whose markers were not read yet. */
   openRows(): Iterable<OpenRow>
   /** Resolves when everything up to `offset` was read, open rows included. */
-  readTo(offset: bigint, bound: Bound): Promise<void>
+  readTo(offset: bigint, deadline: Deadline): Promise<void>
   /** Resolves when the marker was read that decides about the rows of the producer up to `offset`. */
-  readMarker(producerId: bigint, offset: bigint, bound: Bound): Promise<void>
+  readMarker(producerId: bigint, offset: bigint, deadline: Deadline): Promise<void>
 }
 
 export interface ClaimsOptions<Name, Owner> {
@@ -46,7 +46,7 @@ export interface ClaimsOptions<Name, Owner> {
   readonly markerWaitMs?: number
   readonly log: ClaimedLog<Name, Owner>
   /** Runs a job in a transaction that is committed when the job returns, and aborted when it throws; its error is rethrown. */
-  readonly transact: <T>(job: (transaction: Transaction, bound: Bound) => Promise<T>) => Promise<T>
+  readonly transact: <T>(job: (transaction: Transaction, deadline: Deadline) => Promise<T>) => Promise<T>
 }
 
 interface Claim<Name, Owner> {
@@ -73,10 +73,10 @@ interface Written<Name, Owner> {
   objection: Objection | undefined
 }
 
-const mostRows = 2_500
+const maxRows = 2_500
 /** Below the largest batch that brokers take by default. */
-export const mostBatchBytes = 900_000
-const mostClaims = 100_000
+export const maxBatchBytes = 900_000
+const maxClaims = 100_000
 const longestPauseMs = 20
 
 /** Thrown in a transaction to abort it: one of its rows must not be committed, or there is none. */
@@ -90,7 +90,7 @@ export class Claims<Name, Owner> {
   /** Those that are to be written, in this order. */
   #queue: Claim<Name, Owner>[] = []
   readonly #deadlines: Deadlines<Claim<Name, Owner>>
-  #mostRows = mostRows
+  #maxRows = maxRows
   /** Of the last transaction, whose rows may still be open. */
   #producerId = -1n
   #isRunning = false
@@ -117,20 +117,20 @@ export class Claims<Name, Owner> {
   claim(
     name: Name,
     write: () => ProducedRecord,
-    { deadline, signal }: Bound,
+    { expiresAt, signal }: Deadline,
     onDecided: (offset: bigint) => void = () => undefined,
   ): Promise<ClaimOutcome<Owner>> {
     return new Promise((resolve, reject) => {
       signal?.throwIfAborted()
       if (this.#claims.has(name)) throw new Error(`${name} is being claimed already`)
-      if (this.#claims.size >= mostClaims) {
-        throw coordinationError('TRANSPORT', `${mostClaims} claims wait already; try again later`, { retriable: true })
+      if (this.#claims.size >= maxClaims) {
+        throw coordinationError('TRANSPORT', `${maxClaims} claims wait already; try again later`, { retriable: true })
       }
       const claim: Claim<Name, Owner> = {
         name,
         write,
         onDecided,
-        deadline,
+        deadline: expiresAt,
         resolve,
         reject,
         unlink: signal && whenAborted(signal, () => this.#giveUp(claim, signal.reason)),
@@ -172,24 +172,24 @@ export class Claims<Name, Owner> {
   async #writeSome(): Promise<boolean> {
     let written: readonly Written<Name, Owner>[] = []
     try {
-      await this.#options.transact(async (transaction, bound) => {
+      await this.#options.transact(async (transaction, deadline) => {
         this.#producerId = transaction.producerId
         written = this.#takeNext()
-        await this.#append(written, transaction, bound)
+        await this.#append(written, transaction, deadline)
         this.#judge(written)
       })
     } catch (error) {
       if (error instanceof Withdrawn) return this.#putBack(written)
       const isDecided = written.some(({ claim }) => claim.isDecided)
-      if (isDecided && isCoordinationError(error, 'COMMIT_UNKNOWN')) void this.#tellOutcomes(written, error)
+      if (isDecided && isCoordinationError(error, 'COMMIT_UNKNOWN')) void this.#settleOutcomes(written, error)
       else {
         const failed = written.length > 0 ? written.map(({ claim }) => claim) : this.#queue.splice(0)
         for (const claim of failed) this.#fail(claim, error)
       }
       return false
     }
-    this.#mostRows = Math.min(2 * this.#mostRows, mostRows)
-    void this.#tellOutcomes(written, undefined)
+    this.#maxRows = Math.min(2 * this.#maxRows, maxRows)
+    void this.#settleOutcomes(written, undefined)
     return false
   }
 
@@ -205,7 +205,7 @@ export class Claims<Name, Owner> {
       if (record !== undefined && firstOpenOffsetOf(claim, openOffsets) !== undefined) contested.push(claim)
       else if (record !== undefined) {
         bytes += recordBytes(record)
-        if (written.length >= this.#mostRows || (written.length > 0 && bytes > mostBatchBytes)) break
+        if (written.length >= this.#maxRows || (written.length > 0 && bytes > maxBatchBytes)) break
         written.push({ claim, record, offset: -1n, objection: undefined })
       }
       seen += 1
@@ -216,7 +216,7 @@ export class Claims<Name, Owner> {
 
   /** Undefined for a claim that its caller gave up, that is lost, or that cannot be written. */
   #recordOf(claim: Claim<Name, Owner>): ProducedRecord | undefined {
-    if (claim.givenUp !== undefined || this.#tellIfOwned(claim)) return undefined
+    if (claim.givenUp !== undefined || this.#settleIfOwned(claim)) return undefined
     try {
       const record = claim.write()
       claim.key = record.key
@@ -227,16 +227,16 @@ export class Claims<Name, Owner> {
     }
   }
 
-  async #append(written: readonly Written<Name, Owner>[], transaction: Transaction, bound: Bound): Promise<void> {
+  async #append(written: readonly Written<Name, Owner>[], transaction: Transaction, deadline: Deadline): Promise<void> {
     if (written.length === 0) throw new Withdrawn()
     const { log, runtime, requestTimeoutMs } = this.#options
     const { topic, partition } = log
     const records = written.map(({ record }) => record)
-    const [offsets = []] = await transaction.send([{ topic, partition, records }], bound)
+    const [offsets = []] = await transaction.send([{ topic, partition, records }], deadline)
     for (const [index, one] of written.entries()) one.offset = offsets[index] ?? one.offset
     // The other writes of this member wait meanwhile.
-    const deadline = Math.min(bound.deadline, runtime.monotonicNow() + requestTimeoutMs)
-    await log.readTo(lastOffset(written), { ...bound, deadline })
+    const expiresAt = Math.min(deadline.expiresAt, runtime.monotonicNow() + requestTimeoutMs)
+    await log.readTo(lastOffset(written), { ...deadline, expiresAt })
     if (hasHangingRows(log.openRows(), transaction.producerId, offsets[0] ?? -1n)) throw new Withdrawn()
   }
 
@@ -263,30 +263,30 @@ export class Claims<Name, Owner> {
 
   /** After an abort: those that passed go first, half as many at a time. Returns whether the claims of others stood in the way. */
   #putBack(written: readonly Written<Name, Owner>[]): boolean {
-    const wanted = written.filter(({ claim }) => claim.givenUp === undefined && !this.#tellIfOwned(claim))
+    const wanted = written.filter(({ claim }) => claim.givenUp === undefined && !this.#settleIfOwned(claim))
     const passed = wanted.filter(({ objection }) => objection === undefined)
     const wasContested = written.some(({ objection }) => objection !== undefined)
-    if (wasContested) this.#mostRows = Math.max(1, Math.floor(passed.length / 2))
+    if (wasContested) this.#maxRows = Math.max(1, Math.floor(passed.length / 2))
     const objected = wanted.filter(({ objection }) => objection !== undefined)
     this.#queue = [...[...passed, ...objected].map(({ claim }) => claim), ...this.#queue]
     return wasContested || written.length === 0
   }
 
   /** Tells each caller what the log shows once the marker was read, since only then the view is right about these names. */
-  async #tellOutcomes(written: readonly Written<Name, Owner>[], unknown: unknown): Promise<void> {
+  async #settleOutcomes(written: readonly Written<Name, Owner>[], unknown: unknown): Promise<void> {
     const { log, runtime, requestTimeoutMs, markerWaitMs = requestTimeoutMs } = this.#options
-    const deadline = Math.max(runtime.monotonicNow() + markerWaitMs, ...written.map(({ claim }) => claim.deadline))
+    const expiresAt = Math.max(runtime.monotonicNow() + markerWaitMs, ...written.map(({ claim }) => claim.deadline))
     try {
-      await log.readMarker(this.#producerId, lastOffset(written), { deadline })
+      await log.readMarker(this.#producerId, lastOffset(written), { expiresAt })
     } catch (error) {
-      const told = unknown ?? (isCoordinationError(error, 'TRANSPORT') ? this.#unreadError(error) : error)
-      for (const { claim } of written) this.#fail(claim, told)
+      const failure = unknown ?? (isCoordinationError(error, 'TRANSPORT') ? this.#unreadError(error) : error)
+      for (const { claim } of written) this.#fail(claim, failure)
       return
     }
     for (const { claim, offset } of written) {
-      if (log.newestOffsetOf(claim.name) === offset) this.#tell(claim, { kind: 'won', offset })
+      if (log.newestOffsetOf(claim.name) === offset) this.#resolve(claim, { kind: 'won', offset })
       else if (claim.givenUp !== undefined) this.#fail(claim, claim.givenUp.reason)
-      else if (!this.#tellIfOwned(claim)) {
+      else if (!this.#settleIfOwned(claim)) {
         claim.isDecided = false
         this.#queue.push(claim)
       }
@@ -307,14 +307,14 @@ export class Claims<Name, Owner> {
     if (this.#queue.length > 2 * this.#claims.size) this.#queue = this.#queue.filter(({ givenUp }) => !givenUp)
   }
 
-  #tellIfOwned(claim: Claim<Name, Owner>): boolean {
+  #settleIfOwned(claim: Claim<Name, Owner>): boolean {
     const owner = this.#options.log.ownerOf(claim.name)
     if (owner === undefined) return false
-    this.#tell(claim, { kind: 'lost', owner })
+    this.#resolve(claim, { kind: 'lost', owner })
     return true
   }
 
-  #tell(claim: Claim<Name, Owner>, outcome: ClaimOutcome<Owner>): void {
+  #resolve(claim: Claim<Name, Owner>, outcome: ClaimOutcome<Owner>): void {
     this.#forget(claim)
     claim.resolve(outcome)
   }

@@ -54,10 +54,10 @@ export class LazyTopic<Reader> {
   /** Believes a single answer. Opening would wait for two seconds before it calls the topic missing. */
   async #isMissing(): Promise<boolean> {
     const { metadata, runtime, requestTimeoutMs, topic } = this.#options
-    const deadline = runtime.monotonicNow() + requestTimeoutMs
+    const expiresAt = runtime.monotonicNow() + requestTimeoutMs
     // After a failure the opening asks again, and reports a permanent error.
-    const look = await metadata.look(topic(), { deadline }).catch(() => undefined)
-    return look?.kind === 'absent'
+    const lookup = await metadata.fetchMetadata(topic(), { expiresAt }).catch(() => undefined)
+    return lookup?.kind === 'absent'
   }
 
   #open(create: boolean): Promise<Reader> {

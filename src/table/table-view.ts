@@ -6,7 +6,7 @@
  */
 
 import { CoordinationError } from '../base/errors.js'
-import type { Bound } from '../cluster/deadline.js'
+import type { Deadline } from '../cluster/deadline.js'
 import { type EndReached, Follower } from '../cluster/read/follower.js'
 import type { SettledRecord } from '../cluster/read/markers.js'
 import type { Diagnostics } from '../telemetry/diagnostics.js'
@@ -61,14 +61,14 @@ export class TableView<View, Key> {
     place.follower.follow(place.partition, {
       started: () => {
         this.#growing = rules.empty()
-        place.diagnostics.tell('reread', { ...this.#fields, state: 'started' })
+        place.diagnostics.emit('reread', { ...this.#fields, state: 'started' })
       },
       records: (records, settledBelow) => this.#take(records, settledBelow),
       caughtUp: () => {
         const earlier = this.#shown
         this.#shown = this.#growing
         const keys = rules.rebuilt?.(this.#shown, earlier)
-        place.diagnostics.tell('reread', { ...this.#fields, state: 'caught-up' })
+        place.diagnostics.emit('reread', { ...this.#fields, state: 'caught-up' })
         for (const listener of [...this.#listeners]) listener.changed?.(keys)
       },
       topicChanged: (error) => {
@@ -101,21 +101,21 @@ export class TableView<View, Key> {
    *
    * @throws the signal's reason; `TOPIC`, `UNAUTHORIZED`, `CLOSED`; `TRANSPORT` at the deadline.
    */
-  readToEnd(bound: Bound): Promise<EndReached> {
-    return this.#place.follower.readToEnd(this.partition, bound)
+  readToEnd(deadline: Deadline): Promise<EndReached> {
+    return this.#place.follower.readToEnd(this.partition, deadline)
   }
 
   /** Resolves when the log has been read up to `offset`, the rows of open transactions included. Throws as `readToEnd`. */
-  readTo(offset: bigint, bound: Bound): Promise<void> {
-    return this.#place.follower.readTo(this.partition, offset, bound)
+  readTo(offset: bigint, deadline: Deadline): Promise<void> {
+    return this.#place.follower.readTo(this.partition, offset, deadline)
   }
 
   /**
    * Resolves when the marker of this producer's rows up to `offset` has been read. Only then does the view show whether
    * they were committed, whatever the broker answered. Throws as `readToEnd`.
    */
-  readMarker(producerId: bigint, offset: bigint, bound: Bound): Promise<void> {
-    return this.#place.follower.readTo(this.partition, offset, bound, producerId)
+  readMarker(producerId: bigint, offset: bigint, deadline: Deadline): Promise<void> {
+    return this.#place.follower.readTo(this.partition, offset, deadline, producerId)
   }
 
   /** Returns how to stop listening. */
@@ -146,6 +146,6 @@ export class TableView<View, Key> {
   }
 
   #report(kind: 'unreadable' | 'foreign', offset: bigint, reason: string): void {
-    this.#place.diagnostics.tell(`${kind}-record`, { ...this.#fields, offset: offset.toString(), reason })
+    this.#place.diagnostics.emit(`${kind}-record`, { ...this.#fields, offset: offset.toString(), reason })
   }
 }

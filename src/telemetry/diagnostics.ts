@@ -139,7 +139,7 @@ export interface Observer extends TraceObserver {
 
 export interface Diagnostics {
   readonly observers: Set<Observer>
-  tell<Name extends DiagnosticName>(name: Name, message: DiagnosticMessages[Name]): void
+  emit<Name extends DiagnosticName>(name: Name, message: DiagnosticMessages[Name]): void
   warn(fields: object, message: string): void
   /** As `warn`. Without a logger it becomes a warning of the process, for what a program must not wait for in silence. */
   alert(fields: { readonly err?: unknown; readonly role?: string; readonly fleet?: string }, message: string): void
@@ -157,7 +157,7 @@ export function diagnosticsTo(logger: Logger | undefined): Diagnostics {
   const observers = new Set<Observer>()
   return {
     observers,
-    tell(name, message) {
+    emit(name, message) {
       channels.get(name)?.publish(message)
       for (const { events } of observers) events[name]?.(message)
       if (logger !== undefined) log(levels[name], { component: 'mandate', event: name, ...message }, `mandate ${name}`)

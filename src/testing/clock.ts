@@ -49,7 +49,7 @@ export class ManualClock implements Runtime {
     const end = this.#now + ms
     await nextTurn()
     while (this.#runNext(end)) await nextTurn()
-    // A `settle` under way at the same time may have moved the clock further.
+    // A `settle` in flight at the same time may have moved the clock further.
     this.#now = Math.max(this.#now, end)
     await nextTurn()
   }

@@ -52,7 +52,7 @@ export type FakeLeadership = Leadership & {
   /** Consumer offsets that were committed, in order. */
   readonly committedOffsets: readonly CommittedGroupOffsets[]
   /**
-   * Ends the term: `signal` aborts with the error (default `FENCED`, by a takeover), and the broker refuses what is under way.
+   * Ends the term: `signal` aborts with the error (default `FENCED`, by a takeover), and the broker refuses what is in flight.
    *
    * @throws `CONFIG` for anything else.
    */
@@ -60,7 +60,7 @@ export type FakeLeadership = Leadership & {
 }
 
 const optionNames: ReadonlySet<string> = new Set(['role', 'term', 'token', 'memberId', 'remainingMs', 'partitions'])
-const mostPartitions = 1_000
+const maxPartitions = 1_000
 
 /** @throws `CONFIG` naming the option, its value and what is wanted. */
 export function fakeLeadership(options: FakeLeadershipOptions): FakeLeadership {
@@ -73,8 +73,8 @@ export function fakeLeadership(options: FakeLeadershipOptions): FakeLeadership {
   if (typeof term === 'bigint' ? term < 0n : !Number.isSafeInteger(term) || term < 0) {
     throw badValueError('term', term, 'a whole number from 0')
   }
-  if (!Number.isSafeInteger(partitions) || partitions < 1 || partitions > mostPartitions) {
-    throw badValueError('partitions', partitions, `a whole number from 1 to ${mostPartitions}`)
+  if (!Number.isSafeInteger(partitions) || partitions < 1 || partitions > maxPartitions) {
+    throw badValueError('partitions', partitions, `a whole number from 1 to ${maxPartitions}`)
   }
   if (!Number.isSafeInteger(remainingMs) || remainingMs < 1) {
     throw badValueError('remainingMs', remainingMs, 'a whole number from 1')

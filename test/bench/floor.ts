@@ -36,7 +36,7 @@ export class BareMember {
   readonly #coordinators = new Map<string, Node>()
   readonly #memberId = parseMemberId('bare')
   readonly #incarnation: Incarnation = { id: new Uint8Array(16), birth: 0n, registeredAt: 0n }
-  /** While the member follows the log: the next offset to read, and the Fetch under way. */
+  /** While the member follows the log: the next offset to read, and the Fetch in flight. */
   #following: { readonly position: bigint; readonly fetched: Promise<void> } | undefined
 
   private constructor(connection: ClusterConnection, leader: Node, topic: string) {
@@ -61,7 +61,7 @@ export class BareMember {
   /** Finds the role's coordinator, and connects to it. */
   async meet(role: string): Promise<void> {
     await this.findCoordinator(role)
-    await this.look(role)
+    await this.lookup(role)
   }
 
   async findCoordinator(role: string): Promise<void> {
@@ -82,7 +82,7 @@ export class BareMember {
   }
 
   /** Asks whether somebody else has just taken the role; resolves when the coordinator has finished the last transaction. */
-  async look(role: string): Promise<void> {
+  async lookup(role: string): Promise<void> {
     for (;;) {
       const { transactions } = await this.#connection.request(
         this.#coordinatorOf(role),
@@ -212,8 +212,8 @@ export class BareMember {
   }
 }
 
-function soon(): { readonly deadline: number } {
-  return { deadline: performance.now() + timeoutMs }
+function soon(): { readonly expiresAt: number } {
+  return { expiresAt: performance.now() + timeoutMs }
 }
 
 function pairOf({ producerId, producerEpoch }: ProducerPair): ProducerPair {

@@ -8,7 +8,7 @@ import { compactedTopic } from './place.js'
 import { freshRole } from './rivals/subjects.js'
 
 const roundMs = 500
-const mostSamplesPerRound = 20
+const maxSamplesPerRound = 20
 const warmUpSamples = 100
 /** Samples that wait for the end of a lease warm up side by side. */
 const failOversTogether = 10
@@ -26,7 +26,7 @@ async function warmRound(sample: (role: string) => Promise<number>, together: nu
   }
   return async () => {
     const times: number[] = []
-    for (const end = performance.now() + roundMs; times.length < mostSamplesPerRound && performance.now() < end; ) {
+    for (const end = performance.now() + roundMs; times.length < maxSamplesPerRound && performance.now() < end; ) {
       await delay(restMs)
       times.push(await sample(freshRole()))
     }
@@ -104,7 +104,7 @@ const acquire: Measure = {
     bare('register, look, mint, lease', async (role, member) => {
       return await timeOf(async () => {
         await member.register(role)
-        await member.look(role)
+        await member.lookup(role)
         await member.lease(await member.mint(role), leaseMs)
       })
     }),
@@ -119,7 +119,7 @@ const acquire: Measure = {
       member.follow()
       const startedAt = performance.now()
       await Promise.all([member.findCoordinator(role), member.end()])
-      await Promise.all([member.register(role), member.look(role)])
+      await Promise.all([member.register(role), member.lookup(role)])
       await member.lease(await member.mint(role), leaseMs)
       return performance.now() - startedAt
     }),
@@ -165,7 +165,7 @@ const handOver: Measure = {
         const seen = next.untilCommitted(end)
         await leader.vacate(await leader.mint(role, term.pair))
         await seen
-        await next.look(role)
+        await next.lookup(role)
         await next.lease(await next.mint(role), leaseMs)
       })
     }),
@@ -196,7 +196,7 @@ const failOver: Measure = {
       async (role, leader, next) => {
         const writtenAt = await leader.lease(await leader.mint(role), lostLeaseMs)
         await delay(lostLeaseMs - (performance.now() - writtenAt))
-        await next.look(role)
+        await next.lookup(role)
         await next.lease(await next.mint(role), leaseMs)
         return performance.now() - writtenAt - lostLeaseMs
       },

@@ -4,12 +4,12 @@ import { parseArgs } from 'node:util'
 import type { RunOptions } from './checker/evidence.js'
 
 /** The checker holds all records in memory. */
-const mostMinutes = 120
-const mostSeed = 2 ** 32 - 1
+const maxMinutes = 120
+const maxSeed = 2 ** 32 - 1
 
 export const usage: string = `Usage: npm run chaos -- [--minutes N] [--seed S] [--transaction-version 0|2]
        npm run chaos -- --check FOLDER
-  --minutes              for how long faults begin, at most ${mostMinutes} (default 10)
+  --minutes              for how long faults begin, at most ${maxMinutes} (default 10)
   --seed                 chooses the schedule of faults (default: random)
   --transaction-version  level of the feature transaction.version (default 2)
   --check                checks the evidence of an earlier run again, without brokers`
@@ -22,7 +22,7 @@ export function readArguments(args: string[]): Request {
     args,
     options: {
       minutes: { type: 'string', default: '10' },
-      seed: { type: 'string', default: String(randomInt(mostSeed)) },
+      seed: { type: 'string', default: String(randomInt(maxSeed)) },
       'transaction-version': { type: 'string', default: '2' },
       check: { type: 'string' },
       help: { type: 'boolean' },
@@ -31,10 +31,10 @@ export function readArguments(args: string[]): Request {
   const { minutes, seed, 'transaction-version': version, check, help } = values
   if (help) return 'help'
   if (check !== undefined) return { check }
-  if (!(Number(minutes) > 0 && Number(minutes) <= mostMinutes))
-    throw new Error(`--minutes takes a number above 0 and up to ${mostMinutes}, not "${minutes}"`)
-  if (!/^\d+$/.test(seed) || Number(seed) > mostSeed)
-    throw new Error(`--seed takes a whole number from 0 to ${mostSeed}, not "${seed}"`)
+  if (!(Number(minutes) > 0 && Number(minutes) <= maxMinutes))
+    throw new Error(`--minutes takes a number above 0 and up to ${maxMinutes}, not "${minutes}"`)
+  if (!/^\d+$/.test(seed) || Number(seed) > maxSeed)
+    throw new Error(`--seed takes a whole number from 0 to ${maxSeed}, not "${seed}"`)
   if (version !== '0' && version !== '2') throw new Error(`--transaction-version takes 0 or 2, not "${version}"`)
   return { minutes: Number(minutes), seed: Number(seed), transactionVersion: version === '0' ? 0 : 2 }
 }

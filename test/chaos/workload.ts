@@ -21,7 +21,7 @@ export const writingRoles: readonly string[] = numbered('writer-', 18)
 /** Each has an input topic and a consumer group of its own name. */
 export const consumingRoles: readonly string[] = numbered('consumer-', 2)
 export const roles: readonly string[] = [...writingRoles, ...consumingRoles]
-/** A handle on each stays open and writes, so faults meet writes under way. */
+/** A handle on each stays open and writes, so faults meet writes in flight. */
 export const busyEntities: readonly string[] = numbered('busy-', 20)
 /** Each is opened for one write now and then. */
 export const quietEntities: readonly string[] = numbered('quiet-', 1_980)

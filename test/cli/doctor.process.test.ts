@@ -44,7 +44,7 @@ async function clusterWith({ fewestInSync = '2', cleanupPolicy = 'compact' }: Am
 }
 
 test.each([
-  ['0, where there is nothing to mend', {}, 0, ['info']],
+  ['0, where there is nothing to fix', {}, 0, ['info']],
   ['10 for a warning', { fewestInSync: '1' }, 10, ['warning', 'info']],
   ['11 for an error', { fewestInSync: '1', cleanupPolicy: 'delete' }, 11, ['error', 'warning', 'info']],
 ] as const)('ends with %s', async (_, amiss, code, severities) => {

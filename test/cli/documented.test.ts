@@ -2,24 +2,24 @@
 import type { Command } from 'commander'
 import { describe, expect, test } from 'vitest'
 import { exitCodes } from '../../src/cli/exit-codes.js'
-import type { Verbs } from '../../src/cli/program.js'
+import type { Subcommands } from '../../src/cli/program.js'
 import { programOf } from '../../src/cli/program.js'
 import { variableNames } from '../../src/cli/settings/setting-sources.js'
 import { tableOf, unquoted } from '../docs/pages.js'
 
 const page = 'docs/reference/command-line.md'
 // No verb is called.
-const { commands } = programOf('0.0.0', {} as Verbs, [], () => undefined)
+const { commands } = programOf('0.0.0', {} as Subcommands, [], () => undefined)
 /** `fleet` has no flags of its own, only its verbs have. */
 const verbsWithFlags = commands.flatMap((command): (readonly [string, Command])[] =>
   command.name() === 'fleet'
-    ? command.commands.map((verb) => [`fleet ${verb.name()}`, verb])
+    ? command.commands.map((subcommand) => [`fleet ${subcommand.name()}`, subcommand])
     : [[command.name(), command]],
 )
 const withoutKafka = ['dev-broker', 'vectors']
 
 interface FlagRow {
-  readonly verbs: readonly string[]
+  readonly subcommands: readonly string[]
   /** As `-b, --brokers`. */
   readonly flag: string
   readonly byDefault: string
@@ -32,11 +32,11 @@ function namesIn(cell: string | undefined): readonly string[] {
 
 const flagRows: readonly FlagRow[] = [
   ...tableOf(page, '## Flags').map(([flag, byDefault = '']) => {
-    const verbs = verbsWithFlags.map(([name]) => name).filter((name) => !withoutKafka.includes(name))
-    return { verbs, flag: namesIn(flag).toReversed().join(', '), byDefault }
+    const subcommands = verbsWithFlags.map(([name]) => name).filter((name) => !withoutKafka.includes(name))
+    return { subcommands, flag: namesIn(flag).toReversed().join(', '), byDefault }
   }),
-  ...tableOf(page, '### Flags of single subcommands').map(([flag, verbs, byDefault = '']) => {
-    return { verbs: namesIn(verbs), flag: namesIn(flag).toReversed().join(', '), byDefault }
+  ...tableOf(page, '### Flags of single subcommands').map(([flag, subcommands, byDefault = '']) => {
+    return { subcommands: namesIn(subcommands), flag: namesIn(flag).toReversed().join(', '), byDefault }
   }),
 ]
 
@@ -51,7 +51,7 @@ describe('the page of the command line', () => {
   })
 
   test.each(verbsWithFlags)('has every flag of %s', (name, command) => {
-    const rows = flagRows.filter(({ verbs }) => verbs.includes(name))
+    const rows = flagRows.filter(({ subcommands }) => subcommands.includes(name))
     expect(rows.map(({ flag }) => flag).toSorted()).toEqual(flagsOf(command))
     for (const { flag, byDefault } of rows) {
       const option = command.options.find(({ long }) => flag.endsWith(long ?? ''))

@@ -19,8 +19,8 @@ async function stage() {
     await member.join()
     return member
   }
-  const fleet = (verb: string, ...words: string[]) =>
-    mandate(['fleet', verb, 'tenants', ...words, '-b', broker.bootstrap.join(), '-o', 'table'])
+  const fleet = (subcommand: string, ...words: string[]) =>
+    mandate(['fleet', subcommand, 'tenants', ...words, '-b', broker.bootstrap.join(), '-o', 'table'])
   return { join, fleet }
 }
 

@@ -2,37 +2,37 @@
 import { describe, expect, test } from 'vitest'
 import type { FlagTable } from '../../src/cli/flags.js'
 import { wholeNumber } from '../../src/cli/flags.js'
-import type { Verbs } from '../../src/cli/program.js'
-import { callVerb } from '../../src/cli/program.js'
+import type { Subcommands } from '../../src/cli/program.js'
+import { callSubcommand } from '../../src/cli/program.js'
 
 /** Calls the verb that was typed, and returns what it was called with. Every verb ends with 42. */
 async function typed(words: readonly string[]): Promise<{ readonly code: unknown; readonly call: readonly unknown[] }> {
   let call: readonly unknown[] = []
-  const verb =
-    (name: keyof Verbs) =>
+  const subcommand =
+    (name: keyof Subcommands) =>
     (...given: readonly unknown[]): Promise<number> => {
       call = [name, ...given]
       return Promise.resolve(42)
     }
-  const code = await callVerb(words, '0.0.0', {
-    run: verb('run'),
-    forget: verb('forget'),
-    describe: verb('describe'),
-    watch: verb('watch'),
-    checkToken: verb('checkToken'),
-    depose: verb('depose'),
-    showFleet: verb('showFleet'),
-    watchFleet: verb('watchFleet'),
-    planFleet: verb('planFleet'),
-    drainMember: verb('drainMember'),
-    moveEntity: verb('moveEntity'),
-    setWeight: verb('setWeight'),
-    init: verb('init'),
-    doctor: verb('doctor'),
-    openConsole: verb('openConsole'),
-    openDevBroker: verb('openDevBroker'),
-    printVectors: verb('printVectors'),
-    verifyVectors: verb('verifyVectors'),
+  const code = await callSubcommand(words, '0.0.0', {
+    run: subcommand('run'),
+    forget: subcommand('forget'),
+    describe: subcommand('describe'),
+    watch: subcommand('watch'),
+    checkToken: subcommand('checkToken'),
+    depose: subcommand('depose'),
+    showFleet: subcommand('showFleet'),
+    watchFleet: subcommand('watchFleet'),
+    planFleet: subcommand('planFleet'),
+    drainMember: subcommand('drainMember'),
+    moveEntity: subcommand('moveEntity'),
+    setWeight: subcommand('setWeight'),
+    init: subcommand('init'),
+    doctor: subcommand('doctor'),
+    openConsole: subcommand('openConsole'),
+    openDevBroker: subcommand('openDevBroker'),
+    printVectors: subcommand('printVectors'),
+    verifyVectors: subcommand('verifyVectors'),
   })
   return { code, call }
 }

@@ -35,7 +35,7 @@ function wait(waitMs: number | undefined, signal = new AbortController().signal)
     waitMs,
     leaseMs,
     signal,
-    tell: (sentence) => told.push(sentence),
+    printMessage: (sentence) => told.push(sentence),
   })
 }
 

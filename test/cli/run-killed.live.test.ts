@@ -36,18 +36,18 @@ describeOnClusters('mandate run that is killed', (cluster) => {
     await child.kill('SIGTERM')
     const own = ['--unhandled-rejections=strict', program, 'run', role, '-b', cluster().bootstrap.join(',')]
     const words = ['setpriv', '--pdeathsig', 'KILL', process.execPath, worker]
-    const bound = spawn(process.execPath, [...own, '--', ...words], {
+    const deadline = spawn(process.execPath, [...own, '--', ...words], {
       stdio: ['ignore', 'pipe', 'inherit'],
       env: bareEnvironment(),
     })
     const pid = await new Promise<number>((resolve, reject) => {
-      bound.once('error', reject)
-      bound.stdout.setEncoding('utf8').once('data', (text: string) => {
+      deadline.once('error', reject)
+      deadline.stdout.setEncoding('utf8').once('data', (text: string) => {
         resolve(JSON.parse(text.split('\n')[0] ?? '').pid)
       })
     })
-    const gone = new Promise((resolve) => bound.stdout.once('close', resolve))
-    bound.kill('SIGKILL')
+    const gone = new Promise((resolve) => deadline.stdout.once('close', resolve))
+    deadline.kill('SIGKILL')
     // The pipe closes a moment before the process is gone.
     await gone
     await expect.poll(() => isAlive(pid), { timeout: 120_000 }).toBe(false)

@@ -52,7 +52,7 @@ async function ofNodeAlone(): Promise<number> {
 }
 
 test('the first request is ApiVersions, and its time is told', async () => {
-  const verbs: Readonly<Record<string, readonly string[]>> = {
+  const subcommands: Readonly<Record<string, readonly string[]>> = {
     describe: ['describe', 'orders', '-b', address],
     run: ['run', 'orders', '-b', address, '--', 'true'],
   }
@@ -64,7 +64,8 @@ test('the first request is ApiVersions, and its time is told', async () => {
   ])
   for (let round = 0; round < count; round++) {
     times.get('node alone')?.push(await ofNodeAlone())
-    for (const [verb, words] of Object.entries(verbs)) times.get(verb)?.push(await toFirstRequest(words))
+    for (const [subcommand, words] of Object.entries(subcommands))
+      times.get(subcommand)?.push(await toFirstRequest(words))
   }
   const told = [...times].map(([name, values]) => `${name} ${Math.round(percentile(values, 0.5))} ms`)
   tell(`start to first request, p50 of ${count}: ${told.join(', ')}`)

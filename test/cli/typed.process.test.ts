@@ -82,10 +82,10 @@ describe('what was typed', () => {
 
   test('has no flag for a password', async () => {
     const asking = ['run', 'describe', 'roles', 'watch', 'check-token', 'depose', 'init', 'doctor', 'console']
-    for (const verb of [...asking, 'forget', 'dev-broker', 'vectors']) {
-      const { code, stdout } = await mandate([verb, '--help'])
-      expect([verb, code]).toEqual([verb, 0])
-      expect(stdout).toContain(`\nExample:\n  mandate ${verb}`)
+    for (const subcommand of [...asking, 'forget', 'dev-broker', 'vectors']) {
+      const { code, stdout } = await mandate([subcommand, '--help'])
+      expect([subcommand, code]).toEqual([subcommand, 0])
+      expect(stdout).toContain(`\nExample:\n  mandate ${subcommand}`)
       expect(stdout).not.toMatch(/--\S*(?:password|secret|sasl)/i)
     }
   })

@@ -3,7 +3,7 @@ import { beforeEach, describe, expect, test } from 'vitest'
 import { internalsOf } from '../../src/client/internals.js'
 import { termOf } from '../../src/client/term/leadership.js'
 import type { ProducedRecord } from '../../src/cluster/connection.js'
-import type { Bound } from '../../src/cluster/deadline.js'
+import type { Deadline } from '../../src/cluster/deadline.js'
 import type { Transaction } from '../../src/cluster/transaction.js'
 import type { Leadership } from '../../src/index.js'
 import { CoordinationClient } from '../../src/index.js'
@@ -33,8 +33,8 @@ beforeEach(async () => {
 const committed = (): readonly string[] =>
   cluster.committed('jobs').map(({ value }) => new TextDecoder().decode(value ?? undefined))
 
-const write = (value: string) => async (transaction: Transaction, bound: Bound) => {
-  const [offsets] = await transaction.send([{ topic: 'jobs', partition: 0, records: [record(value)] }], bound)
+const write = (value: string) => async (transaction: Transaction, deadline: Deadline) => {
+  const [offsets] = await transaction.send([{ topic: 'jobs', partition: 0, records: [record(value)] }], deadline)
   return offsets?.[0]
 }
 
@@ -46,8 +46,8 @@ describe('a transaction with a look at it', () => {
 
   test('is aborted when the job throws, whose error is rethrown, and the term goes on', async () => {
     const doubt = new Error('somebody was faster')
-    const job = async (transaction: Transaction, bound: Bound): Promise<void> => {
-      await write('b')(transaction, bound)
+    const job = async (transaction: Transaction, deadline: Deadline): Promise<void> => {
+      await write('b')(transaction, deadline)
       throw doubt
     }
     await expect(clock.settle(termOf(leadership).runTransaction(job))).rejects.toBe(doubt)
@@ -57,8 +57,8 @@ describe('a transaction with a look at it', () => {
 
   test('shares nothing with sends that wait beside it', async () => {
     const sends = ['d', 'e'].map((value) => leadership.send({ topic: 'jobs', messages: [{ value }] }))
-    const failed = termOf(leadership).runTransaction(async (transaction, bound) => {
-      await write('f')(transaction, bound)
+    const failed = termOf(leadership).runTransaction(async (transaction, deadline) => {
+      await write('f')(transaction, deadline)
       throw new Error('no')
     })
     failed.catch(() => undefined)

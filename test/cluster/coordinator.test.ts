@@ -10,7 +10,7 @@ const key = { keyType: 'transaction', key: role } as const
 const attempted = { operation: 'Write', resource: `transactional id '${role}'` }
 const identity = { transactionalId: role, ...pair }
 
-function ask(cluster: World, bound: { deadline: number; signal?: AbortSignal } = { deadline: 60_000 }) {
+function ask(cluster: World, deadline: { expiresAt: number; signal?: AbortSignal } = { expiresAt: 60_000 }) {
   return watched(
     cluster.coordinators.ask<'EndTxn'>(
       key,
@@ -18,7 +18,7 @@ function ask(cluster: World, bound: { deadline: number; signal?: AbortSignal } =
       { api: 'EndTxn', ...identity, committed: true },
       ({ errorCode }) => errorCode,
       attempted,
-      bound,
+      deadline,
     ),
   )
 }
@@ -37,11 +37,11 @@ describe('finding a coordinator', () => {
     expect(cluster.connection.of('FindCoordinator').every(({ at }) => at === startedAt)).toBe(true)
   })
 
-  test('is not shared with a caller who has less time than the request under way', async () => {
+  test('is not shared with a caller who has less time than the request in flight', async () => {
     const cluster = world()
     cluster.connection.always('EndTxn', { errorCode: 0 })
     ask(cluster)
-    ask(cluster, { deadline: cluster.runtime.monotonicNow() + 10 })
+    ask(cluster, { expiresAt: cluster.runtime.monotonicNow() + 10 })
     await cluster.runtime.advance(1)
     expect(cluster.connection.of('FindCoordinator')).toHaveLength(2)
   })
@@ -67,7 +67,7 @@ describe('finding a coordinator', () => {
   test('that nobody answers ends at the bound, and nothing was applied', async () => {
     const cluster = world()
     cluster.connection.always('FindCoordinator', unreachable)
-    const asked = ask(cluster, { deadline: cluster.runtime.monotonicNow() + 3_000 })
+    const asked = ask(cluster, { expiresAt: cluster.runtime.monotonicNow() + 3_000 })
     await cluster.runtime.advance(3_000)
     expect(asked.now().error).toBeInstanceOf(Unanswered)
     expect(asked.now().error).toMatchObject({ mayBeApplied: false, answerLost: false })
@@ -108,19 +108,19 @@ describe('a request to a coordinator', () => {
   test('has a deadline of its own within the bound', async () => {
     const cluster = world()
     cluster.connection.always('EndTxn', 'silent')
-    const bound = cluster.runtime.monotonicNow() + 2_500
-    const asked = ask(cluster, { deadline: bound })
+    const deadline = cluster.runtime.monotonicNow() + 2_500
+    const asked = ask(cluster, { expiresAt: deadline })
     await cluster.runtime.advance(3_000)
     expect(asked.now().error).toMatchObject({ answerLost: true, mayBeApplied: true })
-    const waits = cluster.connection.of('EndTxn').map(({ at, options }) => options.deadline - at)
+    const waits = cluster.connection.of('EndTxn').map(({ at, options }) => options.expiresAt - at)
     expect(Math.max(...waits)).toBe(requestTimeoutMs)
-    expect(Math.max(...cluster.connection.of('EndTxn').map(({ options }) => options.deadline))).toBe(bound)
+    expect(Math.max(...cluster.connection.of('EndTxn').map(({ options }) => options.expiresAt))).toBe(deadline)
   })
 
   test('answered 51 without end stops at the bound and names the code', async () => {
     const cluster = world()
     cluster.connection.always('EndTxn', { errorCode: 51 })
-    const asked = ask(cluster, { deadline: cluster.runtime.monotonicNow() + 1_000 })
+    const asked = ask(cluster, { expiresAt: cluster.runtime.monotonicNow() + 1_000 })
     await cluster.runtime.advance(1_100)
     expect(asked.now().error).toMatchObject({ lastErrorCode: 51, mayBeApplied: false })
     // 0, 1, 1, 2, 5, 10, then every 20 ms: a request is what moves a quiet coordinator on, and no more than that.
@@ -132,7 +132,7 @@ describe('a request to a coordinator', () => {
     const cluster = world()
     cluster.connection.always('EndTxn', unreachable)
     const abort = new AbortController()
-    const asked = ask(cluster, { deadline: 60_000, signal: abort.signal })
+    const asked = ask(cluster, { expiresAt: 60_000, signal: abort.signal })
     await cluster.runtime.advance(50)
     const reason = new Error('enough')
     abort.abort(reason)

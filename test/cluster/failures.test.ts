@@ -2,14 +2,14 @@ import { describe, expect, test } from 'vitest'
 import { coordinationError } from '../../src/base/errors.js'
 import { RequestFailure } from '../../src/cluster/connection.js'
 import { transportError, Unanswered } from '../../src/cluster/failures.js'
-import { LookFailure } from '../../src/cluster/mint.js'
+import { LookupFailure } from '../../src/cluster/mint.js'
 import { TransactionFailure } from '../../src/cluster/transaction.js'
 
 describe('transportError', () => {
   test.each([
     new RequestFailure('closed', 'the socket closed', { written: true }),
     new Unanswered('too late', { answerLost: false, mayBeApplied: false, lastErrorCode: 51 }, undefined),
-    new LookFailure('no look', undefined),
+    new LookupFailure('no look', undefined),
     new TransactionFailure({ kind: 'failed' }, 'no leader'),
   ])('tells $name as TRANSPORT, with its cause', (failure) => {
     expect(transportError(failure)).toMatchObject({ code: 'TRANSPORT', retriable: true, cause: failure })
@@ -20,7 +20,7 @@ describe('transportError', () => {
     expect(transportError(error)).toBe(error)
   })
 
-  test('leaves a fault of the library as it is, for no repetition mends it', () => {
+  test('leaves a fault of the library as it is, for no repetition fixes it', () => {
     const fault = new TypeError('undefined is not a function')
     expect(transportError(fault)).toBe(fault)
   })

@@ -18,15 +18,15 @@ describe("the cluster's transaction.version", () => {
   ])('of a cluster that says %s is %d', async (said, expected) => {
     const { connection, runtime } = world()
     connection.next('ApiVersions', version(said))
-    const bound = { deadline: runtime.monotonicNow() + 1_000 }
-    expect(await transactionVersionOf(connection, runtime, requestTimeoutMs, bound)).toBe(expected)
+    const deadline = { expiresAt: runtime.monotonicNow() + 1_000 }
+    expect(await transactionVersionOf(connection, runtime, requestTimeoutMs, deadline)).toBe(expected)
   })
 
   test('is asked for again where a broker of the list is away', async () => {
     const { connection, runtime } = world()
     connection.next('ApiVersions', unreachable, lost, version(2))
     const asked = watched(
-      transactionVersionOf(connection, runtime, requestTimeoutMs, { deadline: runtime.monotonicNow() + 10_000 }),
+      transactionVersionOf(connection, runtime, requestTimeoutMs, { expiresAt: runtime.monotonicNow() + 10_000 }),
     )
     await runtime.advance(2_000)
     expect(asked.now().value).toBe(2)
@@ -37,7 +37,7 @@ describe("the cluster's transaction.version", () => {
     const { connection, runtime } = world()
     connection.always('ApiVersions', unreachable)
     const asked = watched(
-      transactionVersionOf(connection, runtime, requestTimeoutMs, { deadline: runtime.monotonicNow() + 1_000 }),
+      transactionVersionOf(connection, runtime, requestTimeoutMs, { expiresAt: runtime.monotonicNow() + 1_000 }),
     )
     await runtime.advance(1_001)
     expect(asked.now().error).toMatchObject({ code: 'TRANSPORT', cause: { kind: 'unreachable' } })

@@ -3,7 +3,7 @@ import { describe, expect, test } from 'vitest'
 import { unreachable } from '../support/scripted-connection.js'
 import { metadataOf, node, otherNode, topicOf, watched, world } from './support.js'
 
-const at = (deadline: number): { deadline: number } => ({ deadline })
+const at = (expiresAt: number): { expiresAt: number } => ({ expiresAt })
 
 describe('metadata', () => {
   test('asks for the named topic only, once, and remembers', async () => {
@@ -29,7 +29,7 @@ describe('metadata', () => {
       await metadata.leaderOf('jobs', 0, at(99_999))
     }
     await metadata.leaderOf('jobs', 0, at(99_999))
-    await metadata.look('jobs', at(99_999))
+    await metadata.fetchMetadata('jobs', at(99_999))
     expect(connection.resets).toEqual([])
     await askAgain()
     expect(connection.resets).toEqual([{ node: 'seed', channel: 'work' }])
@@ -55,10 +55,10 @@ describe('metadata', () => {
     say(otherNode.id, 5)
     expect(await leader()).toEqual({ node: otherNode, leaderEpoch: 5 })
     say(node.id, 4)
-    await metadata.look('jobs', at(9_999))
+    await metadata.fetchMetadata('jobs', at(9_999))
     expect(await leader()).toEqual({ node: otherNode, leaderEpoch: 5 })
     connection.next('Metadata', { ...metadataOf([]), topics: [topicOf('jobs', node.id, 3)] })
-    await metadata.look('jobs', at(9_999))
+    await metadata.fetchMetadata('jobs', at(9_999))
     say(node.id, 4)
     expect(await leader()).toBeUndefined()
   })
@@ -92,7 +92,7 @@ describe('metadata', () => {
     expect(await metadata.leaderOf('gone', 0, at(9_999))).toBeUndefined()
   })
 
-  test('shares an answer under way, and forgets it when it failed', async () => {
+  test('shares an answer in flight, and forgets it when it failed', async () => {
     const { connection, metadata, runtime } = world()
     connection.next('Metadata', unreachable)
     const both = [1, 2].map(() => watched(metadata.leaderOf('jobs', 0, at(9_999))))

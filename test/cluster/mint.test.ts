@@ -2,12 +2,12 @@
 import { describe, expect, test } from 'vitest'
 import type { TransactionDescription } from '../../src/cluster/connection.js'
 import { Unanswered } from '../../src/cluster/failures.js'
-import { LookFailure, Minting, mintExpecting } from '../../src/cluster/mint.js'
+import { LookupFailure, Minting, mintExpecting } from '../../src/cluster/mint.js'
 import { lost, unreachable } from '../support/scripted-connection.js'
 import type { World } from './support.js'
 import { node, otherNode, pair, requestTimeoutMs, role, watched, world } from './support.js'
 
-const bound = { deadline: 60_000 }
+const deadline = { expiresAt: 60_000 }
 
 function description(values: Partial<TransactionDescription> = {}): { transactions: TransactionDescription[] } {
   return {
@@ -35,7 +35,7 @@ describe('a plain mint', () => {
   test('asks with -1/-1 for an idle channel, once, in the tick of the call', async () => {
     const { connection, minting } = begin()
     connection.next('InitProducerId', { errorCode: 0, producerId: 7n, producerEpoch: 4 })
-    const turn = await minting.takeTurn(role, 'challenge', bound)
+    const turn = await minting.takeTurn(role, 'challenge', deadline)
     const minted = turn.mint(30_000, 5_000)
     expect(connection.of('InitProducerId')).toHaveLength(1)
     expect(await minted).toEqual({ kind: 'minted', pair: { producerId: 7n, producerEpoch: 4 } })
@@ -56,7 +56,7 @@ describe('a plain mint', () => {
   ] as const)('is never repeated after %s', async (_name, step, outcome) => {
     const { connection, minting, runtime } = begin()
     connection.next('InitProducerId', step)
-    const turn = await minting.takeTurn(role, 'challenge', bound)
+    const turn = await minting.takeTurn(role, 'challenge', deadline)
     const minted = watched(turn.mint(30_000, 5_000))
     await runtime.advance(10_000)
     expect(minted.now().value).toMatchObject(outcome)
@@ -66,12 +66,12 @@ describe('a plain mint', () => {
   test('is not written where the channel has a request in flight', async () => {
     const { connection, minting, runtime } = begin()
     connection.next('DescribeTransactions', 'silent')
-    const turn = await minting.takeTurn(role, 'challenge', bound)
-    const looked = watched(turn.look(bound))
+    const turn = await minting.takeTurn(role, 'challenge', deadline)
+    const described = watched(turn.describeTransaction(deadline))
     expect(await turn.mint(30_000, 5_000)).toMatchObject({ kind: 'failed', unknown: false })
     expect(connection.of('InitProducerId')).toEqual([])
     await runtime.advance(requestTimeoutMs)
-    expect(looked.now().error).toBeInstanceOf(LookFailure)
+    expect(described.now().error).toBeInstanceOf(LookupFailure)
   })
 
   test.each([
@@ -80,7 +80,7 @@ describe('a plain mint', () => {
   ])('answered %d is %s', async (errorCode, code) => {
     const { connection, minting } = begin()
     connection.next('InitProducerId', { errorCode, producerId: -1n, producerEpoch: -1 })
-    const turn = await minting.takeTurn(role, 'challenge', bound)
+    const turn = await minting.takeTurn(role, 'challenge', deadline)
     await expect(turn.mint(30_000, 5_000)).rejects.toMatchObject({ code })
   })
 })
@@ -90,7 +90,7 @@ describe('a mint as a compare-and-swap', () => {
     const { connection, coordinators, runtime } = begin()
     connection.next('InitProducerId', lost, { errorCode: 51, producerId: -1n, producerEpoch: -1 })
     connection.next('InitProducerId', { errorCode: 0, producerId: 7n, producerEpoch: 4 })
-    const minted = watched(mintExpecting(coordinators, role, pair, 30_000, bound))
+    const minted = watched(mintExpecting(coordinators, role, pair, 30_000, deadline))
     await runtime.advance(200)
     expect(minted.now().value).toEqual({ producerId: 7n, producerEpoch: 4 })
     expect(connection.of('InitProducerId').map(({ request }) => request.producerEpoch)).toEqual([3, 3, 3])
@@ -100,14 +100,14 @@ describe('a mint as a compare-and-swap', () => {
   test.each([47, 49, 90])('answered %d: somebody else minted', async (errorCode) => {
     const { connection, coordinators } = begin()
     connection.next('InitProducerId', { errorCode, producerId: -1n, producerEpoch: -1 })
-    expect(await mintExpecting(coordinators, role, pair, 30_000, bound)).toBeUndefined()
+    expect(await mintExpecting(coordinators, role, pair, 30_000, deadline)).toBeUndefined()
   })
 
   test('unanswered says so at the bound', async () => {
     const { connection, coordinators, runtime } = begin()
     connection.always('InitProducerId', 'silent')
     const minted = watched(
-      mintExpecting(coordinators, role, pair, 30_000, { deadline: runtime.monotonicNow() + 1_500 }),
+      mintExpecting(coordinators, role, pair, 30_000, { expiresAt: runtime.monotonicNow() + 1_500 }),
     )
     await runtime.advance(2_000)
     expect(minted.now().error).toBeInstanceOf(Unanswered)
@@ -122,7 +122,7 @@ describe('a look', () => {
       return description()
     })
     const sentAt = runtime.monotonicNow()
-    expect(await minting.look(role, bound)).toEqual({
+    expect(await minting.describeTransaction(role, deadline)).toEqual({
       found: true,
       state: 'CompleteCommit',
       ...pair,
@@ -135,7 +135,7 @@ describe('a look', () => {
   test('of an id that the coordinator does not know finds nothing, and is no error', async () => {
     const { connection, minting, coordinators } = begin()
     connection.next('DescribeTransactions', description({ errorCode: 105, producerId: -1n, producerEpoch: -1 }))
-    expect(await minting.look(role, bound)).toMatchObject({ found: false })
+    expect(await minting.describeTransaction(role, deadline)).toMatchObject({ found: false })
     expect(coordinators.lastErrorAt({ keyType: 'transaction', key: role })).toBeUndefined()
   })
 
@@ -144,25 +144,25 @@ describe('a look', () => {
     connection.next('FindCoordinator', { errorCode: 0, errorMessage: null, node })
     connection.next('FindCoordinator', { errorCode: 0, errorMessage: null, node: otherNode })
     connection.next('DescribeTransactions', description({ errorCode }), description())
-    const looked = watched(minting.look(role, bound))
+    const described = watched(minting.describeTransaction(role, deadline))
     await runtime.advance(100)
-    expect(looked.now().value).toMatchObject({ found: true })
+    expect(described.now().value).toMatchObject({ found: true })
     expect(connection.of('DescribeTransactions').map((seen) => seen.node)).toEqual([node, otherNode])
   })
 
   test('answered 53 is UNAUTHORIZED, and the turn is given back', async () => {
     const { connection, minting } = begin()
     connection.next('DescribeTransactions', description({ errorCode: 53 }), description())
-    await expect(minting.look(role, bound)).rejects.toMatchObject({ code: 'UNAUTHORIZED' })
-    expect(await minting.look(role, bound)).toMatchObject({ found: true })
+    await expect(minting.describeTransaction(role, deadline)).rejects.toMatchObject({ code: 'UNAUTHORIZED' })
+    expect(await minting.describeTransaction(role, deadline)).toMatchObject({ found: true })
   })
 
   test('that is never answered ends at the bound', async () => {
     const { connection, minting, runtime } = begin()
     connection.always('DescribeTransactions', 'silent')
-    const looked = watched(minting.look(role, { deadline: runtime.monotonicNow() + 2_500 }))
+    const described = watched(minting.describeTransaction(role, { expiresAt: runtime.monotonicNow() + 2_500 }))
     await runtime.advance(3_000)
-    expect(looked.now().error).toBeInstanceOf(LookFailure)
+    expect(described.now().error).toBeInstanceOf(LookupFailure)
     expect(runtime.pendingTimers).toBe(0)
   })
 })
@@ -170,10 +170,10 @@ describe('a look', () => {
 describe('turns on the mint channel', () => {
   test('are taken one at a time, seals before challenges, each kind in order', async () => {
     const { minting, runtime } = begin()
-    const first = await minting.takeTurn(role, 'challenge', bound)
+    const first = await minting.takeTurn(role, 'challenge', deadline)
     const order: string[] = []
     const wait = (name: string, priority: 'seal' | 'challenge'): void => {
-      void minting.takeTurn(role, priority, bound).then((turn) => {
+      void minting.takeTurn(role, priority, deadline).then((turn) => {
         order.push(name)
         turn.release()
         turn.release()
@@ -196,13 +196,13 @@ describe('turns on the mint channel', () => {
     const { connection, minting, runtime } = begin()
     connection.always('InitProducerId', { errorCode: 0, ...pair })
     const prepared: string[] = []
-    const wait = (name: string) => watched(minting.takeTurn(role, 'challenge', bound, () => prepared.push(name)))
-    const first = await minting.takeTurn(role, 'challenge', bound, () => prepared.push('nobody is in front'))
+    const wait = (name: string) => watched(minting.takeTurn(role, 'challenge', deadline, () => prepared.push(name)))
+    const first = await minting.takeTurn(role, 'challenge', deadline, () => prepared.push('nobody is in front'))
     const second = wait('second')
     wait('third')
     await runtime.advance(1)
     expect(prepared).toEqual([])
-    await first.mint(30_000, bound.deadline)
+    await first.mint(30_000, deadline.expiresAt)
     expect(prepared).toEqual(['second'])
     first.release()
     await runtime.advance(1)
@@ -212,11 +212,11 @@ describe('turns on the mint channel', () => {
 
   test('are given up at the bound, and whoever comes next is served', async () => {
     const { minting, runtime } = begin()
-    const first = await minting.takeTurn(role, 'challenge', bound)
-    const late = watched(minting.takeTurn(role, 'challenge', { deadline: runtime.monotonicNow() + 100 }))
-    const next = watched(minting.takeTurn(role, 'challenge', bound))
+    const first = await minting.takeTurn(role, 'challenge', deadline)
+    const late = watched(minting.takeTurn(role, 'challenge', { expiresAt: runtime.monotonicNow() + 100 }))
+    const next = watched(minting.takeTurn(role, 'challenge', deadline))
     await runtime.advance(200)
-    expect(late.now().error).toBeInstanceOf(LookFailure)
+    expect(late.now().error).toBeInstanceOf(LookupFailure)
     first.release()
     await runtime.advance(0)
     expect(next.now().state).toBe('fulfilled')
@@ -224,13 +224,13 @@ describe('turns on the mint channel', () => {
 
   test('are given up when the signal aborts, also where it had aborted before the wait began', async () => {
     const { minting, runtime } = begin()
-    await minting.takeTurn(role, 'challenge', bound)
+    await minting.takeTurn(role, 'challenge', deadline)
     const abort = new AbortController()
     const reason = new Error('enough')
-    const waiting = watched(minting.takeTurn(role, 'challenge', { ...bound, signal: abort.signal }))
+    const waiting = watched(minting.takeTurn(role, 'challenge', { ...deadline, signal: abort.signal }))
     await runtime.advance(1)
     abort.abort(reason)
-    const later = watched(minting.takeTurn(role, 'challenge', { ...bound, signal: abort.signal }))
+    const later = watched(minting.takeTurn(role, 'challenge', { ...deadline, signal: abort.signal }))
     await runtime.advance(1)
     expect(waiting.now().error).toBe(reason)
     expect(later.now().error).toBe(reason)
@@ -244,7 +244,7 @@ describe('turns on the mint channel', () => {
       errorMessage: null,
       node: request.key === role ? node : otherNode,
     }))
-    await minting.takeTurn(role, 'challenge', bound)
-    await minting.takeTurn('another', 'challenge', bound)
+    await minting.takeTurn(role, 'challenge', deadline)
+    await minting.takeTurn('another', 'challenge', deadline)
   })
 })

@@ -25,10 +25,10 @@ const plain = (topic: string, partition = 0): PartitionBatch => ({
 function produce(
   { dependencies, runtime }: World,
   batches: readonly PartitionBatch[],
-  bound: { deadline?: number; answersUntil?: number; signal?: AbortSignal } = {},
+  deadline: { expiresAt?: number; answersUntil?: number; signal?: AbortSignal } = {},
 ) {
-  const deadline = bound.deadline ?? runtime.monotonicNow() + 20_000
-  return watched(produceUntilAnswered(dependencies, null, batches, { ...bound, deadline }))
+  const expiresAt = deadline.expiresAt ?? runtime.monotonicNow() + 20_000
+  return watched(produceUntilAnswered(dependencies, null, batches, { ...deadline, expiresAt }))
 }
 
 const kindsOf = (outcomes: readonly ProduceOutcome[] | undefined): string[] =>
@@ -90,7 +90,7 @@ describe('producing', () => {
       ...metadataOf(request.topics),
       topics: request.topics.map((topic) => topicOf(topic, -1)),
     }))
-    const produced = produce(cluster, [plain('jobs')], { deadline: cluster.runtime.monotonicNow() + 2_000 })
+    const produced = produce(cluster, [plain('jobs')], { expiresAt: cluster.runtime.monotonicNow() + 2_000 })
     await cluster.runtime.advance(2_100)
     expect(produced.now().value).toMatchObject([{ kind: 'unanswered', mayBeAppended: false }])
     expect(cluster.connection.of('Produce')).toEqual([])
@@ -100,7 +100,7 @@ describe('producing', () => {
   test('without an answer says at its bound that it may be appended', async () => {
     const cluster = world()
     cluster.connection.always('Produce', 'silent')
-    const produced = produce(cluster, [plain('jobs')], { deadline: cluster.runtime.monotonicNow() + 2_500 })
+    const produced = produce(cluster, [plain('jobs')], { expiresAt: cluster.runtime.monotonicNow() + 2_500 })
     await cluster.runtime.advance(3_000)
     expect(produced.now().value).toMatchObject([{ kind: 'unanswered', mayBeAppended: true }])
   })
@@ -112,13 +112,13 @@ describe('producing', () => {
       await new Promise<void>((resolve) => runtime.setTimer(500, resolve))
       return produceAnswer(0, 3n)(seen)
     })
-    const deadline = runtime.monotonicNow() + 100
-    const produced = produce(cluster, [plain('jobs')], { deadline, answersUntil: deadline + 5_000 })
+    const expiresAt = runtime.monotonicNow() + 100
+    const produced = produce(cluster, [plain('jobs')], { expiresAt, answersUntil: expiresAt + 5_000 })
     await runtime.advance(600)
     expect(produced.now().value).toEqual([{ kind: 'appended', baseOffset: 3n }])
     cluster.connection.next('Produce', lost)
     const again = produce(cluster, [plain('jobs')], {
-      deadline: runtime.monotonicNow() + 5,
+      expiresAt: runtime.monotonicNow() + 5,
       answersUntil: runtime.monotonicNow() + 5_000,
     })
     await runtime.advance(100)
@@ -142,11 +142,11 @@ describe('producing', () => {
     const cluster = world()
     cluster.connection.always('Produce', produceAnswer(0))
     produce(cluster, [plain('jobs')])
-    produce(cluster, [plain('jobs')], { deadline: cluster.runtime.monotonicNow() + 300 })
+    produce(cluster, [plain('jobs')], { expiresAt: cluster.runtime.monotonicNow() + 300 })
     await cluster.runtime.advance(1)
     const waits = cluster.connection
       .of('Produce')
-      .map(({ request, options, at }) => [request.timeoutMs, options.deadline - at])
+      .map(({ request, options, at }) => [request.timeoutMs, options.expiresAt - at])
     expect(waits).toEqual([
       [0.8 * requestTimeoutMs, requestTimeoutMs],
       [240, 300],

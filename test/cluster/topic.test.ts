@@ -1,13 +1,13 @@
 /** The coordination topic: made once where that is allowed, never changed, refused by name and value. */
 import { describe, expect, test } from 'vitest'
-import type { TopicWish } from '../../src/cluster/topic.js'
+import type { TopicSpec } from '../../src/cluster/topic.js'
 import { ensureTopic } from '../../src/cluster/topic.js'
 import { lost, unreachable } from '../support/scripted-connection.js'
 import type { World } from './support.js'
 import { metadataOf, topicOf, watched, world } from './support.js'
 
 const topic = 'states'
-const wish: TopicWish = { topic, create: true, partitions: 4, partitionsAreFixed: false, replicationFactor: undefined }
+const spec: TopicSpec = { topic, create: true, partitions: 4, partitionsAreFixed: false, replicationFactor: undefined }
 const good: readonly (readonly [string, string | null])[] = [
   ['cleanup.policy', 'compact'],
   ['message.timestamp.type', 'LogAppendTime'],
@@ -21,10 +21,10 @@ function configs(...changes: (readonly [string, string | null])[]) {
 
 const absent = (name: string) => ({ ...metadataOf([]), topics: [topicOf(name, 1, 3)] })
 
-function ensure({ dependencies, runtime }: World, changes: Partial<TopicWish> = {}, ms = 5_000, signal?: AbortSignal) {
-  const deadline = runtime.monotonicNow() + ms
-  const bound = signal === undefined ? { deadline } : { deadline, signal }
-  return watched(ensureTopic(dependencies, { ...wish, ...changes }, bound))
+function ensure({ dependencies, runtime }: World, changes: Partial<TopicSpec> = {}, ms = 5_000, signal?: AbortSignal) {
+  const expiresAt = runtime.monotonicNow() + ms
+  const deadline = signal === undefined ? { expiresAt } : { expiresAt, signal }
+  return watched(ensureTopic(dependencies, { ...spec, ...changes }, deadline))
 }
 
 /** Missing until it is made. */
@@ -196,17 +196,17 @@ describe('a topic that is missing', () => {
 
   test('is waited for until it has leaders', async () => {
     const cluster = missing()
-    let looks = 0
+    let lookups = 0
     cluster.connection.always('Metadata', ({ request }) => {
       if (request.topics.length === 0) return metadataOf([])
-      looks += 1
-      if (looks === 1) return absent(topic)
-      return { ...metadataOf([]), topics: [topicOf(topic, looks < 4 ? -1 : 1)] }
+      lookups += 1
+      if (lookups === 1) return absent(topic)
+      return { ...metadataOf([]), topics: [topicOf(topic, lookups < 4 ? -1 : 1)] }
     })
     const ensured = ensure(cluster)
     await cluster.runtime.advance(1_000)
     expect(ensured.now().state).toBe('fulfilled')
-    expect(looks).toBe(4)
+    expect(lookups).toBe(4)
   })
 
   test.each([

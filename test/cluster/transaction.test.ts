@@ -17,7 +17,7 @@ import {
   world,
 } from './support.js'
 
-const bound = { deadline: 31_000 }
+const deadline = { expiresAt: 31_000 }
 const entry: PartitionRecords = { topic: 'jobs', partition: 1, records: [record('a'), record('b')] }
 const offsets = {
   consumerGroupId: 'g',
@@ -51,8 +51,8 @@ describe('the order of requests (I11)', () => {
     const { connection, transaction } = begin()
     connection.next('AddPartitionsToTxn', addAnswer(0)).next('Produce', produceAnswer(0, 100n))
     connection.next('EndTxn', { errorCode: 0 })
-    expect(await transaction.send([entry], bound)).toEqual([[100n, 101n]])
-    await transaction.end(true, bound)
+    expect(await transaction.send([entry], deadline)).toEqual([[100n, 101n]])
+    await transaction.end(true, deadline)
     expect(connection.order).toEqual(['AddPartitionsToTxn', 'Produce', 'EndTxn'])
     expect(connection.of('EndTxn')[0]?.request).toMatchObject({ ...pair, transactionalId: role, committed: true })
   })
@@ -61,7 +61,7 @@ describe('the order of requests (I11)', () => {
     const { connection, runtime, transaction } = begin()
     connection.next('AddPartitionsToTxn', ...Array.from({ length: 15 }, () => addAnswer(51)), addAnswer(0))
     connection.next('Produce', produceAnswer(0))
-    const sent = watched(transaction.send([entry], bound))
+    const sent = watched(transaction.send([entry], deadline))
     await runtime.advance(100)
     expect(sent.now().state).toBe('fulfilled')
     const at = connection.of('AddPartitionsToTxn').map((seen) => seen.at)
@@ -77,9 +77,9 @@ describe('the order of requests (I11)', () => {
       .next('AddPartitionsToTxn', addAnswer(51), addAnswer(51), addAnswer(0))
       .always('Produce', produceAnswer(0))
     const startedAt = runtime.monotonicNow()
-    const sent = watched(transaction.send([entry], bound))
+    const sent = watched(transaction.send([entry], deadline))
     await runtime.advance(10)
-    await transaction.send([entry], bound)
+    await transaction.send([entry], deadline)
     expect(sent.now().state).toBe('fulfilled')
     expect(connection.of('AddPartitionsToTxn')).toHaveLength(3)
     expect(transaction.enlistedAt('jobs', 1)?.monotonic).toBe(startedAt)
@@ -90,10 +90,10 @@ describe('the order of requests (I11)', () => {
     const { connection, runtime, transaction, epoch } = begin()
     connection.next('AddOffsetsToTxn', { errorCode: 51 }, { errorCode: 0 })
     connection.next('TxnOffsetCommit', offsetCommitAnswer(0)).next('EndTxn', { errorCode: 0 })
-    const sent = watched(transaction.sendOffsets(offsets, bound))
+    const sent = watched(transaction.sendOffsets(offsets, deadline))
     await runtime.advance(5)
     expect(sent.now().state).toBe('fulfilled')
-    await transaction.end(true, bound)
+    await transaction.end(true, deadline)
     expect(connection.order).toEqual(['AddOffsetsToTxn', 'AddOffsetsToTxn', 'TxnOffsetCommit', 'EndTxn'])
     expect(epoch.taint).toBeUndefined()
   })
@@ -101,7 +101,7 @@ describe('the order of requests (I11)', () => {
   test('an AddOffsetsToTxn that was refused is followed by no TxnOffsetCommit', async () => {
     const { connection, transaction } = begin()
     connection.next('AddOffsetsToTxn', { errorCode: 30 })
-    expect(reasonOf(await failed(transaction.sendOffsets(offsets, bound)))).toMatchObject({
+    expect(reasonOf(await failed(transaction.sendOffsets(offsets, deadline)))).toMatchObject({
       kind: 'refused',
       refusals: [{ topic: 'jobs', partition: 0, consumerGroupId: 'g', error: { code: 'UNAUTHORIZED' } }],
     })
@@ -110,8 +110,8 @@ describe('the order of requests (I11)', () => {
 
   test('a transaction that sent nothing ends without a request', async () => {
     const { connection, transaction } = begin()
-    await transaction.end(true, bound)
-    await transaction.end(false, bound)
+    await transaction.end(true, deadline)
+    await transaction.end(false, deadline)
     expect(connection.seen).toEqual([])
   })
 
@@ -130,7 +130,7 @@ describe('records and offsets', () => {
       await sleep(runtime, 100)
       return produceAnswer(0, 100n)(seen)
     })
-    const written = watched(transaction.write([entry], [offsets], bound))
+    const written = watched(transaction.write([entry], [offsets], deadline))
     await runtime.advance(50)
     expect(connection.order[0]).toBe('AddPartitionsToTxn')
     expect(connection.order.toSorted()).toEqual(['AddOffsetsToTxn', 'AddPartitionsToTxn', 'Produce', 'TxnOffsetCommit'])
@@ -142,7 +142,7 @@ describe('records and offsets', () => {
     const { connection, transaction, runtime } = begin()
     connection.next('AddPartitionsToTxn', addAnswer(0)).always('AddOffsetsToTxn', { errorCode: 0 })
     connection.next('Produce', produceAnswer(87)).always('TxnOffsetCommit', offsetCommitAnswer(12))
-    const written = watched(transaction.write([entry], [offsets, { ...offsets, consumerGroupId: 'h' }], bound))
+    const written = watched(transaction.write([entry], [offsets, { ...offsets, consumerGroupId: 'h' }], deadline))
     await runtime.advance(5)
     expect(reasonOf(written.now().error)).toMatchObject({
       kind: 'refused',
@@ -162,7 +162,7 @@ describe('records and offsets', () => {
       await sleep(runtime, 500)
       return offsetCommitAnswer(90)(seen)
     })
-    const written = watched(transaction.write([entry], [offsets], bound))
+    const written = watched(transaction.write([entry], [offsets], deadline))
     await runtime.advance(400)
     expect(written.now().state).toBe('pending')
     await runtime.advance(200)
@@ -187,7 +187,7 @@ describe('AddPartitionsToTxn', () => {
     })
     connection.next('EndTxn', { errorCode: 48 })
     const gone = (partition: number): PartitionRecords => ({ topic: 'gone', partition, records: [record('x')] })
-    const sent = watched(transaction.send([entry, gone(0), gone(2)], bound))
+    const sent = watched(transaction.send([entry, gone(0), gone(2)], deadline))
     await runtime.advanceUntil(() => sent.now().state !== 'pending', 4_000)
     expect(reasonOf(sent.now().error)).toMatchObject({
       kind: 'refused',
@@ -199,7 +199,7 @@ describe('AddPartitionsToTxn', () => {
     expect(connection.of('Produce')).toEqual([])
     expect(transaction.enlistedAt('jobs', 1)).toBeUndefined()
     // The broker began nothing, so 48 to the abort is what is to be expected.
-    await transaction.end(false, bound)
+    await transaction.end(false, deadline)
     expect(epoch.taint).toBeUndefined()
   })
 
@@ -208,7 +208,7 @@ describe('AddPartitionsToTxn', () => {
     connection.next('AddPartitionsToTxn', addAnswer(3), addAnswer(0)).next('Produce', produceAnswer(0))
     connection.next('AddOffsetsToTxn', { errorCode: 0 })
     connection.next('TxnOffsetCommit', offsetCommitAnswer(3), offsetCommitAnswer(0))
-    const sent = watched(transaction.send([entry], bound).then(() => transaction.sendOffsets(offsets, bound)))
+    const sent = watched(transaction.send([entry], deadline).then(() => transaction.sendOffsets(offsets, deadline)))
     await runtime.advance(100)
     expect(sent.now().state).toBe('fulfilled')
   })
@@ -216,14 +216,14 @@ describe('AddPartitionsToTxn', () => {
   test.each([47, 49, 90])('answered %d is a refused token', async (errorCode) => {
     const { connection, transaction } = begin()
     connection.next('AddPartitionsToTxn', addAnswer(errorCode))
-    expect(reasonOf(await failed(transaction.send([entry], bound)))).toEqual({ kind: 'fenced' })
+    expect(reasonOf(await failed(transaction.send([entry], deadline)))).toEqual({ kind: 'fenced' })
     expect(connection.of('Produce')).toEqual([])
   })
 
   test('whose answer was lost is sent again and taints nothing', async () => {
     const { connection, runtime, transaction, epoch } = begin()
     connection.next('AddPartitionsToTxn', lost, addAnswer(0)).next('Produce', produceAnswer(0))
-    const sent = watched(transaction.send([entry], bound))
+    const sent = watched(transaction.send([entry], deadline))
     await runtime.advance(100)
     expect(sent.now().state).toBe('fulfilled')
     expect(epoch.taint).toBeUndefined()
@@ -232,16 +232,16 @@ describe('AddPartitionsToTxn', () => {
   test('that never left this process leaves nothing to end', async () => {
     const { connection, runtime, transaction } = begin()
     connection.always('AddPartitionsToTxn', unreachable)
-    const sent = watched(transaction.send([entry], { deadline: runtime.monotonicNow() + 300 }))
+    const sent = watched(transaction.send([entry], { expiresAt: runtime.monotonicNow() + 300 }))
     await runtime.advance(400)
     expect(reasonOf(sent.now().error)).toEqual({ kind: 'failed' })
-    await transaction.end(false, bound)
+    await transaction.end(false, deadline)
     expect(connection.of('EndTxn')).toEqual([])
   })
 
   test('is not sent at all after the bound', async () => {
     const { connection, runtime, transaction } = begin()
-    const error = await failed(transaction.send([entry], { deadline: runtime.monotonicNow() }))
+    const error = await failed(transaction.send([entry], { expiresAt: runtime.monotonicNow() }))
     expect(reasonOf(error)).toEqual({ kind: 'failed' })
     expect(connection.order).toEqual([])
   })
@@ -251,7 +251,7 @@ describe('Produce (I9)', () => {
   test('without an answer is sent again byte for byte, and answered late it is success without taint', async () => {
     const { connection, runtime, transaction, epoch } = begin()
     connection.next('AddPartitionsToTxn', addAnswer(0)).next('Produce', lost, 'silent', produceAnswer(0, 40n))
-    const sent = watched(transaction.send([entry], bound))
+    const sent = watched(transaction.send([entry], deadline))
     await runtime.advance(2 * requestTimeoutMs)
     expect(sent.now()).toEqual({ state: 'fulfilled', value: [[40n, 41n]] })
     const batches = connection.of('Produce').map(({ request }) => request.topics[0]?.partitions[0]?.batch)
@@ -263,7 +263,7 @@ describe('Produce (I9)', () => {
   test('never answered taints the epoch, and its sequence numbers are not given to others', async () => {
     const { connection, runtime, transaction, epoch } = begin()
     connection.next('AddPartitionsToTxn', addAnswer(0)).always('Produce', 'silent')
-    const sent = watched(transaction.send([entry], { deadline: runtime.monotonicNow() + 1_500 }))
+    const sent = watched(transaction.send([entry], { expiresAt: runtime.monotonicNow() + 1_500 }))
     await runtime.advance(2_000)
     expect(reasonOf(sent.now().error)).toEqual({ kind: 'failed' })
     expect(epoch.taint).toContain('never answered')
@@ -273,7 +273,7 @@ describe('Produce (I9)', () => {
   test('that was never written frees its numbers and taints nothing', async () => {
     const { connection, runtime, transaction, epoch } = begin()
     connection.next('AddPartitionsToTxn', addAnswer(0)).always('Produce', unreachable)
-    const sent = watched(transaction.send([entry], { deadline: runtime.monotonicNow() + 500 }))
+    const sent = watched(transaction.send([entry], { expiresAt: runtime.monotonicNow() + 500 }))
     await runtime.advance(600)
     expect(reasonOf(sent.now().error)).toEqual({ kind: 'failed' })
     expect(epoch.taint).toBeUndefined()
@@ -282,7 +282,7 @@ describe('Produce (I9)', () => {
 
   test('is not written after the bound, so that a late send costs its transaction and not the term', async () => {
     const { connection, runtime, transaction, epoch } = begin()
-    const shortly = { deadline: runtime.monotonicNow() + 500 }
+    const shortly = { expiresAt: runtime.monotonicNow() + 500 }
     connection.next('AddPartitionsToTxn', addAnswer(0)).next('Produce', produceAnswer(0))
     await transaction.send([entry], shortly)
     runtime.leap(600)
@@ -298,17 +298,17 @@ describe('Produce (I9)', () => {
   test('refused frees its numbers for other bytes and names the records at fault', async () => {
     const { connection, transaction, epoch } = begin()
     connection.next('AddPartitionsToTxn', addAnswer(0)).next('Produce', produceAnswer(87, -1n, [1]), produceAnswer(0))
-    const error = await failed(transaction.send([entry], bound))
+    const error = await failed(transaction.send([entry], deadline))
     expect(reasonOf(error)).toMatchObject({ kind: 'refused', refusals: [{ kafkaCode: 87, recordIndexes: [1] }] })
     expect(epoch.taint).toBeUndefined()
-    await transaction.send([entry], bound)
+    await transaction.send([entry], deadline)
     expect(sequencesOf({ connection } as World)).toEqual([0, 0])
   })
 
   test('refused after a lost answer is doubt: the epoch is tainted', async () => {
     const { connection, runtime, transaction, epoch } = begin()
     connection.next('AddPartitionsToTxn', addAnswer(0)).next('Produce', lost, produceAnswer(10))
-    const sent = watched(transaction.send([entry], bound))
+    const sent = watched(transaction.send([entry], deadline))
     await runtime.advance(500)
     expect(reasonOf(sent.now().error)).toMatchObject({ kind: 'refused' })
     expect(epoch.taint).toContain('lost')
@@ -317,27 +317,27 @@ describe('Produce (I9)', () => {
   test('answered with a duplicate of unknown offset (46) is no success', async () => {
     const { connection, transaction, epoch } = begin()
     connection.next('AddPartitionsToTxn', addAnswer(0)).next('Produce', produceAnswer(46))
-    expect(reasonOf(await failed(transaction.send([entry], bound)))).toEqual({ kind: 'failed' })
+    expect(reasonOf(await failed(transaction.send([entry], deadline)))).toEqual({ kind: 'failed' })
     expect(epoch.taint).toBeDefined()
   })
 
   test.each([47, 49, 90])('answered %d is a refused token', async (errorCode) => {
     const { connection, transaction } = begin()
     connection.next('AddPartitionsToTxn', addAnswer(0)).next('Produce', produceAnswer(errorCode))
-    expect(reasonOf(await failed(transaction.send([entry], bound)))).toEqual({ kind: 'fenced' })
+    expect(reasonOf(await failed(transaction.send([entry], deadline)))).toEqual({ kind: 'fenced' })
   })
 
   test('answered 48 asks by one AddPartitionsToTxn: 90 is a refused token', async () => {
     const { connection, transaction } = begin()
     connection.next('AddPartitionsToTxn', addAnswer(0), addAnswer(90)).next('Produce', produceAnswer(48))
-    expect(reasonOf(await failed(transaction.send([entry], bound)))).toEqual({ kind: 'fenced' })
+    expect(reasonOf(await failed(transaction.send([entry], deadline)))).toEqual({ kind: 'fenced' })
     expect(connection.order).toEqual(['AddPartitionsToTxn', 'Produce', 'AddPartitionsToTxn'])
   })
 
   test('answered 48 with a good AddPartitionsToTxn after it is sent once more, the same bytes', async () => {
     const { connection, transaction, epoch } = begin()
     connection.always('AddPartitionsToTxn', addAnswer(0)).next('Produce', produceAnswer(48), produceAnswer(0, 9n))
-    expect(await transaction.send([entry], bound)).toEqual([[9n, 10n]])
+    expect(await transaction.send([entry], deadline)).toEqual([[9n, 10n]])
     const batches = connection.of('Produce').map(({ request }) => request.topics[0]?.partitions[0]?.batch)
     expect(new Set(batches).size).toBe(1)
     expect(epoch.taint).toBeUndefined()
@@ -346,7 +346,7 @@ describe('Produce (I9)', () => {
   test('answered 48 twice ends the transaction with doubt', async () => {
     const { connection, transaction, epoch } = begin()
     connection.always('AddPartitionsToTxn', addAnswer(0)).always('Produce', produceAnswer(48))
-    expect(reasonOf(await failed(transaction.send([entry], bound)))).toEqual({ kind: 'failed' })
+    expect(reasonOf(await failed(transaction.send([entry], deadline)))).toEqual({ kind: 'failed' })
     expect(connection.of('Produce')).toHaveLength(2)
     expect(epoch.taint).toBeDefined()
   })
@@ -362,7 +362,7 @@ describe('Produce (I9)', () => {
         partitions: partitions.filter(({ partition }) => partition === 1),
       })),
     }))
-    const sent = watched(transaction.send([entry, other], { deadline: runtime.monotonicNow() + 800 }))
+    const sent = watched(transaction.send([entry, other], { expiresAt: runtime.monotonicNow() + 800 }))
     await runtime.advance(1_500)
     expect(reasonOf(sent.now().error)).toEqual({ kind: 'failed' })
     expect(epoch.taint).toBeDefined()
@@ -372,7 +372,7 @@ describe('Produce (I9)', () => {
     const { connection, transaction } = begin()
     connection.next('AddPartitionsToTxn', addAnswer(0)).next('Produce', produceAnswer(0))
     const at = (partition: number): PartitionRecords => ({ topic: 'jobs', partition, records: [record('x')] })
-    await transaction.send([at(0), at(1), at(3)], bound)
+    await transaction.send([at(0), at(1), at(3)], deadline)
     expect(connection.of('Produce')).toHaveLength(1)
     expect(connection.of('Produce')[0]?.request.topics[0]?.partitions.map(({ partition }) => partition)).toEqual([
       0, 1, 3,
@@ -388,7 +388,7 @@ describe('Produce (I9)', () => {
       return answer
     })
     const records = Array.from({ length: 5 }, (_, index) => record(String(index).repeat(400_000)))
-    expect(await transaction.send([{ ...entry, records }], bound)).toEqual([[0n, 1n, 2n, 3n, 4n]])
+    expect(await transaction.send([{ ...entry, records }], deadline)).toEqual([[0n, 1n, 2n, 3n, 4n]])
     expect(sequencesOf({ connection } as World)).toEqual([0, 2, 4])
   })
 })
@@ -397,14 +397,14 @@ describe('EndTxn (I9)', () => {
   async function sent(): Promise<ReturnType<typeof begin>> {
     const begun = begin()
     begun.connection.next('AddPartitionsToTxn', addAnswer(0)).next('Produce', produceAnswer(0))
-    await begun.transaction.send([entry], bound)
+    await begun.transaction.send([entry], deadline)
     return begun
   }
 
   test('answered at the second sending is done, and taints the epoch', async () => {
     const { connection, runtime, transaction, epoch } = await sent()
     connection.next('EndTxn', lost, { errorCode: 0 })
-    const ended = watched(transaction.end(true, bound))
+    const ended = watched(transaction.end(true, deadline))
     await runtime.advance(500)
     expect(ended.now().state).toBe('fulfilled')
     expect(epoch.taint).toContain('lost')
@@ -413,7 +413,7 @@ describe('EndTxn (I9)', () => {
   test('never answered leaves a commit unknown, never failed', async () => {
     const { connection, runtime, transaction, epoch } = await sent()
     connection.always('EndTxn', 'silent')
-    const ended = watched(transaction.end(true, { deadline: runtime.monotonicNow() + 2_500 }))
+    const ended = watched(transaction.end(true, { expiresAt: runtime.monotonicNow() + 2_500 }))
     await runtime.advance(3_000)
     expect(reasonOf(ended.now().error)).toEqual({ kind: 'commit-unknown' })
     expect(epoch.taint).toBeDefined()
@@ -422,7 +422,7 @@ describe('EndTxn (I9)', () => {
   test.each([47, 90, 49, 48])('lost and then answered %d leaves a commit unknown', async (errorCode) => {
     const { connection, runtime, transaction, epoch } = await sent()
     connection.next('EndTxn', lost, { errorCode })
-    const ended = watched(transaction.end(true, bound))
+    const ended = watched(transaction.end(true, deadline))
     await runtime.advance(500)
     expect(reasonOf(ended.now().error)).toEqual({ kind: 'commit-unknown' })
     expect(epoch.taint).toBeDefined()
@@ -433,7 +433,7 @@ describe('EndTxn (I9)', () => {
     async (errorCode) => {
       const { connection, runtime, transaction } = await sent()
       connection.next('EndTxn', { errorCode }, { errorCode: 90 })
-      const ended = watched(transaction.end(true, bound))
+      const ended = watched(transaction.end(true, deadline))
       await runtime.advance(500)
       expect(reasonOf(ended.now().error)).toEqual({ kind: 'commit-unknown' })
     },
@@ -444,7 +444,7 @@ describe('EndTxn (I9)', () => {
     async (fails) => {
       const { connection, runtime, transaction, epoch } = await sent()
       connection.next('EndTxn', lost).always('EndTxn', { fails, written: false })
-      const ended = watched(transaction.end(true, bound))
+      const ended = watched(transaction.end(true, deadline))
       await runtime.advance(500)
       expect(reasonOf(ended.now().error)).toEqual({ kind: 'commit-unknown' })
       expect(epoch.taint).toBeDefined()
@@ -455,7 +455,7 @@ describe('EndTxn (I9)', () => {
     const { connection, runtime, transaction, epoch } = await sent()
     connection.next('EndTxn', lost)
     connection.always('FindCoordinator', { errorCode: 53, errorMessage: null, node: { id: -1, host: '', port: -1 } })
-    const ended = watched(transaction.end(true, bound))
+    const ended = watched(transaction.end(true, deadline))
     await runtime.advance(500)
     expect(reasonOf(ended.now().error)).toEqual({ kind: 'commit-unknown' })
     expect(epoch.taint).toBeDefined()
@@ -464,13 +464,13 @@ describe('EndTxn (I9)', () => {
   test.each([47, 90, 49])('answered %d at first is certain: a refused token', async (errorCode) => {
     const { connection, transaction } = await sent()
     connection.next('EndTxn', { errorCode })
-    expect(reasonOf(await failed(transaction.end(true, bound)))).toEqual({ kind: 'fenced' })
+    expect(reasonOf(await failed(transaction.end(true, deadline)))).toEqual({ kind: 'fenced' })
   })
 
   test('that never left this process is no unknown commit', async () => {
     const { connection, runtime, transaction, epoch } = await sent()
     connection.always('EndTxn', unreachable)
-    const ended = watched(transaction.end(true, { deadline: runtime.monotonicNow() + 500 }))
+    const ended = watched(transaction.end(true, { expiresAt: runtime.monotonicNow() + 500 }))
     await runtime.advance(600)
     expect(reasonOf(ended.now().error)).toEqual({ kind: 'failed' })
     expect(epoch.taint).toBeUndefined()
@@ -479,7 +479,7 @@ describe('EndTxn (I9)', () => {
   test('of an abort that was answered 48 means that something else ended it: tainted, and not repeated', async () => {
     const { connection, transaction, epoch } = await sent()
     connection.next('EndTxn', { errorCode: 48 })
-    await transaction.end(false, bound)
+    await transaction.end(false, deadline)
     expect(epoch.taint).toContain('(48)')
     expect(connection.of('EndTxn')).toHaveLength(1)
   })
@@ -488,8 +488,8 @@ describe('EndTxn (I9)', () => {
     const { connection, transaction, epoch } = begin()
     connection.next('AddOffsetsToTxn', { errorCode: 0 }).next('TxnOffsetCommit', offsetCommitAnswer(0))
     connection.next('EndTxn', { errorCode: 48 })
-    await transaction.sendOffsets(offsets, bound)
-    await transaction.end(false, bound)
+    await transaction.sendOffsets(offsets, deadline)
+    await transaction.end(false, deadline)
     expect(epoch.taint).toContain('(48)')
   })
 
@@ -497,7 +497,7 @@ describe('EndTxn (I9)', () => {
     const { connection, runtime, transaction, epoch } = await sent()
     const found = connection.of('FindCoordinator').length
     connection.next('EndTxn', { errorCode: 51 }, { errorCode: 16 }, { errorCode: 51 }, { errorCode: 0 })
-    const ended = watched(transaction.end(true, bound))
+    const ended = watched(transaction.end(true, deadline))
     await runtime.advance(500)
     expect(ended.now().state).toBe('fulfilled')
     expect(connection.of('EndTxn')).toHaveLength(4)
@@ -510,7 +510,7 @@ describe('TxnOffsetCommit (I9)', () => {
   test('that was never sent, because AddOffsetsToTxn was not answered, leaves the epoch as an addition does', async () => {
     const { connection, runtime, transaction, epoch } = begin()
     connection.always('AddOffsetsToTxn', 'silent')
-    const committed = watched(transaction.sendOffsets(offsets, { deadline: runtime.monotonicNow() + 2_500 }))
+    const committed = watched(transaction.sendOffsets(offsets, { expiresAt: runtime.monotonicNow() + 2_500 }))
     await runtime.advance(3_000)
     expect(committed.now().state).toBe('rejected')
     expect(epoch).toMatchObject({ taint: undefined, additionLost: true })
@@ -527,7 +527,7 @@ describe('TxnOffsetCommit (I9)', () => {
   ] as const)('%s taints the epoch', async (_name, steps, state) => {
     const { connection, runtime, transaction, epoch } = begin()
     connection.next('AddOffsetsToTxn', { errorCode: 0 }).next('TxnOffsetCommit', ...steps)
-    const committed = watched(transaction.sendOffsets(offsets, { deadline: runtime.monotonicNow() + 2_500 }))
+    const committed = watched(transaction.sendOffsets(offsets, { expiresAt: runtime.monotonicNow() + 2_500 }))
     await runtime.advance(3_000)
     expect(committed.now().state).toBe(state)
     expect(epoch.taint).toContain('TxnOffsetCommit')
@@ -536,7 +536,7 @@ describe('TxnOffsetCommit (I9)', () => {
   test('refused for a partition names it', async () => {
     const { connection, transaction, epoch } = begin()
     connection.next('AddOffsetsToTxn', { errorCode: 0 }).next('TxnOffsetCommit', offsetCommitAnswer(12))
-    const error = await failed(transaction.sendOffsets(offsets, bound))
+    const error = await failed(transaction.sendOffsets(offsets, deadline))
     expect(reasonOf(error)).toMatchObject({
       kind: 'refused',
       refusals: [{ topic: 'jobs', partition: 0, kafkaCode: 12 }],
@@ -547,13 +547,13 @@ describe('TxnOffsetCommit (I9)', () => {
   test('answered 90 is a refused token', async () => {
     const { connection, transaction } = begin()
     connection.next('AddOffsetsToTxn', { errorCode: 0 }).next('TxnOffsetCommit', offsetCommitAnswer(90))
-    expect(reasonOf(await failed(transaction.sendOffsets(offsets, bound)))).toEqual({ kind: 'fenced' })
+    expect(reasonOf(await failed(transaction.sendOffsets(offsets, deadline)))).toEqual({ kind: 'fenced' })
   })
 
   test('goes to the coordinator of the group, which is found by the group', async () => {
     const { connection, transaction } = begin()
     connection.next('AddOffsetsToTxn', { errorCode: 0 }).next('TxnOffsetCommit', offsetCommitAnswer(0))
-    await transaction.sendOffsets(offsets, bound)
+    await transaction.sendOffsets(offsets, deadline)
     expect(connection.of('FindCoordinator').map(({ request }) => [request.keyType, request.key])).toEqual([
       ['transaction', role],
       ['group', 'g'],
@@ -565,7 +565,7 @@ test('a batch that was made ahead and never sent uses no sequence number up', as
   const cluster = begin()
   const { connection, dependencies, epoch, transaction } = cluster
   connection.next('AddPartitionsToTxn', addAnswer(29), addAnswer(0)).next('Produce', produceAnswer(0))
-  await failed(transaction.send([entry], bound))
-  await new Transaction(dependencies, epoch).send([entry], bound)
+  await failed(transaction.send([entry], deadline))
+  await new Transaction(dependencies, epoch).send([entry], deadline)
   expect(sequencesOf(cluster)).toEqual([0])
 })

@@ -64,7 +64,7 @@ const layers = {
   'testing/dev-broker/': `${seam} base/ kafka/bytes/ testing/{memory,dev-broker/codecs}/ node:{net,zlib}`,
   'testing/': `${belowClient} client/** fleet/entities/handle.ts testing/**`,
   'cli/console/page/': '',
-  'cli/{console,output,run,settings,vectors,verbs}/': `${inCli} ${nodeOfCli}`,
+  'cli/{console,output,run,settings,vectors,subcommands}/': `${inCli} ${nodeOfCli}`,
   'cli/': `${inCli} ${nodeOfCli} npm:{commander,kafkajs,pino}`,
 }
 

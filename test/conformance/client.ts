@@ -53,8 +53,8 @@ export class ContractClient {
     request: ApiRequest<A> & { readonly api: A },
     channel: Channel = 'work',
   ): Promise<ApiResponse<A>> {
-    const deadline = this.target.runtime.monotonicNow() + requestMs
-    return await this.target.connection.request<A>(node, channel, request, { deadline })
+    const expiresAt = this.target.runtime.monotonicNow() + requestMs
+    return await this.target.connection.request<A>(node, channel, request, { expiresAt })
   }
 
   /** The time for a record: Kafka begins a new segment where a marker's time is a week later. */

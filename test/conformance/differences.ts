@@ -2,7 +2,7 @@
  * What the cluster in memory deliberately does not share with Kafka: the list of `docs/guides/testing.md`, and of each difference that can be
  * shown what both answer.
  *
- * A difference that has gone, on either side, fails here and goes from the list; one that is not meant belongs mended, not listed.
+ * A difference that has gone, on either side, fails here and goes from the list; one that is not meant belongs fixed, not listed.
  */
 import { expect } from 'vitest'
 import { freshName } from '../brokers/suites.js'

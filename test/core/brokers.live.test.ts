@@ -1,13 +1,14 @@
 import { setTimeout as delay } from 'node:timers/promises'
 import { Kafka, logLevel } from 'kafkajs'
 import { afterAll, describe, expect, test } from 'vitest'
-import { type ClientOptions, CoordinationClient, parseRole, rolePartition } from '../../src/index.js'
+import type { ClientOptions } from '../../src/index.js'
+import { CoordinationClient, parseRole, rolePartition } from '../../src/index.js'
 import type { KafkaCluster, KafkaNode } from '../brokers/cluster.js'
 import { describeWithOwnKafka, freshName } from '../brokers/suites.js'
 import { aborted } from '../support/aborted.js'
 import { isLongForm, rounds, tell, testWhere } from '../support/form.js'
 import { kindsByTurn, losesMarkers } from '../support/kinds.js'
-import { lookAt } from '../support/look.js'
+import { describeRoles } from '../support/lookup.js'
 import {
   coordinatorPartition,
   electPreferred,
@@ -16,8 +17,10 @@ import {
   reorderReplicas,
   transactionState,
 } from '../support/placement.js'
-import { type RawRecord, readCommittedLog } from '../support/raw-log.js'
-import { endsOf, findings, findingsOf, SteadyWriter, type Told } from './steady-writer.js'
+import type { RawRecord } from '../support/raw-log.js'
+import { readCommittedLog } from '../support/raw-log.js'
+import type { Told } from './steady-writer.js'
+import { endsOf, findings, findingsOf, SteadyWriter } from './steady-writer.js'
 
 /**
  * Brokers that are taken for dead sooner than by default, so that a crash takes seconds here. A coordinator waits for a broker that
@@ -463,7 +466,7 @@ describe.each(kindsByTurn({ nodes: 3 }))('$name', ({ kind }) => {
         expect(long.signal.aborted).toBe(false)
         expect(
           (
-            await lookAt(
+            await describeRoles(
               bootstrap.filter((address) => address !== `127.0.0.1:${node.port}`),
               short.role,
             )

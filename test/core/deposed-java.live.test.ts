@@ -10,7 +10,7 @@ import { JavaMember } from '../interop/java-member.js'
 import { HandMade, pairOf, untilIdle } from '../support/hand-made.js'
 import { kinds, knowsTransactionVersion2 } from '../support/kinds.js'
 import { guardedTopic, oneRecord } from '../support/live-member.js'
-import { lookAt, lookWhenFinished } from '../support/look.js'
+import { describeRoles, lookWhenFinished } from '../support/lookup.js'
 import { readCommittedLog } from '../support/raw-log.js'
 import { outcomesOf } from './doubt.js'
 
@@ -70,7 +70,7 @@ describe.each(kinds())('$name', ({ kind }) => {
           await expect(failing).rejects.toThrow('of the callback')
         }
         await lookWhenFinished(bootstrap, role)
-        const stands = await lookAt(bootstrap, role)
+        const stands = await describeRoles(bootstrap, role)
         expect(stands.state).toBe(last === 'commit' ? 'CompleteCommit' : 'CompleteAbort')
         expect(stands.producerEpoch).toBe(leadership.token.producerEpoch)
 

@@ -5,15 +5,17 @@
 import { setTimeout as delay } from 'node:timers/promises'
 import { Kafka, logLevel } from 'kafkajs'
 import { afterEach, describe, expect, test } from 'vitest'
-import { type ClientOptions, CoordinationClient, type FencingToken } from '../../src/index.js'
+import type { ClientOptions, FencingToken } from '../../src/index.js'
+import { CoordinationClient } from '../../src/index.js'
 import { internalPartitions } from '../brokers/ready.js'
 import { describeWithKafka, describeWithOwnKafka, freshName } from '../brokers/suites.js'
 import { roleInLog, tokensInOrder } from '../support/coordination-topic.js'
 import { isLongForm, tell, testWhere } from '../support/form.js'
 import { kindsByTurn } from '../support/kinds.js'
 import { guardedTopic, Member, oneRecord } from '../support/live-member.js'
-import { lookAt } from '../support/look.js'
-import { lastEpoch, type MintedPair, mintOnce, mintUntil } from '../support/mints.js'
+import { describeRoles } from '../support/lookup.js'
+import type { MintedPair } from '../support/mints.js'
+import { lastEpoch, mintOnce, mintUntil } from '../support/mints.js'
 import {
   coordinatorPartition,
   electPreferred,
@@ -115,9 +117,9 @@ describe.each(kindsByTurn())('epochs: $name', ({ name, kind }) => {
       await expect(leadership.send(oneRecord(commands, 'later'))).rejects.toMatchObject({ code: 'FENCED' })
       await successor.call({ do: 'send', role, record: oneRecord(commands, 'of the successor') })
 
-      const look = await lookAt(bootstrap, role)
-      expect(look.producerId).not.toBe(leadership.token.producerId)
-      const successorToken = `${look.producerId}:${look.producerEpoch}`
+      const lookup = await describeRoles(bootstrap, role)
+      expect(lookup.producerId).not.toBe(leadership.token.producerId)
+      const successorToken = `${lookup.producerId}:${lookup.producerEpoch}`
       const onlooker = clientOf('onlooker')
       expect(await onlooker.checkToken(role, leadership.token)).toBe('superseded')
       const status = await onlooker.describe(role)
@@ -149,8 +151,8 @@ describe.each(kindsByTurn())('epochs: $name', ({ name, kind }) => {
       tell(`${name}: from resign under the last epoch to the successor ${tookMs.toFixed(0)} ms`)
       expect(tookMs).toBeLessThan(atOnceMs)
       expect(next.token.producerId).not.toBe(leadership.token.producerId)
-      const look = await lookAt(bootstrap, role)
-      expect(pairOf(next.token)).toEqual({ producerId: look.producerId, producerEpoch: look.producerEpoch })
+      const lookup = await describeRoles(bootstrap, role)
+      expect(pairOf(next.token)).toEqual({ producerId: lookup.producerId, producerEpoch: lookup.producerEpoch })
       await next.renew()
       await expectRisingTerms(stage(), role, [String(leadership.token), String(next.token)])
     })
@@ -172,7 +174,7 @@ describe.each(kindsByTurn({ nodes: 3 }))('forgotten ids: $name', ({ kind }) => {
     }
 
     function untilForgotten(role: string): Promise<void> {
-      return until(`'${role}' is forgotten`, async () => !(await lookAt(cluster().bootstrap, role)).found)
+      return until(`'${role}' is forgotten`, async () => !(await describeRoles(cluster().bootstrap, role)).found)
     }
 
     /** A fresh name that lies on the partition. */
@@ -231,10 +233,10 @@ describe.each(kindsByTurn({ nodes: 3 }))('forgotten ids: $name', ({ kind }) => {
       await untilForgotten(role)
       const successor = await hastyMember('successor')
       const next = await successor.acquire(role)
-      const look = await lookAt(bootstrap, role)
-      expect(next.token).toBe(`${look.producerId}:${look.producerEpoch}`)
+      const lookup = await describeRoles(bootstrap, role)
+      expect(next.token).toBe(`${lookup.producerId}:${lookup.producerEpoch}`)
       tell(`a term under ${leadership.token} was followed by one under ${next.token}`)
-      expect(look.producerId, 'what the case is about').toBeLessThan(leadership.token.producerId)
+      expect(lookup.producerId, 'what the case is about').toBeLessThan(leadership.token.producerId)
       expect(BigInt(next.term)).toBeGreaterThan(leadership.term)
 
       await expect(leadership.send(oneRecord(commands, 'after'))).rejects.toMatchObject({ code: 'FENCED' })

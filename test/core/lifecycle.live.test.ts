@@ -1,13 +1,16 @@
-import { Kafka, type LogEntry, logLevel } from 'kafkajs'
+import type { LogEntry } from 'kafkajs'
+import { Kafka, logLevel } from 'kafkajs'
 import { beforeAll, describe, expect, test } from 'vitest'
-import { type ClientOptions, CoordinationClient } from '../../src/index.js'
+import type { ClientOptions } from '../../src/index.js'
+import { CoordinationClient } from '../../src/index.js'
 import { describeWithKafka, freshName } from '../brokers/suites.js'
 import { registeredMembers, roleInLog } from '../support/coordination-topic.js'
 import { isLongForm, rounds, tell } from '../support/form.js'
-import { type Fault, type RequestMatch, startFrameProxy } from '../support/frame-proxy.js'
+import type { Fault, RequestMatch } from '../support/frame-proxy.js'
+import { startFrameProxy } from '../support/frame-proxy.js'
 import { kindsByTurn } from '../support/kinds.js'
 import { discardMembersAfterEach, guardedTopic, Member, monotonicNow, oneRecord } from '../support/live-member.js'
-import { lookAt, mintByHand } from '../support/look.js'
+import { describeRoles, mintByHand } from '../support/lookup.js'
 import { untilWaiting } from '../support/roster.js'
 
 const leaseMs = 8_000
@@ -75,7 +78,7 @@ describe.each(kindsByTurn())('lifecycle: $name', ({ name, kind }) => {
 
     const faults = isLongForm ? (['hold', 'holdAnswer'] as const) : (['holdAnswer'] as const)
 
-    describe.each(faults)('of acquire, a request under way (%s)', (fault) => {
+    describe.each(faults)('of acquire, a request in flight (%s)', (fault) => {
       describe.each(['abort', 'close'] as const)('by %s', (by) => {
         test.concurrent.each(stepsOfAcquire)('at $name leaves nothing behind', async ({ match, newTopic, mints }) => {
           const { bootstrap } = cluster()
@@ -139,7 +142,7 @@ describe.each(kindsByTurn())('lifecycle: $name', ({ name, kind }) => {
           expect(leadership.signal.aborted).toBe(true)
           await expect(leadership.renew()).rejects.toMatchObject({ code: leadership.signal.reason.code })
           if (outcome === 'resigned') {
-            const { producerId, producerEpoch } = await lookAt(bootstrap, role)
+            const { producerId, producerEpoch } = await describeRoles(bootstrap, role)
             expect(`${producerId}:${producerEpoch}`, 'its token is dead').not.toBe(String(leadership.token))
           }
           const next = await succeeds

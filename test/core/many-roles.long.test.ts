@@ -28,7 +28,7 @@ import { WireConnection, WireWriter } from '../support/wire.js'
 import type { Cost, ManyRolesSetup } from './programs/many-roles.js'
 
 /** Per client and broker: the long poll, the work and the mints; and one to the broker of the list that was asked first. */
-const mostSockets = 4
+const maxSockets = 4
 const partitions = 16
 /** Renewed every second, and long enough that a busy machine ends no term: what starves shows by `longestUnrenewedMs`. */
 const oftenRenewed = { leaseMs: 12_000, renewIntervalMs: 1_000, requestTimeoutMs: 12_000 }
@@ -129,7 +129,7 @@ describe.each(kinds())('$name', ({ name, kind }) => {
       expect(leading.lost).toEqual({})
       expect(leading).toMatchObject({ led: count, isHealthy: true })
       expect(leading.longestConfirmedMsAgo).toBeLessThan(timing.leaseMs / 2)
-      expect(leading.sockets).toBeLessThanOrEqual(mostSockets)
+      expect(leading.sockets).toBeLessThanOrEqual(maxSockets)
       // By chance a hundred come together more often than a thousand.
       expect(share, 'in no tenth of a second').toBeLessThan(isLongForm ? 0.1 : 0.25)
       expect(await transactionalIds(bootstrap[0] ?? '', prefix)).toHaveLength(count)
@@ -311,7 +311,7 @@ describe.each(kinds())('$name', ({ name, kind }) => {
         `${name}: standing by for ${count}: ${((100 * idle.cpuMs) / idle.elapsedMs).toFixed(2)} % of a core, ${(requests / seconds).toFixed(2)} requests a second, ` +
           `${idle.sockets} sockets, ${(idle.timersSet / seconds).toFixed(1)} timers set a second`,
       )
-      expect(idle.sockets).toBeLessThanOrEqual(mostSockets)
+      expect(idle.sockets).toBeLessThanOrEqual(maxSockets)
       expect(requests / seconds).toBeLessThan(2)
       // kafkajs sets one a millisecond where it is left alone.
       expect(idle.timersSet / seconds).toBeLessThan(20)

@@ -18,7 +18,7 @@ const recordsOfBatch = rounds(1, 10)
 const renewals = batches * recordsOfBatch
 /** Ten times the aim of 15 s and 250 MB for two million. */
 const longestMs = (150_000 * renewals) / 2_000_000 + 10_000
-const mostBytes = 2.5e9
+const maxBytes = 2.5e9
 
 describe.each(kinds())('on $name', ({ name: kindName, kind }) => {
   describeWithKafka('a fresh process', kind, (cluster) => {
@@ -51,7 +51,7 @@ describe.each(kinds())('on $name', ({ name: kindName, kind }) => {
           `${kindName}: ${renewals} renewals in ${batches} batches were read in ${Number(tookMs).toFixed(0)} ms; memory went from ${inMb(rssBefore)} to ${inMb(rssHighest)} MB`,
         )
         expect(tookMs).toBeLessThan(longestMs)
-        expect(rssHighest).toBeLessThan(mostBytes)
+        expect(rssHighest).toBeLessThan(maxBytes)
       } finally {
         hand.close()
       }

@@ -9,7 +9,7 @@ import { describeWithKafka, freshName } from '../brokers/suites.js'
 import { JavaMember } from '../interop/java-member.js'
 import { tell } from '../support/form.js'
 import { kinds, knowsTransactionVersion2 } from '../support/kinds.js'
-import { lookAt, lookWhenFinished } from '../support/look.js'
+import { describeRoles, lookWhenFinished } from '../support/lookup.js'
 import { lastEpoch, mintUntil } from '../support/mints.js'
 
 const commits = 8
@@ -78,7 +78,7 @@ describe.each(kinds().filter(({ kind }) => kind.transactionVersion === 2))('$nam
         authorities.push(status.authority)
         term ??= status.term
         expect(status.term).toBe(term)
-        const { producerId, producerEpoch } = await lookAt(bootstrap, role)
+        const { producerId, producerEpoch } = await describeRoles(bootstrap, role)
         expect(`${producerId}:${producerEpoch}`, 'nobody minted').toBe(tokens.at(-1))
       }
       const ids = new Set(tokens.map((token) => token.split(':')[0]))

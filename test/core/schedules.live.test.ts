@@ -5,24 +5,18 @@
 import { setTimeout as delay } from 'node:timers/promises'
 import { Kafka, logLevel } from 'kafkajs'
 import { beforeAll, describe, expect, test } from 'vitest'
-import {
-  type ClientOptions,
-  CoordinationClient,
-  encodeKey,
-  encodeLease,
-  FencingToken,
-  type Leadership,
-  parseMemberId,
-  parseRole,
-} from '../../src/index.js'
+import type { ClientOptions, Leadership } from '../../src/index.js'
+import { CoordinationClient, encodeKey, encodeLease, FencingToken, parseMemberId, parseRole } from '../../src/index.js'
 import { describeWithKafka, freshName } from '../brokers/suites.js'
 import { registeredMembers, roleInLog } from '../support/coordination-topic.js'
 import { isLongForm, rounds, tell } from '../support/form.js'
-import { type FrameProxy, type ProxiedRequest, startFrameProxy } from '../support/frame-proxy.js'
-import { HandMade, type Pair, untilIdle } from '../support/hand-made.js'
+import type { FrameProxy, ProxiedRequest } from '../support/frame-proxy.js'
+import { startFrameProxy } from '../support/frame-proxy.js'
+import type { Pair } from '../support/hand-made.js'
+import { HandMade, untilIdle } from '../support/hand-made.js'
 import { kindsByTurn } from '../support/kinds.js'
 import { discardMembersAfterEach, guardedTopic, Member, oneRecord } from '../support/live-member.js'
-import { lookAt, lookWhenFinished } from '../support/look.js'
+import { describeRoles, lookWhenFinished } from '../support/lookup.js'
 import { readCommittedLog } from '../support/raw-log.js'
 import { untilWaiting } from '../support/roster.js'
 import { outcomesOf } from './doubt.js'
@@ -52,7 +46,7 @@ describe.each(kindsByTurn())('$name', ({ kind }) => {
 
     async function expectLeads(leadership: Leadership): Promise<void> {
       await leadership.renew()
-      const { producerId, producerEpoch } = await lookAt(cluster().bootstrap, leadership.role)
+      const { producerId, producerEpoch } = await describeRoles(cluster().bootstrap, leadership.role)
       expect(`${producerId}:${producerEpoch}`).toBe(leadership.token.toString())
     }
 
@@ -316,13 +310,13 @@ describe.each(kindsByTurn())('$name', ({ kind }) => {
         const rule = proxy.rule({ api: 'DescribeTransactions' }, { do: 'holdAnswer' })
         // The log tells it nothing meanwhile.
         const acquired = late.acquire(role)
-        const look = await rule.hit()
-        await look.answered
+        const lookup = await rule.hit()
+        await lookup.answered
         const blind = proxy.rule({ api: 'Fetch', times: Number.POSITIVE_INFINITY }, { do: 'holdAnswer' })
         const leadership = await prompt.acquire(role, { staggerMs: 100 })
         // Until look and end are both too old (I10); sooner, what it may cost is one needless take-over.
         await delay(1_000)
-        look.release()
+        lookup.release()
         blind.remove()
         blind.release()
         await untilWaiting(late, role, ['late'])
@@ -351,10 +345,10 @@ describe.each(kindsByTurn())('$name', ({ kind }) => {
         const acquired = client.acquire(wanted)
         await untilWaiting(holder, wanted, ['busy'])
         await lookWhenFinished(bootstrap, led)
-        const [looked, minted] = [proxy.seen('DescribeTransactions'), proxy.seen('InitProducerId')]
+        const [described, minted] = [proxy.seen('DescribeTransactions'), proxy.seen('InitProducerId')]
         const block = proxy.rule({ api: 'Produce' }, { do: 'hold' })
         expect(await held.resign()).toBe('resigned')
-        await looked
+        await described
         const sending = leadership.send(oneRecord(guarded, 'held up'))
         await block.hit()
         await (await minted).answered

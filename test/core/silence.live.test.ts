@@ -1,13 +1,16 @@
-import { Kafka, type KafkaConfig, logLevel } from 'kafkajs'
+import type { KafkaConfig } from 'kafkajs'
+import { Kafka, logLevel } from 'kafkajs'
 import { afterEach, beforeEach, describe, expect, test } from 'vitest'
-import { CoordinationClient, isCoordinationError, type Leadership, parseRole, rolePartition } from '../../src/index.js'
+import type { Leadership } from '../../src/index.js'
+import { CoordinationClient, isCoordinationError, parseRole, rolePartition } from '../../src/index.js'
 import type { SharedCluster } from '../brokers/global-setup.js'
 import { describeWithKafka, freshName } from '../brokers/suites.js'
 import { codeOf } from '../support/code-of.js'
 import { isLongForm, tell } from '../support/form.js'
-import { type Direction, type FrameProxy, startFrameProxy } from '../support/frame-proxy.js'
+import type { Direction, FrameProxy } from '../support/frame-proxy.js'
+import { startFrameProxy } from '../support/frame-proxy.js'
 import { kindsByTurn } from '../support/kinds.js'
-import { lookAt } from '../support/look.js'
+import { describeRoles } from '../support/lookup.js'
 import { coordinatorPartition, leadersOf, placedTopic, transactionState } from '../support/placement.js'
 import { readCommittedLog } from '../support/raw-log.js'
 import { untilWaiting } from '../support/roster.js'
@@ -136,7 +139,7 @@ describe.each(kindsByTurn())('$name', ({ kind }) => {
         `2 s a request: guarded writes done after ${outcomes.map(({ at }) => (at - startedAt).toFixed(0)).join(', ')} ms, same token`,
       )
       expect(long.remainingMs()).toBeGreaterThan(0)
-      expect((await lookAt(bootstrap, long.role)).producerId).toBe(long.token.producerId)
+      expect((await describeRoles(bootstrap, long.role)).producerId).toBe(long.token.producerId)
       if (isLongForm) {
         const newcomer = openClient(proxy.bootstrap, {
           memberId: 'newcomer',
@@ -172,7 +175,7 @@ interface Gone {
   readonly kafka: Partial<KafkaConfig>
 }
 
-/** A leader whose network goes away with everything that it can call under way; and what is there when it comes back. */
+/** A leader whose network goes away with everything that it can call in flight; and what is there when it comes back. */
 async function gone({ fault, bootstrap, topic, standby, name, kafka }: Gone): Promise<string> {
   const proxy = await openProxy(bootstrap)
   const role = freshName('silent')
@@ -243,7 +246,7 @@ async function gone({ fault, bootstrap, topic, standby, name, kafka }: Gone): Pr
   // What was sent into the silence arrives now, behind the successor's mint.
   await client.describe(role)
   await next.renew()
-  const { producerId, producerEpoch } = await lookAt(bootstrap, role)
+  const { producerId, producerEpoch } = await describeRoles(bootstrap, role)
   expect(`${producerId}:${producerEpoch}`).toBe(next.token.toString())
   const mine = (await readCommittedLog(bootstrap, topic)).filter(({ value }) => String(value).startsWith(role))
   const committed = valuesOf(mine.filter(({ outcome }) => outcome === 'committed'))

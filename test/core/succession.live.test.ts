@@ -8,11 +8,12 @@ import { afterEach, describe, expect, test } from 'vitest'
 import { describeWithKafka, freshName } from '../brokers/suites.js'
 import { JavaMember } from '../interop/java-member.js'
 import { Child } from '../support/child.js'
-import { type RoleInLog, registeredMembers, roleInLog, tokensInOrder } from '../support/coordination-topic.js'
+import type { RoleInLog } from '../support/coordination-topic.js'
+import { registeredMembers, roleInLog, tokensInOrder } from '../support/coordination-topic.js'
 import { tell } from '../support/form.js'
 import { kindsByTurn } from '../support/kinds.js'
 import { discardMembersAfterEach, Member, monotonicNow, partitionOfRole } from '../support/live-member.js'
-import { lookAt } from '../support/look.js'
+import { describeRoles } from '../support/lookup.js'
 import type { CrowdSetup } from './programs/crowd.js'
 
 /** Nobody gets a turn because something ran out. */
@@ -136,8 +137,8 @@ describe.each(suites)('succession: $name', ({ name, kind }) => {
       expect((await earlier.child.next('over')).error).toMatchObject({ code: 'SUPERSEDED' })
       for (let renewals = 0; renewals < 3; renewals += 1) await later.child.next('renewed')
       expect(tokensInOrder(await read(role))).toHaveLength(2)
-      const look = await lookAt(cluster().bootstrap, role)
-      expect(`${look.producerId}:${look.producerEpoch}`, 'nobody minted after it').toBe(leading.token)
+      const lookup = await describeRoles(cluster().bootstrap, role)
+      expect(`${lookup.producerId}:${lookup.producerEpoch}`, 'nobody minted after it').toBe(leading.token)
 
       expect((await earlier.ask({ do: 'lead', role })).error, 'however it insists').toMatchObject({
         code: 'SUPERSEDED',

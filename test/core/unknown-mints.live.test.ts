@@ -12,7 +12,7 @@ import { startFrameProxy } from '../support/frame-proxy.js'
 import { HandMade, pairIn, untilIdle } from '../support/hand-made.js'
 import { kindsByTurn } from '../support/kinds.js'
 import { guardedTopic, oneRecord } from '../support/live-member.js'
-import { lookAt, lookWhenFinished } from '../support/look.js'
+import { describeRoles, lookWhenFinished } from '../support/lookup.js'
 import { readCommittedLog } from '../support/raw-log.js'
 import { untilWaiting } from '../support/roster.js'
 import { expectTruth, Leader, recorded, told } from './doubt.js'
@@ -53,7 +53,7 @@ describe.each(kindsByTurn())('$name', ({ kind }) => {
         await leadership.renew()
         // After a mint of which the log does not tell, a term takes two.
         const mints = fault === 'dropAnswer' || fault === 'cutAnswer' ? 3 : 1
-        expect((await lookAt(bootstrap, role)).producerEpoch).toBe(mints - 1)
+        expect((await describeRoles(bootstrap, role)).producerEpoch).toBe(mints - 1)
         expect(leader.terms.length).toBe(1)
       } finally {
         await leader.close()
@@ -122,7 +122,7 @@ describe.each(kindsByTurn())('$name', ({ kind }) => {
         // Said again it is answered the same: a compare-and-swap is done once.
         expect(leadership.token.producerEpoch).toBe(2)
         await leadership.renew()
-        expect((await lookAt(bootstrap, role)).producerEpoch).toBe(2)
+        expect((await describeRoles(bootstrap, role)).producerEpoch).toBe(2)
       } finally {
         await leader.close()
         await proxy.close()
@@ -299,7 +299,7 @@ describe.each(kindsByTurn())('$name', ({ kind }) => {
         await lookWhenFinished(bootstrap, role)
         held?.release()
         await held?.answered
-        expect((await lookAt(bootstrap, role)).state).toBe('Ongoing')
+        expect((await describeRoles(bootstrap, role)).state).toBe('Ongoing')
         expect(await leadership.resign()).toBe('resigned')
         expectTruth(await readCommittedLog(bootstrap, guarded), 'done', 'done')
         expect((await holder.describe(role)).state).toBe('vacant')
@@ -330,7 +330,7 @@ describe.each(kindsByTurn())('$name', ({ kind }) => {
         expect(leadership.signal.reason).toMatchObject({ code: 'LEASE_EXPIRED' })
         expect(rule.treated.length).toBeGreaterThan(1)
         // Applied the first time: the token was dead all along.
-        expect((await lookAt(bootstrap, role)).producerEpoch).toBe(1)
+        expect((await describeRoles(bootstrap, role)).producerEpoch).toBe(1)
       } finally {
         await holder.close()
         await proxy.close()

@@ -5,13 +5,15 @@
 import { subscribe, unsubscribe } from 'node:diagnostics_channel'
 import { setTimeout as delay } from 'node:timers/promises'
 import { describe, expect, test } from 'vitest'
-import { diagnosticChannelName, type Leadership } from '../../src/index.js'
+import type { Leadership } from '../../src/index.js'
+import { diagnosticChannelName } from '../../src/index.js'
 import { describeWithOwnKafka, freshName } from '../brokers/suites.js'
 import { tell } from '../support/form.js'
-import { HandMade, type HandMadeRecord, type Pair, pairOf } from '../support/hand-made.js'
+import type { HandMadeRecord, Pair } from '../support/hand-made.js'
+import { HandMade, pairOf } from '../support/hand-made.js'
 import { batchesOf, leaseRecord, makeTopic } from '../support/hand-writer.js'
 import { kindsByTurn } from '../support/kinds.js'
-import { lookAt } from '../support/look.js'
+import { describeRoles } from '../support/lookup.js'
 import { Stage, who } from './stage.js'
 
 const lease = { leaseMs: 3_000, renewIntervalMs: 1_000, staggerMs: 500 }
@@ -47,7 +49,7 @@ const recordOf = (value: string): { value: string }[] => [{ value }]
 
 describe.each(kindsByTurn())('on $name, one record', ({ name: kindName, kind }) => {
   describeWithOwnKafka('in the name of the leader', kind, (cluster) => {
-    test('with the highest epoch wedges its role, which is told with its remedies, and they mend it', async () => {
+    test('with the highest epoch wedges its role, which is told with its remedies, and they fix it', async () => {
       const { bootstrap, nodes } = cluster()
       const stage = new Stage(bootstrap, lease)
       try {
@@ -80,7 +82,7 @@ describe.each(kindsByTurn())('on $name, one record', ({ name: kindName, kind }) 
         expect(refusal).toMatchObject({ code: 'WEDGED', role, partitions: [`${guarded}-0`] })
         expect(String(refusal)).toMatch(/runbook/)
         expect(toldMs).toBeLessThan(longestWedgeMs)
-        expect((await lookAt(bootstrap, role)).state).toMatch(/^Prepare/)
+        expect((await describeRoles(bootstrap, role)).state).toMatch(/^Prepare/)
         while (!waiting.warnings.some((message) => message.includes(`${guarded}-0`))) await delay(20)
         tell(`${kindName}: a wedge was told after ${toldMs.toFixed(0)} ms`)
 

@@ -26,8 +26,8 @@ export interface Verdict {
 }
 
 /** A run proves something only if it has this many terms of this many committed records each. */
-export const leastTerms = 3
-export const leastCommittedPerTerm = 50
+export const minTerms = 3
+export const minCommittedPerTerm = 50
 
 /** Judges the records of the guarded topic, in offset order within each partition, as raw-log.ts reads them. */
 export function check(records: readonly RawRecord[], run: Run): Verdict {
@@ -138,12 +138,12 @@ function toldOtherwise(committed: readonly RawRecord[], { writes, killedTerms }:
 }
 
 function tooLittle(committedByTerm: ReadonlyMap<bigint, number>, refusedAfterWaking: number): string[] {
-  const full = [...committedByTerm.values()].filter((count) => count >= leastCommittedPerTerm)
+  const full = [...committedByTerm.values()].filter((count) => count >= minCommittedPerTerm)
   const counts = [...committedByTerm].map(([term, count]) => `term ${term}: ${count}`).join(', ') || 'no term'
   return [
-    ...(full.length >= leastTerms
+    ...(full.length >= minTerms
       ? []
-      : [`${leastTerms} terms of ${leastCommittedPerTerm} committed records are wanted, there are ${counts}`]),
+      : [`${minTerms} terms of ${minCommittedPerTerm} committed records are wanted, there are ${counts}`]),
     ...(refusedAfterWaking > 0 ? [] : ['No write of a woken process was refused']),
   ]
 }

@@ -5,7 +5,7 @@
  */
 import type { CoordinationClient, LeadershipStatus } from '../../src/index.js'
 import { type Cast, longestWaitMs, type Member, type Term } from './cast.js'
-import { leastCommittedPerTerm } from './checker.js'
+import { minCommittedPerTerm } from './checker.js'
 import { machineNow, type Write } from './events.js'
 import { addPartitionUnder } from './old-token.js'
 
@@ -22,8 +22,8 @@ export interface Stage {
 }
 
 /** More than the checker requires, because a signal may interrupt the last write of a term. */
-const writesPerTerm = leastCommittedPerTerm + 25
-const lookEveryMs = 50
+const writesPerTerm = minCommittedPerTerm + 25
+const checkIntervalMs = 50
 /** A leader writes several times within this time, so a signal after a random delay can hit any step of a write. */
 const anyInstantMs = 10
 
@@ -71,7 +71,7 @@ async function stoppedAndWoken(stage: Stage, leader: Term): Promise<Term> {
   const next = await acquired(stage, leader)
   tell(`${next.member.name} leads ${ms(next.at - at)} later: ${named(next)}`)
   await commanded(stage, next)
-  await cast.breathe(Math.max(0, at + stage.leaseMs + lookEveryMs - machineNow()))
+  await cast.breathe(Math.max(0, at + stage.leaseMs + checkIntervalMs - machineNow()))
 
   tell('')
   tell(
@@ -95,7 +95,7 @@ async function stoppedAndWoken(stage: Stage, leader: Term): Promise<Term> {
   const caught = cast.writes.slice(toldBefore).find((one) => one.member === member.name && !one.afterWaking)
   if (caught !== undefined) {
     const reason = caught.code === undefined ? '' : ` (${caught.code})`
-    tell(`  the write that the stop caught under way: ${caught.outcome}${reason}`)
+    tell(`  the write that the stop caught in flight: ${caught.outcome}${reason}`)
   }
   await cast.until(`${next.member.name} goes on`, () => cast.writesOf(next, 'committed')[before + 10])
   if (cast.terms.at(-1) !== next) throw new Error(`${next.member.name} was deposed when ${member.name} woke up`)
@@ -180,7 +180,7 @@ async function waiting({ cast, observer, role, tell }: Stage, members: readonly 
       return
     }
     if (machineNow() > giveUpAt) throw new Error(`Not ${expected} but ${found} wait for the role`)
-    await cast.breathe(lookEveryMs)
+    await cast.breathe(checkIntervalMs)
   }
 }
 

@@ -1,6 +1,7 @@
 import { describe, expect, it } from 'vitest'
-import { type Authority, authorityOf } from '../../src/election/authority.js'
-import type { Look } from '../../src/election/look.js'
+import type { Authority } from '../../src/election/authority.js'
+import { authorityOf } from '../../src/election/authority.js'
+import type { Lookup } from '../../src/election/lookup.js'
 import type { ReadRecord } from '../../src/election/record.js'
 import { fold, incarnation, lease, leaseTombstone, token, unreadableLease } from './support.js'
 
@@ -11,7 +12,7 @@ const takenOver = [...ours, lease(20, { token: '100:7', of: incarnation('b', 2),
 const resigned = [...ours, leaseTombstone(20, { header: '100:6', of, at: 200 })]
 const otherId = [...ours, lease(20, { token: '200:0', of, at: 200 })]
 
-function look(pair: string, state: string): Look {
+function lookup(pair: string, state: string): Lookup {
   const { producerId, producerEpoch } = token(pair)
   return { state, producerId, producerEpoch, found: true, sentAt: 1000, answeredAt: 1001 }
 }
@@ -72,11 +73,11 @@ const table: readonly [string, string, readonly ReadRecord[], string, string, nu
 
 describe('authorityOf', () => {
   it.each(table)('%s', (_name, asked, records, pair, state, transactionVersion, expected) => {
-    expect(authorityOf(token(asked), fold(records), look(pair, state), transactionVersion)).toBe(expected)
+    expect(authorityOf(token(asked), fold(records), lookup(pair, state), transactionVersion)).toBe(expected)
   })
 
   it('never calls a leader superseded by a look that was sent before its lease was read', () => {
-    const early: Look = { ...look('100:5', 'CompleteCommit'), sentAt: 199 }
+    const early: Lookup = { ...lookup('100:5', 'CompleteCommit'), sentAt: 199 }
     expect(authorityOf(token('100:7'), fold(takenOver), early, 2)).toBe('unknown')
     expect(authorityOf(token('100:7'), fold(takenOver), { ...early, sentAt: 200 }, 2)).toBe('superseded')
     expect(authorityOf(token('300:0'), fold(otherId), { ...early, sentAt: 199 }, 2)).toBe('unknown')
@@ -84,6 +85,6 @@ describe('authorityOf', () => {
   })
 
   it('calls every token of a role superseded that the coordinator has forgotten', () => {
-    expect(authorityOf(token('100:5'), fold(ours), { ...look('0:0', 'Dead'), found: false }, 2)).toBe('superseded')
+    expect(authorityOf(token('100:5'), fold(ours), { ...lookup('0:0', 'Dead'), found: false }, 2)).toBe('superseded')
   })
 })

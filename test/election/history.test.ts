@@ -6,8 +6,8 @@ import { incarnation, lease, leaseTombstone, registration, role, unreadableLease
 
 const ours = incarnation('node-1', 0)
 
-function told(records: readonly ReadRecord[], { named = [100n], mostTerms = 10 } = {}): readonly unknown[] {
-  const history = new TermHistory(role, named, mostTerms)
+function told(records: readonly ReadRecord[], { named = [100n], maxTerms = 10 } = {}): readonly unknown[] {
+  const history = new TermHistory(role, named, maxTerms)
   for (const record of records) history.take(record, 0n)
   return JSON.parse(JSON.stringify(history.terms()))
 }
@@ -78,6 +78,6 @@ describe('the history of a role', () => {
 
   test('keeps the newest terms', () => {
     const records = [0, 1, 2, 3].map((epoch) => lease(10 + epoch, { token: `100:${epoch}`, of: ours }))
-    expect(told(records, { mostTerms: 2 })).toMatchObject([{ token: '100:2' }, { token: '100:3' }])
+    expect(told(records, { maxTerms: 2 })).toMatchObject([{ token: '100:2' }, { token: '100:3' }])
   })
 })

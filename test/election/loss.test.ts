@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest'
 import { type HeldTerm, lossSeen } from '../../src/election/loss.js'
 import type { ReadRecord } from '../../src/election/record.js'
-import { applyLook, nameProducer } from '../../src/election/role-state.js'
+import { applyLookup, nameProducer } from '../../src/election/role-state.js'
 import {
   fold,
   foldOn,
@@ -59,9 +59,9 @@ describe('lossSeen', () => {
 
   it('asks for a renewal once the look refuted that id, and for no second look', () => {
     const state = fold([mine, lease(20, { member: 'b', token: '300:0', of: b, at: 5 })])
-    const looked = applyLook(state, { found: true, producerId: 100n, sentAt: 6 }).state
-    expect(lossSeen(looked, held)).toEqual({ kind: 'renew' })
-    const again = foldOn(looked, [lease(30, { token: '300:0', at: 7 })])
+    const described = applyLookup(state, { found: true, producerId: 100n, sentAt: 6 }).state
+    expect(lossSeen(described, held)).toEqual({ kind: 'renew' })
+    const again = foldOn(described, [lease(30, { token: '300:0', at: 7 })])
     expect(lossSeen(again, { ...held, lastLeaseOffset: 25n })).toEqual({ kind: 'renew' })
     expect(lossSeen(again, { ...held, lastLeaseOffset: 31n })).toBeUndefined()
   })

@@ -1,13 +1,13 @@
 import { describe, expect, it } from 'vitest'
 import { readRecord } from '../../src/election/record.js'
 import {
-  applyLook,
+  applyLookup,
   applyRecord,
   emptyRoleState,
   forgetBelow,
   nameProducer,
+  needsLookup,
   registrationOf,
-  wantsLook,
   withKnownReceipts,
 } from '../../src/election/role-state.js'
 import { parseRole } from '../../src/format/names.js'
@@ -120,7 +120,7 @@ describe('what counts as a lease (I7)', () => {
     expect(applied.finding).toMatchObject({ kind: 'foreign-record', role: 'controller', offset: 20n })
     expect(entryOf(applied.state, 'lease').offset).toBe(10n)
     expect(applied.state.uncountedOffset).toBe(20n)
-    expect(wantsLook(applied.state)).toBe(false)
+    expect(needsLookup(applied.state)).toBe(false)
   })
 
   it('does not count a producer id of -1 in a transaction', () => {
@@ -180,15 +180,15 @@ describe('what counts as a lease (I7)', () => {
 })
 
 describe('candidates', () => {
-  const look = (producerId: bigint, sentAt: number) => ({ found: true, producerId, sentAt })
+  const lookup = (producerId: bigint, sentAt: number) => ({ found: true, producerId, sentAt })
 
   it('are the first lease of an empty state, until an own mint or a look names them', () => {
     const state = fold([lease(10, { token: '100:5' })], [])
     expect(state.lease).toBeUndefined()
-    expect(wantsLook(state)).toBe(true)
+    expect(needsLookup(state)).toBe(true)
     const named = nameProducer(state, 100n)
     expect(entryOf(named, 'lease').offset).toBe(10n)
-    expect(wantsLook(named)).toBe(false)
+    expect(needsLookup(named)).toBe(false)
   })
 
   it('are the first tombstone and the first unreadable value of an empty state', () => {
@@ -209,42 +209,42 @@ describe('candidates', () => {
 
   it('do not displace a counted lease that is newer', () => {
     const state = fold([lease(10, { token: '300:0' }), lease(20, { token: '100:5' })], [100n])
-    expect(wantsLook(state)).toBe(false)
+    expect(needsLookup(state)).toBe(false)
     expect(entryOf(nameProducer(state, 300n), 'lease').offset).toBe(20n)
   })
 
   it('are refuted by a look that was sent after they came and shows another id, for good and with a finding', () => {
     const forged = fold([lease(10, { token: '100:5' }), lease(20, { token: '300:9', at: 1000 })])
-    const early = applyLook(forged, look(100n, 999))
+    const early = applyLookup(forged, lookup(100n, 999))
     expect(early.findings).toEqual([])
-    expect(wantsLook(early.state)).toBe(true)
-    const late = applyLook(forged, look(100n, 1000))
+    expect(needsLookup(early.state)).toBe(true)
+    const late = applyLookup(forged, lookup(100n, 1000))
     expect(late.findings).toMatchObject([{ kind: 'foreign-record', offset: 20n }])
-    expect(wantsLook(late.state)).toBe(false)
+    expect(needsLookup(late.state)).toBe(false)
     const next = applyRecord(late.state, lease(30, { token: '300:9', at: 2000 }))
     expect(next.finding).toMatchObject({ kind: 'foreign-record', offset: 30n })
-    expect(wantsLook(next.state)).toBe(false)
+    expect(needsLookup(next.state)).toBe(false)
     expect(entryOf(next.state, 'lease').offset).toBe(10n)
   })
 
   it("are judged by their first record: an id that a look did not show then is never the role's", () => {
     const records = [lease(10), lease(20, { token: '300:9', at: 1000 }), lease(30, { token: '300:9', at: 5000 })]
-    expect(wantsLook(applyLook(fold(records), look(100n, 3000)).state)).toBe(false)
+    expect(needsLookup(applyLookup(fold(records), lookup(100n, 3000)).state)).toBe(false)
   })
 
   it('stay refuted when the holder renews above them', () => {
     const forged = fold([lease(10, { token: '100:5' }), lease(20, { token: '300:9', at: 1000 })])
-    const refuted = applyLook(forged, look(100n, 1500)).state
+    const refuted = applyLookup(forged, lookup(100n, 1500)).state
     const after = foldOn(refuted, [lease(30, { token: '100:5' }), lease(40, { token: '300:9', at: 9000 })])
-    expect(wantsLook(after)).toBe(false)
+    expect(needsLookup(after)).toBe(false)
     expect(entryOf(after, 'lease').offset).toBe(30n)
   })
 
   it("between a counted lease and its token's beginning are a finding, for ids never come back", () => {
     const records = [lease(10, { token: '100:5' }), lease(20, { token: '300:9' }), lease(30, { token: '100:5' })]
-    const looked = applyLook(fold(records, []), look(100n, 5000))
-    expect(entryOf(looked.state, 'lease')).toMatchObject({ offset: 30n, term: 10n })
-    expect(looked.findings).toMatchObject([{ kind: 'foreign-record', offset: 20n }])
+    const described = applyLookup(fold(records, []), lookup(100n, 5000))
+    expect(entryOf(described.state, 'lease')).toMatchObject({ offset: 30n, term: 10n })
+    expect(described.findings).toMatchObject([{ kind: 'foreign-record', offset: 20n }])
   })
 
   it('that cannot be read are a finding once they count, by their own id or by a look', () => {
@@ -252,33 +252,33 @@ describe('candidates', () => {
     expect(applyRecord(emptyRoleState(role, { named: [100n] }), unreadableLease(10)).finding).toMatchObject(unread)
     const candidate = applyRecord(emptyRoleState(role), unreadableLease(10))
     expect(candidate.finding).toBeUndefined()
-    expect(applyLook(candidate.state, look(100n, 5000)).findings).toMatchObject([unread])
-    expect(applyLook(candidate.state, look(200n, 5000)).findings).toMatchObject([{ kind: 'foreign-record' }])
+    expect(applyLookup(candidate.state, lookup(100n, 5000)).findings).toMatchObject([unread])
+    expect(applyLookup(candidate.state, lookup(200n, 5000)).findings).toMatchObject([{ kind: 'foreign-record' }])
   })
 
   it('of the role earlier ids, below the counted lease, are no finding', () => {
     const state = fold([lease(10, { token: '300:0' }), lease(20, { token: '100:5' })], [])
-    const looked = applyLook(state, look(100n, 5))
-    expect(entryOf(looked.state, 'lease').offset).toBe(20n)
-    expect(looked.findings).toEqual([])
+    const described = applyLookup(state, lookup(100n, 5))
+    expect(entryOf(described.state, 'lease').offset).toBe(20n)
+    expect(described.findings).toEqual([])
   })
 
   it('of an expired id end without a finding', () => {
     const left = fold([lease(10, { at: 5 })], [])
-    const gone = applyLook(left, { found: false, producerId: -1n, sentAt: 6 })
+    const gone = applyLookup(left, { found: false, producerId: -1n, sentAt: 6 })
     expect(gone.findings).toEqual([])
     expect(gone.state.lease).toBeUndefined()
-    expect(wantsLook(gone.state)).toBe(false)
+    expect(needsLookup(gone.state)).toBe(false)
   })
 
   it('of a rotated id count once the look names the new id, the claim standing for itself', () => {
     // Another port's leader after 32,766 commits: the lease still claims the minted pair.
-    const state = applyLook(fold([lease(10, { token: '100:5', header: '200:3' })], []), look(200n, 50)).state
+    const state = applyLookup(fold([lease(10, { token: '100:5', header: '200:3' })], []), lookup(200n, 50)).state
     expect(entryOf(state, 'lease')).toMatchObject({ offset: 10n, header: { producerId: 200n, producerEpoch: 3 } })
     const live = fold([lease(10, { token: '100:5' }), lease(20, { token: '100:5', header: '200:3' })], [100n])
     expect(entryOf(live, 'lease').offset).toBe(10n)
-    expect(wantsLook(live)).toBe(true)
-    expect(entryOf(applyLook(live, look(200n, 50)).state, 'lease')).toMatchObject({ offset: 20n, term: 10n })
+    expect(needsLookup(live)).toBe(true)
+    expect(entryOf(applyLookup(live, lookup(200n, 50)).state, 'lease')).toMatchObject({ offset: 20n, term: 10n })
   })
 
   it('are bounded to 8 producer ids, the oldest dropped', () => {

@@ -1,6 +1,7 @@
 import { describe, expect, it } from 'vitest'
-import type { Look } from '../../src/election/look.js'
-import { judgeStranger, type StrangerMemory } from '../../src/election/stranger.js'
+import type { Lookup } from '../../src/election/lookup.js'
+import type { StrangerMemory } from '../../src/election/stranger.js'
+import { judgeStranger } from '../../src/election/stranger.js'
 import { token } from './support.js'
 
 interface Step {
@@ -21,7 +22,7 @@ function run(steps: readonly Step[]): void {
   for (const step of steps) {
     const { producerId, producerEpoch } = token(step.pair ?? '100:7')
     const answeredAt = step.at + 2
-    const look: Look = {
+    const lookup: Lookup = {
       state: 'Empty',
       producerId,
       producerEpoch,
@@ -29,12 +30,12 @@ function run(steps: readonly Step[]): void {
       sentAt: step.at,
       answeredAt,
     }
-    const judgement = judgeStranger(memory, look, {
+    const judgement = judgeStranger(memory, lookup, {
       now: answeredAt,
       lastErrorAt: step.lastErrorAt,
       slot,
       leaseMs,
-      readToEndSinceLastLook: step.read ?? true,
+      readToEndSinceLastLookup: step.read ?? true,
     })
     expect([judgement.verdict, judgement.until], `the look sent at ${step.at}`).toEqual(step.expected)
     memory = judgement.memory
@@ -97,11 +98,11 @@ describe('judgeStranger', () => {
   })
 
   it('mints anyway one lease length past the slot, against a port that mints for ever without a lease', () => {
-    const looks = Array.from({ length: 30 }, (_, index): Step => {
+    const lookups = Array.from({ length: 30 }, (_, index): Step => {
       const at = 10_000 + index * 1000
       return { at, pair: `100:${10 + index}`, expected: ['wait', Math.min(at + 1002, 40_002)] }
     })
-    run([...looks, { at: 40_000, pair: '100:90', expected: ['mint', 40_002] }])
+    run([...lookups, { at: 40_000, pair: '100:90', expected: ['mint', 40_002] }])
   })
 
   it('gives that length from the first stranger when the slot is long past', () => {

@@ -7,7 +7,7 @@
 import { internalsOf } from '../../src/client/internals.js'
 import { termOf } from '../../src/client/term/leadership.js'
 import type { ProducedRecord } from '../../src/cluster/connection.js'
-import type { Bound } from '../../src/cluster/deadline.js'
+import type { Deadline } from '../../src/cluster/deadline.js'
 import type { FleetLog } from '../../src/fleet/log/fleet-log.js'
 import { openFleetLog } from '../../src/fleet/log/fleet-log.js'
 import type { EntityOwner } from '../../src/fleet/log/fleet-view.js'
@@ -25,8 +25,8 @@ import { Claims } from '../../src/table/claims.js'
 export const fleet: FleetName = parseFleetName('tenants')
 
 const patienceMs = 30_000
-const boundOf = (client: CoordinationClient): Bound => ({
-  deadline: internalsOf(client).services.runtime.monotonicNow() + patienceMs,
+const deadlineOf = (client: CoordinationClient): Deadline => ({
+  expiresAt: internalsOf(client).services.runtime.monotonicNow() + patienceMs,
 })
 
 const memberOf = (client: CoordinationClient) => parseMemberId(client.memberId)
@@ -83,18 +83,18 @@ export class FleetMember {
 
   static async join(client: CoordinationClient): Promise<FleetMember> {
     const leadership = await client.acquire(memberRole(fleet, memberOf(client)))
-    const log = await openFleetLog(internalsOf(client).services, fleet, { create: true }, boundOf(client))
+    const log = await openFleetLog(internalsOf(client).services, fleet, { create: true }, deadlineOf(client))
     const session = await writeRows(client, log, leadership, [memberRecord(client)])
     return new FleetMember(client, log, leadership, session)
   }
 
-  get bound(): Bound {
-    return boundOf(this.client)
+  get deadline(): Deadline {
+    return deadlineOf(this.client)
   }
 
-  claim(entity: EntityName, bound: Bound = this.bound, since = 0n): Promise<ClaimOutcome<EntityOwner>> {
+  claim(entity: EntityName, deadline: Deadline = this.deadline, since = 0n): Promise<ClaimOutcome<EntityOwner>> {
     const { client } = this
-    return this.claims.claim(entity, () => entityRecord(entity, { client, session: this.session }, since), bound)
+    return this.claims.claim(entity, () => entityRecord(entity, { client, session: this.session }, since), deadline)
   }
 
   /** Writes rows of this member's own, and reads their marker. Returns the offset of the last one. */
@@ -114,10 +114,10 @@ async function writeRows(
   records: readonly ProducedRecord[],
 ): Promise<bigint> {
   const { topic, partition } = log
-  const offset = await termOf(leadership).runTransaction(async (transaction, bound) => {
-    const [offsets] = await transaction.send([{ topic, partition, records }], bound)
+  const offset = await termOf(leadership).runTransaction(async (transaction, deadline) => {
+    const [offsets] = await transaction.send([{ topic, partition, records }], deadline)
     return offsets?.at(-1) ?? -1n
   })
-  await log.readMarker(leadership.token.producerId, offset, boundOf(client))
+  await log.readMarker(leadership.token.producerId, offset, deadlineOf(client))
   return offset
 }

@@ -1,4 +1,4 @@
-/** What goes wrong around a fleet, and how it is told or mended. On the cluster in memory. */
+/** What goes wrong around a fleet, and how it is told or fixed. On the cluster in memory. */
 import { subscribe, unsubscribe } from 'node:diagnostics_channel'
 import { describe, expect, test } from 'vitest'
 import type { FleetOptions } from '../../src/fleet/index.js'
@@ -148,7 +148,7 @@ test('a process that may not bury other members is no member', async () => {
   await open(two)
 })
 
-describe("the fleets' topic", () => {
+describe('the fleet topic', () => {
   const topic = '__coordination_fleet'
 
   test('is named when it is missing and may not be made', async () => {

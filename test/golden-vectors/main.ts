@@ -14,7 +14,7 @@ const usage = `Usage: npm run vectors                      runs the verifiers of
        npm run vectors -- verify FILE|-    compares what another port printed with the published vectors`
 
 /** So many findings of one verifier are enough to begin with. */
-const mostShown = 20
+const maxShown = 20
 
 function main(args: readonly string[]): number {
   const [command, file, ...more] = args
@@ -50,7 +50,7 @@ function runVerifier(verifier: Verifier, vectors: Buffer): boolean {
   console.log(`${verifier.language}: differs (exit code ${status})`)
   if (report.kind === 'compared') showFindings(report)
   else console.log(`  ${report.reason}`)
-  if (stderr !== '') console.log(`  its own words:\n${indented(stderr.trimEnd().split('\n').slice(-mostShown))}`)
+  if (stderr !== '') console.log(`  its own words:\n${indented(stderr.trimEnd().split('\n').slice(-maxShown))}`)
   return false
 }
 
@@ -74,7 +74,7 @@ function verifyFile(file: string): number {
 }
 
 function showFindings(report: VectorsReport): void {
-  const shown = report.findings.slice(0, mostShown).map(({ text }) => text)
+  const shown = report.findings.slice(0, maxShown).map(({ text }) => text)
   const more = report.findings.length - shown.length
   console.log(indented([...shown, ...(more > 0 ? [`and ${more} more`] : []), summaryOf(report)]))
 }

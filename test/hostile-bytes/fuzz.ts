@@ -29,7 +29,7 @@ export interface Tally {
 /** V8 also compiles on the heap, at moments of its own choice. */
 const spareBytes = 8 * 2 ** 20
 const bytesPerInputByte = 200
-const mostFaults = 3
+const maxFaults = 3
 
 export function usedBytes(): number {
   const { used_heap_size, external_memory } = getHeapStatistics()
@@ -53,7 +53,7 @@ export async function fuzz(decoder: Decoder, seed: number, mutations: number): P
   for (const [index, sample] of samples.entries()) {
     if ((await attempt(decoder, sample)) === undefined) tally.faults.push(`sample ${index} is refused`)
   }
-  for (let index = 0; index < mutations * share && tally.faults.length < mostFaults; index++) {
+  for (let index = 0; index < mutations * share && tally.faults.length < maxFaults; index++) {
     const damaged = mutate(samples[index % samples.length] as Buffer, random)
     const bytes = seal !== undefined && random() < 0.9 ? seal(damaged) : damaged
     const before = usedBytes()

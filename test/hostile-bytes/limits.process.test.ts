@@ -7,7 +7,7 @@ import { decodeIncarnation } from '../../src/format/headers.js'
 import { decompress } from '../../src/kafka/bytes/decompression.js'
 import { lz4Bound } from '../../src/kafka/bytes/lz4-bound.js'
 import { MalformedError, Reader } from '../../src/kafka/bytes/reader.js'
-import { attributesAt, decodeBatches, packedBatches, sealBatch } from '../../src/kafka/bytes/record-batch.js'
+import { attributesAt, decodeBatches, encodedBatches, sealBatch } from '../../src/kafka/bytes/record-batch.js'
 import { Writer } from '../../src/kafka/bytes/writer.js'
 import { fetch } from '../../src/kafka/protocol/fetch.js'
 import { attributeBits } from '../../src/testing/dev-broker/batch-layout.js'
@@ -29,7 +29,7 @@ describe('compressed batches', () => {
     const bytes = packed(batch, 'gzip', (body) => zlib.gzipSync(headers === 0 ? body.fill(0) : body))
     const reason = 'more than 1000000 records and headers'
     expect(decodeBatches(bytes)[0]?.undecodable).toContain(reason)
-    await expect(packedBatches(bytes)[0]?.unpack()).rejects.toThrow(reason)
+    await expect(encodedBatches(bytes)[0]?.decode()).rejects.toThrow(reason)
     expect(decodeProduced(bytes)).toEqual({ errorCode: 87, reason: expect.stringContaining(reason) })
   })
 
@@ -55,12 +55,12 @@ describe('compressed batches', () => {
   test("count towards those 8 MiB as markers in a user's topic", () => {
     const marker = packed(batchOf(1, mebibyte), 'gzip', zlib.gzipSync)
     marker.writeInt16BE(marker.readInt16BE(attributesAt) | attributeBits.control, attributesAt)
-    expect(packedBatches(Buffer.concat(Array(20).fill(sealBatch(marker)))).length).toBe(8)
+    expect(encodedBatches(Buffer.concat(Array(20).fill(sealBatch(marker)))).length).toBe(8)
   })
 
   test.each([
     ['the reader of own topics', (bytes: Buffer) => decodeBatches(bytes)[0]],
-    ["the reader of users' topics", (bytes: Buffer) => packedBatches(bytes)[0]?.unpack()],
+    ["the reader of users' topics", (bytes: Buffer) => encodedBatches(bytes)[0]?.decode()],
     ['the dev broker', (bytes: Buffer) => [decodeProduced(bytes)].find((decoded) => 'batch' in decoded)?.batch],
   ])('that are short do not keep a chunk of zlib each in %s', async (_, read) => {
     const bytes = packed(batchOf(1, Buffer.of(1)), 'gzip', zlib.gzipSync)
@@ -109,9 +109,9 @@ describe('compressed batches', () => {
   })
 
   test('of lz4 are measured with checksums too', () => {
-    const bound = lz4Bound(compressFrameSync(mebibyte, { contentChecksum: true, blockChecksums: true }))
-    expect(bound / mebibyte.length).toBeGreaterThanOrEqual(1)
-    expect(bound / mebibyte.length).toBeLessThan(1.1)
+    const deadline = lz4Bound(compressFrameSync(mebibyte, { contentChecksum: true, blockChecksums: true }))
+    expect(deadline / mebibyte.length).toBeGreaterThanOrEqual(1)
+    expect(deadline / mebibyte.length).toBeLessThan(1.1)
   })
 
   test('of zstd with more than 128 MiB are refused', async () => {

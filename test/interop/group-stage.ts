@@ -80,7 +80,7 @@ export class GroupStage {
     await this.until(({ roster }) => roster.map(({ memberId }) => memberId).join() === queue.join())
   }
 
-  /** Resolves with the first view of the member that is the observer's too; nothing may be under way that goes on changing it. */
+  /** Resolves with the first view of the member that is the observer's too; nothing may be in flight that goes on changing it. */
   async untilAgreed(member: GroupMember): Promise<GroupStatus> {
     for (;;) {
       const [seen, described] = [await member.status(), asSeen(await this.describe())]

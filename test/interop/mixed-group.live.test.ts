@@ -22,7 +22,7 @@ const takeOvers = rounds(6, 50)
 /** Leaves the processor to the members. */
 const betweenDescribesMs = 5
 /** What each leader writes at least before it is to go. */
-const leastWritten = 3
+const minWritten = 3
 const group: readonly (readonly [memberId: string, implementation: Implementation])[] = [
   ['ours-1', 'mandate'],
   ...ports.map((port) => [port, port] as const),
@@ -74,7 +74,7 @@ describe.each(kindsByTurn())('mixed group: $name', ({ name, kind }) => {
           const overtaken = terms.after(leader)
           // A term that ends unasked has perhaps no such write, and was perhaps never seen.
           const hasShown = Promise.all([
-            by.hasWritten(token, leastWritten),
+            by.hasWritten(token, minWritten),
             staysCurrent(by) ? watching.seesCurrent(token) : undefined,
           ]).then(() => undefined)
           hasShown.catch(() => undefined)
@@ -113,7 +113,7 @@ describe.each(kindsByTurn())('mixed group: $name', ({ name, kind }) => {
         report(name, done, role, observations)
         tell(`${order.length} terms, ${told.length} writes told, ${observations.length} statuses`)
         expect(order.length).toBeGreaterThan(takeOvers)
-        expect(told.length).toBeGreaterThanOrEqual(leastWritten * takeOvers)
+        expect(told.length).toBeGreaterThanOrEqual(minWritten * takeOvers)
         const led = new Set(
           everyone.filter((member) => member.said('leading').length > 0).map((one) => one.implementation),
         )
@@ -185,5 +185,5 @@ function report(name: string, done: readonly TakeOver[], role: RoleInLog, observ
   for (const [label, list] of [...times].sort()) tellTimes(label, list)
   const counts = new Map<string, number>()
   for (const { authority } of observations) counts.set(authority, (counts.get(authority) ?? 0) + 1)
-  tell(`${early} were under way before a kill; described: ${[...counts].map((count) => count.join(' ')).join(', ')}`)
+  tell(`${early} were in flight before a kill; described: ${[...counts].map((count) => count.join(' ')).join(', ')}`)
 }

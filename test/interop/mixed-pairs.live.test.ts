@@ -10,12 +10,14 @@ import { describeWithKafka } from '../brokers/suites.js'
 import { registeredMembers, tokensInOrder } from '../support/coordination-topic.js'
 import { isLongForm, rounds, testWhere } from '../support/form.js'
 import { kindsByTurn } from '../support/kinds.js'
-import { mintByHand } from '../support/look.js'
+import { mintByHand } from '../support/lookup.js'
 import { headerText, readCommittedLog } from '../support/raw-log.js'
-import { discardGroupAfterEach, type Implementation } from './group-member.js'
+import type { Implementation } from './group-member.js'
+import { discardGroupAfterEach } from './group-member.js'
 import { deadlineOf, GroupStage, longLease, longTurns, steadyLease, tellTimes } from './group-stage.js'
 import { JavaMember } from './java-member.js'
-import { describeWithPorts, type Port, ports } from './port-program.js'
+import type { Port } from './port-program.js'
+import { describeWithPorts, ports } from './port-program.js'
 
 /** As this library, kafka-clients and franz-go name the refusal of a pair that is not the newest. */
 const fencedNames = /^(FENCED|ProducerFenced|InvalidProducerEpoch|PRODUCER_FENCED|INVALID_PRODUCER_EPOCH)/
@@ -206,7 +208,7 @@ describe.each(kindsByTurn())('mixed pairs: $name', ({ name, kind }) => {
 
         theirs.child.stop()
         await mintByHand(stage.bootstrap, stage.role)
-        for (let looks = 0; looks < least; looks++) {
+        for (let lookups = 0; lookups < least; lookups++) {
           const { holder, current, authority } = await stage.describe()
           expect({ holder, current }).toEqual({ holder: 'theirs', current: false })
           if (kind.transactionVersion < 2) expect(authority).toBe('superseded')

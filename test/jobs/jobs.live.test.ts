@@ -9,13 +9,13 @@ import { endRunningAfterEach, startMandate } from '../cli/mandate.js'
 describeOnClusters('notes and jobs', (cluster) => {
   endRunningAfterEach()
   const topic = freshName('coordination')
-  const start = (verb: string, ...words: string[]) =>
-    startMandate([verb, '--brokers', cluster().bootstrap.join(), '--topic', topic, ...words])
+  const start = (subcommand: string, ...words: string[]) =>
+    startMandate([subcommand, '--brokers', cluster().bootstrap.join(), '--topic', topic, ...words])
 
-  test('forget has nothing to do without the topic of notes', async () => {
+  test('forget has nothing to do without the notes topic', async () => {
     await start('init').finished
     const { code, stderr } = await start('forget', 'role').finished
-    expect([code, stderr]).toEqual([0, expect.stringContaining('no topic of notes')])
+    expect([code, stderr]).toEqual([0, expect.stringContaining('no notes topic')])
   })
 
   test('init makes the topic', async () => {

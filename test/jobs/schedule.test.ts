@@ -273,7 +273,7 @@ test.each([
   },
 )
 
-test('a signal ends a start that waits for the topic of notes', async () => {
+test('a signal ends a start that waits for the notes topic', async () => {
   const { client } = stage.member('a')
   const leadership = await stage.settle(client.acquire('job'))
   stage.cluster.rule({ api: 'CreateTopics', times: 1_000_000 }, { do: 'answer', errorCode: 41 })

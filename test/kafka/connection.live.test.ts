@@ -50,7 +50,7 @@ describeWithKafka('the connection seam on a broker', { nodes: 1, transactionVers
     options: Partial<RequestOptions> = {},
   ): Promise<ApiResponse<A>> {
     return connection.request<A>(nodeFor(request.api), channel, request, {
-      deadline: systemRuntime.monotonicNow() + 10_000,
+      expiresAt: systemRuntime.monotonicNow() + 10_000,
       ...options,
     })
   }
@@ -100,8 +100,8 @@ describeWithKafka('the connection seam on a broker', { nodes: 1, transactionVers
       logCreator: () => (entry) => complaints.push(entry.log.message),
     })
     connection = openKafkaConnection({ kafka, runtime: systemRuntime })
-    const deadline = systemRuntime.monotonicNow() + 30_000
-    const metadata = await connection.request('seed', 'work', { api: 'Metadata', topics: [] }, { deadline })
+    const expiresAt = systemRuntime.monotonicNow() + 30_000
+    const metadata = await connection.request('seed', 'work', { api: 'Metadata', topics: [] }, { expiresAt })
     expect(metadata.topics).toEqual([])
     expect(metadata.clusterId).not.toBeNull()
     const [first] = metadata.brokers
@@ -219,10 +219,12 @@ describeWithKafka('the connection seam on a broker', { nodes: 1, transactionVers
     expect(committed).toEqual({ topics: [{ topic, partitions: [{ partition: 1, errorCode: 0 }] }] })
 
     const unknown = freshName('unknown')
-    const look = await send({ api: 'DescribeTransactions', transactionalIds: [role, unknown] })
+    const lookup = await send({ api: 'DescribeTransactions', transactionalIds: [role, unknown] })
     // 16 where another broker of a larger cluster coordinates it.
-    expect([105, 16]).toContain(look.transactions.find(({ transactionalId }) => transactionalId === unknown)?.errorCode)
-    const ongoing = look.transactions.find(({ transactionalId }) => transactionalId === role)
+    expect([105, 16]).toContain(
+      lookup.transactions.find(({ transactionalId }) => transactionalId === unknown)?.errorCode,
+    )
+    const ongoing = lookup.transactions.find(({ transactionalId }) => transactionalId === role)
     expect(ongoing).toMatchObject({ errorCode: 0, state: 'Ongoing', timeoutMs: 30_000, ...identity })
     expect(ongoing?.topics).toContainEqual({ topic, partitions: [0] })
 
@@ -301,7 +303,7 @@ describeWithKafka('the connection seam on a broker', { nodes: 1, transactionVers
   })
 
   test('a mint is refused while it would wait, and goes out in the tick of a look', async () => {
-    const look: ApiRequest<'DescribeTransactions'> = { api: 'DescribeTransactions', transactionalIds: [role] }
+    const lookup: ApiRequest<'DescribeTransactions'> = { api: 'DescribeTransactions', transactionalIds: [role] }
     const plain: ApiRequest<'InitProducerId'> = {
       api: 'InitProducerId',
       transactionalId: role,
@@ -310,8 +312,8 @@ describeWithKafka('the connection seam on a broker', { nodes: 1, transactionVers
       transactionTimeoutMs: 30_000,
     }
     await mint()
-    const before = await send(look, 'mint')
-    const looking = send(look, 'mint')
+    const before = await send(lookup, 'mint')
+    const looking = send(lookup, 'mint')
     await expect(send(plain, 'mint', { onlyIfIdle: true })).rejects.toMatchObject({
       kind: 'not-idle',
     })

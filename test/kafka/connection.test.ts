@@ -76,7 +76,7 @@ async function setUp(
     complaints,
     sockets,
     send: (channel = 'work', extra = {}) => {
-      const answer = connection.request(node, channel, endTxn, { deadline: runtime.monotonicNow() + 5000, ...extra })
+      const answer = connection.request(node, channel, endTxn, { expiresAt: runtime.monotonicNow() + 5000, ...extra })
       // A test judges a failure after it has moved the clock.
       answer.catch(() => {})
       return answer
@@ -181,13 +181,13 @@ describe('connections', () => {
         },
       },
     })
-    const deadline = systemRuntime.monotonicNow() + 5000
+    const expiresAt = systemRuntime.monotonicNow() + 5000
     const limits = { maxWaitMs: 0, minBytes: 1, maxBytes: 100, partitionMaxBytes: 100 }
     const fetch: ApiRequest<'Fetch'> = { api: 'Fetch', ...limits, topic: 'a', partitions: [] }
     for (let round = 0; round < 3; round += 1) {
       await send('work')
       await send('mint')
-      await connection.request(node, 'poll', fetch, { deadline })
+      await connection.request(node, 'poll', fetch, { expiresAt })
     }
     expect(broker.sockets).toHaveLength(3)
     expect(sockets).toHaveLength(3)
@@ -217,7 +217,7 @@ describe('connections', () => {
       runtime: systemRuntime,
     })
     cleanUps.push(() => connection.close())
-    const options = { deadline: systemRuntime.monotonicNow() + 5000 }
+    const options = { expiresAt: systemRuntime.monotonicNow() + 5000 }
     const failure = await failureOf(connection.request('seed', 'work', endTxn, options))
     expect(failure).toMatchObject({ kind: 'unreachable', written: false })
     expect(failure.message).toContain(`127.0.0.1:${gone.port}`)
@@ -285,7 +285,7 @@ describe('connections', () => {
     const request = await broker.taken('EndTxn')
     request.answer(endTxnAnswer(0))
     await first
-    const slow = send('mint', { deadline: runtime.monotonicNow() + 200_000 })
+    const slow = send('mint', { expiresAt: runtime.monotonicNow() + 200_000 })
     const late = await broker.taken('EndTxn')
     await runtime.advance(100_000)
     late.answer(endTxnAnswer(1))
@@ -311,7 +311,7 @@ describe('connections', () => {
     const kafka = new Kafka({ brokers, logLevel: logLevel.NOTHING })
     const connection = openKafkaConnection({ kafka, runtime: systemRuntime })
     cleanUps.push(() => connection.close())
-    const ask = () => connection.request('seed', 'work', endTxn, { deadline: systemRuntime.monotonicNow() + 5_000 })
+    const ask = () => connection.request('seed', 'work', endTxn, { expiresAt: systemRuntime.monotonicNow() + 5_000 })
     const before = ask()
     const taken = await first.taken('EndTxn')
     connection.leaveSeed()
@@ -326,7 +326,7 @@ describe('connections', () => {
 
   test('a seed that is still being dialled is not left, so that a slow one is not dialled again and again', async () => {
     const { broker, connection } = await setUp({ script: () => {} })
-    const ask = () => connection.request('seed', 'work', endTxn, { deadline: systemRuntime.monotonicNow() + 5_000 })
+    const ask = () => connection.request('seed', 'work', endTxn, { expiresAt: systemRuntime.monotonicNow() + 5_000 })
     const both = [ask()]
     const versions = await broker.taken('ApiVersions')
     connection.leaveSeed()
@@ -351,7 +351,7 @@ describe('connections', () => {
     expect(sockets.every(({ destroyed }) => destroyed)).toBe(true)
   })
 
-  test('close rejects everything under way and to come, and leaves no socket and no timer', async () => {
+  test('close rejects everything in flight and to come, and leaves no socket and no timer', async () => {
     const runtime = new ManualClock()
     const { broker, connection, send, complaints } = await setUp({ runtime })
     const pending = (['poll', 'work', 'mint'] as const).map((channel) => send(channel))
@@ -445,8 +445,8 @@ describe('deadlines', () => {
   ])('%s, a broker that never answers costs exactly the deadline', async (_, config) => {
     const runtime = new ManualClock()
     const { broker, send, complaints } = await setUp({ script: () => {}, runtime, config })
-    const first = send('work', { deadline: runtime.monotonicNow() + 200 })
-    const second = send('work', { deadline: runtime.monotonicNow() + 900 })
+    const first = send('work', { expiresAt: runtime.monotonicNow() + 200 })
+    const second = send('work', { expiresAt: runtime.monotonicNow() + 900 })
     await broker.taken('ApiVersions')
     await runtime.advance(199)
     expect(await rejectedByNow(first)).toBeUndefined()
@@ -468,10 +468,10 @@ describe('deadlines', () => {
     async (_, config) => {
       const runtime = new ManualClock()
       const { broker, send, complaints } = await setUp({ runtime, config })
-      const silent = send('work', { deadline: runtime.monotonicNow() + 200 })
+      const silent = send('work', { expiresAt: runtime.monotonicNow() + 200 })
       await broker.taken('EndTxn')
       await runtime.advance(100)
-      const other = send('work', { deadline: runtime.monotonicNow() + 200 })
+      const other = send('work', { expiresAt: runtime.monotonicNow() + 200 })
       await broker.taken('EndTxn')
       await runtime.advance(100)
       expect(await rejectedByNow(silent)).toMatchObject({ kind: 'timeout', written: true })
@@ -489,12 +489,12 @@ describe('deadlines', () => {
   test('one that stands behind another that has time yet costs neither the channel nor the other', async () => {
     const runtime = new ManualClock()
     const { broker, send } = await setUp({ runtime })
-    const first = send('work', { deadline: runtime.monotonicNow() + 900 })
-    const behind = send('work', { deadline: runtime.monotonicNow() + 200 })
+    const first = send('work', { expiresAt: runtime.monotonicNow() + 900 })
+    const behind = send('work', { expiresAt: runtime.monotonicNow() + 200 })
     const [one, two] = [await broker.taken('EndTxn'), await broker.taken('EndTxn')]
     await runtime.advance(200)
     expect(await rejectedByNow(behind)).toMatchObject({ kind: 'timeout', written: true })
-    const next = send('work', { deadline: runtime.monotonicNow() + 900 })
+    const next = send('work', { expiresAt: runtime.monotonicNow() + 900 })
     const three = await broker.taken('EndTxn')
     one.answer(endTxnAnswer(1))
     two.answer(endTxnAnswer(2))
@@ -506,7 +506,7 @@ describe('deadlines', () => {
   test('one in front of others that were given longer leaves the channel to them, until the first of them is over', async () => {
     const runtime = new ManualClock()
     const { broker, send } = await setUp({ runtime })
-    const within = (ms: number): Promise<unknown> => send('work', { deadline: runtime.monotonicNow() + ms })
+    const within = (ms: number): Promise<unknown> => send('work', { expiresAt: runtime.monotonicNow() + ms })
     const question = within(200)
     await runtime.advance(100)
     const commit = within(500)
@@ -526,7 +526,7 @@ describe('deadlines', () => {
   test('one that was given up in front of one that has time yet changes nothing for those behind', async () => {
     const runtime = new ManualClock()
     const { broker, send } = await setUp({ runtime })
-    const within = (ms: number): Promise<unknown> => send('work', { deadline: runtime.monotonicNow() + ms })
+    const within = (ms: number): Promise<unknown> => send('work', { expiresAt: runtime.monotonicNow() + ms })
     const [first, givenUp, patient, question] = [within(900), within(100), within(900), within(300)]
     const requests = [await broker.taken('EndTxn'), await broker.taken('EndTxn'), await broker.taken('EndTxn')]
     await broker.taken('EndTxn')
@@ -544,12 +544,12 @@ describe('deadlines', () => {
   test('one that stands behind another whose time is over resets the channel', async () => {
     const runtime = new ManualClock()
     const { broker, send } = await setUp({ runtime })
-    const first = send('work', { deadline: runtime.monotonicNow() + 300 })
-    const behind = send('work', { deadline: runtime.monotonicNow() + 200 })
+    const first = send('work', { expiresAt: runtime.monotonicNow() + 300 })
+    const behind = send('work', { expiresAt: runtime.monotonicNow() + 200 })
     for (const _ of [first, behind]) await broker.taken('EndTxn')
     await runtime.advance(200)
     expect(await rejectedByNow(behind)).toMatchObject({ kind: 'timeout', written: true })
-    const last = send('work', { deadline: runtime.monotonicNow() + 300 })
+    const last = send('work', { expiresAt: runtime.monotonicNow() + 300 })
     await broker.taken('EndTxn')
     await runtime.advance(100)
     expect(await rejectedByNow(first)).toMatchObject({ kind: 'timeout', written: true })
@@ -577,7 +577,7 @@ describe('deadlines', () => {
     const { broker, send } = await setUp({ runtime })
     const waiting = send()
     const request = await broker.taken('EndTxn')
-    const past = send('work', { deadline: runtime.monotonicNow() })
+    const past = send('work', { expiresAt: runtime.monotonicNow() })
     expect(await rejectedByNow(past)).toMatchObject({ kind: 'timeout', written: false })
     request.answer(endTxnAnswer(0))
     expect(await waiting).toEqual({ errorCode: 0 })
@@ -586,7 +586,7 @@ describe('deadlines', () => {
   test('a process that was stopped during the dial does not write what is overdue', async () => {
     const runtime = new ManualClock()
     const { broker, send } = await setUp({ script: () => {}, runtime })
-    const overdue = send('work', { deadline: runtime.monotonicNow() + 100 })
+    const overdue = send('work', { expiresAt: runtime.monotonicNow() + 100 })
     const versions = await broker.taken('ApiVersions')
     runtime.leap(60_000)
     versions.answer(versionsAnswer())
@@ -640,12 +640,12 @@ describe('answers', () => {
     const unsupported = await failureOf(send())
     expect(unsupported).toMatchObject({ kind: 'unsupported', written: false })
     expect(unsupported.message).toMatch(/EndTxn 0 to 3; version 4 is needed/)
-    const deadline = systemRuntime.monotonicNow() + 5000
-    const look: ApiRequest<'DescribeTransactions'> = { api: 'DescribeTransactions', transactionalIds: [] }
-    const absent = await failureOf(connection.request(node, 'work', look, { deadline }))
+    const expiresAt = systemRuntime.monotonicNow() + 5000
+    const lookup: ApiRequest<'DescribeTransactions'> = { api: 'DescribeTransactions', transactionalIds: [] }
+    const absent = await failureOf(connection.request(node, 'work', lookup, { expiresAt }))
     expect(absent).toMatchObject({ kind: 'unsupported', message: expect.stringContaining('DescribeTransactions') })
     const add: ApiRequest<'AddOffsetsToTxn'> = { ...endTxn, api: 'AddOffsetsToTxn', groupId: 'g' }
-    expect(await connection.request(node, 'work', add, { deadline })).toEqual({ errorCode: 0 })
+    expect(await connection.request(node, 'work', add, { expiresAt })).toEqual({ errorCode: 0 })
   })
 
   test('the listener of a KRaft controller is named as such', async () => {
@@ -687,7 +687,7 @@ describe('answers', () => {
       node,
       'work',
       { ...endTxn, producerEpoch: 40_000 },
-      { deadline: systemRuntime.monotonicNow() + 5000 },
+      { expiresAt: systemRuntime.monotonicNow() + 5000 },
     )
     await expect(wrong).rejects.toBeInstanceOf(RangeError)
     const request = await broker.taken('EndTxn')
@@ -703,7 +703,7 @@ describe('answers', () => {
     request.answer(endTxnAnswer(0, 300))
     await first
     expect(await rejectedByNow(send('mint', { onlyIfIdle: true }))).toMatchObject({ kind: 'not-idle' })
-    const impatient = send('mint', { deadline: runtime.monotonicNow() + 100 })
+    const impatient = send('mint', { expiresAt: runtime.monotonicNow() + 100 })
     const patient = send('mint')
     await runtime.advance(100)
     expect(await rejectedByNow(impatient)).toMatchObject({ kind: 'timeout', written: false })

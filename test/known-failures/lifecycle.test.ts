@@ -87,7 +87,7 @@ test('a wait that is aborted at any of its requests holds nobody up', async () =
     }
     abort.abort(reason)
     try {
-      // The signal comes too late once the commit of the first lease is under way.
+      // The signal comes too late once the commit of the first lease is in flight.
       const leadership = await stage.settle(waiting)
       await stage.settle(leadership.resign())
     } catch (error) {

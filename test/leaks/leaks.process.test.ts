@@ -9,9 +9,9 @@ import type { Holding } from './programs/rounds.js'
 
 const samples = 10
 const roundsPerCompaction = 20
-/** Requests under way have timers, and some channels connect late. */
+/** Requests in flight have timers, and some channels connect late. */
 const spareHandles = 10
-/** Between two measurements. Requests under way and the pool of buffers move the heap both ways. */
+/** Between two measurements. Requests in flight and the pool of buffers move the heap both ways. */
 const spareBytes = 32_000
 /** Compiled code and its statistics lie on the heap too. So each function is compiled once, at its first call. */
 const compilingOnce = ['--no-opt', '--always-sparkplug', '--no-lazy-feedback-allocation', '--no-flush-bytecode']

@@ -2,7 +2,7 @@
 import { describe, expect, test } from 'vitest'
 import { type Model, printed, type Step, search } from './checker.js'
 
-const bounds = { mostStates: 1_000, mostMs: 60_000 }
+const bounds = { maxStates: 1_000, maxMs: 60_000 }
 
 /** Two jugs of 3 and 5 litres; `wanted` litres in the larger one is the breach. */
 function jugs(wanted: number): Model<readonly [number, number]> {
@@ -60,9 +60,9 @@ describe('a search', () => {
   })
 
   test('that was cut short is not complete, and says by what', () => {
-    expect(search(jugs(9), { ...bounds, mostStates: 15 })).toMatchObject({ isComplete: false, cutBy: 'states' })
-    expect(search(jugs(9), { ...bounds, mostStates: 16 })).toMatchObject({ isComplete: true, cutBy: undefined })
-    expect(search(jugs(9), { ...bounds, mostMs: -1 })).toMatchObject({ isComplete: false, cutBy: 'time' })
+    expect(search(jugs(9), { ...bounds, maxStates: 15 })).toMatchObject({ isComplete: false, cutBy: 'states' })
+    expect(search(jugs(9), { ...bounds, maxStates: 16 })).toMatchObject({ isComplete: true, cutBy: undefined })
+    expect(search(jugs(9), { ...bounds, maxMs: -1 })).toMatchObject({ isComplete: false, cutBy: 'time' })
   })
 
   test('counts states from which nothing can happen', () => {

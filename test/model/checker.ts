@@ -29,8 +29,8 @@ export interface Model<State> {
 
 /** When a search is cut short. */
 export interface SearchBounds {
-  readonly mostStates: number
-  readonly mostMs: number
+  readonly maxStates: number
+  readonly maxMs: number
 }
 
 export interface Counterexample {
@@ -61,8 +61,8 @@ interface Reached<State> {
 }
 
 /** Searches until nothing is left, a breach is found or a bound is met. */
-export function search<State>(model: Model<State>, { mostStates, mostMs }: SearchBounds): SearchResult {
-  const stopAt = performance.now() + mostMs
+export function search<State>(model: Model<State>, { maxStates, maxMs }: SearchBounds): SearchResult {
+  const stopAt = performance.now() + maxMs
   const known = new Set<string>([digestOf(model.key(model.initial))])
   // By index of a state: the state before it, and which of that one's steps led here.
   const parents: number[] = [-1]
@@ -99,7 +99,7 @@ export function search<State>(model: Model<State>, { mostStates, mostMs }: Searc
         }
         const digest = digestOf(model.key(step.state))
         if (known.has(digest)) continue
-        if (known.size >= mostStates) return result('states')
+        if (known.size >= maxStates) return result('states')
         known.add(digest)
         parents.push(index)
         choices.push(choice)

@@ -37,7 +37,7 @@ function stepsOf(world: ClaimWorld): readonly Step<ClaimWorld>[] {
   return world.members.flatMap((member, index) => [
     ...coordinate(world, index, member),
     ...act(world, index, member),
-    ...bury(world, index, member),
+    ...evict(world, index, member),
     ...rejoin(world, index, member),
   ])
 }
@@ -127,11 +127,11 @@ function act(world: ClaimWorld, index: number, member: Claimer): readonly Step<C
 }
 
 /** Somebody mints the member's id, which ends its transaction, and removes its row. The process learns of it when it is refused. */
-function bury(world: ClaimWorld, index: number, member: Claimer): readonly Step<ClaimWorld>[] {
+function evict(world: ClaimWorld, index: number, member: Claimer): readonly Step<ClaimWorld>[] {
   const { transaction, pair, id, phase } = member
   if (transaction === 'committing' || transaction === 'aborting' || phase.at === 'joining') return []
   if (member.ownEpoch !== pair.producerEpoch) return []
-  return spending(world, 'burials', (left) => {
+  return spending(world, 'evictions', (left) => {
     const minted = { ...pair, producerEpoch: pair.producerEpoch + 1 }
     const ended = transaction === 'open' ? written(world.log, minted, 'abort') : world.log
     const log = written(ended, minted, [{ ...memberRow(id), value: null }])

@@ -16,7 +16,7 @@ export interface ClaimBounds {
   readonly claims: number
   readonly releases: number
   /** Members that are buried, dead or alive. */
-  readonly burials: number
+  readonly evictions: number
   readonly rejoins: number
 }
 

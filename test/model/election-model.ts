@@ -2,24 +2,25 @@
  * The model: three places in which members of one role start, contend, lead, renew, resign, die and come back, each step by the rules of
  * `src`; a transaction coordinator that fences; a partition whose markers may be late.
  *
- * The rules are called and never repeated: `evaluate`, `sweepOf`, `supersededBy`, `judgeLook`, `needsSecondMint`, `judgeStranger`, `lossSeen`, the
+ * The rules are called and never repeated: `evaluate`, `sweepOf`, `supersededBy`, `judgeLookup`, `needsSecondMint`, `judgeStranger`, `lossSeen`, the
  * fold, the markers and the codecs. What stands here is what surrounds them: the order of a challenge (I5, I10) as `client/challenge.ts` has it, and what a broker
  * does. The two mints of an acquire are one step. Within a tick anything may happen in any order; a tick ends only when everybody has
  * done what it could, or at the cost of lateness, which a search has so much of. So every schedule of so much lateness is searched.
  */
 import type { ProducedRecord } from '../../src/cluster/connection.js'
-import { isBeingFinished, judgeLook, needsSecondMint } from '../../src/election/look.js'
+import { isBeingFinished, judgeLookup, needsSecondMint } from '../../src/election/lookup.js'
 import { lossSeen } from '../../src/election/loss.js'
 import type { LeasePolicy } from '../../src/election/policy.js'
-import { applyLook, emptyRoleState, nameProducer, registrationOf } from '../../src/election/role-state.js'
+import { applyLookup, emptyRoleState, nameProducer, registrationOf } from '../../src/election/role-state.js'
 import { judgeStranger } from '../../src/election/stranger.js'
-import { type Evaluation, evaluate, supersededBy } from '../../src/election/succession.js'
+import type { Evaluation } from '../../src/election/succession.js'
+import { evaluate, supersededBy } from '../../src/election/succession.js'
 import { sweepOf } from '../../src/election/sweep.js'
+import type { Incarnation } from '../../src/format/headers.js'
 import {
   compareIncarnations,
   encodeIncarnation,
   encodeTerm,
-  type Incarnation,
   incarnationHeader,
   termHeader,
 } from '../../src/format/headers.js'
@@ -30,7 +31,7 @@ import { encodeRegistration } from '../../src/format/registration.js'
 import type { FencingToken } from '../../src/format/token.js'
 import type { Model, Step } from './checker.js'
 import { Checks } from './checks.js'
-import { lookAt, lookedAtCandidates, readToEnd } from './reader.js'
+import { describeRoles, lookedAtCandidates, readToEnd } from './reader.js'
 import type { Bounds, Budget, HeldTerm, Phase, Place, Process, World, WrittenLease } from './world.js'
 import {
   appended,
@@ -230,12 +231,12 @@ class Moves {
   #challenge(world: World, index: number, process: Process): readonly Step<World>[] {
     const { tick, coordinator } = world
     const { memberId } = process
-    const look = lookAt(coordinator, tick)
-    const looked: Process = { ...process, state: applyLook(process.state, look).state }
-    const evaluation = this.#evaluate(looked, tick)
-    const back: Process = { ...looked, phase: { at: 'contending' } }
+    const lookup = describeRoles(coordinator, tick)
+    const described: Process = { ...process, state: applyLookup(process.state, lookup).state }
+    const evaluation = this.#evaluate(described, tick)
+    const back: Process = { ...described, phase: { at: 'contending' } }
     if (evaluation.decision !== 'challenge') {
-      const to = placed(world, index, { ...back, stranger: looked.stranger })
+      const to = placed(world, index, { ...back, stranger: described.stranger })
       return [
         this.#checked(
           to,
@@ -245,15 +246,15 @@ class Moves {
         ),
       ]
     }
-    const { ownRegistration } = looked
+    const { ownRegistration } = described
     const { leaseMs } = this.#policy
     const now = msAt(tick)
-    const verdict = judgeLook(looked.state, look, { transactionVersion: 2, now, ownRegistration, leaseMs })
-    if (verdict === 'look-again' || isBeingFinished(look)) {
+    const verdict = judgeLookup(described.state, lookup, { transactionVersion: 2, now, ownRegistration, leaseMs })
+    if (verdict === 'look-again' || isBeingFinished(lookup)) {
       return [
         this.#checked(
           placed(world, index, back),
-          `${memberId} looks and meets ${look.state}`,
+          `${memberId} looks and meets ${lookup.state}`,
           ['a transaction just being finished'],
           index,
         ),
@@ -261,20 +262,20 @@ class Moves {
     }
     const sights: string[] = []
     if (verdict === 'stranger') {
-      const judgement = judgeStranger(looked.stranger, look, {
+      const judgement = judgeStranger(described.stranger, lookup, {
         now,
         lastErrorAt: undefined,
         slot: evaluation.slot,
         leaseMs,
-        readToEndSinceLastLook: true,
+        readToEndSinceLastLookup: true,
       })
       if (judgement.verdict === 'wait') {
-        const waiting = { until: judgement.until, read: looked.read }
+        const waiting = { until: judgement.until, read: described.read }
         const to = placed(world, index, { ...back, stranger: judgement.memory, waiting })
         return [
           this.#checked(
             to,
-            `${memberId} looks and waits for a stranger (${look.state})`,
+            `${memberId} looks and waits for a stranger (${lookup.state})`,
             ['a stranger waited for'],
             index,
           ),
@@ -282,21 +283,21 @@ class Moves {
       }
       sights.push('a stranger outwaited')
     }
-    const rank = this.#checks.rankOf(looked)
+    const rank = this.#checks.rankOf(described)
     sights.push(
       evaluation.by === 'slot' ? `a challenge by rank ${rank ?? 'none'}` : `a challenge by ${evaluation.by}`,
       `a mint over ${coordinator.state}`,
     )
-    const breaches = this.#checks.mint(world, index, looked, evaluation)
-    sights.push(...this.#checks.mintSights(world, index, looked, evaluation))
+    const breaches = this.#checks.mint(world, index, described, evaluation)
+    sights.push(...this.#checks.mintSights(world, index, described, evaluation))
     const minted = (from: World, rotated: boolean): Step<World> => {
       const aborted = coordinator.state === 'Ongoing' ? this.#abortOpen(from) : from
       const first = nextPair(aborted.coordinator, rotated)
-      const isTwice = needsSecondMint(looked.state.lease, look, first)
+      const isTwice = needsSecondMint(described.state.lease, lookup, first)
       const pair = isTwice ? { ...first, producerEpoch: first.producerEpoch + 1 } : first
       const token = tokenOf(pair)
       const phase: Phase = { at: 'minted', token, by: evaluation.by }
-      const winner: Process = { ...looked, phase, stranger: undefined, waiting: undefined }
+      const winner: Process = { ...described, phase, stranger: undefined, waiting: undefined }
       const to: World = {
         ...placed(aborted, index, winner),
         coordinator: { ...aborted.coordinator, ...pair, state: 'Empty' },
@@ -655,7 +656,7 @@ class Moves {
     const held = { token: term.token, lastLeaseOffset: term.lastLease.offset, memberId, incarnation }
     let seen = lossSeen(process.state, held)
     if (seen?.kind === 'look') {
-      seen = lossSeen(applyLook(process.state, lookAt(world.coordinator, world.tick)).state, held)
+      seen = lossSeen(applyLookup(process.state, describeRoles(world.coordinator, world.tick)).state, held)
     }
     if (seen?.kind !== 'fenced' && seen?.kind !== 'superseded') return undefined
     const breaches = this.#checks.loss(world, process, term, seen.kind)

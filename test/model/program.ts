@@ -2,7 +2,7 @@
  * The model check as a program of its own, which runs twice as fast as under the test runner: a copy of the project's rules, with a known
  * fault where a patch of `mutations/` is given, compiled to a folder of its own.
  *
- * A patch begins with a sentence on the fault and the scenario that finds it. One that does not apply any more is an error: mend the patch with
+ * A patch begins with a sentence on the fault and the scenario that finds it. One that does not apply any more is an error: fix the patch with
  * the source.
  */
 import { execFile } from 'node:child_process'

@@ -6,9 +6,9 @@
  */
 import type { OpenTransactions } from '../../src/cluster/read/markers.js'
 import { oldestOpenOffset, settleBatch } from '../../src/cluster/read/markers.js'
-import type { Look } from '../../src/election/look.js'
+import type { Lookup } from '../../src/election/lookup.js'
 import { readRecord } from '../../src/election/record.js'
-import { applyLook, applyRecord, forgetBelow, registrationOf, wantsLook } from '../../src/election/role-state.js'
+import { applyLookup, applyRecord, forgetBelow, needsLookup, registrationOf } from '../../src/election/role-state.js'
 import { compareIncarnations } from '../../src/format/headers.js'
 import type { Coordinator, Log, Process } from './world.js'
 import { msAt } from './world.js'
@@ -61,15 +61,15 @@ function readNow(process: Process, log: Log, tick: number): Reading {
 }
 
 /** What a DescribeTransactions of the role answers now. */
-export function lookAt({ state, producerId, producerEpoch }: Coordinator, tick: number): Look {
+export function describeRoles({ state, producerId, producerEpoch }: Coordinator, tick: number): Lookup {
   const found = state !== 'unknown'
   return { found, state: found ? state : '', producerId, producerEpoch, sentAt: msAt(tick), answeredAt: msAt(tick) }
 }
 
 /** The process after a look at the role, where its state asks for one. */
 export function lookedAtCandidates(process: Process, coordinator: Coordinator, tick: number): Process {
-  if (!wantsLook(process.state)) return process
-  return { ...process, state: applyLook(process.state, lookAt(coordinator, tick)).state }
+  if (!needsLookup(process.state)) return process
+  return { ...process, state: applyLookup(process.state, describeRoles(coordinator, tick)).state }
 }
 
 function copyOf(open: OpenTransactions): OpenTransactions {

@@ -8,8 +8,8 @@ import { type Form, type Scenario, scenarios, sightsOfTheLongForm, sightsToReach
 
 /** Of each search, far above what it needs on a machine that does nothing else. */
 const searchBounds = {
-  short: { mostStates: 500_000, mostMs: 300_000 },
-  long: { mostStates: 6_000_000, mostMs: 1_800_000 },
+  short: { maxStates: 500_000, maxMs: 300_000 },
+  long: { maxStates: 6_000_000, maxMs: 1_800_000 },
 } as const
 
 export interface RunResult {

@@ -91,13 +91,13 @@ export const scenarios: readonly Scenario[] = [
   ),
   claims(
     'claims of three members, and releases',
-    { members: 3, claims: 3, releases: 1, burials: 0, rejoins: 0 },
+    { members: 3, claims: 3, releases: 1, evictions: 0, rejoins: 0 },
     { claims: 4 },
   ),
   claims(
     'claims beside burials',
-    { members: 2, claims: 2, releases: 1, burials: 1, rejoins: 1 },
-    { claims: 3, burials: 2 },
+    { members: 2, claims: 2, releases: 1, evictions: 1, rejoins: 1 },
+    { claims: 3, evictions: 2 },
   ),
   scenario('a longer lease', { leaseTicks: 3, staggerTicks: 2, ticks: 9, crashes: 2 }, { ticks: 12, crashes: 3 }),
 ]

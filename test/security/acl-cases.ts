@@ -15,18 +15,22 @@ const isSameResource = (a: Right, b: Right): boolean => a.type === b.type && a.n
 const includesDescribe = ({ operation }: Right): boolean => operation === 'READ' || operation === 'WRITE'
 
 /** Each way to lack one right. A broker refuses an earlier request if the user may not even describe the resource, so that is a case of its own. */
-function lacksOf(who: string): readonly { title: string; missing: Right; rights: readonly Right[] }[] {
+function lacksOf(who: string): readonly { title: string; missing: Right; permissions: readonly Right[] }[] {
   const all = rightsOf(who)
   const tested = all.filter((right) => isLongForm || right.who === who)
   return tested.flatMap((missing) => {
-    const rights = all.filter((right) => right !== missing)
-    const beside = rights.filter((right) => isSameResource(right, missing))
+    const permissions = all.filter((right) => right !== missing)
+    const beside = permissions.filter((right) => isSameResource(right, missing))
     if (missing.operation === 'DESCRIBE' && beside.some(includesDescribe)) return []
-    const lack = { title: `${missing.operation} on ${missing.type} ${missing.name}`, missing, rights }
+    const lack = { title: `${missing.operation} on ${missing.type} ${missing.name}`, missing, permissions }
     if (beside.length > 0 || !includesDescribe(missing)) return [lack]
     return [
       lack,
-      { title: `${lack.title}, with DESCRIBE`, missing, rights: [...rights, { ...missing, operation: 'DESCRIBE' }] },
+      {
+        title: `${lack.title}, with DESCRIBE`,
+        missing,
+        permissions: [...permissions, { ...missing, operation: 'DESCRIBE' }],
+      },
     ]
   })
 }
@@ -57,10 +61,10 @@ export function aclCases(broker: () => SecuredBroker): void {
       expect(placesOf(['AUTHORIZATION_FAILED'], stage.emitted)).toEqual([])
     })
 
-    for (const { title, missing, rights } of lacksOf(who)) {
+    for (const { title, missing, permissions } of lacksOf(who)) {
       test(`is told that it lacks ${title}`, async () => {
         const stage = newStage()
-        const error = await stage.failure(use(stage.client(await stage.userWith(rights)), stage))
+        const error = await stage.failure(use(stage.client(await stage.userWith(permissions)), stage))
         expect(error).toMatchObject(expectedError(who, missing, stage))
       })
     }
@@ -88,18 +92,18 @@ export function aclCases(broker: () => SecuredBroker): void {
   test('doctor checks everything with the documented rights, and names each that it lacks', async () => {
     const stage = new Stage(broker(), { topic: freshName('state') })
     await stage.client().acquire(stage.names.role)
-    async function complaints(rights: readonly Right[]): Promise<string> {
-      const findings = await stage.client(await stage.userWith(rights)).verify()
+    async function complaints(permissions: readonly Right[]): Promise<string> {
+      const findings = await stage.client(await stage.userWith(permissions)).verify()
       stage.emitted.health.push(findings)
       const lacks = findings.filter(({ code }) => code === 'not-checked' || code === 'permission-missing')
       return lacks.map(({ wanted, remedy }) => `${wanted}; ${remedy}`).join('\n')
     }
     expect(await complaints(rightsOf('doctor'))).toBe('')
-    for (const { missing, rights } of lacksOf('doctor')) {
+    for (const { missing, permissions } of lacksOf('doctor')) {
       const name = missing.type === 'Cluster' ? 'the cluster' : `'${grantOf(missing, stage.names).resourceName}'`
-      const mayDescribe = rights.some((right) => isSameResource(right, missing))
+      const mayDescribe = permissions.some((right) => isSameResource(right, missing))
       const operation = mayDescribe ? missing.operation.replace('_', '') : 'DESCRIBE'
-      expect.soft(await complaints(rights)).toMatch(new RegExp(`${operation} on (\\w+ )?${name}`, 'i'))
+      expect.soft(await complaints(permissions)).toMatch(new RegExp(`${operation} on (\\w+ )?${name}`, 'i'))
     }
   })
 }

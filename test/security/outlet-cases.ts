@@ -9,7 +9,7 @@ import { placesOf } from './search.js'
 import { password, type SecuredBroker, wrongPassword } from './secured-broker.js'
 import { Stage } from './stage.js'
 
-function start({ broker }: Stage, [verb = '', ...words]: readonly string[], secret = password) {
+function start({ broker }: Stage, [subcommand = '', ...words]: readonly string[], secret = password) {
   const environment = {
     KAFKA_BROKERS: broker.address,
     KAFKA_SASL_MECHANISM: 'SCRAM-SHA-512',
@@ -20,7 +20,7 @@ function start({ broker }: Stage, [verb = '', ...words]: readonly string[], secr
     KAFKA_SSL_KEY: broker.ssl.key,
     KAFKA_SSL_KEY_PASSWORD: broker.ssl.passphrase,
   }
-  return startMandate([...verb.split(' '), '--log-level', 'debug', ...words], { environment })
+  return startMandate([...subcommand.split(' '), '--log-level', 'debug', ...words], { environment })
 }
 
 async function exitCodeOf(stage: Stage, words: readonly string[], secret?: string): Promise<number | null> {

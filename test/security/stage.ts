@@ -62,10 +62,10 @@ export class Stage {
   }
 
   /** Grants the rights, by default to a new user, and returns how that user connects. */
-  async userWith(rights: readonly Right[], user: string = freshName('user')): Promise<KafkaConfig> {
+  async userWith(permissions: readonly Right[], user: string = freshName('user')): Promise<KafkaConfig> {
     await this.broker.allow(
       user,
-      rights.map((right) => grantOf(right, this.names)),
+      permissions.map((right) => grantOf(right, this.names)),
     )
     return this.broker.bySasl(bearer(user))
   }

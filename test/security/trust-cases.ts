@@ -1,4 +1,4 @@
-/** The threat model of the topic of fleets: what the rights for one fleet allow in another one. */
+/** The threat model of the fleet topic: what the rights for one fleet allow in another one. */
 import { Kafka, logLevel } from 'kafkajs'
 import { expect, onTestFinished, test } from 'vitest'
 import { encodeFleetKey } from '../../src/format/fleet/key.js'

@@ -70,7 +70,7 @@ const suspend: Fault = (world, ms) => {
   return () => life.process.wake()
 }
 
-/** A machine is suspended with a request under way: when it wakes, the answer is there and looks new. */
+/** A machine is suspended with a request in flight: when it wakes, the answer is there and looks new. */
 const suspendedAtRequest: Fault = (world) => {
   const api = oneOf(world, ['EndTxn', 'InitProducerId', 'DescribeTransactions', 'ListOffsets'] as const)
   if (api === undefined) return undefined

@@ -16,7 +16,7 @@ const foundSoon: readonly string[] = [
   'handoff-before-the-handles-end',
   'last-records-with-the-handoff',
   'newest-first',
-  'no-look',
+  'no-lookup',
   'offsets-left-out',
   'old-view-after-a-mint',
   'own-rows-before-their-marker',

@@ -307,7 +307,7 @@ export class World {
 }
 
 /** The cluster, with `look` called before and after each request. */
-function observing(cluster: () => MemoryCluster, look: () => void): ServingCluster {
+function observing(cluster: () => MemoryCluster, lookup: () => void): ServingCluster {
   return {
     get nodes() {
       return cluster().nodes
@@ -319,9 +319,9 @@ function observing(cluster: () => MemoryCluster, look: () => void): ServingClust
       request: ServedRequest<A>,
       context: { readonly version: number; readonly clientId: string | null },
     ): Promise<Outcome<A>> => {
-      look()
+      lookup()
       const outcome = await cluster().serve(nodeId, request, context)
-      look()
+      lookup()
       return outcome
     },
   }

@@ -335,7 +335,7 @@ class ProxiedConnection {
   readonly broker: string
   readonly #client: Socket
   readonly #hooks: ConnectionHooks
-  readonly #underWay = new Map<number, Exchange>()
+  readonly #inFlight = new Map<number, Exchange>()
   #upstream: Socket
   #toBroker: Promise<void> = Promise.resolve()
   #toClient: Promise<void> = Promise.resolve()
@@ -376,8 +376,8 @@ class ProxiedConnection {
     })
     upstream.on('error', () => {})
     upstream.on('close', () => {
-      for (const exchange of this.#underWay.values()) exchange.lost(new Error(`${this.broker} closed the connection`))
-      this.#underWay.clear()
+      for (const exchange of this.#inFlight.values()) exchange.lost(new Error(`${this.broker} closed the connection`))
+      this.#inFlight.clear()
       this.#toClient = this.#toClient.then(async () => {
         // A silent network does not carry the end of a connection either.
         await this.#hooks.passable('toClient')
@@ -453,15 +453,15 @@ class ProxiedConnection {
       exchange.lost(new Error('The connection ended before the broker had the request'))
       return
     }
-    this.#underWay.set(exchange.correlationId, exchange)
+    this.#inFlight.set(exchange.correlationId, exchange)
     this.#upstream.write(framed(exchange.frame))
   }
 
   #receiveAnswer(frame: Buffer): void {
     const correlationId = frame.readInt32BE(0)
-    const exchange = this.#underWay.get(correlationId)
+    const exchange = this.#inFlight.get(correlationId)
     if (exchange === undefined) return
-    this.#underWay.delete(correlationId)
+    this.#inFlight.delete(correlationId)
     const at = answerBodyOffset(exchange.request.apiKey, exchange.request.apiVersion, frame)
     const header = frame.subarray(0, at)
     const body = frame.subarray(at)
@@ -499,7 +499,7 @@ class ProxiedConnection {
 
   /** A treated request's answer is waited for even without the client, because a test may look at it. */
   #awaitsTreatedAnswer(): boolean {
-    return [...this.#underWay.values()].some(({ fault }) => fault !== undefined)
+    return [...this.#inFlight.values()].some(({ fault }) => fault !== undefined)
   }
 
   /** An answer that the proxy cannot treat is the test's failure: it surfaces as an unhandled rejection. */

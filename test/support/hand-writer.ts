@@ -138,7 +138,7 @@ export async function batchesOf(
   topic: string,
 ): Promise<{ readonly logStart: bigint; readonly batches: readonly FetchedBatch[] }> {
   const connection = openKafkaConnection({ kafka, runtime: systemRuntime })
-  const options = { deadline: systemRuntime.monotonicNow() + 30_000 }
+  const options = { expiresAt: systemRuntime.monotonicNow() + 30_000 }
   try {
     const metadata = await connection.request('seed', 'work', { api: 'Metadata', topics: [topic] }, options)
     const leaderId = metadata.topics[0]?.partitions[0]?.leaderId

@@ -34,7 +34,7 @@ export async function commitAsStranger(
     { api: 'Produce', transactionalId, timeoutMs: 1_000, topics },
     { api: 'EndTxn', transactionalId, ...pair, committed: true },
   ] as const) {
-    await connection.request('seed', 'work', request, { deadline: runtime.monotonicNow() + 1_000 })
+    await connection.request('seed', 'work', request, { expiresAt: runtime.monotonicNow() + 1_000 })
   }
   connection.close()
   const [written, marker] = cluster.batches(states, 0).filter(({ producerId }) => producerId === pair.producerId)

@@ -1,7 +1,7 @@
 /**
  * Mints by hand, thousands of them, to bring a transactional id near the end of its epochs.
  *
- * Plain InitProducerId requests on one connection, many under way together; the broker takes them one by one. It shares nothing with src.
+ * Plain InitProducerId requests on one connection, many in flight together; the broker takes them one by one. It shares nothing with src.
  */
 import { WireConnection, WireWriter } from './wire.js'
 
@@ -13,7 +13,7 @@ export interface MintedPair {
   readonly producerEpoch: number
 }
 
-const underWay = 200
+const inFlight = 200
 
 /** Mints once, at the coordinator. */
 export async function mintOnce(coordinator: WireConnection, transactionalId: string): Promise<MintedPair> {
@@ -35,7 +35,7 @@ export async function mintUntil(address: string, transactionalId: string, until:
     let newest = await mintOnce(connection, transactionalId)
     while (newest.producerEpoch !== until) {
       if (newest.producerEpoch > until) throw new Error(`epoch ${newest.producerEpoch} is above ${until} already`)
-      const count = Math.min(underWay, until - newest.producerEpoch)
+      const count = Math.min(inFlight, until - newest.producerEpoch)
       const minted = await Promise.all(Array.from({ length: count }, () => mintOnce(connection, transactionalId)))
       newest = minted.reduce((one, other) => (other.producerEpoch > one.producerEpoch ? other : one))
     }

@@ -98,7 +98,7 @@ export class ScriptedConnection implements ClusterConnection {
   }
 
   /** Requests that have no outcome yet. */
-  get underWay(): number {
+  get inFlight(): number {
     return this.#pending.size
   }
 
@@ -113,7 +113,7 @@ export class ScriptedConnection implements ClusterConnection {
     if (options.onlyIfIdle === true && isBusy) return Promise.reject(failure({ fails: 'not-idle', written: false }))
     const seen: SeenRequest<A> = { node, channel, request, options, at: this.#runtime.monotonicNow() }
     this.seen.push(seen as unknown as SeenRequest)
-    if (options.deadline <= this.#runtime.monotonicNow()) {
+    if (options.expiresAt <= this.#runtime.monotonicNow()) {
       return Promise.reject(failure({ fails: 'timeout', written: false }))
     }
     const step = (this.#steps.get(request.api)?.shift() ?? this.#standing.get(request.api)) as unknown as
@@ -134,7 +134,7 @@ export class ScriptedConnection implements ClusterConnection {
         channel,
         fail: (kind) => settle(() => reject(failure({ fails: kind, written: true }))),
       }
-      const timer = this.#runtime.setTimer(options.deadline - this.#runtime.monotonicNow(), () => {
+      const timer = this.#runtime.setTimer(options.expiresAt - this.#runtime.monotonicNow(), () => {
         settle(() => {
           if (node !== 'seed') this.reset(node, channel)
           reject(failure({ fails: 'timeout', written: true }))

@@ -327,7 +327,7 @@ interface Waiting {
   readonly reject: (error: Error) => void
 }
 
-/** A plain connection to one broker. Requests may be under way together; they are matched by correlation id. */
+/** A plain connection to one broker. Requests may be in flight together; they are matched by correlation id. */
 export class WireConnection {
   /** Resolves when the connection has ended, by whichever side. */
   readonly closed: Promise<void>

@@ -94,7 +94,7 @@ describe('work does the same on the fake and on the real handle', () => {
     ],
     ['the coordination topic', (l) => l.send({ ...record, topic: '__coordination_state' }), ['CONFIG', []]],
     [
-      'a transaction under way at a resignation',
+      'a transaction in flight at a resignation',
       async (l) => {
         const writing = l.transact(async (t) => void (await t.send(record)))
         const resigned = await l.resign()
@@ -170,21 +170,21 @@ describe('a fake leadership', () => {
   })
 
   test.each(['FENCED', 'LEASE_EXPIRED', 'SUPERSEDED', 'TERM_ENDED'] as const)(
-    'that is lost with %s tells it once, and refuses everything with it, what is under way included',
+    'that is lost with %s tells it once, and refuses everything with it, what is in flight included',
     async (code) => {
       const leadership: FakeLeadership = fakeLeadership({ role: 'orders' })
       let aborts = 0
       leadership.signal.addEventListener('abort', () => {
         aborts += 1
       })
-      const underWay = [
+      const inFlight = [
         leadership.send(record),
         leadership.transact(async (transaction) => await transaction.send(record)),
         leadership.renew(),
       ]
       leadership.lose(code)
       leadership.lose()
-      for (const one of underWay) await expect(one).rejects.toMatchObject({ code })
+      for (const one of inFlight) await expect(one).rejects.toMatchObject({ code })
       expect(leadership.signal.reason).toMatchObject({ code, role: 'orders' })
       expect([aborts, leadership.remainingMs(), leadership.committed]).toEqual([1, 0, []])
       await expect(leadership.send(record)).rejects.toMatchObject({ code })

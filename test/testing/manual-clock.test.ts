@@ -49,7 +49,7 @@ describe('advance', () => {
     expect(new ManualClock().wallNow()).toBe(Date.UTC(2026, 0, 1))
   })
 
-  test('never goes back, where a `settle` under way moved it further', async () => {
+  test('never goes back, where a `settle` in flight moved it further', async () => {
     const clock = new ManualClock()
     const settled = clock.settle(sleep(clock, 5_000))
     await clock.advance(1_000)

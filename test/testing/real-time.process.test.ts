@@ -9,7 +9,7 @@ afterEach(() => vi.useRealTimers())
 test('leaves nothing that keeps the process once the client is closed', async () => {
   const child = Child.start('test/testing/programs/short-life.js', {})
   expect(await child.ended).toEqual({ code: 0, signal: null })
-  // A poll of 5 s and a transaction's timeout of 30 s were under way.
+  // A poll of 5 s and a transaction's timeout of 30 s were in flight.
   expect(child.events).toEqual([{ event: 'closed' }])
 })
 

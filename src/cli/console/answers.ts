@@ -10,19 +10,19 @@ import { versioned } from '../output/results.js'
 import type { ReadableRuns } from '../readable-runs.js'
 import type { EventStreams } from './event-streams.js'
 import { type FleetAnswer, fleetAnswers } from './fleet-answers.js'
-import type { FleetBook } from './fleet-book.js'
+import type { FleetRegistry } from './fleet-registry.js'
 import { type Histories, timelineOf } from './histories.js'
 import { hostName, mayCall } from './host-check.js'
 import type { ConsoleClient, Observer } from './observer.js'
 import type { PageFile } from './page-files.js'
-import type { RoleBook } from './role-book.js'
+import type { RoleRegistry } from './role-registry.js'
 
 export interface AnswerServices {
   readonly client: ConsoleClient
   /** Names under which the console may be called, in lower case. */
   readonly allowedHosts: readonly string[]
-  readonly book: RoleBook
-  readonly fleets: FleetBook
+  readonly registry: RoleRegistry
+  readonly fleets: FleetRegistry
   /** The JSON fields of a role. */
   readonly roleJson: (role: string) => object
   readonly observer: Observer
@@ -51,7 +51,7 @@ const oneRole = '/api/roles/'
 export function answerTo(
   services: AnswerServices,
 ): (request: IncomingMessage, response: ServerResponse) => Promise<void> {
-  const { client, allowedHosts, book, fleets, roleJson, observer, streams, histories, files, startedAt } = services
+  const { client, allowedHosts, registry, fleets, roleJson, observer, streams, histories, files, startedAt } = services
 
   async function answer(request: IncomingMessage, response: ServerResponse): Promise<void> {
     for (const [name, value] of Object.entries(safety)) response.setHeader(name, value)
@@ -111,15 +111,16 @@ export function answerTo(
 
   async function answerRoles(response: ServerResponse): Promise<void> {
     await observer.refreshed()
-    const roles = [...book.roles()].sort().map(roleJson)
+    const roles = [...registry.roles()].sort().map(roleJson)
     send(response, 200, json, textOf({ startedAt, cluster: observer.cluster, roles }))
   }
 
   async function answerRole(response: ServerResponse, role: string): Promise<void> {
-    if (book.view(role) === undefined) await observer.refreshed()
-    if (book.view(role) === undefined) return refuse(response, 404, `the console knows no role ${JSON.stringify(role)}`)
+    if (registry.view(role) === undefined) await observer.refreshed()
+    if (registry.view(role) === undefined)
+      return refuse(response, 404, `the console knows no role ${JSON.stringify(role)}`)
     const [{ terms, problem }] = await Promise.all([histories.of(role), observer.refreshed()])
-    const timeline = timelineOf(terms, book.terms(role))
+    const timeline = timelineOf(terms, registry.terms(role))
     const history = { startedAt, ...(problem === undefined ? {} : { problem }), terms: timeline }
     send(response, 200, json, textOf({ ...roleJson(role), cluster: observer.cluster, history }))
   }

@@ -27,7 +27,7 @@ interface Stream {
   blockedSince: number | undefined
 }
 
-const mostStreams = 50
+const maxStreams = 50
 const rolesAtOnce = 250
 /** Changes are gathered for this long and sent as one event. */
 const gatherMs = 100
@@ -48,7 +48,7 @@ export class EventStreams {
   }
 
   get isFull(): boolean {
-    return this.#streams.size >= mostStreams
+    return this.#streams.size >= maxStreams
   }
 
   /** Sends events on `response`, whose head must be written, until the browser closes it. Then calls `closed`. */

@@ -1,5 +1,5 @@
 /** The JSON of a fleet, by path. Names stand in the query, because browsers remove `.` and `..` from a path. */
-import type { ObservedFleet } from './fleet-book.js'
+import type { ObservedFleet } from './fleet-registry.js'
 
 export type FleetAnswer = (fleet: ObservedFleet, query: URLSearchParams, signal: AbortSignal) => Promise<object>
 

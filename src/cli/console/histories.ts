@@ -9,7 +9,7 @@ import type { Runtime } from '../../base/runtime.js'
 import type { PastTerm } from '../../election/history.js'
 import type { JsonOf } from '../../format/json.js'
 import type { ConsoleClient } from './observer.js'
-import type { SeenTerm } from './role-book.js'
+import type { SeenTerm } from './role-registry.js'
 
 /** A term in the JSON of the console: instants are ms since 1970, as text. */
 export type TermJson = Omit<JsonOf<PastTerm>, 'toJSON' | 'ending' | 'confirmedAt'> & {
@@ -32,8 +32,8 @@ interface Reading {
 const goodForMs = 30_000
 const longestReadMs = 30_000
 const longestWaitMs = 10_000
-const mostKept = 100
-const mostAtOnce = 2
+const maxKept = 100
+const maxAtOnce = 2
 
 export class Histories {
   readonly #client: ConsoleClient
@@ -53,13 +53,12 @@ export class Histories {
     const known = this.#read.get(role)
     if (known !== undefined && this.#runtime.monotonicNow() < known.goodUntil)
       return await this.#withinWait(known.history)
-    if (this.#readings >= mostAtOnce)
-      return { terms: [], problem: 'the pasts of other roles are being read; ask again' }
+    if (this.#readings >= maxAtOnce) return { terms: [], problem: 'the pasts of other roles are being read; ask again' }
     const reading: Reading = { history: this.#readOne(role), goodUntil: Number.POSITIVE_INFINITY }
     this.#read.delete(role)
     this.#read.set(role, reading)
     for (const oldest of this.#read.keys()) {
-      if (this.#read.size <= mostKept) break
+      if (this.#read.size <= maxKept) break
       this.#read.delete(oldest)
     }
     void reading.history.then(({ problem }) => {

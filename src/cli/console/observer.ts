@@ -1,5 +1,5 @@
 /**
- * Observes the cluster for the console, and keeps the `RoleBook` up to date.
+ * Observes the cluster for the console, and keeps the `RoleRegistry` up to date.
  *
  * It watches all roles for as long as the console runs, which shows each change at once. It also lists all roles every two seconds while a page is
  * open, and for each request. The list adds what a watch does not report: renewals, the queue, the coordinator's answer about each token, the
@@ -10,8 +10,8 @@ import { isCoordinationError } from '../../base/errors.js'
 import { whenAborted } from '../../base/linked-signal.js'
 import { type Runtime, sleep } from '../../base/runtime.js'
 import type { CoordinationClient } from '../../index.js'
-import type { FleetBook } from './fleet-book.js'
-import type { RoleBook } from './role-book.js'
+import type { FleetRegistry } from './fleet-registry.js'
+import type { RoleRegistry } from './role-registry.js'
 
 /** The part of a client that the console uses. */
 export type ConsoleClient = Pick<CoordinationClient, 'watch' | 'roles' | 'history' | 'health'>
@@ -33,8 +33,8 @@ const watchAgainMs = 5_000
 
 export class Observer {
   readonly #client: ConsoleClient
-  readonly #book: RoleBook
-  readonly #fleets: FleetBook
+  readonly #registry: RoleRegistry
+  readonly #fleets: FleetRegistry
   readonly #runtime: Runtime
   readonly #signal: AbortSignal
   readonly #clusterChanged: () => void
@@ -47,12 +47,12 @@ export class Observer {
 
   constructor(
     client: ConsoleClient,
-    book: RoleBook,
-    fleets: FleetBook,
+    registry: RoleRegistry,
+    fleets: FleetRegistry,
     options: { readonly runtime: Runtime; readonly signal: AbortSignal; readonly clusterChanged: () => void },
   ) {
     this.#client = client
-    this.#book = book
+    this.#registry = registry
     this.#fleets = fleets
     this.#runtime = options.runtime
     this.#signal = options.signal
@@ -75,7 +75,7 @@ export class Observer {
     const isOld = this.#runtime.monotonicNow() - this.#listedAt > silenceMs
     if (isOld && this.#cluster.state === 'reachable') {
       this.#noteCluster({ state: 'starting', heardAt: this.#cluster.heardAt })
-      this.#book.noteSilence()
+      this.#registry.noteSilence()
     }
     this.#wake()
     return () => {
@@ -97,7 +97,7 @@ export class Observer {
       try {
         for await (const status of this.#client.watch(undefined, { signal: this.#signal })) {
           this.#watchProblem = undefined
-          this.#book.putWatched(status)
+          this.#registry.putWatched(status)
         }
         return
       } catch (error) {
@@ -124,11 +124,11 @@ export class Observer {
     const silence = this.#runtime.setTimer(silenceMs, () => this.#noteAway(`no answer for ${silenceMs / 1_000} s`))
     try {
       const statuses = await this.#client.roles({ signal: this.#signal, timeoutMs: longestListMs })
-      this.#book.putListed(statuses, askedAt)
+      this.#registry.putListed(statuses, askedAt)
       this.#listedAt = this.#runtime.monotonicNow()
       if (this.#watchProblem === undefined) this.#noteCluster({ state: 'reachable', heardAt: this.#runtime.wallNow() })
       silence.cancel()
-      await this.#fleets.refresh(this.#book.statuses(), { signal: this.#signal, timeoutMs: silenceMs })
+      await this.#fleets.refresh(this.#registry.statuses(), { signal: this.#signal, timeoutMs: silenceMs })
     } catch (error) {
       if (!this.#signal.aborted) this.#noteAway(messageOf(error))
     } finally {
@@ -137,7 +137,7 @@ export class Observer {
   }
 
   #noteAway(problem: string): void {
-    this.#book.noteSilence()
+    this.#registry.noteSilence()
     this.#noteCluster({ state: 'away', heardAt: this.#cluster.heardAt, problem })
   }
 

@@ -1,11 +1,11 @@
 /**
  * Writes a role for the console's JSON: the fields of its status as the command line prints them, `changedAt`, `findings`, and its place in a fleet.
  */
-import type { FleetBook } from './fleet-book.js'
-import type { RoleView } from './role-book.js'
+import type { FleetRegistry } from './fleet-registry.js'
+import type { RoleView } from './role-registry.js'
 
 /** The JSON fields of a role at monotonic instant `now`. A role that was forgotten has its name and `isGone`. */
-export function roleJson(role: string, view: RoleView | undefined, fleets: FleetBook, now: number): object {
+export function roleJson(role: string, view: RoleView | undefined, fleets: FleetRegistry, now: number): object {
   if (view === undefined) return { role, isGone: true }
   const { status, putAt, changedAt, findings, isOutdated } = view
   const { lease, ...fields } = status.toJSON()

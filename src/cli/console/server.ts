@@ -12,13 +12,13 @@ import { type Runtime, systemRuntime } from '../../base/runtime.js'
 import type { ReadableRuns } from '../readable-runs.js'
 import { answerTo } from './answers.js'
 import { EventStreams } from './event-streams.js'
-import { FleetBook, type FleetOf } from './fleet-book.js'
+import { type FleetOf, FleetRegistry } from './fleet-registry.js'
 import { Histories } from './histories.js'
 import { hostName } from './host-check.js'
 import { type ConsoleClient, Observer } from './observer.js'
 import { pageFiles } from './page-files.js'
-import { RoleBook } from './role-book.js'
 import { roleJson } from './role-json.js'
+import { RoleRegistry } from './role-registry.js'
 
 export interface ConsoleOptions {
   readonly client: ConsoleClient
@@ -55,17 +55,17 @@ export async function startConsole(options: ConsoleOptions): Promise<RunningCons
   options.signal.throwIfAborted()
   const own = new AbortController()
   const { signal, unlink } = linkedSignal([options.signal, own.signal])
-  const book = new RoleBook(runtime, (role) => streams.changed(role))
-  const fleets = new FleetBook(fleetOf, (role) => streams.changed(role))
-  const observer = new Observer(client, book, fleets, {
+  const registry = new RoleRegistry(runtime, (role) => streams.changed(role))
+  const fleets = new FleetRegistry(fleetOf, (role) => streams.changed(role))
+  const observer = new Observer(client, registry, fleets, {
     runtime,
     signal,
     clusterChanged: () => streams.clusterChanged(),
   })
-  const jsonOf = (role: string): object => roleJson(role, book.view(role), fleets, runtime.monotonicNow())
+  const jsonOf = (role: string): object => roleJson(role, registry.view(role), fleets, runtime.monotonicNow())
   const streams = new EventStreams(
     {
-      roles: () => book.roles(),
+      roles: () => registry.roles(),
       role: jsonOf,
       cluster: () => observer.cluster,
     },
@@ -74,7 +74,7 @@ export async function startConsole(options: ConsoleOptions): Promise<RunningCons
   const answer = answerTo({
     client,
     allowedHosts: [host, ...allowedHosts].flatMap((name) => hostName(name) ?? []),
-    book,
+    registry,
     fleets,
     roleJson: jsonOf,
     observer,
@@ -85,7 +85,7 @@ export async function startConsole(options: ConsoleOptions): Promise<RunningCons
     startedAt: runtime.wallNow(),
   })
   const server = createServer((request, response) => void answered(answer(request, response), response))
-  server.maxConnections = mostConnections
+  server.maxConnections = maxConnections
   const listening = await listen(server, host, port).catch((error: unknown) => {
     unlink()
     throw error
@@ -113,7 +113,7 @@ export async function startConsole(options: ConsoleOptions): Promise<RunningCons
 
 const closeGraceMs = 500
 /** Four for each of the 50 pages that may be open. Node closes further connections at once. */
-const mostConnections = 200
+const maxConnections = 200
 
 /** Turns an exception into an answer with status 500, so that it does not end the console. */
 async function answered(answer: Promise<void>, response: ServerResponse<IncomingMessage>): Promise<void> {

@@ -11,7 +11,7 @@ import { isatty } from 'node:tty'
 import { systemRuntime } from '../../base/runtime.js'
 
 const standardError = 2
-const mostQueuedBytes = 262_144
+const maxQueuedBytes = 262_144
 /** A full pipe gives EAGAIN if another process made it non-blocking. */
 const tryAgainMs = 20
 
@@ -37,7 +37,7 @@ export function muteError(isOn: boolean): void {
 export function writeError(text: string): void {
   if (isMuted) return
   const bytes = Buffer.from(text)
-  if (queuedBytes + bytes.length > mostQueuedBytes) {
+  if (queuedBytes + bytes.length > maxQueuedBytes) {
     droppedMessages += 1
     return
   }

@@ -8,7 +8,7 @@ import { accessSync, constants, statSync } from 'node:fs'
 import { delimiter, join } from 'node:path'
 import { systemRuntime, type Timer } from '../../base/runtime.js'
 import { CommandError, type ExitStatus, exitCodes } from '../exit-codes.js'
-import { tell } from '../output/tell.js'
+import { printMessage } from '../output/print-message.js'
 
 /** Where the system looks for a command when PATH is not set. */
 const defaultPath = '/bin:/usr/bin'
@@ -19,7 +19,7 @@ export class Command {
   readonly ended: Promise<ExitStatus>
   readonly #process: ChildProcess
   #hasEnded = false
-  #hasToldUnsent = false
+  #hasReportedUnsent = false
   #killing: { readonly at: number; readonly timer: Timer } | undefined
 
   private constructor(child: ChildProcess) {
@@ -35,7 +35,7 @@ export class Command {
       }
       child.on('error', (error: NodeJS.ErrnoException) => {
         // Node emits `error` also for a signal that it could not send. The command still runs then.
-        if (child.pid !== undefined) return this.#tellUnsent(error)
+        if (child.pid !== undefined) return this.#reportUnsent(error)
         end()
         reject(startError(child.spawnfile, error))
       })
@@ -65,10 +65,10 @@ export class Command {
     if (!this.#hasEnded) this.#process.kill(signal)
   }
 
-  #tellUnsent({ message }: Error): void {
-    if (this.#hasToldUnsent) return
-    this.#hasToldUnsent = true
-    tell(
+  #reportUnsent({ message }: Error): void {
+    if (this.#hasReportedUnsent) return
+    this.#hasReportedUnsent = true
+    printMessage(
       `The command (pid ${this.#process.pid}) cannot be signalled (${message}), probably because it runs as another user. mandate waits until it ends by itself`,
     )
   }

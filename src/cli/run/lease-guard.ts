@@ -27,7 +27,7 @@ export interface GuardPolicy {
 }
 
 /** The longest pause between two looks at the lease: after the machine has slept, the lease has run out without any event. */
-const lookEveryMs = 1_000
+const checkIntervalMs = 1_000
 /** How long a renewal may take after the lease ran out. A deposed term needs up to a second to find out why it ended. */
 const renewWithinMs = 1_500
 
@@ -54,7 +54,7 @@ export async function untilEnding(
       if (term.signal.aborted) continue
       if (term.remainingMs() === 0) return { error: undefined, killAt: runtime.monotonicNow() }
     }
-    await pause(runtime, Math.min(untilTermMs, lookEveryMs), [term.signal, stop])
+    await pause(runtime, Math.min(untilTermMs, checkIntervalMs), [term.signal, stop])
   }
 }
 

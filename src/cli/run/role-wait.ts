@@ -22,7 +22,7 @@ export interface RoleWait {
   /** Ends the wait with its reason. */
   readonly signal: AbortSignal
   /** Says a sentence to the user. */
-  readonly tell: (sentence: string) => void
+  readonly printMessage: (sentence: string) => void
 }
 
 /** Why this member does not lead. */
@@ -35,8 +35,8 @@ type Obstacle =
 
 /** After this time the user is told why the wait is long. */
 const explainAfterMs = 5_000
-const lookAgainMs = 5_000
-const lookWithinMs = 3_000
+const pollIntervalMs = 5_000
+const describeTimeoutMs = 3_000
 /** An idle partition answers every 5 s, and an answer may take as long. */
 const longestSilenceMs = 11_000
 const hopelessSilenceMs = 6_000
@@ -97,25 +97,26 @@ export async function whenFree<T>(
 async function explainDelay(
   runtime: Runtime,
   client: WaitingClient,
-  { role, tell }: RoleWait,
+  { role, printMessage }: RoleWait,
   signal: AbortSignal,
 ): Promise<void> {
   const waiting = `Still waiting for the role ${JSON.stringify(role)}`
-  let toldProblem = false
-  let lookedAt: number | undefined
+  let hasReportedProblem = false
+  let describedAt: number | undefined
   try {
     await sleep(runtime, explainAfterMs, signal)
     for (;;) {
       const now = runtime.monotonicNow()
-      if (toldProblem || lookedAt === undefined || isTroubled(client, role, now - lookedAt)) {
-        lookedAt = now
+      if (hasReportedProblem || describedAt === undefined || isTroubled(client, role, now - describedAt)) {
+        describedAt = now
         const obstacle = await obstacleOf(client, role, signal)
         const problem = obstacle.kind === 'held' ? undefined : obstacle.problem
-        if (problem !== undefined && !toldProblem) tell(`${waiting}: ${problem}. mandate doctor checks the cluster`)
-        if (problem === undefined && toldProblem) tell(`The cluster answers again. ${waiting}`)
-        toldProblem = problem !== undefined
+        if (problem !== undefined && !hasReportedProblem)
+          printMessage(`${waiting}: ${problem}. mandate doctor checks the cluster`)
+        if (problem === undefined && hasReportedProblem) printMessage(`The cluster answers again. ${waiting}`)
+        hasReportedProblem = problem !== undefined
       }
-      await sleep(runtime, lookAgainMs, signal)
+      await sleep(runtime, pollIntervalMs, signal)
     }
   } catch {
     // The error ends the wait for the role too, which reports it.
@@ -123,15 +124,15 @@ async function explainDelay(
 }
 
 /** Whether the client has met a problem since the last look, by what it knows without a request. */
-function isTroubled(client: Pick<WaitingClient, 'health'>, role: string, sinceLookMs: number): boolean {
+function isTroubled(client: Pick<WaitingClient, 'health'>, role: string, sinceCheckMs: number): boolean {
   const { heardMsAgo = 0, lastError } = healthOf(client, role)
-  return heardMsAgo > longestSilenceMs || (lastError !== undefined && lastError.msAgo < sinceLookMs)
+  return heardMsAgo > longestSilenceMs || (lastError !== undefined && lastError.msAgo < sinceCheckMs)
 }
 
 /** Asks the cluster who holds the role. */
 async function obstacleOf(client: WaitingClient, role: string, signal: AbortSignal): Promise<Obstacle> {
   try {
-    const { state, holder } = await client.describe(role, { timeoutMs: lookWithinMs, signal })
+    const { state, holder } = await client.describe(role, { timeoutMs: describeTimeoutMs, signal })
     if (state === 'held' || state === 'unproven') return { kind: 'held', holder: holder ?? 'another member' }
     if (state === 'unreadable') return { kind: 'held', holder: 'a member whose lease cannot be read' }
   } catch (error) {

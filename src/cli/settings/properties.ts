@@ -6,12 +6,12 @@
 import { usageError } from '../exit-codes.js'
 
 /** Room for several bundles of certificates. A line of many megabytes would overflow the stack of the regular expressions. */
-const mostCharacters = 2_000_000
+const maxCharacters = 2_000_000
 
 /** The properties of a file. If a property is there twice, the last one counts, as in Java. `where` names the file in errors. */
 export function parseProperties(text: string, where: string): ReadonlyMap<string, string> {
-  if (text.length > mostCharacters) {
-    throw usageError(`${where} has ${text.length} characters; give a properties file of at most ${mostCharacters}`)
+  if (text.length > maxCharacters) {
+    throw usageError(`${where} has ${text.length} characters; give a properties file of at most ${maxCharacters}`)
   }
   const properties = new Map<string, string>()
   for (const { line, number } of logicalLines(text)) {

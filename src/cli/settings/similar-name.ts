@@ -1,6 +1,6 @@
 /** Finds the known name that somebody meant by an unknown one. */
 
-const mostEdits = 2
+const maxEdits = 2
 /** A longer text is no slip, and would be slow to compare. */
 const longestName = 200
 
@@ -9,7 +9,7 @@ export function similarName(name: string, known: readonly string[]): string | un
   if (name.length > longestName) return undefined
   return known.find(
     (candidate) =>
-      isAbbreviation(name, candidate) || isAbbreviation(candidate, name) || edits(name, candidate) <= mostEdits,
+      isAbbreviation(name, candidate) || isAbbreviation(candidate, name) || edits(name, candidate) <= maxEdits,
   )
 }
 

@@ -42,7 +42,7 @@ interface Line {
 }
 
 /** Longer values are cut in messages. */
-const mostQuoted = 120
+const maxQuoted = 120
 
 /** The folder of golden-vectors that has the published vectors for these lines. Their first line tells which vectors they are. */
 export function folderOf(printed: Uint8Array): 'v0' | 'fleet-v0' {
@@ -224,13 +224,13 @@ function textOf(value: string): string {
 
 /** A short word or number as it is, anything else in quotes. */
 function worded(value: string): string {
-  return /^[\w.-]+$/.test(value) && value.length <= mostQuoted ? value : quoted(value)
+  return /^[\w.-]+$/.test(value) && value.length <= maxQuoted ? value : quoted(value)
 }
 
 /** `value` in quotes and in ASCII alone, so that different characters that look alike can be told apart. */
 function quoted(value: string): string {
   const escaped = (unit: string): string => `\\u${unit.charCodeAt(0).toString(16).padStart(4, '0')}`
-  const shown = value.length > mostQuoted ? `${value.slice(0, mostQuoted)}...` : value
+  const shown = value.length > maxQuoted ? `${value.slice(0, maxQuoted)}...` : value
   return JSON.stringify(shown).replace(/[^ -~]/g, escaped)
 }
 

@@ -7,15 +7,15 @@
 import { coordinationError } from '../../base/errors.js'
 import { instantOf, wallNow } from '../../base/runtime.js'
 import type { ProducedRecord } from '../../cluster/connection.js'
-import { type Bound, pause } from '../../cluster/deadline.js'
+import { type Deadline, pause } from '../../cluster/deadline.js'
 import { transportError } from '../../cluster/failures.js'
-import type { LookAnswer } from '../../cluster/mint.js'
+import type { TransactionLookup } from '../../cluster/mint.js'
 import { type PartitionBatch, produceUntilAnswered } from '../../cluster/produce.js'
 import { backoffMs, concurrentTransactionsDelayMs } from '../../cluster/retry.js'
 import { expiryOf } from '../../election/lease-entry.js'
 import type { LeasePolicy } from '../../election/policy.js'
 import type { Receipt } from '../../election/receipt.js'
-import { type RoleState, registrationOf, wantsLook } from '../../election/role-state.js'
+import { needsLookup, type RoleState, registrationOf } from '../../election/role-state.js'
 import { type Evaluation, evaluate, type Self } from '../../election/succession.js'
 import { maxInt64 } from '../../format/bytes.js'
 import { compareIncarnations } from '../../format/headers.js'
@@ -44,7 +44,7 @@ export class Campaign {
   #self: Self | undefined
   #wake: (() => void) | undefined
   #failures = 0
-  #busyLooks = 0
+  #busyLookups = 0
   #busySince: number | undefined
   #warnedOfWedge = false
   #saidAt: number
@@ -101,14 +101,14 @@ export class Campaign {
     const self = this.#self
     if (self === undefined) return
     const { runtime, settings, transactions } = this.#services
-    const bound: Bound = { deadline: runtime.monotonicNow() + Math.min(withdrawMs, settings.requestTimeoutMs) }
+    const deadline: Deadline = { expiresAt: runtime.monotonicNow() + Math.min(withdrawMs, settings.requestTimeoutMs) }
     try {
-      await this.#log.readToEnd(this.#role, bound)
+      await this.#log.readToEnd(this.#role, deadline)
       const state = this.#log.stateOf(this.#role)
       const present = state === undefined ? undefined : registrationOf(state, self.memberId)
       if (present?.incarnation === undefined || compareIncarnations(present.incarnation, self.incarnation) !== 0) return
       const records = [registrationTombstone(this.#role, self.memberId, runtime)]
-      await produceUntilAnswered(transactions, null, [this.#plainBatch(records)], bound)
+      await produceUntilAnswered(transactions, null, [this.#plainBatch(records)], deadline)
     } catch (error) {
       this.#say('withdrawn', error instanceof Error ? error.message : String(error))
     }
@@ -133,8 +133,8 @@ export class Campaign {
 
   async #step(onePass: boolean): Promise<WonTerm | undefined | 'again'> {
     const state = this.#log.stateOf(this.#role)
-    if (state !== undefined && wantsLook(state)) {
-      await this.#lookAtCandidates(onePass)
+    if (state !== undefined && needsLookup(state)) {
+      await this.#confirmCandidates(onePass)
       return 'again'
     }
     const evaluation = this.#evaluate()
@@ -192,7 +192,7 @@ export class Campaign {
         await this.#waitUntil(outcome.until)
         return 'again'
       case 'busy':
-        await this.#waitWhileBusy(outcome.look, onePass)
+        await this.#waitWhileBusy(outcome.lookup, onePass)
         return 'again'
       case 'failed':
         if (onePass) throw transportError(outcome.cause)
@@ -252,11 +252,11 @@ export class Campaign {
     const { runtime, transactions, settings } = this.#services
     const { memberId, incarnation } = this.#me()
     const record = registrationRecord({ role: this.#role, memberId, incarnation }, runtime)
-    const bound = this.#shortly()
+    const deadline = this.#shortly()
     const begunAt = instantOf(runtime)
-    const [outcome] = await produceUntilAnswered(transactions, null, [this.#plainBatch([record])], bound)
+    const [outcome] = await produceUntilAnswered(transactions, null, [this.#plainBatch([record])], deadline)
     if (outcome?.kind === 'appended') {
-      await this.#log.readTo(this.#role, outcome.baseOffset, bound)
+      await this.#log.readTo(this.#role, outcome.baseOffset, deadline)
       const end = { end: outcome.baseOffset + 1n, askedAt: begunAt.monotonic }
       return { begunAt, end, transactionVersion: undefined }
     }
@@ -288,9 +288,12 @@ export class Campaign {
   }
 
   /** A lease under a producer id that is new to the role counts only once a look names that id (I7). */
-  async #lookAtCandidates(onePass: boolean): Promise<void> {
+  async #confirmCandidates(onePass: boolean): Promise<void> {
     try {
-      this.#log.applyLook(this.#role, await this.#services.minting.look(this.#role, this.#shortly(), 'Write'))
+      this.#log.applyLookup(
+        this.#role,
+        await this.#services.minting.describeTransaction(this.#role, this.#shortly(), 'Write'),
+      )
       this.#failures = 0
     } catch (error) {
       if (onePass) throw transportError(error)
@@ -299,17 +302,17 @@ export class Campaign {
   }
 
   /** Waits before the next look, as before a repetition after CONCURRENT_TRANSACTIONS; a whole second once the role is wedged. */
-  async #waitWhileBusy(look: LookAnswer | undefined, onePass: boolean): Promise<void> {
+  async #waitWhileBusy(lookup: TransactionLookup | undefined, onePass: boolean): Promise<void> {
     const { runtime } = this.#services
     const now = runtime.monotonicNow()
     if (this.#busySince === undefined) {
       this.#busySince = now
-      this.#busyLooks = 0
+      this.#busyLookups = 0
       this.#warnedOfWedge = false
     }
     const isWedged = now - this.#busySince > wedgedAfterMs
     if (isWedged) {
-      const error = wedgedError(this.#role, look)
+      const error = wedgedError(this.#role, lookup)
       if (onePass) throw error
       // The campaign goes on, because a broker's return ends most wedges. The log gets one warning for each wedge.
       if (!this.#warnedOfWedge) this.#services.diagnostics.warn({ role: this.#role, err: error }, error.message)
@@ -317,8 +320,8 @@ export class Campaign {
       this.#health.failed(error)
       this.#say('wedged', error.message)
     }
-    const delayMs = isWedged ? 1_000 : concurrentTransactionsDelayMs(this.#busyLooks++)
-    await pause(runtime, delayMs, { deadline: Number.POSITIVE_INFINITY, signal: this.#signal })
+    const delayMs = isWedged ? 1_000 : concurrentTransactionsDelayMs(this.#busyLookups++)
+    await pause(runtime, delayMs, { expiresAt: Number.POSITIVE_INFINITY, signal: this.#signal })
   }
 
   async #backOff(error: unknown): Promise<void> {
@@ -327,7 +330,7 @@ export class Campaign {
     this.#health.failed(outcome.cause)
     this.#say('failed', outcome.cause instanceof Error ? outcome.cause.message : String(outcome.cause))
     await pause(runtime, backoffMs(runtime, this.#failures++), {
-      deadline: Number.POSITIVE_INFINITY,
+      expiresAt: Number.POSITIVE_INFINITY,
       signal: this.#signal,
     })
   }
@@ -361,12 +364,12 @@ export class Campaign {
   #say(outcome: string, reason: string): void {
     this.#saidAt = this.#services.runtime.monotonicNow()
     const { memberId } = this.#services.settings
-    this.#services.diagnostics.tell('challenge', { role: this.#role, member: memberId, by: 'rules', outcome, reason })
+    this.#services.diagnostics.emit('challenge', { role: this.#role, member: memberId, by: 'rules', outcome, reason })
   }
 
   /** The bound of one step that asks the cluster. A step that fails is repeated as long as the campaign goes on. */
-  #shortly(): Bound {
+  #shortly(): Deadline {
     const { runtime, settings } = this.#services
-    return { deadline: runtime.monotonicNow() + 2 * settings.requestTimeoutMs, signal: this.#signal }
+    return { expiresAt: runtime.monotonicNow() + 2 * settings.requestTimeoutMs, signal: this.#signal }
   }
 }

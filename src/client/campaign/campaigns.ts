@@ -41,10 +41,10 @@ export class Campaigns {
   readonly #closing: AbortSignal
   /** The roles that this client campaigns for or leads, each with an object that stands for that one campaign. */
   readonly #taken = new Map<Role, object>()
-  /** Aborted campaigns whose last requests are under way. */
+  /** Aborted campaigns whose last requests are in flight. */
   readonly #windingUp = new Map<Role, Promise<unknown>>()
   readonly #terms = new Set<Term>()
-  readonly #underWay = new Set<Promise<void>>()
+  readonly #inFlight = new Set<Promise<void>>()
 
   /** `closing` aborts every campaign. */
   constructor(services: ClientServices, closing: AbortSignal) {
@@ -75,10 +75,10 @@ export class Campaigns {
     await Promise.all(terms.map((term) => term.resign().catch(() => undefined)))
   }
 
-  /** Resigns every leadership and resolves when no request of any campaign is under way. */
+  /** Resigns every leadership and resolves when no request of any campaign is in flight. */
   async resignAll(): Promise<void> {
     await this.resignAllBut(new Set())
-    while (this.#underWay.size > 0) await Promise.all(this.#underWay)
+    while (this.#inFlight.size > 0) await Promise.all(this.#inFlight)
   }
 
   /** Resolves when the resignations that have begun are over. */
@@ -154,7 +154,7 @@ export class Campaigns {
 
   async #openLogAndRun(role: Role, { policy, signal, onePass, onEnd }: CampaignRules): Promise<Term | undefined> {
     let opened: CoordinationLog | undefined
-    const book = this.#services.health.campaign(role, policy, {
+    const registry = this.#services.health.campaign(role, policy, {
       at: () => opened?.lastAnswerAt(role),
       holder: () => {
         const lease = opened?.stateOf(role)?.lease
@@ -163,7 +163,7 @@ export class Campaigns {
         return expiry !== undefined && this.#services.runtime.monotonicNow() < expiry ? lease.member : undefined
       },
     })
-    const health = withStallAlert(this.#services, role, book)
+    const health = withStallAlert(this.#services, role, registry)
     try {
       const log = await this.#openLog(signal, onePass, health)
       opened = log
@@ -207,7 +207,7 @@ export class Campaigns {
     const { runtime } = this.#services
     for (;;) {
       try {
-        return await this.#services.log({ deadline: Number.POSITIVE_INFINITY, signal })
+        return await this.#services.log({ expiresAt: Number.POSITIVE_INFINITY, signal })
       } catch (error) {
         const mayPass = isCoordinationError(error, 'TRANSPORT') && error.retriable
         if (signal.aborted || onePass || !mayPass) throw error
@@ -231,7 +231,7 @@ export class Campaigns {
       () => undefined,
       () => undefined,
     )
-    this.#underWay.add(settled)
-    void settled.then(() => this.#underWay.delete(settled))
+    this.#inFlight.add(settled)
+    void settled.then(() => this.#inFlight.delete(settled))
   }
 }

@@ -7,13 +7,13 @@
 
 import { coordinationError, isCoordinationError, isPermanent } from '../../base/errors.js'
 import { type Instant, instantOf, longestSince } from '../../base/runtime.js'
-import { type Bound, withinTime } from '../../cluster/deadline.js'
+import { type Deadline, withinTime } from '../../cluster/deadline.js'
 import { isOperatingFailure } from '../../cluster/failures.js'
-import { type LookAnswer, LookFailure, type Turn } from '../../cluster/mint.js'
+import { LookupFailure, type TransactionLookup, type Turn } from '../../cluster/mint.js'
 import { mintTwice } from '../../cluster/mint-twice.js'
 import type { EndReached } from '../../cluster/read/follower.js'
 import { producerEpoch, Transaction, TransactionFailure } from '../../cluster/transaction.js'
-import { freshnessLimits, judgeLook, looksFresh, needsSecondMint } from '../../election/look.js'
+import { freshnessLimits, isFresh, judgeLookup, needsSecondMint } from '../../election/lookup.js'
 import type { LeasePolicy } from '../../election/policy.js'
 import type { RoleState } from '../../election/role-state.js'
 import { judgeStranger, type StrangerMemory } from '../../election/stranger.js'
@@ -39,7 +39,7 @@ export type ChallengeOutcome =
   /** Wait until the instant, or a new record of the role, then look again. */
   | { readonly kind: 'wait'; readonly until: number; readonly reason: string }
   /** The coordinator is finishing a transaction: look again very soon. */
-  | { readonly kind: 'busy'; readonly look: LookAnswer | undefined }
+  | { readonly kind: 'busy'; readonly lookup: TransactionLookup | undefined }
   /** A failure that may pass: back off, then evaluate again. */
   | { readonly kind: 'failed'; readonly cause: unknown }
 
@@ -94,7 +94,7 @@ export class Challenge {
   }
 
   /**
-   * Challenges once. `registering` is the registration of this member, if that is under way: the challenge looks meanwhile. It leaves the
+   * Challenges once. `registering` is the registration of this member, if that is in flight: the challenge looks meanwhile. It leaves the
    * failure of a registration to its caller.
    *
    * @throws permanent errors, and the signal's reason.
@@ -114,9 +114,10 @@ export class Challenge {
       const turn = await this.#services.minting.takeTurn(this.#role, 'challenge', this.#patience(), readAhead)
       try {
         // Counted anew, so that a long wait for the turn leaves whole timeouts for its requests.
-        const bound = this.#patience()
-        const reading = ahead ?? (registering === undefined ? this.#read(bound) : this.#whileYoung(registering, turn))
-        succession = await this.#mintInTurn(turn, reading, bound)
+        const deadline = this.#patience()
+        const reading =
+          ahead ?? (registering === undefined ? this.#read(deadline) : this.#whileYoung(registering, turn))
+        succession = await this.#mintInTurn(turn, reading, deadline)
       } finally {
         turn.release()
       }
@@ -127,24 +128,24 @@ export class Challenge {
     }
   }
 
-  #patience(): Bound {
+  #patience(): Deadline {
     const { runtime, settings } = this.#services
     const patienceMs = Math.max(this.#policy.leaseMs, settings.requestTimeoutMs)
-    return { deadline: runtime.monotonicNow() + patienceMs, signal: this.#signal }
+    return { expiresAt: runtime.monotonicNow() + patienceMs, signal: this.#signal }
   }
 
   /** The reading, or undefined where it fails or comes later than a look may be old: others wait for the turn. */
   async #whileYoung(reading: Promise<Reading>, turn: Turn): Promise<Reading | undefined> {
     const { runtime } = this.#services
-    const { lookMs } = freshnessLimits(turn.fastestLookMs ?? 0, this.#policy)
-    return await withinTime(runtime, reading, { deadline: runtime.monotonicNow() + lookMs }).catch(() => undefined)
+    const { lookupMs } = freshnessLimits(turn.fastestLookupMs ?? 0, this.#policy)
+    return await withinTime(runtime, reading, { expiresAt: runtime.monotonicNow() + lookupMs }).catch(() => undefined)
   }
 
-  async #read(bound: Bound): Promise<Reading> {
+  async #read(deadline: Deadline): Promise<Reading> {
     const begunAt = instantOf(this.#services.runtime)
     const [end, transactionVersion] = await Promise.all([
-      this.#log.readToEnd(this.#role, this.#briefly(bound)),
-      this.#isLastLeaderForeign() ? this.#services.transactionVersion(this.#briefly(bound)) : undefined,
+      this.#log.readToEnd(this.#role, this.#briefly(deadline)),
+      this.#isLastLeaderForeign() ? this.#services.transactionVersion(this.#briefly(deadline)) : undefined,
     ])
     return { begunAt, end, transactionVersion }
   }
@@ -158,32 +159,32 @@ export class Challenge {
   /** I10: read to the end and look, both recent enough; mint in the tick in which the later of them is answered. */
   async #mintInTurn(
     turn: Turn,
-    underWay: Promise<Reading | undefined>,
-    bound: Bound,
+    inFlight: Promise<Reading | undefined>,
+    deadline: Deadline,
   ): Promise<Succession | ChallengeOutcome> {
     const { runtime } = this.#services
     const { leaseMs, transactionTimeoutMs } = this.#policy
-    let reading = underWay
+    let reading = inFlight
     let isRead = false
     const readAgain = (): void => {
-      reading = this.#read(bound)
+      reading = this.#read(deadline)
       isRead = false
     }
     let wasSoughtElsewhere = false
     for (;;) {
       // A look that was held up must not raise the limit for its own age.
-      const fastestBefore = turn.fastestLookMs ?? 0
+      const fastestBefore = turn.fastestLookupMs ?? 0
       const isAhead = !isRead
       const leaseBefore = this.#log.newestLeaseOffset(this.#role)
       // Both are waited for in any case: a request that is left behind would keep the next mint from this channel.
-      const [looked, read] = await Promise.allSettled([turn.look(bound), reading])
+      const [described, read] = await Promise.allSettled([turn.describeTransaction(deadline), reading])
       if (read.status === 'rejected') throw read.reason
-      if (looked.status === 'rejected') throw looked.reason
+      if (described.status === 'rejected') throw described.reason
       if (read.value === undefined) return { kind: 'over', reason: 'the registration takes long' }
-      const look = looked.value
+      const lookup = described.value
       const { begunAt, end, transactionVersion } = read.value
       isRead = true
-      this.#log.applyLook(this.#role, look)
+      this.#log.applyLookup(this.#role, lookup)
       const state = this.#log.stateOf(this.#role)
       const evaluation = this.#view.evaluate()
       const now = runtime.monotonicNow()
@@ -198,10 +199,10 @@ export class Challenge {
       }
       // To a machine that was suspended, old answers look new by the monotonic clock.
       const asleepMs = longestSince(runtime, begunAt) - (now - begunAt.monotonic)
-      const ages = { lookMs: now - look.sentAt + asleepMs, endMs: now - end.askedAt + asleepMs }
-      if (!looksFresh(ages, fastestBefore, this.#policy)) {
-        if (now >= bound.deadline)
-          return { kind: 'failed', cause: new LookFailure('No look was answered fast enough', undefined) }
+      const ages = { lookupMs: now - lookup.sentAt + asleepMs, endMs: now - end.askedAt + asleepMs }
+      if (!isFresh(ages, fastestBefore, this.#policy)) {
+        if (now >= deadline.expiresAt)
+          return { kind: 'failed', cause: new LookupFailure('No look was answered fast enough', undefined) }
         readAgain()
         continue
       }
@@ -211,26 +212,26 @@ export class Challenge {
         ownRegistration: this.#view.self().ownRegistration,
         leaseMs,
       }
-      const verdict = judgeLook(state, look, context)
-      if (verdict === 'look-again') return { kind: 'busy', look }
-      if (verdict === 'stranger' && !this.#isOwnUnusedMint(look)) {
-        const judgement = judgeStranger(this.#stranger, look, {
+      const verdict = judgeLookup(state, lookup, context)
+      if (verdict === 'look-again') return { kind: 'busy', lookup }
+      if (verdict === 'stranger' && !this.#isOwnUnusedMint(lookup)) {
+        const judgement = judgeStranger(this.#stranger, lookup, {
           now,
           lastErrorAt: this.#lastErrorAt(),
           slot: evaluation.slot,
           leaseMs,
-          readToEndSinceLastLook: true,
+          readToEndSinceLastLookup: true,
         })
         this.#stranger = judgement.memory
         if (judgement.verdict === 'wait') {
-          const pair = `${look.producerId}:${look.producerEpoch}`
-          return { kind: 'wait', until: judgement.until, reason: `somebody minted ${pair} just now (${look.state})` }
+          const pair = `${lookup.producerId}:${lookup.producerEpoch}`
+          return { kind: 'wait', until: judgement.until, reason: `somebody minted ${pair} just now (${lookup.state})` }
         }
       }
-      if (look.found && state.lease === undefined && !wasSoughtElsewhere) {
+      if (lookup.found && state.lease === undefined && !wasSoughtElsewhere) {
         // The role was led once, and its partition has no lease. It was resigned long ago, or lies in another partition, because the count
         // was changed: then this read rejects with `TOPIC`.
-        await this.#log.readElsewhere(this.#briefly(bound))
+        await this.#log.readElsewhere(this.#briefly(deadline))
         wasSoughtElsewhere = true
         readAgain()
         continue
@@ -243,11 +244,11 @@ export class Challenge {
         turn,
         this.#role,
         transactionTimeoutMs,
-        bound,
-        () => ({ deadline: bound.deadline }),
-        (pair) => !needsSecondMint(state.lease, look, pair),
+        deadline,
+        () => ({ expiresAt: deadline.expiresAt }),
+        (pair) => !needsSecondMint(state.lease, lookup, pair),
       )
-      if (minted.kind === 'busy') return { kind: 'busy', look: undefined }
+      if (minted.kind === 'busy') return { kind: 'busy', lookup: undefined }
       if (minted.kind === 'failed') return minted
       if (minted.kind === 'overtaken') return { kind: 'over', reason: 'somebody else minted at the same time' }
       const { pair } = minted
@@ -272,7 +273,7 @@ export class Challenge {
     return by !== 'slot' || ownRegistration === undefined ? 0 : staggeredMs(state, ownRegistration, slot, this.#policy)
   }
 
-  #isOwnUnusedMint({ found, producerId, producerEpoch }: LookAnswer): boolean {
+  #isOwnUnusedMint({ found, producerId, producerEpoch }: TransactionLookup): boolean {
     const unused = this.#services.minting.unusedPairs.get(this.#role)
     return found && unused?.producerId === producerId && unused.producerEpoch === producerEpoch
   }
@@ -284,8 +285,8 @@ export class Challenge {
     const role = this.#role
     const self = this.#view.self()
     this.#log.nameProducer(role, token.producerId)
-    const bound: Bound = {
-      deadline: runtime.monotonicNow() + this.#policy.leaseMs,
+    const deadline: Deadline = {
+      expiresAt: runtime.monotonicNow() + this.#policy.leaseMs,
       replicationTimeoutMs: replicationTimeoutMs(settings, this.#policy),
     }
     const state = this.#log.stateOf(role)
@@ -308,15 +309,15 @@ export class Challenge {
     const epoch = producerEpoch(role, token)
     const transaction = new Transaction(transactions, epoch)
     try {
-      const offsets = await transaction.send([{ topic: settings.topic, partition, records }], bound)
+      const offsets = await transaction.send([{ topic: settings.topic, partition, records }], deadline)
       const term = offsets[0]?.[0]
       const leaseSentAt = transaction.enlistedAt(settings.topic, partition)
       if (term === undefined || leaseSentAt === undefined) throw new Error('an appended lease has an offset')
-      await this.#log.readTo(role, term, { ...bound, signal: this.#signal })
+      await this.#log.readTo(role, term, { ...deadline, signal: this.#signal })
       const latest = this.#log.stateOf(role)
       if (latest !== undefined) this.#throwIfSuperseded(latest)
       this.#signal.throwIfAborted()
-      await transaction.end(true, { ...bound, replicationTimeoutMs: endTimeoutMs(settings) })
+      await transaction.end(true, { ...deadline, replicationTimeoutMs: endTimeoutMs(settings) })
       if (epoch.taint !== undefined) throw new TransactionFailure({ kind: 'failed' }, epoch.taint)
       this.#services.minting.unusedPairs.delete(role)
       if (longestSince(runtime, leaseSentAt) > this.#policy.leaseMs - renewalReserveMs(this.#policy)) {
@@ -350,7 +351,7 @@ export class Challenge {
           return { kind: 'over', reason: 'somebody else minted before the first lease' }
         if (error.reason.kind === 'commit-unknown') return { kind: 'failed', cause: error }
       }
-      await transaction.end(false, bound).catch(() => undefined)
+      await transaction.end(false, deadline).catch(() => undefined)
       return failedOrThrow(error, this.#signal)
     }
   }
@@ -368,10 +369,10 @@ export class Challenge {
   }
 
   /** A short bound for what is read within a turn: the seals and challenges of other roles wait for the same turn. */
-  #briefly({ deadline, signal }: Bound): Bound {
+  #briefly({ expiresAt, signal }: Deadline): Deadline {
     const { runtime, settings } = this.#services
-    const briefly = Math.min(deadline, runtime.monotonicNow() + settings.requestTimeoutMs)
-    return signal === undefined ? { deadline: briefly } : { deadline: briefly, signal }
+    const briefly = Math.min(expiresAt, runtime.monotonicNow() + settings.requestTimeoutMs)
+    return signal === undefined ? { expiresAt: briefly } : { expiresAt: briefly, signal }
   }
 }
 

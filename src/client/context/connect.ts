@@ -28,7 +28,7 @@ export function connect({ kafka, runtime, compression }: Settings, diagnostics: 
   return openKafkaConnection({ kafka, runtime, onThrottled: quotaWarning(runtime, diagnostics) })
 }
 
-const shortestToldPauseMs = 100
+const shortestReportedPauseMs = 100
 const warningIntervalMs = 60_000
 
 /** Warns that a quota slows this client down, at most once a minute. */
@@ -36,7 +36,7 @@ function quotaWarning(runtime: Runtime, diagnostics: Diagnostics): (broker: stri
   let quietUntil = Number.NEGATIVE_INFINITY
   return (broker, pauseMs) => {
     const now = runtime.monotonicNow()
-    if (pauseMs < shortestToldPauseMs || now < quietUntil) return
+    if (pauseMs < shortestReportedPauseMs || now < quietUntil) return
     quietUntil = now + warningIntervalMs
     diagnostics.warn(
       { broker, pauseMs },

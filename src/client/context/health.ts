@@ -108,7 +108,7 @@ export interface LeadHealth {
 export const longestPauseMs = 5_000
 
 /** The health of the roles of one client. */
-export class HealthBook {
+export class HealthRegistry {
   readonly #runtime: Runtime
   /** The longest time that the follower of a healthy partition may go without an answer. */
   readonly #longestSilenceMs: number

@@ -15,7 +15,7 @@ export interface RoleMemory {
   readonly incarnations: Map<Role, Incarnation>
 }
 
-const mostEndedTokens = 16
+const maxEndedTokens = 16
 
 export function emptyRoleMemory(): RoleMemory {
   return { endedTokens: new Map(), incarnations: new Map() }
@@ -23,7 +23,7 @@ export function emptyRoleMemory(): RoleMemory {
 
 /** Remembers that a token of this process no longer leads; the newest tokens of each role are kept. */
 export function rememberEndedToken({ endedTokens }: RoleMemory, role: Role, token: FencingToken): void {
-  endedTokens.set(role, [...(endedTokens.get(role) ?? []), token].slice(-mostEndedTokens))
+  endedTokens.set(role, [...(endedTokens.get(role) ?? []), token].slice(-maxEndedTokens))
 }
 
 /**

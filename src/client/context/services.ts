@@ -7,12 +7,12 @@
 import type { Runtime } from '../../base/runtime.js'
 import type { Channel, ClusterConnection } from '../../cluster/connection.js'
 import { Coordinators } from '../../cluster/coordinator.js'
-import type { Bound } from '../../cluster/deadline.js'
+import type { Deadline } from '../../cluster/deadline.js'
 import { transactionVersionOf } from '../../cluster/features.js'
 import { Metadata } from '../../cluster/metadata.js'
 import { Minting } from '../../cluster/mint.js'
 import { Follower, longPollMs } from '../../cluster/read/follower.js'
-import { ensureTopic, type TopicWish } from '../../cluster/topic.js'
+import { ensureTopic, type TopicSpec } from '../../cluster/topic.js'
 import type { TransactionDependencies } from '../../cluster/transaction.js'
 import { LazyTopic } from '../../table/lazy-topic.js'
 import type { Diagnostics } from '../../telemetry/diagnostics.js'
@@ -21,7 +21,7 @@ import { NotesLog } from '../logs/notes-log.js'
 import type { Settings } from '../settings.js'
 import { ClockJumpDetector } from './clock-jump-detector.js'
 import { closableConnection } from './closable-connection.js'
-import { HealthBook } from './health.js'
+import { HealthRegistry } from './health.js'
 import { RequestFailures } from './request-failures.js'
 import { emptyRoleMemory, type RoleMemory } from './role-memory.js'
 
@@ -38,17 +38,17 @@ export interface Services {
   readonly transactions: TransactionDependencies
   readonly notes: NotesLog
   /** The log of the coordination topic, found, made and checked at first use. */
-  log(bound: Bound): Promise<CoordinationLog>
+  log(deadline: Deadline): Promise<CoordinationLog>
   /** Finds a topic, makes it where the wish says so, checks it, and gives a follower of it, which closes with the client. */
-  follow(wish: TopicWish, channel: Channel, bound: Bound): Promise<{ follower: Follower; partitions: number }>
+  follow(spec: TopicSpec, channel: Channel, deadline: Deadline): Promise<{ follower: Follower; partitions: number }>
   /** The cluster's `transaction.version`, asked for until the bound ends. */
-  transactionVersion(bound: Bound): Promise<number>
+  transactionVersion(deadline: Deadline): Promise<number>
 }
 
 /** With those that only campaigns and terms need. */
 export interface ClientServices extends Services {
   readonly clockJumps: ClockJumpDetector
-  readonly health: HealthBook
+  readonly health: HealthRegistry
   readonly memory: RoleMemory
   close(): void
 }
@@ -74,12 +74,12 @@ export function openServices(settings: Settings, cluster: ClusterConnection, dia
   let isClosed = false
 
   async function follow(
-    wish: TopicWish,
+    spec: TopicSpec,
     channel: Channel,
-    bound: Bound,
+    deadline: Deadline,
   ): Promise<{ follower: Follower; partitions: number }> {
-    const { topic } = wish
-    const facts = await ensureTopic({ connection, metadata, runtime, requestTimeoutMs }, wish, bound)
+    const { topic } = spec
+    const facts = await ensureTopic({ connection, metadata, runtime, requestTimeoutMs }, spec, deadline)
     for (const warning of facts.warnings) diagnostics.warn({ topic }, warning)
     const longestSilenceMs =
       facts.deleteRetentionMs === undefined ? defaultLongestSilenceMs : Math.max(1_000, facts.deleteRetentionMs / 4)
@@ -94,8 +94,8 @@ export function openServices(settings: Settings, cluster: ClusterConnection, dia
 
   async function openLog(): Promise<CoordinationLog> {
     const { createTopic: create, partitions, partitionsAreFixed, replicationFactor } = settings
-    const wish = { topic, create, partitions, partitionsAreFixed, replicationFactor }
-    const followed = await follow(wish, 'poll', { deadline: runtime.monotonicNow() + 2 * requestTimeoutMs })
+    const spec = { topic, create, partitions, partitionsAreFixed, replicationFactor }
+    const followed = await follow(spec, 'poll', { expiresAt: runtime.monotonicNow() + 2 * requestTimeoutMs })
     return new CoordinationLog(followed.follower, followed.partitions, runtime, diagnostics)
   }
 
@@ -110,13 +110,13 @@ export function openServices(settings: Settings, cluster: ClusterConnection, dia
     coordinators,
     minting: new Minting(connection, coordinators, runtime),
     clockJumps: new ClockJumpDetector(runtime),
-    health: new HealthBook(runtime, longPollMs + requestTimeoutMs),
+    health: new HealthRegistry(runtime, longPollMs + requestTimeoutMs),
     transactions: { connection, metadata, runtime, requestTimeoutMs, coordinators },
     memory: emptyRoleMemory(),
     notes: new NotesLog({ settings, metadata, diagnostics, follow }),
     log: ({ signal }) => log.create(signal),
     follow,
-    transactionVersion: (bound) => transactionVersionOf(connection, runtime, requestTimeoutMs, bound),
+    transactionVersion: (deadline) => transactionVersionOf(connection, runtime, requestTimeoutMs, deadline),
     close() {
       isClosed = true
       for (const follower of followers) follower.close()

@@ -85,7 +85,7 @@ export class Journal {
     this.#rows = await this.#persist(() => notes.write(records))
     this.#setClock(sentAt)
     for (const { memberId: member, term: ofTerm, number: _, ...run } of runs) {
-      diagnostics.tell('run', { role, member, term: String(ofTerm), ...run })
+      diagnostics.emit('run', { role, member, term: String(ofTerm), ...run })
     }
     // No job may begin in a process that has stood still for its lease since the commit.
     if (this.#term.remainingMs() === 0) await this.#persist(() => this.#term.renew())
@@ -101,8 +101,8 @@ export class Journal {
     }
     const appendedAt = Number(receipt.appendTime)
     const isAhead = this.#offsetMs > appendedAt + 1 - sentAt
-    const least = appendedAt - receipt.receivedAt
-    this.#offsetMs = isAhead ? least : Math.max(this.#offsetMs, least)
+    const min = appendedAt - receipt.receivedAt
+    this.#offsetMs = isAhead ? min : Math.max(this.#offsetMs, min)
   }
 
   /** A row that is written twice replaces itself, so each step may be repeated. */
@@ -111,7 +111,7 @@ export class Journal {
     const { role } = this.#term
     const check = (error: unknown, attempt: number): void => {
       if (!isCoordinationError(error, 'TRANSPORT') && !isCoordinationError(error, 'TRANSACTION_ABORTED')) throw error
-      if (attempt === 0) diagnostics.alert({ role, err: error }, `The runs of '${role}' wait for the topic of notes`)
+      if (attempt === 0) diagnostics.alert({ role, err: error }, `The runs of '${role}' wait for the notes topic`)
     }
     return await retry(runtime, untilAborted(this.#signal), { check }, step)
   }

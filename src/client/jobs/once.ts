@@ -14,7 +14,7 @@ export interface OncePerOptions {
   readonly waitedMs?: number | undefined
   /** A crash may cut off a run. With `run`, the next start in the period runs it again. Default `run`. */
   readonly interrupted?: 'run' | 'skip' | undefined
-  /** Ends the wait for the topic of notes. A work that throws after the abort counts as cut off, and not as failed. */
+  /** Ends the wait for the notes topic. A work that throws after the abort counts as cut off, and not as failed. */
   readonly signal?: AbortSignal | undefined
 }
 

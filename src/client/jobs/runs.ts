@@ -1,5 +1,5 @@
 /** The runs of a role as any process can tell them. */
-import type { Bound } from '../../cluster/deadline.js'
+import type { Deadline } from '../../cluster/deadline.js'
 import type { Role } from '../../format/names.js'
 import type { DueRow, MissReason, RunOutcome, RunRow } from '../../format/notes/rows.js'
 import type { Services } from '../context/services.js'
@@ -26,14 +26,14 @@ export interface PastRun extends DueRun {
 }
 
 /** Newest first. A due time and a running run are believed only while the term that wrote them lasts. */
-export async function runsOf(services: Services, role: Role, bound: Bound): Promise<readonly PastRun[]> {
+export async function runsOf(services: Services, role: Role, deadline: Deadline): Promise<readonly PastRun[]> {
   const { notes } = services
-  await notes.readIfPresent([role], bound)
+  await notes.readIfPresent([role], deadline)
   const before = notes.rowsOf(role)
   if (before.due === undefined && before.runs.length === 0) return []
-  const { state, term, authority } = await describeRole(services, role, bound)
+  const { state, term, authority } = await describeRole(services, role, deadline)
   // A run may have ended, or a term begun, while the role was described.
-  await notes.readIfPresent([role], bound)
+  await notes.readIfPresent([role], deadline)
   const rows = notes.rowsOf(role)
   const isHeld = (state === 'held' || state === 'unproven') && authority !== 'superseded'
   const known = new Set([before.due, ...before.runs])

@@ -7,14 +7,14 @@
 import { type CoordinationError, coordinationError } from '../../base/errors.js'
 import { withSignal } from '../../base/linked-signal.js'
 import type { Runtime } from '../../base/runtime.js'
-import type { Bound } from '../../cluster/deadline.js'
-import type { LookAnswer } from '../../cluster/mint.js'
+import type { Deadline } from '../../cluster/deadline.js'
+import type { TransactionLookup } from '../../cluster/mint.js'
 import type { EndReached, Follower, PartitionReader } from '../../cluster/read/follower.js'
 import type { SettledRecord } from '../../cluster/read/markers.js'
 import { readRecord } from '../../election/record.js'
 import { applyRuns } from '../../election/renewal-runs.js'
 import {
-  applyLook,
+  applyLookup,
   applyRecord,
   emptyRoleState,
   type Finding,
@@ -134,27 +134,27 @@ export class CoordinationLog {
   }
 
   /** Follows the role's partition, asks for its end now, and resolves when that was read. */
-  async readToEnd(role: Role, bound: Bound): Promise<EndReached> {
+  async readToEnd(role: Role, deadline: Deadline): Promise<EndReached> {
     this.throwIfTopicChanged()
-    return await this.#readToEnd(this.partitionOf(role), bound)
+    return await this.#readToEnd(this.partitionOf(role), deadline)
   }
 
   /** Resolves when the role's partition, which is followed, was read up to the record at `offset`, whether or not that is committed. */
-  async readTo(role: Role, offset: bigint, bound: Bound): Promise<void> {
+  async readTo(role: Role, offset: bigint, deadline: Deadline): Promise<void> {
     this.throwIfTopicChanged()
-    await this.#follower.readTo(this.partitionOf(role), offset, bound)
+    await this.#follower.readTo(this.partitionOf(role), offset, deadline)
     this.throwIfTopicChanged()
   }
 
   /** Follows the partitions of the roles, or all (undefined), asks for their ends now, and resolves when all were read. */
-  async readAllToEnd(roles: Iterable<Role> | undefined, { signal, ...bound }: Bound): Promise<void> {
+  async readAllToEnd(roles: Iterable<Role> | undefined, { signal, ...deadline }: Deadline): Promise<void> {
     this.throwIfTopicChanged()
     const partitions =
       roles === undefined
         ? Array.from({ length: this.partitions }, (_, partition) => partition)
         : new Set([...roles].map((role) => this.partitionOf(role)))
     // The signal goes to the wait for all, so that it gets one listener and not one for each partition.
-    await withSignal(Promise.all([...partitions].map((partition) => this.#readToEnd(partition, bound))), signal)
+    await withSignal(Promise.all([...partitions].map((partition) => this.#readToEnd(partition, deadline))), signal)
   }
 
   /**
@@ -163,11 +163,11 @@ export class CoordinationLog {
    *
    * @throws `TOPIC` where that is so.
    */
-  async readElsewhere({ signal, ...bound }: Bound): Promise<void> {
+  async readElsewhere({ signal, ...deadline }: Deadline): Promise<void> {
     const unread = Array.from({ length: this.partitions }, (_, partition) => partition).filter(
       (partition) => this.#folds.get(partition)?.liveSince === undefined,
     )
-    await withSignal(Promise.all(unread.map((partition) => this.#readToEnd(partition, bound))), signal)
+    await withSignal(Promise.all(unread.map((partition) => this.#readToEnd(partition, deadline))), signal)
   }
 
   /** The roles of which the followed partitions hold anything. */
@@ -175,13 +175,13 @@ export class CoordinationLog {
     return [...this.#folds.values()].flatMap(({ roles, before }) => [...(before ?? roles).keys()])
   }
 
-  async #readToEnd(partition: number, bound: Bound): Promise<EndReached> {
+  async #readToEnd(partition: number, deadline: Deadline): Promise<EndReached> {
     if (!this.#folds.has(partition)) {
       const fold: PartitionFold = { roles: new Map(), before: undefined, liveSince: undefined, watched: new Map() }
       this.#folds.set(partition, fold)
       this.#follower.follow(partition, this.#reader(partition, fold))
     }
-    const reached = await this.#follower.readToEnd(partition, bound)
+    const reached = await this.#follower.readToEnd(partition, deadline)
     this.throwIfTopicChanged()
     return reached
   }
@@ -245,11 +245,11 @@ export class CoordinationLog {
   }
 
   /** Takes what a look showed into the role's state (I7). */
-  applyLook(role: Role, look: LookAnswer): void {
+  applyLookup(role: Role, lookup: TransactionLookup): void {
     const fold = this.#folds.get(this.partitionOf(role))
     this.#update(role, (state) => {
-      const { state: next, findings } = applyLook(state, look)
-      if (fold?.before === undefined) for (const finding of findings) this.#tell(this.partitionOf(role), finding)
+      const { state: next, findings } = applyLookup(state, lookup)
+      if (fold?.before === undefined) for (const finding of findings) this.#report(this.partitionOf(role), finding)
       return next
     })
   }
@@ -286,7 +286,7 @@ export class CoordinationLog {
         fold.roles = new Map()
         fold.liveSince = undefined
         for (const [role, { named }] of known) fold.roles.set(role, emptyRoleState(role, { named }))
-        this.#diagnostics.tell('reread', { partition, state: 'started' })
+        this.#diagnostics.emit('reread', { partition, state: 'started' })
         this.#notifyAll(partition, known.keys())
       },
       records: (records, settledBelow) => this.#fold(partition, fold, records, settledBelow),
@@ -299,13 +299,13 @@ export class CoordinationLog {
           if (earlier !== undefined) fold.roles.set(role, withKnownReceipts(state, earlier))
         }
         this.#checkPlacement(partition, fold)
-        this.#diagnostics.tell('reread', { partition, state: 'caught-up' })
+        this.#diagnostics.emit('reread', { partition, state: 'caught-up' })
         this.#notifyAll(partition, known?.keys())
       },
       topicChanged: (error) => this.#endForTopic(error),
       isPatient: () => this.#impatient === 0 && this.#listenersToAll.size === 0,
       undecodable: (offset, reason) =>
-        this.#diagnostics.tell('unreadable-record', { partition, offset: offset.toString(), reason }),
+        this.#diagnostics.emit('unreadable-record', { partition, offset: offset.toString(), reason }),
     }
   }
 
@@ -314,12 +314,17 @@ export class CoordinationLog {
     applyRuns(records, (record) => {
       const read = readRecord(record)
       if (read.kind === 'unreadable-key') {
-        this.#tell(partition, { kind: 'unreadable-record', role: undefined, offset: read.offset, reason: read.reason })
+        this.#report(partition, {
+          kind: 'unreadable-record',
+          role: undefined,
+          offset: read.offset,
+          reason: read.reason,
+        })
         return false
       }
       const before = fold.roles.get(read.role) ?? emptyRoleState(read.role)
       const { state, finding } = applyRecord(before, read)
-      if (finding !== undefined) this.#tell(partition, finding)
+      if (finding !== undefined) this.#report(partition, finding)
       fold.roles.set(read.role, state)
       touched.add(read.role)
       return read.kind === 'lease' && finding === undefined
@@ -332,8 +337,8 @@ export class CoordinationLog {
     for (const role of touched) this.#notify(role)
   }
 
-  #tell(partition: number, { kind, role, offset, reason }: Finding): void {
-    this.#diagnostics.tell(kind, {
+  #report(partition: number, { kind, role, offset, reason }: Finding): void {
+    this.#diagnostics.emit(kind, {
       ...(role === undefined ? {} : { role }),
       partition,
       offset: offset.toString(),

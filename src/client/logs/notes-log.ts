@@ -1,10 +1,10 @@
-/** Follows the partitions of the topic of notes that a client has asked for. It writes nothing, and sends no request before its first use. */
+/** Follows the partitions of the notes topic that a client has asked for. It writes nothing, and sends no request before its first use. */
 
 import type { CoordinationError } from '../../base/errors.js'
-import type { Bound } from '../../cluster/deadline.js'
+import type { Deadline } from '../../cluster/deadline.js'
 import type { Metadata } from '../../cluster/metadata.js'
 import type { Follower } from '../../cluster/read/follower.js'
-import type { TopicWish } from '../../cluster/topic.js'
+import type { TopicSpec } from '../../cluster/topic.js'
 import type { Role } from '../../format/names.js'
 import { notesPartitions } from '../../format/notes/topic.js'
 import { rolePartition } from '../../format/partition.js'
@@ -13,13 +13,13 @@ import { TableView } from '../../table/table-view.js'
 import type { Diagnostics } from '../../telemetry/diagnostics.js'
 import type { Settings } from '../settings.js'
 import { type NotesView, noRows, notesRules, type RoleRows } from './notes-view.js'
-import { notesTopicWish } from './topic-specs.js'
+import { notesTopicSpec } from './topic-specs.js'
 
 interface NotesDependencies {
   readonly settings: Settings
   readonly metadata: Metadata
   readonly diagnostics: Diagnostics
-  follow(wish: TopicWish, channel: 'notes', bound: Bound): Promise<{ follower: Follower }>
+  follow(spec: TopicSpec, channel: 'notes', deadline: Deadline): Promise<{ follower: Follower }>
 }
 
 export interface NotesListener {
@@ -39,10 +39,10 @@ export class NotesLog {
   constructor({ settings, metadata, diagnostics, follow }: NotesDependencies) {
     const { runtime, requestTimeoutMs } = settings
     const open = async (create: boolean): Promise<Follower> => {
-      const deadline = runtime.monotonicNow() + 2 * requestTimeoutMs
-      return (await follow(notesTopicWish(settings, create), 'notes', { deadline })).follower
+      const expiresAt = runtime.monotonicNow() + 2 * requestTimeoutMs
+      return (await follow(notesTopicSpec(settings, create), 'notes', { expiresAt })).follower
     }
-    const topic = (): string => notesTopicWish(settings, false).topic
+    const topic = (): string => notesTopicSpec(settings, false).topic
     this.#diagnostics = diagnostics
     this.#topic = new LazyTopic({ metadata, runtime, requestTimeoutMs, topic, open })
   }
@@ -63,11 +63,11 @@ export class NotesLog {
   }
 
   /** Reads the partitions of the roles, or all, to their ends. False if there is no topic: observers make none. */
-  async readIfPresent(roles: Iterable<Role> | undefined, bound: Bound): Promise<boolean> {
-    const follower = await this.#topic.find(bound.signal)
+  async readIfPresent(roles: Iterable<Role> | undefined, deadline: Deadline): Promise<boolean> {
+    const follower = await this.#topic.find(deadline.signal)
     if (follower === undefined) return false
     const partitions = roles === undefined ? Array(notesPartitions).keys() : new Set([...roles].map(partitionOf))
-    await Promise.all([...partitions].map((partition) => this.#tableOf(follower, partition).readToEnd(bound)))
+    await Promise.all([...partitions].map((partition) => this.#tableOf(follower, partition).readToEnd(deadline)))
     return true
   }
 

@@ -1,5 +1,5 @@
 /**
- * Folds the records of the topic of notes into each role's note, next due time and runs. No I/O.
+ * Folds the records of the notes topic into each role's note, next due time and runs. No I/O.
  *
  * All rows of a role are written under one transactional id, so they settle in the order of their offsets.
  */

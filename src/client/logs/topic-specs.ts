@@ -1,33 +1,33 @@
-/** What a client wants of the fleets' topic and of the topic of notes, whoever looks for them. */
+/** What a client wants of the fleet topic and of the notes topic, whoever looks for them. */
 
 import { coordinationError } from '../../base/errors.js'
-import type { TopicWish } from '../../cluster/topic.js'
+import type { TopicSpec } from '../../cluster/topic.js'
 import { fleetPartitions, fleetTopic } from '../../format/fleet/topic.js'
 import { notesPartitions, notesTopic } from '../../format/notes/topic.js'
 import type { Settings } from '../settings.js'
 
 /** Kafka's limit for names of topics. */
-const mostTopicCharacters = 249
+const maxTopicCharacters = 249
 
 /**
  * With `create` a missing topic is made, if the client's `createTopic` allows that.
  *
  * @throws `CONFIG` for a coordination topic whose name leaves no room for that of fleets.
  */
-export function fleetTopicWish(settings: Settings, create: boolean): Required<TopicWish> {
-  return wishBeside(settings, { of: 'fleets', topic: fleetTopic(settings.topic), partitions: fleetPartitions, create })
+export function fleetTopicSpec(settings: Settings, create: boolean): Required<TopicSpec> {
+  return specBeside(settings, { of: 'fleets', topic: fleetTopic(settings.topic), partitions: fleetPartitions, create })
 }
 
-/** @throws as `fleetTopicWish`. */
-export function notesTopicWish(settings: Settings, create: boolean): Required<TopicWish> {
-  return wishBeside(settings, { of: 'notes', topic: notesTopic(settings.topic), partitions: notesPartitions, create })
+/** @throws as `fleetTopicSpec`. */
+export function notesTopicSpec(settings: Settings, create: boolean): Required<TopicSpec> {
+  return specBeside(settings, { of: 'notes', topic: notesTopic(settings.topic), partitions: notesPartitions, create })
 }
 
-function wishBeside(
+function specBeside(
   settings: Settings,
-  { of, topic, partitions, create }: Pick<TopicWish, 'topic' | 'partitions' | 'create'> & { readonly of: string },
-): Required<TopicWish> {
-  const excess = topic.length - mostTopicCharacters
+  { of, topic, partitions, create }: Pick<TopicSpec, 'topic' | 'partitions' | 'create'> & { readonly of: string },
+): Required<TopicSpec> {
+  const excess = topic.length - maxTopicCharacters
   if (excess > 0) {
     throw coordinationError(
       'CONFIG',

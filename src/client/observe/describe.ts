@@ -6,13 +6,13 @@
  */
 
 import { isCoordinationError } from '../../base/errors.js'
-import { type Bound, pause } from '../../cluster/deadline.js'
+import { type Deadline, pause } from '../../cluster/deadline.js'
+import { describeTransactions } from '../../cluster/describe-transactions.js'
 import { transportError } from '../../cluster/failures.js'
-import { lookAtAll } from '../../cluster/looks.js'
-import type { LookAnswer } from '../../cluster/mint.js'
+import type { TransactionLookup } from '../../cluster/mint.js'
 import { concurrentTransactionsDelayMs } from '../../cluster/retry.js'
 import { type Authority, authorityOf } from '../../election/authority.js'
-import { isBeingFinished } from '../../election/look.js'
+import { isBeingFinished } from '../../election/lookup.js'
 import type { RoleState } from '../../election/role-state.js'
 import { holdsAnything, type LeadershipStatus, leadershipStatus } from '../../election/status.js'
 import type { Role } from '../../format/names.js'
@@ -23,7 +23,7 @@ import type { CoordinationLog } from '../logs/coordination-log.js'
 interface Observed {
   readonly log: CoordinationLog
   readonly state: RoleState | undefined
-  readonly look: LookAnswer
+  readonly lookup: TransactionLookup
   readonly transactionVersion: number
 }
 
@@ -33,8 +33,8 @@ const newestLeaseAttempts = 4
 const longestMarkerWaitMs = 1_000
 
 /** The state of a role as the log and the coordinator show it now. */
-export async function describeRole(services: Services, role: Role, bound: Bound): Promise<LeadershipStatus> {
-  const { status } = await observeRole(services, role, bound)
+export async function describeRole(services: Services, role: Role, deadline: Deadline): Promise<LeadershipStatus> {
+  const { status } = await observeRole(services, role, deadline)
   return status
 }
 
@@ -42,47 +42,47 @@ export async function describeRole(services: Services, role: Role, bound: Bound)
 export async function observeRole(
   services: Services,
   role: Role,
-  bound: Bound,
+  deadline: Deadline,
 ): Promise<{ readonly status: LeadershipStatus; readonly isExplained: boolean }> {
-  const observed = await observe(services, role, bound, tokenOf)
+  const observed = await observe(services, role, deadline, tokenOf)
   const { log, state, authority } = observed
   return { status: statusOf(services, log, role, { state, authority }), isExplained: agrees(observed, authority) }
 }
 
 /** The states of all roles that are led, were not given up, or are waited for, by one read and few looks. */
-export async function describeAll(services: Services, bound: Bound): Promise<readonly LeadershipStatus[]> {
+export async function describeAll(services: Services, deadline: Deadline): Promise<readonly LeadershipStatus[]> {
   const statuses: LeadershipStatus[] = []
   try {
-    const log = await services.log(bound)
+    const log = await services.log(deadline)
     const [, transactionVersion] = await Promise.all([
-      log.readAllToEnd(undefined, bound),
-      services.transactionVersion(bound),
+      log.readAllToEnd(undefined, deadline),
+      services.transactionVersion(deadline),
     ])
     const roles = log.knownRoles().filter((role) => {
       const state = log.stateOf(role)
       return state === undefined || holdsAnything(state)
     })
-    const looks = await lookAtAll(services, roles, bound)
+    const lookups = await describeTransactions(services, roles, deadline)
     for (const role of roles) {
-      bound.signal?.throwIfAborted()
-      const look = looks.get(role)
-      if (isCoordinationError(look)) {
+      deadline.signal?.throwIfAborted()
+      const lookup = lookups.get(role)
+      if (isCoordinationError(lookup)) {
         statuses.push(statusOf(services, log, role, { state: log.stateOf(role), authority: 'unknown' }))
         continue
       }
-      if (look !== undefined) log.applyLook(role, look)
+      if (lookup !== undefined) log.applyLookup(role, lookup)
       const state = log.stateOf(role)
       // The look may have made a tombstone count, so that the role was given up.
       if (state !== undefined && !holdsAnything(state)) continue
-      const observed = look === undefined ? undefined : { log, state, look, transactionVersion }
+      const observed = lookup === undefined ? undefined : { log, state, lookup, transactionVersion }
       const authority = observed === undefined ? 'unknown' : judge(observed, tokenOf(state))
-      const isPlain = observed !== undefined && agrees(observed, authority) && !isBeingFinished(observed.look)
+      const isPlain = observed !== undefined && agrees(observed, authority) && !isBeingFinished(observed.lookup)
       statuses.push(
-        isPlain ? statusOf(services, log, role, { state, authority }) : await describeRole(services, role, bound),
+        isPlain ? statusOf(services, log, role, { state, authority }) : await describeRole(services, role, deadline),
       )
     }
   } catch (error) {
-    if (bound.signal?.aborted) throw bound.signal.reason
+    if (deadline.signal?.aborted) throw deadline.signal.reason
     throw transportError(error)
   }
   return statuses
@@ -114,9 +114,9 @@ export async function checkTokenOf(
   services: Services,
   role: Role,
   token: FencingToken,
-  bound: Bound,
+  deadline: Deadline,
 ): Promise<Authority> {
-  const { authority } = await observe(services, role, bound, () => token)
+  const { authority } = await observe(services, role, deadline, () => token)
   return authority
 }
 
@@ -127,51 +127,54 @@ export async function checkTokenOf(
 async function observe(
   services: Services,
   role: Role,
-  bound: Bound,
+  deadline: Deadline,
   tokenOf: (state: RoleState | undefined) => FencingToken | undefined,
 ): Promise<Observed & { readonly authority: Authority }> {
   const { runtime } = services
-  const giveUpAt = Math.min(bound.deadline, runtime.monotonicNow() + longestMarkerWaitMs)
+  const giveUpAt = Math.min(deadline.expiresAt, runtime.monotonicNow() + longestMarkerWaitMs)
   try {
     let mismatches = 0
     for (let attempt = 0; ; attempt++) {
-      const observed = await observeOnce(services, role, bound)
+      const observed = await observeOnce(services, role, deadline)
       const authority = judge(observed, tokenOf(observed.state))
-      const isFinishing = isBeingFinished(observed.look)
+      const isFinishing = isBeingFinished(observed.lookup)
       if (agrees(observed, authority) && (!isFinishing || attempt >= newestLeaseAttempts)) {
         return { ...observed, authority }
       }
       // The transaction may have been finished between the reading and the look, so a single mismatch proves nothing.
       if (isFinishing ? runtime.monotonicNow() >= giveUpAt : ++mismatches > 1) return { ...observed, authority }
-      if (isFinishing) await pause(runtime, concurrentTransactionsDelayMs(attempt), bound)
+      if (isFinishing) await pause(runtime, concurrentTransactionsDelayMs(attempt), deadline)
     }
   } catch (error) {
-    if (bound.signal?.aborted) throw bound.signal.reason
+    if (deadline.signal?.aborted) throw deadline.signal.reason
     throw transportError(error)
   }
 }
 
 /** Whether the log accounts for what the look shows. */
-function agrees({ state, look }: Observed, authority: Authority): boolean {
+function agrees({ state, lookup }: Observed, authority: Authority): boolean {
   if (authority === 'current') return true
   const lease = state?.lease
   // Without a lease in the log, an id that the coordinator knows may be the role's first leader, who came after the reading.
-  if (lease === undefined) return !look.found
-  return look.producerId === lease.header.producerId && look.producerEpoch === lease.header.producerEpoch
+  if (lease === undefined) return !lookup.found
+  return lookup.producerId === lease.header.producerId && lookup.producerEpoch === lease.header.producerEpoch
 }
 
-async function observeOnce(services: Services, role: Role, bound: Bound): Promise<Observed> {
-  const log = await services.log(bound)
-  const [, transactionVersion] = await Promise.all([log.readToEnd(role, bound), services.transactionVersion(bound)])
-  const look = await services.minting.look(role, bound)
-  log.applyLook(role, look)
+async function observeOnce(services: Services, role: Role, deadline: Deadline): Promise<Observed> {
+  const log = await services.log(deadline)
+  const [, transactionVersion] = await Promise.all([
+    log.readToEnd(role, deadline),
+    services.transactionVersion(deadline),
+  ])
+  const lookup = await services.minting.describeTransaction(role, deadline)
+  log.applyLookup(role, lookup)
   const state = log.stateOf(role)
   // Not `vacant` before it is certain that the role lies in no other partition.
-  if (look.found && state !== undefined && state.lease === undefined) await log.readElsewhere(bound)
-  return { log, state, look, transactionVersion }
+  if (lookup.found && state !== undefined && state.lease === undefined) await log.readElsewhere(deadline)
+  return { log, state, lookup, transactionVersion }
 }
 
-function judge({ state, look, transactionVersion }: Observed, token: FencingToken | undefined): Authority {
+function judge({ state, lookup, transactionVersion }: Observed, token: FencingToken | undefined): Authority {
   if (state === undefined || token === undefined) return 'unknown'
-  return authorityOf(token, state, look, transactionVersion)
+  return authorityOf(token, state, lookup, transactionVersion)
 }

@@ -5,7 +5,7 @@
  */
 
 import { coordinationError } from '../../base/errors.js'
-import type { Bound } from '../../cluster/deadline.js'
+import type { Deadline } from '../../cluster/deadline.js'
 import { transportError } from '../../cluster/failures.js'
 import { scanPartition } from '../../cluster/read/scan.js'
 import { type PastTerm, TermHistory } from '../../election/history.js'
@@ -14,30 +14,30 @@ import type { Role } from '../../format/names.js'
 import type { Services } from '../context/services.js'
 
 /** A bound on memory for a role that changes hands all the time. */
-const mostTerms = 1_000
+const maxTerms = 1_000
 
 /** The terms of the role that its partition still has records of, oldest first, the newest thousand. */
-export async function historyOf(services: Services, role: Role, bound: Bound): Promise<readonly PastTerm[]> {
+export async function historyOf(services: Services, role: Role, deadline: Deadline): Promise<readonly PastTerm[]> {
   const { minting, settings, transactions } = services
   try {
-    const log = await services.log(bound)
-    await log.readToEnd(role, bound)
+    const log = await services.log(deadline)
+    await log.readToEnd(role, deadline)
     // The look names the role's producer id. Leases under an id that nobody has named do not count (I7).
-    log.applyLook(role, await minting.look(role, bound))
-    const history = new TermHistory(role, log.stateOf(role)?.named ?? [], mostTerms)
+    log.applyLookup(role, await minting.describeTransaction(role, deadline))
+    const history = new TermHistory(role, log.stateOf(role)?.named ?? [], maxTerms)
     const { problem } = await scanPartition(
       transactions,
       { topic: settings.topic, partition: log.partitionOf(role) },
       (records, settledBelow) => {
         for (const record of records) history.take(readRecord(record), settledBelow)
       },
-      bound,
+      deadline,
     )
     if (problem === undefined) return history.terms()
     const message = `The history of role '${role}' was not read to its end: ${problem}`
     throw coordinationError('TRANSPORT', message, { retriable: true })
   } catch (error) {
-    if (bound.signal?.aborted) throw bound.signal.reason
+    if (deadline.signal?.aborted) throw deadline.signal.reason
     throw transportError(error)
   }
 }

@@ -8,13 +8,13 @@
 import { isCoordinationError, isPermanent } from '../../base/errors.js'
 import { linkedSignal, whenAborted, withSignal } from '../../base/linked-signal.js'
 import { sleep, type Timer } from '../../base/runtime.js'
-import type { Bound } from '../../cluster/deadline.js'
+import type { Deadline } from '../../cluster/deadline.js'
+import { describeTransactions } from '../../cluster/describe-transactions.js'
 import { isOperatingFailure } from '../../cluster/failures.js'
-import { lookAtAll } from '../../cluster/looks.js'
 import { backoffMs, retry, untilAborted } from '../../cluster/retry.js'
 import { type Authority, authorityOf } from '../../election/authority.js'
 import { expiryOf } from '../../election/lease-entry.js'
-import { type RoleState, wantsLook } from '../../election/role-state.js'
+import { needsLookup, type RoleState } from '../../election/role-state.js'
 import { holdsAnything, type LeadershipState, type LeadershipStatus } from '../../election/status.js'
 import type { MemberId, Role } from '../../format/names.js'
 import type { FencingToken } from '../../format/token.js'
@@ -50,8 +50,8 @@ export class Watch implements AsyncIterableIterator<LeadershipStatus> {
   readonly #authorities = new Map<Role, { readonly offset: bigint; readonly authority: Authority }>()
   /** Roles that have to be looked at. */
   readonly #wanted = new Set<Role>()
-  /** Roles at which a look is under way. */
-  readonly #lookedAt = new Set<Role>()
+  /** Roles at which a look is in flight. */
+  readonly #describedAt = new Set<Role>()
   readonly #expiries = new Map<Role, number>()
   readonly #undo: (() => void)[] = []
   #timer: Timer | undefined
@@ -59,7 +59,7 @@ export class Watch implements AsyncIterableIterator<LeadershipStatus> {
   #opened: Promise<CoordinationLog> | undefined
   #signal: AbortSignal = this.#own.signal
   #transactionVersion = 0
-  #isLooking = false
+  #isDescribing = false
   #wake: (() => void) | undefined
   #turn: Promise<unknown> = Promise.resolve()
   #state: 'open' | 'returned' | 'failed' = 'open'
@@ -142,20 +142,20 @@ export class Watch implements AsyncIterableIterator<LeadershipStatus> {
     signal.throwIfAborted()
     // Nobody may be iterating when the signal aborts, and a timer would keep the process alive.
     this.#finally(whenAborted(signal, () => this.#free()))
-    const log = await this.#persist((bound) => this.#services.log(bound))
+    const log = await this.#persist((deadline) => this.#services.log(deadline))
     const unlisten = log.listenToAll({
       changed: (role) => this.#note(log, role),
       topicChanged: (error) => this.#own.abort(error),
     })
     this.#finally(unlisten)
-    this.#transactionVersion = await this.#persist((bound) => this.#services.transactionVersion(bound))
-    await this.#persist((bound) => log.readAllToEnd(this.#roles, bound))
+    this.#transactionVersion = await this.#persist((deadline) => this.#services.transactionVersion(deadline))
+    await this.#persist((deadline) => log.readAllToEnd(this.#roles, deadline))
     const roles = [...(this.#roles ?? log.knownRoles())]
     const led = roles.filter((role) => {
       const state = log.stateOf(role)
-      return state !== undefined && (state.lease?.kind === 'lease' || wantsLook(state))
+      return state !== undefined && (state.lease?.kind === 'lease' || needsLookup(state))
     })
-    await this.#persist((bound) => this.#lookAt(log, led, bound))
+    await this.#persist((deadline) => this.#describeRoles(log, led, deadline))
     if (this.#withNotes) await this.#followNotes(log)
     for (const role of roles) this.#note(log, role)
     return log
@@ -165,7 +165,7 @@ export class Watch implements AsyncIterableIterator<LeadershipStatus> {
     const { notes, runtime } = this.#services
     const fail = (error: unknown): void => this.#own.abort(error)
     this.#finally(notes.listen({ changed: (role) => this.#note(log, role), topicChanged: fail }))
-    const read = (): Promise<boolean> => this.#persist((bound) => notes.readIfPresent(this.#roles, bound))
+    const read = (): Promise<boolean> => this.#persist((deadline) => notes.readIfPresent(this.#roles, deadline))
     const awaitTopic = async (): Promise<void> => {
       do await sleep(runtime, notesTopicPollMs, this.#signal)
       while (!(await read()))
@@ -174,7 +174,7 @@ export class Watch implements AsyncIterableIterator<LeadershipStatus> {
   }
 
   /** Repeats a step until it succeeds, because a watch waits for a cluster that is away. @throws permanent errors */
-  async #persist<T>(step: (bound: Bound) => Promise<T>): Promise<T> {
+  async #persist<T>(step: (deadline: Deadline) => Promise<T>): Promise<T> {
     const { runtime, settings, diagnostics } = this.#services
     const signal = this.#signal
     const check = (error: unknown, attempt: number): void => {
@@ -189,9 +189,9 @@ export class Watch implements AsyncIterableIterator<LeadershipStatus> {
   }
 
   /** A bound on waiting, not on requests: one that times out resets its channel, which other requests share. */
-  #within(ms: number): Bound {
-    const deadline = this.#services.runtime.monotonicNow() + ms
-    return { deadline, answersUntil: Number.POSITIVE_INFINITY, signal: this.#signal }
+  #within(ms: number): Deadline {
+    const expiresAt = this.#services.runtime.monotonicNow() + ms
+    return { expiresAt, answersUntil: Number.POSITIVE_INFINITY, signal: this.#signal }
   }
 
   /** Called in the tick in which records of the role were folded. */
@@ -200,17 +200,17 @@ export class Watch implements AsyncIterableIterator<LeadershipStatus> {
     this.#changed.add(role)
     const state = log.stateOf(role)
     this.#watchExpiry(log, role, state)
-    if (state !== undefined && wantsLook(state)) {
+    if (state !== undefined && needsLookup(state)) {
       this.#wanted.add(role)
-      void this.#lookAtWanted(log)
+      void this.#describeWanted(log)
     }
     this.#wake?.()
   }
 
   #take(log: CoordinationLog): LeadershipStatus | undefined {
     for (const role of this.#changed) {
-      // A look is under way. Report the role when it is answered.
-      if (this.#lookedAt.has(role) && log.stateOf(role)?.lease === undefined) continue
+      // A look is in flight. Report the role when it is answered.
+      if (this.#describedAt.has(role) && log.stateOf(role)?.lease === undefined) continue
       this.#changed.delete(role)
       const status = this.#changeOf(log, role)
       if (status !== undefined) return status
@@ -287,7 +287,7 @@ export class Watch implements AsyncIterableIterator<LeadershipStatus> {
   /** Reads to the end before it reports an expiry: if this process was stopped or cut off, the log may hold a renewal that was not read yet. */
   async #noteExpired(log: CoordinationLog, roles: ReadonlySet<Role>): Promise<void> {
     try {
-      await this.#persist((bound) => log.readAllToEnd(roles, bound))
+      await this.#persist((deadline) => log.readAllToEnd(roles, deadline))
       for (const role of roles) this.#changed.add(role)
       this.#wake?.()
     } catch (error) {
@@ -296,15 +296,15 @@ export class Watch implements AsyncIterableIterator<LeadershipStatus> {
   }
 
   /** Looks at the wanted roles, one round at a time. Roles that come meanwhile are in the next round. */
-  async #lookAtWanted(log: CoordinationLog): Promise<void> {
-    if (this.#isLooking || this.#opened === undefined) return
-    this.#isLooking = true
+  async #describeWanted(log: CoordinationLog): Promise<void> {
+    if (this.#isDescribing || this.#opened === undefined) return
+    this.#isDescribing = true
     const { runtime, settings } = this.#services
     try {
       for (let failures = 0; this.#wanted.size > 0; ) {
         const roles = [...this.#wanted]
         this.#wanted.clear()
-        const missing = await this.#lookAt(log, roles, this.#within(settings.requestTimeoutMs))
+        const missing = await this.#describeRoles(log, roles, this.#within(settings.requestTimeoutMs))
         for (const role of missing) this.#wanted.add(role)
         failures = missing.length > 0 ? failures + 1 : 0
         if (failures > 0) await sleep(runtime, backoffMs(runtime, failures), this.#signal)
@@ -312,31 +312,31 @@ export class Watch implements AsyncIterableIterator<LeadershipStatus> {
     } catch (error) {
       this.#own.abort(error)
     } finally {
-      this.#isLooking = false
+      this.#isDescribing = false
     }
   }
 
   /** Looks once; returns the roles that got no answer. */
-  async #lookAt(log: CoordinationLog, roles: readonly Role[], bound: Bound): Promise<readonly Role[]> {
-    for (const role of roles) this.#lookedAt.add(role)
+  async #describeRoles(log: CoordinationLog, roles: readonly Role[], deadline: Deadline): Promise<readonly Role[]> {
+    for (const role of roles) this.#describedAt.add(role)
     try {
-      const looks = await lookAtAll(this.#services, roles, bound)
+      const lookups = await describeTransactions(this.#services, roles, deadline)
       const missing: Role[] = []
       for (const role of roles) {
-        const look = looks.get(role)
-        if (look === undefined) {
+        const lookup = lookups.get(role)
+        if (lookup === undefined) {
           missing.push(role)
           continue
         }
-        if (isCoordinationError(look)) {
+        if (isCoordinationError(lookup)) {
           // A watch of all roles meets some that this principal may not describe: report what the log shows of them.
           if (this.#roles === undefined) continue
-          throw look
+          throw lookup
         }
-        log.applyLook(role, look)
+        log.applyLookup(role, lookup)
         const state = log.stateOf(role)
         if (state?.lease?.kind !== 'lease') continue
-        const authority = authorityOf(state.lease.token, state, look, this.#transactionVersion)
+        const authority = authorityOf(state.lease.token, state, lookup, this.#transactionVersion)
         // A single look cannot prove a deposal, because the log may have moved on meanwhile. `describe` looks twice.
         const shown = authority === 'superseded' ? 'unknown' : authority
         this.#authorities.set(role, { offset: state.lease.offset, authority: shown })
@@ -344,7 +344,7 @@ export class Watch implements AsyncIterableIterator<LeadershipStatus> {
       return missing
     } finally {
       for (const role of roles) {
-        this.#lookedAt.delete(role)
+        this.#describedAt.delete(role)
         this.#changed.add(role)
       }
       this.#wake?.()

@@ -5,13 +5,13 @@
  */
 
 import { coordinationError } from '../../base/errors.js'
-import { type Bound, isPast, pause } from '../../cluster/deadline.js'
+import { type Deadline, isPast, pause } from '../../cluster/deadline.js'
 import { transportError } from '../../cluster/failures.js'
-import { type LookAnswer, LookFailure, type ProducerPair } from '../../cluster/mint.js'
+import { LookupFailure, type ProducerPair, type TransactionLookup } from '../../cluster/mint.js'
 import { type Minted, mintTwice } from '../../cluster/mint-twice.js'
 import { backoffMs, concurrentTransactionsDelayMs } from '../../cluster/retry.js'
-import { missingRightIn, TransactionFailure } from '../../cluster/transaction.js'
-import { isBeingFinished } from '../../election/look.js'
+import { missingPermissionIn, TransactionFailure } from '../../cluster/transaction.js'
+import { isBeingFinished } from '../../election/lookup.js'
 import type { LeadershipStatus } from '../../election/status.js'
 import { holderOf } from '../../election/succession.js'
 import type { Role } from '../../format/names.js'
@@ -30,22 +30,22 @@ import { vacate } from '../vacate.js'
 export async function deposeHolder(
   services: Services,
   role: Role,
-  bound: Bound,
+  deadline: Deadline,
   only?: FencingToken,
 ): Promise<LeadershipStatus> {
   try {
-    const log = await services.log(bound)
-    const { status, isExplained } = await observeRole(services, role, bound)
+    const log = await services.log(deadline)
+    const { status, isExplained } = await observeRole(services, role, deadline)
     // There is nobody to depose, and a mint would make the next challenger wait for a stranger.
     if (status.state === 'vacant' && isExplained) return status
     if (only !== undefined && status.token?.equals(only) !== true) return status
-    const pair = await mintUntilAnswered(services, role, bound)
+    const pair = await mintUntilAnswered(services, role, deadline)
     // Undefined: another member minted in between. That deposed the holder as well, and the next lease is that member's.
     if (pair !== undefined) await vacateDeposed(services, log, role, pair)
     return status
   } catch (error) {
-    if (bound.signal?.aborted) throw bound.signal.reason
-    throw missingRightIn(error) ?? transportError(error)
+    if (deadline.signal?.aborted) throw deadline.signal.reason
+    throw missingPermissionIn(error) ?? transportError(error)
   }
 }
 
@@ -53,29 +53,29 @@ export async function deposeHolder(
 export async function mintUntilAnswered(
   services: Services,
   role: Role,
-  bound: Bound,
+  deadline: Deadline,
 ): Promise<ProducerPair | undefined> {
   const { runtime } = services
   let busySince: number | undefined
   for (let failures = 0, busy = 0; ; ) {
-    const { minted, look } = await mintInTurn(services, role, bound)
+    const { minted, lookup } = await mintInTurn(services, role, deadline)
     if (minted.kind === 'minted') return minted.pair
     if (minted.kind === 'overtaken') return undefined
     let delayMs: number
     if (minted.kind === 'failed') {
-      if (isPast(runtime, bound)) throw minted.cause
+      if (isPast(runtime, deadline)) throw minted.cause
       busySince = undefined
       delayMs = backoffMs(runtime, failures++)
     } else {
       const now = runtime.monotonicNow()
       busySince ??= now
-      if (now - busySince > wedgedAfterMs) throw wedgedError(role, look)
-      if (isPast(runtime, bound)) {
-        throw new LookFailure(`The last transaction of '${role}' is being finished`, undefined)
+      if (now - busySince > wedgedAfterMs) throw wedgedError(role, lookup)
+      if (isPast(runtime, deadline)) {
+        throw new LookupFailure(`The last transaction of '${role}' is being finished`, undefined)
       }
       delayMs = concurrentTransactionsDelayMs(busy++)
     }
-    await pause(runtime, delayMs, bound)
+    await pause(runtime, delayMs, deadline)
   }
 }
 
@@ -83,17 +83,19 @@ export async function mintUntilAnswered(
 async function mintInTurn(
   services: Services,
   role: Role,
-  bound: Bound,
-): Promise<{ readonly minted: Minted; readonly look?: LookAnswer }> {
-  const turn = await services.minting.takeTurn(role, 'challenge', bound)
+  deadline: Deadline,
+): Promise<{ readonly minted: Minted; readonly lookup?: TransactionLookup }> {
+  const turn = await services.minting.takeTurn(role, 'challenge', deadline)
   try {
-    const look = await turn.look(bound)
-    if (isBeingFinished(look)) return { minted: { kind: 'busy' }, look }
-    bound.signal?.throwIfAborted()
+    const lookup = await turn.describeTransaction(deadline)
+    if (isBeingFinished(lookup)) return { minted: { kind: 'busy' }, lookup }
+    deadline.signal?.throwIfAborted()
     const { transactionTimeoutMs } = services.settings.policy
-    return { minted: await mintTwice(services, turn, role, transactionTimeoutMs, bound, () => untilVacant(services)) }
+    return {
+      minted: await mintTwice(services, turn, role, transactionTimeoutMs, deadline, () => untilVacant(services)),
+    }
   } catch (error) {
-    if (!(error instanceof LookFailure)) throw error
+    if (!(error instanceof LookupFailure)) throw error
     return { minted: { kind: 'failed', cause: error } }
   } finally {
     turn.release()
@@ -104,9 +106,9 @@ async function mintInTurn(
  * The bound of what follows the first mint. It does not depend on the caller's time or signal: the holder is deposed by then, and without
  * tombstones the next member would wait for the lease to expire.
  */
-export function untilVacant({ runtime, settings }: Services): Bound {
+export function untilVacant({ runtime, settings }: Services): Deadline {
   return {
-    deadline: runtime.monotonicNow() + 2 * settings.requestTimeoutMs,
+    expiresAt: runtime.monotonicNow() + 2 * settings.requestTimeoutMs,
     answersUntil: Number.POSITIVE_INFINITY,
     replicationTimeoutMs: replicationTimeoutMs(settings, settings.policy),
   }
@@ -119,16 +121,16 @@ export async function vacateDeposed(
   role: Role,
   pair: ProducerPair,
 ): Promise<void> {
-  const bound = untilVacant(services)
+  const deadline = untilVacant(services)
   log.nameProducer(role, pair.producerId)
-  await log.readToEnd(role, bound)
+  await log.readToEnd(role, deadline)
   const state = log.stateOf(role)
   if (state === undefined) {
     throw coordinationError('TRANSPORT', `The log of '${role}' is being read again`, { retriable: true })
   }
   const member = holderOf(state)?.member
   try {
-    await vacate(services, log, role, pair, { incarnation: undefined, member }, bound)
+    await vacate(services, log, role, pair, { incarnation: undefined, member }, deadline)
   } catch (error) {
     // The next leader minted before the tombstones were committed.
     if (error instanceof TransactionFailure && error.reason.kind === 'fenced') return

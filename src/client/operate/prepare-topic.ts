@@ -9,7 +9,7 @@
 import { coordinationError } from '../../base/errors.js'
 import { wallNow } from '../../base/runtime.js'
 import type { ProducedRecord } from '../../cluster/connection.js'
-import type { Bound } from '../../cluster/deadline.js'
+import type { Deadline } from '../../cluster/deadline.js'
 import { appendPlain } from '../../cluster/plain-append.js'
 import { ensureTopic } from '../../cluster/topic.js'
 import { paddingKey } from '../../format/fleet/key.js'
@@ -17,15 +17,15 @@ import { parseMemberId, parseRole, type Role } from '../../format/names.js'
 import { rolePartition } from '../../format/partition.js'
 import type { Services } from '../context/services.js'
 import { registrationTombstone } from '../logs/coordination-records.js'
-import { fleetTopicWish, notesTopicWish } from '../logs/topic-specs.js'
+import { fleetTopicSpec, notesTopicSpec } from '../logs/topic-specs.js'
 
 /** The coordination topic as `prepareTopic` left it. */
 export interface PreparedTopic {
   readonly topic: string
   readonly partitions: number
-  /** The topic of fleets, where it was asked for. */
+  /** The fleet topic, where it was asked for. */
   readonly fleetTopic?: string
-  /** The topic of notes and runs, where it was asked for. */
+  /** The notes topic, where it was asked for. */
   readonly notesTopic?: string
   /** Records that were written to lengthen partitions. */
   readonly paddingRecords: number
@@ -45,7 +45,7 @@ export interface Padding {
 }
 
 /** For each partition. More would take hours and gigabytes; a new role name costs nothing. */
-const mostPaddingRecords = 10_000_000
+const maxPaddingRecords = 10_000_000
 /** Some 200 kB a batch, below what brokers take by default. */
 const batchRecords = 10_000
 
@@ -68,30 +68,30 @@ export async function prepareCoordinationTopic(
     withNotes,
     padding,
   }: { readonly withNotes: boolean; readonly withFleet: boolean; readonly padding: Padding | undefined },
-  bound: Bound,
+  deadline: Deadline,
 ): Promise<PreparedTopic> {
   const { settings, runtime, transactions, diagnostics } = services
   const { topic } = settings
-  const fleetWish = withFleet ? fleetTopicWish(settings, true) : undefined
-  const notesWish = withNotes ? notesTopicWish(settings, true) : undefined
-  const { partitions } = await services.log(bound)
+  const fleetSpec = withFleet ? fleetTopicSpec(settings, true) : undefined
+  const notesSpec = withNotes ? notesTopicSpec(settings, true) : undefined
+  const { partitions } = await services.log(deadline)
   const all = lengtheningsOf(topic, partitions, (partition) =>
     registrationTombstone(paddingRole(partition, partitions), parseMemberId('-'), runtime),
   )
-  for (const wish of [fleetWish, notesWish].filter((one) => one !== undefined)) {
-    const { warnings } = await ensureTopic(transactions, wish, bound)
-    for (const warning of warnings) diagnostics.warn({ topic: wish.topic }, warning)
+  for (const spec of [fleetSpec, notesSpec].filter((one) => one !== undefined)) {
+    const { warnings } = await ensureTopic(transactions, spec, deadline)
+    for (const warning of warnings) diagnostics.warn({ topic: spec.topic }, warning)
   }
-  if (fleetWish !== undefined) {
+  if (fleetSpec !== undefined) {
     const record = { key: paddingKey, value: null, headers: [], timestamp: wallNow(runtime) }
-    all.push(...lengtheningsOf(fleetWish.topic, fleetWish.partitions, () => record))
+    all.push(...lengtheningsOf(fleetSpec.topic, fleetSpec.partitions, () => record))
   }
-  const paddingRecords = padding === undefined ? 0 : await pad(services, all, padding, bound)
+  const paddingRecords = padding === undefined ? 0 : await pad(services, all, padding, deadline)
   return {
     topic,
     partitions,
-    ...(fleetWish === undefined ? {} : { fleetTopic: fleetWish.topic }),
-    ...(notesWish === undefined ? {} : { notesTopic: notesWish.topic }),
+    ...(fleetSpec === undefined ? {} : { fleetTopic: fleetSpec.topic }),
+    ...(notesSpec === undefined ? {} : { notesTopic: notesSpec.topic }),
     paddingRecords,
   }
 }
@@ -111,17 +111,17 @@ async function pad(
   services: Services,
   all: readonly Lengthening[],
   { aboveTerm, onProgress }: Padding,
-  bound: Bound,
+  deadline: Deadline,
 ): Promise<number> {
   // The offset of a first record shows where each partition ends.
-  const firstOffsets = await appendRound(services, all, bound)
+  const firstOffsets = await appendRound(services, all, deadline)
   for (const [index, lengthening] of all.entries()) {
     const missing = aboveTerm - (firstOffsets[index] ?? 0n)
-    if (missing > mostPaddingRecords) {
+    if (missing > maxPaddingRecords) {
       const { topic, partition } = lengthening
       throw coordinationError(
         'CONFIG',
-        `aboveTerm ${aboveTerm} would take ${missing} records in partition ${partition} of '${topic}', and at most ${mostPaddingRecords} are written; lead under a new role name instead, whose terms begin anew`,
+        `aboveTerm ${aboveTerm} would take ${missing} records in partition ${partition} of '${topic}', and at most ${maxPaddingRecords} are written; lead under a new role name instead, whose terms begin anew`,
         { option: 'aboveTerm' },
       )
     }
@@ -134,7 +134,7 @@ async function pad(
     const short = all.filter(({ missing }) => missing > 0)
     if (short.length === 0) return writtenRecords
     writtenRecords += short.reduce((sum, { missing }) => sum + Math.min(missing, batchRecords), 0)
-    await appendRound(services, short, bound)
+    await appendRound(services, short, deadline)
     for (const lengthening of short) lengthening.missing = Math.max(0, lengthening.missing - batchRecords)
   }
 }
@@ -143,14 +143,14 @@ async function pad(
 async function appendRound(
   { transactions }: Services,
   lengthenings: readonly Lengthening[],
-  bound: Bound,
+  deadline: Deadline,
 ): Promise<readonly bigint[]> {
-  bound.signal?.throwIfAborted()
+  deadline.signal?.throwIfAborted()
   const targets = lengthenings.map(({ topic, partition, record, missing }) => {
     const records = new Array<ProducedRecord>(Math.min(missing, batchRecords)).fill(record)
     return { topic, partition, records }
   })
-  return await appendPlain(transactions, 'padding', targets, bound)
+  return await appendPlain(transactions, 'padding', targets, deadline)
 }
 
 /** The name of a role that nobody leads and whose place is that partition. It is short, because each padding record contains it. */

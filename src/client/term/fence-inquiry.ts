@@ -6,8 +6,8 @@
 
 import type { CoordinationError, FencedReason, TermDetails } from '../../base/errors.js'
 import { withSignal } from '../../base/linked-signal.js'
-import type { LookAnswer } from '../../cluster/mint.js'
-import { isTimeoutAbort } from '../../election/look.js'
+import type { TransactionLookup } from '../../cluster/mint.js'
+import { isTimeoutAbort } from '../../election/lookup.js'
 import type { LossSeen } from '../../election/loss.js'
 import type { FencingToken } from '../../format/token.js'
 import type { Services } from '../context/services.js'
@@ -36,18 +36,18 @@ export async function inquireFence(
   const mayHaveTimedOut = confirmedMsAgo >= policy.transactionTimeoutMs
   const patience = new AbortController()
   const timer = runtime.setTimer(longestInquiryMs, () => patience.abort())
-  const bound = {
-    deadline: runtime.monotonicNow() + longestInquiryMs,
+  const deadline = {
+    expiresAt: runtime.monotonicNow() + longestInquiryMs,
     answersUntil: Number.POSITIVE_INFINITY,
     signal: patience.signal,
   }
   const inquire = async (): Promise<CoordinationError> => {
-    await log.readToEnd(role, bound)
+    await log.readToEnd(role, deadline)
     const found = lossError(details, seenInLog())
     if (found !== undefined) return found
-    const look = await minting.look(role, bound)
-    log.applyLook(role, look)
-    return lossError(details, seenInLog()) ?? fencedError(details, reasonOf(look, token, mayHaveTimedOut))
+    const lookup = await minting.describeTransaction(role, deadline)
+    log.applyLookup(role, lookup)
+    return lossError(details, seenInLog()) ?? fencedError(details, reasonOf(lookup, token, mayHaveTimedOut))
   }
   try {
     return await withSignal(inquire(), patience.signal)
@@ -62,9 +62,9 @@ export async function inquireFence(
  * A coordinator that has forgotten the transactional id proves nothing. An abort by timeout looks the same as an abort that somebody's mint
  * has caused, so it is believed only where a transaction can have been open for that long.
  */
-function reasonOf(look: LookAnswer, token: FencingToken, mayHaveTimedOut: boolean): FencedReason {
-  if (!look.found) return 'unknown'
-  return mayHaveTimedOut && isTimeoutAbort(look, token) ? 'transaction-timeout' : 'external-mint'
+function reasonOf(lookup: TransactionLookup, token: FencingToken, mayHaveTimedOut: boolean): FencedReason {
+  if (!lookup.found) return 'unknown'
+  return mayHaveTimedOut && isTimeoutAbort(lookup, token) ? 'transaction-timeout' : 'external-mint'
 }
 
 /** The error of a loss that the log proves; undefined where it proves none. */

@@ -97,7 +97,7 @@ export class Leadership implements AsyncDisposable {
    * Stores a text of at most 64 KiB for the role, in place of the last one. The broker refuses the note of a deposed leader. Resolves when
    * readers can see the note. A call that rejects while it waits for that has stored the note all the same.
    *
-   * @throws as `send`; `TOPIC`, `UNAUTHORIZED` for the topic of notes.
+   * @throws as `send`; `TOPIC`, `UNAUTHORIZED` for the notes topic.
    */
   async note(text: string): Promise<void> {
     this.#term.throwIfClosed('note')

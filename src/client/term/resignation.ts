@@ -4,7 +4,7 @@
  * No transaction of the term may be open: the leadership drains its lane first. It must not end the term: the leadership does.
  */
 
-import type { Bound } from '../../cluster/deadline.js'
+import type { Deadline } from '../../cluster/deadline.js'
 import { mintExpecting, type ProducerPair } from '../../cluster/mint.js'
 import { abortStrayTransaction } from '../../cluster/transaction.js'
 import { registrationOf } from '../../election/role-state.js'
@@ -17,13 +17,13 @@ import type { WonTerm } from './won-term.js'
 export async function seal(
   { minting, coordinators, transactions }: Services,
   { role, token, epoch, policy }: WonTerm,
-  bound: Bound,
+  deadline: Deadline,
 ): Promise<ProducerPair | undefined> {
   // While a transaction is open, transaction version 0 answers the seal as if somebody else had minted.
-  await abortStrayTransaction(transactions, epoch, bound)
-  const turn = await minting.takeTurn(role, 'seal', bound)
+  await abortStrayTransaction(transactions, epoch, deadline)
+  const turn = await minting.takeTurn(role, 'seal', deadline)
   try {
-    return await mintExpecting(coordinators, role, token, policy.transactionTimeoutMs, bound)
+    return await mintExpecting(coordinators, role, token, policy.transactionTimeoutMs, deadline)
   } finally {
     turn.release()
   }
@@ -34,11 +34,11 @@ export async function vacateSealed(
   services: Services,
   { role, log, incarnation }: WonTerm,
   sealed: ProducerPair,
-  bound: Bound,
+  deadline: Deadline,
 ): Promise<void> {
   const { memberId } = services.settings
   const state = log.stateOf(role)
   const present = state === undefined ? undefined : registrationOf(state, memberId)
   const isOwn = present?.incarnation !== undefined && compareIncarnations(present.incarnation, incarnation) === 0
-  await vacate(services, log, role, sealed, { incarnation, member: isOwn ? memberId : undefined }, bound)
+  await vacate(services, log, role, sealed, { incarnation, member: isOwn ? memberId : undefined }, deadline)
 }

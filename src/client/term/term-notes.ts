@@ -1,12 +1,12 @@
 /**
- * A leader's reads and writes of its role's rows in the topic of notes.
+ * A leader's reads and writes of its role's rows in the notes topic.
  *
  * The mint of a term is answered only after the last transaction of the term before has its markers. So a read to the end has all that earlier
  * leaders committed, and they can add nothing.
  */
 
 import { wallNow } from '../../base/runtime.js'
-import type { Bound } from '../../cluster/deadline.js'
+import type { Deadline } from '../../cluster/deadline.js'
 import type { Transaction } from '../../cluster/transaction.js'
 import { encodeNotesKey, type NotesKey, runSlots } from '../../format/notes/key.js'
 import type { Services } from '../context/services.js'
@@ -24,7 +24,7 @@ export interface TermNotes {
   forget(): Promise<void>
 }
 
-type Transact = <T>(fill: (transaction: Transaction, bound: Bound) => Promise<T>) => Promise<T>
+type Transact = <T>(fill: (transaction: Transaction, deadline: Deadline) => Promise<T>) => Promise<T>
 
 /** `signal` aborts when the term has ended. */
 export function termNotes(
@@ -33,8 +33,8 @@ export function termNotes(
   transact: Transact,
   signal: AbortSignal,
 ): TermNotes {
-  const soon = (): Bound => ({
-    deadline: runtime.monotonicNow() + 3 * settings.requestTimeoutMs,
+  const soon = (): Deadline => ({
+    expiresAt: runtime.monotonicNow() + 3 * settings.requestTimeoutMs,
     answersUntil: Number.POSITIVE_INFINITY,
     signal,
   })
@@ -48,8 +48,8 @@ export function termNotes(
       const { topic, partition } = table
       const timestamp = wallNow(runtime)
       const records = given.map(([key, value]) => ({ key: encodeNotesKey(key), value, headers: [], timestamp }))
-      const offset = await transact(async (transaction, bound) => {
-        await transaction.send([{ topic, partition, records }], bound)
+      const offset = await transact(async (transaction, deadline) => {
+        await transaction.send([{ topic, partition, records }], deadline)
         return transaction.lastOffset(topic, partition)
       })
       if (offset !== undefined) await table.readMarker(token.producerId, offset, soon())

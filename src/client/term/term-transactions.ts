@@ -6,7 +6,7 @@
  */
 
 import { coordinationError, isPermanent } from '../../base/errors.js'
-import type { Bound } from '../../cluster/deadline.js'
+import type { Deadline } from '../../cluster/deadline.js'
 import { type GroupOffsets, type PartitionRecords, Transaction, TransactionFailure } from '../../cluster/transaction.js'
 import type { Services } from '../context/services.js'
 import { leaseRecord } from '../logs/coordination-records.js'
@@ -17,7 +17,7 @@ import type { TermState } from './term-state.js'
 import type { WedgeDetector } from './wedge-detector.js'
 import type { WonTerm } from './won-term.js'
 
-type Fill<T> = (transaction: Transaction, bound: Bound) => Promise<T>
+type Fill<T> = (transaction: Transaction, deadline: Deadline) => Promise<T>
 
 export class TermTransactions {
   readonly #services: Services
@@ -38,21 +38,21 @@ export class TermTransactions {
   }
 
   /** The bound of what the term itself needs: the whole lease, whatever time a caller has. */
-  get wholeLease(): Bound {
+  get wholeLease(): Deadline {
     const { settings } = this.#services
-    return { deadline: this.#clock.deadline, replicationTimeoutMs: replicationTimeoutMs(settings, this.#won.policy) }
+    return { expiresAt: this.#clock.deadline, replicationTimeoutMs: replicationTimeoutMs(settings, this.#won.policy) }
   }
 
-  /** Commits records and offsets in one transaction. `appended` gets the records' offsets by entry and record while the commit is under way. */
+  /** Commits records and offsets in one transaction. `appended` gets the records' offsets by entry and record while the commit is in flight. */
   commit(
     entries: readonly PartitionRecords[],
     offsets: readonly GroupOffsets[],
     appended: (offsets: readonly (readonly bigint[])[]) => void,
   ): Promise<unknown> {
-    const fill: Fill<readonly (readonly bigint[])[]> = (transaction, bound) => {
+    const fill: Fill<readonly (readonly bigint[])[]> = (transaction, deadline) => {
       // The lease goes in the same Produce, which saves a round trip.
       const lease = this.#clock.isRenewalHalfDue ? [this.#leaseEntry()] : []
-      return transaction.write([...this.compressed(entries), ...lease], offsets, bound)
+      return transaction.write([...this.compressed(entries), ...lease], offsets, deadline)
     }
     return this.run(this.#clock.budgetDeadline, fill, appended)
   }
@@ -105,7 +105,7 @@ export class TermTransactions {
     try {
       const result = await fill(transaction, {
         replicationTimeoutMs: replicationTimeoutMs(settings, this.#won.policy),
-        deadline: Math.min(until, this.#clock.deadline),
+        expiresAt: Math.min(until, this.#clock.deadline),
         answersUntil: this.#clock.answersDeadline,
       })
       const carriesLease = transaction.enlistedAt(settings.topic, partition) !== undefined
@@ -113,7 +113,7 @@ export class TermTransactions {
         await transaction.send([this.#leaseEntry()], this.wholeLease)
       }
       this.#state.throwIfEnded()
-      const committing = transaction.end(true, this.#endBound)
+      const committing = transaction.end(true, this.#endDeadline)
       try {
         meanwhile?.(result)
       } finally {
@@ -127,7 +127,7 @@ export class TermTransactions {
         this.#clock.confirm(leaseSentAt, startedAt)
         const durationMs = runtime.monotonicNow() - startedAt
         const { remainingMs } = this.#clock
-        diagnostics.tell('renewed', { role, member, token, term, durationMs, remainingMs })
+        diagnostics.emit('renewed', { role, member, token, term, durationMs, remainingMs })
       }
       return result
     } catch (error) {
@@ -135,7 +135,7 @@ export class TermTransactions {
       throw await this.#abort(transaction, error)
     } finally {
       const leases = transaction.lastOffset(settings.topic, partition) === undefined ? 0 : 1
-      diagnostics.tell('transaction', {
+      diagnostics.emit('transaction', {
         role,
         member,
         token,
@@ -159,8 +159,8 @@ export class TermTransactions {
   }
 
   /** The bound of EndTxn, which may take longer than other requests: an answer that is given up ends the term. */
-  get #endBound(): Bound {
-    return { deadline: this.#clock.deadline, replicationTimeoutMs: endTimeoutMs(this.#services.settings) }
+  get #endDeadline(): Deadline {
+    return { expiresAt: this.#clock.deadline, replicationTimeoutMs: endTimeoutMs(this.#services.settings) }
   }
 
   /** Aborts the transaction in which `error` was thrown. Returns the error for its caller. */
@@ -179,7 +179,7 @@ export class TermTransactions {
     state.endIfExpired()
     if (state.isUp) {
       try {
-        await transaction.end(false, this.#endBound)
+        await transaction.end(false, this.#endDeadline)
       } catch (abortError) {
         if (abortError instanceof TransactionFailure && abortError.reason.kind === 'fenced') {
           const fenced = await state.fence()

@@ -9,10 +9,10 @@ import { type CoordinationError, coordinationError } from '../../base/errors.js'
 import { checkWork } from '../../base/option-checks.js'
 import { isCalledWithin, trackCallback } from '../../base/reentrancy.js'
 import type { RecordHeader } from '../../cluster/connection.js'
-import type { Bound } from '../../cluster/deadline.js'
+import type { Deadline } from '../../cluster/deadline.js'
 import type { ProducerPair } from '../../cluster/mint.js'
 import { partitionCountOf } from '../../cluster/partition-count.js'
-import { missingRightIn, type Transaction } from '../../cluster/transaction.js'
+import { missingPermissionIn, type Transaction } from '../../cluster/transaction.js'
 import type { MemberId, Role } from '../../format/names.js'
 import { stampHeaders } from '../../format/stamp.js'
 import type { FencingToken } from '../../format/token.js'
@@ -68,7 +68,7 @@ export class Term {
   readonly #over = new AbortController()
   readonly #unlisten: readonly (() => void)[]
   readonly #onEnd: () => void
-  #lookUnderWay = false
+  #isLookupInFlight = false
   #resigning: Promise<ResignOutcome> | undefined
   /** The partition, modulo the topic's count, of the next messages that have neither key nor partition. */
   #nextFallback: number
@@ -91,7 +91,7 @@ export class Term {
     this.#clock = new LeaseClock(runtime, won.policy, won.leaseSentAt, {
       renewalDue: () => this.#lane.wake(),
       late: (sinceConfirmedMs) =>
-        services.diagnostics.tell('renewal-late', { ...this.#state.fields, sinceConfirmedMs }),
+        services.diagnostics.emit('renewal-late', { ...this.#state.fields, sinceConfirmedMs }),
       expired: () => this.#state.endIfExpired(),
     })
     this.#wedge = new WedgeDetector(services, won.role, this.#over.signal, (error) =>
@@ -110,7 +110,7 @@ export class Term {
 
   /** Starts the renewals; called once, when the client knows of the handle. */
   begin(): void {
-    this.#services.diagnostics.tell('acquired', { ...this.#state.fields, ...this.#won.split })
+    this.#services.diagnostics.emit('acquired', { ...this.#state.fields, ...this.#won.split })
     this.#clock.start()
     this.#changed()
   }
@@ -216,7 +216,7 @@ export class Term {
     }
   }
 
-  /** The role's rows in the topic of notes. */
+  /** The role's rows in the notes topic. */
   get notes(): TermNotes {
     return termNotes(this.#services, this.#won, (fill) => this.runTransaction(fill), this.#over.signal)
   }
@@ -240,14 +240,14 @@ export class Term {
    *
    * @throws as `transact`; what `fill` threw.
    */
-  async runTransaction<T>(fill: (transaction: Transaction, bound: Bound) => Promise<T>): Promise<T> {
+  async runTransaction<T>(fill: (transaction: Transaction, deadline: Deadline) => Promise<T>): Promise<T> {
     this.throwIfClosed('runTransaction')
     return await new Promise<T>((resolve, reject) => {
       const run = (): Promise<void> =>
         this.#transactions
           .run(this.#clock.budgetDeadline, fill)
           .catch(async (error: unknown) => {
-            throw missingRightIn(error) ?? (await this.#transactions.explain(error))
+            throw missingPermissionIn(error) ?? (await this.#transactions.explain(error))
           })
           .then(resolve, reject)
       this.#lane.add({ run, refuse: reject })
@@ -353,15 +353,15 @@ export class Term {
 
   #partitionCount(topic: string, atLeast: number): Promise<number> {
     const { runtime, settings } = this.#services
-    const deadline = Math.min(runtime.monotonicNow() + settings.requestTimeoutMs, this.#clock.deadline)
-    return partitionCountOf(this.#services, topic, atLeast, { deadline })
+    const expiresAt = Math.min(runtime.monotonicNow() + settings.requestTimeoutMs, this.#clock.deadline)
+    return partitionCountOf(this.#services, topic, atLeast, { expiresAt })
   }
 
   async #runWork<T>(work: (transaction: TransactionScope) => Promise<T>, timeoutMs: number): Promise<T> {
     const { runtime, diagnostics } = this.#services
     const until = Math.min(this.#clock.budgetDeadline, runtime.monotonicNow() + timeoutMs)
-    const run = this.#transactions.run(until, async (transaction, bound) => {
-      const scope = new GuardedTransaction(this.role, transaction, bound, {
+    const run = this.#transactions.run(until, async (transaction, deadline) => {
+      const scope = new GuardedTransaction(this.role, transaction, deadline, {
         trace: (records, send) => tracedSend(diagnostics, { ...this.#state.fields, isInTransact: true }, records, send),
         prepare: (records, options) => this.#prepareCall(records, options),
         partitionCount: (topic, atLeast) => this.#partitionCount(topic, atLeast),
@@ -402,7 +402,7 @@ export class Term {
         break
       }
       case 'look':
-        void this.#lookAtCandidates()
+        void this.#confirmCandidates()
         break
       case 'renew':
         this.#renewNow()
@@ -413,22 +413,22 @@ export class Term {
   }
 
   /** Asks the coordinator which producer id is the role's, since a lease under a new id counts only then (I7). */
-  async #lookAtCandidates(): Promise<void> {
-    if (this.#lookUnderWay) return
-    this.#lookUnderWay = true
+  async #confirmCandidates(): Promise<void> {
+    if (this.#isLookupInFlight) return
+    this.#isLookupInFlight = true
     try {
-      const look = await this.#services.minting.look(this.role, {
-        deadline: this.#clock.deadline,
+      const lookup = await this.#services.minting.describeTransaction(this.role, {
+        expiresAt: this.#clock.deadline,
         signal: this.#over.signal,
       })
-      this.#won.log.applyLook(this.role, look)
+      this.#won.log.applyLookup(this.role, lookup)
     } catch {
       // A renewal makes the broker decide instead.
-      this.#lookUnderWay = false
+      this.#isLookupInFlight = false
       this.#renewNow()
       return
     }
-    this.#lookUnderWay = false
+    this.#isLookupInFlight = false
     // Records that arrived meanwhile may need another look.
     this.#changed()
   }
@@ -442,7 +442,7 @@ export class Term {
     if (error.code !== 'RESIGNED') {
       const { memory, diagnostics } = this.#services
       rememberEndedToken(memory, this.role, this.token)
-      diagnostics.tell('lost', { ...this.#state.fields, code: error.code, error })
+      diagnostics.emit('lost', { ...this.#state.fields, code: error.code, error })
       // Before the signals abort: their listeners may call `acquire` for the role in the same tick.
       this.#onEnd()
     }
@@ -459,7 +459,7 @@ export class Term {
     this.#clock.stopRenewals()
     const outcome = await this.#sealAndVacate()
     if (outcome === 'resigned') this.#onEnd()
-    diagnostics.tell('resigned', { ...this.#state.fields, durationMs: runtime.monotonicNow() - startedAt, outcome })
+    diagnostics.emit('resigned', { ...this.#state.fields, durationMs: runtime.monotonicNow() - startedAt, outcome })
     return outcome
   }
 
@@ -467,10 +467,10 @@ export class Term {
     await this.#budget.drained()
     await this.#lane.drained()
     if (this.ended !== undefined) return 'already-ended'
-    const bound = this.#transactions.wholeLease
+    const deadline = this.#transactions.wholeLease
     let sealed: ProducerPair | undefined
     try {
-      const sealing = (): Promise<ProducerPair | undefined> => seal(this.#services, this.#won, bound)
+      const sealing = (): Promise<ProducerPair | undefined> => seal(this.#services, this.#won, deadline)
       sealed = await this.#wedge.during(this.#clock.remainingMs, sealing)
     } catch (error) {
       this.#state.noteFailure(error)
@@ -482,7 +482,7 @@ export class Term {
       return 'already-ended'
     }
     this.#state.end(resignedError(this.#state.details))
-    await vacateSealed(this.#services, this.#won, sealed, bound).catch((error: unknown) => {
+    await vacateSealed(this.#services, this.#won, sealed, deadline).catch((error: unknown) => {
       // The token is dead all the same. The next member waits until the lease has run out.
       const message = 'the tombstone of a resignation was not confirmed'
       this.#services.diagnostics.warn({ ...this.#state.fields, err: error }, message)

@@ -8,12 +8,12 @@
 import type { CoordinationError } from '../../base/errors.js'
 import type { Timer } from '../../base/runtime.js'
 import type { CoordinatorKey } from '../../cluster/coordinator.js'
-import { isBeingFinished } from '../../election/look.js'
+import { isBeingFinished } from '../../election/lookup.js'
 import type { Role } from '../../format/names.js'
 import type { Services } from '../context/services.js'
 import { type Unfinished, wedgedAfterMs, wedgedError } from '../term-errors.js'
 
-const lookAgainMs = 1_000
+const pollIntervalMs = 1_000
 
 /** The detector of one term. */
 export class WedgeDetector {
@@ -72,12 +72,12 @@ export class WedgeDetector {
       return
     }
     // A look that fails shows nothing; the next one may.
-    const unfinished = await this.#look().catch(() => undefined)
+    const unfinished = await this.#describeTransaction().catch(() => undefined)
     // `act` has settled since.
     if (this.#timer !== timer) return
     const isNew = this.error === undefined
     if (unfinished !== undefined) this.#found = { busySince, error: wedgedError(this.#role, unfinished) }
-    this.#wait(lookAgainMs, patienceMs)
+    this.#wait(pollIntervalMs, patienceMs)
     if (isNew && this.error !== undefined) this.#onFound(this.error)
   }
 
@@ -85,16 +85,16 @@ export class WedgeDetector {
    * Looks on the `work` channel, because a seal that waits holds the turn on the `mint` channel. That is allowed where no mint follows.
    * Undefined where the coordinator is not finishing anything.
    */
-  async #look(): Promise<Unfinished | undefined> {
+  async #describeTransaction(): Promise<Unfinished | undefined> {
     const { runtime, connection, coordinators } = this.#services
-    const bound = { deadline: runtime.monotonicNow() + lookAgainMs, signal: this.#signal }
+    const deadline = { expiresAt: runtime.monotonicNow() + pollIntervalMs, signal: this.#signal }
     const resource = `transactional id '${this.#role}'`
-    const node = await coordinators.find(this.#key, { operation: 'Describe', resource }, bound)
+    const node = await coordinators.find(this.#key, { operation: 'Describe', resource }, deadline)
     const { transactions } = await connection.request(
       node,
       'work',
       { api: 'DescribeTransactions', transactionalIds: [this.#role] },
-      { deadline: coordinators.requestDeadline({ deadline: Number.POSITIVE_INFINITY }) },
+      { expiresAt: coordinators.requestDeadline({ expiresAt: Number.POSITIVE_INFINITY }) },
     )
     const [description] = transactions
     if (description === undefined || !isBeingFinished({ found: true, state: description.state })) return undefined

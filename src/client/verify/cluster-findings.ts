@@ -12,7 +12,7 @@ import type {
   TransactionDescription,
 } from '../../cluster/connection.js'
 import { type Asked, operations } from '../../cluster/survey.js'
-import { isBeingFinished } from '../../election/look.js'
+import { isBeingFinished } from '../../election/lookup.js'
 import { fleetPartitions } from '../../format/fleet/topic.js'
 import { notesPartitions } from '../../format/notes/topic.js'
 import { type Judgement, notChecked, type VerifySeverity } from './finding.js'
@@ -173,7 +173,7 @@ const optionalTopics = {
   notes: { count: notesPartitions, users: 'the members that use notes or schedules', flag: '--notes' },
 }
 
-/** The topic of fleets or of notes. A cluster without them has none, and no finding about it. */
+/** The fleet topic or of notes. A cluster without them has none, and no finding about it. */
 export function judgeOptionalTopic(of: 'fleets' | 'notes', check: TopicCheck): readonly Judgement[] {
   const { count, users, flag } = optionalTopics[of]
   const { name, topic, settings } = check
@@ -231,8 +231,8 @@ interface SettingRule {
 
 const hourMs = 3_600_000
 const dayMs = 24 * hourMs
-const atMost = (most: number) => (value: string) => Number(value) <= most
-const atLeast = (least: number) => (value: string) => Number(value) >= least
+const atMost = (max: number) => (value: string) => Number(value) <= max
+const atLeast = (min: number) => (value: string) => Number(value) >= min
 const oneOf =
   (...values: readonly string[]) =>
   (value: string) =>
@@ -390,7 +390,7 @@ function judgeReplication(
   code: 'topic-replication' | 'transaction-log',
 ): readonly Judgement[] {
   const findings: Judgement[] = []
-  const tell = (severity: VerifySeverity, found: string, wanted: string, remedy: string): void => {
+  const report = (severity: VerifySeverity, found: string, wanted: string, remedy: string): void => {
     findings.push({ code, severity, found, wanted, remedy, topic: name })
   }
   const replicas = Math.min(...partitions.map((partition) => partition.replicas.length))
@@ -398,17 +398,17 @@ function judgeReplication(
   if (replicas < 3) {
     const consequence = replicas === 1 ? 'every stop of its broker stops the roles' : 'a stop of one broker risks them'
     const means = brokerCount < 3 ? 'run at least three brokers and' : ''
-    tell('warning', `replication ${replicas}`, 'replication 3', `${means} raise it: ${consequence}`.trim())
+    report('warning', `replication ${replicas}`, 'replication 3', `${means} raise it: ${consequence}`.trim())
   }
   if (minimum !== undefined && minimum > replicas) {
     const remedy = `lower it: nothing can be written`
-    tell('error', `min.insync.replicas = ${minimum} of ${replicas} replicas`, 'one less than the replicas', remedy)
+    report('error', `min.insync.replicas = ${minimum} of ${replicas} replicas`, 'one less than the replicas', remedy)
   } else if (minimum !== undefined && replicas >= 3 && minimum < 2) {
     const remedy = 'raise it: what one broker alone acknowledged is lost with its disk'
-    tell('warning', `min.insync.replicas = ${minimum} of ${replicas} replicas`, 'min.insync.replicas = 2', remedy)
+    report('warning', `min.insync.replicas = ${minimum} of ${replicas} replicas`, 'min.insync.replicas = 2', remedy)
   } else if (minimum !== undefined && replicas > 1 && minimum === replicas) {
     const remedy = 'lower it: the stop of one broker stops all writes'
-    tell('warning', `min.insync.replicas = ${minimum} of ${replicas} replicas`, 'one less than the replicas', remedy)
+    report('warning', `min.insync.replicas = ${minimum} of ${replicas} replicas`, 'one less than the replicas', remedy)
   }
   // A minimum that no partition can meet has its own finding above, and needs none for each partition.
   const attainable = minimum !== undefined && minimum <= replicas ? minimum : undefined
@@ -439,11 +439,11 @@ function judgeAvailability(
 }
 
 /** What this principal may do with the topic, and who else may write to it. */
-export function judgeTopicRights(topic: MetadataTopic, acls: Asked<readonly AclBinding[]>): readonly Judgement[] {
-  return [...judgeOwnRights(topic), ...judgeWriters(topic.topic, acls)]
+export function judgeTopicPermissions(topic: MetadataTopic, acls: Asked<readonly AclBinding[]>): readonly Judgement[] {
+  return [...judgeOwnPermissions(topic), ...judgeWriters(topic.topic, acls)]
 }
 
-/** Judges the rights to write to the topic of fleets or of notes. */
+/** Judges the rights to write to the fleet topic or of notes. */
 export function judgeRowWriters(topic: string, acls: Asked<readonly AclBinding[]>): readonly Judgement[] {
   // Both concern the whole cluster, and are reported for the coordination topic.
   if (acls.kind === 'absent' || acls.kind === 'forbidden') return []
@@ -458,11 +458,11 @@ export function judgeRowWriters(topic: string, acls: Asked<readonly AclBinding[]
   )
 }
 
-function judgeOwnRights({ topic, authorizedOperations }: MetadataTopic): readonly Judgement[] {
+function judgeOwnPermissions({ topic, authorizedOperations }: MetadataTopic): readonly Judgement[] {
   if (authorizedOperations === undefined) return []
   const may = (operation: number): boolean => (authorizedOperations & (1 << operation)) !== 0
   const findings: Judgement[] = []
-  const tell = (operation: string, severity: VerifySeverity, remedy: string): void => {
+  const report = (operation: string, severity: VerifySeverity, remedy: string): void => {
     findings.push({
       code: 'permission-missing',
       severity,
@@ -472,9 +472,9 @@ function judgeOwnRights({ topic, authorizedOperations }: MetadataTopic): readonl
       topic,
     })
   }
-  if (!may(operations.read)) tell('READ', 'error', 'grant it: nothing can be followed without it')
+  if (!may(operations.read)) report('READ', 'error', 'grant it: nothing can be followed without it')
   if (!may(operations.write)) {
-    tell('WRITE', 'warning', 'grant it if this principal is to lead; one that only looks on needs none')
+    report('WRITE', 'warning', 'grant it if this principal is to lead; one that only looks on needs none')
   }
   return findings
 }
@@ -511,10 +511,10 @@ function writers(severity: VerifySeverity, topic: string, found: string, remedy:
 }
 
 /** What this principal may do with the ids of roles, by role. */
-export function judgeRoleRights(
-  rights: readonly { readonly role: string; readonly describe: Asked<unknown>; readonly write: Asked<boolean> }[],
+export function judgeRolePermissions(
+  permissions: readonly { readonly role: string; readonly describe: Asked<unknown>; readonly write: Asked<boolean> }[],
 ): readonly Judgement[] {
-  return rights.flatMap(({ role, describe, write }): readonly Judgement[] => {
+  return permissions.flatMap(({ role, describe, write }): readonly Judgement[] => {
     const missing = (operation: 'DESCRIBE' | 'WRITE', severity: VerifySeverity, remedy: string): Judgement => ({
       code: 'permission-missing',
       severity,

@@ -82,7 +82,7 @@ const whys: Readonly<Record<VerifyCode, string>> = {
 
 const severities: readonly VerifySeverity[] = ['error', 'warning', 'info']
 /** One cause can show in thousands of roles. */
-const mostOfOneCode = 20
+const maxOfOneCode = 20
 
 /** The findings with the worst first; of one code and severity no more than twenty, and how many more there were. */
 export function orderedFindings(findings: readonly Judgement[]): readonly VerifyFinding[] {
@@ -101,10 +101,10 @@ export function orderedFindings(findings: readonly Judgement[]): readonly Verify
 }
 
 function shortened(group: readonly Judgement[]): readonly Judgement[] {
-  const kept = group.slice(0, mostOfOneCode)
+  const kept = group.slice(0, maxOfOneCode)
   const last = kept.at(-1)
-  if (last === undefined || group.length <= mostOfOneCode) return group
-  return [...kept.slice(0, -1), { ...last, found: `${last.found}; and ${group.length - mostOfOneCode} more like it` }]
+  if (last === undefined || group.length <= maxOfOneCode) return group
+  return [...kept.slice(0, -1), { ...last, found: `${last.found}; and ${group.length - maxOfOneCode} more like it` }]
 }
 
 /** The finding for something that could not be checked, with what would make it possible. */

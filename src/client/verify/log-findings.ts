@@ -9,21 +9,21 @@ import type { LeaseEntry } from '../../election/lease-entry.js'
 import type { LeasePolicy } from '../../election/policy.js'
 import { readRecord } from '../../election/record.js'
 import {
-  applyLook,
+  applyLookup,
   applyRecord,
   emptyRoleState,
   type Finding,
   forgetBelow,
+  needsLookup,
   type RegistrationEntry,
   type RoleState,
-  wantsLook,
 } from '../../election/role-state.js'
 import type { Role } from '../../format/names.js'
 import { rolePartition } from '../../format/partition.js'
 import { type Judgement, notChecked } from './finding.js'
 
 /** What a look at a role showed. */
-export interface RoleLook {
+export interface RoleLookup {
   readonly found: boolean
   readonly producerId: bigint
   readonly producerEpoch: number
@@ -36,7 +36,7 @@ export interface LogContext {
   /** This process's wall clock, in ms since 1970. */
   readonly now: number
   readonly policy: LeasePolicy
-  readonly looks: ReadonlyMap<string, RoleLook>
+  readonly lookups: ReadonlyMap<string, RoleLookup>
   /** `transactional.id.expiration.ms`; undefined where the brokers' settings may not be read. */
   readonly idExpirationMs: number | undefined
 }
@@ -96,7 +96,7 @@ export class LogReading {
 
   /** All findings about the records. */
   findings(scans: readonly PartitionScan[], context: LogContext): readonly Judgement[] {
-    const states = [...this.#states.values()].map((state) => this.#looked(state, context.looks.get(state.role)))
+    const states = [...this.#states.values()].map((state) => this.#described(state, context.lookups.get(state.role)))
     const now = Math.max(context.now, ...scans.map(({ newestAppendTime }) => Number(newestAppendTime ?? 0n)))
     return [
       ...scans.flatMap((scan) => judgeScan(scan, context)),
@@ -106,9 +106,9 @@ export class LogReading {
     ]
   }
 
-  #looked(state: RoleState, look: RoleLook | undefined): RoleState {
-    if (look === undefined) return state
-    const { state: named, findings } = applyLook(state, look)
+  #described(state: RoleState, lookup: RoleLookup | undefined): RoleState {
+    if (lookup === undefined) return state
+    const { state: named, findings } = applyLookup(state, lookup)
     for (const finding of findings) this.#count(finding.kind, rolePartition(state.role, this.#partitions), finding)
     return named
   }
@@ -189,11 +189,11 @@ function judgeScan(scan: PartitionScan, { topic, now }: LogContext): readonly Ju
 }
 
 function judgeRole(state: RoleState, context: LogContext): readonly Judgement[] {
-  const look = context.looks.get(state.role)
+  const lookup = context.lookups.get(state.role)
   return [
     ...judgeLease(state, context),
     ...judgeRegistrations(state, context),
-    ...(look?.found === true ? judgeId(state, look, context) : []),
+    ...(lookup?.found === true ? judgeId(state, lookup, context) : []),
   ]
 }
 
@@ -237,7 +237,7 @@ function shortLease(found: string, where: { readonly role?: string }): Judgement
 function judgeRegistrations(state: RoleState, { topic, now, policy }: LogContext): readonly Judgement[] {
   const { role, registrations, lease } = state
   const endedAt = endOf(lease)
-  if (wantsLook(state)) return []
+  if (needsLookup(state)) return []
   // Only times by the brokers' clocks can be compared.
   if (endedAt === undefined || registrations.some(({ appendTime }) => appendTime === undefined)) return []
   const lengthMs = lease?.kind === 'lease' ? lease.lengthMs : policy.leaseMs
@@ -271,7 +271,7 @@ function endOf(lease: LeaseEntry | undefined): number | undefined {
 
 function judgeId(
   { role, lease }: RoleState,
-  { producerId, producerEpoch }: RoleLook,
+  { producerId, producerEpoch }: RoleLookup,
   { now, idExpirationMs }: LogContext,
 ): readonly Judgement[] {
   const findings: Judgement[] = []

@@ -9,12 +9,12 @@
 import { coordinationError } from '../../base/errors.js'
 import { wallNow } from '../../base/runtime.js'
 import type { ApiResponse, MetadataTopic, Node, TransactionDescription } from '../../cluster/connection.js'
-import { type Bound, pause } from '../../cluster/deadline.js'
+import { type Deadline, pause } from '../../cluster/deadline.js'
 import { dispositionOf, kafkaErrorName, refusalError } from '../../cluster/error-table.js'
 import type { SettledRecord } from '../../cluster/read/markers.js'
 import { type PartitionScan, scanPartition } from '../../cluster/read/scan.js'
 import { type Asked, byLeader, mayRead, Survey } from '../../cluster/survey.js'
-import { isBeingFinished } from '../../election/look.js'
+import { isBeingFinished } from '../../election/lookup.js'
 import { fleetTopic } from '../../format/fleet/topic.js'
 import { notesTopic } from '../../format/notes/topic.js'
 import { sentVersions } from '../context/connect.js'
@@ -24,35 +24,35 @@ import {
   judgeBrokers,
   judgeOptionalTopic,
   judgeProducers,
-  judgeRoleRights,
+  judgeRolePermissions,
   judgeRowWriters,
   judgeTopic,
-  judgeTopicRights,
+  judgeTopicPermissions,
   judgeTransactionLog,
   judgeTransactions,
   numberOf,
   type TopicCheck,
 } from './cluster-findings.js'
 import { type Judgement, notChecked, orderedFindings, type VerifyFinding } from './finding.js'
-import { LogReading, type RoleLook } from './log-findings.js'
+import { LogReading, type RoleLookup } from './log-findings.js'
 import { MemberAddresses } from './member-findings.js'
 
 const transactionLog = '__transaction_state'
 /** Roles mostly share their permissions, and to ask for those of one takes a request. */
-const mostRolesAskedForRights = 50
-/** Younger transactions are simply under way. */
+const maxRolesCheckedForPermissions = 50
+/** Younger transactions are simply in flight. */
 const youngestTransactionMs = 5_000
 /** A transaction that is being finished and has not changed for this time is stuck. */
 const finishingMs = 2_000
 
 /** What is not as wanted, worst first. */
-export async function verifyCluster(services: Services, bound: Bound): Promise<readonly VerifyFinding[]> {
+export async function verifyCluster(services: Services, deadline: Deadline): Promise<readonly VerifyFinding[]> {
   const { runtime, settings, connection, coordinators } = services
   const { requestTimeoutMs, topic } = settings
   const survey = new Survey({ connection, coordinators, runtime, requestTimeoutMs })
-  const totalMs = bound.deadline - runtime.monotonicNow()
+  const totalMs = deadline.expiresAt - runtime.monotonicNow()
   // Each stage has a share of the time, so that the findings of one are returned even if a later one gets no answer.
-  const within = (share: number): Bound => ({ ...bound, deadline: bound.deadline - totalMs * (1 - share) })
+  const within = (share: number): Deadline => ({ ...deadline, expiresAt: deadline.expiresAt - totalMs * (1 - share) })
 
   const fleets = fleetTopic(topic)
   const notes = notesTopic(topic)
@@ -63,17 +63,18 @@ export async function verifyCluster(services: Services, bound: Bound): Promise<r
   }
   const { brokers } = metadata.value
   const coordination = topicIn(metadata.value, topic)
-  const [facts, topicCheck, logCheck, fleetCheck, notesCheck, rights, log, unfinished, ...writers] = await Promise.all([
-    brokerFacts(survey, brokers, within(0.7)),
-    topicFacts(survey, coordination, topic, brokers.length, within(0.7)),
-    topicFacts(survey, topicIn(metadata.value, transactionLog), transactionLog, brokers.length, within(0.7)),
-    topicFacts(survey, topicIn(metadata.value, fleets), fleets, brokers.length, within(0.7)),
-    topicFacts(survey, topicIn(metadata.value, notes), notes, brokers.length, within(0.7)),
-    topicRights(survey, coordination, within(0.7)),
-    readLog(services, coordination, brokers, within(0.6)),
-    unfinishedTransactions(survey, brokers, within(0.7)),
-    ...[fleets, notes].map((name) => rowWriters(survey, topicIn(metadata.value, name), within(0.7))),
-  ])
+  const [facts, topicCheck, logCheck, fleetCheck, notesCheck, permissions, log, unfinished, ...writers] =
+    await Promise.all([
+      brokerFacts(survey, brokers, within(0.7)),
+      topicFacts(survey, coordination, topic, brokers.length, within(0.7)),
+      topicFacts(survey, topicIn(metadata.value, transactionLog), transactionLog, brokers.length, within(0.7)),
+      topicFacts(survey, topicIn(metadata.value, fleets), fleets, brokers.length, within(0.7)),
+      topicFacts(survey, topicIn(metadata.value, notes), notes, brokers.length, within(0.7)),
+      topicPermissions(survey, coordination, within(0.7)),
+      readLog(services, coordination, brokers, within(0.6)),
+      unfinishedTransactions(survey, brokers, within(0.7)),
+      ...[fleets, notes].map((name) => rowWriters(survey, topicIn(metadata.value, name), within(0.7))),
+    ])
   const producers = await openTransactions(survey, coordination, brokers, facts, services, within(0.8))
   const roles = await roleFacts(services, survey, log, facts, within(0.9))
   const own = new Set<string>(log.reading.roles)
@@ -89,7 +90,7 @@ export async function verifyCluster(services: Services, bound: Bound): Promise<r
     ...judgeTransactionLog(logCheck, settingOf(facts, 'transaction.state.log.replication.factor')),
     ...judgeOptionalTopic('fleets', fleetCheck),
     ...judgeOptionalTopic('notes', notesCheck),
-    ...rights,
+    ...permissions,
     ...writers.flat(),
     ...unfinished.findings,
     ...producers,
@@ -117,11 +118,15 @@ function topicIn({ topics }: ApiResponse<'Metadata'>, name: string): Asked<Metad
   return isForbidden ? { kind: 'forbidden', ...attempted, reason } : { kind: 'unanswered', reason }
 }
 
-async function brokerFacts(survey: Survey, brokers: readonly Node[], bound: Bound): Promise<readonly BrokerFacts[]> {
+async function brokerFacts(
+  survey: Survey,
+  brokers: readonly Node[],
+  deadline: Deadline,
+): Promise<readonly BrokerFacts[]> {
   return await Promise.all(
     brokers.map(async (node) => {
-      const versions = await survey.apiVersions(node, bound)
-      const settings = versions.kind === 'answered' ? await survey.brokerSettings(node, bound) : versions
+      const versions = await survey.apiVersions(node, deadline)
+      const settings = versions.kind === 'answered' ? await survey.brokerSettings(node, deadline) : versions
       return { node, versions, settings }
     }),
   )
@@ -132,20 +137,28 @@ async function topicFacts(
   topic: Asked<MetadataTopic>,
   name: string,
   brokerCount: number,
-  bound: Bound,
+  deadline: Deadline,
 ): Promise<TopicCheck> {
-  const settings = topic.kind === 'answered' ? await survey.topicSettings(name, bound) : topic
+  const settings = topic.kind === 'answered' ? await survey.topicSettings(name, deadline) : topic
   return { name, topic, settings, brokerCount }
 }
 
-async function topicRights(survey: Survey, topic: Asked<MetadataTopic>, bound: Bound): Promise<readonly Judgement[]> {
+async function topicPermissions(
+  survey: Survey,
+  topic: Asked<MetadataTopic>,
+  deadline: Deadline,
+): Promise<readonly Judgement[]> {
   if (topic.kind !== 'answered') return []
-  return judgeTopicRights(topic.value, await survey.acls(topic.value.topic, bound))
+  return judgeTopicPermissions(topic.value, await survey.acls(topic.value.topic, deadline))
 }
 
-async function rowWriters(survey: Survey, topic: Asked<MetadataTopic>, bound: Bound): Promise<readonly Judgement[]> {
+async function rowWriters(
+  survey: Survey,
+  topic: Asked<MetadataTopic>,
+  deadline: Deadline,
+): Promise<readonly Judgement[]> {
   if (topic.kind !== 'answered') return []
-  return judgeRowWriters(topic.value.topic, await survey.acls(topic.value.topic, bound))
+  return judgeRowWriters(topic.value.topic, await survey.acls(topic.value.topic, deadline))
 }
 
 interface Log {
@@ -157,23 +170,23 @@ async function readLog(
   services: Services,
   topic: Asked<MetadataTopic>,
   brokers: readonly Node[],
-  bound: Bound,
+  deadline: Deadline,
 ): Promise<Log> {
   if (topic.kind !== 'answered' || !mayRead(topic.value)) return { reading: new LogReading(1), scans: [] }
   const reading = new LogReading(Math.max(1, topic.value.partitions.length))
-  return { reading, scans: await scanTopic(services, topic.value, brokers, reading.take.bind(reading), bound) }
+  return { reading, scans: await scanTopic(services, topic.value, brokers, reading.take.bind(reading), deadline) }
 }
 
 async function memberAddresses(
   services: Services,
   asked: Asked<MetadataTopic>,
   brokers: readonly Node[],
-  bound: Bound,
+  deadline: Deadline,
 ): Promise<readonly Judgement[]> {
   if (asked.kind !== 'answered' || !mayRead(asked.value)) return []
   const { topic } = asked.value
   const addresses = new MemberAddresses()
-  const scans = await scanTopic(services, asked.value, brokers, (_, records) => addresses.take(records), bound)
+  const scans = await scanTopic(services, asked.value, brokers, (_, records) => addresses.take(records), deadline)
   // A part of a log names members that have left since.
   const reason = scans.find(({ problem }) => problem !== undefined)?.problem
   if (reason === undefined) return addresses.findings(topic)
@@ -185,7 +198,7 @@ async function scanTopic(
   { topic, partitions }: MetadataTopic,
   brokers: readonly Node[],
   take: (partition: number, records: readonly SettledRecord[], settledBelow: bigint) => void,
-  bound: Bound,
+  deadline: Deadline,
 ): Promise<readonly PartitionScan[]> {
   const scans = await Promise.all(
     [...byLeader(partitions, brokers).values()].map(async (those) => {
@@ -193,7 +206,7 @@ async function scanTopic(
       // One after the other, because the roles that this client leads use the same socket.
       for (const partition of those) {
         const place = { topic, partition }
-        done.push(await scanPartition(transactions, place, (...read) => take(partition, ...read), bound))
+        done.push(await scanPartition(transactions, place, (...read) => take(partition, ...read), deadline))
       }
       return done
     }),
@@ -208,13 +221,13 @@ async function openTransactions(
   brokers: readonly Node[],
   facts: readonly BrokerFacts[],
   { runtime }: Services,
-  bound: Bound,
+  deadline: Deadline,
 ): Promise<readonly Judgement[]> {
   if (topic.kind !== 'answered' || !mayRead(topic.value)) return []
   const { topic: name, partitions } = topic.value
   const longestMs = settingOf(facts, 'transaction.max.timeout.ms')
   const judged = [...byLeader(partitions, brokers)].map(async ([leader, those]) => {
-    const producers = await survey.producers(leader, name, those, bound)
+    const producers = await survey.producers(leader, name, those, deadline)
     return judgeProducers(name, producers, longestMs, wallNow(runtime))
   })
   return (await Promise.all(judged)).flat()
@@ -232,10 +245,10 @@ function settingOf(facts: readonly BrokerFacts[], name: string): number | undefi
 async function unfinishedTransactions(
   survey: Survey,
   brokers: readonly Node[],
-  bound: Bound,
+  deadline: Deadline,
 ): Promise<{ readonly ids: readonly string[]; readonly findings: readonly Judgement[] }> {
   const listed = await Promise.all(
-    brokers.map((node) => survey.unfinishedTransactions(node, youngestTransactionMs, bound)),
+    brokers.map((node) => survey.unfinishedTransactions(node, youngestTransactionMs, deadline)),
   )
   return {
     ids: listed.flatMap((asked) => (asked.kind === 'answered' ? asked.value : [])),
@@ -253,17 +266,17 @@ async function hangingTransactions(
   survey: Survey,
   ids: readonly string[],
   roles: ReadonlySet<string>,
-  bound: Bound,
+  deadline: Deadline,
 ): Promise<readonly Judgement[]> {
   const describe = async (those: readonly string[]): Promise<readonly TransactionDescription[]> =>
-    [...(await survey.transactions(those, bound)).values()].flatMap((asked) =>
+    [...(await survey.transactions(those, deadline)).values()].flatMap((asked) =>
       asked.kind === 'answered' ? [asked.value] : [],
     )
   const first = (await describe(ids)).filter(
     ({ transactionalId, topics }) => roles.has(transactionalId) || topics.some(({ topic }) => topic === settings.topic),
   )
   const finishing = first.filter(({ state }) => isBeingFinished({ found: true, state }))
-  if (finishing.length > 0) await pause(runtime, finishingMs, bound)
+  if (finishing.length > 0) await pause(runtime, finishingMs, deadline)
   const second = new Map(
     (await describe(finishing.map(({ transactionalId }) => transactionalId))).map((transaction) => [
       transaction.transactionalId,
@@ -293,35 +306,35 @@ async function roleFacts(
   survey: Survey,
   { reading, scans }: Log,
   facts: readonly BrokerFacts[],
-  bound: Bound,
+  deadline: Deadline,
 ): Promise<readonly Judgement[]> {
   const { roles } = reading
   const sentAt = runtime.monotonicNow()
-  const described = await survey.transactions(roles, bound)
-  const looks = new Map<string, RoleLook>()
+  const described = await survey.transactions(roles, deadline)
+  const lookups = new Map<string, RoleLookup>()
   for (const [role, asked] of described) {
     if (asked.kind === 'answered') {
       const { producerId, producerEpoch } = asked.value
-      looks.set(role, { found: true, producerId, producerEpoch, sentAt })
+      lookups.set(role, { found: true, producerId, producerEpoch, sentAt })
     } else if (asked.kind === 'absent') {
-      looks.set(role, { found: false, producerId: -1n, producerEpoch: -1, sentAt })
+      lookups.set(role, { found: false, producerId: -1n, producerEpoch: -1, sentAt })
     }
   }
-  const rights = await Promise.all(
-    roles.slice(0, mostRolesAskedForRights).map(async (role) => {
+  const permissions = await Promise.all(
+    roles.slice(0, maxRolesCheckedForPermissions).map(async (role) => {
       const describe: Asked<unknown> = described.get(role) ?? { kind: 'unanswered', reason: 'it was not asked' }
       // Where the role may not be described or its coordinator is silent, there is no use in asking for more.
       const mayAsk = describe.kind === 'answered' || describe.kind === 'absent'
-      return { role, describe, write: mayAsk ? await survey.mayWriteUnder(role, bound) : describe }
+      return { role, describe, write: mayAsk ? await survey.mayWriteUnder(role, deadline) : describe }
     }),
   )
   return [
-    ...judgeRoleRights(rights),
+    ...judgeRolePermissions(permissions),
     ...reading.findings(scans, {
       topic: settings.topic,
       now: runtime.wallNow(),
       policy: settings.policy,
-      looks,
+      lookups,
       idExpirationMs: settingOf(facts, 'transactional.id.expiration.ms'),
     }),
   ]

@@ -8,14 +8,14 @@ interface Waiter {
 
 /** A caller gets in while there is room, and always when nobody else is in: a record above the budget would else wait for ever. */
 export class ByteBudget {
-  readonly #most: number
+  readonly #max: number
   #taken = 0
   #holders = 0
   readonly #waiting: Waiter[] = []
   readonly #idleWaiters: (() => void)[] = []
 
-  constructor(most: number) {
-    this.#most = most
+  constructor(max: number) {
+    this.#max = max
   }
 
   /** Takes the bytes now if there is room for them and nobody waits. */
@@ -72,7 +72,7 @@ export class ByteBudget {
   }
 
   #fits(bytes: number): boolean {
-    return this.#taken === 0 || this.#taken + bytes <= this.#most
+    return this.#taken === 0 || this.#taken + bytes <= this.#max
   }
 
   #admit(): void {

@@ -5,7 +5,7 @@
  * every few records. A slab is freed with the last of its records, and is never written twice.
  */
 const slabBytes = 256 * 1024
-const mostSharedBytes = slabBytes / 8
+const maxSharedBytes = slabBytes / 8
 
 let slab = Buffer.alloc(0)
 let memory = slab.buffer
@@ -14,15 +14,15 @@ let used = 0
 /** Text becomes UTF-8. */
 export function copyOf(value: string | Uint8Array): Uint8Array {
   const isText = typeof value === 'string'
-  const mostBytes = isText ? 3 * value.length : value.length
-  if (mostBytes > mostSharedBytes) return Buffer.from(value)
-  if (used + mostBytes > slab.length) {
+  const maxBytes = isText ? 3 * value.length : value.length
+  if (maxBytes > maxSharedBytes) return Buffer.from(value)
+  if (used + maxBytes > slab.length) {
     slab = Buffer.allocUnsafeSlow(slabBytes)
     memory = slab.buffer
     used = 0
   }
   if (!isText) slab.set(value, used)
-  const copy = Buffer.from(memory, used, isText ? slab.write(value, used) : mostBytes)
+  const copy = Buffer.from(memory, used, isText ? slab.write(value, used) : maxBytes)
   used += copy.length
   return copy
 }

@@ -1,5 +1,5 @@
 /**
- * Group commit: calls of `send` that wait while a transaction is under way share the next one, in call order.
+ * Group commit: calls of `send` that wait while a transaction is in flight share the next one, in call order.
  *
  * A call of which the broker refuses a record or an offset is rejected as a whole, and the others run again in their order. Any other failure
  * rejects all calls of the transaction.
@@ -8,18 +8,18 @@
 import { coordinationError } from '../../base/errors.js'
 import {
   type GroupOffsets,
-  missingRightOf,
+  missingPermissionOf,
   type PartitionRecords,
   type Refusal,
   TransactionFailure,
 } from '../../cluster/transaction.js'
 import type { Job } from './lane.js'
-import { type SharedCalls, shareTransaction, tellAppended, type WaitingCall } from './send-call.js'
+import { reportAppended, type SharedCalls, shareTransaction, type WaitingCall } from './send-call.js'
 import type { TransactionSize } from './transaction-size.js'
 
 /** What the leadership does for a group. */
 export interface GroupCommitter {
-  /** Commits records and offsets in one transaction. `appended` gets the records' offsets by entry and record while the commit is under way. */
+  /** Commits records and offsets in one transaction. `appended` gets the records' offsets by entry and record while the commit is in flight. */
   commit(
     entries: readonly PartitionRecords[],
     offsets: readonly GroupOffsets[],
@@ -80,7 +80,7 @@ export class GroupCommit implements Job {
       let resolveCalls = (): void => undefined
       await this.#size.learnFrom(bytes, () =>
         this.#committer.commit(layout.entries, offsets, (appended) => {
-          resolveCalls = tellAppended(shared, appended)
+          resolveCalls = reportAppended(shared, appended)
         }),
       )
       resolveCalls()
@@ -164,7 +164,7 @@ export function refusedError(refusal: Refusal): Error {
   const { topic, partition, consumerGroupId, kafkaCode, error } = refusal
   if (error !== undefined) return error
   const what = consumerGroupId === undefined ? 'a record for' : `what group '${consumerGroupId}' was to commit for`
-  const cause = missingRightOf(refusal)
+  const cause = missingPermissionOf(refusal)
   const message = `The broker refused ${what} ${topic}-${partition}: ${(cause ?? refusal).message}`
   return coordinationError('REFUSED', message, { topic, partition, kafkaCode }, { cause })
 }

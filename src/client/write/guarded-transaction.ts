@@ -8,7 +8,7 @@
 import { coordinationError } from '../../base/errors.js'
 import { whenAborted } from '../../base/linked-signal.js'
 import type { Runtime } from '../../base/runtime.js'
-import type { Bound } from '../../cluster/deadline.js'
+import type { Deadline } from '../../cluster/deadline.js'
 import type { PartitionRecords, Transaction } from '../../cluster/transaction.js'
 import type { Role } from '../../format/names.js'
 import type { Sendable } from './codec.js'
@@ -40,17 +40,17 @@ export interface ScopeTools {
 export class GuardedTransaction implements TransactionScope {
   readonly #role: Role
   readonly #transaction: Transaction
-  readonly #bound: Bound
+  readonly #deadline: Deadline
   readonly #tools: ScopeTools
   readonly #waiting: WaitingCall[] = []
   #pumping: Promise<void> | undefined
   #closed: unknown
   #failure: { readonly error: unknown } | undefined
 
-  constructor(role: Role, transaction: Transaction, bound: Bound, tools: ScopeTools) {
+  constructor(role: Role, transaction: Transaction, deadline: Deadline, tools: ScopeTools) {
     this.#role = role
     this.#transaction = transaction
-    this.#bound = bound
+    this.#deadline = deadline
     this.#tools = tools
   }
 
@@ -67,7 +67,7 @@ export class GuardedTransaction implements TransactionScope {
         reject(error)
       }
     })
-    const timer = runtime.setTimer(this.#bound.deadline - runtime.monotonicNow(), () =>
+    const timer = runtime.setTimer(this.#deadline.expiresAt - runtime.monotonicNow(), () =>
       overrun(this.#aborted('its time was up: timeoutMs, or what leaves room for a renewal')),
     )
     const unlisten = whenAborted(over, () => overrun(over.reason))
@@ -144,7 +144,7 @@ export class GuardedTransaction implements TransactionScope {
     try {
       if (this.#failure !== undefined) throw this.#failure.error
       const entries = this.#tools.compressed(shared.layout.entries)
-      resolveAll(shared, await this.#transaction.write(entries, shared.offsets, this.#bound))
+      resolveAll(shared, await this.#transaction.write(entries, shared.offsets, this.#deadline))
     } catch (error) {
       this.#failure ??= { error }
       const explained = await this.#tools.explain(error)

@@ -109,20 +109,20 @@ export async function shareTransaction(
 }
 
 /** Finds the positions of each call from the offsets by entry and record, and calls its `appended`. Returns how to resolve the calls with them. */
-export function tellAppended({ calls, layout }: SharedCalls, offsets: readonly (readonly bigint[])[]): () => void {
-  const told = calls.map(({ appended, resolve }, call) => {
+export function reportAppended({ calls, layout }: SharedCalls, offsets: readonly (readonly bigint[])[]): () => void {
+  const reported = calls.map(({ appended, resolve }, call) => {
     const positions = positionsOf(layout, call, offsets)
     appended?.(positions)
     return { resolve, positions }
   })
   return () => {
-    for (const { resolve, positions } of told) resolve(positions)
+    for (const { resolve, positions } of reported) resolve(positions)
   }
 }
 
 /** Tells each caller the positions of its messages. */
 export function resolveAll(shared: SharedCalls, offsets: readonly (readonly bigint[])[]): void {
-  tellAppended(shared, offsets)()
+  reportAppended(shared, offsets)()
 }
 
 function isList(records: Sendable): records is readonly AnyRecord[] {

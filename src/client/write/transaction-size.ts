@@ -6,12 +6,12 @@
  */
 import type { Runtime } from '../../base/runtime.js'
 
-const leastBytes = 16 * 1024
-const mostBytes = 8 * 1024 * 1024
+const minBytes = 16 * 1024
+const maxBytes = 8 * 1024 * 1024
 /** The first transaction of a term takes no longer than a renewal interval over a link, or under a quota, of 64 KiB a second. */
 const firstBytesPerSecond = 64 * 1024
 /** Takes 11 s over such a link, and a Produce may take 12 s. */
-const mostFirstBytes = 704 * 1024
+const maxFirstBytes = 704 * 1024
 /** After a slow transaction the size does not grow for this time. Kafka counts a quota over 11 s by default. */
 const restMs = 30_000
 
@@ -27,7 +27,7 @@ export class TransactionSize {
     this.#runtime = runtime
     this.#slowMs = renewIntervalMs / 5
     const firstBytes = Math.floor((renewIntervalMs / 1_000) * firstBytesPerSecond)
-    this.#bytes = Math.max(leastBytes, Math.min(mostFirstBytes, firstBytes))
+    this.#bytes = Math.max(minBytes, Math.min(maxFirstBytes, firstBytes))
   }
 
   get bytes(): number {
@@ -43,10 +43,10 @@ export class TransactionSize {
       const now = this.#runtime.monotonicNow()
       const tookMs = now - startedAt
       if (tookMs > this.#slowMs) {
-        this.#bytes = Math.max(leastBytes, Math.floor((this.#bytes * this.#slowMs) / tookMs))
+        this.#bytes = Math.max(minBytes, Math.floor((this.#bytes * this.#slowMs) / tookMs))
         this.#restsUntil = now + restMs
       } else if (bytes > this.#bytes / 2 && tookMs < this.#slowMs / 4 && now >= this.#restsUntil) {
-        this.#bytes = Math.min(mostBytes, 2 * this.#bytes)
+        this.#bytes = Math.min(maxBytes, 2 * this.#bytes)
       }
     }
   }

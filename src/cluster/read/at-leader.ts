@@ -12,7 +12,7 @@ import {
   RequestFailure,
   type RequestOptions,
 } from '../connection.js'
-import { type Bound, requestDeadline } from '../deadline.js'
+import { type Deadline, requestDeadline } from '../deadline.js'
 import { type Attempted, dispositionOf } from '../error-table.js'
 import { checkAnswer, OperatingFailure } from '../failures.js'
 import { Metadata, type PartitionLeader } from '../metadata.js'
@@ -41,10 +41,10 @@ export function listOffset(
   dependencies: ReadDependencies,
   place: TopicPartition,
   at: 'earliest' | 'latest',
-  bound: Bound,
+  deadline: Deadline,
 ): Promise<bigint> {
   const { topic, partition } = place
-  return atLeader(dependencies, place, bound, async ({ node, leaderEpoch: currentLeaderEpoch }, options) => {
+  return atLeader(dependencies, place, deadline, async ({ node, leaderEpoch: currentLeaderEpoch }, options) => {
     const request = { api: 'ListOffsets', topic, partitions: [{ partition, currentLeaderEpoch, at }] } as const
     const answer = await dependencies.connection.request(node, 'work', request, options)
     const found = answer.partitions.find((candidate) => candidate.partition === partition)
@@ -59,10 +59,10 @@ export function fetchAt(
   dependencies: ReadDependencies,
   place: TopicPartition,
   offset: bigint,
-  bound: Bound,
+  deadline: Deadline,
 ): Promise<readonly FetchedBatch[]> {
   const { topic, partition } = place
-  return atLeader(dependencies, place, bound, async ({ node, leaderEpoch: currentLeaderEpoch }, options) => {
+  return atLeader(dependencies, place, deadline, async ({ node, leaderEpoch: currentLeaderEpoch }, options) => {
     const partitions = [{ partition, currentLeaderEpoch, offset, lastFetchedEpoch: -1 }]
     const sizes = { maxWaitMs: 0, minBytes: 1, maxBytes: stepBytes, partitionMaxBytes: stepBytes }
     const request = { api: 'Fetch', ...sizes, topic, partitions } as const
@@ -83,10 +83,10 @@ function checkCode({ metadata }: ReadDependencies, place: TopicPartition, api: A
 async function atLeader<T>(
   { metadata, runtime, requestTimeoutMs }: ReadDependencies,
   { topic, partition }: TopicPartition,
-  bound: Bound,
+  deadline: Deadline,
   ask: (leader: PartitionLeader, options: RequestOptions) => Promise<T>,
 ): Promise<T> {
-  const options = { deadline: requestDeadline(runtime, requestTimeoutMs, bound) }
+  const options = { expiresAt: requestDeadline(runtime, requestTimeoutMs, deadline) }
   try {
     const leader = await metadata.leaderOf(topic, partition, options)
     if (leader === undefined) throw new OperatingFailure(`partition ${partition} of topic '${topic}' has no leader`)

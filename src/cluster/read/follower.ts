@@ -8,7 +8,7 @@
 import { type CoordinationError, coordinationError } from '../../base/errors.js'
 import { type Instant, instantOf, longestSince, type Runtime, sleep } from '../../base/runtime.js'
 import { type ApiResponse, type Channel, type ClusterConnection, type Node, RequestFailure } from '../connection.js'
-import { type Bound, isPast, pause, type Waiting, waitWithin } from '../deadline.js'
+import { type Deadline, isPast, pause, type Waiting, waitWithin } from '../deadline.js'
 import { dispositionOf, refusalError } from '../error-table.js'
 import { checkRetriable, OperatingFailure } from '../failures.js'
 import type { Metadata, PartitionLeader, TopicIdentity } from '../metadata.js'
@@ -65,7 +65,7 @@ interface Followed {
   position: bigint | undefined
   /** Where the log was read to before the current read from earliest began. */
   readBefore: bigint | undefined
-  /** The read from earliest that is under way; undefined once it has caught up. */
+  /** The read from earliest that is in flight; undefined once it has caught up. */
   reading: ReadFromEarliest | undefined
   lastFetchedEpoch: number
   open: OpenTransactions
@@ -85,7 +85,7 @@ interface Target {
 
 interface Poll {
   readonly node: Node
-  /** Partition -> offset asked for in the Fetch under way; undefined between two. */
+  /** Partition -> offset asked for in the Fetch in flight; undefined between two. */
   asked: ReadonlyMap<number, bigint> | undefined
   /** Ends the rest between two Fetches; undefined during a Fetch. */
   endRest: (() => void) | undefined
@@ -190,31 +190,31 @@ export class Follower {
    * signal's reason, with `TOPIC` once the topic is no longer the one that was read, or with `TRANSPORT` at the deadline: an
    * unreachable end is an error (I12).
    */
-  async readToEnd(partition: number, bound: Bound): Promise<EndReached> {
+  async readToEnd(partition: number, deadline: Deadline): Promise<EndReached> {
     this.#closed.signal.throwIfAborted()
     const followed = this.#followed.get(partition)
     if (followed === undefined) throw new Error(`partition ${partition} is not followed`)
     const { runtime } = this.#options
     // The initial read will request the end offset itself: wait for that one.
     if (followed.reading !== undefined && followed.reading.endAskedAt === undefined) {
-      return await this.#reached(followed, { end: undefined, producerId: undefined }, bound)
+      return await this.#reached(followed, { end: undefined, producerId: undefined }, deadline)
     }
     for (let attempt = 0; ; attempt++) {
-      bound.signal?.throwIfAborted()
+      deadline.signal?.throwIfAborted()
       this.#closed.signal.throwIfAborted()
       const askedAt = runtime.monotonicNow()
       const readBefore = followed.position
       // The records that the log has by now arrive while its end is asked for.
       this.#endRest(followed)
-      const end = await this.#offsetOf(followed, 'latest', bound)
+      const end = await this.#offsetOf(followed, 'latest', deadline)
       // An end below what was read comes from a log that was cut back, or from a broker that no longer leads the partition.
       if (end !== undefined && (readBefore === undefined || end >= readBefore)) {
         this.#closed.signal.throwIfAborted()
-        return await this.#reached(followed, { end: { end, askedAt }, producerId: undefined }, bound)
+        return await this.#reached(followed, { end: { end, askedAt }, producerId: undefined }, deadline)
       }
       if (end !== undefined) this.#noteError(followed, `ListOffsets answered ${end}, below what was read`)
-      await pause(runtime, backoffMs(runtime, attempt), bound)
-      if (isPast(runtime, bound)) throw this.#unreached(followed, undefined)
+      await pause(runtime, backoffMs(runtime, attempt), deadline)
+      if (isPast(runtime, deadline)) throw this.#unreached(followed, undefined)
     }
   }
 
@@ -222,12 +222,12 @@ export class Follower {
    * Resolves when the partition has been read up to `offset`, the records of open transactions included. With a producer id it also waits for
    * the marker that decides what this producer wrote up to there. Rejects as `readToEnd`.
    */
-  async readTo(partition: number, offset: bigint, bound: Bound, producerId?: bigint): Promise<void> {
+  async readTo(partition: number, offset: bigint, deadline: Deadline, producerId?: bigint): Promise<void> {
     this.#closed.signal.throwIfAborted()
     const followed = this.#followed.get(partition)
     if (followed === undefined) throw new Error(`partition ${partition} is not followed`)
     const end = { end: offset + 1n, askedAt: this.#options.runtime.monotonicNow() }
-    await this.#reached(followed, { end, producerId }, bound)
+    await this.#reached(followed, { end, producerId }, deadline)
   }
 
   /** The batches of a partition whose markers were not read yet, by producer id. They change with what is read. */
@@ -261,7 +261,7 @@ export class Follower {
     const orElse = isGone ? ', or the brokers are another cluster now, as a dev broker that was started again' : ''
     const error = coordinationError(
       'TOPIC',
-      `Topic '${topic}' changed while it was followed: ${change}${orElse}; its offsets, and with them all terms, may begin again, so stop every member, mend the topic or name a new one, and make new clients; the runbook is in docs/operations/runbooks.md#a-deleted-topic`,
+      `Topic '${topic}' changed while it was followed: ${change}${orElse}; its offsets, and with them all terms, may begin again, so stop every member, fix the topic or name a new one, and make new clients; the runbook is in docs/operations/runbooks.md#a-deleted-topic`,
       { topic, setting, found, wanted },
     )
     for (const { reader } of this.#stop(error)) reader.topicChanged(error)
@@ -330,14 +330,14 @@ export class Follower {
   }
 
   /** The bound of a single request. */
-  #soon(): Bound {
-    return { deadline: this.#options.runtime.monotonicNow() + this.#options.requestTimeoutMs }
+  #soon(): Deadline {
+    return { expiresAt: this.#options.runtime.monotonicNow() + this.#options.requestTimeoutMs }
   }
 
-  async #leaderOf(followed: Followed, bound: Bound): Promise<PartitionLeader | undefined> {
+  async #leaderOf(followed: Followed, deadline: Deadline): Promise<PartitionLeader | undefined> {
     const { metadata, topic } = this.#options
     try {
-      const leader = await metadata.leaderOf(topic, followed.partition, { deadline: bound.deadline })
+      const leader = await metadata.leaderOf(topic, followed.partition, { expiresAt: deadline.expiresAt })
       if (leader === undefined) followed.lastError = 'the partition has no leader'
       return leader
     } catch (error) {
@@ -347,9 +347,9 @@ export class Follower {
   }
 
   /** Asks the leader for an offset once. Undefined after a failure; the next call looks the leader up again. */
-  async #offsetOf(followed: Followed, at: 'earliest' | 'latest', bound: Bound): Promise<bigint | undefined> {
+  async #offsetOf(followed: Followed, at: 'earliest' | 'latest', deadline: Deadline): Promise<bigint | undefined> {
     try {
-      return await listOffset(this.#options, { topic: this.topic, partition: followed.partition }, at, bound)
+      return await listOffset(this.#options, { topic: this.topic, partition: followed.partition }, at, deadline)
     } catch (error) {
       this.#noteFailure(followed, error)
       return undefined
@@ -371,10 +371,10 @@ export class Follower {
   async #reached(
     followed: Followed,
     { end, producerId }: Pick<EndWaiter, 'end' | 'producerId'>,
-    bound: Bound,
+    deadline: Deadline,
   ): Promise<EndReached> {
     if (end !== undefined && hasReached(followed, end.end, producerId)) return end
-    const wait = waitWithin<EndReached>(this.#options.runtime, bound, () => this.#unreached(followed, end))
+    const wait = waitWithin<EndReached>(this.#options.runtime, deadline, () => this.#unreached(followed, end))
     const waiter: EndWaiter = { end, producerId, wait }
     followed.waiters.push(waiter)
     this.#endRest(followed)
@@ -395,7 +395,7 @@ export class Follower {
     return coordinationError('TRANSPORT', message, { retriable: true })
   }
 
-  /** Adds the partition to its leader's poll. A long poll under way without the partition is cut short: its records would wait for the end of that poll. */
+  /** Adds the partition to its leader's poll. A long poll in flight without the partition is cut short: its records would wait for the end of that poll. */
   #join(node: Node, followed: Followed): void {
     const poll = this.#polls.get(node.id)
     if (poll === undefined) {
@@ -477,7 +477,7 @@ export class Follower {
           lastFetchedEpoch: followed.lastFetchedEpoch,
         })),
       },
-      { deadline: runtime.monotonicNow() + maxWaitMs + requestTimeoutMs },
+      { expiresAt: runtime.monotonicNow() + maxWaitMs + requestTimeoutMs },
     )
   }
 

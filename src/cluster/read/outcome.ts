@@ -4,7 +4,7 @@
  * It waits for the marker and does nothing to get one: a mint of the transactional id ends the transaction, and so does the coordinator in time.
  */
 import type { FetchedBatch } from '../connection.js'
-import { type Bound, isPast, pause } from '../deadline.js'
+import { type Deadline, isPast, pause } from '../deadline.js'
 import { checkRetriable, OperatingFailure } from '../failures.js'
 import { backoffMs } from '../retry.js'
 import { fetchAt, type ReadDependencies, readingOf, type TopicPartition } from './at-leader.js'
@@ -22,12 +22,12 @@ export type Outcome = 'committed' | 'aborted'
 export async function outcomeOf(
   dependencies: ReadDependencies,
   record: AppendedRecord,
-  bound: Bound,
+  deadline: Deadline,
 ): Promise<Outcome> {
   const { runtime } = dependencies
   let position = record.offset + 1n
-  for (let attempt = 0; !isPast(runtime, bound); attempt++) {
-    const batches = await fetchAt(dependencies, record, position, bound).catch((error: unknown) => {
+  for (let attempt = 0; !isPast(runtime, deadline); attempt++) {
+    const batches = await fetchAt(dependencies, record, position, deadline).catch((error: unknown) => {
       checkRetriable(error, readingOf(record))
       return []
     })
@@ -39,7 +39,7 @@ export async function outcomeOf(
       if (batch.lastOffset >= position) position = batch.lastOffset + 1n
     }
     if (batches.length > 0) attempt = 0
-    else await pause(runtime, backoffMs(runtime, attempt), bound)
+    else await pause(runtime, backoffMs(runtime, attempt), deadline)
   }
   const { topic, partition, offset } = record
   throw new OperatingFailure(`the marker behind offset ${offset} of ${topic}-${partition} was not read in time`)

@@ -6,7 +6,7 @@
  */
 import { isCoordinationError } from '../../base/errors.js'
 import type { FetchedBatch } from '../connection.js'
-import { type Bound, isPast, withinTime } from '../deadline.js'
+import { type Deadline, isPast, withinTime } from '../deadline.js'
 import { checkRetriable, isOperatingFailure, OperatingFailure } from '../failures.js'
 import { retry } from '../retry.js'
 import { fetchAt, listOffset, type ReadDependencies, readingOf, type TopicPartition } from './at-leader.js'
@@ -26,42 +26,42 @@ export interface PartitionScan {
   readonly newestAppendTime: bigint | undefined
 }
 
-const mostAttempts = 4
+const maxAttempts = 4
 
 /** Reads to the end that was asked for first; `take` gets the settled records, step by step. */
 export async function scanPartition(
   dependencies: ReadDependencies,
   place: TopicPartition,
   take: (records: readonly SettledRecord[], settledBelow: bigint) => void,
-  bound: Bound,
+  deadline: Deadline,
 ): Promise<PartitionScan> {
   const { runtime } = dependencies
   const log = new Log(place.partition)
   const check = (error: unknown, attempt: number): void => {
     checkRetriable(error, readingOf(place))
-    if (attempt + 1 >= mostAttempts) throw error
+    if (attempt + 1 >= maxAttempts) throw error
   }
   const ask = <T>(request: () => Promise<T>): Promise<T> => {
-    bound.signal?.throwIfAborted()
-    return retry(runtime, bound, { check }, () => withinTime(runtime, request(), bound))
+    deadline.signal?.throwIfAborted()
+    return retry(runtime, deadline, { check }, () => withinTime(runtime, request(), deadline))
   }
   try {
-    const firstOffset = await ask(() => listOffset(dependencies, place, 'earliest', bound))
-    const end = await ask(() => listOffset(dependencies, place, 'latest', bound))
+    const firstOffset = await ask(() => listOffset(dependencies, place, 'earliest', deadline))
+    const end = await ask(() => listOffset(dependencies, place, 'latest', deadline))
     log.begin(firstOffset, end)
     while (log.position < end) {
-      if (isPast(runtime, bound)) throw new OperatingFailure(`the time ended at offset ${log.position} of ${end}`)
-      const batches = await ask(() => fetchAt(dependencies, place, log.position, bound))
+      if (isPast(runtime, deadline)) throw new OperatingFailure(`the time ended at offset ${log.position} of ${end}`)
+      const batches = await ask(() => fetchAt(dependencies, place, log.position, deadline))
       const before = log.position
       const settled = log.append(batches, runtime.monotonicNow())
       take(settled, log.settledBelow)
       if (log.position === before) throw new OperatingFailure(`nothing was read at offset ${before}`)
     }
-    return log.told(undefined)
+    return log.result(undefined)
   } catch (error) {
-    if (bound.signal?.aborted) throw bound.signal.reason
+    if (deadline.signal?.aborted) throw deadline.signal.reason
     if (!isOperatingFailure(error) || isCoordinationError(error, 'CLOSED')) throw error
-    return log.told(error instanceof Error ? error.message : String(error))
+    return log.result(error instanceof Error ? error.message : String(error))
   }
 }
 
@@ -104,7 +104,7 @@ class Log {
     return settled
   }
 
-  told(problem: string | undefined): PartitionScan {
+  result(problem: string | undefined): PartitionScan {
     return {
       partition: this.#partition,
       firstOffset: this.#firstOffset,

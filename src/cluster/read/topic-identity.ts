@@ -56,15 +56,15 @@ export class TopicIdentityCheck {
   /** Whether the newest answer shows the same topic. Reports a change that has lasted. */
   isSame(): boolean {
     const { metadata, topic, identity } = this.#options
-    const look = metadata.latestLook(topic)
-    const change = look === undefined ? undefined : changeOf(identity, look.found)
-    if (look === undefined || change === undefined) {
+    const lookup = metadata.latestLookup(topic)
+    const change = lookup === undefined ? undefined : changeOf(identity, lookup.found)
+    if (lookup === undefined || change === undefined) {
       this.#changedSince = undefined
       return true
     }
-    this.#changedSince ??= look.askedAt
+    this.#changedSince ??= lookup.askedAt
     // Measured between answers, not by the clock: a stale answer proves no more when no other follows it.
-    if (look.askedAt - this.#changedSince >= metadataLagMs && !this.#isStopped) {
+    if (lookup.askedAt - this.#changedSince >= metadataLagMs && !this.#isStopped) {
       this.stop()
       this.#changed(change)
     }
@@ -78,7 +78,7 @@ export class TopicIdentityCheck {
   async #check(): Promise<void> {
     const { metadata, runtime, topic, requestTimeoutMs } = this.#options
     try {
-      await metadata.look(topic, { deadline: runtime.monotonicNow() + requestTimeoutMs })
+      await metadata.fetchMetadata(topic, { expiresAt: runtime.monotonicNow() + requestTimeoutMs })
     } catch (error) {
       // No answer is no change. The follower reports errors of the cluster.
       if (!(error instanceof RequestFailure) && !isCoordinationError(error)) throw error

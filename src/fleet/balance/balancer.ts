@@ -22,8 +22,8 @@ export interface BalancerOptions {
 
 const graceMs = 5_000
 /** Below both of these a member has no load row, so an idle fleet writes nothing. */
-const leastLoad = 0.05
-const leastBytes = 64 * 1_024
+const minLoad = 0.05
+const minBytes = 64 * 1_024
 
 /** Runs until `stop` is called or the membership ends. */
 export class Balancer {
@@ -49,7 +49,7 @@ export class Balancer {
     this.#tickLater()
   }
 
-  get census(): { readonly load: number; readonly isSaturated: boolean; readonly isStranded: boolean } {
+  get stats(): { readonly load: number; readonly isSaturated: boolean; readonly isStranded: boolean } {
     return {
       load: this.#load,
       isSaturated: this.#saturation.isSaturated,
@@ -97,7 +97,7 @@ export class Balancer {
   async #publishLoad(session: bigint, { axes, total, seconds }: Measurement): Promise<void> {
     const { member } = this.#options
     const [bytes, records] = [total.bytes / seconds, total.records / seconds]
-    if (this.#load >= leastLoad || bytes >= leastBytes) {
+    if (this.#load >= minLoad || bytes >= minBytes) {
       await member.publish({ session, axes, bytes, records, stranded: this.#plan.stranded, hottest: this.#hottest })
     } else if (member.log.view.loads.newest.has(member.member)) await member.publish(undefined)
   }
@@ -109,7 +109,7 @@ export class Balancer {
     // Shards follow the flag at once, and would come back as soon as their leaving has helped.
     const doShardsRest = row.shardSets.size > 0 && services.runtime.monotonicNow() - this.#saturatedAt < restMs
     const isSaturated = this.#saturation.isSaturated || doShardsRest
-    if (row.isSaturated !== isSaturated) await member.tell({ isSaturated })
+    if (row.isSaturated !== isSaturated) await member.updateRow({ isSaturated })
   }
 
   #balance(measured: Measurement): void {
@@ -126,11 +126,11 @@ export class Balancer {
     this.#plan = nextPlan(this.#plan, survey, {
       member: member.member,
       entities: ownEntities,
-      isUnderWay: (move) => this.#isUnderWay(move),
+      isInProgress: (move) => this.#isInProgress(move),
     })
     const { moves, stranded, streaks } = this.#plan
     const mayGive =
-      loads !== undefined || motives.some((motive) => streaks[motive] > 0 && survey.sides[motive].takers.length > 0)
+      loads !== undefined || motives.some((motive) => streaks[motive] > 0 && survey.sides[motive].targets.length > 0)
     const leaving = new Set(moves.map(({ entity }) => entity))
     const staying = mayGive ? ownEntities().filter(({ entity }) => !leaving.has(entity)) : []
     this.#hottest = hottestOf(staying, survey.wallNow)
@@ -154,7 +154,7 @@ export class Balancer {
   }
 
   /** A handoff whose `finish` never succeeds stops counting when its entity's rest is over. */
-  #isUnderWay(move: LoadMove): boolean {
+  #isInProgress(move: LoadMove): boolean {
     const isOwned = this.#options.member.termOf(move.entity) !== undefined
     return isOwned && this.#running.has(move) && this.#given.has(move.entity)
   }

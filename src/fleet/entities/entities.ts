@@ -88,9 +88,9 @@ export class Entities<State> {
   async forget(text: string, signal: AbortSignal): Promise<void> {
     const { membership } = this.#options
     const entity = parseEntityName(membership.fleet, text)
-    const bound = { deadline: Number.POSITIVE_INFINITY, signal }
+    const deadline = { expiresAt: Number.POSITIVE_INFINITY, signal }
     const hasRow = (): boolean => membership.log.view.entities.newest.has(entity)
-    if (this.#terms.get(entity) === undefined) await membership.log.readToEnd(bound)
+    if (this.#terms.get(entity) === undefined) await membership.log.readToEnd(deadline)
     // A caller of `open` may claim the entity as soon as its row has gone. That new term stays.
     do {
       signal.throwIfAborted()
@@ -99,7 +99,7 @@ export class Entities<State> {
         if (owner !== undefined) throw this.#ownedElsewhere(entity, owner)
         if (!hasRow()) return
       }
-      await this.#terms.forget(entity).changed(bound, () => undefined)
+      await this.#terms.forget(entity).changed(deadline, () => undefined)
     } while (hasRow())
   }
 
@@ -114,10 +114,10 @@ export class Entities<State> {
 
   /** Places entities that move together among the other members. */
   successors(): (entity: EntityName) => MemberId | undefined {
-    const underWay = new Map<MemberId, number>()
+    const inFlight = new Map<MemberId, number>()
     return (entity) => {
-      const successor = placed(this.#options.membership.log.view, entity, { ...this.#amongOthers(), underWay })
-      if (successor !== undefined) underWay.set(successor.member, (underWay.get(successor.member) ?? 0) + 1)
+      const successor = placed(this.#options.membership.log.view, entity, { ...this.#amongOthers(), inFlight })
+      if (successor !== undefined) inFlight.set(successor.member, (inFlight.get(successor.member) ?? 0) + 1)
       return successor?.member
     }
   }
@@ -152,8 +152,8 @@ export class Entities<State> {
       const handle = served.open(kind)
       if (handle !== undefined) return handle
       const moveMs = signal === undefined ? movingMs : Number.POSITIVE_INFINITY
-      const deadline = calledAt + (served.isEnding ? moveMs : membership.leaseMs)
-      await served.changed({ deadline, ...(signal && { signal }) }, () => this.#notOwner(entity, 'moving'))
+      const expiresAt = calledAt + (served.isEnding ? moveMs : membership.leaseMs)
+      await served.changed({ expiresAt, ...(signal && { signal }) }, () => this.#notOwner(entity, 'moving'))
     }
   }
 

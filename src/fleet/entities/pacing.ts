@@ -44,7 +44,7 @@ export class Throttle {
     return new Promise((resolve, reject) => this.add(() => call().then(resolve, reject)))
   }
 
-  /** Stops counting the calls under way, so that no timer of theirs keeps the process alive. */
+  /** Stops counting the calls in flight, so that no timer of theirs keeps the process alive. */
   clear(): void {
     this.#isCleared = true
     this.#overdue.clear()

@@ -181,8 +181,8 @@ export class ServedEntities<State> {
     const endDormant = (): Promise<void> => end([...this.values()].filter(({ phase }) => phase === 'dormant'))
     const arrived = membership.handoffsArrived(signal)
     void end([...this.values()].filter(({ phase }) => phase !== 'serving'))
-    const deadline = runtime.monotonicNow() + graceMs * noticePartOfGrace
-    await withinTime(runtime, arrived, { deadline, signal }).catch(() => undefined)
+    const expiresAt = runtime.monotonicNow() + graceMs * noticePartOfGrace
+    await withinTime(runtime, arrived, { expiresAt, signal }).catch(() => undefined)
     stopWork?.()
     const passes = [end([...this.values()]), arrived.then(endDormant)]
     await withSignal(Promise.all(passes).then(endDormant), signal).catch(() => undefined)

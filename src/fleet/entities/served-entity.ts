@@ -10,7 +10,7 @@ import { type Deferred, deferred } from '../../base/deferred.js'
 import type { CoordinationError } from '../../base/errors.js'
 import { whenAborted } from '../../base/linked-signal.js'
 import { type Runtime, sleep, wallNow } from '../../base/runtime.js'
-import type { Bound } from '../../cluster/deadline.js'
+import type { Deadline } from '../../cluster/deadline.js'
 import { backoffMs } from '../../cluster/retry.js'
 import type { EntityReason, EntityRow } from '../../format/fleet/entity.js'
 import type { EntityName } from '../../format/fleet/names.js'
@@ -60,12 +60,12 @@ export type Phase = 'claiming' | 'dormant' | 'starting' | 'serving' | 'ending' |
 export type HandleKind = 'shared' | 'exclusive' | 'hold'
 
 /** The step that a term waits for while it is not served. */
-export type Holdup = 'start' | 'handles' | 'finish' | 'kafka'
+export type Stall = 'start' | 'handles' | 'finish' | 'kafka'
 
 /** The part of a term that operators' requests act on. */
 export type TermControl = Pick<
   ServedEntity<unknown>,
-  'name' | 'isEnding' | 'isLost' | 'waitingSince' | 'holdup' | 'force'
+  'name' | 'isEnding' | 'isLost' | 'waitingSince' | 'stall' | 'force'
 >
 
 /** Not an error for callers that have come since: they claim the entity again. */
@@ -159,7 +159,7 @@ export class ServedEntity<State> implements HandleTools {
     return this.#waitingSince
   }
 
-  get holdup(): Holdup {
+  get stall(): Stall {
     if (this.#phase === 'starting') return 'start'
     if (this.#handles !== undefined) return 'handles'
     return this.#started !== undefined && this.#last?.isClean === false && !this.#isForced ? 'finish' : 'kafka'
@@ -176,8 +176,8 @@ export class ServedEntity<State> implements HandleTools {
   async claim(reason: EntityReason): Promise<void> {
     const { membership, runtime } = this.#keeper
     this.#enter('claiming')
-    const bound = { deadline: runtime.monotonicNow() + membership.leaseMs }
-    const claiming = this.#traced('claim', () => membership.claim(this.name, bound, reason), reason === 'placement')
+    const deadline = { expiresAt: runtime.monotonicNow() + membership.leaseMs }
+    const claiming = this.#traced('claim', () => membership.claim(this.name, deadline, reason), reason === 'placement')
     const claimed = await claiming.catch((error: unknown) => {
       if (error !== takenBack) this.#rejectWaiters(error)
     })
@@ -200,12 +200,12 @@ export class ServedEntity<State> implements HandleTools {
    *
    * @throws what `start` threw; why the claim failed; the signal's reason; the error of `late` at the deadline.
    */
-  changed({ deadline, signal }: Bound, late: () => unknown): Promise<void> {
+  changed({ expiresAt, signal }: Deadline, late: () => unknown): Promise<void> {
     return new Promise((resolve, reject) => {
       signal?.throwIfAborted()
       const unlink = signal && whenAborted(signal, () => waiter.settle({ error: signal.reason }))
       const waiter: Waiter = {
-        deadline,
+        deadline: expiresAt,
         late,
         settle: (failure) => {
           unlink?.()
@@ -260,7 +260,7 @@ export class ServedEntity<State> implements HandleTools {
     for (const handle of this.#handles?.keys() ?? []) handle.end(this.#ending.why)
   }
 
-  /** Ends the term without waiting for the user's code, which can send nothing from now on. Sends under way still settle before the last row. */
+  /** Ends the term without waiting for the user's code, which can send nothing from now on. Sends in flight still settle before the last row. */
   force(): void {
     this.#isForced = true
     this.end(forced)

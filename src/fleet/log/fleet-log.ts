@@ -1,7 +1,7 @@
 /** The log of one fleet as this process has read it. `fleet-view.ts` says what its rows mean. */
 
-import { fleetTopicWish, type Services } from '../../client/internals.js'
-import type { Bound } from '../../cluster/deadline.js'
+import { fleetTopicSpec, type Services } from '../../client/internals.js'
+import type { Deadline } from '../../cluster/deadline.js'
 import type { Follower } from '../../cluster/read/follower.js'
 import type { FleetKey } from '../../format/fleet/key.js'
 import type { EntityName, FleetName } from '../../format/fleet/names.js'
@@ -35,13 +35,13 @@ export async function openFleetLog(
   services: Services,
   fleet: FleetName,
   { create }: { readonly create: boolean },
-  bound: Bound,
+  deadline: Deadline,
 ): Promise<FleetLog> {
   const { settings, diagnostics } = services
-  const { follower } = await services.follow(fleetTopicWish(settings, create), `fleet ${fleet}`, bound)
+  const { follower } = await services.follow(fleetTopicSpec(settings, create), `fleet ${fleet}`, deadline)
   const log = new FleetLog(follower, fleet, diagnostics)
   try {
-    await log.readToEnd(bound)
+    await log.readToEnd(deadline)
     return log
   } catch (error) {
     log.close()

@@ -1,17 +1,17 @@
 /**
  * Opens the log of a fleet at its first use, for members, gateways and observers alike. The log stays open until the client closes.
  *
- * Only a member makes the fleets' topic. To all others a missing topic is an empty fleet.
+ * Only a member makes the fleet topic. To all others a missing topic is an empty fleet.
  */
 
 import type { Runtime } from '../../base/runtime.js'
-import { fleetTopicWish, type Services } from '../../client/internals.js'
+import { fleetTopicSpec, type Services } from '../../client/internals.js'
 import type { FleetName } from '../../format/fleet/names.js'
 import { LazyTopic } from '../../table/lazy-topic.js'
 import { type FleetLog, openFleetLog } from './fleet-log.js'
 
 /** A topic that was missing is looked for again after this time. */
-export const lookAgainMs = 1_000
+export const pollIntervalMs = 1_000
 
 const sources = new WeakMap<Services, Map<FleetName, LogSource>>()
 
@@ -31,8 +31,8 @@ export class LogSource extends LazyTopic<FleetLog> {
   constructor(services: Services, fleet: FleetName) {
     super({
       ...services.transactions,
-      topic: () => fleetTopicWish(services.settings, false).topic,
-      open: (create) => openFleetLog(services, fleet, { create }, { deadline: Number.POSITIVE_INFINITY }),
+      topic: () => fleetTopicSpec(services.settings, false).topic,
+      open: (create) => openFleetLog(services, fleet, { create }, { expiresAt: Number.POSITIVE_INFINITY }),
     })
     this.fleet = fleet
     this.#runtime = services.runtime
@@ -42,7 +42,7 @@ export class LogSource extends LazyTopic<FleetLog> {
   override async find(signal: AbortSignal | undefined): Promise<FleetLog | undefined> {
     signal?.throwIfAborted()
     const now = this.#runtime.monotonicNow()
-    if (!this.isUsed && now < this.#missedAt + lookAgainMs) return undefined
+    if (!this.isUsed && now < this.#missedAt + pollIntervalMs) return undefined
     const log = await super.find(signal)
     if (log === undefined) this.#missedAt = now
     return log

@@ -12,7 +12,7 @@ import type { ProducedRecord } from '../../cluster/connection.js'
 import { backoffMs } from '../../cluster/retry.js'
 import type { EntityRow } from '../../format/fleet/entity.js'
 import type { EntityName } from '../../format/fleet/names.js'
-import { mostBatchBytes, Withdrawn } from '../../table/claims.js'
+import { maxBatchBytes, Withdrawn } from '../../table/claims.js'
 import type { Membership } from './membership.js'
 import type { RowCommit } from './row-commit.js'
 import type { RowWriter } from './rows.js'
@@ -113,7 +113,7 @@ export class EntityChanges {
         records.push(rows.request({ kind: 'move', entity }, undefined))
       }
       for (const record of records) bytes += recordBytes(record)
-      if (bytes > mostBatchBytes) break
+      if (bytes > maxBatchBytes) break
       written.push({ entity, change, owner: row?.owner, records })
     }
     return written

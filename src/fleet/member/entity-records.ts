@@ -88,7 +88,7 @@ export class EntityRecords {
     void this.#warnOfOneReplica(topic)
   }
 
-  /** Silent where the fleets' topic has one replica too, as on a cluster of one broker: the member depends on that anyway. */
+  /** Silent where the fleet topic has one replica too, as on a cluster of one broker: the member depends on that anyway. */
   async #warnOfOneReplica(topic: string): Promise<void> {
     const { settings, diagnostics } = this.#services
     const hasOne = await this.#hasOneReplica(topic)
@@ -101,9 +101,9 @@ export class EntityRecords {
 
   async #hasOneReplica(topic: string): Promise<boolean | undefined> {
     const { metadata, runtime, settings } = this.#services
-    const deadline = runtime.monotonicNow() + settings.requestTimeoutMs
-    const look = await metadata.look(topic, { deadline }).catch(() => undefined)
-    return look?.kind === 'found' ? look.topic.partitions.some(({ replicas }) => replicas.length === 1) : undefined
+    const expiresAt = runtime.monotonicNow() + settings.requestTimeoutMs
+    const lookup = await metadata.fetchMetadata(topic, { expiresAt }).catch(() => undefined)
+    return lookup?.kind === 'found' ? lookup.topic.partitions.some(({ replicas }) => replicas.length === 1) : undefined
   }
 }
 

@@ -7,7 +7,7 @@
 
 import { sleep, wallNow } from '../../base/runtime.js'
 import { mintUntilAnswered, type Services, untilVacant, vacateDeposed } from '../../client/internals.js'
-import type { Bound } from '../../cluster/deadline.js'
+import type { Deadline } from '../../cluster/deadline.js'
 import { abortHanging, asHanging, type OpenTransaction, openTransactionsIn } from '../../cluster/hanging.js'
 import { Survey } from '../../cluster/survey.js'
 import { parseRole, type Role } from '../../format/names.js'
@@ -43,7 +43,7 @@ export class HangingTransactions {
       const { fleet, members } = this.#log.view
       try {
         await sleep(runtime, settings.policy.leaseMs * (1 + Math.floor(members.newest.size / membersPerLease)), signal)
-        await this.#look()
+        await this.#check()
       } catch (error) {
         if (signal.aborted) return
         diagnostics.warn({ fleet, err: error }, 'A hanging transaction could not be aborted; trying again')
@@ -51,14 +51,14 @@ export class HangingTransactions {
     }
   }
 
-  async #look(): Promise<void> {
-    const open = await openTransactionsIn(this.#survey, this.#services.metadata.topics, this.#bound())
+  async #check(): Promise<void> {
+    const open = await openTransactionsIn(this.#survey, this.#services.metadata.topics, this.#deadline())
     const old = [...open].filter(([key]) => this.#openBefore.has(key))
     this.#openBefore = open
     for (const key of this.#reported) if (!open.has(key)) this.#reported.delete(key)
     const own = new Map<string, OpenTransaction[]>()
     for (const [key, transaction] of old) {
-      const hanging = await asHanging(this.#survey, transaction, this.#bound())
+      const hanging = await asHanging(this.#survey, transaction, this.#deadline())
       const id = hanging?.transactionalId
       if (id?.startsWith(`${this.#log.view.fleet}/`) === true) own.set(id, [...(own.get(id) ?? []), transaction])
       else if (hanging !== undefined && !this.#reported.has(key)) {
@@ -72,8 +72,8 @@ export class HangingTransactions {
   /** A member that lives loses a term of its role by this, and keeps its session. */
   async #abort(role: Role, transactions: readonly OpenTransaction[]): Promise<void> {
     const services = this.#services
-    const coordination = await services.log(this.#bound())
-    const pair = await mintUntilAnswered(services, role, this.#bound())
+    const coordination = await services.log(this.#deadline())
+    const pair = await mintUntilAnswered(services, role, this.#deadline())
     if (pair === undefined) return
     await abortHanging(services.transactions, role, pair, transactions, untilVacant(services))
     for (const one of transactions) this.#warn(one, role, 'was aborted, because Kafka had left it without a marker')
@@ -91,8 +91,8 @@ export class HangingTransactions {
     )
   }
 
-  #bound(): Bound {
+  #deadline(): Deadline {
     const { runtime, settings } = this.#services
-    return { deadline: runtime.monotonicNow() + 2 * settings.requestTimeoutMs, signal: this.#stopping.signal }
+    return { expiresAt: runtime.monotonicNow() + 2 * settings.requestTimeoutMs, signal: this.#stopping.signal }
   }
 }

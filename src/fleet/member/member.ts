@@ -10,7 +10,7 @@ import { withSignal } from '../../base/linked-signal.js'
 import { type Timer, wallNow } from '../../base/runtime.js'
 import type { ClientInternals, Term } from '../../client/internals.js'
 import type { ProducedRecord } from '../../cluster/connection.js'
-import type { Bound } from '../../cluster/deadline.js'
+import type { Deadline } from '../../cluster/deadline.js'
 import { outcomeOf } from '../../cluster/read/outcome.js'
 import type { EntityReason, EntityRow } from '../../format/fleet/entity.js'
 import type { FleetKey } from '../../format/fleet/key.js'
@@ -24,9 +24,9 @@ import type { Observed } from '../../telemetry/tracing.js'
 import type { FleetLog } from '../log/fleet-log.js'
 import { type EntityOwner, sessionOf } from '../log/fleet-view.js'
 import { isBarred } from '../log/requests.js'
-import { Burials } from './burials.js'
 import { EntityChanges } from './entity-changes.js'
 import { EntityRecords } from './entity-records.js'
+import { Evictions } from './evictions.js'
 import { HangingTransactions } from './hanging-transactions.js'
 import type { Claimed, EntityTerm, MemberFacts, Membership, MembershipListener } from './membership.js'
 import { OwnRow } from './own-row.js'
@@ -55,7 +55,7 @@ export class Member implements Membership {
   readonly #sends: Sends
   readonly #claims: Claims<EntityName, EntityOwner>
   readonly #changes: EntityChanges
-  readonly #burials: Burials
+  readonly #evictions: Evictions
   readonly #hanging: HangingTransactions
   readonly #listeners = new Set<MembershipListener>()
   readonly #unlisten: () => void
@@ -107,7 +107,7 @@ export class Member implements Membership {
       traffic: this.traffic,
       outcomeOf: (record) =>
         outcomeOf(client.services.transactions, record, {
-          deadline: runtime.monotonicNow() + settings.policy.leaseMs,
+          expiresAt: runtime.monotonicNow() + settings.policy.leaseMs,
         }),
     })
     this.#claims = new Claims({
@@ -126,7 +126,7 @@ export class Member implements Membership {
       commit: (rows) => this.#inSession((roleTerm) => this.#commit(roleTerm, rows)),
     })
     this.#hanging = new HangingTransactions(client.services, log)
-    this.#burials = new Burials({
+    this.#evictions = new Evictions({
       services: client.services,
       log,
       rows: this.#rows,
@@ -161,7 +161,7 @@ export class Member implements Membership {
     return this.#serving.signal.aborted ? undefined : this.#session
   }
 
-  async claim(entity: EntityName, bound: Bound, reason: EntityReason = 'placement'): Promise<Claimed> {
+  async claim(entity: EntityName, deadline: Deadline, reason: EntityReason = 'placement'): Promise<Claimed> {
     const write = (): ProducedRecord => {
       const { member, session } = this
       if (session === undefined) throw this.#overError()
@@ -174,10 +174,10 @@ export class Member implements Membership {
     }
     for (;;) {
       try {
-        const outcome = await this.#claims.claim(entity, write, bound, noteReplaced)
+        const outcome = await this.#claims.claim(entity, write, deadline, noteReplaced)
         return outcome.kind === 'won' ? { kind: 'won', term: outcome.offset, replaced } : outcome
       } catch (error) {
-        if (!maySessionGoOn(error) || this.session === undefined || bound.signal?.aborted === true) throw error
+        if (!maySessionGoOn(error) || this.session === undefined || deadline.signal?.aborted === true) throw error
       }
     }
   }
@@ -203,13 +203,13 @@ export class Member implements Membership {
 
   async handoffsArrived(signal: AbortSignal): Promise<void> {
     await this.#row.settled()
-    const bound = { deadline: this.#client.services.runtime.monotonicNow() + longestHandoffMs, signal }
+    const deadline = { expiresAt: this.#client.services.runtime.monotonicNow() + longestHandoffMs, signal }
     const lastOffsets = new Map([...this.log.openRows()].map(({ producerId, offset }) => [producerId, offset]))
-    await Promise.allSettled([...lastOffsets].map(([id, offset]) => this.log.readMarker(id, offset, bound)))
+    await Promise.allSettled([...lastOffsets].map(([id, offset]) => this.log.readMarker(id, offset, deadline)))
   }
 
   isExpired(member: MemberId): boolean {
-    return this.#burials.isExpired(member)
+    return this.#evictions.isExpired(member)
   }
 
   send(records: Sendable, options: SendOptions, term: EntityTerm): Promise<readonly RecordPosition[]> {
@@ -225,7 +225,7 @@ export class Member implements Membership {
     const hasOrphans =
       this.session === undefined && this.#session !== undefined && this.log.view.owned.has(this.#session)
     const ownMs = hasOrphans && !this.#isOver ? this.#client.services.runtime.monotonicNow() - this.#lostAt : 0
-    return Math.max(ownMs, this.#burials.orphanedMs)
+    return Math.max(ownMs, this.#evictions.orphanedMs)
   }
 
   /** Writes or removes the member's load row. Resolves when the log shows it. Throws as `change`. */
@@ -248,7 +248,7 @@ export class Member implements Membership {
     }
   }
 
-  async tell(facts: Partial<MemberFacts>, signal?: AbortSignal): Promise<void> {
+  async updateRow(facts: Partial<MemberFacts>, signal?: AbortSignal): Promise<void> {
     await withSignal(this.#row.update(facts), signal).catch(() => undefined)
   }
 
@@ -263,7 +263,7 @@ export class Member implements Membership {
     // The broker accepts this member's writes until it resigns, so all handles end before its row goes.
     this.#end(reason)
     if (hasRow) await withSignal(this.#removeRow(), signal).catch(() => undefined)
-    await withSignal(Promise.all([this.#burials.stop(), this.#terms.stop(reason)]), signal).catch(() => undefined)
+    await withSignal(Promise.all([this.#evictions.stop(), this.#terms.stop(reason)]), signal).catch(() => undefined)
   }
 
   /** Ends a barred member as `gone`, if `isDue` holds until the commit. Call it after the member has begun to tell that it is draining. Never rejects. */
@@ -298,9 +298,9 @@ export class Member implements Membership {
   /** Goes on with the session if it stands, or begins one. */
   async #beginSession(roleTerm: Term): Promise<void> {
     const { runtime, settings } = this.#client.services
-    const bound = { deadline: runtime.monotonicNow() + 2 * settings.requestTimeoutMs, signal: roleTerm.signal }
+    const deadline = { expiresAt: runtime.monotonicNow() + 2 * settings.requestTimeoutMs, signal: roleTerm.signal }
     // Others may have buried this member before the mint. So nothing is written before the log was read to an end asked for after it.
-    await this.log.readToEnd(bound)
+    await this.log.readToEnd(deadline)
     if (this.log.view.members.newest.get(this.member)?.row?.isGone === true)
       throw decommissionedError(this.fleet, this.member)
     if (this.#isOver) return
@@ -352,7 +352,7 @@ export class Member implements Membership {
     this.#isOver = true
     this.#unlisten()
     this.#hanging.stop()
-    void this.#burials.stop()
+    void this.#evictions.stop()
     if (isCoordinationError(reason)) this.#lastEnd = reason
     this.#lose(this.#overError())
     this.#serving.abort(reason)
@@ -372,7 +372,7 @@ export class Member implements Membership {
 
   /** Writes rows of this member again that compaction would drop, because somebody wrote their keys outside a transaction. */
   async #repair(keys: readonly FleetKey[]): Promise<void> {
-    if (keys.some((key) => key.kind === 'member' && key.member === this.member)) void this.tell({})
+    if (keys.some((key) => key.kind === 'member' && key.member === this.member)) void this.updateRow({})
     const entities = keys.flatMap((key) => (key.kind === 'entity' ? [key.entity] : []))
     await Promise.all(entities.map((entity) => this.#changes.repeat(entity))).catch((error: unknown) => {
       const message = 'Rows that somebody overwrote outside a transaction could not be written again'

@@ -1,7 +1,7 @@
 /** What the entities of a fleet need of the member that serves them. `member.ts` implements it. */
 
 import type { CoordinationError } from '../../base/errors.js'
-import type { Bound } from '../../cluster/deadline.js'
+import type { Deadline } from '../../cluster/deadline.js'
 import type { EntityReason, EntityRow } from '../../format/fleet/entity.js'
 import type { MemberRow } from '../../format/fleet/member.js'
 import type { EntityName, FleetName } from '../../format/fleet/names.js'
@@ -54,7 +54,7 @@ export interface Membership {
    *
    * @throws the signal's reason; `TRANSPORT` at the deadline; why the member has no session any more.
    */
-  claim(entity: EntityName, bound: Bound, reason?: EntityReason): Promise<Claimed>
+  claim(entity: EntityName, deadline: Deadline, reason?: EntityReason): Promise<Claimed>
   /** Takes a claim back, which then rejects with `reason`. A claim that is being committed is won or lost all the same. */
   giveUpClaim(entity: EntityName, reason: unknown): void
   /**
@@ -72,7 +72,7 @@ export interface Membership {
   /** For a member that has begun to tell that it is draining: resolves when no handoff to it can be committed any more. Never rejects. */
   handoffsArrived(signal: AbortSignal): Promise<void>
   /** Changes fields of the member's row. Resolves when the log shows them, or when the signal aborts. Never rejects. */
-  tell(facts: Partial<MemberFacts>, signal?: AbortSignal): Promise<void>
+  updateRow(facts: Partial<MemberFacts>, signal?: AbortSignal): Promise<void>
   /**
    * Commits users' records and offsets in one transaction, stamped with the entity's term. It waits while the member leads its role again.
    *

@@ -74,7 +74,7 @@ export class RoleTerms {
     }
   }
 
-  /** Gives the role up. Resolves when no request is under way. */
+  /** Gives the role up. Resolves when no request is in flight. */
   async stop(reason: unknown): Promise<void> {
     this.#stop(reason)
     await this.#settled

@@ -26,7 +26,7 @@ export async function commitRows(place: RowPlace, roleTerm: Term, rows: RowCommi
   const { log, runtime, requestTimeoutMs } = place
   const { producerId, offset } = await transactRows(place, roleTerm, rows)
   try {
-    await log.readMarker(producerId, offset, { deadline: runtime.monotonicNow() + requestTimeoutMs })
+    await log.readMarker(producerId, offset, { expiresAt: runtime.monotonicNow() + requestTimeoutMs })
   } catch (error) {
     // A mint ends the transaction for certain, so the member leads its role again before it judges by the log.
     roleTerm.abandonInDoubt(`the marker of its rows in ${log.topic}-${log.partition} was not read`, error)
@@ -45,12 +45,12 @@ export async function transactRows(
   const { topic, partition } = log
   let isBehindHanging = false
   try {
-    return await roleTerm.runTransaction(async (transaction, bound) => {
+    return await roleTerm.runTransaction(async (transaction, deadline) => {
       const { producerId } = transaction
-      const [offsets = []] = await transaction.send([{ topic, partition, records: rows.records() }], bound)
+      const [offsets = []] = await transaction.send([{ topic, partition, records: rows.records() }], deadline)
       const offset = offsets.at(-1) ?? -1n
-      const deadline = Math.min(bound.deadline, runtime.monotonicNow() + requestTimeoutMs)
-      await log.readTo(offset, { ...bound, deadline })
+      const expiresAt = Math.min(deadline.expiresAt, runtime.monotonicNow() + requestTimeoutMs)
+      await log.readTo(offset, { ...deadline, expiresAt })
       isBehindHanging = hasHangingRows(log.openRows(), producerId, offsets[0] ?? -1n)
       if (isBehindHanging) throw new Withdrawn()
       rows.check?.()

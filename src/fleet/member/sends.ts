@@ -51,9 +51,9 @@ interface HeldCall extends Call, Deferred<Positions> {}
 export class Sends {
   readonly #options: SendsOptions
   #calls = 0
-  /** The term that has the calls under way. Calls go to a later one only when these have settled, which keeps their order. */
+  /** The term that has the calls in flight. Calls go to a later one only when these have settled, which keeps their order. */
   #roleTerm: Term | undefined
-  #underWay = 0
+  #inFlight = 0
   #settled: Deferred<void> | undefined
   /** Calls for the next term. */
   #waiting: HeldCall[] = []
@@ -66,7 +66,7 @@ export class Sends {
   }
 
   get progress(): SendProgress {
-    return { begun: this.#calls, settled: this.#calls - this.#underWay - this.#waiting.length - this.#inDoubt.length }
+    return { begun: this.#calls, settled: this.#calls - this.#inFlight - this.#waiting.length - this.#inDoubt.length }
   }
 
   /** `signal` aborts when others may serve the entity. @throws as `Leadership.send`; the signal's reason */
@@ -79,7 +79,7 @@ export class Sends {
       const prepared = records.prepare(given, options, records.stampOf(term, lastToken))
       traffic.count(term.name, prepared.sends.reduce(addMessages, 0), prepared.bytes)
       const call = { prepared, term, signal, number: this.#calls++, appended: [], doubt: undefined }
-      const isInOrder = !this.#isResuming && (roleTerm === this.#roleTerm || this.#underWay === 0)
+      const isInOrder = !this.#isResuming && (roleTerm === this.#roleTerm || this.#inFlight === 0)
       return roleTerm !== undefined && isInOrder ? this.#write(roleTerm, call, prepared) : this.#postpone(call)
     } catch (error) {
       return Promise.reject(error)
@@ -94,7 +94,7 @@ export class Sends {
 
   /** Resolves when no call is with a term. */
   async settled(): Promise<void> {
-    if (this.#underWay === 0) return
+    if (this.#inFlight === 0) return
     this.#settled ??= deferred()
     await this.#settled.promise
   }
@@ -104,7 +104,7 @@ export class Sends {
       call.appended = positions
     }
     this.#roleTerm = roleTerm
-    this.#underWay += 1
+    this.#inFlight += 1
     call.term.countSends?.(1)
     return roleTerm
       .sendPrepared(() => prepared, noteAppended)
@@ -134,8 +134,8 @@ export class Sends {
 
   #noteSettled({ term }: Call): void {
     term.countSends?.(-1)
-    this.#underWay -= 1
-    if (this.#underWay > 0) return
+    this.#inFlight -= 1
+    if (this.#inFlight > 0) return
     this.#settled?.resolve()
     this.#settled = undefined
   }

@@ -2,8 +2,8 @@
 
 import { isCoordinationError } from '../../base/errors.js'
 import { type ClientInternals, describeRole, statusOf } from '../../client/internals.js'
-import type { Bound } from '../../cluster/deadline.js'
-import { lookAtAll } from '../../cluster/looks.js'
+import type { Deadline } from '../../cluster/deadline.js'
+import { describeTransactions } from '../../cluster/describe-transactions.js'
 import type { LeadershipStatus } from '../../election/status.js'
 import { type EntityName, type FleetName, memberRole, parseEntityName, shardName } from '../../format/fleet/names.js'
 import { type MemberId, parseRole } from '../../format/names.js'
@@ -22,15 +22,15 @@ export async function describeEntity(
   client: ClientInternals,
   source: LogSource,
   entity: EntityName,
-  bound: Bound,
+  deadline: Deadline,
 ): Promise<EntityStatus> {
-  const log = await source.find(bound.signal)
+  const log = await source.find(deadline.signal)
   if (log === undefined) return vacantStatus(entity)
-  await log.readToEnd(bound)
+  await log.readToEnd(deadline)
   for (;;) {
     const member = log.ownerOf(entity)?.member
     if (member === undefined) return entityStatus(log.view, entity, 'unknown')
-    const { state } = await describeRole(client.services, memberRole(source.fleet, member), bound)
+    const { state } = await describeRole(client.services, memberRole(source.fleet, member), deadline)
     if (log.ownerOf(entity)?.member === member) return entityStatus(log.view, entity, state)
   }
 }
@@ -39,11 +39,11 @@ export async function describeEntity(
 export async function describeMembers(
   client: ClientInternals,
   source: LogSource,
-  bound: Bound,
+  deadline: Deadline,
 ): Promise<readonly MemberStatus[]> {
-  const log = await source.find(bound.signal)
+  const log = await source.find(deadline.signal)
   if (log === undefined) return []
-  return [...(await memberRoles(client, log, bound))]
+  return [...(await memberRoles(client, log, deadline))]
     .filter(([member]) => log.view.members.newest.has(member) || isBarred(log.view, member))
     .map(([member, role]) => memberStatus(log.view, member, role))
 }
@@ -52,18 +52,18 @@ export async function describeMembers(
 export async function memberRoles(
   { services }: ClientInternals,
   log: FleetLog,
-  bound: Bound,
+  deadline: Deadline,
 ): Promise<ReadonlyMap<MemberId, LeadershipStatus>> {
-  await log.readToEnd(bound)
+  await log.readToEnd(deadline)
   const { fleet, members, requests } = log.view
   const ids = [...new Set([...members.newest.keys(), ...requests.decommission.newest.keys()])].sort()
   if (ids.length === 0) return new Map()
   const roles = ids.map((member) => memberRole(fleet, member))
-  const leases = await services.log(bound)
-  await leases.readAllToEnd(roles, bound)
-  for (const [role, look] of await lookAtAll(services, roles, bound)) {
-    if (isCoordinationError(look)) throw look
-    leases.applyLook(parseRole(role), look)
+  const leases = await services.log(deadline)
+  await leases.readAllToEnd(roles, deadline)
+  for (const [role, lookup] of await describeTransactions(services, roles, deadline)) {
+    if (isCoordinationError(lookup)) throw lookup
+    leases.applyLookup(parseRole(role), lookup)
   }
   return new Map(
     ids.map((member) => {

@@ -2,7 +2,7 @@
 
 import { coordinationError } from '../../base/errors.js'
 import type { ClientInternals } from '../../client/internals.js'
-import type { Bound } from '../../cluster/deadline.js'
+import type { Deadline } from '../../cluster/deadline.js'
 import type { SettledRecord } from '../../cluster/read/markers.js'
 import { scanPartition } from '../../cluster/read/scan.js'
 import { isSameBytes } from '../../format/bytes.js'
@@ -25,16 +25,16 @@ interface OwnerFields {
 /** One term of an entity. Prints as JSON, the term as text. */
 export type PastOwner = WithJson<OwnerFields>
 
-const mostTerms = 100
+const maxTerms = 100
 
 /** The newest hundred terms that compaction has left, oldest first. */
 export async function ownersOverTime(
   { services }: ClientInternals,
   source: LogSource,
   entity: EntityName,
-  bound: Bound,
+  deadline: Deadline,
 ): Promise<readonly PastOwner[]> {
-  const log = await source.find(bound.signal)
+  const log = await source.find(deadline.signal)
   if (log === undefined) return []
   const key = encodeFleetKey({ kind: 'entity', fleet: source.fleet, entity })
   const owners: PastOwner[] = []
@@ -42,10 +42,10 @@ export async function ownersOverTime(
     for (const record of records) {
       const owner = record.key !== null && isSameBytes(record.key, key) ? ownerIn(record) : undefined
       if (owner !== undefined && owner.term !== owners.at(-1)?.term) owners.push(owner)
-      if (owners.length > mostTerms) owners.shift()
+      if (owners.length > maxTerms) owners.shift()
     }
   }
-  const { problem } = await scanPartition(services.transactions, log, take, bound)
+  const { problem } = await scanPartition(services.transactions, log, take, deadline)
   if (problem === undefined) return owners
   const message = `The history of '${entity}' was not read to its end: ${problem}`
   throw coordinationError('TRANSPORT', message, { retriable: true })

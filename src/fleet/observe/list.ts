@@ -1,6 +1,6 @@
 /** Lists the entities and shards that have an owner, a page at a time. */
 import type { ClientInternals } from '../../client/internals.js'
-import type { Bound } from '../../cluster/deadline.js'
+import type { Deadline } from '../../cluster/deadline.js'
 import type { EntityName } from '../../format/fleet/names.js'
 import { type FleetView, ownerOf } from '../log/fleet-view.js'
 import type { LogSource } from '../log/log-source.js'
@@ -31,11 +31,11 @@ export async function listEntities(
   client: ClientInternals,
   source: LogSource,
   filter: EntityFilter,
-  bound: Bound,
+  deadline: Deadline,
 ): Promise<EntityPage> {
-  const log = await source.find(bound.signal)
+  const log = await source.find(deadline.signal)
   if (log === undefined) return { total: 0, entities: [] }
-  const roles = await memberRoles(client, log, bound)
+  const roles = await memberRoles(client, log, deadline)
   const { total, first } = firstMatches(log.view, filter, pageSize + 1)
   const entities = first.slice(0, pageSize).map((name) => {
     const member = log.ownerOf(name)?.member

@@ -98,7 +98,7 @@ export class Peers {
     }
     if (known === undefined) return
     void this.#outlast(known)
-    this.#tell(member)
+    this.#notify(member)
   }
 
   async #follow(member: MemberId, peer: Peer): Promise<void> {
@@ -121,7 +121,7 @@ export class Peers {
     peer.since = this.#client.services.runtime.monotonicNow()
     if (state === 'expired') peer.silent.abort(new Error('its lease has run out'))
     else if (peer.silent.signal.aborted) peer.silent = new AbortController()
-    this.#tell(member)
+    this.#notify(member)
   }
 
   /** A process that has left in order still finishes the requests that it has. */
@@ -131,7 +131,7 @@ export class Peers {
     peer.silent.abort(new Error('it is no member any more'))
   }
 
-  #tell(member: MemberId): void {
+  #notify(member: MemberId): void {
     for (const listener of this.#listeners) listener(member)
   }
 }

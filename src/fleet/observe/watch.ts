@@ -11,7 +11,7 @@ import type { ClientInternals } from '../../client/internals.js'
 import type { EntityName } from '../../format/fleet/names.js'
 import type { MemberId } from '../../format/names.js'
 import type { FleetLog } from '../log/fleet-log.js'
-import { type LogSource, lookAgainMs } from '../log/log-source.js'
+import { type LogSource, pollIntervalMs } from '../log/log-source.js'
 import { peersOf } from './peers.js'
 import { type EntityStatus, entityStatus, vacantStatus } from './status.js'
 
@@ -56,10 +56,10 @@ export class EntityWatch implements AsyncIterableIterator<EntityStatus> {
       let log = await source.find(signal)
       if (log === undefined) for (const entity of this.#named ?? []) yield* this.#report(entity, vacantStatus(entity))
       while (log === undefined) {
-        await sleep(this.#client.services.runtime, lookAgainMs, signal)
+        await sleep(this.#client.services.runtime, pollIntervalMs, signal)
         log = await source.find(signal)
       }
-      await log.readToEnd({ deadline: Number.POSITIVE_INFINITY, signal })
+      await log.readToEnd({ expiresAt: Number.POSITIVE_INFINITY, signal })
       yield* this.#follow(log, signal)
     } catch (error) {
       if (!this.#returned.signal.aborted) throw error

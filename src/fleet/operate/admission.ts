@@ -38,11 +38,11 @@ export function admitMove(view: FleetView, entity: EntityName, { to, isForced }:
   if (owner === undefined) {
     throw refusal('entity', `'${entity}' has no owner in the fleet '${view.fleet}'; it is placed at its next open`)
   }
-  const takers = takersIn(view)
+  const targets = targetsIn(view)
   if (to === undefined) {
-    const hasTaker = takers.some((member) => member !== owner.member)
-    if (!hasTaker && !isForced) throw refusal('to', `No other member can take '${entity}'; start one first`)
-  } else if (!takers.includes(to)) {
+    const hasTarget = targets.some((member) => member !== owner.member)
+    if (!hasTarget && !isForced) throw refusal('to', `No other member can take '${entity}'; start one first`)
+  } else if (!targets.includes(to)) {
     const remedy = 'name a member that has joined and is not draining'
     throw refusal('to', `'${to}' takes no entities of the fleet '${view.fleet}'; ${remedy}`)
   } else if (to === owner.member) {
@@ -64,7 +64,7 @@ function runningSession(view: FleetView, member: MemberId): bigint {
   throw refusal('member', `The fleet '${view.fleet}' has no member '${member}'; ${remedy}`)
 }
 
-function takersIn(view: FleetView): readonly MemberId[] {
+function targetsIn(view: FleetView): readonly MemberId[] {
   return [...view.members.newest]
     .filter(([member, { row }]) => row?.isJoined === true && !row.isDraining && !isToDrain(view, member))
     .map(([member]) => member)

@@ -1,11 +1,11 @@
 /** Why a drain does not go on. The words go into the member's row, so they hold no duration and no text of a user's error. */
 import { isShard } from '../../format/fleet/names.js'
-import type { Holdup, TermControl } from '../entities/served-entity.js'
+import type { Stall, TermControl } from '../entities/served-entity.js'
 import type { Membership } from '../member/membership.js'
 
 const blockedAfterMs = 5_000
 
-const words: { readonly [Kind in Holdup]: string } = {
+const words: { readonly [Kind in Stall]: string } = {
   start: '`start` has not settled',
   handles: 'a handle is still open',
   finish: '`finish` has not succeeded',
@@ -13,14 +13,14 @@ const words: { readonly [Kind in Holdup]: string } = {
 }
 
 /** Names the term that has waited longest, if that is longer than 5 s. `now` is monotonic. */
-export function longestHoldup(terms: readonly TermControl[], now: number): string | undefined {
+export function longestStall(terms: readonly TermControl[], now: number): string | undefined {
   let longest: TermControl | undefined
   for (const term of terms) {
     if ((term.waitingSince ?? now) < (longest?.waitingSince ?? now - blockedAfterMs)) longest = term
   }
   if (longest === undefined) return undefined
-  const { name, holdup } = longest
-  return `'${name}': ${isShard(name) && holdup !== 'kafka' ? 'its work has not returned' : words[holdup]}`
+  const { name, stall } = longest
+  return `'${name}': ${isShard(name) && stall !== 'kafka' ? 'its work has not returned' : words[stall]}`
 }
 
 /** False for the last member, which releases its entities. */

@@ -2,7 +2,7 @@
 
 import { coordinationError } from '../../base/errors.js'
 import type { ClientInternals } from '../../client/internals.js'
-import type { Bound } from '../../cluster/deadline.js'
+import type { Deadline } from '../../cluster/deadline.js'
 import { appendPlain } from '../../cluster/plain-append.js'
 import { isSameBytes } from '../../format/bytes.js'
 import { encodeFleetKey } from '../../format/fleet/key.js'
@@ -33,48 +33,48 @@ export class Operator {
   }
 
   async drain(member: MemberId, isForGood: boolean, options: AskOptions): Promise<void> {
-    await this.#client.ask(options, `drain('${member}')`, (bound) =>
-      this.#submit((view) => admitDrain(view, member, isForGood), bound),
+    await this.#client.ask(options, `drain('${member}')`, (deadline) =>
+      this.#submit((view) => admitDrain(view, member, isForGood), deadline),
     )
   }
 
   /** A member withdraws a `gone` row that lies behind the cancellation. One in front of it may still commit, so its marker is awaited. */
   async cancelDrain(member: MemberId, options: AskOptions): Promise<void> {
-    await this.#client.ask(options, `cancelDrain('${member}')`, async (bound) => {
-      const log = await this.#submit((view) => admitCancel(view, member), bound)
-      await log.readToEnd(bound)
+    await this.#client.ask(options, `cancelDrain('${member}')`, async (deadline) => {
+      const log = await this.#submit((view) => admitCancel(view, member), deadline)
+      await log.readToEnd(deadline)
       const memberKey = encodeFleetKey({ kind: 'member', fleet: this.#source.fleet, member })
       const open = [...log.openRows()].filter(({ key }) => key !== null && isSameBytes(key, memberKey))
-      await Promise.all(open.map(({ producerId, offset }) => log.readMarker(producerId, offset, bound)))
+      await Promise.all(open.map(({ producerId, offset }) => log.readMarker(producerId, offset, deadline)))
       throwIfGone(log.view, member)
     })
   }
 
   async setWeight(member: MemberId, weight: number, options: AskOptions): Promise<void> {
-    await this.#client.ask(options, `setWeight('${member}')`, (bound) =>
-      this.#submit((view) => admitWeight(view, member, weight), bound),
+    await this.#client.ask(options, `setWeight('${member}')`, (deadline) =>
+      this.#submit((view) => admitWeight(view, member, weight), deadline),
     )
   }
 
   async move(entity: EntityName, move: MoveOptions, options: AskOptions): Promise<void> {
-    await this.#client.ask(options, `move('${entity}')`, (bound) =>
-      this.#submit((view) => admitMove(view, entity, move), bound),
+    await this.#client.ask(options, `move('${entity}')`, (deadline) =>
+      this.#submit((view) => admitMove(view, entity, move), deadline),
     )
   }
 
-  async #submit(admit: (view: FleetView) => readonly Request[], bound: Bound): Promise<FleetLog> {
+  async #submit(admit: (view: FleetView) => readonly Request[], deadline: Deadline): Promise<FleetLog> {
     const { runtime, transactions } = this.#client.services
     const { fleet } = this.#source
-    const log = await this.#source.find(bound.signal)
+    const log = await this.#source.find(deadline.signal)
     if (log === undefined) {
       const message = `The fleet '${fleet}' has never had a member; check the brokers and the topic`
       throw coordinationError('CONFIG', message, { option: 'name' })
     }
-    await log.readToEnd(bound)
+    await log.readToEnd(deadline)
     const { topic, partition, view } = log
     const rows = rowWriter(fleet, runtime)
     const records = admit(view).map((request) => rows.request(request, request.row))
-    if (records.length > 0) await appendPlain(transactions, 'a request', [{ topic, partition, records }], bound)
+    if (records.length > 0) await appendPlain(transactions, 'a request', [{ topic, partition, records }], deadline)
     return log
   }
 }

@@ -32,13 +32,13 @@ export interface LoadMove extends EntityLoad {
 /** A giver and its takers. Moves count as done here before the load rows show them. */
 export interface Parties {
   readonly own: Standing
-  readonly takers: readonly Standing[]
+  readonly targets: readonly Standing[]
 }
 
 export const restMs: number = 10 * 60_000
 const noReturnMs = 60 * 60_000
 const hottestCount = 8
-const mostMoves = 200
+const maxMoves = 200
 const reliefPerTick = 0.02
 const roomyBelow = 0.6
 const aboutHalf = 0.55
@@ -66,7 +66,7 @@ export function canBeRelieved(
   entities: readonly EntityLoad[],
 ): boolean {
   const canGo = (entity: EntityLoad): boolean =>
-    entity.load > 0 && sides.relief.takers.some((taker) => fits('relief', entity, own, taker, means))
+    entity.load > 0 && sides.relief.targets.some((target) => fits('relief', entity, own, target, means))
   return entities.slice(0, hottestCount).some(canGo) || hottestOf(entities, wallNow).some(canGo)
 }
 
@@ -74,21 +74,21 @@ function isResting({ row: { reason, since } }: EntityLoad, wallNow: number): boo
   return (reason === 'load' || reason === 'operator') && wallNow - Number(since) < restMs
 }
 
-export function afterMove({ own, takers }: Parties, move: LoadMove): Parties {
+export function afterMove({ own, targets }: Parties, move: LoadMove): Parties {
   return {
     own: { ...own, load: own.load - move.load, bytes: own.bytes - move.bytes, entities: own.entities - 1 },
-    takers: takers.map((taker) => (taker.member === move.to ? withEntity(taker, move, own) : taker)),
+    targets: targets.map((target) => (target.member === move.to ? withEntity(target, move, own) : target)),
   }
 }
 
-function withEntity(taker: Standing, entity: EntityLoad, giver: Standing): Standing {
-  const load = loadWith(taker, entity, giver)
-  return { ...taker, load, bytes: taker.bytes + entity.bytes, entities: taker.entities + 1 }
+function withEntity(target: Standing, entity: EntityLoad, source: Standing): Standing {
+  const load = loadWith(target, entity, source)
+  return { ...target, load, bytes: target.bytes + entity.bytes, entities: target.entities + 1 }
 }
 
 /** A member's capacity is taken to be proportional to its weight. */
-function loadWith(taker: Standing, entity: EntityLoad, giver: Standing): number {
-  return taker.load + (entity.load * giver.weight) / taker.weight
+function loadWith(target: Standing, entity: EntityLoad, source: Standing): number {
+  return target.load + (entity.load * source.weight) / target.weight
 }
 
 /** Relief and spread: the hottest entities that fit. */
@@ -101,7 +101,7 @@ function shed(survey: Survey, motive: Motive, before: Parties, entities: readonl
     if (move === undefined) continue
     moves.push(move)
     parties = afterMove(parties, move)
-    if (motive === 'spread' || moves.length === mostMoves || parties.own.load <= before.own.load * (1 - reliefPerTick))
+    if (motive === 'spread' || moves.length === maxMoves || parties.own.load <= before.own.load * (1 - reliefPerTick))
       break
   }
   return moves
@@ -122,7 +122,7 @@ function correct(
   for (const entity of ordered) {
     const size = measure === 'bytes' ? entity.bytes : 1
     if (size > rest) continue
-    if (size === 0 || tries++ === mostMoves) break
+    if (size === 0 || tries++ === maxMoves) break
     const move = moveOf(survey, measure, parties, entity)
     if (move === undefined) continue
     moves.push(move)
@@ -132,35 +132,35 @@ function correct(
   return moves
 }
 
-function moveOf(survey: Survey, motive: Motive, { own, takers }: Parties, entity: EntityLoad): LoadMove | undefined {
+function moveOf(survey: Survey, motive: Motive, { own, targets }: Parties, entity: EntityLoad): LoadMove | undefined {
   const { reason, since, lastMember } = entity.row
   const cameFrom = reason === 'load' && survey.wallNow - Number(since) < noReturnMs ? lastMember : undefined
-  const hasRoom = (taker: Standing): boolean => fits(motive, entity, own, taker, survey.means)
-  const isOnward = (taker: Standing): boolean => taker.member !== cameFrom && hasRoom(taker)
+  const hasRoom = (target: Standing): boolean => fits(motive, entity, own, target, survey.means)
+  const isOnward = (target: Standing): boolean => target.member !== cameFrom && hasRoom(target)
   // A way back is better than an hour of saturation beside the only member that has room.
-  const mayReturn = motive === 'relief' && cameFrom !== undefined && !survey.sides.relief.takers.some(isOnward)
-  const taker = highest(takers.filter(mayReturn ? hasRoom : isOnward), (one) => preference(motive, entity, one))
-  return taker && { ...entity, to: taker.member, motive }
+  const mayReturn = motive === 'relief' && cameFrom !== undefined && !survey.sides.relief.targets.some(isOnward)
+  const target = highest(targets.filter(mayReturn ? hasRoom : isOnward), (one) => preference(motive, entity, one))
+  return target && { ...entity, to: target.member, motive }
 }
 
 /** Spread ranks the takers as placement does. The other motives prefer the emptiest. */
-function preference(motive: Motive, { entity }: EntityLoad, taker: Standing): number {
-  if (motive === 'spread') return rendezvousScore(hashOf(entity), hashOf(taker.member), taker.weight)
-  return motive === 'relief' ? -taker.load : -taker[motive] / taker.weight
+function preference(motive: Motive, { entity }: EntityLoad, target: Standing): number {
+  if (motive === 'spread') return rendezvousScore(hashOf(entity), hashOf(target.member), target.weight)
+  return motive === 'relief' ? -target.load : -target[motive] / target.weight
 }
 
 /** No move may give the taker a reason to pass the entity on. */
-function fits(motive: Motive, entity: EntityLoad, own: Standing, taker: Standing, means: Means): boolean {
-  const load = loadWith(taker, entity, own)
+function fits(motive: Motive, entity: EntityLoad, own: Standing, target: Standing, means: Means): boolean {
+  const load = loadWith(target, entity, own)
   if (load > (motive === 'relief' ? fullAbove : busyAbove)) return false
   if (isCorrection(motive)) {
-    const after = withEntity(taker, entity, own)
+    const after = withEntity(target, entity, own)
     return excessOf(motive, after, means) <= 0 && !shouldGive(motive === 'bytes' ? 'entities' : 'bytes', after, means)
   }
   if (load < own.load - entity.load) return true
   if (motive !== 'relief') return false
   // By the rule above, an entity that saturates a member alone would never reach a larger one, and two equal ones would never part.
-  const isToLarger = taker.weight > own.weight && load < own.load
+  const isToLarger = target.weight > own.weight && load < own.load
   return isToLarger || (load < roomyBelow && entity.load < aboutHalf * own.load)
 }
 

@@ -33,18 +33,18 @@ export interface PlacementContext {
   /** Milliseconds since 1970. */
   readonly wallNow: number
   /** The number of entities on their way to each member, which the view does not show yet. */
-  readonly underWay?: ReadonlyMap<MemberId, number>
+  readonly inFlight?: ReadonlyMap<MemberId, number>
 }
 
 /** With `count`, the member that was asked keeps the entity up to this multiple of the fewest. So members that are about equal save the hop. */
-const mostAboveFewest = 1.5
+const maxAboveFewest = 1.5
 /** Versions that are still mixed so long after the last join are no deploy any more. */
 export const longestDeployMs: number = 15 * 60_000
 /** Members differ in bytes per second only where the gap is above this part of the mean, and above this rate. */
-export const leastGap = 0.2
-export const leastByteGap: number = 2 ** 20
+export const minGap = 0.2
+export const minByteGap: number = 2 ** 20
 /** Saturated members whose loads differ by less share the new entities. */
-const leastLoadGap = 0.05
+const minLoadGap = 0.05
 
 /** Undefined = no member may take the entity. */
 export function placed(view: FleetView, entity: EntityName, context: PlacementContext): Candidate | undefined {
@@ -57,7 +57,7 @@ export function placed(view: FleetView, entity: EntityName, context: PlacementCo
     const entityHash = hashOf(entity)
     const scoreOf = (one: Candidate): number => rendezvousScore(entityHash, memberHashOf(one), one.row.weight)
     const first = highest(candidates, scoreOf)
-    if (first === undefined || bytesOf(view, first) <= leastByteGap) return first
+    if (first === undefined || bytesOf(view, first) <= minByteGap) return first
     const second = highest(
       candidates.filter((one) => one !== first),
       scoreOf,
@@ -66,7 +66,7 @@ export function placed(view: FleetView, entity: EntityName, context: PlacementCo
   }
   const fewest = highest(candidates, (one) => -shareOf(one))
   if (own === undefined || fewest === undefined || !candidates.includes(own)) return fewest
-  return shareOf(own) <= shareOf(fewest) * mostAboveFewest ? own : fewest
+  return shareOf(own) <= shareOf(fewest) * maxAboveFewest ? own : fewest
 }
 
 function bytesOf(view: FleetView, { member }: Candidate): number {
@@ -76,17 +76,17 @@ function bytesOf(view: FleetView, { member }: Candidate): number {
 function hasClearlyLess(view: FleetView, one: Candidate, other: Candidate): boolean {
   const less = (bytesOf(view, one) * other.row.weight) / one.row.weight
   const more = bytesOf(view, other)
-  return more - less > Math.max(leastByteGap, (leastGap * (more + less)) / 2)
+  return more - less > Math.max(minByteGap, (minGap * (more + less)) / 2)
 }
 
 /** The members that have called `join`, and are neither draining nor out. */
-export function joinedIn(view: FleetView, context: Pick<PlacementContext, 'isOut' | 'underWay'>): readonly Candidate[] {
+export function joinedIn(view: FleetView, context: Pick<PlacementContext, 'isOut' | 'inFlight'>): readonly Candidate[] {
   const joined: Candidate[] = []
   for (const [member, { row }] of view.members.newest) {
     const session = sessionOf(view, member)
     if (row === undefined || session === undefined || !row.isJoined || row.isDraining || context.isOut(member)) continue
     const entities = (view.owned.get(session) ?? 0) - (view.ownedShards.get(session) ?? 0)
-    joined.push({ member, session, row, entities: entities + (context.underWay?.get(member) ?? 0) })
+    joined.push({ member, session, row, entities: entities + (context.inFlight?.get(member) ?? 0) })
   }
   return joined
 }
@@ -98,8 +98,8 @@ function eligibleIn(view: FleetView, context: PlacementContext): readonly Candid
   if (unsaturated.length > 0) return unsaturated
   const withRoom = joined.filter(({ member }) => !isAtCeiling(loadOf(view, member)))
   const utilisation = ({ member }: Candidate): number => utilisationOf(loadOf(view, member))
-  const least = Math.min(...withRoom.map(utilisation))
-  return withRoom.filter((one) => utilisation(one) < least + leastLoadGap)
+  const min = Math.min(...withRoom.map(utilisation))
+  return withRoom.filter((one) => utilisation(one) < min + minLoadGap)
 }
 
 /**

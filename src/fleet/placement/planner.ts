@@ -10,17 +10,17 @@ import {
   type Survey,
   settlingMs,
   shouldGive,
-  takersFor,
+  targetsFor,
   ticksPerTurn,
 } from './survey.js'
 
 /** The member that plans. */
-export interface Giver {
+export interface Source {
   readonly member: MemberId
   /** The entities that it could give, hottest first. Called only under pressure. */
   entities(): readonly EntityLoad[]
   /** Whether the handoff of an earlier plan is still running. */
-  isUnderWay?(move: LoadMove): boolean
+  isInProgress?(move: LoadMove): boolean
 }
 
 /** The outcome of a tick, and all that the next one needs to know of earlier ticks. */
@@ -51,8 +51,8 @@ export const emptyPlan: Plan = {
 /** The last plan of a member that has waited long enough for every motive. */
 export const duePlan: Plan = { ...emptyPlan, streaks: ticksNeeded }
 
-export function nextPlan(last: Plan, survey: Survey, giver: Giver): Plan {
-  const own = survey.members.get(giver.member)
+export function nextPlan(last: Plan, survey: Survey, source: Source): Plan {
+  const own = survey.members.get(source.member)
   if (own === undefined) return emptyPlan
   const members = survey.members.size
   const unsettledMs = members < last.members ? settlingMs : Math.max(last.unsettledMs - tickMs, 0)
@@ -63,15 +63,15 @@ export function nextPlan(last: Plan, survey: Survey, giver: Giver): Plan {
     streaks[motive] = shouldGive(motive, own, survey.means) ? streaks[motive] + 1 : 0
     const isAllowed = motive === 'relief' || (survey.isSettled && unsettledMs === 0)
     if (!isAllowed || streaks[motive] < ticksNeeded[motive] || moves.length > 0) continue
-    const parties = pending.reduce(afterMove, { own, takers: takersFor(survey, motive, own) })
-    if (parties.takers.length === 0 || !shouldGive(motive, parties.own, survey.means)) continue
-    moves = movesFor(survey, motive, parties, giver.entities())
+    const parties = pending.reduce(afterMove, { own, targets: targetsFor(survey, motive, own) })
+    if (parties.targets.length === 0 || !shouldGive(motive, parties.own, survey.means)) continue
+    moves = movesFor(survey, motive, parties, source.entities())
     // A pass that found nothing is repeated in the next turn. With every second turn, a giver might always meet the same takers.
     streaks[motive] = moves.length > 0 ? 0 : Math.max(ticksNeeded[motive] - ticksPerTurn, 0)
   }
   const isStuck = moves.length === 0 && pending.length === 0 && shouldGive('relief', own, survey.means)
-  const stranded = isStuck ? strandedOf(survey, own, giver.entities()) : undefined
-  const earlierMoves = [...last.earlierMoves.filter((move) => giver.isUnderWay?.(move)), ...last.moves]
+  const stranded = isStuck ? strandedOf(survey, own, source.entities()) : undefined
+  const earlierMoves = [...last.earlierMoves.filter((move) => source.isInProgress?.(move)), ...last.moves]
   return { moves, earlierMoves, stranded, streaks, members, unsettledMs }
 }
 

@@ -10,7 +10,7 @@ const longestClaimMs = 5_000
 export class RecentPlacements {
   /** Oldest first, which is about the order in which the claims commit. */
   readonly #choices = new Map<EntityName, { readonly member: MemberId; readonly at: number }>()
-  readonly #underWay = new Map<MemberId, number>()
+  readonly #inFlight = new Map<MemberId, number>()
 
   /** As `placed`. Further requests for an entity follow the first, so that no two members race for it. */
   place(view: FleetView, entity: EntityName, context: PlacementContext): Candidate | undefined {
@@ -21,11 +21,11 @@ export class RecentPlacements {
     }
     const earlier = this.#forget(entity)
     const asEarlier = earlier !== undefined && context.isNamed !== true && { asked: earlier, isNamed: true }
-    const taker = placed(view, entity, { ...context, ...asEarlier, underWay: this.#underWay })
-    if (taker === undefined) return undefined
-    this.#choices.set(entity, { member: taker.member, at: context.wallNow })
-    this.#count(taker.member, 1)
-    return taker
+    const target = placed(view, entity, { ...context, ...asEarlier, inFlight: this.#inFlight })
+    if (target === undefined) return undefined
+    this.#choices.set(entity, { member: target.member, at: context.wallNow })
+    this.#count(target.member, 1)
+    return target
   }
 
   #forget(entity: EntityName): MemberId | undefined {
@@ -36,8 +36,8 @@ export class RecentPlacements {
   }
 
   #count(member: MemberId, difference: number): void {
-    const sum = (this.#underWay.get(member) ?? 0) + difference
-    if (sum === 0) this.#underWay.delete(member)
-    else this.#underWay.set(member, sum)
+    const sum = (this.#inFlight.get(member) ?? 0) + difference
+    if (sum === 0) this.#inFlight.delete(member)
+    else this.#inFlight.set(member, sum)
   }
 }

@@ -2,7 +2,7 @@
 import { utilisationOf } from '../../format/fleet/load.js'
 import type { MemberId } from '../../format/names.js'
 import { type FleetView, loadOf } from '../log/fleet-view.js'
-import { joinedIn, leastByteGap, leastGap, longestDeployMs } from './placement.js'
+import { joinedIn, longestDeployMs, minByteGap, minGap } from './placement.js'
 import { relievedBelow, tickMs } from './saturation.js'
 
 /** The reasons for a move, the most urgent first. The last two are corrections of a member's share. */
@@ -28,11 +28,11 @@ export interface Survey {
   readonly wallNow: number
   readonly members: ReadonlyMap<MemberId, Standing>
   readonly means: Means
-  /** No member has just joined, and no deploy is under way. */
+  /** No member has just joined, and no deploy is in flight. */
   readonly isSettled: boolean
   /** Both lists are in the order of the members' sessions. */
   readonly sides: Readonly<
-    Record<Motive, { readonly givers: readonly Standing[]; readonly takers: readonly Standing[] }>
+    Record<Motive, { readonly sources: readonly Standing[]; readonly targets: readonly Standing[] }>
   >
 }
 
@@ -42,7 +42,7 @@ export const busyAbove = 0.5
 /** Relief fills no member beyond this load. */
 export const fullAbove = 0.8
 const underusedBelow = 0.35
-const floors: Means = { bytes: leastByteGap, entities: 500 }
+const floors: Means = { bytes: minByteGap, entities: 500 }
 /** A move shows in the taker's row within two ticks. */
 export const ticksPerTurn = 3
 
@@ -58,8 +58,8 @@ export function surveyOf(view: FleetView, wallNow: number, isOut: (member: Membe
   const newest = joined.at(-1)
   const isMixed = joined.some(({ row }) => row.programVersion !== newest?.row.programVersion)
   const sidesOf = (motive: Motive): Survey['sides'][Motive] => ({
-    givers: all.filter((one) => !one.isStranded && shouldGive(motive, one, means)),
-    takers: all.filter((one) => !one.isSaturated && canTake(motive, one, means)),
+    sources: all.filter((one) => !one.isStranded && shouldGive(motive, one, means)),
+    targets: all.filter((one) => !one.isSaturated && canTake(motive, one, means)),
   })
   return {
     wallNow,
@@ -79,7 +79,7 @@ export function surveyOf(view: FleetView, wallNow: number, isOut: (member: Membe
 export function shouldGive(motive: Motive, one: Standing, means: Means): boolean {
   if (motive === 'relief') return one.isSaturated && one.load >= relievedBelow
   if (motive === 'spread') return one.load > busyAbove
-  return excessOf(motive, one, means) > Math.max(floors[motive], leastGap * means[motive] * one.weight)
+  return excessOf(motive, one, means) > Math.max(floors[motive], minGap * means[motive] * one.weight)
 }
 
 function canTake(motive: Motive, one: Standing, means: Means): boolean {
@@ -94,14 +94,14 @@ export function excessOf(measure: Measure, one: Standing, means: Means): number 
 }
 
 /** The takers at which it is the giver's turn. Each taker has one giver at a time, or all givers would flood the same newcomer. */
-export function takersFor({ sides, wallNow }: Survey, motive: Motive, giver: Standing): readonly Standing[] {
-  const { givers, takers } = sides[motive]
-  const rank = givers.indexOf(giver)
+export function targetsFor({ sides, wallNow }: Survey, motive: Motive, source: Standing): readonly Standing[] {
+  const { sources, targets } = sides[motive]
+  const rank = sources.indexOf(source)
   if (rank < 0) return []
-  const turn = Math.floor(wallNow / (ticksPerTurn * tickMs)) % givers.length
-  const first = (rank - turn + givers.length) % givers.length
-  const count = Math.ceil((takers.length - first) / givers.length)
-  return Array.from({ length: count }, (_, nth) => takers[first + nth * givers.length]).filter(
+  const turn = Math.floor(wallNow / (ticksPerTurn * tickMs)) % sources.length
+  const first = (rank - turn + sources.length) % sources.length
+  const count = Math.ceil((targets.length - first) / sources.length)
+  return Array.from({ length: count }, (_, nth) => targets[first + nth * sources.length]).filter(
     (one) => one !== undefined,
   )
 }

@@ -1,5 +1,5 @@
 /**
- * The one Fetch that is under way at a broker, for all feeds whose partitions it leads. Full feeds are left out.
+ * The one Fetch that is in flight at a broker, for all feeds whose partitions it leads. Full feeds are left out.
  *
  * A feed cannot join a Fetch that waits at the broker. So the wait is short after a feed has come or become full, and grows while nothing changes.
  */
@@ -33,7 +33,7 @@ export class BrokerPoll {
   /** In the order of the next request: a feed that got records goes last, so that each has its turn at `maxBytes`. */
   readonly #polled = new Set<Polled>()
   #changedAt = 0
-  #underWay: { readonly waitsUntil: number; isCancelled: boolean } | undefined
+  #inFlight: { readonly waitsUntil: number; isCancelled: boolean } | undefined
   #isRunning = false
 
   constructor(services: Services, node: Node, channel: Channel) {
@@ -51,8 +51,8 @@ export class BrokerPoll {
     const polled = { feed, leaderEpoch, answered, refusal: deferred<CommittedPartition>() }
     this.#polled.add(polled)
     this.#changedAt = this.#services.runtime.monotonicNow()
-    if (this.#underWay?.isCancelled === false && this.#underWay.waitsUntil > this.#changedAt + longestJoinMs) {
-      this.#underWay.isCancelled = true
+    if (this.#inFlight?.isCancelled === false && this.#inFlight.waitsUntil > this.#changedAt + longestJoinMs) {
+      this.#inFlight.isCancelled = true
       this.#services.connection.reset(this.#node, this.#channel)
     }
     feed.onRoom = () => void this.#run()
@@ -90,21 +90,21 @@ export class BrokerPoll {
     const { connection, runtime } = this.#services
     const now = runtime.monotonicNow()
     const maxWaitMs = Math.min(Math.max(Math.round((now - this.#changedAt) / 2), shortestWaitMs), longestWaitMs)
-    const underWay = { waitsUntil: now + maxWaitMs, isCancelled: false }
-    this.#underWay = underWay
+    const inFlight = { waitsUntil: now + maxWaitMs, isCancelled: false }
+    this.#inFlight = inFlight
     try {
       const request = { api: 'FetchCommitted', ...sizes, maxWaitMs, topics: topicsOf(wanted.values()) } as const
-      const deadline = oneRequest(this.#services).deadline + maxWaitMs
-      const { errorCode, topics } = await connection.request(this.#node, this.#channel, request, { deadline })
+      const expiresAt = oneRequest(this.#services).expiresAt + maxWaitMs
+      const { errorCode, topics } = await connection.request(this.#node, this.#channel, request, { expiresAt })
       checkAnswer('Fetch', errorCode, { operation: 'Read', resource: `broker ${this.#node.id}` })
       for (const { topic, partitions } of topics) {
         for (const answer of partitions) this.#deliver(wanted.get(keyOf(topic, answer.partition)), answer)
       }
     } catch (error) {
-      if (underWay.isCancelled) return
+      if (inFlight.isCancelled) return
       for (const polled of wanted.values()) if (this.#polled.delete(polled)) polled.refusal.reject(error)
     } finally {
-      this.#underWay = undefined
+      this.#inFlight = undefined
     }
   }
 

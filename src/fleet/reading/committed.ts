@@ -1,10 +1,10 @@
 /** Picks the committed batches out of an answer at isolation 1. The broker sends aborted batches too, with a list of where they begin. */
-import type { CommittedPartition, PackedBatch } from '../../cluster/connection.js'
+import type { CommittedPartition, EncodedBatch } from '../../cluster/connection.js'
 
 export function committedBatches({
   batches,
   abortedTransactions,
-}: Pick<CommittedPartition, 'batches' | 'abortedTransactions'>): readonly PackedBatch[] {
+}: Pick<CommittedPartition, 'batches' | 'abortedTransactions'>): readonly EncodedBatch[] {
   // The broker lists transactions in the order in which they ended.
   const latestFirst = [...abortedTransactions].sort((a, b) => Number(b.firstOffset - a.firstOffset))
   const aborting = new Set<bigint>()

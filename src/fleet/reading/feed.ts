@@ -1,16 +1,16 @@
 /** The queue between the fetches of one partition and its reader. Batches wait here packed, but for those that the reader takes next. */
 
 import { coordinationError, isCoordinationError } from '../../base/errors.js'
-import type { CommittedPartition, PackedBatch, UnpackedBatch } from '../../cluster/connection.js'
+import type { CommittedPartition, DecodedBatch, EncodedBatch } from '../../cluster/connection.js'
 import { committedBatches } from './committed.js'
 import type { ReadRecord } from './messages.js'
 import { nameOf, type Source } from './source.js'
 
 /** A step forward in the log. Markers, aborted records and jumps make steps without a batch. */
 interface Step {
-  readonly batch?: PackedBatch
+  readonly batch?: EncodedBatch
   readonly to: bigint
-  unpacking?: Promise<UnpackedBatch>
+  decoding?: Promise<DecodedBatch>
 }
 
 /** Nothing is fetched while so much waits. */
@@ -18,7 +18,7 @@ const fullBytes = 512 * 1024
 /** `take` unpacks no further batch when it has so much. */
 const isEnough = (bytes: number, records: number): boolean => bytes >= 1024 * 1024 || records >= 5_000
 /** Bounds the work of each fetch while a slow reader has many small batches waiting. */
-const mostStepsAhead = 100
+const maxStepsAhead = 100
 
 export class Feed {
   readonly source: Source
@@ -65,7 +65,7 @@ export class Feed {
     }
     this.moveTo(last.lastOffset + 1n, last.partitionLeaderEpoch)
     // `take` reports a batch that cannot be read.
-    this.#unpackAhead().catch(() => undefined)
+    this.#decodeAhead().catch(() => undefined)
   }
 
   moveTo(offset: bigint, lastFetchedEpoch = -1): void {
@@ -89,17 +89,17 @@ export class Feed {
     for (let step = this.#steps[0]; step !== undefined; step = this.#steps[0]) {
       if (step.batch !== undefined) {
         if (isEnough(bytes, records.length)) break
-        let unpacked: UnpackedBatch
+        let decoded: DecodedBatch
         try {
-          step.unpacking ??= step.batch.unpack()
-          unpacked = await step.unpacking
+          step.decoding ??= step.batch.decode()
+          decoded = await step.decoding
         } catch (error) {
           if (records.length > 0) break
           throw this.#unreadableError(error, step.to)
         }
         // The group's offset may lie within a batch.
-        for (const record of unpacked.records) if (record.offset >= this.#position) records.push(record)
-        bytes += unpacked.bytes
+        for (const record of decoded.records) if (record.offset >= this.#position) records.push(record)
+        bytes += decoded.bytes
         this.#bytes -= step.batch.bytes
       }
       this.#position = step.to
@@ -110,16 +110,16 @@ export class Feed {
   }
 
   /** Unpacks as much as one `take` gives, while the reader still waits for the commit of its last batch. */
-  async #unpackAhead(): Promise<void> {
+  async #decodeAhead(): Promise<void> {
     let bytes = 0
     let records = 0
-    for (const step of this.#steps.slice(0, mostStepsAhead)) {
+    for (const step of this.#steps.slice(0, maxStepsAhead)) {
       if (isEnough(bytes, records)) return
       if (step.batch === undefined) continue
-      step.unpacking ??= step.batch.unpack()
-      const unpacked = await step.unpacking
-      bytes += unpacked.bytes
-      records += unpacked.records.length
+      step.decoding ??= step.batch.decode()
+      const decoded = await step.decoding
+      bytes += decoded.bytes
+      records += decoded.records.length
     }
   }
 

@@ -9,9 +9,9 @@ import { readingOf } from '../../cluster/read/at-leader.js'
 import { backoffMs } from '../../cluster/retry.js'
 import { BrokerPoll } from './broker-poll.js'
 import type { Feed } from './feed.js'
-import type { Cause } from './holdups.js'
 import type { OldTransactions } from './old-transactions.js'
 import { leaderOf, nameOf, offsetAt, unavailable } from './source.js'
+import type { Cause } from './stalls.js'
 
 /** Hears in words that a feed does not go on where it was. */
 type OnJump = (text: string, to: bigint) => void
@@ -46,7 +46,7 @@ export class Fetcher {
       try {
         refusal = await this.#pollAt(node).fill(feed, leaderEpoch, (answer) => {
           attempt = 0
-          source.noteHoldup(this.#openTransactionIn(answer, feed))
+          source.noteStall(this.#openTransactionIn(answer, feed))
         })
         const isOutOfRange = dispositionOf('Fetch', refusal.errorCode) === 're-read'
         if (!isOutOfRange) checkAnswer('Fetch', refusal.errorCode, readingOf(source))
@@ -54,7 +54,7 @@ export class Fetcher {
         checkRetriable(error, readingOf(source))
         refusal = undefined
       }
-      source.noteHoldup(unavailable(source))
+      source.noteStall(unavailable(source))
       metadata.forget(source.topic, source.partition)
       await sleep(runtime, backoffMs(runtime, attempt), source.signal)
     }
@@ -92,7 +92,7 @@ export class Fetcher {
   }
 
   #topicIdOf({ source }: Feed): string | undefined {
-    const found = this.#services.metadata.latestLook(source.topic)?.found
+    const found = this.#services.metadata.latestLookup(source.topic)?.found
     return found === 'absent' ? undefined : found?.topicId
   }
 

@@ -25,9 +25,9 @@ export class Group {
   readonly #services: Services
   readonly #transactions: OldTransactions
   readonly #reserved = new Set<string>()
-  /** The look that has not begun yet. A caller never shares one under way, which may be older than the last owner's commit. */
-  #nextLook: { readonly partitions: Map<string, Set<number>>; readonly state: Promise<GroupState> } | undefined
-  #lastLook: Promise<unknown> = Promise.resolve()
+  /** The look that has not begun yet. A caller never shares one in flight, which may be older than the last owner's commit. */
+  #nextRequest: { readonly partitions: Map<string, Set<number>>; readonly state: Promise<GroupState> } | undefined
+  #lastRequest: Promise<unknown> = Promise.resolve()
 
   constructor(services: Services, id: string, transactions: OldTransactions) {
     this.id = id
@@ -50,9 +50,9 @@ export class Group {
   async stableOffset(source: Source): Promise<bigint | undefined> {
     const { runtime } = this.#services
     for (let attempt = 0; ; attempt++) {
-      const offset = await persist(this.#services, source, async () => offsetIn(await this.#look(source), source))
+      const offset = await persist(this.#services, source, async () => offsetIn(await this.#fetchState(source), source))
       if (typeof offset === 'bigint') return offset < 0n ? undefined : offset
-      source.noteHoldup(
+      source.noteStall(
         offset === 'consumers'
           ? { reason: offset, text: `consumers of the group '${this.id}' run; stop them` }
           : {
@@ -70,17 +70,17 @@ export class Group {
     return members.length > 0
   }
 
-  #look({ topic, partition }: Source): Promise<GroupState> {
-    if (this.#nextLook === undefined) {
+  #fetchState({ topic, partition }: Source): Promise<GroupState> {
+    if (this.#nextRequest === undefined) {
       const partitions = new Map<string, Set<number>>()
-      const state = this.#lastLook.then(() => {
-        this.#nextLook = undefined
+      const state = this.#lastRequest.then(() => {
+        this.#nextRequest = undefined
         return this.#stateOf(partitions)
       })
-      this.#nextLook = { partitions, state }
-      this.#lastLook = state.catch(() => undefined)
+      this.#nextRequest = { partitions, state }
+      this.#lastRequest = state.catch(() => undefined)
     }
-    const { partitions, state } = this.#nextLook
+    const { partitions, state } = this.#nextRequest
     partitions.set(topic, (partitions.get(topic) ?? new Set<number>()).add(partition))
     return state
   }
@@ -98,14 +98,14 @@ export class Group {
   ): Promise<ApiResponse<A>> {
     const attempted = { operation: 'Read', resource: `group '${this.id}'` }
     const key = { keyType: 'group', key: this.id } as const
-    const bound = oneRequest(this.#services)
+    const deadline = oneRequest(this.#services)
     const answer = await this.#services.coordinators.ask<A>(
       key,
       'work',
       request,
       ({ errorCode }) => errorCode,
       attempted,
-      bound,
+      deadline,
     )
     checkAnswer(request.api, answer.errorCode, attempted)
     return answer.response

@@ -1,6 +1,6 @@
 /** The messages and batches that users get, in kafkajs's shape. */
 
-import type { UnpackedBatch } from '../../cluster/connection.js'
+import type { DecodedBatch } from '../../cluster/connection.js'
 import type { GuardedOffsets } from '../../index.js'
 
 /** Messages of one partition, in their order. There is at least one. */
@@ -22,7 +22,7 @@ export interface ConsumedMessage {
   readonly attributes: number
 }
 
-export type ReadRecord = UnpackedBatch['records'][number]
+export type ReadRecord = DecodedBatch['records'][number]
 
 export function messageOf({ key, value, headers, offset, timestamp }: ReadRecord): ConsumedMessage {
   return {

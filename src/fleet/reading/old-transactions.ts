@@ -2,8 +2,8 @@
 import type { Services } from '../../client/internals.js'
 import type { TransactionDescription } from '../../cluster/connection.js'
 import { type Asked, Survey } from '../../cluster/survey.js'
-import { patienceMs } from './holdups.js'
 import { oneRequest } from './source.js'
+import { patienceMs } from './stalls.js'
 
 export class OldTransactions {
   readonly #services: Services
@@ -33,10 +33,10 @@ export class OldTransactions {
 
   async #list(): Promise<readonly TransactionDescription[]> {
     const survey = new Survey(this.#services.transactions)
-    const bound = oneRequest(this.#services)
-    const brokers = answersIn([await survey.metadata([], bound)]).flatMap((answer) => answer.brokers)
-    const ids = await Promise.all(brokers.map((node) => survey.unfinishedTransactions(node, patienceMs / 2, bound)))
-    return answersIn((await survey.transactions(answersIn(ids).flat(), bound)).values())
+    const deadline = oneRequest(this.#services)
+    const brokers = answersIn([await survey.metadata([], deadline)]).flatMap((answer) => answer.brokers)
+    const ids = await Promise.all(brokers.map((node) => survey.unfinishedTransactions(node, patienceMs / 2, deadline)))
+    return answersIn((await survey.transactions(answersIn(ids).flat(), deadline)).values())
   }
 }
 

@@ -4,9 +4,9 @@ import type { Timer } from '../../base/runtime.js'
 import type { Services } from '../../client/internals.js'
 import { Fetcher } from './fetcher.js'
 import { Group } from './group.js'
-import { Holdups } from './holdups.js'
 import { OldTransactions } from './old-transactions.js'
 import { oneRequest } from './source.js'
+import { Stalls } from './stalls.js'
 
 /** A read loop that runs. */
 export interface Watched {
@@ -16,29 +16,29 @@ export interface Watched {
   consumersCame(): void
 }
 
-const lookIntervalMs = 10_000
+const checkIntervalMs = 10_000
 
 export class Reading {
   readonly services: Services
   readonly fleet: string
-  readonly holdups: Holdups
+  readonly stalls: Stalls
   readonly fetcher: Fetcher
   readonly #transactions: OldTransactions
   readonly #groups = new Map<string, Group>()
   readonly #watched = new Set<Watched>()
-  #nextLook: Timer | undefined
+  #nextCheck: Timer | undefined
   #mismatch: string | undefined
 
   constructor(services: Services, fleet: string) {
     this.services = services
     this.fleet = fleet
-    this.holdups = new Holdups(fleet, services.runtime, services.diagnostics)
+    this.stalls = new Stalls(fleet, services.runtime, services.diagnostics)
     this.#transactions = new OldTransactions(services)
     this.fetcher = new Fetcher(services, `read ${fleet}`, this.#transactions)
   }
 
   get problem(): string | undefined {
-    return this.holdups.problem ?? (this.#watched.size > 0 ? this.#mismatch : undefined)
+    return this.stalls.problem ?? (this.#watched.size > 0 ? this.#mismatch : undefined)
   }
 
   group(id: string): Group {
@@ -51,22 +51,22 @@ export class Reading {
   watch(loop: Watched): () => void {
     if (this.#watched.size === 0) {
       this.#mismatch = undefined
-      this.#lookLater()
+      this.#checkLater()
     }
     this.#watched.add(loop)
     return () => {
       this.#watched.delete(loop)
-      if (this.#watched.size === 0) this.#nextLook?.cancel()
+      if (this.#watched.size === 0) this.#nextCheck?.cancel()
     }
   }
 
-  #lookLater(): void {
-    this.#nextLook = this.services.runtime.setTimer(lookIntervalMs, () => {
-      this.#lookLater()
+  #checkLater(): void {
+    this.#nextCheck = this.services.runtime.setTimer(checkIntervalMs, () => {
+      this.#checkLater()
       const loops = [...this.#watched]
       const groups = [...new Set(loops.map(({ group }) => group))]
       // The feeds report a cluster that does not answer.
-      void Promise.allSettled([this.#countPartitions(loops), ...groups.map((group) => lookForConsumers(group, loops))])
+      void Promise.allSettled([this.#countPartitions(loops), ...groups.map((group) => checkForConsumers(group, loops))])
     })
   }
 
@@ -76,8 +76,8 @@ export class Reading {
     for (const [topic, shards] of new Map(
       loops.flatMap(({ topics, shards }) => topics.map((topic) => [topic, shards])),
     )) {
-      const look = await metadata.look(topic, oneRequest(this.services))
-      if (look.kind === 'found') mismatch ??= mismatchOf(topic, look.topic.partitions.length, shards)
+      const lookup = await metadata.fetchMetadata(topic, oneRequest(this.services))
+      if (lookup.kind === 'found') mismatch ??= mismatchOf(topic, lookup.topic.partitions.length, shards)
     }
     if (mismatch !== undefined && mismatch !== this.#mismatch) diagnostics.alert({ fleet: this.fleet }, mismatch)
     this.#mismatch = mismatch
@@ -90,7 +90,7 @@ export function mismatchOf(topic: string, partitions: number, shards: number): s
   return `The topic '${topic}' has ${partitions} partitions, and is read by ${shards} shards; give lead() as many shards as there are partitions`
 }
 
-async function lookForConsumers(group: Group, loops: readonly Watched[]): Promise<void> {
+async function checkForConsumers(group: Group, loops: readonly Watched[]): Promise<void> {
   if (!(await group.hasConsumers())) return
   for (const loop of loops) if (loop.group === group) loop.consumersCame()
 }

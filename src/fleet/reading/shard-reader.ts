@@ -24,7 +24,7 @@ export interface ReadShard {
   readonly signal: AbortSignal
   /** Calls `noteSettled`, as every send with offsets does. */
   commit(offsets: GuardedOffsets): Promise<unknown>
-  /** Resolves when the sends that are under way now have settled. */
+  /** Resolves when the sends that are in flight now have settled. */
   sendsSettled(): Promise<unknown>
 }
 
@@ -132,9 +132,9 @@ export class ShardReader {
   }
 
   async #openSource(topic: string, signal: AbortSignal): Promise<Source> {
-    const { services, holdups } = this.#reading
+    const { services, stalls } = this.#reading
     const { name, number, shards } = this.#shard
-    // Sends under way decide where a loop begins, and what a table has.
+    // Sends in flight decide where a loop begins, and what a table has.
     await this.#shard.sendsSettled()
     signal.throwIfAborted()
     // Asking for more partitions than there can be gets a fresh count.
@@ -147,9 +147,9 @@ export class ShardReader {
     )
     const mismatch = mismatchOf(topic, await withSignal(counting, signal).catch(throwAsReader), shards)
     if (mismatch !== undefined) throw coordinationError('CONFIG', mismatch, { option: 'shards' })
-    const note = holdups.track(name, topic)
+    const note = stalls.track(name, topic)
     atEnd(signal, () => note(undefined))
-    return { topic, partition: number, signal, noteHoldup: (cause) => note(signal.aborted ? undefined : cause) }
+    return { topic, partition: number, signal, noteStall: (cause) => note(signal.aborted ? undefined : cause) }
   }
 
   async #refresh(cursors: readonly Cursor[], signal: AbortSignal): Promise<never> {

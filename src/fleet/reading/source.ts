@@ -6,12 +6,12 @@ import { checkRetriable, OperatingFailure } from '../../cluster/failures.js'
 import type { PartitionLeader } from '../../cluster/metadata.js'
 import { listOffset, readingOf, type TopicPartition } from '../../cluster/read/at-leader.js'
 import { retry, untilAborted } from '../../cluster/retry.js'
-import type { Cause, NoteHoldup } from './holdups.js'
+import type { Cause, NoteStall } from './stalls.js'
 
 export interface Source extends TopicPartition {
   /** Ends every wait for the partition. */
   readonly signal: AbortSignal
-  readonly noteHoldup: NoteHoldup
+  readonly noteStall: NoteStall
 }
 
 export function nameOf({ topic, partition }: Source): string {
@@ -23,15 +23,15 @@ export function unavailable({ topic }: Source): Cause {
 }
 
 /** The deadline of a request that is sent now. */
-export function oneRequest({ runtime, settings }: Services): { readonly deadline: number } {
-  return { deadline: runtime.monotonicNow() + settings.requestTimeoutMs }
+export function oneRequest({ runtime, settings }: Services): { readonly expiresAt: number } {
+  return { expiresAt: runtime.monotonicNow() + settings.requestTimeoutMs }
 }
 
 /** Repeats `ask` after each failure that may pass. @throws the signal's reason; a refusal for good */
 export async function persist<T>({ runtime }: Services, source: Source, ask: () => Promise<T>): Promise<T> {
   const check = (error: unknown): void => {
     checkRetriable(error, readingOf(source))
-    source.noteHoldup(unavailable(source))
+    source.noteStall(unavailable(source))
   }
   source.signal.throwIfAborted()
   return await retry(runtime, untilAborted(source.signal), { check }, () => withSignal(ask(), source.signal))

@@ -52,7 +52,7 @@ function placeOf(view: FleetView, entity: EntityName, context: RouteContext): Ta
   const { self, policy, trail, tried, wallNow } = context
   const isReported = (member: MemberId): boolean =>
     member !== self && trail.unreachable.some((origin) => origin === urlOf(view, member)?.origin)
-  const taker = context.placements.place(view, entity, {
+  const target = context.placements.place(view, entity, {
     policy,
     asked: self,
     // After one connection has failed, the caller is not made to wait for another.
@@ -60,8 +60,8 @@ function placeOf(view: FleetView, entity: EntityName, context: RouteContext): Ta
     isOut: (member) => tried.includes(member) || context.isExpired(member) || isReported(member),
     wallNow,
   })
-  if (taker === undefined) return unserved('no member can take it')
-  return { kind: 'member', member: taker.member, session: taker.session, url: urlOf(view, taker.member) }
+  if (target === undefined) return unserved('no member can take it')
+  return { kind: 'member', member: target.member, session: target.session, url: urlOf(view, target.member) }
 }
 
 /** Each address is parsed once, and not for each request. */

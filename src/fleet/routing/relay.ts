@@ -20,7 +20,7 @@ const pooling = { keepAlive: true, timeout: 2_000 }
 const plain = { request: http.request, agent: new http.Agent(pooling), connected: 'connect' }
 const secure = { request: https.request, agent: new https.Agent(pooling), connected: 'secureConnect' }
 /** Browsers accept this much, and Node 16 KiB by default. */
-const mostAnswerHeaderBytes = 256 * 1024
+const maxAnswerHeaderBytes = 256 * 1024
 
 /** Resolves with true when the exchange is over, and with false if the member took no connection. */
 export function relay(exchange: Exchange, hop: Hop): Promise<boolean> {
@@ -33,7 +33,7 @@ export function relay(exchange: Exchange, hop: Hop): Promise<boolean> {
     port,
     method: request.method,
     path: sentUrl(request),
-    maxHeaderSize: mostAnswerHeaderBytes,
+    maxHeaderSize: maxAnswerHeaderBytes,
     headers: requestHeaders(request, hop),
   })
   return new Promise((resolve) => {

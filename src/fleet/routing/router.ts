@@ -16,7 +16,7 @@ import { peersOf } from '../observe/peers.js'
 import type { Placement } from '../placement/placement.js'
 import { RecentPlacements } from '../placement/recent-placements.js'
 import { destinationOf, type Unserved, unserved } from './destination.js'
-import { mostHops, routeText, type Trail } from './trail.js'
+import { maxHops, routeText, type Trail } from './trail.js'
 
 /** One step to another process. */
 export interface Hop {
@@ -39,7 +39,7 @@ export interface Carrier<T> {
 
 export type Delivery<T> = { readonly kind: 'delivered'; readonly result: T } | Unserved
 
-const mostAttempts = 5
+const maxAttempts = 5
 const warnEveryMs = 10_000
 /** A request waits so long for the end of the log. Then the view decides as it is. */
 const catchUpMs = 1_000
@@ -73,7 +73,7 @@ export class Router {
     const unreachable = [...trail.unreachable]
     const isBehind = trail.position !== undefined && log.isBefore(trail.position)
     if (isBehind && log.ownerOf(entity)?.member !== self) await this.#catchUp(log, signal)
-    while (tried.length < mostAttempts) {
+    while (tried.length < maxAttempts) {
       const context = {
         self,
         policy: this.#policy,
@@ -90,8 +90,8 @@ export class Router {
       if (member === self && carrier.here !== undefined) {
         const result = await carrier.here()
         if (result !== undefined) return { kind: 'delivered', result }
-      } else if (trail.hops >= mostHops) {
-        return unserved(`the request was passed on ${mostHops} times; each member needs an address of its own`)
+      } else if (trail.hops >= maxHops) {
+        return unserved(`the request was passed on ${maxHops} times; each member needs an address of its own`)
       } else if (url !== undefined) {
         const route = routeText(trail.hops + 1, session, log.position)
         const result = await carrier.there({
@@ -107,7 +107,7 @@ export class Router {
         if (log.ownerOf(entity)?.member === member) await this.#catchUp(log, signal)
       }
     }
-    return unserved(`${mostAttempts} members cannot be reached`)
+    return unserved(`${maxAttempts} members cannot be reached`)
   }
 
   #warnUnreachable(member: MemberId, { origin }: URL, error: Error): void {
@@ -120,9 +120,9 @@ export class Router {
 
   async #findLog(signal: AbortSignal | undefined): Promise<FleetLog | Unserved> {
     const { runtime, settings } = this.#client.services
-    const bound = { deadline: runtime.monotonicNow() + settings.requestTimeoutMs }
+    const deadline = { expiresAt: runtime.monotonicNow() + settings.requestTimeoutMs }
     try {
-      return (await withinTime(runtime, this.#source.find(signal), bound)) ?? unserved('the fleet has no member')
+      return (await withinTime(runtime, this.#source.find(signal), deadline)) ?? unserved('the fleet has no member')
     } catch (error) {
       if (!(error instanceof OperatingFailure)) throw error
       return unserved("the fleet's log has not been read yet")
@@ -131,14 +131,14 @@ export class Router {
 
   /**
    * Reads to an end that is asked for after this call. Waiting for the position in a trail could take for ever, since anybody can write one. Callers
-   * share the reads, so that a flood of requests keeps one request to the broker under way.
+   * share the reads, so that a flood of requests keeps one request to the broker in flight.
    */
   async #catchUp(log: FleetLog, signal: AbortSignal | undefined): Promise<void> {
     const { runtime } = this.#client.services
     this.#nextRead ??= this.#lastRead.then(() => {
-      const bound = { deadline: runtime.monotonicNow() + catchUpMs, answersUntil: Number.POSITIVE_INFINITY }
+      const deadline = { expiresAt: runtime.monotonicNow() + catchUpMs, answersUntil: Number.POSITIVE_INFINITY }
       this.#nextRead = undefined
-      this.#lastRead = withinTime(runtime, log.readToEnd(bound), bound).catch(() => undefined)
+      this.#lastRead = withinTime(runtime, log.readToEnd(deadline), deadline).catch(() => undefined)
       return this.#lastRead
     })
     await withSignal(this.#nextRead, signal)

@@ -7,7 +7,7 @@ import type { LogPosition } from '../log/fleet-log.js'
 
 export const routeField = 'mandate-route'
 export const unreachableField = 'mandate-unreachable'
-export const mostHops = 5
+export const maxHops = 5
 
 export interface Trail {
   /** How often the request was passed on. */
@@ -34,7 +34,7 @@ export function trailOf(url: string, headers: Readonly<Record<string, string | s
   const unreachable =
     headers[unreachableField]
       ?.toString()
-      .split(',', mostHops)
+      .split(',', maxHops)
       .flatMap((text) => originOf(text) ?? []) ?? []
   const route = headers[routeField]?.toString() ?? routeInQuery.exec(url)?.[1] ?? ''
   const [, hops, named = '', offset = '', topicId = ''] = routePattern.exec(route) ?? []

@@ -69,10 +69,10 @@ export function planOf(
   )
   const isNew = ({ row }: Participant): boolean => row.programVersion === taking.at(-1)?.row.programVersion
   const isDeploy = context.isJoinRecent && !taking.every(isNew)
-  const takers = taking.map((one) => ({
+  const recipients = taking.map((one) => ({
     id: one.member,
     weight: one.row.isSaturated ? one.row.weight / 2 : one.row.weight,
     isNew: isDeploy ? isNew(one) : undefined,
   }))
-  return { targets: share(owners, takers), inForce, isAnyOwned }
+  return { targets: share(owners, recipients), inForce, isAnyOwned }
 }

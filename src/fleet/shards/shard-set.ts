@@ -16,14 +16,14 @@ export interface SetDefinition {
   readonly work: Work
 }
 
-const mostShards = 10_000
+const maxShards = 10_000
 /** Members that start together find each other in this time, so that the first does not take everything. */
 export const coldStartMs = 1_000
 
 /** @throws `CONFIG` */
 export function defineSet(fleet: FleetName, name: string, shards: number, work: Work): SetDefinition {
-  if (!Number.isInteger(shards) || shards < 1 || shards > mostShards) {
-    throw badValueError('shards', shards, `a whole number from 1 to ${mostShards}`)
+  if (!Number.isInteger(shards) || shards < 1 || shards > maxShards) {
+    throw badValueError('shards', shards, `a whole number from 1 to ${maxShards}`)
   }
   checkWork(work)
   return { name, work, shards: Array.from({ length: shards }, (_, number) => shardName(fleet, name, number)) }

@@ -41,7 +41,7 @@ export interface ShardTerm {
   readonly traffic: Traffic
   /** Aborts when the shard is to move in order. */
   readonly moving: AbortSignal
-  /** Hears of a mistake that no further call of the work can mend. */
+  /** Hears of a mistake that no further call of the work can fix. */
   misused(error: Error): void
 }
 

@@ -135,7 +135,7 @@ export class Shards {
   #announce(): void {
     if (this.#isLeaving) return
     const served = [...this.#sets.values()].filter(({ isStopped }) => !isStopped)
-    void this.#member.tell({
+    void this.#member.updateRow({
       shardSets: new Map(served.map(({ definition: { name, shards } }) => [name, shards.length])),
     })
     this.#replan()

@@ -108,7 +108,7 @@ function writeRate(writer: ByteWriter, field: string, rate: number): void {
 /** `entity string | load i32 | bytes i64` for each. */
 function hottestField(hottest: readonly HotEntity[]): Uint8Array | undefined {
   if (hottest.length === 0) return undefined
-  const rule = { thing: 'name of the entity', option: 'entity', mostBytes: maxNameBytes }
+  const rule = { thing: 'name of the entity', option: 'entity', maxBytes: maxNameBytes }
   const entries = hottest.map((hot) => ({ ...hot, name: nameBytes(rule, hot.entity) }))
   const writer = byteWriter(entries.reduce((size, { name }) => size + 14 + name.byteLength, 0))
   for (const { name, load, bytes } of entries) {

@@ -148,7 +148,7 @@ export function weightField(weight: number): Uint8Array {
 
 /** `set string | shards i32` for each set. */
 function shardSetsField(sets: ReadonlyMap<string, number>): Uint8Array {
-  const rule = { thing: 'name of the shard set', option: 'set', mostBytes: maxNameBytes }
+  const rule = { thing: 'name of the shard set', option: 'set', maxBytes: maxNameBytes }
   const entries = [...sets].map(([set, shards]) => ({
     name: nameBytes(rule, set),
     shards: checkedInteger('shards', shards, 1, maxInt32),

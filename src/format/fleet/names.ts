@@ -28,11 +28,11 @@ export type FleetName = string & { readonly [fleetBrand]: true }
 export type EntityName = string & { readonly [entityBrand]: true }
 
 /** Leaves room for a slash and a member of one byte. */
-const mostFleetBytes = maxNameBytes - 2
+const maxFleetBytes = maxNameBytes - 2
 const fleetRule: NameRule = {
   thing: 'fleet name',
   option: 'fleet',
-  mostBytes: mostFleetBytes,
+  maxBytes: maxFleetBytes,
   more: () => ' without a slash',
 }
 
@@ -103,26 +103,26 @@ export function bytesInFleet(fleet: FleetName, kind: 'member' | 'entity', name: 
 /** Reads a string that is the name of a fleet. Throws `FORMAT`. */
 export function readFleet(reader: ByteReader, field: string): FleetName {
   const start = reader.offset
-  const name = readName(reader, field, mostFleetBytes)
+  const name = readName(reader, field, maxFleetBytes)
   if (name.includes('/')) throw formatError(reader, field, start + 2, 'a slash in the name of a fleet')
   return name as FleetName
 }
 
 /** Reads a string that is the name of a member of `fleet`. Throws `FORMAT`. */
 export function readMemberOfFleet(reader: ByteReader, field: string, fleet: FleetName): MemberId {
-  return readMember(reader, field, mostBytesIn(fleet))
+  return readMember(reader, field, maxBytesIn(fleet))
 }
 
 /** Reads a string that is the name of an entity or a shard of `fleet`. Throws `FORMAT`. */
 export function readEntity(reader: ByteReader, field: string, fleet: FleetName): EntityName {
-  return readName(reader, field, mostBytesIn(fleet)) as EntityName
+  return readName(reader, field, maxBytesIn(fleet)) as EntityName
 }
 
 function ruleInFleet(fleet: FleetName, thing: string, option: string): NameRule {
   const more = (): string => `, because the name and ${shown(`${fleet}/`)} have ${maxNameBytes} together`
-  return { thing, option, mostBytes: mostBytesIn(fleet), more }
+  return { thing, option, maxBytes: maxBytesIn(fleet), more }
 }
 
-function mostBytesIn(fleet: FleetName): number {
+function maxBytesIn(fleet: FleetName): number {
   return maxNameBytes - 1 - utf8Length(fleet)
 }

@@ -1,5 +1,5 @@
 /**
- * The keys of the lease store on the fleets' topic. Readers of fleets skip them.
+ * The keys of the lease store on the fleet topic. Readers of fleets skip them.
  *
  * `version i16 = 0 | kind i16 = 7 | group string | partition i32`, or `version i16 = 0 | kind i16 = 8 | service string | node string`.
  */
@@ -43,7 +43,7 @@ export function scopeOf(key: StoreKey): string {
 
 /** The bytes of a name. Throws `CONFIG` unless it is well-formed text of 1 to 249 bytes. */
 export function storeNameBytes(option: 'group' | 'owner' | 'service' | 'node', name: unknown): Uint8Array {
-  return nameBytes({ thing: option, option, mostBytes: maxNameBytes }, name)
+  return nameBytes({ thing: option, option, maxBytes: maxNameBytes }, name)
 }
 
 /** The bytes of a key. Throws `CONFIG` for a field that does not fit. */

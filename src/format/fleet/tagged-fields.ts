@@ -83,9 +83,9 @@ export function checkedOffset(option: string, offset: bigint): bigint {
 }
 
 /** The value as it is. Throws `CONFIG` unless it is an integer in the range. */
-export function checkedInteger(option: string, value: number, least: number, most: number): number {
-  if (Number.isInteger(value) && value >= least && value <= most) return value
-  const message = `${option} ${value} is out of range; use an integer from ${least} to ${most}`
+export function checkedInteger(option: string, value: number, min: number, max: number): number {
+  if (Number.isInteger(value) && value >= min && value <= max) return value
+  const message = `${option} ${value} is out of range; use an integer from ${min} to ${max}`
   throw coordinationError('CONFIG', message, { option })
 }
 
@@ -153,11 +153,11 @@ export function flagOf<Name extends string>(fields: TaggedFields<Name>, name: Na
 }
 
 /** Reads a number and refuses one below `least`. */
-export function atLeast<T extends number | bigint>(least: T, read: FieldReader<T>): FieldReader<T> {
+export function atLeast<T extends number | bigint>(min: T, read: FieldReader<T>): FieldReader<T> {
   return (reader, name) => {
     const start = reader.offset
     const value = read(reader, name)
-    if (value < least) throw formatError(reader, name, start, `${value} is below ${least}`)
+    if (value < min) throw formatError(reader, name, start, `${value} is below ${min}`)
     return value
   }
 }

@@ -1,5 +1,5 @@
 /**
- * The values on the topic of notes: `version i16 = 0 | member string | term i64 | body | tagged fields`.
+ * The values on the notes topic: `version i16 = 0 | member string | term i64 | body | tagged fields`.
  *
  * golden-vectors/notes.md has the body of each kind. Ask `isTombstone` before decoding. Decoders throw `FORMAT`.
  */

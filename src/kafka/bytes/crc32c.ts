@@ -11,7 +11,7 @@ const wordBytes = 8
 const degree = 209
 const remainderBytes = degree * wordBytes
 /** The division does not pay for shorter inputs. */
-const leastDividedBytes = 4_096
+const minDividedBytes = 4_096
 const stepBytes = 16_384
 
 /** The last `degree` words of the quotient, and behind them the input of one step. */
@@ -20,7 +20,7 @@ const wordsAsBytes = new Uint8Array(words.buffer)
 
 /** The checksum as an unsigned 32-bit number. */
 export function crc32c(bytes: Uint8Array): number {
-  if (bytes.length < leastDividedBytes) return crc.buf(bytes, 0) >>> 0
+  if (bytes.length < minDividedBytes) return crc.buf(bytes, 0) >>> 0
   const wholeWords = bytes.length - (bytes.length % wordBytes)
   // The seed -1 keeps the package from inverting the first four bytes again.
   const ofWords = crc.buf(remainderOf(bytes.subarray(0, wholeWords)), -1)

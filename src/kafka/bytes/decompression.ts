@@ -18,23 +18,26 @@ export type CountEntries = (count: number) => void
  * A header takes two unpacked bytes and a hundred on the heap, so `longestDecompressed` alone would not protect the heap. A batch may have a
  * million records and headers, or one for each of its packed bytes.
  */
-export function entryCounter(packedLength: number): CountEntries {
-  const most = Math.max(1_000_000, packedLength)
+export function entryCounter(compressedLength: number): CountEntries {
+  const max = Math.max(1_000_000, compressedLength)
   let entries = 0
   return (count) => {
     entries += count
-    if (entries > most) throw new MalformedError(`it has more than ${most} records and headers`)
+    if (entries > max) throw new MalformedError(`it has more than ${max} records and headers`)
   }
 }
 
 /** The memory that the compressed batches of one request or answer have taken so far. */
-export interface Unpacked {
+export interface Decompressed {
   bytes: number
 }
 
 /** A record or a header takes about 100 bytes on the heap, however short it is. */
-export function memoryOf(records: readonly { readonly headers: readonly unknown[] }[], unpackedLength: number): number {
-  return records.reduce((sum, { headers }) => sum + 100 * (1 + headers.length), unpackedLength)
+export function memoryOf(
+  records: readonly { readonly headers: readonly unknown[] }[],
+  decompressedLength: number,
+): number {
+  return records.reduce((sum, { headers }) => sum + 100 * (1 + headers.length), decompressedLength)
 }
 
 /** The parts of each package that are used. */
@@ -49,17 +52,17 @@ const zlibOptions = { maxOutputLength: longestDecompressed, chunkSize: 64 * 1024
 const xerialMagic = Buffer.from('\x82SNAPPY\0', 'latin1')
 const xerialHeaderLength = 16
 /** Each block is a job for a thread. Clients write blocks of 32 KiB, which makes 4,096 for the longest batch. */
-const mostXerialBlocks = 16_384
+const maxXerialBlocks = 16_384
 
 /** By their number in the attributes of a batch. */
 const codecs: readonly ((bytes: Buffer) => Buffer | Promise<Buffer>)[] = [(bytes) => bytes, gzip, snappy, lz4, zstd]
 
 /** @throws `UNSUPPORTED` with the name of the package that is missing; `MalformedError` for bytes that cannot be unpacked. */
 export async function decompress(codec: number, bytes: Buffer): Promise<Buffer> {
-  const unpack = codecs[codec]
-  if (unpack === undefined) throw new MalformedError(`codec ${codec} is unknown`)
+  const decoder = codecs[codec]
+  if (decoder === undefined) throw new MalformedError(`codec ${codec} is unknown`)
   try {
-    return await unpack(bytes)
+    return await decoder(bytes)
   } catch (cause) {
     if (cause instanceof MalformedError || isCoordinationError(cause)) throw cause
     throw new MalformedError(`it cannot be unpacked: ${cause instanceof Error ? cause.message : cause}`, { cause })
@@ -82,8 +85,8 @@ function xerialBlocks(bytes: Buffer): readonly Buffer[] {
   const reader = new Reader(bytes, xerialHeaderLength)
   const blocks: Buffer[] = []
   while (reader.remaining > 0) {
-    if (blocks.length === mostXerialBlocks)
-      throw new MalformedError(`it has more than ${mostXerialBlocks} blocks of snappy`)
+    if (blocks.length === maxXerialBlocks)
+      throw new MalformedError(`it has more than ${maxXerialBlocks} blocks of snappy`)
     blocks.push(reader.view(reader.int32()))
   }
   return blocks
@@ -106,19 +109,19 @@ async function zstd(bytes: Buffer): Promise<Buffer> {
   return Buffer.from(buffer, byteOffset, length)
 }
 
-function byZlib(unpack: typeof zlib.gunzip, bytes: Buffer): Promise<Buffer> {
+function byZlib(decompress: typeof zlib.gunzip, bytes: Buffer): Promise<Buffer> {
   return new Promise((resolve, reject) => {
-    unpack(bytes, zlibOptions, (error, unpacked) => {
+    decompress(bytes, zlibOptions, (error, decompressed) => {
       if (error !== null) reject(error)
-      else resolve(withoutChunk(unpacked))
+      else resolve(withoutChunk(decompressed))
     })
   })
 }
 
 /** Copies a short result of zlib. It is a view of a whole chunk, which it would keep in memory. */
-export function withoutChunk(unpacked: Buffer): Buffer {
+export function withoutChunk(decompressed: Buffer): Buffer {
   // The copy stays out of the pool of buffers, because on Node.js 24 the chunks lie there too.
-  return unpacked.length < zlibOptions.chunkSize ? Buffer.alloc(unpacked.length, unpacked) : unpacked
+  return decompressed.length < zlibOptions.chunkSize ? Buffer.alloc(decompressed.length, decompressed) : decompressed
 }
 
 function checkLength(length: number): void {

@@ -10,22 +10,22 @@
  */
 import { gunzipSync } from 'node:zlib'
 import type {
+  DecodedBatch,
+  EncodedBatch,
   FetchedBatch,
   FetchedRecord,
-  PackedBatch,
   ProducedBatch,
   ProducedRecord,
   RecordHeader,
-  UnpackedBatch,
 } from '../../cluster/connection.js'
 import { crc32c } from './crc32c.js'
 import {
   type CountEntries,
+  type Decompressed,
   decompress,
   entryCounter,
   longestDecompressed,
   memoryOf,
-  type Unpacked,
   withoutChunk,
 } from './decompression.js'
 import { MalformedError, Reader } from './reader.js'
@@ -47,7 +47,7 @@ const logAppendTimeBit = 0x08
 const transactionalBit = 0x10
 const controlBit = 0x20
 /** gzip packs up to a thousandfold, so the size limits of a Fetch do not bound what its batches take in memory. */
-const mostUnpackedAtOnce = 8 * 1024 * 1024
+const maxDecompressedAtOnce = 8 * 1024 * 1024
 
 /** The bytes of a batch, uncompressed and with checksum. It must have at least one record. */
 export function encodeBatch(batch: ProducedBatch): Buffer {
@@ -140,38 +140,38 @@ function bytesLength(bytes: Uint8Array | null): number {
 
 /**
  * The batches in a Fetch's record bytes. The last one may be cut off by the size limits of the request: it is left out, and
- * is where the next Fetch begins. So are the batches beyond `mostUnpackedAtOnce`. Throws `MalformedError` on a wrong checksum or length.
+ * is where the next Fetch begins. So are the batches beyond `maxDecompressedAtOnce`. Throws `MalformedError` on a wrong checksum or length.
  */
-export function decodeBatches(bytes: Buffer, unpacked: Unpacked = { bytes: 0 }): FetchedBatch[] {
-  return splitBatches(bytes, unpacked, decodeBatch)
+export function decodeBatches(bytes: Buffer, decompressed: Decompressed = { bytes: 0 }): FetchedBatch[] {
+  return splitBatches(bytes, decompressed, decodeBatch)
 }
 
 /** As `decodeBatches`, but a batch of data is checked and decoded only when it is unpacked. */
-export function packedBatches(bytes: Buffer, unpacked: Unpacked = { bytes: 0 }): PackedBatch[] {
-  return splitBatches(bytes, unpacked, packedBatch)
+export function encodedBatches(bytes: Buffer, decompressed: Decompressed = { bytes: 0 }): EncodedBatch[] {
+  return splitBatches(bytes, decompressed, encodedBatch)
 }
 
 function splitBatches<Batch>(
   bytes: Buffer,
-  unpacked: Unpacked,
-  read: (bytes: Buffer, view: DataView, at: number, end: number, unpacked: Unpacked) => Batch,
+  decompressed: Decompressed,
+  read: (bytes: Buffer, view: DataView, at: number, end: number, decompressed: Decompressed) => Batch,
 ): Batch[] {
   const batches: Batch[] = []
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length)
   let at = 0
-  while (bytes.length - at > magicAt && unpacked.bytes < mostUnpackedAtOnce) {
+  while (bytes.length - at > magicAt && decompressed.bytes < maxDecompressedAtOnce) {
     const length = view.getInt32(at + 8)
     if (length <= magicAt - offsetAndLength) throw new MalformedError(`a record batch claims a length of ${length}`)
     const end = at + offsetAndLength + length
     if (end > bytes.length) break
-    batches.push(read(bytes, view, at, end, unpacked))
+    batches.push(read(bytes, view, at, end, decompressed))
     at = end
   }
   return batches
 }
 
 /** Adds to `unpacked` what a compressed batch has unpacked to. */
-function decodeBatch(bytes: Buffer, view: DataView, at: number, end: number, unpacked: Unpacked): FetchedBatch {
+function decodeBatch(bytes: Buffer, view: DataView, at: number, end: number, decompressed: Decompressed): FetchedBatch {
   const baseOffset = view.getBigInt64(at)
   const magic = view.getInt8(at + magicAt)
   if (magic !== currentMagic) return oldBatch(baseOffset, magic)
@@ -186,9 +186,9 @@ function decodeBatch(bytes: Buffer, view: DataView, at: number, end: number, unp
   const {
     records,
     reason,
-    unpackedBytes = 0,
+    decompressedBytes = 0,
   } = decodeRecords(own, view.getInt32(at + 57), attributes & compressionMask, baseOffset)
-  unpacked.bytes += unpackedBytes
+  decompressed.bytes += decompressedBytes
   // One literal without a spread, which is several times slower than all the rest of a small batch together.
   const batch = {
     baseOffset,
@@ -205,12 +205,18 @@ function decodeBatch(bytes: Buffer, view: DataView, at: number, end: number, unp
   return reason === undefined || isControl ? batch : { ...batch, undecodable: reason }
 }
 
-function packedBatch(bytes: Buffer, view: DataView, at: number, end: number, unpacked: Unpacked): PackedBatch {
+function encodedBatch(
+  bytes: Buffer,
+  view: DataView,
+  at: number,
+  end: number,
+  decompressed: Decompressed,
+): EncodedBatch {
   const own = Buffer.from(bytes.subarray(at, end))
-  const unpack = (): Promise<UnpackedBatch> => unpackBatch(own)
+  const decode = (): Promise<DecodedBatch> => decodeBatchRecords(own)
   const hasHeader = own.length >= headerLength && own.readInt8(magicAt) === currentMagic
   if (!hasHeader || (own.readInt16BE(attributesAt) & controlBit) !== 0) {
-    return { ...decodeBatch(bytes, view, at, end, unpacked), bytes: own.length, unpack }
+    return { ...decodeBatch(bytes, view, at, end, decompressed), bytes: own.length, decode }
   }
   return {
     lastOffset: view.getBigInt64(at) + BigInt(view.getInt32(at + 23)),
@@ -219,11 +225,11 @@ function packedBatch(bytes: Buffer, view: DataView, at: number, end: number, unp
     transactional: (own.readInt16BE(attributesAt) & transactionalBit) !== 0,
     control: undefined,
     bytes: own.length,
-    unpack,
+    decode,
   }
 }
 
-async function unpackBatch(batch: Buffer): Promise<UnpackedBatch> {
+async function decodeBatchRecords(batch: Buffer): Promise<DecodedBatch> {
   const magic = batch.readInt8(magicAt)
   if (magic !== currentMagic) throw new MalformedError(`it has message format ${magic}; only format 2 is read`)
   if (batch.readUInt32BE(crcAt) !== crc32c(batch.subarray(checkedFrom)))
@@ -236,9 +242,9 @@ async function unpackBatch(batch: Buffer): Promise<UnpackedBatch> {
   const appendTime = (attributes & logAppendTimeBit) === 0 ? undefined : batch.readBigInt64BE(35)
   const countEntries = entryCounter(batch.length)
   countEntries(count)
-  const unpacked = await decompress(attributes & compressionMask, batch.subarray(headerLength))
-  const reader = new Reader(unpacked)
-  const records: UnpackedBatch['records'][number][] = []
+  const decompressed = await decompress(attributes & compressionMask, batch.subarray(headerLength))
+  const reader = new Reader(decompressed)
+  const records: DecodedBatch['records'][number][] = []
   for (let index = 0; index < count; index += 1) {
     const end = readRecordEnd(reader)
     const createTime = baseTimestamp + reader.varlong()
@@ -246,7 +252,7 @@ async function unpackBatch(batch: Buffer): Promise<UnpackedBatch> {
     records.push({ offset, key, value, headers, timestamp: appendTime ?? createTime })
   }
   reader.expectEnd()
-  return { records, bytes: unpacked.length }
+  return { records, bytes: decompressed.length }
 }
 
 /** A message of the formats before magic 2: its offset is known, and nothing else is read. */
@@ -271,7 +277,7 @@ const greatestGzipRatio = 1_032
 interface DecodedRecords {
   readonly records: FetchedRecord[]
   readonly reason?: string
-  readonly unpackedBytes?: number
+  readonly decompressedBytes?: number
 }
 
 /** Reads `count` records from `checked`, the bytes of a batch that its checksum covers. */
@@ -292,11 +298,11 @@ function decodeRecords(checked: Buffer, count: number, compression: number, base
     const records: FetchedRecord[] = []
     for (let index = 0; index < count; index += 1) records.push(readRecord(reader, baseOffset, countEntries))
     reader.expectEnd()
-    return { records, unpackedBytes: compression === gzip ? memoryOf(records, reader.offset) : 0 }
+    return { records, decompressedBytes: compression === gzip ? memoryOf(records, reader.offset) : 0 }
   } catch (error) {
     const reason = `records that cannot be read: ${error instanceof Error ? error.message : error}`
     // zlib does not tell how much it had unpacked before it failed.
-    return { records: [], reason, unpackedBytes: compression === gzip ? checked.length * greatestGzipRatio : 0 }
+    return { records: [], reason, decompressedBytes: compression === gzip ? checked.length * greatestGzipRatio : 0 }
   }
 }
 

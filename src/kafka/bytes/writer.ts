@@ -6,7 +6,7 @@
  */
 
 /** A shorter run of bytes is copied faster than it is handed to a socket by itself. */
-const leastAttachedBytes = 16_384
+const minAttachedBytes = 16_384
 
 /** A buffer that is written front to back. */
 export class Writer {
@@ -112,7 +112,7 @@ export class Writer {
 
   /** As `raw`, for bytes that do not change any more: long ones are not copied. */
   attach(bytes: Buffer): this {
-    if (bytes.length < leastAttachedBytes) return this.raw(bytes)
+    if (bytes.length < minAttachedBytes) return this.raw(bytes)
     this.#attached.push({ at: this.#length, bytes })
     return this
   }

@@ -4,9 +4,9 @@
  * The library's own topics are read at isolation 0, and `cluster/read/markers.ts` resolves the markers. Users' topics are read at isolation 1.
  */
 import type { ApiRequest, CommittedPartition } from '../../cluster/connection.js'
-import type { Unpacked } from '../bytes/decompression.js'
+import type { Decompressed } from '../bytes/decompression.js'
 import type { Reader } from '../bytes/reader.js'
-import { decodeBatches, packedBatches } from '../bytes/record-batch.js'
+import { decodeBatches, encodedBatches } from '../bytes/record-batch.js'
 import type { Writer } from '../bytes/writer.js'
 import type { Codec, Decoded } from './codec.js'
 import { readPartitionsOfOneTopic, readTopics } from './topics.js'
@@ -26,9 +26,13 @@ export const fetch: Codec<'Fetch'> = {
   ...api,
   encodeRequest: (writer, request) => writeRequest(writer, { ...request, topics: [request] }, readUncommitted),
   decodeResponse: (reader) =>
-    readResponse(reader, (unpacked) => ({
+    readResponse(reader, (decompressed) => ({
       partitions: readPartitionsOfOneTopic(reader, () => {
-        const { lastStableOffset, abortedTransactions, ...partition } = readPartition(reader, unpacked, decodeBatches)
+        const { lastStableOffset, abortedTransactions, ...partition } = readPartition(
+          reader,
+          decompressed,
+          decodeBatches,
+        )
         return partition
       }),
     })),
@@ -39,8 +43,8 @@ export const fetchCommitted: Codec<'FetchCommitted'> = {
   ...api,
   encodeRequest: (writer, request) => writeRequest(writer, request, readCommitted),
   decodeResponse: (reader) =>
-    readResponse(reader, (unpacked) => ({
-      topics: readTopics(reader, () => readPartition(reader, unpacked, packedBatches)),
+    readResponse(reader, (decompressed) => ({
+      topics: readTopics(reader, () => readPartition(reader, decompressed, encodedBatches)),
     })),
 }
 
@@ -61,7 +65,7 @@ function writeRequest(writer: Writer, request: Omit<ApiRequest<'FetchCommitted'>
 
 function readResponse<Body>(
   reader: Reader,
-  readBody: (unpacked: Unpacked) => Body,
+  readBody: (decompressed: Decompressed) => Body,
 ): Decoded<Body & { readonly errorCode: number }> {
   const throttleMs = reader.int32()
   const errorCode = reader.int16()
@@ -73,8 +77,8 @@ function readResponse<Body>(
 
 function readPartition<Batch>(
   reader: Reader,
-  unpacked: Unpacked,
-  batchesIn: (bytes: Buffer, unpacked: Unpacked) => readonly Batch[],
+  decompressed: Decompressed,
+  batchesIn: (bytes: Buffer, decompressed: Decompressed) => readonly Batch[],
 ): Omit<CommittedPartition, 'batches'> & { readonly batches: readonly Batch[] } {
   const partition = reader.int32()
   const errorCode = reader.int16()
@@ -88,7 +92,7 @@ function readPartition<Batch>(
   })
   reader.int32() // Preferred read replica: never set, as no rack is sent.
   const records = reader.compactNullableBytes()
-  const batches = records === null ? [] : batchesIn(records, unpacked)
+  const batches = records === null ? [] : batchesIn(records, decompressed)
   let divergingEpoch: CommittedPartition['divergingEpoch']
   reader.taggedFields((tag, field) => {
     if (tag === divergingEpochTag) divergingEpoch = { epoch: field.int32(), endOffset: field.int64() }

@@ -7,7 +7,7 @@
 
 import { sleep } from '../../base/runtime.js'
 import type { Services } from '../../client/internals.js'
-import type { Bound } from '../../cluster/deadline.js'
+import type { Deadline } from '../../cluster/deadline.js'
 import type { SettledRecord } from '../../cluster/read/markers.js'
 import { encodeStoreKey, type StoreKey } from '../../format/fleet/store-key.js'
 import { Claims } from '../../table/claims.js'
@@ -50,7 +50,12 @@ export class Swaps {
    * Replaces the row that the view shows now, and resolves with the new row's offset. Undefined: another process was first. The caller runs one
    * swap of a key at a time. Throws as `Claims.claim`.
    */
-  async swap(key: StoreKey, value: ValueMaker, author: object | undefined, bound: Bound): Promise<bigint | undefined> {
+  async swap(
+    key: StoreKey,
+    value: ValueMaker,
+    author: object | undefined,
+    deadline: Deadline,
+  ): Promise<bigint | undefined> {
     const { ownRows, view } = this.#log
     const name = rowName(key)
     const expected = view.rows.newest.get(name)?.offset
@@ -70,7 +75,7 @@ export class Swaps {
       await claims.claim(
         swap,
         () => this.#writer.record(swap.key, value()),
-        bound,
+        deadline,
         (offset) => {
           offsets.push(offset)
           ownRows.set(offset, swap)
@@ -101,8 +106,8 @@ export class Swaps {
         ownerOf: ({ name, expected }) => (newest(name) === expected ? undefined : 'replaced'),
         newestOffsetOf: ({ name, committedAt }) => committedAt ?? newest(name) ?? log.view.rows.tombstones.get(name),
         openRows: () => log.openRows(),
-        readTo: (offset, bound) => log.readTo(offset, bound),
-        readMarker: (producerId, offset, bound) => log.readMarker(producerId, offset, bound),
+        readTo: (offset, deadline) => log.readTo(offset, deadline),
+        readMarker: (producerId, offset, deadline) => log.readMarker(producerId, offset, deadline),
       },
     })
     const burst = { claims, swaps: new Set<Swap>(), over: new AbortController() }

@@ -5,10 +5,10 @@
  */
 
 import { coordinationError } from '../../base/errors.js'
-import { fleetTopicWish, type Services } from '../../client/internals.js'
-import type { Bound } from '../../cluster/deadline.js'
+import { fleetTopicSpec, type Services } from '../../client/internals.js'
+import type { Deadline } from '../../cluster/deadline.js'
 import type { Follower } from '../../cluster/read/follower.js'
-import type { TopicWish } from '../../cluster/topic.js'
+import type { TopicSpec } from '../../cluster/topic.js'
 import { fleetPartitions } from '../../format/fleet/topic.js'
 import { rolePartition } from '../../format/partition.js'
 import { LazyTopic } from '../../table/lazy-topic.js'
@@ -30,14 +30,14 @@ export class Tables {
   private constructor(services: Services) {
     this.#services = services
     this.#writer = new Writer(services, this.#closed.signal)
-    const wish = (): TopicWish => fleetTopicWish(services.settings, true)
+    const spec = (): TopicSpec => fleetTopicSpec(services.settings, true)
     const open = async (): Promise<Follower> => {
-      const { follower } = await services.follow(wish(), 'fleet /leases', this.#writer.bound())
+      const { follower } = await services.follow(spec(), 'fleet /leases', this.#writer.deadline())
       // The last store may have closed meanwhile.
       if (this.#closed.signal.aborted) follower.close()
       return follower
     }
-    this.#topic = new LazyTopic({ ...services.transactions, topic: () => wish().topic, open })
+    this.#topic = new LazyTopic({ ...services.transactions, topic: () => spec().topic, open })
   }
 
   /** The tables of a client. They stay open until the last user has detached. */
@@ -56,17 +56,17 @@ export class Tables {
   }
 
   /** The table of a group or service, read to its end. */
-  async read(scope: string, bound: Bound): Promise<Table> {
-    bound.signal?.throwIfAborted()
-    const follower = await this.#topic.create(bound.signal)
+  async read(scope: string, deadline: Deadline): Promise<Table> {
+    deadline.signal?.throwIfAborted()
+    const follower = await this.#topic.create(deadline.signal)
     const partition = rolePartition(scope, fleetPartitions)
     const table = this.#tables.get(partition) ?? this.#open(follower, partition)
-    await table.read(bound)
+    await table.read(deadline)
     return table
   }
 
-  async removeRowsOf(user: RowListener, bound: Bound): Promise<void> {
-    await Promise.all([...this.#tables.values()].map((table) => table.removeRowsOf(user, bound)))
+  async removeRowsOf(user: RowListener, deadline: Deadline): Promise<void> {
+    await Promise.all([...this.#tables.values()].map((table) => table.removeRowsOf(user, deadline)))
   }
 
   #open(follower: Follower, partition: number): Table {

@@ -1,5 +1,5 @@
 /**
- * The leases and nodes in one partition of the fleets' topic, and until when each is live. No I/O and no clock.
+ * The leases and nodes in one partition of the fleet topic, and until when each is live. No I/O and no clock.
  *
  * A row is live for its ttl from its receipt, on the reader's monotonic clock. A row that was in the log before the reader began may be older. Its
  * age counts only as far as two measures agree: the reader's wall clock against the writer's, and the append times of the brokers. So no single

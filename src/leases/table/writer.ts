@@ -9,10 +9,10 @@ import { coordinationError, isPermanent } from '../../base/errors.js'
 import { sleep, wallNow } from '../../base/runtime.js'
 import type { Services } from '../../client/internals.js'
 import type { ProducedRecord } from '../../cluster/connection.js'
-import type { Bound } from '../../cluster/deadline.js'
+import type { Deadline } from '../../cluster/deadline.js'
 import { isUnknownTopic, refusalError } from '../../cluster/error-table.js'
 import { OperatingFailure, transportError } from '../../cluster/failures.js'
-import type { LookAnswer, Turn } from '../../cluster/mint.js'
+import type { TransactionLookup, Turn } from '../../cluster/mint.js'
 import { mintTwice } from '../../cluster/mint-twice.js'
 import type { SettledRecord } from '../../cluster/read/markers.js'
 import { type ProducerEpoch, producerEpoch, Transaction, TransactionFailure } from '../../cluster/transaction.js'
@@ -50,9 +50,9 @@ export class Writer {
   }
 
   /** The time for one step that several callers share, from now. */
-  bound(): Bound {
-    const deadline = this.#services.runtime.monotonicNow() + this.#timeoutMs
-    return { deadline, answersUntil: Number.POSITIVE_INFINITY, signal: this.#closed }
+  deadline(): Deadline {
+    const expiresAt = this.#services.runtime.monotonicNow() + this.#timeoutMs
+    return { expiresAt, answersUntil: Number.POSITIVE_INFINITY, signal: this.#closed }
   }
 
   /**
@@ -60,9 +60,9 @@ export class Writer {
    *
    * @throws the job's error; `COMMIT_UNKNOWN`, `TRANSPORT`, `UNAUTHORIZED`, `CLOSED`.
    */
-  transact<T>(job: (transaction: Transaction, bound: Bound) => Promise<T>): Promise<T> {
-    const bound = this.bound()
-    const outcome = this.#last.then(() => this.#run(job, bound))
+  transact<T>(job: (transaction: Transaction, deadline: Deadline) => Promise<T>): Promise<T> {
+    const deadline = this.deadline()
+    const outcome = this.#last.then(() => this.#run(job, deadline))
     this.#last = outcome.catch(() => undefined)
     return outcome.catch((error: unknown) => Promise.reject(this.#errorOf(error)))
   }
@@ -73,26 +73,27 @@ export class Writer {
     if (member === undefined) return
     const { coordinators, diagnostics } = this.#services
     const transactionalId = storeTransactionalId(member)
-    const bound = this.bound()
-    await this.#afterLook(transactionalId, bound, async (turn, look) => {
-      if (look.state !== 'Ongoing' || look.producerId !== producerId || look.producerEpoch !== producerEpoch) return
+    const deadline = this.deadline()
+    await this.#afterLookup(transactionalId, deadline, async (turn, lookup) => {
+      if (lookup.state !== 'Ongoing' || lookup.producerId !== producerId || lookup.producerEpoch !== producerEpoch)
+        return
       diagnostics.warn({ transactionalId }, `Aborting a transaction that '${member}' has left open in the lease store`)
-      await turn.mint(this.#timeoutMs, coordinators.requestDeadline(bound))
+      await turn.mint(this.#timeoutMs, coordinators.requestDeadline(deadline))
     })
   }
 
-  async #run<T>(job: (transaction: Transaction, bound: Bound) => Promise<T>, bound: Bound): Promise<T> {
+  async #run<T>(job: (transaction: Transaction, deadline: Deadline) => Promise<T>, deadline: Deadline): Promise<T> {
     // Lets the other calls of this turn of the event loop join the transaction.
-    await sleep(this.#services.runtime, 0, bound.signal)
-    if (this.#epoch === undefined || this.#epoch.taint !== undefined) this.#epoch = await this.#mint(bound)
+    await sleep(this.#services.runtime, 0, deadline.signal)
+    if (this.#epoch === undefined || this.#epoch.taint !== undefined) this.#epoch = await this.#mint(deadline)
     const epoch = this.#epoch
     const transaction = new Transaction(this.#services.transactions, epoch)
     const end = (committed: boolean): Promise<void> =>
-      transaction.end(committed, this.bound()).catch((error: unknown) => {
+      transaction.end(committed, this.deadline()).catch((error: unknown) => {
         epoch.taint ??= 'a transaction was not ended'
         if (committed) throw error
       })
-    const result = await job(transaction, bound).catch(async (error: unknown) => {
+    const result = await job(transaction, deadline).catch(async (error: unknown) => {
       if (error instanceof TransactionFailure) epoch.taint ??= error.message
       await end(false)
       throw error
@@ -102,10 +103,10 @@ export class Writer {
   }
 
   /** Two mints, for a token that no earlier process with this member id can have (I3). */
-  #mint(bound: Bound): Promise<ProducerEpoch> {
+  #mint(deadline: Deadline): Promise<ProducerEpoch> {
     const id = this.transactionalId
-    return this.#afterLook(id, bound, async (turn) => {
-      const minted = await mintTwice(this.#services, turn, id, this.#timeoutMs, bound, () => bound)
+    return this.#afterLookup(id, deadline, async (turn) => {
+      const minted = await mintTwice(this.#services, turn, id, this.#timeoutMs, deadline, () => deadline)
       if (minted.kind === 'minted') return producerEpoch(id, minted.pair)
       if (minted.kind === 'failed')
         throw new OperatingFailure(`'${id}' was not minted: ${String(minted.cause)}`, { cause: minted.cause })
@@ -115,10 +116,14 @@ export class Writer {
     })
   }
 
-  async #afterLook<T>(id: string, bound: Bound, act: (turn: Turn, look: LookAnswer) => Promise<T>): Promise<T> {
-    const turn = await this.#services.minting.takeTurn(id, 'challenge', bound)
+  async #afterLookup<T>(
+    id: string,
+    deadline: Deadline,
+    act: (turn: Turn, lookup: TransactionLookup) => Promise<T>,
+  ): Promise<T> {
+    const turn = await this.#services.minting.takeTurn(id, 'challenge', deadline)
     try {
-      return await act(turn, await turn.look(bound))
+      return await act(turn, await turn.describeTransaction(deadline))
     } finally {
       turn.release()
     }

@@ -17,10 +17,10 @@ export interface ListenerOptions {
 }
 
 export const loopback = '127.0.0.1'
-const mostConnections = 1_000
+const maxConnections = 1_000
 /** The system may have given the free port to an outgoing connection for a moment. */
 const retryMs = 100
-const mostRetries = 100
+const maxRetries = 100
 
 export class Listener {
   readonly #options: ListenerOptions
@@ -42,14 +42,14 @@ export class Listener {
   /** Listens on `port`; 0 = any free port. Rejects with Node's error, such as EADDRINUSE. */
   async listen(port: number): Promise<void> {
     const server = createServer({ noDelay: true }, (socket) => this.#accept(socket))
-    server.maxConnections = mostConnections
+    server.maxConnections = maxConnections
     this.#server = server
     await new Promise<void>((resolve, reject) => {
       server.once('error', reject)
       server.once('close', resolve)
       server.listen({ port, host: loopback, exclusive: true }, () => {
         server.off('error', reject)
-        server.on('error', (error) => this.#tell(`the listener failed: ${error.message}`))
+        server.on('error', (error) => this.#warn(`the listener failed: ${error.message}`))
         resolve()
       })
     })
@@ -99,8 +99,8 @@ export class Listener {
       } catch (error) {
         if (signal.aborted) return
         this.#server = undefined
-        if (tries >= mostRetries) {
-          this.#tell(`port ${this.#port} could not be had again: ${error instanceof Error ? error.message : error}`)
+        if (tries >= maxRetries) {
+          this.#warn(`port ${this.#port} could not be had again: ${error instanceof Error ? error.message : error}`)
           return
         }
         await sleep(this.#options.runtime, retryMs, signal).catch(() => undefined)
@@ -114,7 +114,7 @@ export class Listener {
     this.#options.onSocket(socket)
   }
 
-  #tell(message: string): void {
+  #warn(message: string): void {
     this.#options.log.warn({ nodeId: this.#options.nodeId }, `broker ${this.#options.nodeId}: ${message}`)
   }
 }

@@ -38,7 +38,7 @@ type AnyOptions = DevBrokerOptions | ClusterServerOptions<ServingCluster>
 
 const optionNames: readonly string[] = ['cluster', 'port', 'brokers', 'transactionVersion', 'logger']
 const lastPort = 65_535
-const mostBrokers = 9
+const maxBrokers = 9
 
 /** @throws `CONFIG` naming the option, its value and the way out. */
 export function settingsOf(options: AnyOptions): DevBrokerSettings {
@@ -53,8 +53,8 @@ export function settingsOf(options: AnyOptions): DevBrokerSettings {
     }
   }
   const { brokers = 1, transactionVersion = 2 } = cluster === undefined ? options : {}
-  if (!Number.isInteger(brokers) || brokers < 1 || brokers > mostBrokers) {
-    throw bad('brokers', `is ${String(brokers)}: give a whole number from 1 to ${mostBrokers}`)
+  if (!Number.isInteger(brokers) || brokers < 1 || brokers > maxBrokers) {
+    throw bad('brokers', `is ${String(brokers)}: give a whole number from 1 to ${maxBrokers}`)
   }
   if (transactionVersion !== 0 && transactionVersion !== 2) {
     throw bad('transactionVersion', `is ${String(transactionVersion)}: give 0 or 2`)

@@ -8,9 +8,9 @@ import type { ProducedBatch, ProducedRecord, RecordHeader } from '../../cluster/
 import { crc32c } from '../../kafka/bytes/crc32c.js'
 import {
   type CountEntries,
+  type Decompressed,
   entryCounter,
   memoryOf,
-  type Unpacked,
   withoutChunk,
 } from '../../kafka/bytes/decompression.js'
 import { MalformedError, Reader } from '../../kafka/bytes/reader.js'
@@ -31,10 +31,10 @@ const codecs: readonly { readonly name: string; readonly decompress?: Decompress
   { name: 'zstd', decompress: (zlib as { readonly zstdDecompressSync?: Decompress }).zstdDecompressSync },
 ]
 const longestDecompressed = 64 * 1024 * 1024
-const mostUnpacked = 2 * longestDecompressed
+const maxDecompressed = 2 * longestDecompressed
 
 /** `bytes` is copied, so that a record that is kept does not keep a whole request. */
-export function decodeProduced(bytes: Buffer | null, unpacked: Unpacked = { bytes: 0 }): DecodedBatch {
+export function decodeProduced(bytes: Buffer | null, decompressed: Decompressed = { bytes: 0 }): DecodedBatch {
   if (bytes === null || bytes.length <= batchLayout.magicAt) return corrupt('there is no record batch')
   const magic = bytes.readInt8(batchLayout.magicAt)
   if (magic === 0 || magic === 1) {
@@ -50,10 +50,10 @@ export function decodeProduced(bytes: Buffer | null, unpacked: Unpacked = { byte
   if (bytes.readUInt32BE(batchLayout.checksumAt) !== crc32c(bytes.subarray(batchLayout.checkedFrom))) {
     return corrupt('the record batch has a wrong checksum')
   }
-  return readBatch(Buffer.from(bytes), unpacked)
+  return readBatch(Buffer.from(bytes), decompressed)
 }
 
-function readBatch(bytes: Buffer, unpacked: Unpacked): DecodedBatch {
+function readBatch(bytes: Buffer, decompressed: Decompressed): DecodedBatch {
   const header = new Reader(bytes, batchLayout.checkedFrom)
   const attributes = header.int16()
   const lastOffsetDelta = header.int32()
@@ -73,8 +73,10 @@ function readBatch(bytes: Buffer, unpacked: Unpacked): DecodedBatch {
     const reason = `the record batch is compressed with ${name}, which this broker cannot read; take gzip`
     return { errorCode: wireCode.unsupportedCompressionType, reason }
   }
-  if (compression !== 0 && unpacked.bytes >= mostUnpacked) {
-    return invalid(`the batches before it in the request unpack to ${mostUnpacked} bytes or more; send fewer at once`)
+  if (compression !== 0 && decompressed.bytes >= maxDecompressed) {
+    return invalid(
+      `the batches before it in the request unpack to ${maxDecompressed} bytes or more; send fewer at once`,
+    )
   }
   const transactional = (attributes & attributeBits.transactional) !== 0
   try {
@@ -86,11 +88,11 @@ function readBatch(bytes: Buffer, unpacked: Unpacked): DecodedBatch {
     const records: ProducedRecord[] = []
     for (let index = 0; index < count; index += 1) records.push(readRecord(reader, index, baseTimestamp, countEntries))
     reader.expectEnd()
-    if (compression !== 0) unpacked.bytes += memoryOf(records, plain.length)
+    if (compression !== 0) decompressed.bytes += memoryOf(records, plain.length)
     return { batch: { producerId, producerEpoch, baseSequence, transactional, records } }
   } catch (error) {
     // zlib does not tell how much it had unpacked before it failed.
-    if (compression !== 0) unpacked.bytes += longestDecompressed
+    if (compression !== 0) decompressed.bytes += longestDecompressed
     return invalid(`the records cannot be read: ${error instanceof Error ? error.message : String(error)}`)
   }
 }

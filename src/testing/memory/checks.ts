@@ -8,9 +8,9 @@ export function checkNames(owner: string, given: object, known: readonly string[
 }
 
 /** @throws where `value` is no whole number within the bounds. */
-export function whole(option: string, value: unknown, least: number, most: number): number {
-  if (typeof value !== 'number' || !Number.isSafeInteger(value) || value < least || value > most) {
-    throw new Error(`${option} is ${String(value)}: give a whole number from ${least} to ${most}`)
+export function whole(option: string, value: unknown, min: number, max: number): number {
+  if (typeof value !== 'number' || !Number.isSafeInteger(value) || value < min || value > max) {
+    throw new Error(`${option} is ${String(value)}: give a whole number from ${min} to ${max}`)
   }
   return value
 }

@@ -13,8 +13,8 @@ import {
   type Channel as ChannelName,
   type ClusterConnection,
   type ConnectableCluster,
+  type EncodedBatch,
   type Node,
-  type PackedBatch,
   RequestFailure,
   type RequestFailureKind,
   type RequestOptions,
@@ -189,7 +189,7 @@ class Channel {
     this.#options = options
   }
 
-  request(request: ServedRequest, { deadline, onlyIfIdle }: RequestOptions): Promise<ServedResponse> {
+  request(request: ServedRequest, { expiresAt, onlyIfIdle }: RequestOptions): Promise<ServedResponse> {
     const { runtime } = this.#options
     const label = `${request.api} to broker ${this.nodeId} on channel ${this.#name}`
     const isIdle = this.#wire instanceof Wire && this.#inFlight.size === 0 && this.#waiting.length === 0
@@ -199,16 +199,16 @@ class Channel {
       )
     }
     const now = runtime.monotonicNow()
-    if (deadline <= now) return Promise.reject(failure('timeout', `${label} was not sent: its deadline had passed`))
+    if (expiresAt <= now) return Promise.reject(failure('timeout', `${label} was not sent: its deadline had passed`))
     return new Promise((resolve, reject) => {
       const exchange: Exchange = {
         request,
         startedAt: now,
-        deadline,
+        deadline: expiresAt,
         resolve,
         reject,
         written: false,
-        timer: runtime.setTimer(deadline - now, () => this.#expire(exchange, label)),
+        timer: runtime.setTimer(expiresAt - now, () => this.#expire(exchange, label)),
       }
       this.#waiting.push(exchange)
       this.#advance()
@@ -403,7 +403,7 @@ function adapted(request: ApiRequest<ApiName>): Adapted {
         const { errorCode, topics } = response as ServedResponse<'Fetch'>
         return {
           errorCode,
-          topics: ofEachPartition(topics, (read) => ({ ...read, batches: read.batches.map(packed) })),
+          topics: ofEachPartition(topics, (read) => ({ ...read, batches: read.batches.map(encoded) })),
         }
       },
     }
@@ -433,7 +433,7 @@ function asItIs(request: ServedRequest): Adapted {
 }
 
 /** Unpacking copies the bytes, so that a reader that changes a message does not change the log. */
-function packed(batch: StoredBatch): PackedBatch {
+function encoded(batch: StoredBatch): EncodedBatch {
   const bytes = bytesOf(batch)
   const copy = (field: Uint8Array | null): Buffer | null => field && Buffer.from(field)
   const records = () =>
@@ -444,5 +444,5 @@ function packed(batch: StoredBatch): PackedBatch {
       value: copy(value),
       headers: headers.map(([name, content]) => [name, copy(content)] as const),
     }))
-  return { ...batch, bytes, unpack: async () => ({ records: records(), bytes }) }
+  return { ...batch, bytes, decode: async () => ({ records: records(), bytes }) }
 }

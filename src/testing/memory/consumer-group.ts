@@ -87,9 +87,10 @@ export class ConsumerGroup {
       return this.#enter(memberId, request)
     }
     const isUnchanged = areSame(member.joinRequest.protocols, request.protocols)
-    const isTold = this.#state === 'CompletingRebalance' || (this.#state === 'Stable' && memberId !== this.#leaderId)
+    const hasAssignment =
+      this.#state === 'CompletingRebalance' || (this.#state === 'Stable' && memberId !== this.#leaderId)
     member.joinRequest = request
-    if (isTold && isUnchanged) {
+    if (hasAssignment && isUnchanged) {
       this.#restartSession(member)
       return this.#generationFor(member)
     }

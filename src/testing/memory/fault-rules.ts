@@ -87,8 +87,8 @@ function check(match: RequestMatch, fault: Fault): void {
   if (!isNumberFrom(times, 1)) throw new Error(`times is ${times}, wanted how many requests are treated, 1 or more`)
 }
 
-function isNumberFrom(value: unknown, least: number): boolean {
-  return typeof value === 'number' && value >= least
+function isNumberFrom(value: unknown, min: number): boolean {
+  return typeof value === 'number' && value >= min
 }
 
 export class FaultRules {

@@ -117,9 +117,9 @@ export function refusalOf<A extends ServedName>(request: ServedRequest<A>, error
 }
 
 /** Calls `tell` for each partition of each topic, and keeps the order of the request. */
-export function ofEachPartition<Asked, Told>(
+export function ofEachPartition<Asked, Answer>(
   topics: readonly { readonly topic: string; readonly partitions: readonly Asked[] }[],
-  tell: (asked: Asked, topic: string) => Told,
-): { topic: string; partitions: Told[] }[] {
-  return topics.map(({ topic, partitions }) => ({ topic, partitions: partitions.map((asked) => tell(asked, topic)) }))
+  answer: (asked: Asked, topic: string) => Answer,
+): { topic: string; partitions: Answer[] }[] {
+  return topics.map(({ topic, partitions }) => ({ topic, partitions: partitions.map((asked) => answer(asked, topic)) }))
 }

@@ -40,8 +40,8 @@ export interface NewTopic {
 const topicName = /^[a-zA-Z0-9._-]{1,249}$/
 const byDefault = -1
 /** A request of a few bytes may ask for two billion. */
-const mostPartitions = 100_000
-const tooManyPartitions = `A cluster in memory has at most ${mostPartitions} partitions.`
+const maxPartitions = 100_000
+const tooManyPartitions = `A cluster in memory has at most ${maxPartitions} partitions.`
 
 /** Every topic, the internal ones included. */
 export class Topics {
@@ -163,7 +163,7 @@ export class Topics {
   }
 
   #hasRoomFor(added: number): boolean {
-    return this.all.reduce((sum, { partitions }) => sum + partitions.length, added) <= mostPartitions
+    return this.all.reduce((sum, { partitions }) => sum + partitions.length, added) <= maxPartitions
   }
 
   #partition(topic: string, partition: number, replicationFactor: number): Partition {

@@ -27,12 +27,12 @@ function subject(name: string, open: (stage: Stage) => Promise<OpenSubject>, lea
 /** One Fetch of the stage's topic. Resolves with the batches from `offset` on. */
 async function read(client: CoordinationClient, { topic }: Stage, offset: bigint) {
   const { connection, metadata } = internalsOf(client).services
-  const bound = { deadline: performance.now() + 10_000 }
-  const leader = await metadata.leaderOf(topic, 0, bound)
+  const deadline = { expiresAt: performance.now() + 10_000 }
+  const leader = await metadata.leaderOf(topic, 0, deadline)
   if (leader === undefined) throw new Error(`'${topic}' has no leader`)
   const partitions = [{ partition: 0, currentLeaderEpoch: leader.leaderEpoch, offset, lastFetchedEpoch: -1 }]
   const request = { api: 'Fetch', maxWaitMs: 0, minBytes: 1, maxBytes: 1e6, partitionMaxBytes: 1e6 } as const
-  const answer = await connection.request(leader.node, 'work', { ...request, topic, partitions }, bound)
+  const answer = await connection.request(leader.node, 'work', { ...request, topic, partitions }, deadline)
   return answer.partitions[0]?.batches ?? []
 }
 

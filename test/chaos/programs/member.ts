@@ -103,7 +103,7 @@ async function keepWriting(entity: OwnedEntity<undefined>): Promise<void> {
     if (!isResting) await writeOnce(entity)
     await pause(untilTickMs(), entity.signal)
   }
-  // The handle closes over a write under way, which a handoff has to wait for.
+  // The handle closes over a write in flight, which a handoff has to wait for.
   void writeOnce(entity)
   void writeLate(entity.name, (record) => entity.send(record))
 }

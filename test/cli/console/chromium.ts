@@ -164,16 +164,16 @@ export class Page {
   }
 
   /** Resolves with the value of an expression as soon as it is neither false nor empty. */
-  async until(expression: string, mostMs: number = 60_000): Promise<unknown> {
-    const look = `new Promise((resolve, reject) => {
+  async until(expression: string, maxMs: number = 60_000): Promise<unknown> {
+    const lookup = `new Promise((resolve, reject) => {
       const look = () => { const value = (${expression}); if (value) { stop(); resolve(value) } }
       const observer = new MutationObserver(look)
-      const late = setTimeout(() => { stop(); reject(new Error('it did not come to be: ' + ${JSON.stringify(expression)} + '; the page: ' + document.body.innerText.slice(0, 2000))) }, ${mostMs})
+      const late = setTimeout(() => { stop(); reject(new Error('it did not come to be: ' + ${JSON.stringify(expression)} + '; the page: ' + document.body.innerText.slice(0, 2000))) }, ${maxMs})
       const stop = () => { observer.disconnect(); clearTimeout(late) }
       observer.observe(document, { subtree: true, childList: true, characterData: true, attributes: true })
       look()
     })`
-    return await this.evaluate(look)
+    return await this.evaluate(lookup)
   }
 
   /** CPU time of the page's main thread so far, in ms: while a busy machine lets it wait none passes. */

@@ -8,7 +8,7 @@ import { runtimeAtRate } from '../../support/clock-rate.js'
 import { registeredMembers, roleInLog } from '../../support/coordination-topic.js'
 import type { RequestMatch } from '../../support/frame-proxy.js'
 import { startFrameProxy } from '../../support/frame-proxy.js'
-import { lookWhenFinished } from '../../support/look.js'
+import { lookWhenFinished } from '../../support/lookup.js'
 import { untilWaiting } from '../../support/roster.js'
 
 const leaseMs = 6_000

@@ -4,15 +4,18 @@
 import { setTimeout as delay } from 'node:timers/promises'
 import { Kafka, logLevel } from 'kafkajs'
 import { afterEach, beforeAll, describe, expect, test } from 'vitest'
-import { type ClientOptions, CoordinationClient, isCoordinationError, type Leadership } from '../../../src/index.js'
+import type { ClientOptions, Leadership } from '../../../src/index.js'
+import { CoordinationClient, isCoordinationError } from '../../../src/index.js'
 import { describeWithKafka, freshName } from '../../brokers/suites.js'
 import { runtimeAtRate } from '../../support/clock-rate.js'
 import { codeOf } from '../../support/code-of.js'
 import { registeredMembers, roleInLog } from '../../support/coordination-topic.js'
 import { tell } from '../../support/form.js'
-import { type Fault, type FrameProxy, type ProxiedRequest, startFrameProxy } from '../../support/frame-proxy.js'
-import { type Campaign, Member } from '../../support/live-member.js'
-import { mintByHand } from '../../support/look.js'
+import type { Fault, FrameProxy, ProxiedRequest } from '../../support/frame-proxy.js'
+import { startFrameProxy } from '../../support/frame-proxy.js'
+import type { Campaign } from '../../support/live-member.js'
+import { Member } from '../../support/live-member.js'
+import { mintByHand } from '../../support/lookup.js'
 import { readCommittedLog } from '../../support/raw-log.js'
 import { makeTopics } from '../../support/topics.js'
 
@@ -27,13 +30,13 @@ interface Term {
 class Works {
   readonly terms: Term[] = []
   running = 0
-  mostRunning = 0
+  maxRunning = 0
   readonly #waiting: { readonly n: number; readonly resolve: (term: Term) => void }[] = []
 
   /** Notes the beginning of a work; the returned function notes its end. */
   begin(leadership: Leadership): () => void {
     this.running += 1
-    this.mostRunning = Math.max(this.mostRunning, this.running)
+    this.maxRunning = Math.max(this.maxRunning, this.running)
     const term = { leadership, startedAt: performance.now(), ended: aborted(leadership.signal) }
     this.terms.push(term)
     for (const { n, resolve } of this.#waiting) if (n === this.terms.length) resolve(term)
@@ -142,7 +145,7 @@ describeWithKafka('lead', { nodes: 1, transactionVersion: 2 }, (cluster) => {
       }
       stop.abort()
       expect(await leading).toBeUndefined()
-      expect(works.mostRunning).toBe(1)
+      expect(works.maxRunning).toBe(1)
       expect(works.running).toBe(0)
       expect(await committedValues()).not.toContain('after a mint')
       await expectResigned(role)
@@ -165,7 +168,7 @@ describeWithKafka('lead', { nodes: 1, transactionVersion: 2 }, (cluster) => {
       await works.term(1)
       await mintByHand(cluster().bootstrap, role)
       expect(await leading).toBe('second')
-      expect(works.mostRunning).toBe(1)
+      expect(works.maxRunning).toBe(1)
     })
   })
 
@@ -213,7 +216,7 @@ describeWithKafka('lead', { nodes: 1, transactionVersion: 2 }, (cluster) => {
       await next.leadership.renew()
       stop.abort()
       expect(await leading).toBeUndefined()
-      expect(works.mostRunning).toBe(1)
+      expect(works.maxRunning).toBe(1)
       await expectResigned(role)
       tell(`lead leads again ${gapMs.toFixed(0)} ms after the end of a term by ${codeOf(leadership.signal.reason)}`)
       // A process that waits for its own lease waits for more than half of it.

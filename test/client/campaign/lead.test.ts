@@ -53,7 +53,7 @@ function begin(
   const thrown: unknown[] = []
   const abandoned = new AbortController()
   let working = 0
-  let mostWorking = 0
+  let maxWorking = 0
   const led = watched(
     leadForEver(
       {
@@ -69,7 +69,7 @@ function begin(
       },
       async (leadership) => {
         working += 1
-        mostWorking = Math.max(mostWorking, working)
+        maxWorking = Math.max(maxWorking, working)
         try {
           return await work(termOf(leadership) as unknown as StubTerm)
         } finally {
@@ -84,7 +84,7 @@ function begin(
     if (term === undefined) throw new Error('nothing was led')
     return term
   }
-  return { runtime, abort, abandoned, terms, thrown, dropped, led, last, mostWorking: () => mostWorking }
+  return { runtime, abort, abandoned, terms, thrown, dropped, led, last, maxWorking: () => maxWorking }
 }
 
 const aborted = (term: StubTerm): Promise<void> =>
@@ -108,7 +108,7 @@ describe('lead', () => {
 
   test('waits after a loss until the work settled, then campaigns again: never two works', async () => {
     let settle: () => void = () => undefined
-    const { runtime, terms, last, mostWorking } = begin(
+    const { runtime, terms, last, maxWorking } = begin(
       () =>
         new Promise<void>((resolve) => {
           settle = resolve
@@ -121,7 +121,7 @@ describe('lead', () => {
     settle()
     await runtime.advance(200)
     expect(terms).toHaveLength(2)
-    expect(mostWorking()).toBe(1)
+    expect(maxWorking()).toBe(1)
   })
 
   test('campaigns again at once after TERM_ENDED, and after other losses on a back-off that grows to 5 s', async () => {

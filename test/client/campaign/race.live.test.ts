@@ -11,7 +11,8 @@ import { describeWithKafka, freshName } from '../../brokers/suites.js'
 import { roleInLog, tokensInOrder } from '../../support/coordination-topic.js'
 import { rounds, tell } from '../../support/form.js'
 import { Member, monotonicNow } from '../../support/live-member.js'
-import { type CoordinatorView, lookAt } from '../../support/look.js'
+import type { CoordinatorView } from '../../support/lookup.js'
+import { describeRoles } from '../../support/lookup.js'
 import { headerText, readCommittedLog } from '../../support/raw-log.js'
 import { makeTopics } from '../../support/topics.js'
 
@@ -47,7 +48,7 @@ describeWithKafka('twelve processes on a free role', { nodes: 1, transactionVers
       const mints: number[] = []
       const firstLedMs: number[] = []
       for (let round = 0; round < count; round++) {
-        const before = await lookAt(bootstrap, role)
+        const before = await describeRoles(bootstrap, role)
         await Promise.all(members.map((member, index) => member.call({ do: 'reopen', memberId: `m${index}-${round}` })))
 
         const startedAt = monotonicNow()
@@ -58,7 +59,7 @@ describeWithKafka('twelve processes on a free role', { nodes: 1, transactionVers
         const leader = campaigns.find((_campaign, index) => `m${index}-${round}` === holder)
         if (leader === undefined) throw new Error(`'${holder}' is none of this round's members`)
         await Promise.all(campaigns.filter((campaign) => campaign !== leader).map((campaign) => campaign.stop()))
-        mints.push(mintsBetween(before, await lookAt(bootstrap, role)))
+        mints.push(mintsBetween(before, await describeRoles(bootstrap, role)))
 
         expect(await leader.stop()).toBe('resigned')
         const wins = (await Promise.all(campaigns.map(({ term }) => term))).filter((term) => term !== undefined)

@@ -109,7 +109,7 @@ async function campaignOf(state: { current: string }) {
   }
   const settings = settingsOf({ kafka: {}, runtime, partitions: 1 })
   const services = openServices(settings, connection, diagnosticsTo(logger))
-  const opening = services.log({ deadline: runtime.monotonicNow() + 10_000 })
+  const opening = services.log({ expiresAt: runtime.monotonicNow() + 10_000 })
   await nextTurn()
   const abort = new AbortController()
   const health = { failed: () => undefined, succeeded: () => undefined }
@@ -162,7 +162,7 @@ test('each wedge of a term is told of, and none is the cause of what the broker 
   const told: Error[] = []
   const watch = new WedgeDetector(services, role, new AbortController().signal, (error) => told.push(error))
   const attempted = { operation: 'Write', resource: 'the role' }
-  const bound = { deadline: runtime.monotonicNow() + 600_000 }
+  const deadline = { expiresAt: runtime.monotonicNow() + 600_000 }
   const request = { api: 'EndTxn', transactionalId: role, producerId: 7n, producerEpoch: 3, committed: true } as const
   const ended = async (afterMs: number): Promise<void> => {
     state.current = 'PrepareCommit'
@@ -173,7 +173,7 @@ test('each wedge of a term is told of, and none is the cause of what the broker 
         request,
         (it) => it.errorCode,
         attempted,
-        bound,
+        deadline,
       ),
     )
     await runtime.advance(afterMs)

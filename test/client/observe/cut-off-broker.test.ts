@@ -70,7 +70,7 @@ test('a standby whose brokers know nothing new finds others', async () => {
       if (node === 'seed') return await soon(1, () => old as ApiResponse<A>)
       const answer = stale[request.api]
       if (answer !== undefined) return await soon(500, () => answer(request, end))
-      return await soon(options.deadline - clock.monotonicNow(), () => {
+      return await soon(options.expiresAt - clock.monotonicNow(), () => {
         throw new RequestFailure('timeout', `${request.api} had no answer`, { written: true })
       })
     },

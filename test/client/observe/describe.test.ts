@@ -41,11 +41,11 @@ const held: RoleState = applyRecord(
 
 /** Each observation reads the log first and looks after: what it sees of each. */
 async function observing(
-  observations: readonly { log: RoleState; look: string }[],
+  observations: readonly { log: RoleState; lookup: string }[],
 ): Promise<{ state: string; seen: number }> {
   const runtime = new ManualClock()
   let seen = 0
-  const now = (): { log: RoleState; look: string } => {
+  const now = (): { log: RoleState; lookup: string } => {
     const observation = observations[Math.min(seen, observations.length) - 1]
     if (observation === undefined) throw new Error('nothing is observed')
     return observation
@@ -55,7 +55,7 @@ async function observing(
       seen += 1
     },
     readElsewhere: async () => {},
-    applyLook: () => {},
+    applyLookup: () => {},
     stateOf: () => now().log,
     liveSince: () => 0,
   }
@@ -64,9 +64,9 @@ async function observing(
     log: async () => log,
     transactionVersion: async () => 2,
     minting: {
-      look: async () => ({
+      lookup: async () => ({
         found: true,
-        state: now().look,
+        state: now().lookup,
         producerId: 7n,
         producerEpoch: 1,
         partitions: [],
@@ -75,7 +75,7 @@ async function observing(
       }),
     },
   } as unknown as Services
-  const told = describeRole(services, role, { deadline: 60_000 })
+  const told = describeRole(services, role, { expiresAt: 60_000 })
   await runtime.advanceUntil(() => seen >= observations.length, 5_000)
   await runtime.advance(100)
   return { state: (await told).state, seen }
@@ -84,23 +84,23 @@ async function observing(
 describe('describe', () => {
   test('is not fooled by a look that shows complete what was being finished while the log was read', async () => {
     const observations = [
-      { log: vacant, look: 'PrepareCommit' },
-      { log: vacant, look: 'CompleteCommit' },
-      { log: held, look: 'CompleteCommit' },
+      { log: vacant, lookup: 'PrepareCommit' },
+      { log: vacant, lookup: 'CompleteCommit' },
+      { log: held, lookup: 'CompleteCommit' },
     ]
     expect(await observing(observations)).toEqual({ state: 'held', seen: 3 })
   })
 
   test('tells a mismatch that stands as it is', async () => {
     const observations = [
-      { log: vacant, look: 'CompleteCommit' },
-      { log: vacant, look: 'CompleteCommit' },
+      { log: vacant, lookup: 'CompleteCommit' },
+      { log: vacant, lookup: 'CompleteCommit' },
     ]
     expect(await observing(observations)).toEqual({ state: 'vacant', seen: 2 })
   })
 
   test('of a holder that stands needs one observation', async () => {
-    expect(await observing([{ log: held, look: 'CompleteCommit' }])).toEqual({ state: 'held', seen: 1 })
+    expect(await observing([{ log: held, lookup: 'CompleteCommit' }])).toEqual({ state: 'held', seen: 1 })
   })
 
   test('and all roles are asked for again where one broker of the list does not answer', async () => {
@@ -108,8 +108,8 @@ describe('describe', () => {
     const connection = new ScriptedConnection(runtime, clusterWithStates({ runtime }))
     const settings = settingsOf({ kafka: {}, runtime, memberId: 'm', requestTimeoutMs: 1_000 })
     const services = openServices(settings, connection, diagnosticsTo(undefined))
-    const bound = { deadline: runtime.monotonicNow() + 10_000, answersUntil: Number.POSITIVE_INFINITY }
-    for (const ask of [() => describeRole(services, role, bound), () => describeAll(services, bound)]) {
+    const deadline = { expiresAt: runtime.monotonicNow() + 10_000, answersUntil: Number.POSITIVE_INFINITY }
+    for (const ask of [() => describeRole(services, role, deadline), () => describeAll(services, deadline)]) {
       connection.next('ApiVersions', unreachable, lost, 'silent')
       const told = watched<unknown>(ask())
       await runtime.advance(3_000)

@@ -13,7 +13,7 @@ import { rounds, tell } from '../../support/form.js'
 import { startFrameProxy } from '../../support/frame-proxy.js'
 import { kindsByTurn } from '../../support/kinds.js'
 import { discardMembersAfterEach, guardedTopic, Member, oneRecord, seenWaiting } from '../../support/live-member.js'
-import { lookAt } from '../../support/look.js'
+import { describeRoles } from '../../support/lookup.js'
 
 /** Nobody leads because this ran out, and the second in the queue leaves the first all the time that it may need. */
 const timing = { leaseMs: 60_000, renewIntervalMs: 400, staggerMs: 10_000 }
@@ -262,7 +262,7 @@ describe.each(kindsByTurn())('$name', ({ name, kind }) => {
       const led = await leader.acquire(role)
       const next = standby.acquire(role)
       await seenWaiting(leader, role, 'standby')
-      const before = await lookAt(bootstrap, role)
+      const before = await describeRoles(bootstrap, role)
       const operator = clientOf('operator')
       const calledAt = performance.now()
       const ended = await operator.depose(role)
@@ -278,7 +278,7 @@ describe.each(kindsByTurn())('$name', ({ name, kind }) => {
         code: 'FENCED',
       })
       expect(await operator.checkToken(role, led.token)).toBe('superseded')
-      const after = await lookAt(bootstrap, role)
+      const after = await describeRoles(bootstrap, role)
       expect(after.producerId).toBe(before.producerId)
       // Two of the operator, two of the successor.
       expect(after.producerEpoch - before.producerEpoch).toBe(4)

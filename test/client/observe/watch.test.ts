@@ -65,7 +65,7 @@ function world(): World {
 }
 
 async function opened({ runtime, services }: World): Promise<CoordinationLog> {
-  const log = watched(services.log({ deadline: Number.POSITIVE_INFINITY }))
+  const log = watched(services.log({ expiresAt: Number.POSITIVE_INFINITY }))
   await runtime.advance(100)
   const { value, error } = log.now()
   if (value === undefined) throw error
@@ -85,9 +85,9 @@ async function lead({ runtime, cluster }: World, led: Role = role, memberId = 'l
 }
 
 /** The next status, with as much time passed as it takes. */
-async function next({ runtime }: World, watch: Watch, mostMs = 30_000): Promise<LeadershipStatus> {
+async function next({ runtime }: World, watch: Watch, maxMs = 30_000): Promise<LeadershipStatus> {
   const told = watched(watch.next())
-  await runtime.advanceUntil(() => told.now().state !== 'pending', mostMs)
+  await runtime.advanceUntil(() => told.now().state !== 'pending', maxMs)
   const { value, error } = told.now()
   if (value?.value === undefined) throw error ?? new Error('the watch is done')
   return value.value
@@ -102,7 +102,7 @@ function forge({ cluster, runtime }: World): Promise<void> {
   })
 }
 
-function looks({ connection }: World): readonly SeenRequest<'DescribeTransactions'>[] {
+function lookups({ connection }: World): readonly SeenRequest<'DescribeTransactions'>[] {
   return connection.of('DescribeTransactions')
 }
 
@@ -220,20 +220,20 @@ describe('a watch', () => {
     await watch.return()
   })
 
-  test('gives a look its whole time, for a request that times out takes down what others have under way', async () => {
+  test('gives a look its whole time, for a request that times out takes down what others have in flight', async () => {
     const given = world()
     await lead(given)
     const watch = given.watch([role])
     await next(given, watch)
-    const from = looks(given).length
+    const from = lookups(given).length
     // The first half of the round's time goes by before the coordinator is found.
     given.services.coordinators.forget({ keyType: 'transaction', key: role })
     given.cluster.rule({ api: 'FindCoordinators' }, { do: 'delay', ms: 900 })
     silenceLooks(given)
     await forge(given)
     await given.runtime.advance(950)
-    const look = looks(given)[from]
-    expect((look?.options.deadline ?? 0) - (look?.at ?? 0)).toBe(requestTimeoutMs)
+    const lookup = lookups(given)[from]
+    expect((lookup?.options.expiresAt ?? 0) - (lookup?.at ?? 0)).toBe(requestTimeoutMs)
     await watch.return()
   })
 
@@ -242,19 +242,19 @@ describe('a watch', () => {
     await lead(given)
     const watch = given.watch([role])
     await next(given, watch)
-    const from = looks(given).length
+    const from = lookups(given).length
     for (let forged = 0; forged < 200; forged++) {
       await forge(given)
       await given.runtime.advance(5)
     }
-    expect(looks(given).length - from).toBeLessThanOrEqual(200)
-    // While one is under way, what comes waits for the next.
+    expect(lookups(given).length - from).toBeLessThanOrEqual(200)
+    // While one is in flight, what comes waits for the next.
     silenceLooks(given)
     for (let forged = 0; forged < 100; forged++) {
       await forge(given)
       await given.runtime.advance(5)
     }
-    expect(looks(given).length - from).toBeLessThanOrEqual(201)
+    expect(lookups(given).length - from).toBeLessThanOrEqual(201)
     await watch.return()
   })
 

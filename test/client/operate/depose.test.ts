@@ -63,8 +63,8 @@ function acquire(
   return watched(campaigns.acquire(role, {}))
 }
 
-async function outcome<T>({ runtime }: World, of: Watched<T>, mostMs = 30_000): Promise<T> {
-  await runtime.advanceUntil(() => of.now().state !== 'pending', mostMs)
+async function outcome<T>({ runtime }: World, of: Watched<T>, maxMs = 30_000): Promise<T> {
+  await runtime.advanceUntil(() => of.now().state !== 'pending', maxMs)
   const { value, error } = of.now()
   if (value === undefined) throw error
   return value
@@ -75,9 +75,9 @@ function depose(
   services = servicesOf(given, 'operator', given.connection),
   signal?: AbortSignal,
 ): Watched<LeadershipStatus> {
-  const deadline = given.runtime.monotonicNow() + 15_000
-  const bound = { deadline, answersUntil: Number.POSITIVE_INFINITY }
-  return watched(deposeHolder(services, role, signal === undefined ? bound : { ...bound, signal }))
+  const expiresAt = given.runtime.monotonicNow() + 15_000
+  const deadline = { expiresAt, answersUntil: Number.POSITIVE_INFINITY }
+  return watched(deposeHolder(services, role, signal === undefined ? deadline : { ...deadline, signal }))
 }
 
 /** Virtual time until a member that comes now leads. */
@@ -151,7 +151,9 @@ describe('depose', () => {
     const from = given.runtime.monotonicNow()
     const deposed = depose(given, operator)
     await given.runtime.advance(3_000)
-    const other = watched(operator.minting.look('another', { deadline: given.runtime.monotonicNow() + 500 }))
+    const other = watched(
+      operator.minting.describeTransaction('another', { expiresAt: given.runtime.monotonicNow() + 500 }),
+    )
     await given.runtime.advance(500)
     expect(other.now()).toMatchObject({ state: 'fulfilled' })
     await expect(outcome(given, deposed)).rejects.toMatchObject({ code: 'WEDGED' })

@@ -59,7 +59,7 @@ describeWithKafka('prepareTopic', { nodes: 1, transactionVersion: 2 }, (cluster)
     }
   })
 
-  test('makes the topic of fleets too where that is wanted, and lengthens both', async () => {
+  test('makes the fleet topic too where that is wanted, and lengthens both', async () => {
     const topic = freshName('coordination')
     const fleetTopic = `${topic}_fleet`
     const client = stage.clientOf({ topic, partitions: 2 })
@@ -73,7 +73,7 @@ describeWithKafka('prepareTopic', { nodes: 1, transactionVersion: 2 }, (cluster)
     expect(found.map(({ code }) => code)).toEqual(['topic-replication'])
   })
 
-  test('refuses a topic of fleets that does not fit, and verify names what is wrong', async () => {
+  test('refuses a fleet topic that does not fit, and verify names what is wrong', async () => {
     const topic = freshName('coordination')
     const fleetTopic = `${topic}_fleet`
     const configEntries = [{ name: 'cleanup.policy', value: 'compact' }]
@@ -112,7 +112,7 @@ describeWithKafka('prepareTopic', { nodes: 1, transactionVersion: 2 }, (cluster)
       },
     })
     await expect(preparing).rejects.toBe(reason)
-    // What was under way then may still arrive, and nothing behind it: a registration settles where the end is.
+    // What was in flight then may still arrive, and nothing behind it: a registration settles where the end is.
     const leadership = await client.acquire('after')
     expect(leadership.term).toBeLessThan(100_000n)
     expect((await stage.endsOf(topic))[0]).toBeLessThan(100_000)

@@ -2,7 +2,8 @@ import { expect, test } from 'vitest'
 import { decodeKey } from '../../../src/index.js'
 import { describeWithKafka, freshName } from '../../brokers/suites.js'
 import { tell } from '../../support/form.js'
-import { type FrameProxy, startFrameProxy } from '../../support/frame-proxy.js'
+import type { FrameProxy } from '../../support/frame-proxy.js'
+import { startFrameProxy } from '../../support/frame-proxy.js'
 import {
   coordinationTopic,
   discardMembersAfterEach,
@@ -14,7 +15,7 @@ import {
   partitionOfRole,
   seenWaiting,
 } from '../../support/live-member.js'
-import { lookAt } from '../../support/look.js'
+import { describeRoles } from '../../support/lookup.js'
 import { readCommittedLog } from '../../support/raw-log.js'
 
 /** Long enough for everything that is to happen between a crash and the take-over; the transaction outlives it by far. */
@@ -88,7 +89,7 @@ describeWithKafka('a leader killed in mid-transaction', { nodes: 1, transactionV
       }
       for (const { leader, role, topic: own, death } of crashes) await die(leader, proxy, role, own, death)
       const states = async (): Promise<readonly string[]> =>
-        await Promise.all(crashes.map(async ({ role }) => (await lookAt(bootstrap, role)).state))
+        await Promise.all(crashes.map(async ({ role }) => (await describeRoles(bootstrap, role)).state))
       expect(await states()).toEqual(deaths.map(() => 'Ongoing'))
 
       // Its client opens with its first command, and so reads the partition below and above the open transactions.

@@ -2,17 +2,18 @@ import { expect, onTestFinished, test } from 'vitest'
 import { describeWithKafka, freshName } from '../../brokers/suites.js'
 import type { ChildEvent } from '../../support/child.js'
 import { tell } from '../../support/form.js'
-import { type FrameProxy, type Rule, startFrameProxy } from '../../support/frame-proxy.js'
+import type { FrameProxy, Rule } from '../../support/frame-proxy.js'
+import { startFrameProxy } from '../../support/frame-proxy.js'
+import type { TermText } from '../../support/live-member.js'
 import {
   committedRecords,
   discardMembersAfterEach,
   guardedTopic,
   Member,
   oneRecord,
-  type TermText,
   valuesOf,
 } from '../../support/live-member.js'
-import { lookAt, mintByHand } from '../../support/look.js'
+import { describeRoles, mintByHand } from '../../support/lookup.js'
 import type { Command } from '../../support/programs/member.js'
 
 /** A lease that outlives every test here, so that its holder is alive and well when it is deposed. */
@@ -71,7 +72,7 @@ describeWithKafka('a deposed leader', { nodes: 1, transactionVersion: 2 }, (clus
   }
 
   async function expectStillLeading(successor: TermText): Promise<void> {
-    const { producerId, producerEpoch } = await lookAt(cluster().bootstrap, successor.role)
+    const { producerId, producerEpoch } = await describeRoles(cluster().bootstrap, successor.role)
     expect(`${producerId}:${producerEpoch}`).toBe(successor.token)
   }
 

@@ -10,7 +10,7 @@ import { describeWithKafka, freshName } from '../../brokers/suites.js'
 import { registeredMembers, roleInLog, tokensInOrder } from '../../support/coordination-topic.js'
 import { percentile, rounds, tell } from '../../support/form.js'
 import { Member } from '../../support/live-member.js'
-import { lookAt } from '../../support/look.js'
+import { describeRoles } from '../../support/lookup.js'
 
 /** Far longer than any hand-over may take: nobody here leads because a lease ran out. */
 const leaseMs = 30_000
@@ -53,7 +53,7 @@ describeWithKafka('hand-over by resign', { nodes: 1, transactionVersion: 2 }, (c
     const leaders = [first.memberId]
     const successors: string[] = []
     const latencies: number[] = []
-    const before = await lookAt(bootstrap, role)
+    const before = await describeRoles(bootstrap, role)
     let leader = first
     for (let round = 0; round < count; round++) {
       successors.push(await rankZero(observer, role, between.length - 1))
@@ -69,7 +69,7 @@ describeWithKafka('hand-over by resign', { nodes: 1, transactionVersion: 2 }, (c
       campaign(leader)
       leader = next
     }
-    const after = await lookAt(bootstrap, role)
+    const after = await describeRoles(bootstrap, role)
 
     const inLog = await roleInLog(bootstrap, topic, role)
     const order = tokensInOrder(inLog)

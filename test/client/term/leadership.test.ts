@@ -66,7 +66,7 @@ function world(options: WorldOptions = {}): World {
   const told: World['told'] = []
   const diagnostics: Diagnostics = {
     observers: new Set(),
-    tell: (name, message) => told.push({ name, message }),
+    emit: (name, message) => told.push({ name, message }),
     warn: (message) => told.push({ name: 'warn', message }),
     alert: (message) => told.push({ name: 'alert', message }),
   }
@@ -502,7 +502,7 @@ describe('transact', () => {
     expect(leadership.signal.aborted).toBe(false)
   })
 
-  test('whose time is up is TRANSACTION_ABORTED; a Produce under way is waited for, and the term goes on', async () => {
+  test('whose time is up is TRANSACTION_ABORTED; a Produce in flight is waited for, and the term goes on', async () => {
     const { runtime, leadership, cluster, connection } = await lead()
     const seenBefore = connection.of('Produce').length
     cluster.rule({ api: 'Produce' }, { do: 'delayAnswer', ms: 205 })
@@ -614,17 +614,17 @@ describe('a loss that the log shows', () => {
     const { runtime, cluster, connection } = await lead()
     const key = encodeKey({ kind: 'lease', role })
     const candidate = (): Promise<void> => commitAsStranger(cluster, runtime, () => ({ key, value: null }))
-    const looks = (): number => connection.of('DescribeTransactions').length
-    const before = looks()
+    const lookups = (): number => connection.of('DescribeTransactions').length
+    const before = lookups()
     // Answered after the second candidate has been read.
     cluster.rule({ api: 'DescribeTransactions' }, { do: 'delay', ms: 2 * (restMs + 10) + 1 })
     await candidate()
     await runtime.advance(restMs + 10)
-    expect(looks() - before).toBe(1)
+    expect(lookups() - before).toBe(1)
     await candidate()
     await runtime.advance(restMs + 10)
     await runtime.advance(restMs + 10)
-    expect(looks() - before).toBe(2)
+    expect(lookups() - before).toBe(2)
   })
 })
 
@@ -742,7 +742,7 @@ describe('closing', () => {
   test('while the topic is looked for ends that too', async () => {
     const { runtime, connection, services } = world()
     connection.always('Metadata', unreachable)
-    const opening = watched(services.log({ deadline: 60_000 }))
+    const opening = watched(services.log({ expiresAt: 60_000 }))
     await runtime.advance(100)
     services.close()
     await runtime.advance(1_100)

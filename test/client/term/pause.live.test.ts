@@ -3,6 +3,7 @@ import { describeWithKafka, freshName } from '../../brokers/suites.js'
 import type { ChildEvent } from '../../support/child.js'
 import { rounds, tell } from '../../support/form.js'
 import { startFrameProxy } from '../../support/frame-proxy.js'
+import type { TermText } from '../../support/live-member.js'
 import {
   discardMembersAfterEach,
   guardedTopic,
@@ -10,12 +11,12 @@ import {
   monotonicNow,
   oneRecord,
   seenWaiting,
-  type TermText,
   valuesOf,
 } from '../../support/live-member.js'
-import { lookAt } from '../../support/look.js'
+import { describeRoles } from '../../support/lookup.js'
 import type { MemberFailure } from '../../support/programs/member.js'
-import { headerText, type RawRecord, readCommittedLog } from '../../support/raw-log.js'
+import type { RawRecord } from '../../support/raw-log.js'
+import { headerText, readCommittedLog } from '../../support/raw-log.js'
 
 const lease = { leaseMs: 3_000, renewIntervalMs: 500, staggerMs: 250 }
 
@@ -40,13 +41,13 @@ describeWithKafka('a stopped process', { nodes: 1, transactionVersion: 2 }, (clu
   discardMembersAfterEach()
 
   async function pairOf(role: string): Promise<{ readonly id: bigint; readonly epoch: number; readonly text: string }> {
-    const { producerId, producerEpoch } = await lookAt(cluster().bootstrap, role)
+    const { producerId, producerEpoch } = await describeRoles(cluster().bootstrap, role)
     return { id: producerId, epoch: producerEpoch, text: `${producerId}:${producerEpoch}` }
   }
 
   /** Stops a leader that has no transaction open: whoever takes over from one that has mints once more, to abort it. */
   async function stopBetweenTransactions({ child }: Member, role: string): Promise<void> {
-    const isOpen = async (): Promise<boolean> => (await lookAt(cluster().bootstrap, role)).state === 'Ongoing'
+    const isOpen = async (): Promise<boolean> => (await describeRoles(cluster().bootstrap, role)).state === 'Ongoing'
     for (child.stop(); await isOpen(); child.stop()) {
       child.continue()
       while (await isOpen());
@@ -318,7 +319,7 @@ describeWithKafka('a blocked event loop', { nodes: 1, transactionVersion: 2 }, (
     await standby.call({ do: 'send', role, record: oneRecord(topic, 'of the successor') })
     const log = await readCommittedLog(bootstrap, topic)
     expect(valuesOf(log)).toEqual(['of the successor'])
-    const { producerId, producerEpoch } = await lookAt(bootstrap, role)
+    const { producerId, producerEpoch } = await describeRoles(bootstrap, role)
     expect(`${producerId}:${producerEpoch}`).toBe(next.token)
     await blocked.end()
     expect(blocked.said('over').length).toBe(1)

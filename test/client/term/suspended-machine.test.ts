@@ -1,5 +1,5 @@
 /**
- * A machine that sleeps with a request under way: when it wakes, the answer is there and looks new, because the monotonic clock stood still.
+ * A machine that sleeps with a request in flight: when it wakes, the answer is there and looks new, because the monotonic clock stood still.
  * Whole clients on the cluster in memory, one of them in a process whose machine can be suspended.
  */
 import { afterEach, beforeEach, expect, test } from 'vitest'

@@ -10,8 +10,9 @@ import {
   Member,
   valuesOf,
 } from '../../support/live-member.js'
-import { lookAt } from '../../support/look.js'
-import { headerText, type RawRecord, readCommittedLog } from '../../support/raw-log.js'
+import { describeRoles } from '../../support/lookup.js'
+import type { RawRecord } from '../../support/raw-log.js'
+import { headerText, readCommittedLog } from '../../support/raw-log.js'
 
 /** The lease records of a role, in order of offset; a tombstone has a value without bytes. */
 async function leaseRecords(bootstrap: readonly string[], role: string): Promise<readonly RawRecord[]> {
@@ -40,7 +41,7 @@ describeWithKafka('a term', { nodes: 1, transactionVersion: 2 }, (cluster) => {
     const done = await leader.call({ do: 'renewAndWrite', role, topic, times })
     expect(done).toMatchObject({ tokens: [token], terms: [term] })
 
-    const view = await lookAt(bootstrap, role)
+    const view = await describeRoles(bootstrap, role)
     expect(`${view.producerId}:${view.producerEpoch}`).toBe(token)
 
     const leases = await leaseRecords(bootstrap, role)

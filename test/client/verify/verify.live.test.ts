@@ -1,6 +1,6 @@
 /**
  * `verify` on real brokers: what a healthy cluster gives, and each finding staged and told. The healthy clusters are the control of all
- * others; where a finding can be mended, it is, and must be gone.
+ * others; where a finding can be fixed, it is, and must be gone.
  *
  * Clocks that step and brokers that are too old cannot be staged here: `verify.test.ts` has those.
  */
@@ -24,7 +24,7 @@ import {
   writePlainly,
 } from '../../support/hand-writer.js'
 import { kindsByTurn } from '../../support/kinds.js'
-import { lookAt } from '../../support/look.js'
+import { describeRoles } from '../../support/lookup.js'
 import { mintUntil } from '../../support/mints.js'
 
 const undo: (() => Promise<unknown>)[] = []
@@ -103,13 +103,13 @@ describe.each(kindsByTurn())('$name', ({ name, kind }) => {
         ...warningsOfOneBroker.filter((one) => one === 'warning transaction-log'),
       ])
       const leadership = await client.acquire(role)
-      const before = await lookAt(bootstrap, role)
+      const before = await describeRoles(bootstrap, role)
       const startedAt = performance.now()
       const findings = await client.verify()
       tell(`${name}: a check of a small cluster took ${(performance.now() - startedAt).toFixed(0)} ms`)
       expect(namesOf(findings)).toEqual([...infos, ...warningsOfOneBroker])
       const { producerId, producerEpoch } = before
-      expect(await lookAt(bootstrap, role)).toMatchObject({ producerId, producerEpoch })
+      expect(await describeRoles(bootstrap, role)).toMatchObject({ producerId, producerEpoch })
       await leadership.renew()
       await leadership.resign()
       expect(namesOf(await client.verify())).toEqual([...infos, ...warningsOfOneBroker])

@@ -9,15 +9,15 @@ import {
   judgeBrokers,
   judgeOptionalTopic,
   judgeProducers,
-  judgeRoleRights,
+  judgeRolePermissions,
   judgeTopic,
-  judgeTopicRights,
+  judgeTopicPermissions,
   judgeTransactionLog,
   judgeTransactions,
 } from '../../../src/client/verify/cluster-findings.js'
 import type { Judgement } from '../../../src/client/verify/finding.js'
 import { notChecked, orderedFindings } from '../../../src/client/verify/finding.js'
-import type { LogContext, RoleLook } from '../../../src/client/verify/log-findings.js'
+import type { LogContext, RoleLookup } from '../../../src/client/verify/log-findings.js'
 import { LogReading } from '../../../src/client/verify/log-findings.js'
 import type { FetchedBatch, MetadataTopic, TransactionDescription } from '../../../src/cluster/connection.js'
 import type { SettledRecord } from '../../../src/cluster/read/markers.js'
@@ -230,7 +230,7 @@ describe('topics', () => {
     expect(told(byProducers)).toEqual(['error topic-setting: message.timestamp.type = CreateTime'])
     expect(told(judgeOptionalTopic('fleets', checkOf(sixteen, { 'cleanup.policy': 'delete' })))).toHaveLength(1)
     expect(told(judgeOptionalTopic('fleets', { ...checkOf(sixteen), settings: forbidden }))).toEqual([
-      "info not-checked: the settings of the fleets' topic could not be looked at: DescribeConfigs answered CLUSTER_AUTHORIZATION_FAILED (31)",
+      'info not-checked: the settings of the fleet topic could not be looked at: DescribeConfigs answered CLUSTER_AUTHORIZATION_FAILED (31)',
     ])
   })
 
@@ -262,7 +262,7 @@ describe('permissions', () => {
   const members = answered([allow('User:m', 4)])
   const byName = 'info write-held-widely: User:m may write'
 
-  test.each<[string, MetadataTopic, Parameters<typeof judgeTopicRights>[1], readonly string[]]>([
+  test.each<[string, MetadataTopic, Parameters<typeof judgeTopicPermissions>[1], readonly string[]]>([
     ['a member', mayDo(3, 4, 8), members, [byName]],
     [
       'an observer',
@@ -297,20 +297,20 @@ describe('permissions', () => {
       ['warning write-held-widely: User:* may write'],
     ],
   ])('%s', (_, topic, acls, expected) => {
-    expect(told(judgeTopicRights(topic, acls))).toEqual(expected)
+    expect(told(judgeTopicPermissions(topic, acls))).toEqual(expected)
   })
 
   test('of ids', () => {
     const yes = answered(true)
-    expect(judgeRoleRights([{ role: 'r', describe: answered({}), write: yes }])).toEqual([])
-    expect(judgeRoleRights([{ role: 'r', describe: { kind: 'absent', reason: 'no' }, write: yes }])).toEqual([])
-    expect(told(judgeRoleRights([{ role: 'r', describe: forbidden, write: forbidden }]))).toEqual([
+    expect(judgeRolePermissions([{ role: 'r', describe: answered({}), write: yes }])).toEqual([])
+    expect(judgeRolePermissions([{ role: 'r', describe: { kind: 'absent', reason: 'no' }, write: yes }])).toEqual([])
+    expect(told(judgeRolePermissions([{ role: 'r', describe: forbidden, write: forbidden }]))).toEqual([
       "warning permission-missing: this principal may not DESCRIBE the transactional id 'r'",
     ])
-    expect(told(judgeRoleRights([{ role: 'r', describe: answered({}), write: answered(false) }]))).toEqual([
+    expect(told(judgeRolePermissions([{ role: 'r', describe: answered({}), write: answered(false) }]))).toEqual([
       "warning permission-missing: this principal may not WRITE the transactional id 'r'",
     ])
-    expect(told(judgeRoleRights([{ role: 'r', describe: silent, write: silent }]))).toEqual([
+    expect(told(judgeRolePermissions([{ role: 'r', describe: silent, write: silent }]))).toEqual([
       "info not-checked: the coordinator of role 'r' could not be looked at: timeout",
     ])
   })
@@ -362,7 +362,7 @@ describe('records', () => {
   const role = 'orders'
   const pair = { producerId: 7n, producerEpoch: 3 }
   const now = Date.now()
-  const look: RoleLook = { found: true, ...pair, sentAt: 100 }
+  const lookup: RoleLookup = { found: true, ...pair, sentAt: 100 }
 
   const settledRecord = (
     offset: bigint,
@@ -401,7 +401,14 @@ describe('records', () => {
   ): readonly string[] => {
     const reading = new LogReading(partitions)
     reading.take(0, records, 100n)
-    const context = { topic: 't', now, policy, looks: new Map([[role, look]]), idExpirationMs: undefined, ...changes }
+    const context = {
+      topic: 't',
+      now,
+      policy,
+      lookups: new Map([[role, lookup]]),
+      idExpirationMs: undefined,
+      ...changes,
+    }
     return told(reading.findings(scans, context))
   }
 
@@ -426,7 +433,7 @@ describe('records', () => {
     expect(judged([lease(1n), forged])).toEqual([
       'warning foreign-record: a record, the first at offset 5: producer id 9, where a look shows 7',
     ])
-    expect(judged([lease(1n), forged], { looks: new Map() })).toEqual([])
+    expect(judged([lease(1n), forged], { lookups: new Map() })).toEqual([])
   })
 
   test('that waited three leases without anybody acting', () => {
@@ -441,7 +448,7 @@ describe('records', () => {
     expect(judged([registered(10_000_000), lease(1n)])).toEqual([])
     expect(judged([{ ...registered(10_000_000), appendTime: undefined }])).toEqual([])
     // A lease of which nobody can tell whether it counts.
-    expect(judged([registered(10_000_000), lease(1n)], { looks: new Map() })).toEqual([])
+    expect(judged([registered(10_000_000), lease(1n)], { lookups: new Map() })).toEqual([])
     // The last holder's own, after it crashed alone.
     const crashed = lease(1n, { appendTime: BigInt(now - 10_000_000) })
     const own = settledRecord(0n, registrationRecord(role, 'hand'), { appendTime: BigInt(now - 10_000_000) })
@@ -453,7 +460,7 @@ describe('records', () => {
 
   test('of ids near their ends', () => {
     const epoch = (producerEpoch: number): readonly string[] =>
-      judged([lease(1n)], { looks: new Map([[role, { ...look, producerEpoch }]]) })
+      judged([lease(1n)], { lookups: new Map([[role, { ...lookup, producerEpoch }]]) })
     expect(epoch(30_000)).toEqual([])
     expect(epoch(30_001)).toEqual(['info epoch-near-exhaustion: producer id 7 is in epoch 30001 of 32767'])
     const unused = (ageMs: number): readonly string[] =>
@@ -533,7 +540,7 @@ describe('questions', () => {
       coordinators: request.keys.map((key) => ({ key, errorCode: 0, node })),
     }))
     const survey = new Survey({ ...dependencies })
-    return { runtime, connection, survey, dependencies, bound: { deadline: runtime.monotonicNow() + 10_000 } }
+    return { runtime, connection, survey, dependencies, deadline: { expiresAt: runtime.monotonicNow() + 10_000 } }
   }
   const configs = (errorCode: number) => ({ errorCode, errorMessage: null, configs: new Map([['a', 'b']]) })
 
@@ -546,9 +553,9 @@ describe('questions', () => {
     ['cut off by the channel: again', [lost, configs(0)], 'answered', 2],
     ['busy: again', [configs(14), configs(0)], 'answered', 2],
   ])('%s', async (_, steps, kind, sendings) => {
-    const { runtime, connection, survey, bound } = setUp()
+    const { runtime, connection, survey, deadline } = setUp()
     connection.next('DescribeBrokerConfigs', ...steps)
-    const asked = watched(survey.brokerSettings(node, bound))
+    const asked = watched(survey.brokerSettings(node, deadline))
     await runtime.advance(1_000)
     expect(asked.now().value).toMatchObject({ kind })
     expect(connection.of('DescribeBrokerConfigs')).toHaveLength(sendings)
@@ -557,9 +564,9 @@ describe('questions', () => {
   test('end at their bound while the request goes on, for others share its channel', async () => {
     const { runtime, connection, survey } = setUp()
     connection.next('DescribeBrokerConfigs', 'silent')
-    const deadline = runtime.monotonicNow() + 100
-    const bound = { deadline, answersUntil: Number.POSITIVE_INFINITY }
-    const asked = watched(survey.brokerSettings(otherNode, bound))
+    const expiresAt = runtime.monotonicNow() + 100
+    const deadline = { expiresAt, answersUntil: Number.POSITIVE_INFINITY }
+    const asked = watched(survey.brokerSettings(otherNode, deadline))
     await runtime.advance(100)
     expect(asked.now().value).toMatchObject({ kind: 'unanswered' })
     expect(connection.resets).toEqual([])
@@ -568,10 +575,10 @@ describe('questions', () => {
   })
 
   test('end with the reason of a signal', async () => {
-    const { runtime, connection, survey, bound } = setUp()
+    const { runtime, connection, survey, deadline } = setUp()
     connection.next('DescribeBrokerConfigs', 'silent')
     const controller = new AbortController()
-    const asked = watched(survey.brokerSettings(node, { ...bound, signal: controller.signal }))
+    const asked = watched(survey.brokerSettings(node, { ...deadline, signal: controller.signal }))
     await runtime.advance(10)
     const reason = new Error('enough')
     controller.abort(reason)
@@ -584,9 +591,9 @@ describe('questions', () => {
     ['fenced', 90, { kind: 'answered', value: true }],
     ['not allowed', 53, { kind: 'answered', value: false }],
   ])('a write that nobody can have begun, %s', async (_, errorCode, expected) => {
-    const { runtime, connection, survey, bound } = setUp()
+    const { runtime, connection, survey, deadline } = setUp()
     connection.next('EndTxn', { errorCode })
-    const asked = watched(survey.mayWriteUnder('r', bound))
+    const asked = watched(survey.mayWriteUnder('r', deadline))
     await runtime.advance(0)
     expect(asked.now().value).toEqual(expected)
     // Of a producer id that no coordinator hands out, so nothing can be ended by it.
@@ -595,7 +602,7 @@ describe('questions', () => {
   })
 
   test('of ids: each has its own answer', async () => {
-    const { runtime, connection, survey, bound } = setUp()
+    const { runtime, connection, survey, deadline } = setUp()
     const rest = { state: '', timeoutMs: 0, startTimeMs: -1n, producerId: 1n, producerEpoch: 1, topics: [] }
     connection.next('DescribeTransactions', {
       transactions: [
@@ -604,7 +611,7 @@ describe('questions', () => {
         { errorCode: 105, transactionalId: 'c', ...rest },
       ],
     })
-    const asked = watched(survey.transactions(['a', 'b', 'c', 'd'], bound))
+    const asked = watched(survey.transactions(['a', 'b', 'c', 'd'], deadline))
     await runtime.advance(0)
     const kindsOf = [...(asked.now().value ?? [])].map(([id, { kind }]) => `${id} ${kind}`)
     expect(kindsOf).toEqual(['a answered', 'b forbidden', 'c absent', 'd unanswered'])
@@ -629,7 +636,7 @@ describe('questions', () => {
   const offsets = (offset: bigint) => ({ partitions: [{ partition: 0, errorCode: 0, offset, leaderEpoch: 1 }] })
 
   test('a reading leaves out what lies before its start, was aborted, or is open', async () => {
-    const { runtime, connection, dependencies, bound } = setUp()
+    const { runtime, connection, dependencies, deadline } = setUp()
     const pair = { producerId: 7n, producerEpoch: 1, transactional: true }
     const batches: FetchedBatch[] = [
       batch(0n, 5n),
@@ -646,7 +653,7 @@ describe('questions', () => {
         dependencies,
         place,
         (records, settledBelow) => taken.push([records.map(({ offset }) => offset), settledBelow]),
-        bound,
+        deadline,
       ),
     )
     await runtime.advance(0)
@@ -688,7 +695,7 @@ describe('questions', () => {
     ],
   ])('a reading %s', async (_, steps, count, expected) => {
     const { runtime, connection, dependencies } = setUp()
-    const soon = { deadline: runtime.monotonicNow() + 900, answersUntil: Number.POSITIVE_INFINITY }
+    const soon = { expiresAt: runtime.monotonicNow() + 900, answersUntil: Number.POSITIVE_INFINITY }
     connection.next('ListOffsets', offsets(0n), offsets(3n)).next('Fetch', ...steps)
     const taken: SettledRecord[] = []
     const place = { topic: 't', partition: 0 }

@@ -36,7 +36,7 @@ describe('a lane', () => {
     expect(log.at(-1)).toBe('b ends')
   })
 
-  test('lets an urgent job go before those that wait, never into the one under way', async () => {
+  test('lets an urgent job go before those that wait, never into the one in flight', async () => {
     const { lane, log, urgent, job, end } = begin()
     lane.add(job('a'))
     lane.add(job('b'))
@@ -103,7 +103,7 @@ describe('a lane', () => {
     expect(lane.last).toBe(b)
   })
 
-  test('is drained when nothing is under way or waiting', async () => {
+  test('is drained when nothing is in flight or waiting', async () => {
     const { lane, job, end } = begin()
     await lane.drained()
     lane.add(job('a'))
@@ -123,7 +123,7 @@ describe('a lane', () => {
     expect(drained).toBe(2)
   })
 
-  test('that was stopped refuses who waits and who comes, with the first reason, asks for nothing urgent, and lets the one under way end', async () => {
+  test('that was stopped refuses who waits and who comes, with the first reason, asks for nothing urgent, and lets the one in flight end', async () => {
     const { lane, log, urgent, job, end } = begin()
     lane.add(job('a'))
     lane.add(job('b'))

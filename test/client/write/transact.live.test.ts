@@ -12,7 +12,7 @@ import {
   oneRecord,
   valuesOf,
 } from '../../support/live-member.js'
-import { lookWhenFinished } from '../../support/look.js'
+import { lookWhenFinished } from '../../support/lookup.js'
 import type { Step } from '../../support/programs/member.js'
 import { readCommittedLog } from '../../support/raw-log.js'
 

@@ -75,7 +75,7 @@ export const transactionCases: readonly ContractCase[] = [
     },
   },
   {
-    name: 'answers a repeated end with 51 or 0 while it is under way, and the other end with 48 or 51',
+    name: 'answers a repeated end with 51 or 0 while it is in flight, and the other end with 48 or 51',
     body: async (client) => {
       const [id, topic] = [freshName('id'), await client.topic()]
       const pair = await client.minted(id)

@@ -11,7 +11,7 @@ import { ask, ownerOf, startPod } from '../routing/pods.js'
 const capacity = rounds(12, 60)
 const pauseMs = rounds(250, 1_000)
 /** The short form ends the growth with the first move of each pod, the long form when all are relieved. */
-const mostAtEnd = rounds(capacity - 1, 0.7 * capacity - 1)
+const maxAtEnd = rounds(capacity - 1, 0.7 * capacity - 1)
 
 function summaryOf(times: readonly number[]): string {
   const [median, p99, slowest] = [0.5, 0.99, 1].map((part) => Math.round(percentile(times, part)))
@@ -73,7 +73,7 @@ for (const { name: kindName, kind } of kindsByTurn()) {
       const firstOwners = callers.map(({ owner }) => owner)
       const [newcomers, moves] = await Promise.all([
         Promise.all(['d', 'e', 'f'].map(pod)),
-        callUntil('3 to 6', () => first.every((one) => ownedBy(one) <= mostAtEnd)),
+        callUntil('3 to 6', () => first.every((one) => ownedBy(one) <= maxAtEnd)),
       ])
       tell(`the pods own ${[...first, ...newcomers].map(ownedBy).join(', ')}`)
       const moved = callers.filter(({ owner }, index) => owner !== firstOwners[index])

@@ -30,10 +30,10 @@ test('gives a caller the term of the handoff, with its note', async () => {
 test.each([
   ['move', 't39'],
   ['drain', 'two'],
-] as const)("follows an operator's %s without starting the entity", async (verb, name) => {
+] as const)("follows an operator's %s without starting the entity", async (subcommand, name) => {
   const two = await handedTo(4_000)
   const three = await join('three')
-  await clock.settle<unknown>(three.fleet[verb](name))
+  await clock.settle<unknown>(three.fleet[subcommand](name))
   await clock.advance(500)
   expect(three.starts).toContainEqual(lastOne)
   await clock.advance(20_000)

@@ -151,7 +151,7 @@ test('a target whose `start` throws passes the note on, and is left out for a wh
 describe('a handoff to a named member', () => {
   const acme = parseEntityName(fleet, 'acme')
 
-  async function giver() {
+  async function source() {
     const client = new CoordinationClient({ kafka: cluster, runtime: clock, memberId: 'one' })
     const lasts: unknown[] = []
     const settings = fleetSettingsOf({
@@ -171,7 +171,7 @@ describe('a handoff to a named member', () => {
   }
 
   test('lets handles write for the shortest grace that was given, and writes its reason', async () => {
-    const { handle, handOff, row } = await giver()
+    const { handle, handOff, row } = await source()
     const two = await join('two')
     void handOff('two', 30_000)
     await clock.advance(1_000)
@@ -186,7 +186,7 @@ describe('a handoff to a named member', () => {
   })
 
   test('gives handles to a request that was let in before', async () => {
-    const { entities, handle, handOff } = await giver()
+    const { entities, handle, handOff } = await source()
     await join('two')
     const hold = await entities.hold(acme, undefined)
     await handle.close()
@@ -199,13 +199,13 @@ describe('a handoff to a named member', () => {
   })
 
   test('that has gone releases the entity with its note', async () => {
-    const { handOff, row } = await giver()
+    const { handOff, row } = await source()
     await clock.settle(handOff('gone'))
     expect(row()).toMatchObject({ owner: undefined, note: 'saved', isClean: true })
   })
 
   test('that is aborted starts the entity here again, with its own note', async () => {
-    const { handOff, lasts } = await giver()
+    const { handOff, lasts } = await source()
     const two = await join('two')
     cluster.rule({ api: 'Produce' }, { do: 'answer', errorCode: 87 })
     await clock.settle(handOff('two'))
@@ -215,7 +215,7 @@ describe('a handoff to a named member', () => {
   })
 
   test.each(['drop', 'dropAnswer'] as const)('is committed once after a commit that met a %s', async (fault) => {
-    const { handOff, lasts } = await giver()
+    const { handOff, lasts } = await source()
     const two = await join('two')
     const before = commits()
     const doubt = leaveInDoubt(fault, 'one')

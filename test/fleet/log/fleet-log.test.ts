@@ -29,10 +29,10 @@ beforeEach(() => {
 const clientOf = (memberId: string, options: object = {}): CoordinationClient =>
   new CoordinationClient({ kafka: cluster, runtime: clock, memberId, ...options })
 
-const bound = (ms = 10_000): { deadline: number } => ({ deadline: clock.monotonicNow() + ms })
+const deadline = (ms = 10_000): { expiresAt: number } => ({ expiresAt: clock.monotonicNow() + ms })
 
 function open(client: CoordinationClient, name: FleetName = fleet, create = true): Promise<FleetLog> {
-  return clock.settle(openFleetLog(internalsOf(client).services, name, { create }, bound()))
+  return clock.settle(openFleetLog(internalsOf(client).services, name, { create }, deadline()))
 }
 
 const join = (memberId: string): Promise<FleetMember> => clock.settle(FleetMember.join(clientOf(memberId)))
@@ -72,7 +72,7 @@ describe('opening', () => {
     const client = clientOf('one')
     const log = await open(client)
     await clock.settle(client.close())
-    await expect(log.readToEnd(bound())).rejects.toMatchObject({ code: 'CLOSED' })
+    await expect(log.readToEnd(deadline())).rejects.toMatchObject({ code: 'CLOSED' })
     await clock.advance(60_000)
     expect(clock.pendingTimers).toBe(0)
   })
@@ -91,13 +91,13 @@ describe('reading', () => {
       offset = offsets?.[0] ?? -1n
     })
     await clock.settle(written)
-    await clock.settle(other.log.readTo(offset, bound()))
+    await clock.settle(other.log.readTo(offset, deadline()))
     const { producerId } = one.leadership.token
     expect([...other.log.openRows()].map((row) => ({ offset: row.offset, producerId: row.producerId }))).toEqual([
       { offset, producerId },
     ])
     expect({ owner: other.log.ownerOf(entity), told }).toEqual({ owner: undefined, told: [] })
-    await clock.settle(other.log.readMarker(producerId, offset, bound()))
+    await clock.settle(other.log.readMarker(producerId, offset, deadline()))
     expect(other.log.ownerOf(entity)).toEqual({ member: 'one', session, term: offset })
     expect({ open: [...other.log.openRows()], told }).toEqual({ open: [], told: ['changed entity'] })
   })
@@ -112,7 +112,7 @@ describe('reading', () => {
     hanging.catch(() => undefined)
     await clock.advance(50)
     const offset = await clock.settle(other.write([memberRecord(other.client)]))
-    expect((await clock.settle(one.log.readToEnd(bound()))).end).toBeGreaterThan(offset)
+    expect((await clock.settle(one.log.readToEnd(deadline()))).end).toBeGreaterThan(offset)
     expect(sessionOf(one.log.view, parseMemberId('other'))).toBe(offset)
   })
 
@@ -123,7 +123,7 @@ describe('reading', () => {
     await clock.advance(1_000)
     const startedAt = clock.monotonicNow()
     const writer = await join('writer')
-    await clock.settle(logs[0]?.readTo(writer.session, bound()) ?? Promise.reject())
+    await clock.settle(logs[0]?.readTo(writer.session, deadline()) ?? Promise.reject())
     expect(clock.monotonicNow() - startedAt).toBeLessThan(1_000)
     // A log that is opened again does not wait behind the poll of the one before it.
     logs[1]?.close()
@@ -146,7 +146,7 @@ describe('reading', () => {
     const { told } = listenTo(reader)
     clock.leap(4_000)
     await clock.settle(one.release(entity))
-    await clock.settle(reader.readToEnd(bound()))
+    await clock.settle(reader.readToEnd(deadline()))
     expect(told).toContain('changed undefined')
     expect(reader.ownerOf(entity)).toBeUndefined()
   })
@@ -159,12 +159,12 @@ test('a row that somebody wrote outside a transaction changes nothing, and is to
   const forged = entityRecord(entity)
   const batch = { records: [forged], producerId: -1n, producerEpoch: -1, transactional: false }
   cluster.append(topic, one.log.partition, batch)
-  await clock.settle(one.log.readToEnd(bound()))
+  await clock.settle(one.log.readToEnd(deadline()))
   expect(one.log.ownerOf(entity)).toMatchObject({ member: 'one' })
   expect(told).toEqual(['hidden entity'])
   unlisten()
   cluster.append(topic, one.log.partition, batch)
-  await clock.settle(one.log.readToEnd(bound()))
+  await clock.settle(one.log.readToEnd(deadline()))
   expect(told).toEqual(['hidden entity'])
 })
 
@@ -175,5 +175,5 @@ test('a topic that was made again ends the log with an error that says so', asyn
   cluster.createTopic(topic, { partitions: 16, configs: { 'cleanup.policy': 'compact' } })
   await clock.advance(20_000)
   expect(told).toEqual(['ended TOPIC'])
-  await expect(log.readToEnd(bound())).rejects.toMatchObject({ code: 'TOPIC', topic, setting: 'topic id' })
+  await expect(log.readToEnd(deadline())).rejects.toMatchObject({ code: 'TOPIC', topic, setting: 'topic id' })
 })

@@ -47,8 +47,8 @@ async function join(
 ): Promise<Joined> {
   const client = new CoordinationClient({ kafka, runtime: clock, memberId, ...lease })
   const internals = internalsOf(client)
-  const deadline = clock.monotonicNow() + patienceMs
-  const log = await clock.settle(openFleetLog(internals.services, fleet, { create: true }, { deadline }))
+  const expiresAt = clock.monotonicNow() + patienceMs
+  const log = await clock.settle(openFleetLog(internals.services, fleet, { create: true }, { expiresAt }))
   const member = new Member(internals, log, fleet, facts)
   const said: string[] = []
   member.listen({
@@ -60,7 +60,7 @@ async function join(
 }
 
 const claim = (member: Member, entity: EntityName = acme) =>
-  clock.settle(member.claim(entity, { deadline: clock.monotonicNow() + patienceMs }))
+  clock.settle(member.claim(entity, { expiresAt: clock.monotonicNow() + patienceMs }))
 
 describe('a session', () => {
   test('is named by the offset of its first row, and owns what is claimed in it', async () => {
@@ -76,7 +76,9 @@ describe('a session', () => {
     const { member, client, said } = await join('one')
     await claim(member)
     const { session } = member
-    await clock.settle(internalsOf(client).services.minting.look('x', { deadline: clock.monotonicNow() + 1_000 }))
+    await clock.settle(
+      internalsOf(client).services.minting.describeTransaction('x', { expiresAt: clock.monotonicNow() + 1_000 }),
+    )
     const other = new CoordinationClient({ kafka: cluster, runtime: clock, memberId: 'operator' })
     await clock.settle(other.depose(memberRole(fleet, parseMemberId('one'))))
     await clock.settle(member.renew())

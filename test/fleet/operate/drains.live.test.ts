@@ -27,8 +27,8 @@ async function stage(brokers: readonly string[], entities: number, ofA: Partial<
   const a = await startServer({ ...task('a'), ...ofA })
   await allServed([a], entities)
   const b = await startServer(task('b'))
-  const fleet = async (verb: string, ...words: string[]) => {
-    const { code, stdout, stderr } = await mandate(['fleet', verb, topic, ...words, '-b', brokers.join()])
+  const fleet = async (subcommand: string, ...words: string[]) => {
+    const { code, stdout, stderr } = await mandate(['fleet', subcommand, topic, ...words, '-b', brokers.join()])
     return { code, stderr, ...JSON.parse(stdout || '{}') }
   }
   return { a, b, task, fleet, topic }

@@ -14,7 +14,7 @@ const fleet = parseFleetName('tenants')
 type Members = Readonly<Record<string, Partial<MemberRow> & { readonly owns?: number; readonly shards?: number }>>
 
 /** The takers of so many entities, each of which counts for the next. */
-function takers(members: Members, count: number, context: Partial<PlacementContext> = {}): (string | undefined)[] {
+function targets(members: Members, count: number, context: Partial<PlacementContext> = {}): (string | undefined)[] {
   const view = viewOf({})
   Object.entries(members).forEach(([member, { owns = 0, shards = 0, ...row }], index) => {
     const offset = BigInt(index)
@@ -22,15 +22,15 @@ function takers(members: Members, count: number, context: Partial<PlacementConte
     view.owned.set(offset, owns + shards)
     view.ownedShards.set(offset, shards)
   })
-  const underWay = new Map<MemberId, number>()
+  const inFlight = new Map<MemberId, number>()
   const defaults = { policy: 'load', asked: parseMemberId('gateway'), isOut: () => false, wallNow: 0 } as const
   return Array.from({ length: count }, (_, index) => {
     const member = placed(view, parseEntityName(fleet, `tenant-${index}`), {
       ...defaults,
-      underWay,
+      inFlight,
       ...context,
     })?.member
-    if (member !== undefined) underWay.set(member, (underWay.get(member) ?? 0) + 1)
+    if (member !== undefined) inFlight.set(member, (inFlight.get(member) ?? 0) + 1)
     return member
   })
 }
@@ -41,17 +41,17 @@ const b = parseMemberId('b')
 
 describe('by load', () => {
   test('members get parts by their weights', () => {
-    const all = takers({ a: {}, b: { weight: 2 }, c: { weight: 5 } }, 4_000)
+    const all = targets({ a: {}, b: { weight: 2 }, c: { weight: 5 } }, 4_000)
     expect(['a', 'b', 'c'].map((member) => Math.round(partOf(member, all) * 16))).toEqual([2, 4, 10])
   })
 
   test('the order of the rows, the counts and the member that was asked do not matter', () => {
-    expect(takers({ c: { owns: 99 }, b: {}, a: {} }, 100, { asked: b })).toEqual(takers({ a: {}, b: {}, c: {} }, 100))
+    expect(targets({ c: { owns: 99 }, b: {}, a: {} }, 100, { asked: b })).toEqual(targets({ a: {}, b: {}, c: {} }, 100))
   })
 
   test('a fourth member changes the choice for its own quarter alone', () => {
-    const before = takers({ a: {}, b: {}, c: {} }, 1_000)
-    const after = takers({ a: {}, b: {}, c: {}, d: {} }, 1_000)
+    const before = targets({ a: {}, b: {}, c: {} }, 1_000)
+    const after = targets({ a: {}, b: {}, c: {}, d: {} }, 1_000)
     expect(new Set(after.filter((member, index) => member !== before[index]))).toEqual(new Set(['d']))
     expect(partOf('d', after)).toBeCloseTo(0.25, 1)
   })
@@ -64,11 +64,11 @@ test.each<[Members, string]>([
   [{ a: { owns: 100 }, b: { owns: 300, weight: 2 } }, 'b'],
   [{ a: { shards: 64 }, b: { owns: 1 } }, 'a'],
   [{ d: { owns: 1 }, c: { owns: 1 }, a: { owns: 2 } }, 'c'],
-])('by count, b of %j leaves an entity to %s', (members, taker) => {
-  expect(takers(members, 1, { policy: 'count', asked: b })).toEqual([taker])
+])('by count, b of %j leaves an entity to %s', (members, target) => {
+  expect(targets(members, 1, { policy: 'count', asked: b })).toEqual([target])
 })
 
-describe('by count, with claims under way', () => {
+describe('by count, with claims in flight', () => {
   function gateway() {
     const [view, placements] = [viewOf({ a: {}, b: { owns: 2 } }), new RecentPlacements()]
     const context = { policy: 'count', asked: parseMemberId('gateway'), isOut: () => false, wallNow: 0 } as const
@@ -104,20 +104,20 @@ describe('by count, with claims under way', () => {
 
 describe.each([{ policy: 'here' }, { isNamed: true }] as const)('with %j', (context) => {
   test('the member that was asked takes everything', () => {
-    expect(partOf('b', takers({ a: {}, b: { owns: 999 } }, 50, { ...context, asked: b }))).toBe(1)
+    expect(partOf('b', targets({ a: {}, b: { owns: 999 } }, 50, { ...context, asked: b }))).toBe(1)
   })
 
   test.each([{ isJoined: false }, { isDraining: true }, { isSaturated: true }, { isGone: true }])(
     'but not with %j',
     (row) => {
-      expect(partOf('a', takers({ a: {}, b: row }, 50, { ...context, asked: b }))).toBe(1)
+      expect(partOf('a', targets({ a: {}, b: row }, 50, { ...context, asked: b }))).toBe(1)
     },
   )
 })
 
 test('a saturated member takes what no other can, and an excluded one never', () => {
-  expect(takers({ a: { isSaturated: true }, b: {} }, 1, { isOut: (member) => member === b })).toEqual(['a'])
-  expect(takers({ b: {} }, 1, { isOut: () => true })).toEqual([undefined])
+  expect(targets({ a: { isSaturated: true }, b: {} }, 1, { isOut: (member) => member === b })).toEqual(['a'])
+  expect(targets({ b: {} }, 1, { isOut: () => true })).toEqual([undefined])
 })
 
 describe('while versions are mixed', () => {
@@ -125,12 +125,12 @@ describe('while versions are mixed', () => {
   const rollback: Members = { a: old, b: old, fresh: { programVersion: '1' } }
 
   test("the version that joined last gets a leaver's entities, and no more than its part", () => {
-    const all = takers(rollback, 900)
+    const all = targets(rollback, 900)
     expect(partOf('fresh', all.slice(0, 300))).toBe(1)
     expect(partOf('fresh', all.slice(300))).toBeCloseTo(1 / 3, 1)
   })
 
   test('the preference ends 15 minutes after the last join', () => {
-    expect(partOf('fresh', takers(rollback, 300, { wallNow: 15 * 60_000 + 1 }))).toBeCloseTo(1 / 3, 1)
+    expect(partOf('fresh', targets(rollback, 300, { wallNow: 15 * 60_000 + 1 }))).toBeCloseTo(1 / 3, 1)
   })
 })

@@ -84,11 +84,11 @@ test.each<[string, Members, (string | undefined)[]]>([
   ['full load and waiting sends', { a: { ...saturated, load: 1, sends: 0.05 } }, [undefined]],
 ])('placement with %s', (_, members, expected) => {
   const context = { policy: 'load', asked: a, isOut: () => false, wallNow: 0 } as const
-  const takers = Array.from(
+  const targets = Array.from(
     { length: 50 },
     (_, index) => placed(viewOf(members), `e${index}` as EntityName, context)?.member,
   )
-  expect(new Set(takers)).toEqual(new Set(expected))
+  expect(new Set(targets)).toEqual(new Set(expected))
 })
 
 describe('relief', () => {

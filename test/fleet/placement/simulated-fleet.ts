@@ -5,7 +5,7 @@
 
 import type { EntityLoad } from '../../../src/fleet/placement/moves.js'
 import { placed } from '../../../src/fleet/placement/placement.js'
-import type { Giver, Plan } from '../../../src/fleet/placement/planner.js'
+import type { Plan, Source } from '../../../src/fleet/placement/planner.js'
 import { emptyPlan, nextPlan } from '../../../src/fleet/placement/planner.js'
 import type { Saturation } from '../../../src/fleet/placement/saturation.js'
 import { saturationAfter, tickMs, unsaturated } from '../../../src/fleet/placement/saturation.js'
@@ -22,7 +22,7 @@ export interface Tenant {
   row: EntityLoad['row']
 }
 
-export interface Pod extends Giver {
+export interface Pod extends Source {
   readonly session: bigint
   readonly weight: number
   readonly programVersion: string
@@ -88,10 +88,10 @@ export class SimulatedFleet {
     const together = Math.min(Math.ceil(this.pods.size / 50), 10)
     for (const { member: asked, tenants } of pods) {
       const context = { policy: 'load', asked, isOut: () => false, wallNow: this.now } as const
-      let taker: MemberId | undefined
+      let target: MemberId | undefined
       for (const [index, { entity, heat }] of [...tenants.values()].entries()) {
-        if (index % together === 0) taker = placed(this.#view, entity, context)?.member
-        this.add(this.#pod(taker), entity, heat)
+        if (index % together === 0) target = placed(this.#view, entity, context)?.member
+        this.add(this.#pod(target), entity, heat)
       }
     }
   }
@@ -132,7 +132,7 @@ export class SimulatedFleet {
   }
 
   #giversIn({ sides }: Survey): Iterable<Pod> {
-    const members = Object.values(sides).flatMap(({ givers, takers }) => (takers.length > 0 ? givers : []))
+    const members = Object.values(sides).flatMap(({ sources, targets }) => (targets.length > 0 ? sources : []))
     return new Set(members.map(({ member }) => this.#pod(member)))
   }
 

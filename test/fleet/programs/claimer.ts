@@ -32,13 +32,13 @@ const say = (event: string, fields: object): void => console.log(JSON.stringify(
 
 /** What became of each entity: `won` with its offset, the member that has it, or the code of a failure. */
 async function claim(names: readonly string[], timeoutMs: number): Promise<object> {
-  const deadline = performance.now() + timeoutMs
+  const expiresAt = performance.now() + timeoutMs
   const cpuBefore = process.cpuUsage()
   const outcomes = await Promise.all(
     names.map(async (name) => {
       const entity = parseEntityName(fleet, name)
       try {
-        const outcome = await member.claim(entity, { deadline })
+        const outcome = await member.claim(entity, { expiresAt })
         if (outcome.kind === 'lost') return [name, 'lost', outcome.owner.member]
         owned.add(entity)
         return [name, 'won', String(outcome.offset)]

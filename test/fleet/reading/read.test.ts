@@ -170,7 +170,7 @@ describe('each message has its effect once', () => {
     expect(rule.treated).not.toEqual([])
   })
 
-  test('when the work throws while its send is under way', async () => {
+  test('when the work throws while its send is in flight', async () => {
     createTopics(1)
     write(0, ['0'])
     const a = lead('a', 1, async (shard) => {

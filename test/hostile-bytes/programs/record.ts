@@ -26,7 +26,7 @@ const connection = openKafkaConnection({ kafka: tapped, runtime: systemRuntime }
 
 async function ask<A extends ApiName>(api: A, fields: Omit<ApiRequest<A>, 'api'>): Promise<ApiResponse<A>> {
   const request = { api, ...fields } as ApiRequest<A> & { api: A }
-  const answer = await connection.request<A>('seed', 'work', request, { deadline: performance.now() + 60_000 })
+  const answer = await connection.request<A>('seed', 'work', request, { expiresAt: performance.now() + 60_000 })
   samples.set(api, lastPayload)
   return answer
 }

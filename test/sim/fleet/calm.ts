@@ -8,7 +8,7 @@ import type { FleetWorld } from './world.js'
 /** Some leases, because a burial may have to wait for another one. */
 const restMs = 40_000
 const stepMs = 250
-const mostHops = 5
+const maxHops = 5
 
 /** Notes the first step that does not come about in time as a violation. */
 export async function comeToRest(world: FleetWorld): Promise<void> {
@@ -22,7 +22,9 @@ export async function comeToRest(world: FleetWorld): Promise<void> {
   }
   for (const [goal, step] of Object.entries(steps)) {
     if (await isReached(world, () => step(world))) continue
-    const calls = world.running.flatMap(({ name, unsettled }) => [...unsettled].map(({ verb }) => `${verb} of ${name}`))
+    const calls = world.running.flatMap(({ name, unsettled }) =>
+      [...unsettled].map(({ subcommand }) => `${subcommand} of ${name}`),
+    )
     world.history.violations.push(`not within ${restMs} ms: ${goal} (unsettled: ${calls.join(', ')})`)
     return
   }
@@ -48,7 +50,7 @@ function hasTrueMembers(world: FleetWorld): boolean {
 function servesAll(world: FleetWorld): Promise<boolean> {
   return askAll(world, async (first, entity) => {
     let life: FleetLife | undefined = first
-    for (let hops = 0; life !== undefined && hops <= mostHops; hops += 1) {
+    for (let hops = 0; life !== undefined && hops <= maxHops; hops += 1) {
       const answer = await life.open(entity)
       if (!(answer instanceof Error)) return await life.send(answer).finally(() => void answer.close())
       const owner = ownerNamedBy(answer)

@@ -25,7 +25,7 @@ export class FleetLife {
   readonly network: SimulatedNetwork
   readonly fleet: Fleet
   /** Calls of the API that have no answer yet. */
-  readonly unsettled: Set<{ readonly verb: string }> = new Set()
+  readonly unsettled: Set<{ readonly subcommand: string }> = new Set()
   /** The process leaves for good, or a later one has its member id. */
   isRetired = false
   readonly #world: FleetWorld
@@ -182,18 +182,18 @@ export class FleetLife {
   }
 
   /** Resolves with the call's value or its error. */
-  async #call<T>(verb: string, answer: Promise<T>): Promise<T | Error> {
+  async #call<T>(subcommand: string, answer: Promise<T>): Promise<T | Error> {
     const { counts, history } = this.#world
-    const call = { verb }
+    const call = { subcommand }
     this.unsettled.add(call)
     try {
       const value = await answer
-      counts.note(`${verb}: done`)
+      counts.note(`${subcommand}: done`)
       return value
     } catch (error) {
-      if (isCoordinationError(error)) counts.note(`${verb}: ${error.code}`)
-      else if (error instanceof UserError) counts.note(`${verb}: ${error.message}`)
-      else history.violations.push(`${verb} of ${this.name} rejected without a code: ${error}`)
+      if (isCoordinationError(error)) counts.note(`${subcommand}: ${error.code}`)
+      else if (error instanceof UserError) counts.note(`${subcommand}: ${error.message}`)
+      else history.violations.push(`${subcommand} of ${this.name} rejected without a code: ${error}`)
       return error instanceof Error ? error : new Error(String(error))
     } finally {
       this.unsettled.delete(call)
@@ -205,7 +205,7 @@ export class FleetLife {
     return !this.#world.isWhole && this.process.random() < chance
   }
 
-  #pause(mostMs: number): Promise<void> {
-    return sleep(this.process, this.process.random() * mostMs)
+  #pause(maxMs: number): Promise<void> {
+    return sleep(this.process, this.process.random() * maxMs)
   }
 }

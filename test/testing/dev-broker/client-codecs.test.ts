@@ -366,11 +366,11 @@ const names = Object.keys(codecs) as ApiName[]
 
 test.each(names)('%s', async (name) => {
   const { request, asked, answered, told }: Exchange<ApiName> = exchanges[name]
-  await connection.request('seed', 'work', { api: 'ApiVersions' }, { deadline: systemRuntime.monotonicNow() + 5_000 })
+  await connection.request('seed', 'work', { api: 'ApiVersions' }, { expiresAt: systemRuntime.monotonicNow() + 5_000 })
   broker.cluster.asked.length = 0
 
   const response = await connection.request('seed', 'work', request as ApiRequest<'ApiVersions'>, {
-    deadline: systemRuntime.monotonicNow() + 5_000,
+    expiresAt: systemRuntime.monotonicNow() + 5_000,
   })
 
   expect(response).toEqual(told ?? answered)

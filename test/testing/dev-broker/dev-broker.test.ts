@@ -175,7 +175,7 @@ describe('a broker that goes down', () => {
 })
 
 describe('close', () => {
-  test('ends connections, requests under way and ports at once, and may be called again', async () => {
+  test('ends connections, requests in flight and ports at once, and may be called again', async () => {
     const cluster = new ScriptedServing(() => new Promise(() => {}), 2)
     const broker = await startDevBroker({ cluster })
     const connections = await Promise.all(broker.bootstrap.map((address) => WireConnection.open(address)))

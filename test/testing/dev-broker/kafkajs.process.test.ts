@@ -225,19 +225,19 @@ describe('consumers of a group', () => {
     return {
       told: ({ name, partitions }: Assigned): void => {
         last.set(name, partitions)
-        for (const look of waits) look()
+        for (const lookup of waits) lookup()
       },
       until: (names: readonly string[], partitionCount: number): Promise<void> =>
         new Promise((resolve) => {
-          const look = (): void => {
+          const lookup = (): void => {
             const held = names.flatMap((name) => last.get(name) ?? []).toSorted()
             const isShared = names.every((name) => (last.get(name) ?? []).length > 0)
             if (!isShared || held.join() !== Array.from({ length: partitionCount }, (_, id) => id).join()) return
-            waits.delete(look)
+            waits.delete(lookup)
             resolve()
           }
-          waits.add(look)
-          look()
+          waits.add(lookup)
+          lookup()
         }),
     }
   }

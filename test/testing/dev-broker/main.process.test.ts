@@ -4,11 +4,11 @@ import { Program } from '../../support/program.js'
 import { WireConnection } from '../../support/wire.js'
 
 const program = 'dist/cli/main.js'
-const verb = 'dev-broker'
+const subcommand = 'dev-broker'
 
 describe('mandate dev-broker', () => {
   test.each(['SIGINT', 'SIGTERM'] as const)('prints where it is, warns, and ends on %s', async (signal) => {
-    const broker = new Program(program, undefined, [verb, '--port', '0', '--brokers', '2'])
+    const broker = new Program(program, undefined, [subcommand, '--port', '0', '--brokers', '2'])
     try {
       const [, list = ''] = await broker.line(/^KAFKA_BROKERS=(127\.0\.0\.1:\d+,127\.0\.0\.1:\d+)$/)
       const connections = await Promise.all(list.split(',').map((address) => WireConnection.open(address)))
@@ -29,17 +29,17 @@ describe('mandate dev-broker', () => {
     [['--brokers', '10'], 2, 'the option `brokers` is 10: give a whole number from 1 to 9'],
     [['--port', '65536'], 2, 'the option `port` is 65536'],
   ])('%j is refused with a reason', async (args, code, reason) => {
-    const broker = new Program(program, undefined, [verb, ...args])
+    const broker = new Program(program, undefined, [subcommand, ...args])
     expect(await broker.ended).toBe(code)
     expect(broker.stderr).toContain(reason)
     expect(broker.lines).toEqual([])
   })
 
   test('says that its port is in use', async () => {
-    const first = new Program(program, undefined, [verb, '--port', '0'])
+    const first = new Program(program, undefined, [subcommand, '--port', '0'])
     try {
       const [, port = ''] = await first.line(/^KAFKA_BROKERS=127\.0\.0\.1:(\d+)$/)
-      const second = new Program(program, undefined, [verb, '--port', port])
+      const second = new Program(program, undefined, [subcommand, '--port', port])
       expect(await second.ended).toBe(2)
       expect(second.stderr).toContain(
         `names 127.0.0.1:${port}, which is in use: choose another one, or 0 for a free one`,

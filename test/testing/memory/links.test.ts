@@ -13,7 +13,7 @@ function start(brokers = 1) {
   const connection = link.connectCluster(clock)
   const [node = { id: 0, host: '', port: 0 }] = cluster.nodes
   const within = (ms: number, more: Partial<RequestOptions> = {}): RequestOptions => ({
-    deadline: clock.monotonicNow() + ms,
+    expiresAt: clock.monotonicNow() + ms,
     ...more,
   })
   const ask = (to: Node | 'seed', channel: 'work' | 'mint' = 'work', options = within(1_000)): Promise<unknown> =>
@@ -32,14 +32,14 @@ function failed(error: unknown): unknown {
   return error instanceof RequestFailure ? [error.kind, error.written] : error
 }
 
-test('a link that is cut ends what is under way and refuses to connect until it is healed', async () => {
+test('a link that is cut ends what is in flight and refuses to connect until it is healed', async () => {
   const { clock, cluster, link, node, within, ask, produce } = start()
   expect(await clock.settle(ask(node))).toBe(0)
   cluster.pauseBroker(1)
-  const underWay = produce(within(1_000))
+  const inFlight = produce(within(1_000))
   await clock.advance(1)
   link.cut()
-  expect(await clock.settle(underWay)).toEqual(['closed', true])
+  expect(await clock.settle(inFlight)).toEqual(['closed', true])
   expect(await clock.settle(ask(node))).toEqual(['unreachable', false])
   expect(await clock.settle(ask('seed'))).toEqual(['unreachable', false])
   cluster.resumeBroker(1)

@@ -23,7 +23,7 @@ const reasons = {
   share: 'the fair share of shards',
 }
 const termColumns = ['Owner', 'Term', 'Since', 'Why']
-const mostTroubles = 5
+const maxTroubles = 5
 
 /** @param {Query} query @param {readonly Member[]} members @returns {Content} */
 export function membersContent({ fleet, order }, members) {
@@ -31,7 +31,7 @@ export function membersContent({ fleet, order }, members) {
     ...members.flatMap((member) => troublesOf(fleet, member)),
     ...members.flatMap((member) => barringOf(fleet, member)),
   ]
-  const unshown = troubles.splice(mostTroubles).length
+  const unshown = troubles.splice(maxTroubles).length
   if (unshown > 0) troubles.push(banner('warning', `${unshown} more are blocked, stranded or drained for good.`))
   return {
     troubles,

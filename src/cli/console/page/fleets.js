@@ -10,7 +10,7 @@ import { clock, linkTo, linkToFleet, shownName } from './text.js'
 
 const columns = ['State', 'Owns', 'Weight', 'Address', 'Version', 'Location', 'Last heard']
 /** A fleet with more members is folded at first. */
-const mostUnfolded = 12
+const maxUnfolded = 12
 
 export class Fleets {
   /** @type {Model} */
@@ -56,7 +56,7 @@ export class Fleets {
   /** @param {string} fleet */
   #updateGroup(fleet) {
     const rows = [...this.#rows].filter(([, row]) => row.fleet === fleet)
-    const group = this.#groups.get(fleet) ?? makeGroup(fleet, rows.length <= mostUnfolded)
+    const group = this.#groups.get(fleet) ?? makeGroup(fleet, rows.length <= maxUnfolded)
     if (rows.length === 0) {
       group.element.remove()
       this.#groups.delete(fleet)

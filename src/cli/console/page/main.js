@@ -10,7 +10,7 @@ import { clock, findingWords, shownName } from './text.js'
 
 /** Errors are gathered for this long and announced together. */
 const announceAfterMs = 2_000
-const mostSaid = 3
+const maxSaid = 3
 
 const model = new Model({
   changed(roles) {
@@ -83,7 +83,7 @@ function say() {
   toSay.clear()
   setText(
     byId('announcer'),
-    sentences.length > mostSaid ? `${sentences.length} roles have errors.` : sentences.join(' '),
+    sentences.length > maxSaid ? `${sentences.length} roles have errors.` : sentences.join(' '),
   )
 }
 

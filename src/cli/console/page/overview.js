@@ -18,8 +18,8 @@ import { ago, clock, duration, findingTitles, linkTo, shownName } from './text.j
  * }} Row
  */
 
-const mostNamesInBanner = 5
-const mostNamesInQueue = 3
+const maxNamesInBanner = 5
+const maxNamesInQueue = 3
 const severities = ['error', 'warning', 'info']
 
 /** @param {string} id */
@@ -153,7 +153,7 @@ export class Overview {
     setText(row.term, term === undefined ? '–' : termExact ? term : `≤ ${term}`)
     setText(row.token, token ?? '–')
     setText(row.queue, queueText(members))
-    row.queue.title = roster.length > mostNamesInQueue ? `${roster.length} members wait` : ''
+    row.queue.title = roster.length > maxNamesInQueue ? `${roster.length} members wait` : ''
     this.#showTime(row, known)
     const titles = findings.map(({ code }) => findingTitles[code] ?? code)
     row.words = [role, holder ?? '', state, ...members, ...titles].join('\n').toLowerCase()
@@ -225,13 +225,13 @@ function banner(code, roles) {
   const element = make('p', '', 'banner')
   element.dataset.severity = severityOf.get(code) ?? 'info'
   element.append(make('strong', `${findingTitles[code] ?? code}: `))
-  roles.slice(0, mostNamesInBanner).forEach((role, index) => {
+  roles.slice(0, maxNamesInBanner).forEach((role, index) => {
     if (index > 0) element.append(', ')
     const link = make('a', shownName(role))
     link.href = linkTo(role)
     element.append(link)
   })
-  const more = roles.length - mostNamesInBanner
+  const more = roles.length - maxNamesInBanner
   if (more > 0) element.append(` and ${more} more`)
   return element
 }
@@ -257,8 +257,8 @@ export function showLease(meter, text, known) {
 /** @param {readonly string[]} members */
 function queueText(members) {
   if (members.length === 0) return 'none'
-  const names = members.slice(0, mostNamesInQueue).map(shownName).join(', ')
-  return members.length > mostNamesInQueue ? `${names} and ${members.length - mostNamesInQueue} more` : names
+  const names = members.slice(0, maxNamesInQueue).map(shownName).join(', ')
+  return members.length > maxNamesInQueue ? `${names} and ${members.length - maxNamesInQueue} more` : names
 }
 
 /** @param {string} role @returns {Row} */

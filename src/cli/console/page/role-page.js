@@ -19,7 +19,7 @@ import { clock, duration, endingWords, findingWords, shownName, stateMeanings } 
 const settleMs = 500
 /** After this time the past terms are requested again if the log could not be read. */
 const askAgainMs = 5_000
-const mostTermsShown = 200
+const maxTermsShown = 200
 
 export class RolePage {
   /** @type {Model} */
@@ -142,8 +142,8 @@ export class RolePage {
         ? `What the log still holds, from which old records are cleaned away, and ${seen}.`
         : `Only ${seen}; the log could not be read: ${problem}.`,
     )
-    rows.replaceChildren(...terms.slice(0, mostTermsShown).map(termRow))
-    strip.replaceChildren(...stripOf(terms.slice(0, mostTermsShown)))
+    rows.replaceChildren(...terms.slice(0, maxTermsShown).map(termRow))
+    strip.replaceChildren(...stripOf(terms.slice(0, maxTermsShown)))
   }
 }
 

@@ -58,11 +58,11 @@ export const produce: ServerCodec<ProduceQuestion, ServedResponse<'Produce'>> = 
     }
     const refusals = new Map<string, Refusal>()
     const topics: AskedTopic[] = []
-    const unpacked = { bytes: 0 }
+    const decompressed = { bytes: 0 }
     for (const { topic, partitions } of question.topics) {
       const good: AskedTopic['partitions'][number][] = []
       for (const { partition, records } of partitions) {
-        const decoded = decodeProduced(records, unpacked)
+        const decoded = decodeProduced(records, decompressed)
         if ('batch' in decoded) good.push({ partition, batch: decoded.batch })
         else refusals.set(placeOf(topic, partition), refused(decoded.errorCode, decoded.reason))
       }

@@ -1,0 +1,80 @@
+/**
+ * Keeps which roles belong to the members of fleets.
+ *
+ * A role `FLEET/MEMBER` that `MEMBER` holds points to a fleet. Any program may name its roles so, and only the fleet's log proves it.
+ */
+
+import type { LeadershipStatus } from '../../election/status.js'
+import type { Fleet, MemberStatus } from '../../fleet/index.js'
+import type { AskOptions } from '../../index.js'
+
+export type ObservedFleet = Pick<Fleet, 'members' | 'entities' | 'describe' | 'history'>
+
+/** @throws `CONFIG` for a name that no fleet can have. */
+export type FleetOf = (name: string) => ObservedFleet
+
+/** The place of a role in a fleet. The role of a member that has left, or is just joining, has no `member`. */
+export interface FleetPlace {
+  readonly fleet: string
+  readonly member?: MemberStatus
+}
+
+/** Each name that was asked for keeps a connection to a broker. */
+const maxFleets = 100
+
+export class FleetRegistry {
+  readonly #fleetOf: FleetOf | undefined
+  readonly #changed: (role: string) => void
+  readonly #asked = new Set<string>()
+  /** By fleet and role. A fleet is here from its first member on. */
+  readonly #fleets = new Map<string, ReadonlyMap<string, MemberStatus>>()
+
+  constructor(fleetOf: FleetOf | undefined, changed: (role: string) => void) {
+    this.#fleetOf = fleetOf
+    this.#changed = changed
+  }
+
+  /** Never throws. The members of a fleet whose log cannot be read are shown as the roles that they lead. */
+  async refresh(roles: readonly LeadershipStatus[], options: AskOptions): Promise<void> {
+    const placeText = (status: LeadershipStatus): string => JSON.stringify(this.placeOf(status))
+    const before = roles.map(placeText)
+    for (const status of roles) {
+      if (isHeldByNamesake(status) && this.#asked.size < maxFleets) this.#asked.add(prefixOf(status))
+    }
+    await Promise.all([...this.#asked].map((fleet) => this.#read(fleet, options)))
+    for (const [index, status] of roles.entries()) if (placeText(status) !== before[index]) this.#changed(status.role)
+  }
+
+  /** Only a fleet that roles have pointed to, so that requests with made-up names open no connections. */
+  known(fleet: string): ObservedFleet | undefined {
+    return this.#asked.has(fleet) ? this.#fleetOf?.(fleet) : undefined
+  }
+
+  placeOf(status: LeadershipStatus): FleetPlace | undefined {
+    const fleet = prefixOf(status)
+    const members = this.#fleets.get(fleet)
+    if (members === undefined) return undefined
+    const member = members.get(status.role)
+    if (member !== undefined) return { fleet, member }
+    const isGivenUp = status.state === 'vacant' && status.roster.length === 0
+    return isGivenUp || isHeldByNamesake(status) ? { fleet } : undefined
+  }
+
+  async #read(fleet: string, options: AskOptions): Promise<void> {
+    try {
+      const members = (await this.#fleetOf?.(fleet).members(options)) ?? []
+      if (members.length === 0 && !this.#fleets.has(fleet)) return
+      this.#fleets.set(fleet, new Map(members.map((member) => [`${fleet}/${member.memberId}`, member])))
+    } catch {
+      this.#fleets.delete(fleet)
+    }
+  }
+}
+
+function prefixOf({ role }: LeadershipStatus): string {
+  return role.slice(0, Math.max(0, role.indexOf('/')))
+}
+
+function isHeldByNamesake(status: LeadershipStatus): boolean {
+  return status.role === `${prefixOf(status)}/${status.holder}`
+}

@@ -1,0 +1,188 @@
+/**
+ * Keeps what the console knows of each role: the newest status with its findings, the time of its last change, and the terms that were seen.
+ *
+ * The observer fills it. It keeps 100 terms a role, and forgets a role an hour after it is gone from the topic.
+ */
+
+import type { Runtime } from '../../base/runtime.js'
+import type { TermEnding } from '../../election/history.js'
+import type { LeadershipStatus } from '../../election/status.js'
+import type { MemberId } from '../../format/names.js'
+import type { FencingToken } from '../../format/token.js'
+import { findingsOf, type RoleFinding } from './findings.js'
+
+/** What the page shows of a role. */
+export interface RoleView {
+  readonly status: LeadershipStatus
+  /** Monotonic ms at which `status` came. */
+  readonly putAt: number
+  /** When the console last saw holder, state or term change, in ms since 1970; undefined if it saw no change. */
+  readonly changedAt: number | undefined
+  readonly findings: readonly RoleFinding[]
+  /** The cluster has not answered since the lease in `status` ran out, so nobody can say who holds the role. */
+  readonly isOutdated: boolean
+}
+
+/** A term that the console saw. Instants are ms since 1970 by the clock of this process. */
+export interface SeenTerm {
+  readonly holder: MemberId
+  readonly token: FencingToken
+  readonly term: bigint
+  readonly termExact: boolean
+  readonly beganAt: number
+  /** False if the term had begun before the console started. */
+  readonly beganExact: boolean
+  /** `expired`: its lease ran out, and no other term was seen after it. */
+  readonly ending: TermEnding | 'expired'
+  readonly endedAt: number | undefined
+}
+
+interface Entry {
+  view: RoleView
+  /** Monotonic ms at which the watch last reported the role. */
+  watchedAt: number
+  /** Monotonic ms at which holder, state or term last changed, or at which the role was first seen. */
+  unchangedSince: number
+  terms: readonly SeenTerm[]
+}
+
+const maxTerms = 100
+const forgottenAfterMs = 3_600_000
+
+/** The roles by name. */
+export class RoleRegistry {
+  readonly #runtime: Runtime
+  readonly #changed: (role: string) => void
+  readonly #entries = new Map<string, Entry>()
+
+  /** `changed` is called with each role whose view has changed or is gone. */
+  constructor(runtime: Runtime, changed: (role: string) => void) {
+    this.#runtime = runtime
+    this.#changed = changed
+  }
+
+  /** Takes a status from the watch, which is newer than any status from a list. */
+  putWatched(status: LeadershipStatus): void {
+    this.#put(status, false, this.#runtime.monotonicNow())
+  }
+
+  /**
+   * Takes a list of all roles in the topic that was requested at `askedAt` (monotonic ms). It does not replace what the watch has reported since.
+   */
+  putListed(statuses: readonly LeadershipStatus[], askedAt: number): void {
+    const listed = new Set<string>(statuses.map(({ role }) => role))
+    for (const status of statuses) {
+      const known = this.#entries.get(status.role)
+      if (known === undefined || known.watchedAt < askedAt) this.#put(status, true, known?.watchedAt ?? 0)
+    }
+    const now = this.#runtime.monotonicNow()
+    for (const [role, { watchedAt, unchangedSince, view }] of this.#entries) {
+      const isGone = !listed.has(role) && watchedAt < askedAt && view.status.state === 'vacant'
+      if (!isGone || now - unchangedSince < forgottenAfterMs) continue
+      this.#entries.delete(role)
+      this.#changed(role)
+    }
+  }
+
+  /** The cluster does not answer: marks the roles that may have changed hands since their last status. */
+  noteSilence(): void {
+    const now = this.#runtime.monotonicNow()
+    for (const [role, entry] of this.#entries) {
+      if (entry.view.isOutdated || now - entry.view.putAt < leaseLeftMs(entry.view.status)) continue
+      entry.view = { ...entry.view, isOutdated: true }
+      this.#changed(role)
+    }
+  }
+
+  /** The names of all roles, in no order. */
+  roles(): Iterable<string> {
+    return this.#entries.keys()
+  }
+
+  statuses(): readonly LeadershipStatus[] {
+    return [...this.#entries.values()].map(({ view }) => view.status)
+  }
+
+  view(role: string): RoleView | undefined {
+    return this.#entries.get(role)?.view
+  }
+
+  /** The terms that the console saw, oldest first. */
+  terms(role: string): readonly SeenTerm[] {
+    return this.#entries.get(role)?.terms ?? []
+  }
+
+  #put(status: LeadershipStatus, wasAsked: boolean, watchedAt: number): void {
+    const { role, observedAt } = status
+    const known = this.#entries.get(role)
+    const now = this.#runtime.monotonicNow()
+    const hasChanged = known !== undefined && !isSameTerm(known.view.status, status)
+    const unchangedSince = known === undefined || hasChanged ? now : known.unchangedSince
+    const view: RoleView = {
+      status,
+      putAt: now,
+      changedAt: hasChanged ? observedAt : known?.view.changedAt,
+      findings: findingsOf(status, { wasAsked, unchangedMs: now - unchangedSince }),
+      isOutdated: false,
+    }
+    const terms = hasChanged || known === undefined ? termsAfter(known?.terms, status) : known.terms
+    this.#entries.set(role, { view, watchedAt, unchangedSince, terms })
+    if (known === undefined || !showsTheSame(known.view, view)) this.#changed(role)
+  }
+}
+
+function isSameTerm(a: LeadershipStatus, b: LeadershipStatus): boolean {
+  // `unproven` to `held` is not a change: the leader renewed for the first time since the console started.
+  const stateOf = ({ state }: LeadershipStatus): string => (state === 'unproven' ? 'held' : state)
+  return (
+    stateOf(a) === stateOf(b) &&
+    a.holder === b.holder &&
+    a.term === b.term &&
+    a.token?.toString() === b.token?.toString()
+  )
+}
+
+/** Whether both views are equal, apart from the fields that change with time alone. */
+function showsTheSame(a: RoleView, b: RoleView): boolean {
+  return shown(a) === shown(b)
+}
+
+function shown({ status, changedAt, findings, isOutdated }: RoleView): string {
+  const { observedAt: _, lease, ...rest } = status.toJSON()
+  return JSON.stringify([rest, lease?.deadline, lease?.expiresInMs === undefined, changedAt, findings, isOutdated])
+}
+
+/** How long the status keeps others from the role: 0 without a lease, a whole lease if its age is not known. */
+function leaseLeftMs({ lease }: LeadershipStatus): number {
+  return lease === undefined ? 0 : (lease.expiresInMs ?? Number(lease.deadline - lease.grantedAt))
+}
+
+/** The terms that were seen, after `status` has come. */
+function termsAfter(terms: readonly SeenTerm[] | undefined, status: LeadershipStatus): readonly SeenTerm[] {
+  const { state, holder, token, term, termExact, observedAt } = status
+  if (state === 'unknown') return terms ?? []
+  const earlier = terms?.slice(0, -1) ?? []
+  const last = terms?.at(-1)
+  const begins = holder !== undefined && token !== undefined && term !== undefined
+  if (begins && last?.token.equals(token) && last.ending !== 'vacated') {
+    const ending = state === 'expired' ? 'expired' : 'open'
+    return [...earlier, { ...last, term, termExact, ending, endedAt: ending === 'open' ? undefined : observedAt }]
+  }
+  const closing = begins ? 'succeeded' : state === 'unreadable' ? 'unreadable' : 'vacated'
+  const closed =
+    last === undefined
+      ? []
+      : [last.ending === 'open' ? ({ ...last, ending: closing, endedAt: observedAt } as const) : last]
+  if (!begins) return [...earlier, ...closed]
+  const begun: SeenTerm = {
+    holder,
+    token,
+    term,
+    termExact,
+    beganAt: observedAt,
+    beganExact: terms !== undefined,
+    ending: state === 'expired' ? 'expired' : 'open',
+    endedAt: state === 'expired' ? observedAt : undefined,
+  }
+  return [...earlier, ...closed, begun].slice(-maxTerms)
+}

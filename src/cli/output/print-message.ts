@@ -1,0 +1,12 @@
+/**
+ * Prints sentences for people on standard error, beside the log.
+ *
+ * It is separate from `logging.ts`, because loading the logger takes time that most verbs can save.
+ */
+import { printableLines } from './printable.js'
+import { writeError } from './standard-error.js'
+
+/** Prints `mandate:` and the sentence. */
+export function printMessage(message: string): void {
+  writeError(`mandate: ${printableLines(message)}\n`)
+}

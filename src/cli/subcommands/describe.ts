@@ -1,0 +1,78 @@
+/** `mandate describe` and `mandate roles`: print who holds the named roles, or all of them. */
+
+import { sleep, systemRuntime } from '../../base/runtime.js'
+import type { LeadershipStatus } from '../../election/status.js'
+import { newWithJson } from '../../format/json.js'
+import type { CoordinationClient, PastRun } from '../../index.js'
+import { exitCodes } from '../exit-codes.js'
+import { printMessage } from '../output/print-message.js'
+import { showProgress } from '../output/progress.js'
+import { openOutput } from '../output/results.js'
+import { runsBlock } from '../output/runs-text.js'
+import { rolesTable, statusBlock } from '../output/status-text.js'
+import { readableRuns } from '../readable-runs.js'
+import { type ClusterFlags, withSession } from '../session.js'
+
+export interface DescribeFlags extends ClusterFlags {
+  readonly waitMs?: number
+  readonly output?: string
+  readonly timeoutMs: number
+}
+
+type StatusWithRuns = LeadershipStatus & { readonly runs?: readonly PastRun[] }
+
+const askAgainMs = 500
+
+/** Ends with 3 if a named role is not held. */
+export async function describe(roles: readonly string[], flags: DescribeFlags): Promise<number> {
+  const { waitMs = 0, timeoutMs } = flags
+  const output = openOutput(flags.output, 'json')
+  return await withSession(flags, { client: { createTopic: false }, roles }, async ({ client }) => {
+    const ask = async (): Promise<readonly LeadershipStatus[]> =>
+      roles.length === 0
+        ? await client.roles({ timeoutMs })
+        : await Promise.all(roles.map((role) => client.describe(role, { timeoutMs })))
+    let doing = 'reading the coordination topic'
+    const stop = showProgress(() => doing)
+    let statuses: readonly StatusWithRuns[]
+    try {
+      const waitUntil = systemRuntime.monotonicNow() + waitMs
+      statuses = await ask()
+      doing = 'waiting until leases are renewed or run out'
+      while (!statuses.every(isProven) && systemRuntime.monotonicNow() < waitUntil) {
+        await sleep(systemRuntime, askAgainMs)
+        statuses = await ask()
+      }
+      if (roles.length > 0) statuses = await Promise.all(statuses.map((status) => withRuns(client, status, timeoutMs)))
+    } finally {
+      stop()
+    }
+    const text =
+      roles.length === 0
+        ? rolesTable(statuses)
+        : statuses.map((status) => statusBlock(status) + runsBlock(status.runs)).join('\n')
+    const lines: readonly LeadershipStatus[] = statuses
+    output.print({ document: { roles: lines }, lines, text })
+    const areHeld = statuses.every((status) => isHeld(status) && (waitMs === 0 || isProven(status)))
+    return roles.length === 0 || areHeld ? exitCodes.ok : exitCodes.notHeld
+  })
+}
+
+async function withRuns(
+  client: CoordinationClient,
+  status: LeadershipStatus,
+  timeoutMs: number,
+): Promise<StatusWithRuns> {
+  const { runs, problem } = await readableRuns(client, status.role, timeoutMs)
+  if (problem !== undefined) printMessage(`The runs of ${JSON.stringify(status.role)} could not be read: ${problem}`)
+  return runs.length === 0 ? status : newWithJson({ ...status, runs })
+}
+
+/** A lease that was there before this process is proven by its renewal, or refuted when its length has passed without one. */
+function isProven({ state }: LeadershipStatus): boolean {
+  return state !== 'unproven' && state !== 'unknown'
+}
+
+function isHeld({ state, authority }: LeadershipStatus): boolean {
+  return (state === 'held' || state === 'unproven') && authority !== 'superseded'
+}

@@ -1,0 +1,143 @@
+/** `mandate fleet drain`, `move` and `weight`: write a request, and with `--wait-ms` wait until the member has carried it out. */
+
+import { sleep, systemRuntime } from '../../base/runtime.js'
+import type { Fleet, MemberStatus } from '../../fleet/index.js'
+import { exitCodes, usageError } from '../exit-codes.js'
+import { printMessage } from '../output/print-message.js'
+import { printable } from '../output/printable.js'
+import { openOutput } from '../output/results.js'
+import { type FleetShowFlags, withFleet } from './fleet.js'
+
+interface RequestFlags extends FleetShowFlags {
+  readonly waitMs?: number
+}
+
+export interface DrainFlags extends RequestFlags {
+  readonly cancel?: boolean
+  readonly forGood?: boolean
+}
+
+export interface MoveFlags extends RequestFlags {
+  readonly force?: boolean
+}
+
+/** Why a request is not done. */
+interface Pending {
+  readonly reason: string
+  /** The request is void, so waiting does not help. */
+  readonly isFinal: boolean
+}
+
+interface Written {
+  readonly fields: object
+  readonly text: string
+  /** Undefined = the request is done. */
+  readonly pending?: () => Promise<Pending | undefined>
+}
+
+const checkIntervalMs = 250
+const drainWords = {
+  drain: 'was asked to drain',
+  cancel: 'was asked to stop draining',
+  decommission: 'is drained if it runs, and its id is barred',
+}
+
+export async function drainMember(name: string, member: string, flags: DrainFlags): Promise<number> {
+  const { cancel, forGood, timeoutMs } = flags
+  if (cancel && forGood)
+    throw usageError('--cancel and --for-good exclude each other; --cancel takes back both kinds of drain')
+  const request = cancel ? 'cancel' : forGood ? 'decommission' : 'drain'
+  return await submit(name, flags, async (fleet) => {
+    const before = await fleet.members({ timeoutMs })
+    await (cancel ? fleet.cancelDrain(member, { timeoutMs }) : fleet.drain(member, { forGood, timeoutMs }))
+    if (!cancel) warnOfDrain(name, member, before)
+    const pending = async (): Promise<Pending | undefined> => {
+      const status = (await fleet.members({ timeoutMs })).find(({ memberId }) => memberId === member)
+      return pendingDrain(status, flags)
+    }
+    return { fields: { request, member }, text: `${member} ${drainWords[request]}.`, pending }
+  })
+}
+
+export async function moveEntity(
+  name: string,
+  entity: string,
+  to: string | undefined,
+  flags: MoveFlags,
+): Promise<number> {
+  const { force = false, timeoutMs } = flags
+  return await submit(name, flags, async (fleet) => {
+    const before = await fleet.describe(entity, { timeoutMs })
+    await fleet.move(entity, { to, force, timeoutMs })
+    const pending = async (): Promise<Pending | undefined> => {
+      const { owner, term } = await fleet.describe(entity, { timeoutMs })
+      const isFinal = term !== before.term
+      const isDone = to === undefined ? isFinal : owner === to
+      return isDone ? undefined : { reason: `${owner ?? 'nobody'} owns it`, isFinal }
+    }
+    const text =
+      before.owner === to
+        ? `${to} owns ${entity} already.`
+        : `${before.owner} was asked to hand ${entity} to ${to ?? 'another member'}.`
+    return { fields: { request: 'move', entity, from: before.owner, to, force }, text, pending }
+  })
+}
+
+export async function setWeight(name: string, member: string, typed: string, flags: FleetShowFlags): Promise<number> {
+  if (!/^\d*\.?\d+$/.test(typed))
+    throw usageError(`the weight is ${JSON.stringify(typed)}, wanted a number such as 2 or 0.5`)
+  const weight = Number(typed)
+  return await submit(name, flags, async (fleet) => {
+    await fleet.setWeight(member, weight, { timeoutMs: flags.timeoutMs })
+    return {
+      fields: { request: 'weight', member, weight },
+      text: `${member} was asked to use the weight ${weight} until it restarts.`,
+    }
+  })
+}
+
+function warnOfDrain(fleet: string, member: string, members: readonly MemberStatus[]): void {
+  const [id, name] = [JSON.stringify(member), JSON.stringify(fleet)]
+  if (!members.some(({ memberId }) => memberId === member)) {
+    printMessage(
+      `${id} is no member of the fleet ${name}, so no process is drained. If one should be, check both names`,
+    )
+  } else if (!members.some(({ memberId, state }) => memberId !== member && state === 'live')) {
+    printMessage(`The fleet ${name} has no other live member, so nobody takes over from ${id}`)
+  }
+}
+
+function pendingDrain(status: MemberStatus | undefined, { cancel, forGood }: DrainFlags): Pending | undefined {
+  if (status === undefined) return cancel ? { reason: 'it is no member any more', isFinal: true } : undefined
+  const { state, owned, blocked } = status
+  const isDone = cancel ? state === 'live' : state === 'gone' || (!forGood && state === 'draining' && owned === 0)
+  const reason = `it is ${state} and owns ${owned}${blocked === undefined ? '' : `; ${blocked}`}`
+  return isDone ? undefined : { reason, isFinal: state === 'gone' }
+}
+
+async function submit(name: string, flags: RequestFlags, write: (fleet: Fleet) => Promise<Written>): Promise<number> {
+  const output = openOutput(flags.output, 'json')
+  return await withFleet(name, flags, async (fleet) => {
+    const written = await write(fleet)
+    const document = { fleet: name, ...written.fields }
+    if (flags.waitMs === undefined) {
+      output.print({ document, text: printable(written.text) })
+      return exitCodes.ok
+    }
+    const pending = (await pendingAfter(flags.waitMs, written))?.reason
+    const done = pending === undefined
+    const outcome = done ? 'Done.' : `Not done: ${pending}.`
+    output.print({ document: { ...document, done, pending }, text: printable(`${written.text} ${outcome}`) })
+    return done ? exitCodes.ok : exitCodes.timedOut
+  })
+}
+
+async function pendingAfter(waitMs: number, written: Written): Promise<Pending | undefined> {
+  const deadline = systemRuntime.monotonicNow() + waitMs
+  for (;;) {
+    const pending = await written.pending?.()
+    const leftMs = deadline - systemRuntime.monotonicNow()
+    if (pending === undefined || pending.isFinal || leftMs <= 0) return pending
+    await sleep(systemRuntime, Math.min(checkIntervalMs, leftMs))
+  }
+}

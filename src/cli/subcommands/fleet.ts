@@ -1,0 +1,58 @@
+/** `mandate fleet show`, `watch` and `plan`: print the members of a fleet, the owners of its entities and the next moves, without joining. */
+import { Fleet } from '../../fleet/index.js'
+import { exitCodes } from '../exit-codes.js'
+import { entityChangeLine, entityTable, membersTable, planTable } from '../output/fleet-text.js'
+import { printMessage } from '../output/print-message.js'
+import { openOutput, streamUntilUnread } from '../output/results.js'
+import { type ClusterFlags, withSession } from '../session.js'
+import type { WatchFlags } from './watch.js'
+
+export interface FleetShowFlags extends WatchFlags {
+  readonly timeoutMs: number
+}
+
+/** Ends with 3 if the entity has no live owner, or the fleet no live member. */
+export async function showFleet(name: string, entity: string | undefined, flags: FleetShowFlags): Promise<number> {
+  const output = openOutput(flags.output, 'json')
+  const ask = { timeoutMs: flags.timeoutMs }
+  return await withFleet(name, flags, async (fleet) => {
+    const status = entity === undefined ? undefined : await fleet.describe(entity, ask)
+    const members = await fleet.members(ask)
+    const live = members.filter(({ state }) => state === 'live' || state === 'draining')
+    if (status === undefined) {
+      const lines = members.map((member) => ({ fleet: name, ...member }))
+      output.print({ document: { fleet: name, members }, lines, text: membersTable(members) })
+    } else output.print({ document: { fleet: name, ...status }, text: entityTable(status) })
+    const isServed = live.some(({ memberId }) => status === undefined || status.owner === memberId)
+    return isServed ? exitCodes.ok : exitCodes.notHeld
+  })
+}
+
+export async function watchFleet(name: string, entities: readonly string[], flags: WatchFlags): Promise<number> {
+  const output = openOutput(flags.output, 'ndjson')
+  return await withFleet(name, flags, async (fleet) => {
+    await streamUntilUnread(
+      (signal) => fleet.watch(entities.length === 0 ? undefined : entities, { signal }),
+      (status) => output.stream({ fleet: name, ...status }, entityChangeLine(status)),
+    )
+    return exitCodes.ok
+  })
+}
+
+export async function planFleet(name: string, flags: FleetShowFlags): Promise<number> {
+  const output = openOutput(flags.output, 'json')
+  return await withFleet(name, flags, async (fleet) => {
+    const moves = await fleet.plan({ timeoutMs: flags.timeoutMs })
+    const isEmpty = moves.length === 0 && (await fleet.members({ timeoutMs: flags.timeoutMs })).length === 0
+    if (isEmpty) printMessage(`The fleet ${JSON.stringify(name)} has no member`)
+    const lines = moves.map((move) => ({ fleet: name, ...move }))
+    output.print({ document: { fleet: name, moves }, lines, text: planTable(moves) })
+    return exitCodes.ok
+  })
+}
+
+export function withFleet(name: string, flags: ClusterFlags, use: (fleet: Fleet) => Promise<number>): Promise<number> {
+  // The shortest member id fits beside the longest name of a fleet. A cluster without topics has empty fleets.
+  const options = { client: { createTopic: false, memberId: '-' }, takesAnyTopic: true }
+  return withSession(flags, options, ({ client }) => use(new Fleet({ client, name })))
+}

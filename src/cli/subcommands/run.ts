@@ -1,0 +1,180 @@
+/**
+ * `mandate run`: waits for a role, runs a command while it leads the role, and resigns.
+ *
+ * The command starts after the first lease is committed, and is gone before the lease can run out. The role is resigned after the command is
+ * gone. Kafka does not refuse what the command writes after a loss: docs/reference/command-line.md says what that
+ * means.
+ */
+
+import { isPermanent } from '../../base/errors.js'
+import { sleep, systemRuntime } from '../../base/runtime.js'
+import { type LeasePolicy, leasePolicy } from '../../election/policy.js'
+import type { Leadership, LeaseOptions } from '../../index.js'
+import { type ExitStatus, exitCodes, signalExitCode, usageError } from '../exit-codes.js'
+import { printMessage } from '../output/print-message.js'
+import { showProgress } from '../output/progress.js'
+import { Command, checkCommand } from '../run/command.js'
+import type { JobFlags } from '../run/job-flags.js'
+import { type CommandEnd, checkJobFlags, type Job, runOnSchedule, runUnlessDone } from '../run/jobs.js'
+import { type Ending, untilEnding } from '../run/lease-guard.js'
+import { isSilent, waitForRole } from '../run/role-wait.js'
+import { EndedBySignal, isEndSignal, Signals } from '../run/signals.js'
+import { type ClusterFlags, withSession } from '../session.js'
+
+export interface RunFlags extends ClusterFlags, JobFlags {
+  readonly memberId?: string
+  readonly leaseMs?: number
+  readonly graceMs?: number
+  readonly waitMs?: number
+  readonly restart?: boolean
+}
+
+/** A wait for the role is not cut below this because Kafka came late. */
+const shortestWaitMs = 5_000
+/** Longest wait before the role is contended for again after a loss, in ms. */
+const pauseAfterLossMs = 1_000
+/** A resignation that takes longer than this is explained to the user. */
+const slowAfterMs = 2_000
+/** After a signal, a slow broker has this long to note that the role is given up. Otherwise the role is free only after a lease. */
+const closeAfterSignalMs = 3_000
+/** The same if no broker has answered lately: there is little hope, and a person waits for the prompt. */
+const closeInSilenceMs = 700
+/** The command is killed up to this long before the end of the lease, because a busy machine kills late. */
+const longestMarginMs = 2_000
+
+/** Ends like the command, or with a code of `exitCodes` if the role was not free or was lost. */
+export async function run(role: string, words: readonly string[], flags: RunFlags): Promise<ExitStatus> {
+  const [name, ...rest] = words
+  if (name === undefined) throw usageError('run needs a command behind --, as in: mandate run orders -- node worker.js')
+  checkCommand(name)
+  await checkJobFlags(flags)
+  const { memberId, leaseMs, cron, oncePer, interrupted = 'run' } = flags
+  const lease: LeaseOptions = leaseMs === undefined ? {} : { leaseMs }
+  const policy = leasePolicy(lease)
+  const graceMs = graceOf(flags.graceMs, policy)
+  const signals = Signals.take()
+  const { endRequested } = signals
+  const beganAt = systemRuntime.monotonicNow()
+  try {
+    return await withSession(
+      flags,
+      {
+        client: { createTopic: true, ...lease, ...(memberId === undefined ? {} : { memberId }) },
+        roles: [role],
+        signal: endRequested,
+        answerWithinMs: flags.waitMs,
+        closeTimeoutMs: (client) => {
+          if (!endRequested.aborted) return policy.leaseMs
+          return isSilent(client, role) ? closeInSilenceMs : closeAfterSignalMs
+        },
+      },
+      async ({ client, logger }) => {
+        const execute: Job['execute'] = (leadership, variables) => {
+          logger.info({ role, term: leadership.term.toString() }, 'starting the command')
+          return runUnder(leadership, [name, ...rest], variables, { policy, graceMs, signals })
+        }
+        const job = { client, endRequested, execute }
+        if (cron !== undefined) return await runOnSchedule(job, role, cron, flags)
+        let { waitMs } = flags
+        // What was spent on waiting for Kafka is taken off, but not so much that a role could not be won.
+        if (waitMs)
+          waitMs = Math.max(Math.min(waitMs, shortestWaitMs), waitMs - (systemRuntime.monotonicNow() - beganAt))
+        for (;;) {
+          const stop = showProgress(() => `waiting for the role ${JSON.stringify(role)} as ${client.memberId}`)
+          const wait = { role, waitMs, leaseMs: policy.leaseMs, signal: endRequested, printMessage }
+          const leadership = await waitForRole(systemRuntime, client, wait).finally(stop)
+          waitMs = flags.waitMs
+          let end: CommandEnd
+          try {
+            endRequested.throwIfAborted()
+            end =
+              oncePer === undefined
+                ? await execute(leadership, {})
+                : await runUnlessDone(job, leadership, oncePer, {
+                    waitedMs: systemRuntime.monotonicNow() - beganAt,
+                    interrupted,
+                  })
+          } finally {
+            await resign(leadership)
+          }
+          if (end.ending === undefined) return ofCommand(end.status)
+          const { error } = end.ending
+          printMessage(
+            `The role ${JSON.stringify(role)} was lost: ${error?.message ?? 'it could not be renewed in time'}`,
+          )
+          if (flags.restart !== true || endRequested.aborted) return exitCodes.lost
+          if (error !== undefined && isPermanent(error)) throw error
+          await sleep(systemRuntime, (0.5 + systemRuntime.random() / 2) * pauseAfterLossMs, endRequested)
+        }
+      },
+    )
+  } catch (error) {
+    if (error instanceof EndedBySignal) return error.signal
+    throw error
+  }
+}
+
+/** `run` dies of the signals by which people and supervisors end a command. A crash of the command is reported by the exit code alone. */
+function ofCommand(status: ExitStatus): ExitStatus {
+  return typeof status === 'number' || isEndSignal(status) ? status : signalExitCode(status)
+}
+
+/** Runs the command until it ends. Ends the command if the role is lost. */
+async function runUnder(
+  leadership: Leadership,
+  [name, ...words]: readonly [string, ...string[]],
+  variables: Readonly<Record<string, string>>,
+  { policy, graceMs, signals }: { readonly policy: LeasePolicy; readonly graceMs: number; readonly signals: Signals },
+): Promise<CommandEnd> {
+  const command = Command.start(name, words, {
+    ...variables,
+    MANDATE_ROLE: leadership.role,
+    MANDATE_MEMBER: leadership.memberId,
+    MANDATE_TOKEN: leadership.token.toString(),
+    MANDATE_TERM: leadership.term.toString(),
+  })
+  const release = signals.passTo((signal, hadIt) => {
+    if (!hadIt) command.send(signal)
+    // Only TERM surely asks a command to end.
+    if (signal === 'SIGTERM') command.killAt(systemRuntime.monotonicNow() + graceMs)
+  })
+  const over = new AbortController()
+  let ending: Ending | undefined
+  const guard = { graceMs, marginMs: Math.min(longestMarginMs, policy.leaseMs / 20) }
+  void untilEnding(systemRuntime, leadership, guard, over.signal).then((found) => {
+    if (found === undefined) return
+    ending = found
+    command.send('SIGTERM')
+    command.killAt(found.killAt)
+  })
+  try {
+    return { status: await command.ended, ending }
+  } finally {
+    over.abort()
+    release()
+  }
+}
+
+/** Resigns. If no broker answers, that takes the rest of the lease, and the user is told. */
+async function resign(leadership: Leadership): Promise<void> {
+  const slow = systemRuntime.setTimer(slowAfterMs, () =>
+    printMessage(
+      `No broker has confirmed yet that the role ${JSON.stringify(leadership.role)} is given up; waiting for that`,
+    ),
+  )
+  try {
+    await leadership.resign()
+  } finally {
+    slow.cancel()
+  }
+}
+
+function graceOf(graceMs: number | undefined, { leaseMs }: LeasePolicy): number {
+  const max = leaseMs / 2
+  if (graceMs !== undefined && graceMs > max) {
+    throw usageError(
+      `--grace-ms ${graceMs} is above half of the lease (${leaseMs} ms): the command would be told to end before a late renewal could come; take a longer --lease-ms`,
+    )
+  }
+  return graceMs ?? leaseMs / 6
+}

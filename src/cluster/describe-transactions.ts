@@ -1,0 +1,86 @@
+/**
+ * Looks at many roles with a few requests on the `work` channel, for observers.
+ *
+ * No mint may rest on such a look (I10): a challenger looks on the `mint` channel, in its turn. Nothing is repeated.
+ */
+import type { CoordinationError } from '../base/errors.js'
+import type { Runtime } from '../base/runtime.js'
+import { type ClusterConnection, type Node, RequestFailure } from './connection.js'
+import { type Coordinators, transactionKey } from './coordinator.js'
+import { type Deadline, isPast } from './deadline.js'
+import { dispositionOf } from './error-table.js'
+import { throwIfPermanent, unauthorizedError } from './failures.js'
+import { type TransactionLookup, transactionLookup } from './mint.js'
+
+/** What looks need of their cluster. */
+export interface LookupDependencies {
+  readonly connection: ClusterConnection
+  readonly coordinators: Coordinators
+  readonly runtime: Runtime
+}
+
+/** More ids in one request would delay other requests on the channel. */
+const maxIdsAtOnce = 500
+
+/** What a role's coordinator showed, or the `UNAUTHORIZED` of a client that may not ask it. */
+export type ObservedLookup = TransactionLookup | CoordinationError
+
+/**
+ * Looks at each of the roles. The result lacks roles whose coordinator was not found or did not answer in time. A role that this client
+ * may not look at has its `UNAUTHORIZED` there, so that it does not hide the others.
+ *
+ * @throws the bound's reason; CoordinationError where no repetition could succeed.
+ */
+export async function describeTransactions(
+  dependencies: LookupDependencies,
+  roles: readonly string[],
+  deadline: Deadline,
+): Promise<ReadonlyMap<string, ObservedLookup>> {
+  const answers = new Map<string, ObservedLookup>()
+  for (let from = 0; from < roles.length; from += maxIdsAtOnce) {
+    deadline.signal?.throwIfAborted()
+    if (from > 0 && isPast(dependencies.runtime, deadline)) break
+    const { groups, refused } = await dependencies.coordinators.findAll(
+      roles.slice(from, from + maxIdsAtOnce),
+      deadline,
+    )
+    for (const [id, error] of refused) answers.set(id, error)
+    await Promise.all(groups.map(({ node, ids }) => describeAt(dependencies, node, ids, deadline, answers)))
+  }
+  return answers
+}
+
+async function describeAt(
+  { connection, coordinators, runtime }: LookupDependencies,
+  node: Node,
+  ids: readonly string[],
+  deadline: Deadline,
+  answers: Map<string, ObservedLookup>,
+): Promise<void> {
+  const attempted = { operation: 'Describe', resource: `transactional ids such as '${ids[0]}'` }
+  const forget = (id: string): void => {
+    coordinators.noteError(transactionKey(id))
+    coordinators.forget(transactionKey(id))
+  }
+  const sentAt = runtime.monotonicNow()
+  try {
+    const expiresAt = coordinators.requestDeadline(deadline)
+    const request = { api: 'DescribeTransactions', transactionalIds: ids } as const
+    const { transactions } = await connection.request(node, 'work', request, { expiresAt })
+    const answeredAt = runtime.monotonicNow()
+    for (const description of transactions) {
+      const { errorCode, transactionalId } = description
+      const disposition = dispositionOf('DescribeTransactions', errorCode)
+      if (disposition === 'ok' || disposition === 'absent') {
+        answers.set(transactionalId, transactionLookup(description, disposition === 'ok', sentAt, answeredAt))
+      } else if (disposition === 'permanent') {
+        const described = { operation: 'Describe', resource: `transactional id '${transactionalId}'` }
+        answers.set(transactionalId, unauthorizedError('DescribeTransactions', errorCode, described))
+      } else forget(transactionalId)
+    }
+  } catch (error) {
+    if (!(error instanceof RequestFailure)) throw error
+    for (const id of ids) forget(id)
+    throwIfPermanent(error, attempted)
+  }
+}

@@ -1,0 +1,155 @@
+/**
+ * Compares a look with the log: a challenger may mint when the coordinator knows no more than the log shows (I10).
+ *
+ * A look is the answer to a DescribeTransactions of the role, sent after the log was read. It prevents needless take-overs; safety does not
+ * rest on it (I1).
+ */
+import { expiryOf, type HeaderPair, type LeaseEntry } from './lease-entry.js'
+import type { LeasePolicy } from './policy.js'
+import type { Receipt } from './receipt.js'
+import type { RoleState } from './role-state.js'
+
+/** The answer of a DescribeTransactions for the role. */
+export interface Lookup {
+  /** Kafka's word for the state of the transactional id. */
+  readonly state: string
+  readonly producerId: bigint
+  readonly producerEpoch: number
+  /** False when the coordinator does not know the id (105); the fields above then mean nothing. */
+  readonly found: boolean
+  /** Monotonic ms. */
+  readonly sentAt: number
+  /** Monotonic ms. */
+  readonly answeredAt: number
+}
+
+/**
+ * - `mint`: the coordinator agrees with the log.
+ * - `look-again`: the coordinator is finishing a transaction; look again on the schedule of a retried 51.
+ * - `stranger`: the log does not explain the coordinator's pair, so another process minted just now; see `judgeStranger`.
+ */
+export type LookupVerdict = 'mint' | 'look-again' | 'stranger'
+
+/** Whether the coordinator is finishing a transaction of the role or removing its id. No transaction begins before that is done. */
+export function isBeingFinished({ found, state }: Pick<Lookup, 'found' | 'state'>): boolean {
+  return found && (state.startsWith('Prepare') || state === 'Dead')
+}
+
+/**
+ * What `look` means for a challenger. `state` is the one that `applyLookup` returned for this look, and the caller has evaluated the rules of
+ * succession on it again.
+ */
+export function judgeLookup(
+  state: RoleState,
+  lookup: Lookup,
+  context: {
+    /** The finalized `transaction.version` of the cluster. */
+    readonly transactionVersion: number
+    /** Monotonic ms. */
+    readonly now: number
+    readonly ownRegistration: Receipt | undefined
+    /** The own lease length. */
+    readonly leaseMs: number
+  },
+): LookupVerdict {
+  const { lease } = state
+  if (!lookup.found) {
+    const expiry = expiryOf(lease, context.ownRegistration, context.leaseMs)
+    return expiry === undefined || context.now >= expiry ? 'mint' : 'stranger'
+  }
+  if (isBeingFinished(lookup)) return 'look-again'
+  if (lease === undefined) {
+    // The role was resigned long ago and its records are compacted away. Empty or Ongoing shows a member that minted and has not committed yet.
+    return lookup.state === 'CompleteCommit' || lookup.state === 'CompleteAbort' ? 'mint' : 'stranger'
+  }
+  const { pair, risesPerCommit } = referenceOf(lease, context.transactionVersion)
+  if (lookup.producerId !== pair.producerId) return 'stranger'
+  const above = lookup.producerEpoch - pair.producerEpoch
+  if (above === 0) return 'mint'
+  if (isTimeoutAbort(lookup, pair)) return 'mint'
+  // The timeout abort of a transaction after a commit that had raised the epoch.
+  if (risesPerCommit && above === 2 && lookup.state === 'CompleteAbort') return 'mint'
+  return risesPerCommit && above === 1 && isOwnCommit(lookup.state) ? 'mint' : 'stranger'
+}
+
+/** A look that is younger is fresh on a busy machine too, however short the stagger is. */
+const shortestLookupLimitMs = 100
+
+/**
+ * How old a look, and the ListOffsets before it, may be when a mint is sent (I10). In ms. Within one stagger the next member may have
+ * taken over, so a look is not used for longer.
+ */
+export function freshnessLimits(
+  fastestLookupMs: number,
+  { leaseMs, staggerMs }: Pick<LeasePolicy, 'leaseMs' | 'staggerMs'>,
+): { readonly lookupMs: number; readonly endMs: number } {
+  const longest = leaseMs / 3
+  const usual = Math.min(250, Math.max(staggerMs, shortestLookupLimitMs))
+  return {
+    lookupMs: Math.min(Math.max(usual, 2 * fastestLookupMs), longest),
+    endMs: Math.min(Math.max(500, 5 * fastestLookupMs), longest),
+  }
+}
+
+/**
+ * Whether a mint may be sent (I10), by the ms since the look was sent and since the ListOffsets was sent that fixed the end of the
+ * log before it.
+ */
+export function isFresh(
+  ages: { readonly lookupMs: number; readonly endMs: number },
+  fastestLookupMs: number,
+  policy: Pick<LeasePolicy, 'leaseMs' | 'staggerMs'>,
+): boolean {
+  const limits = freshnessLimits(fastestLookupMs, policy)
+  return ages.lookupMs < limits.lookupMs && ages.endMs < limits.endMs
+}
+
+/**
+ * The pair that a look is compared with. `risesPerCommit`: the lease may be of a client whose epoch rises at each commit, so that the
+ * coordinator's epoch is one above the one in the header of its last record.
+ */
+export function referenceOf(
+  lease: LeaseEntry,
+  transactionVersion: number,
+): { readonly pair: HeaderPair; readonly risesPerCommit: boolean } {
+  const risesPerCommit = lease.incarnation === undefined && transactionVersion >= 2
+  return lease.kind === 'lease' && !risesPerCommit
+    ? { pair: lease.token, risesPerCommit }
+    : { pair: lease.header, risesPerCommit }
+}
+
+/**
+ * Whether `look` shows that the broker aborted the last transaction under `pair` because of its timeout, which raises the epoch once. The
+ * first step of a challenger, which aborts that transaction, looks the same.
+ */
+export function isTimeoutAbort(lookup: Lookup, pair: HeaderPair): boolean {
+  return (
+    lookup.found &&
+    lookup.state === 'CompleteAbort' &&
+    lookup.producerId === pair.producerId &&
+    lookup.producerEpoch === pair.producerEpoch + 1
+  )
+}
+
+/**
+ * Whether the pair that a challenger was given after `look` must be minted once more (I3). A deposed client that ends its transaction by
+ * EndTxn 5 is handed the epoch after its own. So one mint is enough only where the epoch before belongs to a member of this library, which
+ * never uses that version, or to nobody. `lease` is what the lease key held at the look.
+ */
+export function needsSecondMint(lease: LeaseEntry | undefined, lookup: Lookup, minted: HeaderPair): boolean {
+  // The coordinator begins a new producer id for a role that it does not know.
+  if (!lookup.found) return minted.producerEpoch !== 0
+  if (lease === undefined || lease.kind === 'unreadable' || lease.incarnation === undefined) return true
+  const { pair } = referenceOf(lease, 0)
+  const isOurs = isSamePair(lookup, pair) || isTimeoutAbort(lookup, pair)
+  return !isOurs || !isSamePair(minted, { ...lookup, producerEpoch: lookup.producerEpoch + 1 })
+}
+
+function isSamePair(a: HeaderPair, b: HeaderPair): boolean {
+  return a.producerId === b.producerId && a.producerEpoch === b.producerEpoch
+}
+
+/** Whether an epoch one above the lease comes from the holder's own commit. After another member's mint the state is Empty. */
+export function isOwnCommit(state: string): boolean {
+  return state === 'CompleteCommit' || state === 'Ongoing' || state === 'PrepareCommit'
+}

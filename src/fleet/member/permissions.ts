@@ -1,0 +1,25 @@
+/** Whether this process may bury other members of its fleet. Otherwise a dead one would keep its entities for ever. */
+
+import { coordinationError } from '../../base/errors.js'
+import type { Services } from '../../client/internals.js'
+import type { Deadline } from '../../cluster/deadline.js'
+import { Survey } from '../../cluster/survey.js'
+import type { FleetName } from '../../format/fleet/names.js'
+
+/**
+ * A right that holds for `FLEET/` itself, which is no member's id, holds for all ids that begin with it. Where no broker answers in time, nothing is said
+ * here.
+ *
+ * @throws `UNAUTHORIZED` without WRITE on the transactional ids of all members; the signal's reason.
+ */
+export async function checkPermissions(services: Services, fleet: FleetName, deadline: Deadline): Promise<void> {
+  const { connection, coordinators, runtime, settings } = services
+  const survey = new Survey({ connection, coordinators, runtime, requestTimeoutMs: settings.requestTimeoutMs })
+  const asked = await survey.mayWriteUnder(`${fleet}/`, deadline)
+  // Without any right to the id, the broker does not even say who coordinates it.
+  const isRefused = asked.kind === 'forbidden' || (asked.kind === 'answered' && !asked.value)
+  if (!isRefused) return
+  const resource = `all transactional ids that begin with '${fleet}/'`
+  const message = `Write on ${resource}: the broker refused it, and members need it to take over from dead ones; grant WRITE on TransactionalId '${fleet}/' with the pattern type PREFIXED`
+  throw coordinationError('UNAUTHORIZED', message, { operation: 'Write', resource })
+}

@@ -1,0 +1,172 @@
+/**
+ * Carries out the requests for this member: its weight, its drain, its decommission, and moves of what it owns.
+ *
+ * Each round compares the log with the member's state. So a request survives an aborted transaction and a lost term, and needs no answer.
+ */
+
+import type { Runtime, Timer } from '../../base/runtime.js'
+import type { EntityName } from '../../format/fleet/names.js'
+import type { RequestRow } from '../../format/fleet/request.js'
+import type { MemberId } from '../../format/names.js'
+import { IdleList } from '../entities/idle-list.js'
+import type { HandoffOptions, Move } from '../entities/served-entities.js'
+import type { TermControl } from '../entities/served-entity.js'
+import { isBarred, isToDrain, requestedMove, requestedWeight } from '../log/requests.js'
+import type { Member } from '../member/member.js'
+import { areOthersSaturated, longestStall } from './blocked.js'
+
+export interface ReconcilerOptions {
+  readonly member: Member
+  readonly runtime: Runtime
+  /** The weight without a request. */
+  readonly weight: number
+  /** Shards need no such calls: the fair share follows the member's row. */
+  readonly entities: {
+    terms(): Iterable<TermControl>
+    successors(): (entity: EntityName) => MemberId | undefined
+    handOff(moves: readonly Move[], options: HandoffOptions): Promise<void>
+  }
+  /** The terms of entities and shards. */
+  terms(): readonly TermControl[]
+}
+
+const roundIntervalMs = 1_000
+const drainGraceMs = 30_000
+const moveGraceMs = 5_000
+/** A forced move still gives `finish` this time, so an entity that is well ends cleanly. */
+const forceAfterMs = 5_000
+
+export class Reconciler {
+  readonly #options: ReconcilerOptions
+  readonly #unlisten: readonly (() => void)[]
+  /** Terms that wait for their turn in the drain. */
+  readonly #queued = new WeakSet<TermControl>()
+  readonly #begunMoves = new WeakMap<TermControl, RequestRow>()
+  readonly #forced: IdleList<TermControl>
+  #nextRound: Timer | undefined
+  #isLeaving = false
+  #isRetiring = false
+
+  constructor(options: ReconcilerOptions) {
+    const { member, runtime } = options
+    this.#options = options
+    this.#forced = new IdleList(runtime, forceAfterMs, (term) => term.force())
+    this.#unlisten = [
+      member.listen({ running: () => this.#round(), lost: () => undefined }),
+      member.log.listen({
+        changed: (keys) => {
+          if (keys?.some(({ kind }) => kind in member.log.view.requests) ?? true) this.#round()
+        },
+        ended: () => undefined,
+      }),
+    ]
+  }
+
+  /** Tells the others that this member is draining, which no request takes back. The caller gives the work away. */
+  leave(): void {
+    this.#isLeaving = true
+    void this.#options.member.updateRow({ isDraining: true })
+    this.#roundLater()
+  }
+
+  close(): void {
+    for (const unlisten of this.#unlisten) unlisten()
+    this.#nextRound?.cancel()
+    this.#forced.clear()
+  }
+
+  #round(): void {
+    const { member } = this.#options
+    if (member.session === undefined) return
+    const { view } = member.log
+    const isDraining = this.#isLeaving || isToDrain(view, member.member)
+    const weight = requestedWeight(view, member.member) ?? this.#options.weight
+    const blocked = isDraining ? this.#blocked() : undefined
+    const { facts } = member
+    // The row is queued before the handoffs, so nobody places their entities here again.
+    if (isDraining !== facts.isDraining || weight !== facts.weight || blocked !== facts.blocked) {
+      void member.updateRow({ isDraining, weight, blocked })
+    }
+    const hasMoves = this.#beginMoves()
+    if (this.#mayDrain()) this.#drain()
+    if (this.#mayRetire()) void this.#retire()
+    if (isDraining || hasMoves) this.#roundLater()
+  }
+
+  #roundLater(): void {
+    this.#nextRound ??= this.#options.runtime.setTimer(roundIntervalMs, () => {
+      this.#nextRound = undefined
+      this.#round()
+    })
+  }
+
+  #blocked(): string | undefined {
+    const { member, entities, runtime } = this.#options
+    const lacksRoom = !this.#isLeaving && areOthersSaturated(member)
+    if (lacksRoom && [...entities.terms()].some(({ isEnding }) => !isEnding)) {
+      return 'all other members are saturated; add members'
+    }
+    // A lost term holds up the drain only if the session has gone on, and so still owns the entity.
+    const owned = this.#options.terms().filter(({ name, isLost }) => !isLost || member.termOf(name) !== undefined)
+    return longestStall(owned, runtime.monotonicNow())
+  }
+
+  #mayDrain(): boolean {
+    const { member } = this.#options
+    return !this.#isLeaving && isToDrain(member.log.view, member.member) && !areOthersSaturated(member)
+  }
+
+  #drain(): void {
+    const { entities } = this.#options
+    const successorOf = entities.successors()
+    const terms = [...entities.terms()].filter((term) => !term.isEnding && !this.#queued.has(term))
+    const moves = terms.map((term): Move => {
+      this.#queued.add(term)
+      const isWanted = (): boolean => {
+        this.#queued.delete(term)
+        return this.#mayDrain()
+      }
+      return { entity: term.name, to: () => successorOf(term.name), isWanted }
+    })
+    if (moves.length > 0) void entities.handOff(moves, { reason: 'drain', graceMs: drainGraceMs })
+  }
+
+  /** Returns whether any request for a move is in force for this member. */
+  #beginMoves(): boolean {
+    const { member } = this.#options
+    const { view } = member.log
+    const requests = new Map<EntityName, RequestRow>()
+    for (const name of view.requests.move.newest.keys()) {
+      const request = member.termOf(name) === undefined ? undefined : requestedMove(view, name)
+      if (request !== undefined) requests.set(name, request)
+    }
+    if (requests.size === 0) return false
+    for (const term of this.#options.terms()) {
+      const request = requests.get(term.name)
+      if (request !== undefined && this.#begunMoves.get(term) !== request) this.#move(term, request)
+    }
+    return true
+  }
+
+  /** The term looks up the requested target itself when it ends, because it may be on its way out already. */
+  #move(term: TermControl, request: RequestRow): void {
+    const { entities } = this.#options
+    this.#begunMoves.set(term, request)
+    const move = { entity: term.name, to: () => entities.successors()(term.name) }
+    void entities.handOff([move], { reason: 'operator', graceMs: request.isForced ? 0 : moveGraceMs })
+    if (request.isForced && !this.#forced.has(term)) this.#forced.add(term)
+  }
+
+  #mayRetire(): boolean {
+    const { log, member, session } = this.#options.member
+    if (this.#isLeaving || session === undefined || !isBarred(log.view, member)) return false
+    return !log.view.owned.has(session) && this.#options.terms().every(({ isLost }) => isLost)
+  }
+
+  async #retire(): Promise<void> {
+    if (this.#isRetiring) return
+    this.#isRetiring = true
+    await this.#options.member.retire(() => this.#mayRetire())
+    this.#isRetiring = false
+  }
+}

@@ -1,0 +1,98 @@
+/** The command line on a cluster with log-in and ACLs: every way to give the credentials, messages of refusals, and no secret in any of them. */
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { afterAll, beforeAll, expect, test } from 'vitest'
+import type { KafkaClusterOptions } from '../brokers/cluster.js'
+import { describeWithOwnKafka } from '../brokers/suites.js'
+import { mandate } from './mandate.js'
+
+const password = 'hunter2"\\ x'
+const login = 'org.apache.kafka.common.security.plain.PlainLoginModule'
+
+const withRights: KafkaClusterOptions = {
+  nodes: 1,
+  transactionVersion: 2,
+  saslUsers: { operator: 'hunter2', stranger: 's' },
+  overrides: {
+    'authorizer.class.name': 'org.apache.kafka.metadata.authorizer.StandardAuthorizer',
+    'super.users': 'User:ANONYMOUS;User:operator',
+  },
+}
+
+describeWithOwnKafka('the command line on a cluster with log-in', withRights, (cluster) => {
+  let folder = ''
+  let brokers = ''
+
+  beforeAll(async () => {
+    folder = mkdtempSync(join(tmpdir(), 'mandate-cli-'))
+    brokers = `127.0.0.1:${cluster().nodes[0]?.saslPort}`
+    expect(await mandate(['init'], { environment: { KAFKA_BROKERS: cluster().bootstrap.join(',') } })).toMatchObject({
+      code: 0,
+    })
+  })
+  afterAll(() => rmSync(folder, { recursive: true }))
+
+  const variables = (username: string, secret: string): Record<string, string> => ({
+    KAFKA_BROKERS: brokers,
+    KAFKA_SASL_MECHANISM: 'PLAIN',
+    KAFKA_SASL_USERNAME: username,
+    KAFKA_SASL_PASSWORD: secret,
+  })
+
+  function fileOf(name: string, lines: readonly string[]): string {
+    const path = join(folder, name)
+    writeFileSync(path, lines.join('\n'))
+    return path
+  }
+
+  test('logs in by variables, by a file of the password, and by a file of Java or librdkafka', async () => {
+    const { KAFKA_SASL_PASSWORD: secret = '', ...others } = variables('operator', 'hunter2')
+    const java = fileOf('java.properties', [
+      `bootstrap.servers=${brokers}`,
+      'security.protocol=SASL_PLAINTEXT',
+      'sasl.mechanism=PLAIN',
+      `sasl.jaas.config=${login} required username="operator" password="${secret}";`,
+    ])
+    const librdkafka = fileOf('librdkafka.properties', [
+      `bootstrap.servers=${brokers}`,
+      'security.protocol=sasl_plaintext',
+      'sasl.mechanisms=PLAIN',
+      'sasl.username=operator',
+      `sasl.password=${secret}`,
+    ])
+    const attempts = [
+      mandate(['roles'], { environment: { ...others, KAFKA_SASL_PASSWORD: secret } }),
+      mandate(['roles'], { environment: { ...others, KAFKA_SASL_PASSWORD_FILE: fileOf('secret', [secret, '']) } }),
+      mandate(['roles', '--config', java]),
+      mandate(['roles', '--config', librdkafka]),
+    ]
+    for (const { code, stderr } of await Promise.all(attempts)) expect([code, stderr]).toEqual([0, ''])
+  })
+
+  test.each(['debug', 'warn'])(
+    'ends with 7 for credentials that are refused, and tells no secret at level %s',
+    async (level) => {
+      for (const words of [['roles'], ['doctor'], ['run', 'orders', '--', 'true']]) {
+        const [subcommand = '', ...rest] = words
+        const environment = variables('operator', password)
+        const { code, stdout, stderr } = await mandate([subcommand, '--log-level', level, ...rest], { environment })
+        expect([subcommand, code]).toEqual([subcommand, 7])
+        expect(stderr).toContain('mandate: ')
+        expect(stdout + stderr).not.toContain('hunter2')
+      }
+    },
+  )
+
+  test('ends with 7 for a permission that is missing, and names it', async () => {
+    const environment = variables('stranger', 's')
+    const described = await mandate(['describe', 'orders'], { environment })
+    expect(described.code).toBe(7)
+    expect(described.stderr).toContain('__coordination_state')
+    const run = await mandate(['run', 'orders', '--', 'true'], { environment })
+    expect(run.code).toBe(7)
+    const examined = await mandate(['doctor', '-o', 'ndjson'], { environment })
+    expect(examined.code).toBe(11)
+    expect(examined.stdout).toContain('"code":"permission-missing"')
+  })
+})
