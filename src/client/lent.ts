@@ -4,7 +4,7 @@ import { coordinationError } from '../base/errors.js'
 import type { Role } from '../format/names.js'
 import type { Services } from './context/services.js'
 import type { AskOptions, Question } from './options.js'
-import { Leadership } from './term/leadership.js'
+import type { Leadership } from './term/leadership.js'
 
 /** The part that this process has in a fleet. */
 export interface FleetStats {

@@ -3,7 +3,7 @@
 import { badValueError } from '../base/config-errors.js'
 import { booleanOption, checkNames, checkSignal, checkTimeout } from '../base/option-checks.js'
 import type { Deadline } from '../cluster/deadline.js'
-import { FencingToken } from '../format/token.js'
+import type { FencingToken } from '../format/token.js'
 
 /** Lengths of a lease in milliseconds. `acquire` and `lead` may override the client's for one role. */
 export interface LeaseOptions {

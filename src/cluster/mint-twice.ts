@@ -5,9 +5,9 @@
  * It must not decide whether to mint: a challenge decides by the rules, an operator without them.
  */
 
-import { Coordinators } from './coordinator.js'
+import type { Coordinators } from './coordinator.js'
 import type { Deadline } from './deadline.js'
-import { Minting, mintExpecting, type ProducerPair, type Turn } from './mint.js'
+import { type Minting, mintExpecting, type ProducerPair, type Turn } from './mint.js'
 
 /** What came of both mints. */
 export type Minted =

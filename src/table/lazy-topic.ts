@@ -3,7 +3,7 @@
 import { isCoordinationError } from '../base/errors.js'
 import { withSignal } from '../base/linked-signal.js'
 import type { Runtime } from '../base/runtime.js'
-import { Metadata } from '../cluster/metadata.js'
+import type { Metadata } from '../cluster/metadata.js'
 
 export interface LazyTopicOptions<Reader> {
   readonly metadata: Metadata

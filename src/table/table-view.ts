@@ -5,9 +5,9 @@
  * until the new one has reached the end, so they never see a part of the log as the whole.
  */
 
-import { CoordinationError } from '../base/errors.js'
+import type { CoordinationError } from '../base/errors.js'
 import type { Deadline } from '../cluster/deadline.js'
-import { type EndReached, Follower } from '../cluster/read/follower.js'
+import type { EndReached, Follower } from '../cluster/read/follower.js'
 import type { SettledRecord } from '../cluster/read/markers.js'
 import type { Diagnostics } from '../telemetry/diagnostics.js'
 import type { TakenRecord } from './rows.js'

@@ -27,7 +27,7 @@ async function silentBroker(): Promise<string> {
 async function reach(
   brokers: readonly string[],
   patienceMs = 5_000,
-  tell = (_: string): void => undefined,
+  printMessage = (_: string): void => undefined,
   options: Partial<ClientOptions> = {},
 ): Promise<CoordinationClient> {
   const logger = pino({ level: 'silent' })
@@ -44,7 +44,7 @@ async function reach(
     patienceMs,
     explainAfterMs: 200,
     signal: undefined,
-    tell,
+    printMessage,
   })
   undo.push(() => client.close())
   return client

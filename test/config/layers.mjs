@@ -38,7 +38,7 @@ const layers = {
   'client/context/connect.ts': `${inClient} kafka/** version.ts`,
   'client/{write,observe,verify}/': inClient,
   'client/term/': `${inClient} client/write/`,
-  'client/campaign/': `${inClient} client/term/{term,won-term}.ts`,
+  'client/campaign/': `${inClient} client/term/{leadership,term,won-term}.ts`,
   'client/operate/': `${inClient} client/observe/describe.ts`,
   'client/jobs/': `${inClient} client/observe/describe.ts client/term/{leadership,term,term-notes}.ts npm:croner`,
   'client/{client,internals,lent}.ts': `${belowClient} client/**`,

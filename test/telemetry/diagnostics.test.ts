@@ -57,8 +57,8 @@ describe('diagnostics', () => {
     const throwing = (): never => {
       throw new Error('the disk is full')
     }
-    const { tell, warn } = diagnosticsTo({ debug: throwing, info: throwing, warn: throwing, error: throwing })
-    tell('resigned', resigned)
+    const { emit, warn } = diagnosticsTo({ debug: throwing, info: throwing, warn: throwing, error: throwing })
+    emit('resigned', resigned)
     warn({}, 'x')
     expect(seen).toEqual([resigned])
   })

@@ -3,7 +3,7 @@
 import { badValueError } from '../../base/config-errors.js'
 import { checkNames, checkSignal, checkWork } from '../../base/option-checks.js'
 import type { Services } from '../context/services.js'
-import { Term } from '../term/term.js'
+import type { Term } from '../term/term.js'
 import { Journal } from './journal.js'
 import { makeUpOf } from './plan.js'
 import type { DueRun } from './runs.js'

@@ -5,7 +5,7 @@
 import { badValueError } from '../../base/config-errors.js'
 import type { MemberId, Role } from '../../format/names.js'
 import { encodeNoteRow } from '../../format/notes/rows.js'
-import { FencingToken } from '../../format/token.js'
+import type { FencingToken } from '../../format/token.js'
 import type { RoleNote } from '../logs/notes-view.js'
 import type { Sendable } from '../write/codec.js'
 import type { TransactionScope } from '../write/guarded-transaction.js'

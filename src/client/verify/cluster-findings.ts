@@ -173,7 +173,7 @@ const optionalTopics = {
   notes: { count: notesPartitions, users: 'the members that use notes or schedules', flag: '--notes' },
 }
 
-/** The fleet topic or of notes. A cluster without them has none, and no finding about it. */
+/** The fleet topic or the notes topic. A cluster without them has none, and no finding about it. */
 export function judgeOptionalTopic(of: 'fleets' | 'notes', check: TopicCheck): readonly Judgement[] {
   const { count, users, flag } = optionalTopics[of]
   const { name, topic, settings } = check
@@ -192,7 +192,10 @@ export function judgeOptionalTopic(of: 'fleets' | 'notes', check: TopicCheck): r
   }
   findings.push(...judgeReplication(check, topic.value, 'topic-replication'))
   if (settings.kind !== 'answered') {
-    return [...findings, notChecked(`the settings of the ${of}' topic`, settings, { topic: name })]
+    return [
+      ...findings,
+      notChecked(`the settings of the ${of === 'fleets' ? 'fleet' : of} topic`, settings, { topic: name }),
+    ]
   }
   return [...findings, ...judgeTopicSettings(name, settings.value, optionalTopicRules)]
 }

@@ -15,7 +15,7 @@ import {
 import { type Deadline, requestDeadline } from '../deadline.js'
 import { type Attempted, dispositionOf } from '../error-table.js'
 import { checkAnswer, OperatingFailure } from '../failures.js'
-import { Metadata, type PartitionLeader } from '../metadata.js'
+import type { Metadata, PartitionLeader } from '../metadata.js'
 
 export interface ReadDependencies {
   readonly connection: ClusterConnection

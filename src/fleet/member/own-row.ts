@@ -1,7 +1,7 @@
 /** Publishes the fields of a member's own row, one write after the other, so that an older row never follows a newer one. */
 
 import { sleep } from '../../base/runtime.js'
-import { type Services, Term } from '../../client/internals.js'
+import type { Services, Term } from '../../client/internals.js'
 import { backoffMs } from '../../cluster/retry.js'
 import type { FleetName } from '../../format/fleet/names.js'
 import type { MemberFacts } from './membership.js'

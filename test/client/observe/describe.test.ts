@@ -64,7 +64,7 @@ async function observing(
     log: async () => log,
     transactionVersion: async () => 2,
     minting: {
-      lookup: async () => ({
+      describeTransaction: async () => ({
         found: true,
         state: now().lookup,
         producerId: 7n,
