@@ -8,7 +8,7 @@
 import { withCallerLines } from '../base/caller-lines.js'
 import { type CoordinationError, coordinationError } from '../base/errors.js'
 import { linkedSignal, withSignal } from '../base/linked-signal.js'
-import { checkNames, checkWork } from '../base/option-checks.js'
+import { checkWork } from '../base/option-checks.js'
 import { sleep } from '../base/runtime.js'
 import type { ClusterConnection } from '../cluster/connection.js'
 import type { PastTerm } from '../election/history.js'
@@ -35,12 +35,7 @@ import { type PaddingProgress, type PreparedTopic, prepareCoordinationTopic } fr
 import {
   type AcquireOptions,
   type AskOptions,
-  checkAskOptions,
-  checkCloseOptions,
-  checkDescribeOptions,
-  checkLeadOptions,
-  checkPrepareOptions,
-  checkWatchOptions,
+  checkCallOptions,
   type DeposeOptions,
   type DescribeOptions,
   type LeadOptions,
@@ -160,7 +155,7 @@ export class CoordinationClient implements AsyncDisposable {
   ): Promise<T | undefined> {
     this.#throwIfClosed()
     checkWork(work)
-    checkLeadOptions(options)
+    checkCallOptions('lead', options)
     return await this.#leads.run(parseRole(role), work, options)
   }
 
@@ -209,16 +204,18 @@ export class CoordinationClient implements AsyncDisposable {
     options: { readonly signal?: AbortSignal | undefined } = {},
   ): Promise<'removed' | 'not-free' | 'no-topic'> {
     const parsed = parseRole(role)
-    checkNames('forget', options, new Set(['signal']))
+    checkCallOptions('forget', options)
     const hasTopic = await this.#ask(options, `forget('${role}')`, (deadline) =>
       this.#services.notes.readIfPresent([], deadline),
     )
     if (!hasTopic) return 'no-topic'
     const leadership = await this.#campaigns.tryAcquire(parsed, options)
     if (leadership === undefined) return 'not-free'
-    await termOf(leadership)
-      .notes.forget()
-      .finally(() => leadership.resign())
+    try {
+      await termOf(leadership).notes.forget()
+    } finally {
+      await leadership.resign()
+    }
     return 'removed'
   }
 
@@ -239,7 +236,7 @@ export class CoordinationClient implements AsyncDisposable {
    */
   async describe(role: string, options: DescribeOptions = {}): Promise<StatusWithNote> {
     const parsed = parseRole(role)
-    checkDescribeOptions(options)
+    checkCallOptions('describe', options)
     const { notes, ...ask } = options
     return await this.#ask(ask, `describe('${role}')`, async (deadline) => {
       const status = await describeRole(this.#services, parsed, deadline)
@@ -283,7 +280,7 @@ export class CoordinationClient implements AsyncDisposable {
     options: { readonly signal?: AbortSignal | undefined; readonly notes?: boolean | undefined } = {},
   ): AsyncIterableIterator<StatusWithNote> {
     this.#throwIfClosed()
-    checkWatchOptions(options)
+    checkCallOptions('watch', options)
     const watched = roles === undefined ? undefined : new Set(listOfRoles(roles).map(parseRole))
     return new Watch(this.#services, watched, [options.signal, this.#closing.signal], options.notes)
   }
@@ -337,7 +334,7 @@ export class CoordinationClient implements AsyncDisposable {
    * @throws as `describe`; `CONFIG` where `aboveTerm` would take more records.
    */
   async prepareTopic(options: PrepareTopicOptions = {}): Promise<PreparedTopic> {
-    checkPrepareOptions(options)
+    checkCallOptions('prepareTopic', options)
     const { fleet: withFleet = false, notes: withNotes = false, aboveTerm, onProgress, ...ask } = options
     const padding = aboveTerm === undefined ? undefined : { aboveTerm, onProgress }
     return await this.#ask(ask, 'prepareTopic()', (deadline) =>
@@ -380,7 +377,7 @@ export class CoordinationClient implements AsyncDisposable {
   async #ask<T>(options: AskOptions, what: string, question: Question<T>): Promise<T> {
     this.#throwIfClosed()
     const { runtime, settings } = this.#services
-    checkAskOptions(options)
+    checkCallOptions('roles, history, runs, depose, checkToken and verify', options)
     const timeoutMs = options.timeoutMs ?? 3 * settings.requestTimeoutMs
     const late = new AbortController()
     const { signal, unlink } = linkedSignal([options.signal, this.#closing.signal, late.signal])
@@ -406,7 +403,7 @@ export class CoordinationClient implements AsyncDisposable {
   async #checkAndClose(options: { timeoutMs?: number | undefined }): Promise<void> {
     let timeoutMs = options?.timeoutMs
     try {
-      checkCloseOptions(options)
+      checkCallOptions('close', options)
     } catch (error) {
       timeoutMs = undefined
       throw error

@@ -1,7 +1,6 @@
 /** The options of a client's calls: their types, and the checks that need no cluster. */
-
 import { badValueError } from '../base/config-errors.js'
-import { booleanOption, checkNames, checkSignal, checkTimeout } from '../base/option-checks.js'
+import { checkNames, checkSignal, checkTimeout } from '../base/option-checks.js'
 import type { Deadline } from '../cluster/deadline.js'
 import type { FencingToken } from '../format/token.js'
 
@@ -57,93 +56,57 @@ export interface DeposeOptions extends AskOptions {
   readonly token?: FencingToken | string | undefined
 }
 
-export const acquireOptionNames: ReadonlySet<string> = new Set([
-  'signal',
-  'leaseMs',
-  'renewIntervalMs',
-  'staggerMs',
-  'transactionTimeoutMs',
-])
+const leaseNames = ['leaseMs', 'renewIntervalMs', 'staggerMs', 'transactionTimeoutMs']
 
-const leadOptionNames: ReadonlySet<string> = new Set([...acquireOptionNames, 'onError'])
+type Call =
+  | ('acquire and tryAcquire' | 'lead' | 'schedule' | 'runOncePer' | 'forget' | 'send' | 'transact' | 'close')
+  | ('roles, history, runs, depose, checkToken and verify' | 'describe' | 'watch' | 'prepareTopic')
 
-const closeOptionNames: ReadonlySet<string> = new Set(['timeoutMs'])
-const askOptionNames: ReadonlySet<string> = new Set(['signal', 'timeoutMs'])
-const prepareOptionNames: ReadonlySet<string> = new Set([
-  ...askOptionNames,
-  'fleet',
-  'notes',
-  'aboveTerm',
-  'onProgress',
-])
-const watchOptionNames = new Set(['signal', 'notes'])
-const describeOptionNames: ReadonlySet<string> = new Set([...askOptionNames, 'notes'])
-
-const sendOptionNames: ReadonlySet<string> = new Set(['offsets'])
-const transactOptionNames: ReadonlySet<string> = new Set(['timeoutMs'])
-
-/** @throws `CONFIG` for an unknown option or a value that is no AbortSignal. */
-export function checkAcquireOptions(options: object & { readonly signal?: unknown }): void {
-  checkNames('acquire and tryAcquire', options, acquireOptionNames)
-  checkSignal(options.signal)
+const namesByCall: Readonly<Record<Call, ReadonlySet<string>>> = {
+  'acquire and tryAcquire': new Set(['signal', ...leaseNames]),
+  lead: new Set(['signal', ...leaseNames, 'onError']),
+  schedule: new Set(['signal', ...leaseNames, 'timeZone', 'missed', 'interrupted']),
+  runOncePer: new Set(['signal', 'waitedMs', 'interrupted']),
+  forget: new Set(['signal']),
+  'roles, history, runs, depose, checkToken and verify': new Set(['signal', 'timeoutMs']),
+  describe: new Set(['signal', 'timeoutMs', 'notes']),
+  watch: new Set(['signal', 'notes']),
+  prepareTopic: new Set(['signal', 'timeoutMs', 'fleet', 'notes', 'aboveTerm', 'onProgress']),
+  send: new Set(['offsets']),
+  transact: new Set(['timeoutMs']),
+  close: new Set(['timeoutMs']),
 }
 
-/** @throws `CONFIG` for an unknown option, a value that is no AbortSignal, or a bad `onError`. */
-export function checkLeadOptions(options: { readonly signal?: unknown; readonly onError?: unknown }): void {
-  checkNames('lead', options, leadOptionNames)
-  checkSignal(options.signal)
-  const { onError } = options
-  if (onError !== undefined && onError !== 'reject' && onError !== 'retry') {
-    throw badValueError('onError', onError, "'reject' or 'retry'")
+const isRunOrSkip = (value: unknown): boolean => value === 'run' || value === 'skip'
+const isBoolean = (value: unknown): boolean => typeof value === 'boolean'
+
+/** Options without a row are checked where they are used. */
+const wantedValues: Readonly<Record<string, readonly [isValid: (value: unknown) => boolean, wanted: string]>> = {
+  onError: [(value) => value === 'reject' || value === 'retry', "'reject' or 'retry'"],
+  missed: [isRunOrSkip, "'run' or 'skip'"],
+  interrupted: [isRunOrSkip, "'run' or 'skip'"],
+  waitedMs: [(value) => Number.isFinite(value) && Number(value) >= 0, 'milliseconds from 0'],
+  fleet: [isBoolean, 'true or false'],
+  notes: [isBoolean, 'true or false'],
+  aboveTerm: [(value) => typeof value === 'bigint' && value >= 0n, 'a term, such as 4711n'],
+  onProgress: [(value) => typeof value === 'function', 'a function that takes how far it is'],
+}
+
+/** @throws `CONFIG` for an unknown option or a bad value. */
+export function checkCallOptions(call: Call, options: object): void {
+  const names = namesByCall[call]
+  checkNames(call, options, names)
+  for (const name of names) {
+    const value: unknown = Reflect.get(options, name)
+    if (value === undefined) continue
+    const [isValid, wanted = ''] = wantedValues[name] ?? []
+    if (isValid?.(value) === false) throw badValueError(name, value, wanted)
+    if (name === 'signal') checkSignal(value)
+    if (name !== 'timeoutMs') continue
+    // `close` also takes 0, which waits for nothing, and Infinity.
+    if (call !== 'close') checkTimeout(value)
+    else if (!(typeof value === 'number' && value >= 0)) throw badValueError(name, value, 'milliseconds from 0')
   }
-}
-
-/** @throws `CONFIG` for an unknown option, a value that is no AbortSignal, or a bad `timeoutMs`. */
-export function checkAskOptions(options: { readonly signal?: unknown; readonly timeoutMs?: unknown }): void {
-  checkNames('roles, history, runs, depose, checkToken and verify', options, askOptionNames)
-  checkSignal(options.signal)
-  checkTimeout(options.timeoutMs)
-}
-
-/** @throws `CONFIG` for an unknown option or a bad `timeoutMs`. 0 waits for nothing, Infinity until all is done. */
-export function checkCloseOptions(options: { readonly timeoutMs?: unknown }): void {
-  checkNames('close', options, closeOptionNames)
-  const { timeoutMs } = options
-  if (timeoutMs !== undefined && !(typeof timeoutMs === 'number' && timeoutMs >= 0)) {
-    throw badValueError('timeoutMs', timeoutMs, 'milliseconds from 0')
-  }
-}
-
-/** @throws `CONFIG` for an unknown option or a bad `aboveTerm`. */
-export function checkPrepareOptions(options: {
-  readonly fleet?: unknown
-  readonly notes?: unknown
-  readonly aboveTerm?: unknown
-  readonly onProgress?: unknown
-}): void {
-  checkNames('prepareTopic', options, prepareOptionNames)
-  const { fleet, aboveTerm, onProgress } = options
-  booleanOption('fleet', fleet, false)
-  booleanOption('notes', options.notes, false)
-  if (aboveTerm !== undefined && (typeof aboveTerm !== 'bigint' || aboveTerm < 0n)) {
-    throw badValueError('aboveTerm', aboveTerm, 'a term, such as 4711n')
-  }
-  if (onProgress !== undefined && typeof onProgress !== 'function') {
-    throw badValueError('onProgress', onProgress, 'a function that takes how far it is')
-  }
-}
-
-/** @throws `CONFIG` for an unknown option or a value that is no AbortSignal. */
-export function checkWatchOptions(options: { readonly signal?: unknown; readonly notes?: unknown }): void {
-  checkNames('watch', options, watchOptionNames)
-  checkSignal(options.signal)
-  booleanOption('notes', options.notes, false)
-}
-
-/** @throws `CONFIG` for an unknown option or a bad `notes`. */
-export function checkDescribeOptions(options: { readonly notes?: unknown }): void {
-  checkNames('describe', options, describeOptionNames)
-  booleanOption('notes', options.notes, false)
 }
 
 /** @throws `CONFIG` for anything but a name or a list of names. */
@@ -153,17 +116,6 @@ export function listOfRoles(roles: string | readonly string[]): readonly string[
     throw badValueError('roles', roles, 'a role, a list of roles that is not empty, or nothing for all of them')
   }
   return roles
-}
-
-/** @throws `CONFIG` for an unknown option. */
-export function checkSendOptions(options: object): void {
-  checkNames('send', options, sendOptionNames)
-}
-
-/** @throws `CONFIG` for an unknown option or a bad `timeoutMs`. */
-export function checkTransactOptions(options: { readonly timeoutMs?: unknown }): void {
-  checkNames('transact', options, transactOptionNames)
-  checkTimeout(options.timeoutMs)
 }
 
 /** The lease options among other options; absent ones are left out. */

@@ -5,7 +5,6 @@
  * and a device behind a consumer may get an old command late. It compares terms, never tokens, which have no order, and it
  * looks at nothing but headers. It does no I/O and has no clock.
  */
-
 import { badValueError } from '../base/config-errors.js'
 import { utf8, utf8Text } from '../format/bytes.js'
 import { decodeTerm, type Header, roleHeader, termHeader, tokenHeader } from '../format/headers.js'

@@ -3,7 +3,6 @@
  *
  * It must not decide that a term has ended.
  */
-
 import { type CoordinationError, coordinationError, type FencedReason, type TermDetails } from '../base/errors.js'
 import type { TransactionLookup } from '../cluster/mint.js'
 import type { Successor } from '../election/loss.js'

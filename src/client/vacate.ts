@@ -3,7 +3,6 @@
  *
  * It writes under a pair that this process has just minted and never handed out, so nothing else can be in that transaction. It must not mint.
  */
-
 import type { Deadline } from '../cluster/deadline.js'
 import type { ProducerPair } from '../cluster/mint.js'
 import { type PartitionRecords, producerEpoch, Transaction } from '../cluster/transaction.js'

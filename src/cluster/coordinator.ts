@@ -59,6 +59,13 @@ interface Search {
   readonly deadline: number
 }
 
+/** What requests to coordinators need. */
+export interface CoordinatorAccess {
+  readonly connection: ClusterConnection
+  readonly coordinators: Coordinators
+  readonly runtime: Runtime
+}
+
 /** Finds coordinators and remembers them until they are said to be wrong. */
 export class Coordinators {
   readonly #connection: ClusterConnection

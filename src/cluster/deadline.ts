@@ -1,5 +1,4 @@
 /** The deadline that every wait has, and the waits that honour it. */
-
 import { deferred } from '../base/deferred.js'
 import { whenAborted } from '../base/linked-signal.js'
 import { type Runtime, sleep } from '../base/runtime.js'

@@ -4,20 +4,12 @@
  * No mint may rest on such a look (I10): a challenger looks on the `mint` channel, in its turn. Nothing is repeated.
  */
 import type { CoordinationError } from '../base/errors.js'
-import type { Runtime } from '../base/runtime.js'
-import { type ClusterConnection, type Node, RequestFailure } from './connection.js'
-import { type Coordinators, transactionKey } from './coordinator.js'
+import { type Node, RequestFailure } from './connection.js'
+import { type CoordinatorAccess, transactionKey } from './coordinator.js'
 import { type Deadline, isPast } from './deadline.js'
 import { dispositionOf } from './error-table.js'
 import { throwIfPermanent, unauthorizedError } from './failures.js'
 import { type TransactionLookup, transactionLookup } from './mint.js'
-
-/** What looks need of their cluster. */
-export interface LookupDependencies {
-  readonly connection: ClusterConnection
-  readonly coordinators: Coordinators
-  readonly runtime: Runtime
-}
 
 /** More ids in one request would delay other requests on the channel. */
 const maxIdsAtOnce = 500
@@ -32,7 +24,7 @@ export type ObservedLookup = TransactionLookup | CoordinationError
  * @throws the bound's reason; CoordinationError where no repetition could succeed.
  */
 export async function describeTransactions(
-  dependencies: LookupDependencies,
+  dependencies: CoordinatorAccess,
   roles: readonly string[],
   deadline: Deadline,
 ): Promise<ReadonlyMap<string, ObservedLookup>> {
@@ -51,7 +43,7 @@ export async function describeTransactions(
 }
 
 async function describeAt(
-  { connection, coordinators, runtime }: LookupDependencies,
+  { connection, coordinators, runtime }: CoordinatorAccess,
   node: Node,
   ids: readonly string[],
   deadline: Deadline,

@@ -10,6 +10,14 @@ import { askAnyBroker } from './any-broker.js'
 import type { ClusterConnection, MetadataTopic, Node, RequestOptions } from './connection.js'
 import { dispositionOf } from './error-table.js'
 
+/** What requests about topics need. */
+export interface ClusterAccess {
+  readonly connection: ClusterConnection
+  readonly metadata: Metadata
+  readonly runtime: Runtime
+  readonly requestTimeoutMs: number
+}
+
 /** A partition's leader and the epoch in which it leads. */
 export interface PartitionLeader {
   readonly node: Node

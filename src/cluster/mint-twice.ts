@@ -4,7 +4,6 @@
  *
  * It must not decide whether to mint: a challenge decides by the rules, an operator without them.
  */
-
 import type { Coordinators } from './coordinator.js'
 import type { Deadline } from './deadline.js'
 import { type Minting, mintExpecting, type ProducerPair, type Turn } from './mint.js'

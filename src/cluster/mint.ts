@@ -4,9 +4,8 @@
  * A plain mint is written in the tick in which it is called or not at all, and is never repeated (I10). Whether to mint is the caller's
  * decision, made in the tick in which a look is answered.
  */
-import type { Runtime } from '../base/runtime.js'
-import { type ClusterConnection, type Node, RequestFailure, type TransactionDescription } from './connection.js'
-import { type Answered, type Coordinators, transactionKey } from './coordinator.js'
+import { type Node, RequestFailure, type TransactionDescription } from './connection.js'
+import { type Answered, type CoordinatorAccess, type Coordinators, transactionKey } from './coordinator.js'
 import { type Deadline, type Waiting, waitWithin } from './deadline.js'
 import { dispositionOf, refusalError } from './error-table.js'
 import { OperatingFailure, throwIfPermanent } from './failures.js'
@@ -58,15 +57,11 @@ interface TurnQueue {
 export class Minting {
   /** The pair that this process minted last for each id, until a lease is committed under it. Such a pair is no stranger's. */
   readonly unusedPairs: Map<string, ProducerPair> = new Map()
-  readonly #connection: ClusterConnection
-  readonly #coordinators: Coordinators
-  readonly #runtime: Runtime
+  readonly #cluster: CoordinatorAccess
   readonly #queues = new Map<number, TurnQueue>()
 
-  constructor(connection: ClusterConnection, coordinators: Coordinators, runtime: Runtime) {
-    this.#connection = connection
-    this.#coordinators = coordinators
-    this.#runtime = runtime
+  constructor(cluster: CoordinatorAccess) {
+    this.#cluster = cluster
   }
 
   /** Finds the role's coordinator, so that the next turn need not. A failure is left to that turn. */
@@ -90,7 +85,7 @@ export class Minting {
     const queue = this.#queueOf(node)
     if (queue.taken) await this.#wait(queue, priority, deadline, prepare)
     else queue.taken = true
-    return new Turn(this.#connection, this.#coordinators, this.#runtime, role, node, queue, () => this.#passOn(queue))
+    return new Turn(this.#cluster, role, node, queue, () => this.#passOn(queue))
   }
 
   /**
@@ -106,7 +101,7 @@ export class Minting {
     const check = (error: unknown): void => {
       if (!(error instanceof LookupFailure)) throw error
     }
-    return await retry(this.#runtime, deadline, { check }, async () => {
+    return await retry(this.#cluster.runtime, deadline, { check }, async () => {
       const turn = await this.takeTurn(role, 'challenge', deadline, undefined, permission)
       return await turn.describeTransaction(deadline).finally(() => turn.release())
     })
@@ -114,7 +109,7 @@ export class Minting {
 
   #coordinatorOf(role: string, operation: NeededPermission, deadline: Deadline): Promise<Node> {
     const attempted = { operation, resource: `transactional id '${role}'` }
-    return this.#coordinators.find(transactionKey(role), attempted, deadline)
+    return this.#cluster.coordinators.find(transactionKey(role), attempted, deadline)
   }
 
   #queueOf(node: Node): TurnQueue {
@@ -129,7 +124,7 @@ export class Minting {
     const waiter: Waiter = {
       priority,
       turn: waitWithin(
-        this.#runtime,
+        this.#cluster.runtime,
         deadline,
         () => new LookupFailure('No turn on the coordinator came in time', undefined),
       ),
@@ -167,26 +162,14 @@ export class LookupFailure extends OperatingFailure {
 
 /** The right to use a broker's `mint` channel until it is released. */
 export class Turn {
-  readonly #connection: ClusterConnection
-  readonly #coordinators: Coordinators
-  readonly #runtime: Runtime
+  readonly #cluster: CoordinatorAccess
   readonly #role: string
   readonly #node: Node
   readonly #queue: TurnQueue
   #release: (() => void) | undefined
 
-  constructor(
-    connection: ClusterConnection,
-    coordinators: Coordinators,
-    runtime: Runtime,
-    role: string,
-    node: Node,
-    queue: TurnQueue,
-    release: () => void,
-  ) {
-    this.#connection = connection
-    this.#coordinators = coordinators
-    this.#runtime = runtime
+  constructor(cluster: CoordinatorAccess, role: string, node: Node, queue: TurnQueue, release: () => void) {
+    this.#cluster = cluster
     this.#role = role
     this.#node = node
     this.#queue = queue
@@ -212,14 +195,14 @@ export class Turn {
   async describeTransaction(deadline: Deadline): Promise<TransactionLookup> {
     const attempted = { operation: 'Describe', resource: `transactional id '${this.#role}'` }
     deadline.signal?.throwIfAborted()
-    const sentAt = this.#runtime.monotonicNow()
+    const sentAt = this.#cluster.runtime.monotonicNow()
     let description: TransactionDescription | undefined
     try {
-      const response = await this.#connection.request(
+      const response = await this.#cluster.connection.request(
         this.#node,
         'mint',
         { api: 'DescribeTransactions', transactionalIds: [this.#role] },
-        { expiresAt: this.#coordinators.requestDeadline(deadline) },
+        { expiresAt: this.#cluster.coordinators.requestDeadline(deadline) },
       )
       description = response.transactions.find(({ transactionalId }) => transactionalId === this.#role)
     } catch (error) {
@@ -228,7 +211,7 @@ export class Turn {
       throwIfPermanent(error, attempted)
       throw new LookupFailure(`The coordinator of '${this.#role}' did not answer: ${error.message}`, error)
     }
-    const answeredAt = this.#runtime.monotonicNow()
+    const answeredAt = this.#cluster.runtime.monotonicNow()
     if (description === undefined)
       throw new LookupFailure(`The coordinator's answer did not name '${this.#role}'`, undefined)
     const disposition = dispositionOf('DescribeTransactions', description.errorCode)
@@ -251,7 +234,7 @@ export class Turn {
   async mint(transactionTimeoutMs: number, expiresAt: number): Promise<MintOutcome> {
     const attempted = { operation: 'Write', resource: `transactional id '${this.#role}'` }
     try {
-      const answer = this.#connection.request(
+      const answer = this.#cluster.connection.request(
         this.#node,
         'mint',
         {
@@ -282,8 +265,8 @@ export class Turn {
 
   #noteError(): void {
     this.#queue.fastestLookupMs = undefined
-    this.#coordinators.noteError(transactionKey(this.#role))
-    this.#coordinators.forget(transactionKey(this.#role))
+    this.#cluster.coordinators.noteError(transactionKey(this.#role))
+    this.#cluster.coordinators.forget(transactionKey(this.#role))
   }
 }
 

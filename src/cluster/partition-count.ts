@@ -1,5 +1,4 @@
 /** Asks the cluster how many partitions a user's topic has. */
-
 import { type CoordinationError, coordinationError } from '../base/errors.js'
 import type { Runtime } from '../base/runtime.js'
 import type { Deadline } from './deadline.js'

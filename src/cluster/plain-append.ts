@@ -1,12 +1,13 @@
 /** Appends records outside a transaction. A lost answer may double them. */
 import { coordinationError } from '../base/errors.js'
 import type { Deadline } from './deadline.js'
-import { type ProduceDependencies, produceUntilAnswered } from './produce.js'
+import type { ClusterAccess } from './metadata.js'
+import { produceUntilAnswered } from './produce.js'
 import type { PartitionRecords } from './transaction.js'
 
 /** Resolves with the first offset in each partition. `what` names the records in an error. @throws `TOPIC`, `UNAUTHORIZED`; `TRANSPORT` at the deadline. */
 export async function appendPlain(
-  dependencies: ProduceDependencies,
+  dependencies: ClusterAccess,
   what: string,
   targets: readonly PartitionRecords[],
   deadline: Deadline,

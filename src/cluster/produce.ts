@@ -3,12 +3,11 @@
  *
  * Each leader gets one request with all its partitions. The caller has assigned the sequence numbers.
  */
-import type { Runtime } from '../base/runtime.js'
-import { type ClusterConnection, type ProducedBatch, RequestFailure } from './connection.js'
+import { type ProducedBatch, RequestFailure } from './connection.js'
 import { type Deadline, isPast, pause, requestDeadline } from './deadline.js'
 import { dispositionOf, kafkaErrorName, refusalError } from './error-table.js'
 import { throwIfPermanent } from './failures.js'
-import type { Metadata, PartitionLeader } from './metadata.js'
+import type { ClusterAccess, PartitionLeader } from './metadata.js'
 import { backoffMs } from './retry.js'
 
 /** One batch and where it goes. */
@@ -37,14 +36,6 @@ export type ProduceOutcome =
   /** The bound ended it; `mayBeAppended` when a sending of it was written. */
   | { readonly kind: 'unanswered'; readonly mayBeAppended: boolean; readonly message: string; readonly cause: unknown }
 
-/** What producing needs of the cluster. */
-export interface ProduceDependencies {
-  readonly connection: ClusterConnection
-  readonly metadata: Metadata
-  readonly runtime: Runtime
-  readonly requestTimeoutMs: number
-}
-
 /**
  * The part of a request's time for which the broker may wait for its replicas. It answers then, so that the client's own deadline does not
  * reset a channel on which other roles have requests.
@@ -61,7 +52,7 @@ interface Pending {
 
 /** Produces every batch and returns their outcomes in the same order. Batches of one call go to distinct partitions. */
 export async function produceUntilAnswered(
-  dependencies: ProduceDependencies,
+  dependencies: ClusterAccess,
   transactionalId: string | null,
   batches: readonly PartitionBatch[],
   deadline: Deadline,
@@ -112,7 +103,7 @@ export async function produceUntilAnswered(
 }
 
 async function findLeader(
-  { metadata, runtime, requestTimeoutMs }: ProduceDependencies,
+  { metadata, runtime, requestTimeoutMs }: ClusterAccess,
   entry: Pending,
   deadline: Deadline,
 ): Promise<PartitionLeader | undefined> {
@@ -130,7 +121,7 @@ async function findLeader(
 }
 
 async function produceOnce(
-  { connection, runtime, requestTimeoutMs }: ProduceDependencies,
+  { connection, runtime, requestTimeoutMs }: ClusterAccess,
   transactionalId: string | null,
   leader: PartitionLeader,
   group: readonly Pending[],

@@ -5,7 +5,6 @@
  * in the cluster is changed, and no answer is judged here.
  */
 import { isCoordinationError } from '../base/errors.js'
-import type { Runtime } from '../base/runtime.js'
 import { askAnyBroker } from './any-broker.js'
 import {
   type AclBinding,
@@ -13,13 +12,12 @@ import {
   type ApiName,
   type ApiRequest,
   type ApiResponse,
-  type ClusterConnection,
   type MetadataTopic,
   type Node,
   RequestFailure,
   type TransactionDescription,
 } from './connection.js'
-import { type Coordinators, type FoundCoordinators, transactionKey } from './coordinator.js'
+import { type CoordinatorAccess, type FoundCoordinators, transactionKey } from './coordinator.js'
 import { type Deadline, isPast, pause, requestDeadline, withinTime } from './deadline.js'
 import { type Attempted, dispositionOf, kafkaErrorName, refusalError } from './error-table.js'
 import { isOperatingFailure } from './failures.js'
@@ -39,10 +37,7 @@ export type Asked<T> =
   | { readonly kind: 'unanswered'; readonly reason: string }
 
 /** What asking needs of the cluster. */
-export interface SurveyDependencies {
-  readonly connection: ClusterConnection
-  readonly coordinators: Coordinators
-  readonly runtime: Runtime
+export interface SurveyDependencies extends CoordinatorAccess {
   readonly requestTimeoutMs: number
 }
 

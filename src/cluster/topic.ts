@@ -4,13 +4,12 @@
  * An existing topic is never changed: a wrong setting is refused, with the value found and the value wanted.
  */
 import { coordinationError } from '../base/errors.js'
-import type { Runtime } from '../base/runtime.js'
 import { askAnyBroker } from './any-broker.js'
-import type { ApiResponse, ClusterConnection, MetadataTopic } from './connection.js'
+import type { ApiResponse, MetadataTopic } from './connection.js'
 import { type Deadline, requestDeadline } from './deadline.js'
 import { dispositionOf, kafkaErrorName, refusalError } from './error-table.js'
 import { checkAnswer, OperatingFailure } from './failures.js'
-import type { Metadata } from './metadata.js'
+import type { ClusterAccess } from './metadata.js'
 import { retryRequest } from './retry.js'
 
 /** What is wanted of the topic. */
@@ -35,14 +34,6 @@ export interface TopicFacts {
   readonly deleteRetentionMs: number | undefined
   /** What works, but less well than it could. */
   readonly warnings: readonly string[]
-}
-
-/** What finding and making the topic needs. */
-export interface TopicDependencies {
-  readonly connection: ClusterConnection
-  readonly metadata: Metadata
-  readonly runtime: Runtime
-  readonly requestTimeoutMs: number
 }
 
 const policy = 'cleanup.policy'
@@ -82,7 +73,7 @@ function settingsFor(replicationFactor: number): ReadonlyMap<string, string> {
  * @throws `TOPIC` when it is missing or does not fit; `UNAUTHORIZED`, `UNSUPPORTED`; `TRANSPORT` at the deadline.
  */
 export async function ensureTopic(
-  dependencies: TopicDependencies,
+  dependencies: ClusterAccess,
   spec: TopicSpec,
   deadline: Deadline,
 ): Promise<TopicFacts> {
@@ -156,7 +147,7 @@ interface FoundTopic {
   readonly warnings: readonly string[]
 }
 
-async function findOrCreate(dependencies: TopicDependencies, spec: TopicSpec, deadline: Deadline): Promise<FoundTopic> {
+async function findOrCreate(dependencies: ClusterAccess, spec: TopicSpec, deadline: Deadline): Promise<FoundTopic> {
   const { connection, metadata, runtime } = dependencies
   let warnings: readonly string[] = []
   const describe = { operation: 'Describe', resource: `topic '${spec.topic}'` }
@@ -250,7 +241,7 @@ function withoutRefused(configs: ReadonlyMap<string, string>, message: string): 
 
 /** Undefined when this principal may not read the settings. */
 async function readSettings(
-  dependencies: TopicDependencies,
+  dependencies: ClusterAccess,
   topic: string,
   deadline: Deadline,
 ): Promise<ReadonlyMap<string, string | null> | undefined> {

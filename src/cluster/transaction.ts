@@ -7,7 +7,7 @@
 import { type CoordinationError, isCoordinationError } from '../base/errors.js'
 import { type Instant, instantOf } from '../base/runtime.js'
 import { bytesOf, inBatches, nextSequence } from './batches.js'
-import type { Compression, ProducedRecord } from './connection.js'
+import type { ApiRequest, Compression, ProducedRecord } from './connection.js'
 import type { Answered, CoordinatorKey, Coordinators } from './coordinator.js'
 import type { Deadline } from './deadline.js'
 import {
@@ -19,8 +19,9 @@ import {
   refusalError,
 } from './error-table.js'
 import { OperatingFailure, transportError, Unanswered } from './failures.js'
+import type { ClusterAccess } from './metadata.js'
 import type { ProducerPair } from './mint.js'
-import { type PartitionBatch, type ProduceDependencies, type ProduceOutcome, produceUntilAnswered } from './produce.js'
+import { type PartitionBatch, type ProduceOutcome, produceUntilAnswered } from './produce.js'
 
 /** Records for one partition, in order. */
 export interface PartitionRecords {
@@ -65,14 +66,7 @@ export function missingPermissionIn(failure: unknown): CoordinationError | undef
 /** Offsets to commit for a consumer group. */
 export interface GroupOffsets {
   readonly consumerGroupId: string
-  readonly topics: readonly {
-    readonly topic: string
-    readonly partitions: readonly {
-      readonly partition: number
-      readonly offset: bigint
-      readonly metadata: string | null
-    }[]
-  }[]
+  readonly topics: ApiRequest<'TxnOffsetCommit'>['topics']
 }
 
 /** Why a transaction could not go on. */
@@ -117,7 +111,7 @@ export function producerEpoch(transactionalId: string, pair: ProducerPair): Prod
 }
 
 /** What a transaction needs of the cluster. */
-export interface TransactionDependencies extends ProduceDependencies {
+export interface TransactionDependencies extends ClusterAccess {
   readonly coordinators: Coordinators
 }
 

@@ -1,5 +1,4 @@
 /** The options of a fleet: what they mean, their defaults, and what is refused before any request. */
-
 import { badValueError } from '../base/config-errors.js'
 import { checkNames, checkSignal } from '../base/option-checks.js'
 import { internalsOf } from '../client/internals.js'

@@ -1,5 +1,4 @@
 /** The membership of this process in a fleet: it begins with `join` or the first `lead`, ends with `leave`, and may begin again. */
-
 import { coordinationError, isCoordinationError } from '../base/errors.js'
 import { withSignal } from '../base/linked-signal.js'
 import type { ClientInternals, FleetStats } from '../client/internals.js'

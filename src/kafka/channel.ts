@@ -5,7 +5,6 @@
  * credentials, and refuses `onlyIfIdle` requests that would have to wait (I10). Nothing is repeated: after a failure the next request opens
  * a new link. Every rejection is a `RequestFailure`; its `written` is false only while no byte was handed to the socket (I9).
  */
-
 import type { Runtime, Timer } from '../base/runtime.js'
 import {
   type ApiName,

@@ -4,7 +4,6 @@
  * `channel.ts` keeps the deadlines and `link.ts` the socket. The user's `Kafka` lends its configuration and nothing else: its own
  * connections and cluster metadata are not touched.
  */
-
 import { nextTurn, type Runtime } from '../base/runtime.js'
 import {
   type ApiName,

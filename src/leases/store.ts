@@ -1,7 +1,6 @@
 /**
  * The calls of the lease store. Each says which row it wants in place of the present one, and `table/` makes that a compare-and-swap in the log.
  */
-
 import { coordinationError } from '../base/errors.js'
 import { longestTimeoutMs, wallNow } from '../base/runtime.js'
 import { type ClientInternals, internalsOf } from '../client/internals.js'

@@ -1,5 +1,4 @@
 /** Connects clients to a registry. A registry takes each name once, so its clients share the metrics. */
-
 import { badValueError } from '../base/config-errors.js'
 import { coordinationError } from '../base/errors.js'
 import { whenAborted } from '../base/linked-signal.js'

@@ -1,5 +1,4 @@
 /** Turns the events and operations of one client into counts and times. */
-
 import { type ErrorCode, isCoordinationError } from '../base/errors.js'
 import type { Runtime } from '../base/runtime.js'
 import type { Observer } from '../telemetry/diagnostics.js'

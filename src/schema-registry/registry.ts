@@ -4,7 +4,6 @@
  * A codec holds its compiled schema, so writing never asks the registry. The calls that may ask it are refused inside `transact`, so no
  * transaction waits for a registry.
  */
-
 import { coordinationError } from '../base/errors.js'
 import { withSignal } from '../base/linked-signal.js'
 import { isCalledWithinAny } from '../base/reentrancy.js'

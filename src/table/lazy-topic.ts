@@ -2,13 +2,9 @@
 
 import { isCoordinationError } from '../base/errors.js'
 import { withSignal } from '../base/linked-signal.js'
-import type { Runtime } from '../base/runtime.js'
-import type { Metadata } from '../cluster/metadata.js'
+import type { ClusterAccess } from '../cluster/metadata.js'
 
-export interface LazyTopicOptions<Reader> {
-  readonly metadata: Metadata
-  readonly runtime: Runtime
-  readonly requestTimeoutMs: number
+export interface LazyTopicOptions<Reader> extends Omit<ClusterAccess, 'connection'> {
   topic(): string
   /** All callers share this call, so it must not depend on a caller's signal or deadline. */
   open(create: boolean): Promise<Reader>

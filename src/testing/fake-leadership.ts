@@ -108,7 +108,7 @@ function logOf({ connection, metadata, runtime, settings, diagnostics }: ClientS
   const identity = { partitionCount: 1, topicId: undefined }
   const longestSilenceMs = Number.POSITIVE_INFINITY
   const follower = new Follower({ connection, metadata, runtime, topic, identity, requestTimeoutMs, longestSilenceMs })
-  return new CoordinationLog(follower, identity.partitionCount, runtime, diagnostics)
+  return new CoordinationLog(follower, runtime, diagnostics)
 }
 
 class FakeHandle extends Leadership {

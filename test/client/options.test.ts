@@ -2,7 +2,7 @@
 
 import { describe, expect, test } from 'vitest'
 import { checkWork } from '../../src/base/option-checks.js'
-import { checkAcquireOptions, checkAskOptions, checkTransactOptions, leaseOptionsOf } from '../../src/client/options.js'
+import { checkCallOptions, leaseOptionsOf } from '../../src/client/options.js'
 import { settingsOf } from '../../src/client/settings.js'
 import { endTimeoutMs, replicationTimeoutMs } from '../../src/client/timeouts.js'
 import { leasePolicy } from '../../src/election/policy.js'
@@ -158,7 +158,12 @@ describe('a logger', () => {
 
 describe('what describe and checkToken take', () => {
   test('is a signal and a time', () => {
-    expect(() => checkAskOptions({ signal: new AbortController().signal, timeoutMs: 5 })).not.toThrow()
+    expect(() =>
+      checkCallOptions('roles, history, runs, depose, checkToken and verify', {
+        signal: new AbortController().signal,
+        timeoutMs: 5,
+      }),
+    ).not.toThrow()
   })
 
   test.each([
@@ -170,7 +175,9 @@ describe('what describe and checkToken take', () => {
     ['options', null],
     ['options', 5],
   ])('refuses a bad %s: %j', (option, options) => {
-    expect(() => checkAskOptions(options as never)).toThrow(expect.objectContaining({ code: 'CONFIG', option }))
+    expect(() => checkCallOptions('roles, history, runs, depose, checkToken and verify', options as never)).toThrow(
+      expect.objectContaining({ code: 'CONFIG', option }),
+    )
   })
 })
 
@@ -180,8 +187,10 @@ describe('what transact takes', () => {
     ['timeoutMs', { timeoutMs: -1 }],
     ['timeoutMs', { timeoutMs: Number.POSITIVE_INFINITY }],
   ])('refuses a bad %s: %j', (option, options) => {
-    expect(() => checkTransactOptions(options as never)).toThrow(expect.objectContaining({ code: 'CONFIG', option }))
-    expect(() => checkTransactOptions({ timeoutMs: 5 })).not.toThrow()
+    expect(() => checkCallOptions('transact', options as never)).toThrow(
+      expect.objectContaining({ code: 'CONFIG', option }),
+    )
+    expect(() => checkCallOptions('transact', { timeoutMs: 5 })).not.toThrow()
   })
 
   test.each([undefined, null, {}, 'work'])('refuses %j as its work, as lead does', (work) => {
@@ -192,15 +201,17 @@ describe('what transact takes', () => {
 
 describe('the options of acquire, tryAcquire and lead', () => {
   test('take no AbortController in place of its signal', () => {
-    expect(() => checkAcquireOptions({ signal: new AbortController() })).toThrow(
+    expect(() => checkCallOptions('acquire and tryAcquire', { signal: new AbortController() })).toThrow(
       'signal is an object, wanted an AbortSignal',
     )
   })
 
   test('are the signal and the lease options, and no other', () => {
     const known = { signal: AbortSignal.abort(), leaseMs: 9, renewIntervalMs: 3, staggerMs: 1, transactionTimeoutMs: 9 }
-    expect(() => checkAcquireOptions(known)).not.toThrow()
+    expect(() => checkCallOptions('acquire and tryAcquire', known)).not.toThrow()
     const slip = { ...known, leaseMS: 9 }
-    expect(() => checkAcquireOptions(slip)).toThrow(expect.objectContaining({ code: 'CONFIG', option: 'leaseMS' }))
+    expect(() => checkCallOptions('acquire and tryAcquire', slip)).toThrow(
+      expect.objectContaining({ code: 'CONFIG', option: 'leaseMS' }),
+    )
   })
 })

@@ -28,7 +28,7 @@ function description(values: Partial<TransactionDescription> = {}): { transactio
 
 function begin(): World & { minting: Minting } {
   const cluster = world()
-  return { ...cluster, minting: new Minting(cluster.connection, cluster.coordinators, cluster.runtime) }
+  return { ...cluster, minting: new Minting(cluster) }
 }
 
 describe('a plain mint', () => {

@@ -3,7 +3,6 @@
  *
  * A role `FLEET/MEMBER` that `MEMBER` holds points to a fleet. Any program may name its roles so, and only the fleet's log proves it.
  */
-
 import type { LeadershipStatus } from '../../election/status.js'
 import type { Fleet, MemberStatus } from '../../fleet/index.js'
 import type { AskOptions } from '../../index.js'

@@ -4,7 +4,6 @@
  * Reading them takes the whole log of a partition. So only two roles are read at a time, and a result is reused for 30 s. A request waits 10 s
  * at most: the reading goes on, and the next request gets its result.
  */
-
 import type { Runtime } from '../../base/runtime.js'
 import type { PastTerm } from '../../election/history.js'
 import type { JsonOf } from '../../format/json.js'

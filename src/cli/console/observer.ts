@@ -5,7 +5,6 @@
  * open, and for each request. The list adds what a watch does not report: renewals, the queue, the coordinator's answer about each token, the
  * members of fleets, and whether the cluster answers at all.
  */
-
 import { isCoordinationError } from '../../base/errors.js'
 import { whenAborted } from '../../base/linked-signal.js'
 import { type Runtime, sleep } from '../../base/runtime.js'

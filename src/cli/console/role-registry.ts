@@ -3,7 +3,6 @@
  *
  * The observer fills it. It keeps 100 terms a role, and forgets a role an hour after it is gone from the topic.
  */
-
 import type { Runtime } from '../../base/runtime.js'
 import type { TermEnding } from '../../election/history.js'
 import type { LeadershipStatus } from '../../election/status.js'

@@ -1,5 +1,4 @@
 /** Writes the members and entities of a fleet for people. */
-
 import { systemRuntime } from '../../base/runtime.js'
 import type { EntityStatus, MemberStatus, PlannedMove } from '../../fleet/index.js'
 import { printable } from './printable.js'

@@ -1,5 +1,4 @@
 /** `run --cron` and `run --once-per`: turns the ends of a command into the outcomes of runs. */
-
 import { linkedSignal, whenAborted } from '../../base/linked-signal.js'
 import { dateOf } from '../../base/runtime.js'
 import { parseCron, termOf } from '../../client/internals.js'

@@ -1,5 +1,4 @@
 /** `mandate describe` and `mandate roles`: print who holds the named roles, or all of them. */
-
 import { sleep, systemRuntime } from '../../base/runtime.js'
 import type { LeadershipStatus } from '../../election/status.js'
 import { newWithJson } from '../../format/json.js'

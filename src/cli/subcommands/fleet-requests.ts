@@ -1,5 +1,4 @@
 /** `mandate fleet drain`, `move` and `weight`: write a request, and with `--wait-ms` wait until the member has carried it out. */
-
 import { sleep, systemRuntime } from '../../base/runtime.js'
 import type { Fleet, MemberStatus } from '../../fleet/index.js'
 import { exitCodes, usageError } from '../exit-codes.js'

@@ -1,5 +1,4 @@
 /** `mandate forget`: removes the note and the runs of a role. */
-
 import { systemRuntime } from '../../base/runtime.js'
 import { leasePolicy } from '../../election/policy.js'
 import { exitCodes } from '../exit-codes.js'

@@ -5,7 +5,6 @@
  * gone. Kafka does not refuse what the command writes after a loss: docs/reference/command-line.md says what that
  * means.
  */
-
 import { isPermanent } from '../../base/errors.js'
 import { sleep, systemRuntime } from '../../base/runtime.js'
 import { type LeasePolicy, leasePolicy } from '../../election/policy.js'

@@ -3,7 +3,6 @@
  *
  * The rules are in `src/election`, the steps of a challenge in `challenge.ts`. It must not lead: `term/leadership.ts` does.
  */
-
 import { coordinationError } from '../../base/errors.js'
 import { instantOf, wallNow } from '../../base/runtime.js'
 import type { ProducedRecord } from '../../cluster/connection.js'

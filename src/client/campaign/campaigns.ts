@@ -4,7 +4,6 @@
  * A caller who aborts is answered promptly; what the campaign left with the broker is taken back in the background, and the next campaign for
  * that role waits for it. How a role is won is in `campaign.ts`.
  */
-
 import { type CoordinationError, coordinationError, isCoordinationError } from '../../base/errors.js'
 import { linkedSignal, withSignal } from '../../base/linked-signal.js'
 import { sleep } from '../../base/runtime.js'
@@ -16,7 +15,7 @@ import { traced } from '../../telemetry/tracing.js'
 import type { CampaignHealth } from '../context/health.js'
 import type { ClientServices } from '../context/services.js'
 import type { CoordinationLog } from '../logs/coordination-log.js'
-import { type AcquireOptions, checkAcquireOptions, leaseOptionsOf } from '../options.js'
+import { type AcquireOptions, checkCallOptions, leaseOptionsOf } from '../options.js'
 import { Leadership } from '../term/leadership.js'
 import { Term } from '../term/term.js'
 import type { WonTerm } from '../term/won-term.js'
@@ -101,7 +100,7 @@ export class Campaigns {
   }
 
   async #runOnlyOne(role: Role, options: AcquireOptions, onePass: boolean): Promise<Leadership | undefined> {
-    checkAcquireOptions(options)
+    checkCallOptions('acquire and tryAcquire', options)
     options.signal?.throwIfAborted()
     if (this.#taken.has(role)) {
       throw coordinationError(

@@ -3,7 +3,6 @@
  *
  * How a role is led again and again is in `lead.ts`.
  */
-
 import { withCallerLines } from '../../base/caller-lines.js'
 import { linkedSignal } from '../../base/linked-signal.js'
 import { isCalledWithin, trackCallback } from '../../base/reentrancy.js'

@@ -3,7 +3,6 @@
  *
  * It also reports which requests got an answer. It must not repeat or change a request.
  */
-
 import { coordinationError } from '../../base/errors.js'
 import { type ClusterConnection, type Node, RequestFailure } from '../../cluster/connection.js'
 

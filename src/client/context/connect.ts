@@ -1,7 +1,6 @@
 /**
  * Turns the `kafka` option into the connection seam: the only file of this folder that knows of `src/kafka`.
  */
-
 import { coordinationError } from '../../base/errors.js'
 import type { Runtime } from '../../base/runtime.js'
 import type { ClusterConnection, ConnectableCluster } from '../../cluster/connection.js'

@@ -4,7 +4,6 @@
  *
  * It must not decide anything: no term ends and no campaign stops because of what is kept here.
  */
-
 import type { Runtime } from '../../base/runtime.js'
 import type { LeasePolicy } from '../../election/policy.js'
 import { type WithJson, withJson } from '../../format/json.js'

@@ -2,7 +2,6 @@
  * Remembers why requests to the cluster fail: as the cause of calls that get no answer in time, and to alert a program that has waited for some
  * seconds.
  */
-
 import type { Runtime } from '../../base/runtime.js'
 import type { Node } from '../../cluster/connection.js'
 import type { Diagnostics } from '../../telemetry/diagnostics.js'

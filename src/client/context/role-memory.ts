@@ -3,7 +3,6 @@
  *
  * It must not decide anything: the rules of succession and the judgement of looks do.
  */
-
 import { type Runtime, wallNow } from '../../base/runtime.js'
 import type { Incarnation } from '../../format/headers.js'
 import type { Role } from '../../format/names.js'

@@ -3,7 +3,6 @@
  *
  * Made once per client, and only here.
  */
-
 import type { Runtime } from '../../base/runtime.js'
 import type { Channel, ClusterConnection } from '../../cluster/connection.js'
 import { Coordinators } from '../../cluster/coordinator.js'
@@ -40,7 +39,7 @@ export interface Services {
   /** The log of the coordination topic, found, made and checked at first use. */
   log(deadline: Deadline): Promise<CoordinationLog>
   /** Finds a topic, makes it where the wish says so, checks it, and gives a follower of it, which closes with the client. */
-  follow(spec: TopicSpec, channel: Channel, deadline: Deadline): Promise<{ follower: Follower; partitions: number }>
+  follow(spec: TopicSpec, channel: Channel, deadline: Deadline): Promise<Follower>
   /** The cluster's `transaction.version`, asked for until the bound ends. */
   transactionVersion(deadline: Deadline): Promise<number>
 }
@@ -73,11 +72,7 @@ export function openServices(settings: Settings, cluster: ClusterConnection, dia
   const followers = new Set<Follower>()
   let isClosed = false
 
-  async function follow(
-    spec: TopicSpec,
-    channel: Channel,
-    deadline: Deadline,
-  ): Promise<{ follower: Follower; partitions: number }> {
+  async function follow(spec: TopicSpec, channel: Channel, deadline: Deadline): Promise<Follower> {
     const { topic } = spec
     const facts = await ensureTopic({ connection, metadata, runtime, requestTimeoutMs }, spec, deadline)
     for (const warning of facts.warnings) diagnostics.warn({ topic }, warning)
@@ -89,14 +84,14 @@ export function openServices(settings: Settings, cluster: ClusterConnection, dia
     if (isClosed) follower.close()
     for (const other of followers) if (other.isClosed) followers.delete(other)
     followers.add(follower)
-    return { follower, partitions: facts.partitions }
+    return follower
   }
 
   async function openLog(): Promise<CoordinationLog> {
     const { createTopic: create, partitions, partitionsAreFixed, replicationFactor } = settings
     const spec = { topic, create, partitions, partitionsAreFixed, replicationFactor }
-    const followed = await follow(spec, 'poll', { expiresAt: runtime.monotonicNow() + 2 * requestTimeoutMs })
-    return new CoordinationLog(followed.follower, followed.partitions, runtime, diagnostics)
+    const follower = await follow(spec, 'poll', { expiresAt: runtime.monotonicNow() + 2 * requestTimeoutMs })
+    return new CoordinationLog(follower, runtime, diagnostics)
   }
 
   const log = new LazyTopic({ metadata, runtime, requestTimeoutMs, topic: () => topic, open: openLog })
@@ -108,7 +103,7 @@ export function openServices(settings: Settings, cluster: ClusterConnection, dia
     failures,
     metadata,
     coordinators,
-    minting: new Minting(connection, coordinators, runtime),
+    minting: new Minting({ connection, coordinators, runtime }),
     clockJumps: new ClockJumpDetector(runtime),
     health: new HealthRegistry(runtime, longPollMs + requestTimeoutMs),
     transactions: { connection, metadata, runtime, requestTimeoutMs, coordinators },

@@ -4,7 +4,6 @@
  * A run is committed as `running` before its work begins, so only the holder of the newest token can begin one. Time is the append time of the
  * leader's own records plus monotonic time: no member's wall clock decides anything.
  */
-
 import { coordinationError, isCoordinationError } from '../../base/errors.js'
 import { retry, untilAborted } from '../../cluster/retry.js'
 import { runSlots } from '../../format/notes/key.js'

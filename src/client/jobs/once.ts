@@ -1,11 +1,10 @@
 /** Runs a job that an outside scheduler starts on several machines, unless another start in the same period has done it. */
-
 import { badValueError } from '../../base/config-errors.js'
-import { checkNames, checkSignal, checkWork } from '../../base/option-checks.js'
+import { checkWork } from '../../base/option-checks.js'
 import type { Services } from '../context/services.js'
+import { checkCallOptions } from '../options.js'
 import type { Term } from '../term/term.js'
 import { Journal } from './journal.js'
-import { makeUpOf } from './plan.js'
 import type { DueRun } from './runs.js'
 
 /** Options of `runOncePer`. */
@@ -17,8 +16,6 @@ export interface OncePerOptions {
   /** Ends the wait for the notes topic. A work that throws after the abort counts as cut off, and not as failed. */
   readonly signal?: AbortSignal | undefined
 }
-
-const optionNames: ReadonlySet<string> = new Set(['waitedMs', 'interrupted', 'signal'])
 
 /**
  * A period counts from the start that ran, because starts around the full hour would fall into two periods of the calendar. It ends a tenth
@@ -36,12 +33,9 @@ export async function runOncePer(
 ): Promise<boolean> {
   const { runtime } = services
   checkWork(job)
-  checkNames('runOncePer', options, optionNames)
-  const { waitedMs = 0, signal } = options
-  checkSignal(signal)
+  checkCallOptions('runOncePer', options)
+  const { waitedMs = 0, interrupted = 'run', signal } = options
   if (!(Number.isFinite(periodMs) && periodMs > 0)) throw badValueError('periodMs', periodMs, 'milliseconds above 0')
-  if (!(Number.isFinite(waitedMs) && waitedMs >= 0)) throw badValueError('waitedMs', waitedMs, 'milliseconds from 0')
-  const interrupted = makeUpOf('interrupted', options.interrupted)
   const startedAt = runtime.monotonicNow() - waitedMs
   const journal = await Journal.open(services, term, { signal })
   const { last } = journal

@@ -1,6 +1,4 @@
 /** Decides which due times run and which are left out. Pure: all times are arguments, in ms since 1970 by the broker's clock. */
-
-import { badValueError } from '../../base/config-errors.js'
 import type { DueRow, MissReason, RunRow } from '../../format/notes/rows.js'
 import type { NextDue } from './cron.js'
 
@@ -59,10 +57,4 @@ function lastDueUntil(nextDue: NextDue, first: number, until: number): number {
     else limit = middle
   }
   return last
-}
-
-/** The option `missed` or `interrupted`. @throws `CONFIG` */
-export function makeUpOf(option: string, value: unknown = 'run'): MakeUp {
-  if (value === 'run' || value === 'skip') return value
-  throw badValueError(option, value, "'run' or 'skip'")
 }

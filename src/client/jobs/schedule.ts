@@ -1,14 +1,13 @@
 /** The work that `schedule` gives to `lead`: waits for each due time, and runs the job between two records of the journal. */
-
-import { checkNames, checkSignal, checkWork } from '../../base/option-checks.js'
+import { checkWork } from '../../base/option-checks.js'
 import { dateOf, sleep } from '../../base/runtime.js'
 import type { RunRow } from '../../format/notes/rows.js'
 import type { Services } from '../context/services.js'
-import { type AcquireOptions, acquireOptionNames } from '../options.js'
+import { type AcquireOptions, checkCallOptions } from '../options.js'
 import { type Leadership, termOf } from '../term/leadership.js'
 import { parseCron } from './cron.js'
 import { Journal } from './journal.js'
-import { firstDueAt, makeUpOf, planFrom } from './plan.js'
+import { firstDueAt, planFrom } from './plan.js'
 import type { DueRun } from './runs.js'
 
 /** Options of `schedule`. */
@@ -21,8 +20,6 @@ export interface ScheduleOptions extends AcquireOptions {
   readonly interrupted?: 'run' | 'skip' | undefined
 }
 
-const optionNames: ReadonlySet<string> = new Set([...acquireOptionNames, 'timeZone', 'missed', 'interrupted'])
-
 /** The broker's clock is read again after this time, because the monotonic clock drifts, and stands still while the machine is suspended. */
 const longestWaitMs = 600_000
 
@@ -34,10 +31,8 @@ export async function scheduledWork(
   options: ScheduleOptions,
 ): Promise<(leadership: Leadership) => Promise<never>> {
   checkWork(job)
-  checkNames('schedule', options, optionNames)
-  checkSignal(options.signal)
-  const missed = makeUpOf('missed', options.missed)
-  const interrupted = makeUpOf('interrupted', options.interrupted)
+  checkCallOptions('schedule', options)
+  const { missed = 'run', interrupted = 'run' } = options
   const nextDue = await parseCron(cron, options.timeZone)
   const { runtime, diagnostics } = services
   /** The term may end while this row is written. If this process leads next, the run is then not repeated. */

@@ -3,7 +3,6 @@
  *
  * The follower brings records; `election/role-state.ts` makes a role's state of them. Nothing is decided here.
  */
-
 import { type CoordinationError, coordinationError } from '../../base/errors.js'
 import { withSignal } from '../../base/linked-signal.js'
 import type { Runtime } from '../../base/runtime.js'
@@ -69,9 +68,9 @@ export class CoordinationLog {
   #impatient = 0
   #topicChange: CoordinationError | undefined
 
-  constructor(follower: Follower, partitions: number, runtime: Runtime, diagnostics: Diagnostics) {
+  constructor(follower: Follower, runtime: Runtime, diagnostics: Diagnostics) {
     this.#follower = follower
-    this.partitions = partitions
+    this.partitions = follower.partitionCount
     this.#runtime = runtime
     this.#diagnostics = diagnostics
   }

@@ -3,7 +3,6 @@
  *
  * It must not decide when one is written.
  */
-
 import { type Runtime, wallNow } from '../../base/runtime.js'
 import type { ProducedRecord } from '../../cluster/connection.js'
 import { encodeIncarnation, encodeTerm, type Incarnation, incarnationHeader, termHeader } from '../../format/headers.js'

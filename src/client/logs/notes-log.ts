@@ -1,5 +1,4 @@
 /** Follows the partitions of the notes topic that a client has asked for. It writes nothing, and sends no request before its first use. */
-
 import type { CoordinationError } from '../../base/errors.js'
 import type { Deadline } from '../../cluster/deadline.js'
 import type { Metadata } from '../../cluster/metadata.js'
@@ -19,7 +18,7 @@ interface NotesDependencies {
   readonly settings: Settings
   readonly metadata: Metadata
   readonly diagnostics: Diagnostics
-  follow(spec: TopicSpec, channel: 'notes', deadline: Deadline): Promise<{ follower: Follower }>
+  follow(spec: TopicSpec, channel: 'notes', deadline: Deadline): Promise<Follower>
 }
 
 export interface NotesListener {
@@ -40,7 +39,7 @@ export class NotesLog {
     const { runtime, requestTimeoutMs } = settings
     const open = async (create: boolean): Promise<Follower> => {
       const expiresAt = runtime.monotonicNow() + 2 * requestTimeoutMs
-      return (await follow(notesTopicSpec(settings, create), 'notes', { expiresAt })).follower
+      return await follow(notesTopicSpec(settings, create), 'notes', { expiresAt })
     }
     const topic = (): string => notesTopicSpec(settings, false).topic
     this.#diagnostics = diagnostics

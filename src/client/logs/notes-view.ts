@@ -3,7 +3,6 @@
  *
  * All rows of a role are written under one transactional id, so they settle in the order of their offsets.
  */
-
 import { isCoordinationError } from '../../base/errors.js'
 import type { SettledRecord } from '../../cluster/read/markers.js'
 import type { LeadershipStatus } from '../../election/status.js'

@@ -1,5 +1,4 @@
 /** What a client wants of the fleet topic and of the notes topic, whoever looks for them. */
-
 import { coordinationError } from '../../base/errors.js'
 import type { TopicSpec } from '../../cluster/topic.js'
 import { fleetPartitions, fleetTopic } from '../../format/fleet/topic.js'

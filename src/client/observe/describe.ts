@@ -4,7 +4,6 @@
  *
  * It must not write, and no decision about a term may rest on what it gives.
  */
-
 import { isCoordinationError } from '../../base/errors.js'
 import { type Deadline, pause } from '../../cluster/deadline.js'
 import { describeTransactions } from '../../cluster/describe-transactions.js'

@@ -3,7 +3,6 @@
  *
  * The state that the follower keeps has the newest lease alone, so the role's partition is read from the start again. It must not write.
  */
-
 import { coordinationError } from '../../base/errors.js'
 import type { Deadline } from '../../cluster/deadline.js'
 import { transportError } from '../../cluster/failures.js'

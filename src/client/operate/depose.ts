@@ -3,7 +3,6 @@
  *
  * No rule is asked, because the operator wants the holder gone, healthy or not. It must not lead.
  */
-
 import { coordinationError } from '../../base/errors.js'
 import { type Deadline, isPast, pause } from '../../cluster/deadline.js'
 import { transportError } from '../../cluster/failures.js'

@@ -5,7 +5,6 @@
  * Terms are offsets, so in a topic that was made again they begin below those that a fence outside Kafka has seen. The padding means nothing to any
  * port: in the coordination topic it is tombstones of registrations that never were.
  */
-
 import { coordinationError } from '../../base/errors.js'
 import { wallNow } from '../../base/runtime.js'
 import type { ProducedRecord } from '../../cluster/connection.js'

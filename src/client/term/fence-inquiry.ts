@@ -3,7 +3,6 @@
  *
  * It takes a second at most, and must not send anything under the token.
  */
-
 import type { CoordinationError, FencedReason, TermDetails } from '../../base/errors.js'
 import { withSignal } from '../../base/linked-signal.js'
 import type { TransactionLookup } from '../../cluster/mint.js'

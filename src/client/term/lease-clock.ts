@@ -4,7 +4,6 @@
  *
  * It says when to renew and when to stop, and does neither. Clocks never decide whether a write counts (I6).
  */
-
 import { type Instant, longestSince, type Runtime, type Timer } from '../../base/runtime.js'
 import type { LeasePolicy } from '../../election/policy.js'
 import { renewalReserveMs } from '../timeouts.js'

@@ -3,7 +3,6 @@
  *
  * The lane decides when a renewal runs.
  */
-
 import { isCoordinationError, isPermanent } from '../../base/errors.js'
 import { backoffMs } from '../../cluster/retry.js'
 import { traced } from '../../telemetry/tracing.js'

@@ -3,7 +3,6 @@
  *
  * No transaction of the term may be open: the leadership drains its lane first. It must not end the term: the leadership does.
  */
-
 import type { Deadline } from '../../cluster/deadline.js'
 import { mintExpecting, type ProducerPair } from '../../cluster/mint.js'
 import { abortStrayTransaction } from '../../cluster/transaction.js'

@@ -4,7 +4,6 @@
  * The mint of a term is answered only after the last transaction of the term before has its markers. So a read to the end has all that earlier
  * leaders committed, and they can add nothing.
  */
-
 import { wallNow } from '../../base/runtime.js'
 import type { Deadline } from '../../cluster/deadline.js'
 import type { Transaction } from '../../cluster/transaction.js'

@@ -3,7 +3,6 @@
  *
  * It finds the reason where the broker gives none, and sends nothing under the token. What an end sets off is the leadership's.
  */
-
 import type { CoordinationError, TermDetails } from '../../base/errors.js'
 import { type LossSeen, lossSeen } from '../../election/loss.js'
 import type { TermFields } from '../../telemetry/diagnostics.js'

@@ -4,7 +4,6 @@
  * A commit is reported only when the broker has answered it (I2), and an answer that was lost ends the term (I9). One transaction at a time:
  * the leadership's lane sees to it.
  */
-
 import { coordinationError, isPermanent } from '../../base/errors.js'
 import type { Deadline } from '../../cluster/deadline.js'
 import { type GroupOffsets, type PartitionRecords, Transaction, TransactionFailure } from '../../cluster/transaction.js'

@@ -20,7 +20,7 @@ import { traced } from '../../telemetry/tracing.js'
 import type { TermHealth } from '../context/health.js'
 import { rememberEndedToken } from '../context/role-memory.js'
 import type { ClientServices } from '../context/services.js'
-import { checkTransactOptions } from '../options.js'
+import { checkCallOptions } from '../options.js'
 import { resignedError } from '../term-errors.js'
 import { ByteBudget } from '../write/byte-budget.js'
 import type { Sendable } from '../write/codec.js'
@@ -173,7 +173,7 @@ export class Term {
   ): Promise<T> {
     this.throwIfClosed('transact')
     checkWork(work)
-    checkTransactOptions(options)
+    checkCallOptions('transact', options)
     const { timeoutMs } = options
     // The lane runs in the async context of whoever woke it. The callback must run in the context of this call.
     const { run, end } = trackCallback(this, work)
@@ -202,18 +202,16 @@ export class Term {
   }
 
   renew(): Promise<void> {
-    return this.#traced('renew', () => this.#renew())
-  }
-
-  async #renew(): Promise<void> {
-    this.throwIfClosed('renew')
-    try {
-      const renewed = this.#renewals.next()
-      this.#lane.wake()
-      await renewed
-    } catch (error) {
-      throw withCallerLines(error, this.ended)
-    }
+    return this.#traced('renew', async () => {
+      this.throwIfClosed('renew')
+      try {
+        const renewed = this.#renewals.next()
+        this.#lane.wake()
+        await renewed
+      } catch (error) {
+        throw withCallerLines(error, this.ended)
+      }
+    })
   }
 
   /** The role's rows in the notes topic. */

@@ -4,7 +4,6 @@
  *
  * What it finds becomes the cause of the error with which the term may end. It ends nothing itself: the broker may recover in time.
  */
-
 import type { CoordinationError } from '../../base/errors.js'
 import type { Timer } from '../../base/runtime.js'
 import type { CoordinatorKey } from '../../cluster/coordinator.js'

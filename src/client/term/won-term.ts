@@ -1,5 +1,4 @@
 /** A term that a challenge has just won: everything that its leadership needs. */
-
 import type { Instant } from '../../base/runtime.js'
 import type { ProducerEpoch } from '../../cluster/transaction.js'
 import type { LeasePolicy } from '../../election/policy.js'

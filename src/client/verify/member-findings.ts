@@ -1,5 +1,4 @@
 /** Judges the addresses that members of fleets have told. Pure: `verify.ts` reads the topic. */
-
 import { isCoordinationError } from '../../base/errors.js'
 import type { SettledRecord } from '../../cluster/read/markers.js'
 import { decodeFleetKey } from '../../format/fleet/key.js'

@@ -5,7 +5,6 @@
  * A question without an answer becomes a finding. It must not change anything. It reads the topic by itself and not through the client's log,
  * which refuses a topic with wrong settings.
  */
-
 import { coordinationError } from '../../base/errors.js'
 import { wallNow } from '../../base/runtime.js'
 import type { ApiResponse, MetadataTopic, Node, TransactionDescription } from '../../cluster/connection.js'

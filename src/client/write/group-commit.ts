@@ -4,7 +4,6 @@
  * A call of which the broker refuses a record or an offset is rejected as a whole, and the others run again in their order. Any other failure
  * rejects all calls of the transaction.
  */
-
 import { coordinationError } from '../../base/errors.js'
 import {
   type GroupOffsets,

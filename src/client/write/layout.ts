@@ -1,5 +1,4 @@
 /** Lays the messages of calls that share a transaction out by partition, and turns their offsets back into the positions of each call. */
-
 import { coordinationError } from '../../base/errors.js'
 import type { ProducedRecord } from '../../cluster/connection.js'
 import type { PartitionRecords } from '../../cluster/transaction.js'

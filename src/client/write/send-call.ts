@@ -6,7 +6,7 @@
 
 import { coordinationError, isCoordinationError } from '../../base/errors.js'
 import type { GroupOffsets } from '../../cluster/transaction.js'
-import { checkSendOptions } from '../options.js'
+import { checkCallOptions } from '../options.js'
 import { type AnyRecord, encoded, type Sendable } from './codec.js'
 import { checkPartitions, type Layout, layOut, positionsOf } from './layout.js'
 import { mergeOffsets } from './merge-offsets.js'
@@ -60,7 +60,7 @@ export function prepareCall(
   options: SendOptions,
   prepare: (record: GuardedRecord) => PreparedSend,
 ): PreparedCall {
-  checkSendOptions(options)
+  checkCallOptions('send', options)
   const sends = isList(records)
     ? records.map((record, index) => inList(index, () => prepare(encoded(record))))
     : [prepare(encoded(records))]

@@ -4,25 +4,11 @@
  * Each is sent once. A leader that fails or has moved is forgotten, so that the caller's next attempt looks it up again.
  */
 
-import type { Runtime } from '../../base/runtime.js'
-import {
-  type ApiName,
-  type ClusterConnection,
-  type FetchedBatch,
-  RequestFailure,
-  type RequestOptions,
-} from '../connection.js'
+import { type ApiName, type FetchedBatch, RequestFailure, type RequestOptions } from '../connection.js'
 import { type Deadline, requestDeadline } from '../deadline.js'
 import { type Attempted, dispositionOf } from '../error-table.js'
 import { checkAnswer, OperatingFailure } from '../failures.js'
-import type { Metadata, PartitionLeader } from '../metadata.js'
-
-export interface ReadDependencies {
-  readonly connection: ClusterConnection
-  readonly metadata: Metadata
-  readonly runtime: Runtime
-  readonly requestTimeoutMs: number
-}
+import type { ClusterAccess, PartitionLeader } from '../metadata.js'
 
 export interface TopicPartition {
   readonly topic: string
@@ -38,7 +24,7 @@ export function readingOf({ topic }: { readonly topic: string }): Attempted {
 
 /** `latest` is the high watermark, so it lies behind the records of open transactions. Pass a failure to `checkRetriable`. */
 export function listOffset(
-  dependencies: ReadDependencies,
+  dependencies: ClusterAccess,
   place: TopicPartition,
   at: 'earliest' | 'latest',
   deadline: Deadline,
@@ -56,7 +42,7 @@ export function listOffset(
 
 /** The next batches at isolation 0; none at the end of the log. Pass a failure to `checkRetriable`. */
 export function fetchAt(
-  dependencies: ReadDependencies,
+  dependencies: ClusterAccess,
   place: TopicPartition,
   offset: bigint,
   deadline: Deadline,
@@ -75,13 +61,13 @@ export function fetchAt(
   })
 }
 
-function checkCode({ metadata }: ReadDependencies, place: TopicPartition, api: ApiName, errorCode: number): void {
+function checkCode({ metadata }: ClusterAccess, place: TopicPartition, api: ApiName, errorCode: number): void {
   if (dispositionOf(api, errorCode) === 'find-again') metadata.forget(place.topic, place.partition)
   checkAnswer(api, errorCode, readingOf(place))
 }
 
 async function atLeader<T>(
-  { metadata, runtime, requestTimeoutMs }: ReadDependencies,
+  { metadata, runtime, requestTimeoutMs }: ClusterAccess,
   { topic, partition }: TopicPartition,
   deadline: Deadline,
   ask: (leader: PartitionLeader, options: RequestOptions) => Promise<T>,

@@ -6,16 +6,16 @@
  * stays the same: the follower stops when the topic was made again, gained partitions or lost records.
  */
 import { type CoordinationError, coordinationError } from '../../base/errors.js'
-import { type Instant, instantOf, longestSince, type Runtime, sleep } from '../../base/runtime.js'
-import { type ApiResponse, type Channel, type ClusterConnection, type Node, RequestFailure } from '../connection.js'
+import { type Instant, instantOf, longestSince, sleep } from '../../base/runtime.js'
+import { type ApiResponse, type Channel, type Node, RequestFailure } from '../connection.js'
 import { type Deadline, isPast, pause, type Waiting, waitWithin } from '../deadline.js'
 import { dispositionOf, refusalError } from '../error-table.js'
 import { checkRetriable, OperatingFailure } from '../failures.js'
-import type { Metadata, PartitionLeader, TopicIdentity } from '../metadata.js'
+import type { ClusterAccess, PartitionLeader } from '../metadata.js'
 import { backoffMs } from '../retry.js'
 import { listOffset, readingOf } from './at-leader.js'
 import { type OpenBatch, type OpenTransactions, oldestOpenOffset, type SettledRecord, settleBatch } from './markers.js'
-import { type TopicChange, TopicIdentityCheck } from './topic-identity.js'
+import { type TopicChange, TopicIdentityCheck, type TopicIdentityOptions } from './topic-identity.js'
 
 /** Receives what happens in a followed partition, synchronously and in log order. */
 export interface PartitionReader {
@@ -91,16 +91,9 @@ interface Poll {
   endRest: (() => void) | undefined
 }
 
-export interface FollowerOptions {
-  readonly connection: ClusterConnection
+export interface FollowerOptions extends ClusterAccess, TopicIdentityOptions {
   /** The channel of the long polls, which no other follower of the connection may use; default `poll`. */
   readonly channel?: Channel
-  readonly metadata: Metadata
-  readonly runtime: Runtime
-  readonly topic: string
-  /** The topic as it was when it was checked. */
-  readonly identity: TopicIdentity
-  readonly requestTimeoutMs: number
   /** A partition whose last answer is older than this may have missed tombstones and is read again. */
   readonly longestSilenceMs: number
 }
@@ -131,6 +124,10 @@ export class Follower {
 
   get topicId(): string | undefined {
     return this.#options.identity.topicId
+  }
+
+  get partitionCount(): number {
+    return this.#options.identity.partitionCount
   }
 
   get isClosed(): boolean {

@@ -6,8 +6,9 @@
 import type { FetchedBatch } from '../connection.js'
 import { type Deadline, isPast, pause } from '../deadline.js'
 import { checkRetriable, OperatingFailure } from '../failures.js'
+import type { ClusterAccess } from '../metadata.js'
 import { backoffMs } from '../retry.js'
-import { fetchAt, type ReadDependencies, readingOf, type TopicPartition } from './at-leader.js'
+import { fetchAt, readingOf, type TopicPartition } from './at-leader.js'
 
 /** A record that was appended within a transaction. */
 export interface AppendedRecord extends TopicPartition {
@@ -20,7 +21,7 @@ export type Outcome = 'committed' | 'aborted'
 
 /** @throws `UNAUTHORIZED` without READ on the topic; the signal's reason; OperatingFailure if the marker was not read in time. */
 export async function outcomeOf(
-  dependencies: ReadDependencies,
+  dependencies: ClusterAccess,
   record: AppendedRecord,
   deadline: Deadline,
 ): Promise<Outcome> {

@@ -8,8 +8,9 @@ import { isCoordinationError } from '../../base/errors.js'
 import type { FetchedBatch } from '../connection.js'
 import { type Deadline, isPast, withinTime } from '../deadline.js'
 import { checkRetriable, isOperatingFailure, OperatingFailure } from '../failures.js'
+import type { ClusterAccess } from '../metadata.js'
 import { retry } from '../retry.js'
-import { fetchAt, listOffset, type ReadDependencies, readingOf, type TopicPartition } from './at-leader.js'
+import { fetchAt, listOffset, readingOf, type TopicPartition } from './at-leader.js'
 import { type OpenTransactions, oldestOpenOffset, type SettledRecord, settleBatch } from './markers.js'
 
 /** What reading a partition found besides its records. */
@@ -30,7 +31,7 @@ const maxAttempts = 4
 
 /** Reads to the end that was asked for first; `take` gets the settled records, step by step. */
 export async function scanPartition(
-  dependencies: ReadDependencies,
+  dependencies: ClusterAccess,
   place: TopicPartition,
   take: (records: readonly SettledRecord[], settledBelow: bigint) => void,
   deadline: Deadline,

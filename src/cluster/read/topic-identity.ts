@@ -5,9 +5,9 @@
  * asks every 10 s. A change is reported once answers have shown it for 2 s.
  */
 import { isCoordinationError } from '../../base/errors.js'
-import type { Runtime, Timer } from '../../base/runtime.js'
+import type { Timer } from '../../base/runtime.js'
 import { RequestFailure } from '../connection.js'
-import { type Metadata, metadataLagMs, type TopicIdentity } from '../metadata.js'
+import { type ClusterAccess, metadataLagMs, type TopicIdentity } from '../metadata.js'
 
 /** A fact of the topic that is not what it was. */
 export interface TopicChange {
@@ -16,13 +16,10 @@ export interface TopicChange {
   readonly wanted: string
 }
 
-export interface TopicIdentityOptions {
-  readonly metadata: Metadata
-  readonly runtime: Runtime
+export interface TopicIdentityOptions extends Omit<ClusterAccess, 'connection'> {
   readonly topic: string
   /** What the topic was when it was first checked. */
   readonly identity: TopicIdentity
-  readonly requestTimeoutMs: number
 }
 
 /** How often the topic is asked for. */

@@ -1,5 +1,4 @@
 /** Every 5 s: measures this member's load, publishes it, and hands off what the planner names. */
-
 import { type Timer, wallNow } from '../../base/runtime.js'
 import type { Services } from '../../client/internals.js'
 import { type LoadRow, utilisationOf } from '../../format/fleet/load.js'

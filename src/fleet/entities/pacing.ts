@@ -1,5 +1,4 @@
 /** Paces the entities that move together: few calls of the user's functions at a time, and one transaction for their rows. */
-
 import { deferred } from '../../base/deferred.js'
 import type { Runtime, Timer } from '../../base/runtime.js'
 import { IdleList } from './idle-list.js'

@@ -4,7 +4,6 @@
  * A term has one way out, taken once, and is over only when the user's functions have settled, unless it is forced. An idle term holds no promise, timer or signal,
  * because a member may have 100,000 of them.
  */
-
 import type { Deadlines } from '../../base/deadlines.js'
 import { type Deferred, deferred } from '../../base/deferred.js'
 import type { CoordinationError } from '../../base/errors.js'

@@ -38,7 +38,7 @@ export async function openFleetLog(
   deadline: Deadline,
 ): Promise<FleetLog> {
   const { settings, diagnostics } = services
-  const { follower } = await services.follow(fleetTopicSpec(settings, create), `fleet ${fleet}`, deadline)
+  const follower = await services.follow(fleetTopicSpec(settings, create), `fleet ${fleet}`, deadline)
   const log = new FleetLog(follower, fleet, diagnostics)
   try {
     await log.readToEnd(deadline)

@@ -4,7 +4,6 @@
  * The newest row of a key is the truth, by offset and in whatever order the rows settled. So a reader of the compacted log knows the same as one
  * of the whole log. A view is changed in place, because a fleet may have 100,000 entities.
  */
-
 import type { SettledRecord } from '../../cluster/read/markers.js'
 import { isSameBytes } from '../../format/bytes.js'
 import { decodeEntityRow, type EntityRow } from '../../format/fleet/entity.js'

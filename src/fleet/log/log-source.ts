@@ -3,7 +3,6 @@
  *
  * Only a member makes the fleet topic. To all others a missing topic is an empty fleet.
  */
-
 import type { Runtime } from '../../base/runtime.js'
 import { fleetTopicSpec, type Services } from '../../client/internals.js'
 import type { FleetName } from '../../format/fleet/names.js'

@@ -4,7 +4,6 @@
  * A row is made when its transaction has begun, and only while the log still shows the term that it is about. So a row is never written twice after an
  * unanswered commit, and never over the row of a later owner.
  */
-
 import { type Deferred, deferred } from '../../base/deferred.js'
 import { type Runtime, sleep } from '../../base/runtime.js'
 import { recordBytes } from '../../cluster/batches.js'

@@ -4,7 +4,6 @@
  *
  * Every member watches the leases of the others. One of them acts, in an order that all compute alike; the next one follows if nothing happened.
  */
-
 import { isCoordinationError } from '../../base/errors.js'
 import type { Timer } from '../../base/runtime.js'
 import {

@@ -4,7 +4,6 @@
  * The next leader of a role ends such a transaction by its first write, because it has the same transactional id. The next owner of an entity has
  * another id. So members look for them, in the topics that their clients use.
  */
-
 import { sleep, wallNow } from '../../base/runtime.js'
 import { mintUntilAnswered, type Services, untilVacant, vacateDeposed } from '../../client/internals.js'
 import type { Deadline } from '../../cluster/deadline.js'

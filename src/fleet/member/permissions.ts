@@ -1,5 +1,4 @@
 /** Whether this process may bury other members of its fleet. Otherwise a dead one would keep its entities for ever. */
-
 import { coordinationError } from '../../base/errors.js'
 import type { Services } from '../../client/internals.js'
 import type { Deadline } from '../../cluster/deadline.js'

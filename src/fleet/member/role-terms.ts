@@ -3,7 +3,6 @@
  *
  * Nobody gets a term before `begin` has resolved for it. What a term is used for is not decided here.
  */
-
 import { isCoordinationError, isPermanent } from '../../base/errors.js'
 import { whenAborted, withSignal } from '../../base/linked-signal.js'
 import { type ClientInternals, type LeadTools, leadForEver, type Term, termOf } from '../../client/internals.js'

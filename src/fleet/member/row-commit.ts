@@ -1,5 +1,4 @@
 /** Writes rows to a fleet's log in a transaction that holds nothing else. */
-
 import type { Runtime } from '../../base/runtime.js'
 import type { Term } from '../../client/internals.js'
 import type { ProducedRecord } from '../../cluster/connection.js'

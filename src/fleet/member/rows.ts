@@ -1,5 +1,4 @@
 /** The records of a fleet's topic, made of their rows. */
-
 import { type Runtime, wallNow } from '../../base/runtime.js'
 import type { ProducedRecord } from '../../cluster/connection.js'
 import { type EntityRow, encodeEntityRow } from '../../format/fleet/entity.js'

@@ -1,5 +1,4 @@
 /** Answers `describe` and `members` from logs that were read to ends asked for after the call. It must not write. */
-
 import { isCoordinationError } from '../../base/errors.js'
 import { type ClientInternals, describeRole, statusOf } from '../../client/internals.js'
 import type { Deadline } from '../../cluster/deadline.js'

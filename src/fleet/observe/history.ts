@@ -1,5 +1,4 @@
 /** Reads the earlier owners of an entity. The view has the newest row alone, so the fleet's partition is read from its start. */
-
 import { coordinationError } from '../../base/errors.js'
 import type { ClientInternals } from '../../client/internals.js'
 import type { Deadline } from '../../cluster/deadline.js'

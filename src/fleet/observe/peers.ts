@@ -3,7 +3,6 @@
  *
  * A lease counts as expired only after its partition was read to the end. So a process that is cut off from Kafka goes on routing by what it knows.
  */
-
 import { sleep } from '../../base/runtime.js'
 import { type ClientInternals, Watch } from '../../client/internals.js'
 import type { LeadershipState } from '../../election/status.js'

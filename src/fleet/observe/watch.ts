@@ -3,7 +3,6 @@
  *
  * It keeps the names that have changed and not their changes, so a slow reader needs no more memory.
  */
-
 import { deferred } from '../../base/deferred.js'
 import { linkedSignal, whenAborted, withSignal } from '../../base/linked-signal.js'
 import { sleep } from '../../base/runtime.js'

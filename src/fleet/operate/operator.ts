@@ -1,5 +1,4 @@
 /** Checks an operator's request against the log, and appends it outside a transaction. It needs no membership; `compliance.ts` carries requests out. */
-
 import { coordinationError } from '../../base/errors.js'
 import type { ClientInternals } from '../../client/internals.js'
 import type { Deadline } from '../../cluster/deadline.js'

@@ -3,7 +3,6 @@
  *
  * Each round compares the log with the member's state. So a request survives an aborted transaction and a lost term, and needs no answer.
  */
-
 import type { Runtime, Timer } from '../../base/runtime.js'
 import type { EntityName } from '../../format/fleet/names.js'
 import type { RequestRow } from '../../format/fleet/request.js'

@@ -3,7 +3,6 @@
  *
  * A feed cannot join a Fetch that waits at the broker. So the wait is short after a feed has come or become full, and grows while nothing changes.
  */
-
 import { type Deferred, deferred } from '../../base/deferred.js'
 import { withSignal } from '../../base/linked-signal.js'
 import type { Services } from '../../client/internals.js'

@@ -4,7 +4,6 @@
  * The loop may commit its place by itself only while the user has committed every message that it gave. The loop must not go on behind a send that has
  * failed, because the next offset would cover the messages of that send.
  */
-
 import type { GroupOffsets } from '../../cluster/transaction.js'
 import type { GuardedOffsets } from '../../index.js'
 import type { Feed } from './feed.js'

@@ -1,5 +1,4 @@
 /** The queue between the fetches of one partition and its reader. Batches wait here packed, but for those that the reader takes next. */
-
 import { coordinationError, isCoordinationError } from '../../base/errors.js'
 import type { CommittedPartition, DecodedBatch, EncodedBatch } from '../../cluster/connection.js'
 import { committedBatches } from './committed.js'

@@ -1,5 +1,4 @@
 /** Keeps feeds filled: follows each partition from leader to leader, and finds the place to go on where an offset has left the log. */
-
 import { sleep } from '../../base/runtime.js'
 import type { Services } from '../../client/internals.js'
 import type { Channel, CommittedPartition, Node } from '../../cluster/connection.js'

@@ -3,7 +3,6 @@
  *
  * Kafka accepts the offsets of a shard while consumers of the group read the same partition. So reading begins only while the group has no members.
  */
-
 import { coordinationError } from '../../base/errors.js'
 import { sleep } from '../../base/runtime.js'
 import type { Services } from '../../client/internals.js'

@@ -1,5 +1,4 @@
 /** The messages and batches that users get, in kafkajs's shape. */
-
 import type { DecodedBatch } from '../../cluster/connection.js'
 import type { GuardedOffsets } from '../../index.js'
 

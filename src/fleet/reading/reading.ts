@@ -1,5 +1,4 @@
 /** The parts that the readers of one member share, and a regular look for consumers and partitions that have come since they began. */
-
 import type { Timer } from '../../base/runtime.js'
 import type { Services } from '../../client/internals.js'
 import { Fetcher } from './fetcher.js'

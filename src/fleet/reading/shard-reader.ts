@@ -1,5 +1,4 @@
 /** `read` and `table` of one shard: the door of this folder. */
-
 import { deferred } from '../../base/deferred.js'
 import { coordinationError, isCoordinationError } from '../../base/errors.js'
 import { linkedSignal, whenAborted, withSignal } from '../../base/linked-signal.js'

@@ -1,5 +1,4 @@
 /** A partition that a shard reads, and the questions about it that are repeated until Kafka answers. */
-
 import { withSignal } from '../../base/linked-signal.js'
 import type { Services } from '../../client/internals.js'
 import { checkRetriable, OperatingFailure } from '../../cluster/failures.js'

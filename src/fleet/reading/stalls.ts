@@ -1,5 +1,4 @@
 /** Reports why readers wait, once a wait has lasted for 5 s: in the log, on a diagnostics channel, and for `health`. */
-
 import type { Runtime, Timer } from '../../base/runtime.js'
 import type { DiagnosticMessages, Diagnostics } from '../../telemetry/diagnostics.js'
 

@@ -3,7 +3,6 @@
  *
  * Every route ends: a process tries each member once, and a request is passed on five times at most.
  */
-
 import { withSignal } from '../../base/linked-signal.js'
 import type { ClientInternals } from '../../client/internals.js'
 import { withinTime } from '../../cluster/deadline.js'

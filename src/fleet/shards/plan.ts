@@ -1,5 +1,4 @@
 /** Applies the fair share to a fleet's view: who takes part in a set, and which number of shards is in force. Pure. */
-
 import { share } from '../../base/share.js'
 import type { MemberRow } from '../../format/fleet/member.js'
 import { type EntityName, isShard } from '../../format/fleet/names.js'

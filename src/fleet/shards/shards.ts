@@ -4,7 +4,6 @@
  * A shard is an entity that never goes idle, so claims, handoffs and losses are those of `ServedEntities`. Members that plan differently cost a move,
  * and never make two owners.
  */
-
 import { deferred } from '../../base/deferred.js'
 import { coordinationError, isCoordinationError } from '../../base/errors.js'
 import { withSignal } from '../../base/linked-signal.js'

@@ -1,5 +1,4 @@
 /** Runs the user's work for one term of a shard, and again after each throw or early return. */
-
 import { coordinationError } from '../../base/errors.js'
 import { linkedSignal } from '../../base/linked-signal.js'
 import { sleep } from '../../base/runtime.js'

@@ -1,5 +1,4 @@
 /** Follows one partition of the fleet topic, and keeps the view of its leases and nodes. It writes nothing. */
-
 import type { CoordinationError } from '../../base/errors.js'
 import { instantOf, type Runtime } from '../../base/runtime.js'
 import type { Services } from '../../client/internals.js'

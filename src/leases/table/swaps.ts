@@ -4,7 +4,6 @@
  *
  * A swap waits behind an open row of its key. If the writer of that row stands still, its transaction is aborted from here.
  */
-
 import { sleep } from '../../base/runtime.js'
 import type { Services } from '../../client/internals.js'
 import type { Deadline } from '../../cluster/deadline.js'

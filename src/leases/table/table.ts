@@ -1,5 +1,4 @@
 /** The rows in one partition of the fleet topic as a table: read them, change one by what it holds, and sweep out those that ended long ago. */
-
 import { coordinationError, isCoordinationError } from '../../base/errors.js'
 import { withSignal } from '../../base/linked-signal.js'
 import { sleep } from '../../base/runtime.js'

@@ -3,7 +3,6 @@
  *
  * Stores with a writer each would fence one another, because a client has one transactional id for them.
  */
-
 import { coordinationError } from '../../base/errors.js'
 import { fleetTopicSpec, type Services } from '../../client/internals.js'
 import type { Deadline } from '../../cluster/deadline.js'
@@ -32,7 +31,7 @@ export class Tables {
     this.#writer = new Writer(services, this.#closed.signal)
     const spec = (): TopicSpec => fleetTopicSpec(services.settings, true)
     const open = async (): Promise<Follower> => {
-      const { follower } = await services.follow(spec(), 'fleet /leases', this.#writer.deadline())
+      const follower = await services.follow(spec(), 'fleet /leases', this.#writer.deadline())
       // The last store may have closed meanwhile.
       if (this.#closed.signal.aborted) follower.close()
       return follower

@@ -5,7 +5,6 @@
  * age counts only as far as two measures agree: the reader's wall clock against the writer's, and the append times of the brokers. So no single
  * wrong clock ends a lease early.
  */
-
 import type { Instant } from '../../base/runtime.js'
 import type { SettledRecord } from '../../cluster/read/markers.js'
 import { type LeaseKey, type NodeKey, type StoreKey, scopeOf } from '../../format/fleet/store-key.js'

@@ -4,7 +4,6 @@
  * The token only orders these transactions, and no lease depends on it. So the writer mints a new one after any doubt, and another process may
  * mint the id to abort a transaction that stands in its way.
  */
-
 import { coordinationError, isPermanent } from '../../base/errors.js'
 import { sleep, wallNow } from '../../base/runtime.js'
 import type { Services } from '../../client/internals.js'

@@ -3,7 +3,6 @@
  *
  * `cluster.ts` has already applied a test's faults and checked that the broker runs.
  */
-
 import type { Runtime } from '../../base/runtime.js'
 import type { Node } from '../../cluster/connection.js'
 import type { Brokers } from './brokers.js'

@@ -5,7 +5,6 @@
  * broker); this file knows neither way. What it does not share with a real cluster is listed in
  * `docs/guides/testing.md`.
  */
-
 import { backgroundRuntime, type Runtime } from '../../base/runtime.js'
 import type { ClusterConnection, ConnectableCluster, Node, ProducedBatch } from '../../cluster/connection.js'
 import { BrokerRequests } from './broker-requests.js'

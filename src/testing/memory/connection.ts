@@ -4,7 +4,6 @@
  * It behaves like TCP: requests of one connection are served one at a time and answered in order, a request that was sent before a
  * reset may still arrive, and neither side notices a silent network.
  */
-
 import type { Runtime, Timer } from '../../base/runtime.js'
 import {
   type ApiName,

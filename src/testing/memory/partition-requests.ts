@@ -3,7 +3,6 @@
  *
  * Produce waits for replication and Fetch for new records; nothing else waits.
  */
-
 import type { Runtime } from '../../base/runtime.js'
 import type { ProducedBatch } from '../../cluster/connection.js'
 import { code } from './codes.js'

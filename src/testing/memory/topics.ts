@@ -1,7 +1,6 @@
 /**
  * The topics of the cluster: creates, deletes, lengthens and configures them. Replicas are placed on the brokers in turn.
  */
-
 import type { Runtime } from '../../base/runtime.js'
 import type { ProducedBatch } from '../../cluster/connection.js'
 import { code } from './codes.js'
