@@ -2,7 +2,7 @@
 //
 //   node examples/compare-vectors.mjs python3 golden-vectors/verify/mandate_vectors.py verify
 //
-// It prints each difference, and ends with 0 only if there is none. docs/reference/ports.md tells how to write such a
+// It prints each difference, and exits with 0 only if there is none. docs/reference/ports.md says how to write such a
 // command.
 
 import { spawnSync } from 'node:child_process'

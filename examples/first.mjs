@@ -3,7 +3,7 @@
 //   KAFKA_BROKERS=localhost:9092 node examples/first.mjs
 //
 // Start it twice. The first copy leads and greets, the second one waits. Press Ctrl-C in the first, and the second one
-// leads at once; kill the first one with kill -9, and the second one leads when the lease of 30 s has run out.
+// leads at once; kill the first one with kill -9, and the second one leads when the lease of 30 s has expired.
 
 import { setTimeout as delay } from 'node:timers/promises'
 import { Kafka, logLevel } from 'kafkajs'
@@ -20,7 +20,7 @@ await admin.createTopics({ topics: [{ topic: 'greetings', numPartitions: 1 }] })
 await admin.disconnect()
 
 const client = new CoordinationClient({ kafka })
-// Resigns, so that the next process need not wait for the lease to run out, and ends `lead`.
+// Resigns, so that the next process need not wait for the lease to expire, and ends `lead`.
 for (const signal of ['SIGINT', 'SIGTERM']) process.once(signal, () => void client.close())
 
 console.log(`${client.memberId} waits for its turn`)

@@ -18,7 +18,7 @@ groups:
         expr: sum by (job, role) (increase(mandate_losses_total{reason!="closed"}[15m])) > 3
         labels: { severity: warning }
         annotations:
-          summary: "{{ $labels.role }} keeps losing its leader. Look at the reasons of the losses."
+          summary: "{{ $labels.role }} keeps losing its leader. Check the reasons of the losses."
       - alert: MandateRenewalsLate
         expr: increase(mandate_late_renewals_total[15m]) > 2.5
         labels: { severity: warning }
@@ -32,7 +32,7 @@ groups:
         for: 10m
         labels: { severity: warning }
         annotations:
-          summary: "More than 5% of the writes of {{ $labels.role }} fail. Look at their outcomes."
+          summary: "More than 5% of the writes of {{ $labels.role }} fail. Check their outcomes."
       - alert: MandateCommitUnknown
         expr: sum by (job, role) (increase(mandate_guarded_writes_total{outcome="commit_unknown"}[15m])) > 0
         labels: { severity: warning }

@@ -1,4 +1,4 @@
-// One pod of a service that books the numbered orders of many tenants. Any pod takes any request, and the tenant's owner answers it.
+// One pod of a service that books tenants' numbered orders. Any pod takes a request; the tenant's owner answers it.
 import { fastify } from 'fastify'
 import { Kafka, logLevel } from 'kafkajs'
 import { CoordinationClient } from 'mandate'

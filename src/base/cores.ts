@@ -1,4 +1,4 @@
-/** The cores that this process may use. Node tells whole cores only, and a container may be limited to half of one. */
+/** The cores that this process may use. Node reports whole cores only, but a container may get half of one. */
 import { readFileSync } from 'node:fs'
 import { availableParallelism } from 'node:os'
 

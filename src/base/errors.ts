@@ -52,8 +52,8 @@ export interface ErrorDetails {
     readonly address?: string
     readonly retryAfterMs: number
     /**
-     * `served`: the owner has an address. `moving`: the entity is being started or handed over. `expired`: the owner's lease has run out, and it is not
-     * buried yet. `full`: no member may take the entity.
+     * `served`: the owner has an address. `moving`: being started or handed over. `expired`: the owner's lease has
+     * expired, and the owner is not evicted yet. `full`: no member may take the entity.
      */
     readonly reason: 'served' | 'moving' | 'expired' | 'full'
   }

@@ -64,8 +64,8 @@ export function instantOf(runtime: Runtime): Instant {
 }
 
 /**
- * The most that can have passed since, in ms: for what must not be older than it looks. While the machine is suspended only the wall
- * clock goes on; where somebody set it, the monotonic clock bounds the error to one side: too long is harmless, too short is not.
+ * The longest time that can have passed, in ms. During a suspend only the wall clock advances; if that was set
+ * back, the monotonic clock is the minimum. Too long is harmless, too short is not.
  */
 export function longestSince(runtime: Runtime, { monotonic, wall }: Instant): number {
   return Math.max(runtime.monotonicNow() - monotonic, runtime.wallNow() - wall)

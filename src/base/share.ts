@@ -19,9 +19,9 @@ interface Account<Id> extends Recipient<Id> {
 }
 
 /**
- * The owner that each shard should have; undefined where there is no taker. `takers` has the same order on every member.
+ * The owner that each shard should have; undefined without recipients. These have the same order on every member.
  *
- * Each taker gets its part by weight, rounded up or down, with the fewest moves. During a deploy no shard is taken from a taker.
+ * Each recipient gets its part by weight, rounded, with the fewest moves. During a deploy none loses a shard.
  */
 export function share<Id>(
   owners: readonly (Id | undefined)[],

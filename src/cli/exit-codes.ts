@@ -6,7 +6,7 @@
 import { constants } from 'node:os'
 import { type ErrorCode, isCoordinationError } from '../base/errors.js'
 
-/** Exit codes by name. `run` ends with its command's own exit code, which may be one of these too: the number alone does not tell them apart. */
+/** Exit codes by name. `run` exits with its command's own code, which may equal one of these. */
 export const exitCodes = {
   ok: 0,
   /** Anything without a code of its own, such as a fault of this program or a "no" to the question of `depose`. */

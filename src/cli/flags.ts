@@ -1,8 +1,8 @@
 /**
- * Flags of the command line, declared by the fields that a verb reads.
+ * Flags of the command line, declared by the fields that a subcommand reads.
  *
- * A verb has a type for its flags, such as `RunFlags`. Its `FlagTable` has one entry for each field of that type, and the name of the flag is
- * made from the name of the field: `graceMs` is `--grace-ms`. A missing, unknown or wrongly typed entry does not compile.
+ * A subcommand's `FlagTable` has one entry for each field of its type, such as `RunFlags`. The field names the flag:
+ * `graceMs` is `--grace-ms`. A missing, unknown or wrongly typed entry does not compile.
  */
 import { type Command, InvalidArgumentError } from 'commander'
 

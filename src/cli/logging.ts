@@ -1,7 +1,7 @@
 /**
  * The program's log: pino's JSON lines on standard error, so that standard output is for results alone.
  *
- * Sentences for people go through `tell.ts`. Callers must not log settings, which hold passwords. The redaction here only catches mistakes.
+ * Messages for people go through `print-message.ts`. Never log settings: redaction of passwords only catches mistakes.
  */
 import { type Logger as PinoLogger, pino } from 'pino'
 import { isCoordinationError } from '../base/errors.js'

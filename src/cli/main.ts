@@ -1,8 +1,8 @@
 #!/usr/bin/env node
 /**
- * The start and the end of `mandate`: runs the verb that was typed, prints its error, and ends with its exit code.
+ * The entry point of `mandate`: runs the subcommand, prints its error, and exits with its code.
  *
- * A verb's module is loaded when the verb is typed, because most of the start-up time is loading. `--help` loads no Kafka client.
+ * Subcommands load on demand, because most of the start-up time is loading. `--help` loads no Kafka client.
  */
 import { isCoordinationError } from '../base/errors.js'
 import { packageVersion } from '../version.js'

@@ -1,7 +1,7 @@
 /**
- * What can be typed after `mandate`: the verbs with their operands, flags and help.
+ * What can be typed after `mandate`: the subcommands with their operands, flags and help.
  *
- * It parses the words and calls the verb. What a verb does is in `verbs/`, and `main.ts` passes that in as `Subcommands`.
+ * It parses the words and calls the subcommand. `main.ts` passes in the code of `subcommands/` as `Subcommands`.
  */
 import { Command, CommanderError } from 'commander'
 import { type ExitStatus, exitCodes } from './exit-codes.js'
@@ -24,7 +24,7 @@ import type { RunFlags } from './subcommands/run.js'
 import type { VectorsFlags } from './subcommands/vectors.js'
 import type { WatchFlags } from './subcommands/watch.js'
 
-/** What each verb does. All resolve with how this process is to end. */
+/** What each subcommand does. All resolve with how this process is to end. */
 export interface Subcommands {
   run(role: string, command: readonly string[], flags: RunFlags): Promise<ExitStatus>
   forget(role: string, flags: ClusterFlags): Promise<number>
@@ -113,7 +113,7 @@ const devBrokerFlags: FlagTable<DevBrokerFlags> = {
   },
 }
 
-/** One verb: its help, its flags, and what it does with the words that are no flags. */
+/** One subcommand: its help, its flags, and what it does with the words that are no flags. */
 interface Subcommand<Flags> {
   readonly summary?: string
   readonly description: string
@@ -124,7 +124,7 @@ interface Subcommand<Flags> {
   readonly act: (operands: readonly string[], flags: Flags) => Promise<ExitStatus>
 }
 
-/** Parses `words` and calls the verb. Resolves with how this process is to end. @throws what the verb throws. */
+/** Parses `words` and calls the subcommand. Resolves with how this process is to end. @throws what that throws. */
 export async function callSubcommand(
   words: readonly string[],
   version: string,
@@ -147,7 +147,7 @@ export async function callSubcommand(
   }
 }
 
-/** The verbs with their flags. `ended` gets the exit code of the verb that is called. */
+/** The subcommands with their flags. `ended` gets the exit code of the subcommand that is called. */
 export function programOf(
   version: string,
   subcommands: Subcommands,
@@ -159,7 +159,7 @@ export function programOf(
     .version(version)
     .exitOverride()
     .configureOutput({ writeOut: writeOutput, writeErr: (message) => writeError(printableLines(message)) })
-    .showHelpAfterError('(mandate --help, or mandate VERB --help, tells more)')
+    .showHelpAfterError('(mandate --help, or mandate SUBCOMMAND --help, says more)')
     .addHelpText('after', '\nExample:\n  mandate run orders --brokers localhost:9092 -- node worker.js')
 
   function add<Flags extends object>(parent: Command, name: string, subcommand: Subcommand<Flags>): Command {

@@ -12,7 +12,7 @@ export async function readableRuns(client: CoordinationClient, role: string, tim
     return { runs: await client.runs(role, { timeoutMs }) }
   } catch (error) {
     if (!isCoordinationError(error)) throw error
-    // Kafka refuses a principal without rights also where the topic does not exist, and a name that is refused has no runs.
+    // Kafka refuses a principal without permission even if the topic does not exist. A refused name has no runs.
     return error.code === 'UNAUTHORIZED' || error.code === 'CONFIG'
       ? { runs: [] }
       : { runs: [], problem: error.message }

@@ -1,5 +1,5 @@
 /**
- * Opens a client for a verb, and closes it when the verb is done.
+ * Opens a client for a subcommand, and closes it when the subcommand is done.
  *
  * A first request finds out within seconds whether the cluster answers. The client itself would go on trying without a word.
  */
@@ -15,7 +15,7 @@ import { reachCluster } from './reach.js'
 import { kafkaSettingsOf } from './settings/configuration.js'
 import { nameWarning } from './settings/name-warning.js'
 
-/** The flags of every verb that asks a cluster. */
+/** The flags of every subcommand that asks a cluster. */
 export interface ClusterFlags {
   readonly brokers?: string
   readonly clientId?: string
@@ -30,9 +30,9 @@ export interface Session {
   readonly logger: Logger
 }
 
-/** What a verb wants of its session, beside the flags. */
+/** What a subcommand wants of its session, beside the flags. */
 export interface SessionOptions {
-  /** Options of the client. Verbs that only read do not make the topic. */
+  /** Options of the client. Subcommands that only read do not make the topic. */
   readonly client: Partial<ClientOptions> & { readonly createTopic: boolean }
   /** The roles that were typed. */
   readonly roles?: readonly string[]
@@ -40,13 +40,13 @@ export interface SessionOptions {
   readonly signal?: AbortSignal
   /** How long to wait for the cluster's first answer; at least 5 s, which is the default. */
   readonly answerWithinMs?: number | undefined
-  /** Whether the verb runs also if the coordination topic is missing, has wrong settings or may not be read. */
+  /** Whether the subcommand runs also if the coordination topic is missing, has wrong settings or may not be read. */
   readonly takesAnyTopic?: boolean
-  /** How long closing the client may take, in ms. Called when the verb is done. */
+  /** How long closing the client may take, in ms. Called when the subcommand is done. */
   readonly closeTimeoutMs?: (client: CoordinationClient) => number
 }
 
-/** How long to wait for the cluster's first answer if the verb does not wait longer. */
+/** How long to wait for the cluster's first answer if the subcommand does not wait longer. */
 const answerWithinMs = 5_000
 
 /** Runs `use` with a client, and closes the client. */
@@ -90,7 +90,7 @@ function nameWarnings({ roles = [], client: { memberId } }: SessionOptions): rea
   return [...roles.map((role) => nameWarning('role', role)), member].filter((warning) => warning !== undefined)
 }
 
-/** Makes the coordination topic if the verb may, and checks its settings. */
+/** Makes the coordination topic if the subcommand may, and checks its settings. */
 async function checkTopic(
   client: CoordinationClient,
   { client: { createTopic }, takesAnyTopic }: SessionOptions,

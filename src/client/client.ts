@@ -356,9 +356,9 @@ export class CoordinationClient implements AsyncDisposable {
   }
 
   /**
-   * Ends everything: `acquire` rejects with `CLOSED`, the signals of works under `lead` abort and the works are waited for, leaderships resign,
-   * sockets close. A role that is not given up within `timeoutMs` (default 10000) is free once its lease has run out. A resignation that has
-   * begun gets 250 ms in any case. A second call returns the promise of the first.
+   * Ends everything: `acquire` rejects with `CLOSED`, works under `lead` are aborted and awaited, leaderships resign,
+   * sockets close. A role that is not given up within `timeoutMs` (default 10000) is free once its lease has expired.
+   * A resignation that has begun gets 250 ms in any case. A second call returns the promise of the first.
    *
    * @throws `CONFIG` for a bad option, after everything was closed as by default.
    */
@@ -376,7 +376,7 @@ export class CoordinationClient implements AsyncDisposable {
     if (this.#closing.signal.aborted) throw closedError()
   }
 
-  /** Answers a question within its time. Requests that are in flight then keep their own deadlines, because others share their sockets. */
+  /** Answers a question in time. Requests in flight keep their own deadlines, because others share their sockets. */
   async #ask<T>(options: AskOptions, what: string, question: Question<T>): Promise<T> {
     this.#throwIfClosed()
     const { runtime, settings } = this.#services

@@ -1,5 +1,5 @@
 /**
- * The door through which fleets, lease stores and the other entries use a client. They import no other file of `client/`.
+ * The entry point through which fleets, lease stores and other entries use a client, and their only import from here.
  *
  * The package does not export this file, so users see none of it.
  */

@@ -40,7 +40,7 @@ export interface AskOptions {
   readonly timeoutMs?: number | undefined
 }
 
-/** Asks the cluster until the bound ends. */
+/** Asks the cluster until the deadline. */
 export type Question<T> = (deadline: Deadline & { readonly signal: AbortSignal }) => Promise<T>
 
 /** Options of `describe`. */

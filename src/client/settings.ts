@@ -35,7 +35,7 @@ export interface ClientOptions extends LeaseOptions {
    * that ends the term.
    */
   readonly requestTimeoutMs?: number | undefined
-  /** How many bytes of records may wait in `send`, per leadership. Further calls wait until there is room. Default 32 MiB. */
+  /** How many bytes of records may wait in `send`, per leadership. Further calls wait for space. Default 32 MiB. */
   readonly maxQueuedBytes?: number | undefined
   /** Whether guarded records carry role, term and token as headers. Default true. */
   readonly stampRecords?: boolean | undefined

@@ -1,9 +1,9 @@
 /**
  * A consumer's guard against what an older term sent: it remembers the greatest term it has seen of each role.
  *
- * Needed where stamped records are consumed without the broker's help: stock kafkajs consumers let aborted records through,
- * and a device behind a consumer may get an old command late. It compares terms, never tokens, which have no order, and it
- * looks at nothing but headers. It does no I/O and has no clock.
+ * Needed where the broker does not filter stamped records: stock kafkajs consumers let aborted records through, and a
+ * device behind a consumer may get an old command late. It compares terms, never tokens, which have no order, and it
+ * reads only headers. It does no I/O and has no clock.
  */
 
 import { badValueError } from '../base/config-errors.js'

@@ -31,7 +31,7 @@ export function fencedError(term: TermDetails, reason: FencedReason, successor?:
 }
 
 export function leaseExpiredError(term: TermDetails, cause: unknown): CoordinationError {
-  const message = `The lease of '${term.role}' ran out without a confirmed renewal; stop its work, and acquire the role again to go on`
+  const message = `The lease of '${term.role}' expired without a confirmed renewal; stop its work, and acquire the role again to go on`
   return coordinationError('LEASE_EXPIRED', message, term, { cause })
 }
 

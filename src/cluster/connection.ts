@@ -20,7 +20,7 @@ export interface Node {
  * - `fleet NAME` carries that of a fleet, because a broker answers the requests of a connection one after the other,
  * - `read NAME` carries the Fetch for the shards of a fleet,
  * - `notes` carries the long-poll Fetch of the notes topic,
- * - `mint` carries looks, mints and seals, one request at a time (I10),
+ * - `mint` carries lookups, mints and seals, one request at a time (I10),
  * - `work` carries all other requests.
  */
 export type Channel = 'poll' | `fleet ${string}` | `read ${string}` | 'notes' | 'work' | 'mint'
@@ -79,7 +79,7 @@ export interface FetchedBatch {
   readonly undecodable?: string
 }
 
-/** A record batch of a user's topic. The records stay packed until they are needed, because they may be a thousand times larger. */
+/** A record batch of a user's topic. Records are decoded on demand, because they may be a thousand times larger. */
 export interface EncodedBatch
   extends Pick<FetchedBatch, 'lastOffset' | 'partitionLeaderEpoch' | 'producerId' | 'transactional' | 'control'> {
   readonly bytes: number
@@ -119,7 +119,7 @@ export interface MetadataPartition {
 export interface MetadataTopic {
   readonly errorCode: number
   readonly topic: string
-  /** Tells a topic from an earlier one of the same name (KIP-516); absent where the cluster does not say. */
+  /** Distinguishes a topic from an earlier one of the same name (KIP-516); absent if the cluster does not say. */
   readonly topicId?: string
   readonly partitions: readonly MetadataPartition[]
   /** A bit for each operation, by Kafka's number of it, that this principal may do; absent unless it was asked for. */

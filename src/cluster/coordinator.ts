@@ -81,7 +81,7 @@ export class Coordinators {
     return this.#lastRefusal !== undefined && this.#lastRefusal.at >= instant ? this.#lastRefusal.error : undefined
   }
 
-  /** The coordinator of `key`: known, or looked for until the bound ends. */
+  /** The coordinator of `key`: known, or looked up until the deadline. */
   async find(key: CoordinatorKey, attempted: Attempted, deadline: Deadline): Promise<Node> {
     const known = this.#known.get(nameOf(key))
     if (known !== undefined) return known
@@ -221,8 +221,8 @@ export class Coordinators {
    * short while when the answer is an unknown topic.
    * `errorCodeOf` picks the code that stands for the answer.
    *
-   * @throws Unanswered when the bound ends first. CoordinationError when no connection will ever succeed; where an earlier sending may have
-   * been applied, that error is the cause of an Unanswered.
+   * @throws Unanswered when the deadline passes first. CoordinationError when no connection will ever succeed; if an
+   * earlier attempt may have been applied, that error is the cause of an Unanswered.
    */
   async ask<A extends ApiName>(
     key: CoordinatorKey,

@@ -25,7 +25,7 @@ export function requestDeadline(runtime: Runtime, requestTimeoutMs: number, dead
 }
 
 /**
- * Waits `delayMs`, or to the bound's deadline where that is earlier; rejects with the signal's reason on abort. A delay of 0 waits
+ * Waits `delayMs`, or until the deadline if earlier; rejects with the signal's reason on abort. A delay of 0 waits
  * for nothing.
  */
 export async function pause(runtime: Runtime, delayMs: number, deadline: Deadline): Promise<void> {
@@ -34,14 +34,14 @@ export async function pause(runtime: Runtime, delayMs: number, deadline: Deadlin
   await sleep(runtime, Math.min(delayMs, Math.max(0, deadline.expiresAt - runtime.monotonicNow())), deadline.signal)
 }
 
-/** A promise that its owner settles, unless its bound ends first. */
+/** A promise that its owner settles, unless its deadline passes first. */
 export interface Waiting<T> {
   readonly ended: Promise<T>
   resolve(value: T): void
   reject(error: unknown): void
 }
 
-/** A wait that rejects with the signal's reason on abort, and with the error of `late` at the bound's deadline. */
+/** A wait that rejects with the signal's reason on abort, and with the error of `late` at the deadline. */
 export function waitWithin<T>(runtime: Runtime, { expiresAt, signal }: Deadline, late: () => unknown): Waiting<T> {
   signal?.throwIfAborted()
   const { promise: settled, resolve, reject } = deferred<T>()
@@ -55,7 +55,7 @@ export function waitWithin<T>(runtime: Runtime, { expiresAt, signal }: Deadline,
   return { ended, resolve, reject }
 }
 
-/** The answer, unless the bound ends first. The request itself goes on to its own deadline, because others share its channel. */
+/** The answer, unless the deadline comes first. The request keeps its own deadline: others share its channel. */
 export async function withinTime<T>(runtime: Runtime, answer: Promise<T>, deadline: Deadline): Promise<T> {
   answer.catch(() => undefined)
   const wait = waitWithin<T>(runtime, deadline, () => new OperatingFailure('it was not answered in time'))
@@ -63,7 +63,6 @@ export async function withinTime<T>(runtime: Runtime, answer: Promise<T>, deadli
   return await wait.ended
 }
 
-/** Whether the bound's deadline has passed. */
 export function isPast(runtime: Runtime, deadline: Deadline): boolean {
   return runtime.monotonicNow() >= deadline.expiresAt
 }

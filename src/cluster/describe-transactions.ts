@@ -1,7 +1,7 @@
 /**
- * Looks at many roles with a few requests on the `work` channel, for observers.
+ * Looks up many roles with a few requests on the `work` channel, for observers.
  *
- * No mint may rest on such a look (I10): a challenger looks on the `mint` channel, in its turn. Nothing is repeated.
+ * No mint may rest on such a lookup (I10): a challenger uses the `mint` channel, in its turn. Nothing is retried.
  */
 import type { CoordinationError } from '../base/errors.js'
 import type { Runtime } from '../base/runtime.js'
@@ -12,7 +12,7 @@ import { dispositionOf } from './error-table.js'
 import { throwIfPermanent, unauthorizedError } from './failures.js'
 import { type TransactionLookup, transactionLookup } from './mint.js'
 
-/** What looks need of their cluster. */
+/** What lookups need of their cluster. */
 export interface LookupDependencies {
   readonly connection: ClusterConnection
   readonly coordinators: Coordinators
@@ -26,10 +26,10 @@ const maxIdsAtOnce = 500
 export type ObservedLookup = TransactionLookup | CoordinationError
 
 /**
- * Looks at each of the roles. The result lacks roles whose coordinator was not found or did not answer in time. A role that this client
- * may not look at has its `UNAUTHORIZED` there, so that it does not hide the others.
+ * Looks up each role. The result lacks those whose coordinator was not found or did not answer in time. A role that
+ * this client may not describe has its `UNAUTHORIZED` there, so that it does not hide the others.
  *
- * @throws the bound's reason; CoordinationError where no repetition could succeed.
+ * @throws the signal's reason; CoordinationError where no repetition could succeed.
  */
 export async function describeTransactions(
   dependencies: LookupDependencies,

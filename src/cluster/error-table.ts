@@ -23,7 +23,7 @@ export type Disposition =
   | 'refuse'
   /** Another part of the same request is at fault, and this one was not tried. */
   | 'not-attempted'
-  /** The broker does not know the transaction. One more AddPartitionsToTxn tells whether the token is fenced. */
+  /** The broker does not know the transaction. One more AddPartitionsToTxn shows whether the token is fenced. */
   | 'check-fence'
   /** The thing asked for does not exist. */
   | 'absent'

@@ -1,7 +1,7 @@
 /**
- * The ways in which a request to a cluster can fail, and what a caller is told of each.
+ * The ways in which a request to a cluster can fail, and how each is reported to the caller.
  *
- * A failure of the cluster or the network may be repeated or told as `TRANSPORT`. A fault of this library is neither: it is thrown
+ * A cluster or network failure is retried or reported as `TRANSPORT`. A fault of this library is neither: it is thrown
  * as it is.
  */
 import { type CoordinationError, coordinationError, isCoordinationError } from '../base/errors.js'
@@ -11,7 +11,7 @@ import { type Attempted, dispositionOf, kafkaErrorName, refusalError } from './e
 /** Base of the failures that the files of this folder throw to each other. */
 export class OperatingFailure extends Error {}
 
-/** The bound of a repeated request ended before a final answer came. */
+/** The deadline of a retried request passed before a final answer came. */
 export class Unanswered extends OperatingFailure {
   override readonly name = 'Unanswered'
   /** A sending of the request was written and never answered: a late copy of it may still arrive (I9). */

@@ -10,8 +10,7 @@ import { type Deadline, requestDeadline } from './deadline.js'
 import { retryRequest } from './retry.js'
 
 /**
- * The finalized `transaction.version` of the cluster; 0 where it has none (before Kafka 4.0). Asked again after a failure, until the bound
- * ends.
+ * The cluster's finalized `transaction.version`; 0 if it has none (before Kafka 4.0). Retried until the deadline.
  *
  * @throws as `retryRequest`.
  */

@@ -88,7 +88,7 @@ export class Metadata {
     return this.#topics.get(topic)?.leaders.get(partition)
   }
 
-  /** What the latest answered look at the topic found, and when it was asked; undefined before one. */
+  /** What the latest answered lookup of the topic found, and when it was asked; undefined before one. */
   latestLookup(topic: string): { readonly askedAt: number; readonly found: TopicIdentity | 'absent' } | undefined {
     const absent = this.#absent.get(topic)
     if (absent !== undefined) return { askedAt: absent.askedAt, found: 'absent' }
@@ -97,8 +97,7 @@ export class Metadata {
   }
 
   /**
-   * How many partitions the topic has; else what the look found instead. Asked for where it is not known, was asked for long ago,
-   * or is below `atLeast`.
+   * The topic's partition count, or else what the lookup found. Asks if it is unknown, stale or below `atLeast`.
    */
   async partitionCountOf(
     topic: string,
@@ -114,7 +113,7 @@ export class Metadata {
     return lookup.kind === 'found' ? lookup.topic.partitions.length : lookup
   }
 
-  /** Asks the cluster now; callers that come while an answer is in flight share it. */
+  /** Asks the cluster now; callers that come while a request is in flight share it. */
   fetchMetadata(topic: string, options: RequestOptions): Promise<TopicLookup> {
     const inFlight = this.#inFlight.get(topic)
     if (inFlight !== undefined) return inFlight

@@ -14,14 +14,14 @@ export type Minted =
   | { readonly kind: 'minted'; readonly pair: ProducerPair }
   /** Somebody else minted after the first mint. The old token is dead all the same. */
   | { readonly kind: 'overtaken' }
-  /** The coordinator is finishing a transaction: look again. */
+  /** The coordinator is finishing a transaction: repeat the lookup. */
   | { readonly kind: 'busy' }
-  /** Nothing was minted, or an answer was lost: back off, then look again. */
+  /** Nothing was minted, or an answer was lost: back off, then repeat the lookup. */
   | { readonly kind: 'failed'; readonly cause: unknown }
 
 /**
- * Mints under a turn whose look was just answered: twice, unless `isEnough` of the first pair. The first mint is written in the tick of this
- * call (I10). `secondDeadline` is asked for the bound of the second once the first has deposed whoever led.
+ * Mints in a turn whose lookup was just answered: twice, unless the first pair `isEnough`. The first mint is written
+ * in the tick of this call (I10). `secondDeadline` is called once the first has deposed whoever led.
  */
 export async function mintTwice(
   { coordinators, minting }: { readonly coordinators: Coordinators; readonly minting: Minting },

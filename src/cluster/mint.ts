@@ -1,8 +1,8 @@
 /**
- * Looks, mints and seals: the requests of the `mint` channel. A caller takes a turn first, so that each broker has one in flight.
+ * Lookups, mints and seals: the `mint` channel's requests. Callers take turns, so each broker has one in flight.
  *
- * A plain mint is written in the tick in which it is called or not at all, and is never repeated (I10). Whether to mint is the caller's
- * decision, made in the tick in which a look is answered.
+ * A plain mint is written in the tick of its call or not at all, and is never repeated (I10). The caller decides
+ * whether to mint, in the tick in which a lookup is answered.
  */
 import type { Runtime } from '../base/runtime.js'
 import { type ClusterConnection, type Node, RequestFailure, type TransactionDescription } from './connection.js'
@@ -31,15 +31,15 @@ export interface TransactionLookup extends ProducerPair {
 /** The outcome of one plain mint. */
 export type MintOutcome =
   | { readonly kind: 'minted'; readonly pair: ProducerPair }
-  /** The coordinator is finishing another transaction: look again. */
+  /** The coordinator is finishing another transaction: repeat the lookup. */
   | { readonly kind: 'look-again' }
-  /** Look again after a back-off. Nothing was minted, unless `unknown`: then the answer was lost. */
+  /** Repeat the lookup after a back-off. Nothing was minted, unless `unknown`: then the answer was lost. */
   | { readonly kind: 'failed'; readonly unknown: boolean; readonly cause: unknown }
 
 /** Seals go before challenges in the queue for a turn. */
 export type TurnPriority = 'seal' | 'challenge'
 
-/** The operation that `UNAUTHORIZED` names if the caller has no right at all on the id. WRITE includes DESCRIBE. */
+/** The operation that `UNAUTHORIZED` names if the caller has no permission on the id. WRITE includes DESCRIBE. */
 type NeededPermission = 'Describe' | 'Write'
 
 interface Waiter {
@@ -94,9 +94,9 @@ export class Minting {
   }
 
   /**
-   * One look of its own at a role, repeated until it is answered.
+   * A separate lookup of a role, repeated until it is answered.
    *
-   * @throws the last failure, when the bound ends it first.
+   * @throws the last failure, when the deadline passes first.
    */
   async describeTransaction(
     role: string,
@@ -156,7 +156,7 @@ export class Minting {
   }
 }
 
-/** A look that was not answered, or answered with a code that says "later". */
+/** A lookup that was not answered, or answered with a code that says "later". */
 export class LookupFailure extends OperatingFailure {
   override readonly name = 'LookFailure'
 
@@ -165,7 +165,7 @@ export class LookupFailure extends OperatingFailure {
   }
 }
 
-/** The right to use a broker's `mint` channel until it is released. */
+/** Exclusive use of a broker's `mint` channel until it is released. */
 export class Turn {
   readonly #connection: ClusterConnection
   readonly #coordinators: Coordinators
@@ -193,7 +193,7 @@ export class Turn {
     this.#release = release
   }
 
-  /** Round trip of the fastest look that this broker answered, in ms; undefined before the first. */
+  /** Round trip of the fastest lookup that this broker answered, in ms; undefined before the first. */
   get fastestLookupMs(): number | undefined {
     return this.#queue.fastestLookupMs
   }
@@ -292,7 +292,7 @@ export class Turn {
  * It is repeated until answered, which is safe: a repetition of a success answers the same new pair. Undefined = somebody else
  * minted, or the coordinator no longer knows the pair.
  *
- * @throws Unanswered when the bound ends it first.
+ * @throws Unanswered when the deadline passes first.
  */
 export async function mintExpecting(
   coordinators: Coordinators,
@@ -321,7 +321,7 @@ export async function mintExpecting(
   throw refusalError('InitProducerId', answered.errorCode, attempted)
 }
 
-/** A description of a transactional id as the answer to a look. */
+/** A description of a transactional id as the answer to a lookup. */
 export function transactionLookup(
   { state, producerId, producerEpoch, topics }: TransactionDescription,
   found: boolean,

@@ -9,8 +9,7 @@ import type { Metadata } from './metadata.js'
 import { retryRequest } from './retry.js'
 
 /**
- * The partition count of a topic. The cluster is asked if the count is not known or is below `atLeast`, and again after a failure until the bound
- * ends.
+ * A topic's partition count. Asks the cluster if it is unknown or below `atLeast`, and retries until the deadline.
  *
  * @throws `REFUSED` if the topic does not exist or this principal may not describe it; `TRANSPORT` if no broker has answered in time.
  */

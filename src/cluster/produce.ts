@@ -22,7 +22,7 @@ export interface PartitionBatch {
 export type ProduceOutcome =
   | { readonly kind: 'appended'; readonly baseOffset: bigint }
   | { readonly kind: 'fenced' }
-  /** The broker does not know the batch's transaction. One more AddPartitionsToTxn tells whether the token is fenced. */
+  /** The broker does not know the batch's transaction. One more AddPartitionsToTxn shows if the token is fenced. */
   | { readonly kind: 'check-fence'; readonly errorCode: number }
   | {
       readonly kind: 'refused'
@@ -34,7 +34,7 @@ export type ProduceOutcome =
       readonly answerLost: boolean
     }
   | { readonly kind: 'permanent'; readonly error: Error }
-  /** The bound ended it; `mayBeAppended` when a sending of it was written. */
+  /** The deadline passed; `mayBeAppended` when a sending of it was written. */
   | { readonly kind: 'unanswered'; readonly mayBeAppended: boolean; readonly message: string; readonly cause: unknown }
 
 /** What producing needs of the cluster. */
@@ -76,7 +76,7 @@ export async function produceUntilAnswered(
     problem: { message: 'it came too late to be sent', cause: undefined },
   }))
   for (let attempt = 0; ; attempt++) {
-    // The bound may have passed while this process was suspended; nothing may be written then.
+    // The deadline may have passed while this process was suspended; nothing may be written then.
     if (isPast(runtime, deadline)) break
     const byLeader = new Map<number, { leader: PartitionLeader; pending: Pending[] }>()
     for (const entry of pending) {

@@ -199,7 +199,7 @@ async function findOrCreate(dependencies: TopicDependencies, spec: TopicSpec, de
       const accepted = withoutRefused(configs, created.errorMessage ?? '')
       const leftOut = [...configs.keys()].filter((setting) => !accepted.has(setting)).join(', ')
       leftOutWarnings.push(
-        `Topic '${spec.topic}' is made without ${leftOut}, which the cluster refused (${created.errorMessage ?? kafkaErrorName(created.errorCode)}); mandate doctor tells what that means`,
+        `Topic '${spec.topic}' is made without ${leftOut}, which the cluster refused (${created.errorMessage ?? kafkaErrorName(created.errorCode)}); mandate doctor explains what that means`,
       )
       configs = accepted
       created = await create(configs)

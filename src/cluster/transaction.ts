@@ -83,7 +83,7 @@ export type TransactionFailureReason =
   | { readonly kind: 'refused'; readonly refusals: readonly Refusal[] }
   /** EndTxn(commit) may or may not have been applied. */
   | { readonly kind: 'commit-unknown' }
-  /** The bound passed, or the broker gave an answer that no repetition helps; nothing of the transaction is committed. */
+  /** The deadline passed, or the broker's answer cannot be retried; nothing of the transaction is committed. */
   | { readonly kind: 'failed' }
 
 /** Ends a transaction from within; the lane turns it into what the caller sees. */
@@ -555,7 +555,7 @@ export class Transaction {
  * Aborts the transaction that a late copy of an AddPartitionsToTxn or AddOffsetsToTxn may have opened under the epoch. It holds no records.
  * Call it only when the epoch begins no further transaction, because a late copy of this abort would end that one.
  *
- * @throws Unanswered when the bound ends it first.
+ * @throws Unanswered when the deadline passes first.
  */
 export async function abortStrayTransaction(
   { coordinators }: TransactionDependencies,

@@ -1,5 +1,5 @@
 /**
- * Whether a token is the role's current one, as far as the log and one look can tell.
+ * Whether a token is the role's current one, as far as the log and one lookup can tell.
  *
  * Three-valued, because other ports' epochs rise with each commit while their leases keep the minted pair. A healthy leader is
  * never called superseded, and a fenced or sealed one never current. It informs; the broker alone decides (I1).
@@ -11,7 +11,7 @@ import type { RoleState } from './role-state.js'
 export type Authority = 'current' | 'superseded' | 'unknown'
 
 /**
- * The authority of `token`, by a state of the log and a look that was sent after it. Read and look once more before you report anything but
+ * The authority of `token`, by the log's state and a later lookup. Repeat both before you report anything but
  * `current`.
  */
 export function authorityOf(
@@ -30,7 +30,7 @@ export function authorityOf(
     const aboveLease = lookup.producerId === pair.producerId ? lookup.producerEpoch - pair.producerEpoch : undefined
     if (aboveLease === 0) return 'current'
     if (risesPerCommit) return aboveLease === 1 && isOwnCommit(lookup.state) ? 'current' : 'unknown'
-    // A lease that came after the look was sent may be of a mint that the look did not see.
+    // A lease that came after the lookup was sent may be of a mint that the lookup did not see.
     return lookup.sentAt >= lease.receivedAt ? 'superseded' : 'unknown'
   }
   // The role's lease is not of this token: it was minted and has not led yet, or it sealed a resignation.

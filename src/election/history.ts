@@ -1,5 +1,5 @@
 /**
- * The terms of a role that its log still tells of: who led, since when, and how that ended.
+ * The terms of a role that are still in its log: who led, since when, and how that ended.
  *
  * Pure over its own state: it is given the records of one reading and must not ask anything. What counts as a lease is decided by the fold of
  * `role-state.ts`, so a term under a producer id that nobody has named (I7) is left out.
@@ -12,7 +12,7 @@ import type { ReadRecord } from './record.js'
 import { applyRecord, emptyRoleState, forgetBelow, type RoleState } from './role-state.js'
 
 /**
- * - `open`: nothing in the log follows it; `describe` tells whether its lease is live.
+ * - `open`: nothing in the log follows it; `describe` reports whether its lease is live.
  * - `vacated`: it was resigned, or an operator deposed it.
  * - `succeeded`: a lease of another token follows.
  * - `unreadable`: a lease that cannot be read follows.
@@ -36,7 +36,7 @@ interface PastTermFields {
   readonly endedAt?: bigint
 }
 
-/** A term as the log tells of it. Prints as JSON, 64-bit numbers as text. */
+/** A term as the log records it. Prints as JSON, 64-bit numbers as text. */
 export type PastTerm = WithJson<PastTermFields>
 
 type Draft = { -readonly [Field in keyof PastTermFields]: PastTermFields[Field] }

@@ -125,7 +125,7 @@ export function stackedOn(earlier: LeaseEntry | undefined, later: LeaseEntry): L
   }
 }
 
-/** Monotonic ms at which the lease runs out, as far as this process can tell; undefined for a tombstone or nothing. */
+/** Monotonic ms at which the lease expires, as far as this process knows; undefined for a tombstone or nothing. */
 export function expiryOf(
   entry: LeaseEntry | undefined,
   ownRegistration: Receipt | undefined,

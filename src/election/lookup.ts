@@ -1,8 +1,8 @@
 /**
- * Compares a look with the log: a challenger may mint when the coordinator knows no more than the log shows (I10).
+ * Compares a lookup with the log: a challenger may mint when the coordinator knows no more than the log shows (I10).
  *
- * A look is the answer to a DescribeTransactions of the role, sent after the log was read. It prevents needless take-overs; safety does not
- * rest on it (I1).
+ * A lookup is the answer to a DescribeTransactions of the role, sent after the log was read. It prevents needless
+ * take-overs; safety does not rest on it (I1).
  */
 import { expiryOf, type HeaderPair, type LeaseEntry } from './lease-entry.js'
 import type { LeasePolicy } from './policy.js'
@@ -25,7 +25,7 @@ export interface Lookup {
 
 /**
  * - `mint`: the coordinator agrees with the log.
- * - `look-again`: the coordinator is finishing a transaction; look again on the schedule of a retried 51.
+ * - `look-again`: the coordinator is finishing a transaction; repeat the lookup on the schedule of a retried 51.
  * - `stranger`: the log does not explain the coordinator's pair, so another process minted just now; see `judgeStranger`.
  */
 export type LookupVerdict = 'mint' | 'look-again' | 'stranger'
@@ -36,8 +36,8 @@ export function isBeingFinished({ found, state }: Pick<Lookup, 'found' | 'state'
 }
 
 /**
- * What `look` means for a challenger. `state` is the one that `applyLookup` returned for this look, and the caller has evaluated the rules of
- * succession on it again.
+ * What `lookup` means for a challenger. `state` is what `applyLookup` returned for it, and the caller has evaluated
+ * the rules of succession on that again.
  */
 export function judgeLookup(
   state: RoleState,
@@ -72,12 +72,12 @@ export function judgeLookup(
   return risesPerCommit && above === 1 && isOwnCommit(lookup.state) ? 'mint' : 'stranger'
 }
 
-/** A look that is younger is fresh on a busy machine too, however short the stagger is. */
+/** A lookup that is younger is fresh on a busy machine too, however short the stagger is. */
 const shortestLookupLimitMs = 100
 
 /**
- * How old a look, and the ListOffsets before it, may be when a mint is sent (I10). In ms. Within one stagger the next member may have
- * taken over, so a look is not used for longer.
+ * The maximum age, in ms, of a lookup and the ListOffsets before it when a mint is sent (I10). Within one stagger the
+ * next member may have taken over, so a lookup is not used for longer.
  */
 export function freshnessLimits(
   fastestLookupMs: number,
@@ -92,8 +92,8 @@ export function freshnessLimits(
 }
 
 /**
- * Whether a mint may be sent (I10), by the ms since the look was sent and since the ListOffsets was sent that fixed the end of the
- * log before it.
+ * Whether a mint may be sent (I10), by the ms since the lookup was sent and since the ListOffsets was sent that
+ * fixed the end of the log before it.
  */
 export function isFresh(
   ages: { readonly lookupMs: number; readonly endMs: number },
@@ -105,8 +105,8 @@ export function isFresh(
 }
 
 /**
- * The pair that a look is compared with. `risesPerCommit`: the lease may be of a client whose epoch rises at each commit, so that the
- * coordinator's epoch is one above the one in the header of its last record.
+ * The pair that a lookup is compared with. `risesPerCommit`: the lease may be of a client whose epoch rises at each
+ * commit, so that the coordinator's epoch is one above the one in the header of its last record.
  */
 export function referenceOf(
   lease: LeaseEntry,
@@ -119,8 +119,8 @@ export function referenceOf(
 }
 
 /**
- * Whether `look` shows that the broker aborted the last transaction under `pair` because of its timeout, which raises the epoch once. The
- * first step of a challenger, which aborts that transaction, looks the same.
+ * Whether `lookup` shows that the last transaction under `pair` was aborted by timeout, which raises the epoch once.
+ * The first step of a challenger, which aborts that transaction, looks the same.
  */
 export function isTimeoutAbort(lookup: Lookup, pair: HeaderPair): boolean {
   return (
@@ -132,9 +132,9 @@ export function isTimeoutAbort(lookup: Lookup, pair: HeaderPair): boolean {
 }
 
 /**
- * Whether the pair that a challenger was given after `look` must be minted once more (I3). A deposed client that ends its transaction by
- * EndTxn 5 is handed the epoch after its own. So one mint is enough only where the epoch before belongs to a member of this library, which
- * never uses that version, or to nobody. `lease` is what the lease key held at the look.
+ * Whether the pair minted after `lookup` must be minted once more (I3). A deposed client that sends EndTxn 5 is handed
+ * the epoch after its own. So one mint is enough only if the epoch before belongs to nobody, or to a member of this
+ * library, which never uses that version. `lease` is what the lease key held at the lookup.
  */
 export function needsSecondMint(lease: LeaseEntry | undefined, lookup: Lookup, minted: HeaderPair): boolean {
   // The coordinator begins a new producer id for a role that it does not know.

@@ -1,5 +1,5 @@
 /**
- * Tells a leader from the log whether its term may have ended.
+ * Decides from the log whether a leader's term may have ended.
  *
  * It is one of several ways to learn of a loss: a leader may be fenced (I1) while the log shows nothing yet.
  */
@@ -28,7 +28,7 @@ export interface Successor {
 /**
  * - `superseded`: a greater incarnation of the own id is at work.
  * - `fenced`: a counted record of a later mint stands above the own last lease.
- * - `look`: a record under a producer id that no look has named stands there; look, apply it, ask again.
+ * - `look`: a record under a producer id that no lookup has named stands there; apply a lookup, then ask again.
  * - `renew`: something else was written under the role's lease key; renew at once and let the broker decide.
  */
 export type LossSeen =

@@ -53,7 +53,7 @@ export function leasePolicy(options: { readonly [Option in keyof LeasePolicy]?: 
   return { leaseMs, renewIntervalMs, staggerMs, transactionTimeoutMs }
 }
 
-/** Whether two renewals may fail before the lease runs out: the interval is at most a third of the lease. */
+/** Whether two renewals may fail before the lease expires: the interval is at most a third of the lease. */
 export function renewsWithMargin(policy: LeasePolicy): boolean {
   return policy.renewIntervalMs * 3 <= policy.leaseMs
 }

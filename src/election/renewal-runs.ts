@@ -1,6 +1,5 @@
 /**
- * Leaves out renewals that a later record replaces before anybody looks, so that a process that starts need not decode each renewal of a long
- * log.
+ * Skips renewals that a later record replaces unread, so that a starting process need not decode a whole long log.
  *
  * The state of a role after a run of renewals is the state after the first and the last of them: in between, only their times differ.
  */

@@ -1,11 +1,11 @@
 /**
- * The state of one role as the log tells it: who is registered, what its lease key holds, and what could not be believed.
+ * The state of one role according to the log: who is registered, what its lease key holds, and what was rejected.
  *
  * A pure fold. Records come in the order in which they *settle*, which may differ from their offsets; per key the highest
  * offset wins, tombstones included. A state is never changed; a renewal costs the same whatever the role's size.
  *
- * A lease counts only if I7 holds. Whether a producer id is the role's own is not in the log, so an id new to the role makes
- * a *candidate* until a look or an own mint names it. It must not know a clock: receipts are given with the records.
+ * A lease counts only if I7 holds. The log does not show whose a producer id is, so an id new to the role makes a
+ * *candidate* until a lookup or an own mint names it. This module has no clock: receipts come with the records.
  */
 import type { Incarnation } from '../format/headers.js'
 import type { MemberId, Role } from '../format/names.js'
@@ -31,11 +31,11 @@ export interface Removal {
 /** What was written under the lease key by a producer id that nobody has named yet. */
 export interface Candidate {
   readonly producerId: bigint
-  /** Monotonic ms at which its first record was received: a look sent later decides. */
+  /** Monotonic ms at which its first record was received: a lookup sent later decides. */
   readonly firstReceivedAt: number
   /** What the lease key would hold if only this producer id counted. */
   readonly entry: LeaseEntry
-  /** A later look showed another id. Ids never come back, so this one stays foreign. */
+  /** A later lookup showed another id. Ids never come back, so this one stays foreign. */
   readonly refuted: boolean
 }
 
@@ -48,7 +48,7 @@ export interface RoleState {
   readonly registrations: readonly RegistrationEntry[]
   /** The newest first. */
   readonly removals: Removal | undefined
-  /** Producer ids that looks and own mints have named as this role's. */
+  /** Producer ids that lookups and own mints have named as this role's. */
   readonly named: ReadonlySet<bigint>
   /** In order of their newest offsets, at most 8. */
   readonly candidates: readonly Candidate[]
@@ -111,7 +111,7 @@ export function forgetBelow(state: RoleState, offset: bigint): RoleState {
   return removals === state.removals ? state : { ...state, removals }
 }
 
-/** Whether a look could change what the lease key holds. */
+/** Whether a lookup could change what the lease key holds. */
 export function needsLookup(state: RoleState): boolean {
   return state.candidates.some((candidate) => !candidate.refuted && candidate.entry.offset > offsetOf(state.lease))
 }
@@ -121,7 +121,7 @@ export function newestLeaseOffset({ lease, uncountedOffset }: RoleState): bigint
   return higherOffset(offsetOf(lease), uncountedOffset)
 }
 
-/** The state once `producerId` is known to be the role's: by a look, or because this process minted it. */
+/** The state once `producerId` is known to be the role's: by a lookup, or because this process minted it. */
 export function nameProducer(state: RoleState, producerId: bigint): RoleState {
   if (state.named.has(producerId)) return state
   const named = new Set(state.named).add(producerId)
@@ -137,12 +137,12 @@ export function nameProducer(state: RoleState, producerId: bigint): RoleState {
 }
 
 /**
- * The state after a look at the role. The producer id that the look shows is the role's; every other candidate whose first record was
- * received before the look was sent is refuted.
+ * The state after a lookup of the role. The producer id that it shows is the role's; every other candidate whose first
+ * record was received before the lookup was sent is refuted.
  *
- * Findings are the candidates refuted by this look, with two exceptions: records from before the counted lease's token began may be of
- * earlier producer ids of the role, and where the coordinator no longer knows the role they are left from an expired id. A lease that counts
- * from now on and cannot be read is a finding too.
+ * Findings are the refuted candidates, with two exceptions: records from before the counted lease's token may be of
+ * the role's earlier producer ids, and if the coordinator has forgotten the role they are left from an expired id.
+ * A lease that counts from now on and cannot be read is a finding too.
  */
 export function applyLookup(
   state: RoleState,
@@ -157,7 +157,7 @@ export function applyLookup(
   const candidates = named.candidates.map((one) => (refuted.includes(one) ? { ...one, refuted: true } : one))
   const above = lookup.found ? refuted.filter((one) => one.entry.offset > beginningOf(lease)) : []
   const findings = above.map((one) =>
-    foreign(state.role, one.entry.offset, `producer id ${one.producerId}, where a look shows ${lookup.producerId}`),
+    foreign(state.role, one.entry.offset, `producer id ${one.producerId}, where a lookup shows ${lookup.producerId}`),
   )
   return { state: { ...named, candidates }, findings: [...unread, ...findings] }
 }

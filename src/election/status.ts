@@ -15,10 +15,10 @@ import { roster } from './succession.js'
 /**
  * - `vacant`: nobody holds the role.
  * - `held`: a lease is live.
- * - `expired`: the last holder's lease has run out and nobody took over yet.
- * - `unproven`: a lease was there when reading began, and nothing tells how old it is; a renewal, or one lease length, settles it.
+ * - `expired`: the last holder's lease has expired and nobody took over yet.
+ * - `unproven`: a lease of unknown age was there when reading began; a renewal, or one lease length, settles it.
  * - `unreadable`: the lease cannot be decoded.
- * - `unknown`: the log is being read again, or it holds a lease of which only a look can tell whether it is the role's.
+ * - `unknown`: the log is being read again, or only a lookup can show whether its lease is the role's.
  */
 export type LeadershipState = 'vacant' | 'held' | 'expired' | 'unproven' | 'unreadable' | 'unknown'
 
@@ -38,7 +38,7 @@ interface StatusFields {
   readonly term?: bigint
   /** False where `term` is only the smallest offset at which the token was seen, and where there is no term. */
   readonly termExact: boolean
-  /** Whether the holder's token is the newest one, by the last look. */
+  /** Whether the holder's token is the newest one, by the last lookup. */
   readonly authority: Authority
   /** `authority` is `current`. */
   readonly current: boolean

@@ -2,13 +2,13 @@
  * How long a challenger waits for a stranger: a process that minted just now, so that the coordinator has a pair which the log does not
  * explain.
  *
- * The stranger gets time to write its first lease. The wait has a limit, so that a process which mints again and again without a lease does
- * not block the role. Only for looks that `judgeLookup` calls `stranger`.
+ * The stranger gets time to write its first lease. The wait is limited, so that a process which keeps minting without
+ * a lease does not block the role. Only for lookups that `judgeLookup` calls `stranger`.
  */
 import type { HeaderPair } from './lease-entry.js'
 import type { Lookup } from './lookup.js'
 
-/** What a challenger remembers of the looks that showed a stranger. Forget it when a look shows none. */
+/** What a challenger remembers of the lookups that showed a stranger. Forget it when a lookup shows none. */
 export interface StrangerMemory {
   /** Monotonic ms of the first answer that showed any stranger. */
   readonly since: number
@@ -16,26 +16,26 @@ export interface StrangerMemory {
   readonly pair: HeaderPair
   /** Monotonic ms of the first of the consecutive answers that showed this pair. */
   readonly stoodSince: number
-  /** Whether the latest look came at least one second after that; it counts once the log was read again. */
+  /** Whether the latest lookup came at least one second after that; it counts once the log was read again. */
   readonly stoodLongEnough: boolean
 }
 
-/** `mint` in this tick, or `wait` until that monotonic instant (or a new record of the role) and look again. */
+/** `mint` in this tick, or `wait` until that monotonic instant (or a new record of the role) for another lookup. */
 export interface StrangerJudgement {
   readonly verdict: 'mint' | 'wait'
   readonly until: number
   readonly memory: StrangerMemory
 }
 
-/** How long consecutive looks must show the same pair. */
+/** How long consecutive lookups must show the same pair. */
 const standMs = 1000
 
 /**
- * What to do about `look`, asked in the tick of its answer.
+ * What to do about `lookup`, asked in the tick of its answer.
  *
- * `mint` when the same pair was in two earlier looks at least 1 s apart, the log was read to its end after each, neither
- * partition nor coordinator gave an error since, and the pair is still there; or one lease length after the later of the slot and
- * the first stranger.
+ * `mint` when the same pair was in two earlier lookups at least 1 s apart, the log was read to its end after each,
+ * neither partition nor coordinator gave an error since, and the pair is still there; or one lease length after the
+ * later of the slot and the first stranger.
  */
 export function judgeStranger(
   memory: StrangerMemory | undefined,
@@ -48,7 +48,7 @@ export function judgeStranger(
     /** Monotonic ms from which the challenger may challenge. */
     readonly slot: number
     readonly leaseMs: number
-    /** Whether the log was read to an end that was asked for after the answer of the look *before* this one. */
+    /** Whether the log was read to an end that was asked for after the answer of the lookup *before* this one. */
     readonly readToEndSinceLastLookup: boolean
   },
 ): StrangerJudgement {
@@ -65,7 +65,7 @@ export function judgeStranger(
     memory.pair.producerId === pair.producerId &&
     memory.pair.producerEpoch === pair.producerEpoch &&
     (lastErrorAt === undefined || lastErrorAt < memory.stoodSince)
-  // Without a read after the first look, the stranger's lease may be in the log and not read yet.
+  // Without a read after the first lookup, the stranger's lease may be in the log and not read yet.
   if (!unbroken || (!readToEndSinceLastLookup && !memory.stoodLongEnough)) {
     const fresh: StrangerMemory = { since, pair, stoodSince: lookup.answeredAt, stoodLongEnough: false }
     return { verdict, until: Math.min(lookup.answeredAt + standMs, giveUpAt), memory: fresh }

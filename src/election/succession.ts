@@ -38,7 +38,7 @@ export interface Superseding {
  * - `register`: no registration of this incarnation was seen yet; write one and wait until the follower passed it.
  * - `hold`: the own lease is live.
  * - `superseded`: a later process uses this member id; stop for good.
- * - `challenge`: look, and mint if the look allows it. `slot` is the instant from which this was so.
+ * - `challenge`: look up, and mint if the lookup allows it. `slot` is the instant from which this was so.
  * - `wait`: until that instant, at which the answer changes for an unchanged state; undefined while the state is not known.
  */
 export type Evaluation = { readonly reregister: boolean } & (

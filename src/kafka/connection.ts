@@ -88,7 +88,7 @@ class KafkaConnection implements ClusterConnection {
   leaveSeed(): void {
     const key = keyOf('seed', 'work')
     const channel = this.#channels.get(key)
-    // A slow dial is no reason to begin another one: `connectionTimeout` bounds it.
+    // A slow dial is no reason to begin another one: `connectionTimeout` limits it.
     if (channel === undefined || !channel.isConnected) return
     this.#channels.delete(key)
     this.#left.add(channel)

@@ -175,7 +175,7 @@ export class Link {
     })
   }
 
-  /** Takes the link down at once and for good. Tells nobody. */
+  /** Takes the link down at once and for good. Notifies nobody. */
   destroy(cause: Error): void {
     if (this.#downBecause !== undefined) return
     this.#downBecause = cause

@@ -56,7 +56,7 @@ const ofFleets: readonly Definition<FleetStats>[] = [
   },
   {
     name: 'mandate_fleet_oldest_unserved_seconds',
-    help: 'The longest time for which an entity has waited for this process, or for the burial of its owner.',
+    help: 'The longest time for which an entity has waited for this process, or for the eviction of its owner.',
     aggregator: 'max',
     read: ({ unservedMs }) => unservedMs / 1_000,
   },

@@ -4,7 +4,7 @@
  * avsc believes the count of an array or a map, and looks for the end of the bytes only afterwards. So one damaged byte could exhaust the heap.
  */
 
-/** The public fields of avsc's types that tell how a value is laid out. */
+/** The public fields of avsc's types that describe how a value is laid out. */
 export interface AvroLayout {
   readonly typeName: string
   readonly underlyingType?: AvroLayout

@@ -1,8 +1,8 @@
 /**
  * The only file that imports `@kafkajs/confluent-schema-registry`. The package knows the routes, follows references and compiles schemas.
  *
- * Its requests are made by `requests.ts`: its own have no deadline, report a network failure as status 400, and share one set of retry options
- * among all instances of the process. Each look-up gets a new instance, because the package's cache has no bound.
+ * `requests.ts` makes the requests: the package's own have no deadline, report network failures as status 400, and
+ * share retry options across the process. Each lookup gets a new instance, because the package's cache has no limit.
  */
 import { SchemaRegistry as Client } from '@kafkajs/confluent-schema-registry'
 import { coordinationError, isCoordinationError } from '../base/errors.js'

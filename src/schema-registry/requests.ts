@@ -21,7 +21,7 @@ const remedies: Readonly<Record<number, string>> = {
   404: '; register the schema first, or check the option url',
 }
 
-/** @throws `REGISTRY`; `CONFIG` for a bad token; the reason of the bound's signal. */
+/** @throws `REGISTRY`; `CONFIG` for a bad token; the reason of the deadline's signal. */
 export async function requestSchema(
   settings: RegistrySettings,
   url: string,

@@ -49,7 +49,7 @@ export class ManualClock implements Runtime {
     const end = this.#now + ms
     await nextTurn()
     while (this.#runNext(end)) await nextTurn()
-    // A `settle` in flight at the same time may have moved the clock further.
+    // A `settle` in progress at the same time may have moved the clock further.
     this.#now = Math.max(this.#now, end)
     await nextTurn()
   }
@@ -57,8 +57,7 @@ export class ManualClock implements Runtime {
   /**
    * Moves the clock from one timer to the next until `task` has settled, then resolves or rejects as `task` did. Rejects after `withinMs`.
    *
-   * The clock does not wait for real time: while `task` reads a file or a socket, all timers run out. Await such work before, or replace
-   * it.
+   * The clock does not wait for real time: while `task` does real I/O, all timers fire. Await it first, or replace it.
    */
   async settle<T>(
     task: Promise<T>,

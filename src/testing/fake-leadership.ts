@@ -1,9 +1,9 @@
 /**
  * A leadership for unit tests of the work that is given to `lead`: the real handle, on a cluster in memory of its own.
  *
- * The handle checks, orders, commits and refuses writes as in production, but no client has to win the role first. Its clock stands still:
- * no renewal comes due and no time budget runs out, so the term ends only when the test ends it. Test a whole client with a
- * `MemoryCluster`.
+ * The handle checks, orders, commits and refuses writes as in production, but no client has to win the role first.
+ * Its clock stands still: no renewal comes due and nothing times out, so only the test ends the term. Test a whole
+ * client with a `MemoryCluster`.
  */
 import { badValueError, unknownNameError } from '../base/config-errors.js'
 import { type CoordinationError, isCoordinationError, type TermDetails } from '../base/errors.js'

@@ -101,7 +101,7 @@ const acquire: Measure = {
   better: 'lower',
   rounds: 10,
   subjects: [
-    bare('register, look, mint, lease', async (role, member) => {
+    bare('register, lookup, mint, lease', async (role, member) => {
       return await timeOf(async () => {
         await member.register(role)
         await member.lookup(role)
@@ -156,7 +156,7 @@ const handOver: Measure = {
   better: 'lower',
   rounds: 10,
   subjects: [
-    bare('mint, vacate; look, mint, lease', async (role, leader, next) => {
+    bare('mint, vacate; lookup, mint, lease', async (role, leader, next) => {
       const term = await leader.mint(role)
       await leader.lease(term, leaseMs)
       await delay(restMs)
@@ -192,7 +192,7 @@ const failOver: Measure = {
   rounds: 10,
   subjects: [
     bare(
-      'look, mint, lease',
+      'lookup, mint, lease',
       async (role, leader, next) => {
         const writtenAt = await leader.lease(await leader.mint(role), lostLeaseMs)
         await delay(lostLeaseMs - (performance.now() - writtenAt))

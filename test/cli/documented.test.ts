@@ -1,4 +1,4 @@
-/** docs/reference/command-line.md has every verb, flag, default and exit code of the command line. */
+/** docs/reference/command-line.md has every subcommand, flag, default and exit code of the command line. */
 import type { Command } from 'commander'
 import { describe, expect, test } from 'vitest'
 import { exitCodes } from '../../src/cli/exit-codes.js'
@@ -8,9 +8,9 @@ import { variableNames } from '../../src/cli/settings/setting-sources.js'
 import { tableOf, unquoted } from '../docs/pages.js'
 
 const page = 'docs/reference/command-line.md'
-// No verb is called.
+// No subcommand is called.
 const { commands } = programOf('0.0.0', {} as Subcommands, [], () => undefined)
-/** `fleet` has no flags of its own, only its verbs have. */
+/** `fleet` has no flags of its own, only its subcommands have. */
 const verbsWithFlags = commands.flatMap((command): (readonly [string, Command])[] =>
   command.name() === 'fleet'
     ? command.commands.map((subcommand) => [`fleet ${subcommand.name()}`, subcommand])
@@ -45,7 +45,7 @@ function flagsOf(command: Command): readonly string[] {
 }
 
 describe('the page of the command line', () => {
-  test('has every verb, in the order of the help', () => {
+  test('has every subcommand, in the order of the help', () => {
     const told = tableOf(page, '## Subcommands').map(([cell]) => /`([a-z-]+)/.exec(cell ?? '')?.[1])
     expect(told).toEqual(commands.map((command) => command.name()))
   })

@@ -1,11 +1,11 @@
-/** What is typed reaches the verb: its operands, and its flags as typed values. */
+/** What is typed reaches the subcommand: its operands, and its flags as typed values. */
 import { describe, expect, test } from 'vitest'
 import type { FlagTable } from '../../src/cli/flags.js'
 import { wholeNumber } from '../../src/cli/flags.js'
 import type { Subcommands } from '../../src/cli/program.js'
 import { callSubcommand } from '../../src/cli/program.js'
 
-/** Calls the verb that was typed, and returns what it was called with. Every verb ends with 42. */
+/** Calls the subcommand that was typed, and returns what it was called with. Every subcommand ends with 42. */
 async function typed(words: readonly string[]): Promise<{ readonly code: unknown; readonly call: readonly unknown[] }> {
   let call: readonly unknown[] = []
   const subcommand =
@@ -135,9 +135,9 @@ test('a flag table that misses, misspells or mistypes a field does not compile',
   const missing: FlagTable<Flags> = {}
   // @ts-expect-error A flag without a field.
   const misspelled: FlagTable<Flags> = { ...good, graceMS: wholeNumber('<ms>', '') }
-  // @ts-expect-error A text where the verb reads a number.
+  // @ts-expect-error A text where the subcommand reads a number.
   const mistyped: FlagTable<Flags> = { graceMs: { placeholder: '<ms>', help: '', parse: String } }
-  // @ts-expect-error A flag that may be absent where the verb reads it always.
+  // @ts-expect-error A flag that may be absent where the subcommand reads it always.
   const optional: FlagTable<Required<Flags>> = good
   expect([missing, misspelled, mistyped, optional].map((table) => Object.keys(table))).toEqual([
     [],

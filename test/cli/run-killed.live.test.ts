@@ -12,7 +12,7 @@ import { useRunStage } from './run-stage.js'
 describeOnClusters('mandate run that is killed', (cluster) => {
   const { run, untilWaiting } = useRunStage(cluster)
 
-  test('leaves its command running, and the next one leads when the lease has run out', async () => {
+  test('leaves its command running, and the next one leads when the lease has expired', async () => {
     const role = freshName('kill-9')
     const leaseMs = 8_000
     const child = run(role, ['--lease-ms', String(leaseMs)])

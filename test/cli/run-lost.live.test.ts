@@ -55,7 +55,7 @@ describeOnClusters('mandate run that loses its role', (cluster) => {
       const first = await child.next('started')
       const silence = proxy.silence('both')
       await child.next('signal')
-      // The command gets its signal in the last third of the lease, so the lease has run out after this.
+      // The command gets its signal in the last third of the lease, so the lease has expired after this.
       await delay(leaseMs / 3)
       expect(child.events.filter(({ event }) => event === 'started')).toHaveLength(1)
       silence.lift()

@@ -44,7 +44,7 @@ afterAll(async () => {
   rmSync(folder, { recursive: true })
 })
 
-/** Every verb that prints and ends, with its exit code. Words that end in `-b` get the brokers behind it. */
+/** Every subcommand that prints and ends, with its exit code. Words that end in `-b` get the brokers behind it. */
 const printing: readonly (readonly [words: readonly string[], code: number])[] = [
   [['roles', '-b'], 0],
   [['describe', 'vacant', '-b'], 3],

@@ -1,4 +1,4 @@
-/** Output and exit codes of every verb except `run`, on a dev broker and on Kafka. */
+/** Output and exit codes of every subcommand except `run`, on a dev broker and on Kafka. */
 import { type ChildProcess, spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
@@ -227,7 +227,7 @@ describeOnClusters('the verbs', (cluster) => {
     expect(await mandate(['roles', '-b', cluster().bootstrap.join(','), '--topic', unfit])).toMatchObject({ code: 8 })
   })
 
-  test('verbs that look on make no topic, and say how one is made', async () => {
+  test('subcommands that look on make no topic, and say how one is made', async () => {
     const missing = freshName('missing')
     for (const words of [
       ['roles'],
@@ -259,7 +259,7 @@ describeOnClusters('the verbs', (cluster) => {
     expect(documentOf(first)).toEqual({ schemaVersion: 1, topic: made, partitions: 2, paddingRecords: 50_002 })
     const run = await mandate(['run', 'any', ...own, '--', 'sh', '-c', 'echo $MANDATE_TERM'])
     expect(Number(run.stdout)).toBeGreaterThan(25_000)
-    // A slow machine reads 50,000 records for longer than the verbs wait by default.
+    // A slow machine reads 50,000 records for longer than the subcommands wait by default.
     const patient = [...own, '--timeout-ms', '200000']
     expect(linesOf(await mandate(['doctor', ...patient, '-o', 'ndjson'])).map(({ code }) => code)).not.toContain(
       'partition-count',

@@ -114,7 +114,7 @@ describe('a mint as a compare-and-swap', () => {
   })
 })
 
-describe('a look', () => {
+describe('a lookup', () => {
   test('tells what the coordinator knows and when it was asked', async () => {
     const { connection, minting, runtime } = begin()
     connection.next('DescribeTransactions', async () => {

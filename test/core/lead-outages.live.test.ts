@@ -32,7 +32,7 @@ describe.each(kindsByTurn())('$name', ({ name, kind }) => {
       await Promise.race(members.map((member) => member.child.next('wrote')))
       const before = works()
       await Promise.all(nodes.map((node) => node.kill()))
-      // Every lease has run out by then, and both processes have met nothing but silence.
+      // Every lease has expired by then, and both processes have met nothing but silence.
       await delay(outageMs)
       await Promise.all(nodes.map((node) => node.start()))
       const backAt = performance.now()

@@ -1,5 +1,5 @@
 /**
- * Members that come back, on real brokers: alone after their lease ran out, all together after an outage, without their registrations,
+ * Members that come back, on real brokers: alone after their lease expired, all together after an outage, without their registrations,
  * and with requests of an earlier process of the same id still on their way.
  */
 
@@ -25,7 +25,7 @@ import { discardMembersAfterEach, Member, partitionOfRole } from '../support/liv
 const leaseMs = 3_000
 const staggerMs = 500
 const timing = { leaseMs, renewIntervalMs: 1_000, staggerMs }
-/** Nobody gets a turn because this ran out. */
+/** Nobody gets a turn because this expired. */
 const longLease = { leaseMs: 60_000, renewIntervalMs: 20_000, staggerMs }
 /** What requests may need on a busy machine. */
 const slackMs = 5_000
@@ -64,7 +64,7 @@ describe.each(kindsByTurn())('after an outage: $name', ({ name, kind }) => {
       }
     }
 
-    test('are led again by a lone member that crashed and comes back with its id after its lease ran out', async () => {
+    test('are led again by a lone member that crashed and comes back with its id after its lease expired', async () => {
       const role = freshName('lone')
       const start = (): Promise<Member> =>
         Member.start({ brokers: cluster().bootstrap, topic, memberId: 'lone', ...timing })

@@ -242,7 +242,7 @@ describe.each(kindsByTurn())('on $name', ({ name: kindName, kind }) => {
 
     async function expectUnchanged(observer: Watched, role: string, before: object, offset: bigint): Promise<void> {
       expect(who(await observer.client.describe(role))).toEqual(before)
-      // A transaction's record is judged once a look has named its producer id.
+      // A transaction's record is judged once a lookup has named its producer id.
       while (observer.reports.length === 0) {
         expect(who(await observer.client.describe(role))).toEqual(before)
         await delay(20)

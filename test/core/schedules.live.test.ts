@@ -21,7 +21,7 @@ import { readCommittedLog } from '../support/raw-log.js'
 import { untilWaiting } from '../support/roster.js'
 import { outcomesOf } from './doubt.js'
 
-/** Long: nobody here gets a turn because a lease ran out, unless the test says so. */
+/** Long: nobody here gets a turn because a lease expired, unless the test says so. */
 const leaseMs = 60_000
 
 describe.each(kindsByTurn())('$name', ({ kind }) => {

@@ -17,7 +17,7 @@ import { kinds, kindsByTurn } from '../support/kinds.js'
 
 /** Two looks at the topic, two seconds apart, the first of them at most ten seconds after the change. */
 const longestNoticeMs = 10 * 12_000
-/** Long enough that nothing ends because a lease runs out. */
+/** Long enough that nothing ends because a lease expires. */
 const lease = { leaseMs: 600_000, renewIntervalMs: 200_000 }
 
 type Admin = ReturnType<Kafka['admin']>

@@ -337,7 +337,7 @@ describe.each(kindsByTurn())('$name', ({ kind }) => {
       }
     })
 
-    test.concurrent('each plain mint follows a look of its own, however often it is refused or lost', async () => {
+    test.concurrent('each plain mint follows a lookup of its own, however often it is refused or lost', async () => {
       const { bootstrap } = cluster()
       const role = freshName('mint')
       const proxy = await startFrameProxy(bootstrap)

@@ -75,7 +75,7 @@ describe.each(kindsByTurn())('on $name, one record', ({ name: kindName, kind }) 
         const asked = stage.client('asked', { topic })
         const askedAt = performance.now()
         let refusal: unknown
-        // Before the lease has run out there is nothing to try.
+        // Before the lease has expired there is nothing to try.
         do refusal = await asked.client.tryAcquire(role).catch((error: unknown) => error)
         while (refusal === undefined)
         const toldMs = performance.now() - askedAt

@@ -76,7 +76,7 @@ describe('authorityOf', () => {
     expect(authorityOf(token(asked), fold(records), lookup(pair, state), transactionVersion)).toBe(expected)
   })
 
-  it('never calls a leader superseded by a look that was sent before its lease was read', () => {
+  it('never calls a leader superseded by a lookup that was sent before its lease was read', () => {
     const early: Lookup = { ...lookup('100:5', 'CompleteCommit'), sentAt: 199 }
     expect(authorityOf(token('100:7'), fold(takenOver), early, 2)).toBe('unknown')
     expect(authorityOf(token('100:7'), fold(takenOver), { ...early, sentAt: 200 }, 2)).toBe('superseded')

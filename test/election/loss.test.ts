@@ -51,7 +51,7 @@ describe('lossSeen', () => {
     expect(lossSeen(fold([mine, record]), held)).toEqual({ kind: 'fenced', successor: undefined })
   })
 
-  it('is fenced by a lease under another id once that id is named; before, it asks for a look', () => {
+  it('is fenced by a lease under another id once that id is named; before, it asks for a lookup', () => {
     const state = fold([mine, lease(20, { member: 'b', token: '300:0', of: b })])
     expect(lossSeen(state, held)).toEqual({ kind: 'look' })
     expect(lossSeen(nameProducer(state, 300n), held)).toMatchObject({ kind: 'fenced', successor: { term: 20n } })

@@ -182,7 +182,7 @@ describe('what counts as a lease (I7)', () => {
 describe('candidates', () => {
   const lookup = (producerId: bigint, sentAt: number) => ({ found: true, producerId, sentAt })
 
-  it('are the first lease of an empty state, until an own mint or a look names them', () => {
+  it('are the first lease of an empty state, until an own mint or a lookup names them', () => {
     const state = fold([lease(10, { token: '100:5' })], [])
     expect(state.lease).toBeUndefined()
     expect(needsLookup(state)).toBe(true)
@@ -213,7 +213,7 @@ describe('candidates', () => {
     expect(entryOf(nameProducer(state, 300n), 'lease').offset).toBe(20n)
   })
 
-  it('are refuted by a look that was sent after they came and shows another id, for good and with a finding', () => {
+  it('are refuted by a lookup that was sent after they came and shows another id, for good and with a finding', () => {
     const forged = fold([lease(10, { token: '100:5' }), lease(20, { token: '300:9', at: 1000 })])
     const early = applyLookup(forged, lookup(100n, 999))
     expect(early.findings).toEqual([])
@@ -227,7 +227,7 @@ describe('candidates', () => {
     expect(entryOf(next.state, 'lease').offset).toBe(10n)
   })
 
-  it("are judged by their first record: an id that a look did not show then is never the role's", () => {
+  it("are judged by their first record: an id that a lookup did not show then is never the role's", () => {
     const records = [lease(10), lease(20, { token: '300:9', at: 1000 }), lease(30, { token: '300:9', at: 5000 })]
     expect(needsLookup(applyLookup(fold(records), lookup(100n, 3000)).state)).toBe(false)
   })
@@ -247,7 +247,7 @@ describe('candidates', () => {
     expect(described.findings).toMatchObject([{ kind: 'foreign-record', offset: 20n }])
   })
 
-  it('that cannot be read are a finding once they count, by their own id or by a look', () => {
+  it('that cannot be read are a finding once they count, by their own id or by a lookup', () => {
     const unread = { kind: 'unreadable-record', offset: 10n }
     expect(applyRecord(emptyRoleState(role, { named: [100n] }), unreadableLease(10)).finding).toMatchObject(unread)
     const candidate = applyRecord(emptyRoleState(role), unreadableLease(10))

@@ -5,7 +5,7 @@ import { judgeStranger } from '../../src/election/stranger.js'
 import { token } from './support.js'
 
 interface Step {
-  /** When the look is sent; it is answered 2 ms later. */
+  /** When the lookup is sent; it is answered 2 ms later. */
   readonly at: number
   readonly pair?: string
   readonly found?: boolean
@@ -87,7 +87,7 @@ describe('judgeStranger', () => {
     ])
   })
 
-  it('counts a look only if the log was read to its end after it', () => {
+  it('counts a lookup only if the log was read to its end after it', () => {
     run([
       { at: 10_000, expected: ['wait', 11_002] },
       { at: 11_002, read: false, expected: ['wait', 12_004] },

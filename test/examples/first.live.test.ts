@@ -23,7 +23,7 @@ describe('the first program on a dev broker', () => {
       await program.line(/^sent: hello 1,/)
       broker.cluster.stopBroker(1)
       await program.line(/^not sent: .* was aborted/)
-      await program.line(/^not sent: The lease .* ran out/)
+      await program.line(/^not sent: The lease .* expired/)
       broker.cluster.startBroker(1)
       const terms = (): number => program.lines.filter((line) => line.startsWith('leading: ')).length
       await expect.poll(terms, { timeout: 120_000 }).toBe(2)

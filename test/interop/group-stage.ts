@@ -13,7 +13,7 @@ import { GroupMember, type GroupMemberSetup, type GroupStatus, type Implementati
 
 export type Timings = Pick<GroupMemberSetup, 'leaseMs' | 'renewMs' | 'staggerMs'>
 
-/** Nobody leads because a lease ran out. */
+/** Nobody leads because a lease expired. */
 export const longLease: Timings = { leaseMs: 60_000, renewMs: 20_000, staggerMs: 1_000 }
 /** Crashes are taken over soon; a busy machine may end a term as well. */
 export const shortLease: Timings = { leaseMs: 3_000, renewMs: 700, staggerMs: 500 }

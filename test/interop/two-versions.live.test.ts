@@ -21,7 +21,7 @@ import { buildOlder, firstRelease, fleetRelease, olderPath } from './older-build
 type Version = 'old' | 'new'
 type Ending = 'resigns' | 'is killed' | 'is stopped and wakes'
 
-/** Nobody's lease runs out. */
+/** Nobody's lease expires. */
 const longLease = { leaseMs: 30_000 }
 /** Outlasts a leader that stands still for 2 s, and renews for another, while the next processes start. */
 const shortLease = { leaseMs: 6_000, renewIntervalMs: 500, staggerMs: 250 }

@@ -302,7 +302,7 @@ describeWithKafka('the connection seam on a broker', { nodes: 1, transactionVers
     expect((await send(expected, 'mint')).errorCode).toBe(90)
   })
 
-  test('a mint is refused while it would wait, and goes out in the tick of a look', async () => {
+  test('a mint is refused while it would wait, and goes out in the tick of a lookup', async () => {
     const lookup: ApiRequest<'DescribeTransactions'> = { api: 'DescribeTransactions', transactionalIds: [role] }
     const plain: ApiRequest<'InitProducerId'> = {
       api: 'InitProducerId',

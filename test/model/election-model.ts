@@ -765,7 +765,7 @@ function registrationTombstone(member: MemberId): Content {
   return { key: encodeKey({ kind: 'registration', role, member }), value: null, headers: [] }
 }
 
-/** A look that no mint followed in its tick is worth nothing. */
+/** A lookup that no mint followed in its tick is worth nothing. */
 function withoutLook(process: Process): Process {
   return process.phase.at === 'looking' ? { ...process, phase: { at: 'contending' } } : process
 }

@@ -124,7 +124,7 @@ export interface Process {
   readonly phase: Phase
   readonly endedTokens: readonly FencingToken[]
   readonly stranger: StrangerMemory | undefined
-  /** After a look that showed a stranger: the monotonic ms of the next, and how much was read then. */
+  /** After a lookup that showed a stranger: the monotonic ms of the next, and how much was read then. */
   readonly waiting: { readonly until: number; readonly read: number } | undefined
   /** Tick of the receipt of each batch that it has read, for the checks alone. */
   readonly receipts: readonly number[]

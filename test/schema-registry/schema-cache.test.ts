@@ -2,7 +2,7 @@ import { expect, test, vi } from 'vitest'
 import { SchemaCache } from '../../src/schema-registry/schema-cache.js'
 import { jsonSchema } from '../../src/schema-registry/schemas.js'
 
-test('callers share a look-up, the least recently used schema goes, and a failure takes no place', async () => {
+test('callers share a lookup, the least recently used schema goes, and a failure takes no place', async () => {
   const lookUp = vi.fn(async (id: number) => {
     if (id === 404) throw new Error('unknown')
     return jsonSchema(id, { isValid: () => true })

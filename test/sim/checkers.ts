@@ -21,7 +21,7 @@ interface CommittedWrite {
   readonly batchToken: string
 }
 
-/** How old what a challenger acts on may be (I10): its read, the look and the mint lie within this. */
+/** How old what a challenger acts on may be (I10): its read, the lookup and the mint lie within this. */
 const knowledgeMs = 2_000
 const roundingMs = 2
 /** The default of `staggerMs`. */

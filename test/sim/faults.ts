@@ -240,7 +240,7 @@ function isOf(role: string, request: ServedRequest): boolean {
   return 'transactionalId' in request && request.transactionalId === role
 }
 
-/** It is never sent again: after a look there may be another, with the same bytes. */
+/** It is never sent again: after a lookup there may be another, with the same bytes. */
 function isPlainMint(request: ServedRequest): boolean {
   return request.api === 'InitProducerId' && request.producerId < 0n
 }

@@ -1,5 +1,5 @@
-// One copy of a controller. It leads and sets the valve. For each address on its input it sets the valve again without a
-// look at its leadership, like a process that was paused between that look and the write.
+// One copy of a controller. It leads and sets the valve. For each address on its input it sets the valve again without
+// checking its leadership, like a process that was paused between that check and the write.
 
 import { createInterface } from 'node:readline'
 import { Kafka, logLevel } from 'kafkajs'

@@ -7,7 +7,7 @@
 import type { LeadershipStatus } from '../../election/status.js'
 
 /**
- * - `expired`: the lease has run out and nobody took over.
+ * - `expired`: the lease has expired and nobody took over.
  * - `nobody-leads`: members wait and the role is vacant, for longer than a hand-over takes.
  * - `superseded`: the broker takes another token for the newest than the one in the lease.
  * - `unreadable`: the lease cannot be decoded.

@@ -94,8 +94,8 @@ export class Histories {
 /**
  * The terms from the log (`read`) and those that the console saw (`seen`) as one list, newest first.
  *
- * If both have a term, the fields from the log count. Only its ending may come from the console, because the log does not record that a lease
- * ran out.
+ * If both have a term, the fields from the log count. Only its ending may come from the console, because the log
+ * does not record expiry.
  */
 export function timelineOf(read: readonly PastTerm[], seen: readonly SeenTerm[]): readonly TermJson[] {
   // The token identifies a term. The number of the term may differ between log and console where it is not exact.

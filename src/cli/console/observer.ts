@@ -16,7 +16,7 @@ import type { RoleRegistry } from './role-registry.js'
 /** The part of a client that the console uses. */
 export type ConsoleClient = Pick<CoordinationClient, 'watch' | 'roles' | 'history' | 'health'>
 
-/** Whether the cluster answers; `starting` until the first answer, and until the next one after nobody looked for a while. */
+/** Whether the cluster answers; `starting` until the first answer, and again after a time without viewers. */
 export interface ClusterView {
   readonly state: 'starting' | 'reachable' | 'away'
   /** When the cluster last answered a list, in ms since 1970. Before the first answer, when the console started. */

@@ -19,7 +19,7 @@ export interface RoleView {
   /** When the console last saw holder, state or term change, in ms since 1970; undefined if it saw no change. */
   readonly changedAt: number | undefined
   readonly findings: readonly RoleFinding[]
-  /** The cluster has not answered since the lease in `status` ran out, so nobody can say who holds the role. */
+  /** The cluster has not answered since the lease in `status` expired, so nobody can say who holds the role. */
   readonly isOutdated: boolean
 }
 
@@ -32,7 +32,7 @@ export interface SeenTerm {
   readonly beganAt: number
   /** False if the term had begun before the console started. */
   readonly beganExact: boolean
-  /** `expired`: its lease ran out, and no other term was seen after it. */
+  /** `expired`: its lease expired, and no other term was seen after it. */
   readonly ending: TermEnding | 'expired'
   readonly endedAt: number | undefined
 }

@@ -1,7 +1,7 @@
 /**
  * Prints sentences for people on standard error, beside the log.
  *
- * It is separate from `logging.ts`, because loading the logger takes time that most verbs can save.
+ * It is separate from `logging.ts`, because loading the logger takes time that most subcommands can save.
  */
 import { printableLines } from './printable.js'
 import { writeError } from './standard-error.js'

@@ -20,7 +20,7 @@ export function writeOutput(text: string): void {
   })
 }
 
-/** Calls `lost` when standard output can no longer be written. For verbs that print until they are ended. */
+/** Calls `lost` when standard output can no longer be written. For subcommands that print until they are ended. */
 export function whenOutputLost(lost: () => void): void {
   losses.add(lost)
 }

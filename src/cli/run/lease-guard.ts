@@ -1,5 +1,5 @@
 /**
- * Decides when the command of `run` must end because its lease may run out.
+ * Decides when the command of `run` must end because its lease may expire.
  *
  * The command gets TERM so early that it has its whole grace before another member may lead. `run` sends the signals.
  */
@@ -20,15 +20,15 @@ export interface Ending {
 export type GuardedTerm = Pick<Leadership, 'signal' | 'remainingMs' | 'renew'>
 
 export interface GuardPolicy {
-  /** How long the command has between TERM and KILL. It has less if the lease runs out earlier. */
+  /** How long the command has between TERM and KILL. It has less if the lease expires earlier. */
   readonly graceMs: number
   /** How long before the end of the lease the command is killed at the latest: a killed process takes a moment to be gone. */
   readonly marginMs: number
 }
 
-/** The longest pause between two looks at the lease: after the machine has slept, the lease has run out without any event. */
+/** The longest pause between two checks of the lease: while the machine sleeps, it expires without any event. */
 const checkIntervalMs = 1_000
-/** How long a renewal may take after the lease ran out. A deposed term needs up to a second to find out why it ended. */
+/** How long a renewal may take after the lease expired. A deposed term needs up to a second to learn why it ended. */
 const renewWithinMs = 1_500
 
 /** Resolves when the command must end, or with undefined once `stop` aborts. */

@@ -1,5 +1,5 @@
 /**
- * Waits for a role on behalf of `run`, and tells the user why the wait is long or was in vain.
+ * Waits for a role on behalf of `run`, and prints why the wait is long or was in vain.
  *
  * A role is called taken only if the cluster names a holder. If the cluster does not answer, or lets nobody lead, the message and the exit code
  * say so: a scheduler must not take that for "another machine does the job".
@@ -33,7 +33,7 @@ type Obstacle =
   /** The cluster did not say who holds the role. */
   | { readonly kind: 'unknown'; readonly problem: string }
 
-/** After this time the user is told why the wait is long. */
+/** After this time the reason for the wait is printed. */
 const explainAfterMs = 5_000
 const pollIntervalMs = 5_000
 const describeTimeoutMs = 3_000
@@ -93,7 +93,7 @@ export async function whenFree<T>(
   }
 }
 
-/** Tells the user what keeps everybody from the role, and when that is over. Ends with `signal`. */
+/** Prints what keeps everybody from the role, and when that is over. Ends with `signal`. */
 async function explainDelay(
   runtime: Runtime,
   client: WaitingClient,
@@ -123,7 +123,7 @@ async function explainDelay(
   }
 }
 
-/** Whether the client has met a problem since the last look, by what it knows without a request. */
+/** Whether the client has met a problem since the last check, by what it knows without a request. */
 function isTroubled(client: Pick<WaitingClient, 'health'>, role: string, sinceCheckMs: number): boolean {
   const { heardMsAgo = 0, lastError } = healthOf(client, role)
   return heardMsAgo > longestSilenceMs || (lastError !== undefined && lastError.msAgo < sinceCheckMs)

@@ -36,7 +36,7 @@ export class Signals {
   /** Monotonic ms at which this process, asked to end, had no command any more and began to close its client. */
   #closesSince = Number.POSITIVE_INFINITY
 
-  /** Handles the signals from now on: none of them ends this process without its own doing. */
+  /** Replaces Node's default handlers, which exit. */
   static take(): Signals {
     const signals = new Signals()
     for (const signal of [...endSignals, ...userSignals]) process.on(signal, () => signals.#received(signal))

@@ -5,7 +5,7 @@
  */
 import { usageError } from '../exit-codes.js'
 
-/** Room for several bundles of certificates. A line of many megabytes would overflow the stack of the regular expressions. */
+/** Enough for several certificate bundles. A line of many megabytes would overflow the regular expressions' stack. */
 const maxCharacters = 2_000_000
 
 /** The properties of a file. If a property is there twice, the last one counts, as in Java. `where` names the file in errors. */

@@ -38,7 +38,7 @@ export async function describe(roles: readonly string[], flags: DescribeFlags): 
     try {
       const waitUntil = systemRuntime.monotonicNow() + waitMs
       statuses = await ask()
-      doing = 'waiting until leases are renewed or run out'
+      doing = 'waiting until leases are renewed or expire'
       while (!statuses.every(isProven) && systemRuntime.monotonicNow() < waitUntil) {
         await sleep(systemRuntime, askAgainMs)
         statuses = await ask()

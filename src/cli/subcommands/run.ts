@@ -1,9 +1,8 @@
 /**
  * `mandate run`: waits for a role, runs a command while it leads the role, and resigns.
  *
- * The command starts after the first lease is committed, and is gone before the lease can run out. The role is resigned after the command is
- * gone. Kafka does not refuse what the command writes after a loss: docs/reference/command-line.md says what that
- * means.
+ * The command starts after the first lease is committed, and is gone before the lease can expire or the role is
+ * resigned. Kafka does not refuse what the command writes after a loss: see docs/reference/command-line.md.
  */
 
 import { isPermanent } from '../../base/errors.js'
@@ -155,7 +154,7 @@ async function runUnder(
   }
 }
 
-/** Resigns. If no broker answers, that takes the rest of the lease, and the user is told. */
+/** Resigns. If no broker answers, that takes the rest of the lease, and a message says so. */
 async function resign(leadership: Leadership): Promise<void> {
   const slow = systemRuntime.setTimer(slowAfterMs, () =>
     printMessage(

@@ -44,7 +44,7 @@ interface Line {
 /** Longer values are cut in messages. */
 const maxQuoted = 120
 
-/** The folder of golden-vectors that has the published vectors for these lines. Their first line tells which vectors they are. */
+/** The folder of golden-vectors with the published vectors for these lines, which their first line identifies. */
 export function folderOf(printed: Uint8Array): 'v0' | 'fleet-v0' {
   const lines = linesOf(printed)
   return typeof lines !== 'string' && lines[0]?.line.startsWith('fleet-vectors\t') ? 'fleet-v0' : 'v0'

@@ -230,7 +230,7 @@ export class Campaign {
     }
     const expiry = expiryOf(lease, undefined, this.#policy.leaseMs)
     if (expiry === undefined || runtime.monotonicNow() >= expiry) return false
-    // A lease that has run out by its holder's clock may be long dead. Only a registration of this campaign can date it, so register.
+    // A lease that expired by its holder's clock may be long dead. Register, because only that can date it.
     return lease.kind !== 'lease' || lease.deadline > wallNow(runtime)
   }
 
@@ -287,7 +287,7 @@ export class Campaign {
     return { topic: this.#services.settings.topic, partition: this.#log.partitionOf(this.#role), batch }
   }
 
-  /** A lease under a producer id that is new to the role counts only once a look names that id (I7). */
+  /** A lease under a producer id that is new to the role counts only once a lookup names that id (I7). */
   async #confirmCandidates(onePass: boolean): Promise<void> {
     try {
       this.#log.applyLookup(
@@ -301,7 +301,7 @@ export class Campaign {
     }
   }
 
-  /** Waits before the next look, as before a repetition after CONCURRENT_TRANSACTIONS; a whole second once the role is wedged. */
+  /** The pause before the next lookup: as after CONCURRENT_TRANSACTIONS, or a second once the role is wedged. */
   async #waitWhileBusy(lookup: TransactionLookup | undefined, onePass: boolean): Promise<void> {
     const { runtime } = this.#services
     const now = runtime.monotonicNow()
@@ -367,7 +367,7 @@ export class Campaign {
     this.#services.diagnostics.emit('challenge', { role: this.#role, member: memberId, by: 'rules', outcome, reason })
   }
 
-  /** The bound of one step that asks the cluster. A step that fails is repeated as long as the campaign goes on. */
+  /** The deadline of one step that asks the cluster. A step that fails is repeated as long as the campaign goes on. */
   #shortly(): Deadline {
     const { runtime, settings } = this.#services
     return { expiresAt: runtime.monotonicNow() + 2 * settings.requestTimeoutMs, signal: this.#signal }

@@ -1,6 +1,6 @@
 /**
- * One attempt to take a role: wait for the turn at the coordinator, look while the log is read to its end, mint, write the first lease, read up
- * to it, commit it.
+ * One attempt to take a role: wait for the coordinator's turn, look up while the log is read, mint, write the
+ * first lease, read up to it, commit it.
  *
  * It holds I10 (what surrounds a plain mint) and I5 (the order of winning). `campaign.ts` decides when to challenge.
  */
@@ -36,9 +36,9 @@ export type ChallengeOutcome =
   | { readonly kind: 'led'; readonly won: WonTerm }
   /** The rules no longer ask for a challenge, or somebody else was first: evaluate again. */
   | { readonly kind: 'over'; readonly reason: string }
-  /** Wait until the instant, or a new record of the role, then look again. */
+  /** Wait until the instant, or a new record of the role, then repeat the lookup. */
   | { readonly kind: 'wait'; readonly until: number; readonly reason: string }
-  /** The coordinator is finishing a transaction: look again very soon. */
+  /** The coordinator is finishing a transaction: repeat the lookup very soon. */
   | { readonly kind: 'busy'; readonly lookup: TransactionLookup | undefined }
   /** A failure that may pass: back off, then evaluate again. */
   | { readonly kind: 'failed'; readonly cause: unknown }
@@ -94,8 +94,8 @@ export class Challenge {
   }
 
   /**
-   * Challenges once. `registering` is the registration of this member, if that is in flight: the challenge looks meanwhile. It leaves the
-   * failure of a registration to its caller.
+   * Challenges once. `registering` is this member's registration, if in flight: the lookup runs meanwhile. The caller
+   * handles a failed registration.
    *
    * @throws permanent errors, and the signal's reason.
    */
@@ -134,7 +134,7 @@ export class Challenge {
     return { expiresAt: runtime.monotonicNow() + patienceMs, signal: this.#signal }
   }
 
-  /** The reading, or undefined where it fails or comes later than a look may be old: others wait for the turn. */
+  /** The reading; undefined if it fails or takes longer than a lookup stays fresh, because others wait for the turn. */
   async #whileYoung(reading: Promise<Reading>, turn: Turn): Promise<Reading | undefined> {
     const { runtime } = this.#services
     const { lookupMs } = freshnessLimits(turn.fastestLookupMs ?? 0, this.#policy)
@@ -150,13 +150,13 @@ export class Challenge {
     return { begunAt, end, transactionVersion }
   }
 
-  /** Whether `transaction.version` tells how the last lease is to be compared with a look. */
+  /** Whether `transaction.version` decides how the last lease is compared with a lookup. */
   #isLastLeaderForeign(): boolean {
     const lease = this.#log.stateOf(this.#role)?.lease
     return lease !== undefined && lease.incarnation === undefined
   }
 
-  /** I10: read to the end and look, both recent enough; mint in the tick in which the later of them is answered. */
+  /** I10: read to the end and look up, both recently enough; mint in the tick of the later answer. */
   async #mintInTurn(
     turn: Turn,
     inFlight: Promise<Reading | undefined>,
@@ -172,7 +172,7 @@ export class Challenge {
     }
     let wasSoughtElsewhere = false
     for (;;) {
-      // A look that was held up must not raise the limit for its own age.
+      // A lookup that was held up must not raise the limit for its own age.
       const fastestBefore = turn.fastestLookupMs ?? 0
       const isAhead = !isRead
       const leaseBefore = this.#log.newestLeaseOffset(this.#role)
@@ -191,7 +191,7 @@ export class Challenge {
       if (state === undefined || evaluation.decision !== 'challenge') {
         return { kind: 'over', reason: `the rules say ${evaluation.decision}` }
       }
-      // A look says nothing of a lease that was read after it. A lease without its marker may be committed already.
+      // A lookup says nothing of a lease that was read after it. A lease without its marker may be committed already.
       if (isAhead && this.#log.newestLeaseOffset(this.#role) !== leaseBefore) continue
       if (transactionVersion === undefined && this.#isLastLeaderForeign()) {
         readAgain()
@@ -202,7 +202,7 @@ export class Challenge {
       const ages = { lookupMs: now - lookup.sentAt + asleepMs, endMs: now - end.askedAt + asleepMs }
       if (!isFresh(ages, fastestBefore, this.#policy)) {
         if (now >= deadline.expiresAt)
-          return { kind: 'failed', cause: new LookupFailure('No look was answered fast enough', undefined) }
+          return { kind: 'failed', cause: new LookupFailure('No lookup was answered fast enough', undefined) }
         readAgain()
         continue
       }
@@ -237,7 +237,7 @@ export class Challenge {
         continue
       }
       this.#stranger = undefined
-      // A campaign that was aborted during the look must not depose anybody.
+      // A campaign that was aborted during the lookup must not depose anybody.
       this.#signal.throwIfAborted()
       const minted = await mintTwice(
         this.#services,
@@ -368,7 +368,7 @@ export class Challenge {
     return ofCoordinator === undefined ? ofPartition : Math.max(ofPartition, ofCoordinator)
   }
 
-  /** A short bound for what is read within a turn: the seals and challenges of other roles wait for the same turn. */
+  /** A short deadline for reads within a turn: the seals and challenges of other roles wait for the same turn. */
   #briefly({ expiresAt, signal }: Deadline): Deadline {
     const { runtime, settings } = this.#services
     const briefly = Math.min(expiresAt, runtime.monotonicNow() + settings.requestTimeoutMs)

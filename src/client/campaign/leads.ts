@@ -37,7 +37,7 @@ export class Leads {
   readonly #closing: AbortSignal
   readonly #leads = new Set<Lead>()
 
-  /** `closing` tells every work to stop. */
+  /** `closing` stops every work. */
   constructor(services: ClientServices, campaigns: Campaigns, closing: AbortSignal) {
     this.#services = services
     this.#campaigns = campaigns

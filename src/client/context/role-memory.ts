@@ -1,7 +1,7 @@
 /**
  * What a client remembers of each role from one campaign to the next: the tokens that it lost, and its newest incarnation.
  *
- * It must not decide anything: the rules of succession and the judgement of looks do.
+ * It must not decide anything: the rules of succession and the judgement of lookups do.
  */
 
 import { type Runtime, wallNow } from '../../base/runtime.js'

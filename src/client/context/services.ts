@@ -39,9 +39,9 @@ export interface Services {
   readonly notes: NotesLog
   /** The log of the coordination topic, found, made and checked at first use. */
   log(deadline: Deadline): Promise<CoordinationLog>
-  /** Finds a topic, makes it where the wish says so, checks it, and gives a follower of it, which closes with the client. */
+  /** Finds a topic, creates it if the spec says so, checks it, and returns a follower that closes with the client. */
   follow(spec: TopicSpec, channel: Channel, deadline: Deadline): Promise<{ follower: Follower; partitions: number }>
-  /** The cluster's `transaction.version`, asked for until the bound ends. */
+  /** The cluster's `transaction.version`, asked for until the deadline. */
   transactionVersion(deadline: Deadline): Promise<number>
 }
 

@@ -45,7 +45,7 @@ export class Journal {
     journal.#rows = await journal.#persist(() => term.notes.read())
     const { last } = journal
     journal.#nextNumber = (last?.number ?? -1) + 1
-    // The write also tells the time.
+    // The write also gives the time.
     if (last?.outcome !== 'running') await journal.record([])
     else if (unrecorded?.number === last.number && unrecorded.term === last.term) await journal.record([unrecorded])
     else await journal.record([{ ...last, outcome: 'interrupted' }])
@@ -91,7 +91,7 @@ export class Journal {
     if (this.#term.remainingMs() === 0) await this.#persist(() => this.#term.renew())
   }
 
-  /** The newest record was appended between `sentAt` and its receipt. An estimate within these bounds stays, so a slow answer does not set the clock back. */
+  /** The newest record was appended between `sentAt` and its receipt. Keep an estimate in that range: answers lag. */
   #setClock(sentAt: number): void {
     const { receipt } = this.#rows
     if (receipt?.appendTime === undefined) {

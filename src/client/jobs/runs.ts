@@ -1,4 +1,4 @@
-/** The runs of a role as any process can tell them. */
+/** The runs of a role as any process can read them. */
 import type { Deadline } from '../../cluster/deadline.js'
 import type { Role } from '../../format/names.js'
 import type { DueRow, MissReason, RunOutcome, RunRow } from '../../format/notes/rows.js'

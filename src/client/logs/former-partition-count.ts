@@ -1,5 +1,5 @@
 /**
- * Tells from the roles in one partition whether the partition count of the topic was changed after they were written.
+ * Detects from the roles in one partition whether the topic's partition count changed after they were written.
  *
  * The count decides in which partition a role lies. With another count, a process would read the wrong partition and take every role for
  * vacant.

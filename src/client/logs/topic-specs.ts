@@ -1,4 +1,4 @@
-/** What a client wants of the fleet topic and of the notes topic, whoever looks for them. */
+/** The specs of the fleet topic and the notes topic. */
 
 import { coordinationError } from '../../base/errors.js'
 import type { TopicSpec } from '../../cluster/topic.js'
@@ -12,7 +12,7 @@ const maxTopicCharacters = 249
 /**
  * With `create` a missing topic is made, if the client's `createTopic` allows that.
  *
- * @throws `CONFIG` for a coordination topic whose name leaves no room for that of fleets.
+ * @throws `CONFIG` for a coordination topic whose name is too long to name the fleet topic.
  */
 export function fleetTopicSpec(settings: Settings, create: boolean): Required<TopicSpec> {
   return specBeside(settings, { of: 'fleets', topic: fleetTopic(settings.topic), partitions: fleetPartitions, create })

@@ -1,5 +1,5 @@
 /**
- * Describes who holds a role, or every role, and whether a token is current: reads the log, then looks at the coordinator, and does both again
+ * Describes a role's holder, all roles, or a token's authority: reads the log, asks the coordinator, and repeats both
  * where they disagree.
  *
  * It must not write, and no decision about a term may rest on what it gives.
@@ -27,7 +27,7 @@ interface Observed {
   readonly transactionVersion: number
 }
 
-/** How often the newest lease is looked for again while the coordinator is writing the markers of a transaction. */
+/** How often the newest lease is read again while the coordinator is writing the markers of a transaction. */
 const newestLeaseAttempts = 4
 /** How long the markers of a transaction are waited for. */
 const longestMarkerWaitMs = 1_000
@@ -49,7 +49,7 @@ export async function observeRole(
   return { status: statusOf(services, log, role, { state, authority }), isExplained: agrees(observed, authority) }
 }
 
-/** The states of all roles that are led, were not given up, or are waited for, by one read and few looks. */
+/** The states of all roles that are led, were not given up, or are waited for, by one read and few lookups. */
 export async function describeAll(services: Services, deadline: Deadline): Promise<readonly LeadershipStatus[]> {
   const statuses: LeadershipStatus[] = []
   try {
@@ -72,7 +72,7 @@ export async function describeAll(services: Services, deadline: Deadline): Promi
       }
       if (lookup !== undefined) log.applyLookup(role, lookup)
       const state = log.stateOf(role)
-      // The look may have made a tombstone count, so that the role was given up.
+      // The lookup may have made a tombstone count, so that the role was given up.
       if (state !== undefined && !holdsAnything(state)) continue
       const observed = lookup === undefined ? undefined : { log, state, lookup, transactionVersion }
       const authority = observed === undefined ? 'unknown' : judge(observed, tokenOf(state))
@@ -141,7 +141,7 @@ async function observe(
       if (agrees(observed, authority) && (!isFinishing || attempt >= newestLeaseAttempts)) {
         return { ...observed, authority }
       }
-      // The transaction may have been finished between the reading and the look, so a single mismatch proves nothing.
+      // The transaction may have been finished between the reading and the lookup, so a single mismatch proves nothing.
       if (isFinishing ? runtime.monotonicNow() >= giveUpAt : ++mismatches > 1) return { ...observed, authority }
       if (isFinishing) await pause(runtime, concurrentTransactionsDelayMs(attempt), deadline)
     }
@@ -151,7 +151,7 @@ async function observe(
   }
 }
 
-/** Whether the log accounts for what the look shows. */
+/** Whether the log accounts for what the lookup shows. */
 function agrees({ state, lookup }: Observed, authority: Authority): boolean {
   if (authority === 'current') return true
   const lease = state?.lease

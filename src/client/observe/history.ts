@@ -13,7 +13,7 @@ import { readRecord } from '../../election/record.js'
 import type { Role } from '../../format/names.js'
 import type { Services } from '../context/services.js'
 
-/** A bound on memory for a role that changes hands all the time. */
+/** Limits the memory for a role that changes hands all the time. */
 const maxTerms = 1_000
 
 /** The terms of the role that its partition still has records of, oldest first, the newest thousand. */
@@ -22,7 +22,7 @@ export async function historyOf(services: Services, role: Role, deadline: Deadli
   try {
     const log = await services.log(deadline)
     await log.readToEnd(role, deadline)
-    // The look names the role's producer id. Leases under an id that nobody has named do not count (I7).
+    // The lookup names the role's producer id. Leases under an id that nobody has named do not count (I7).
     log.applyLookup(role, await minting.describeTransaction(role, deadline))
     const history = new TermHistory(role, log.stateOf(role)?.named ?? [], maxTerms)
     const { problem } = await scanPartition(

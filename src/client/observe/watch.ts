@@ -1,7 +1,7 @@
 /**
  * The iterator of `CoordinationClient.watch`: the first state of each role, then each change of holder, state or term.
  *
- * It listens to the coordination log. After the first pass it sends only looks, for leases under a producer id that is new to their role (I7).
+ * It follows the coordination log. After the first pass it looks up only leases under a new producer id (I7).
  * For each role it keeps the newest change alone, so a slow reader needs no more memory. It must not write.
  */
 
@@ -46,11 +46,11 @@ export class Watch implements AsyncIterableIterator<LeadershipStatus> {
   readonly #changed = new Set<Role>()
   readonly #reported = new Map<Role, Reported>()
   readonly #highestTerms = new Map<Role, bigint>()
-  /** What the last look at a role showed, and the offset of the lease that it was about. */
+  /** What the last lookup at a role showed, and the offset of the lease that it was about. */
   readonly #authorities = new Map<Role, { readonly offset: bigint; readonly authority: Authority }>()
-  /** Roles that have to be looked at. */
+  /** Roles that need a lookup. */
   readonly #wanted = new Set<Role>()
-  /** Roles at which a look is in flight. */
+  /** Roles whose lookup is in flight. */
   readonly #describedAt = new Set<Role>()
   readonly #expiries = new Map<Role, number>()
   readonly #undo: (() => void)[] = []
@@ -134,7 +134,7 @@ export class Watch implements AsyncIterableIterator<LeadershipStatus> {
     else this.#undo.push(step)
   }
 
-  /** The first pass: reads the partitions to their ends, looks at every role that has a lease, and marks all roles as changed. */
+  /** The first pass: reads the partitions to their ends, looks up each role with a lease, and marks all as changed. */
   async #open(): Promise<CoordinationLog> {
     const { signal, unlink } = linkedSignal([...this.#sources, this.#own.signal])
     this.#signal = signal
@@ -188,7 +188,7 @@ export class Watch implements AsyncIterableIterator<LeadershipStatus> {
     )
   }
 
-  /** A bound on waiting, not on requests: one that times out resets its channel, which other requests share. */
+  /** A deadline for waiting, not for requests: one that times out resets its channel, which others share. */
   #within(ms: number): Deadline {
     const expiresAt = this.#services.runtime.monotonicNow() + ms
     return { expiresAt, answersUntil: Number.POSITIVE_INFINITY, signal: this.#signal }
@@ -209,7 +209,7 @@ export class Watch implements AsyncIterableIterator<LeadershipStatus> {
 
   #take(log: CoordinationLog): LeadershipStatus | undefined {
     for (const role of this.#changed) {
-      // A look is in flight. Report the role when it is answered.
+      // A lookup is in flight. Report the role when it is answered.
       if (this.#describedAt.has(role) && log.stateOf(role)?.lease === undefined) continue
       this.#changed.delete(role)
       const status = this.#changeOf(log, role)
@@ -250,7 +250,7 @@ export class Watch implements AsyncIterableIterator<LeadershipStatus> {
     })
   }
 
-  /** Sets a timer for the end of the lease, because no record says that a lease has run out. */
+  /** Sets a timer for the end of the lease, because no record says that a lease has expired. */
   #watchExpiry(log: CoordinationLog, role: Role, state: RoleState | undefined): void {
     const { runtime, settings } = this.#services
     const lease = state?.lease
@@ -295,7 +295,7 @@ export class Watch implements AsyncIterableIterator<LeadershipStatus> {
     }
   }
 
-  /** Looks at the wanted roles, one round at a time. Roles that come meanwhile are in the next round. */
+  /** Looks up the wanted roles, one round at a time. Roles that come meanwhile are in the next round. */
   async #describeWanted(log: CoordinationLog): Promise<void> {
     if (this.#isDescribing || this.#opened === undefined) return
     this.#isDescribing = true
@@ -316,7 +316,7 @@ export class Watch implements AsyncIterableIterator<LeadershipStatus> {
     }
   }
 
-  /** Looks once; returns the roles that got no answer. */
+  /** One round of lookups; returns the roles that got no answer. */
   async #describeRoles(log: CoordinationLog, roles: readonly Role[], deadline: Deadline): Promise<readonly Role[]> {
     for (const role of roles) this.#describedAt.add(role)
     try {
@@ -337,7 +337,7 @@ export class Watch implements AsyncIterableIterator<LeadershipStatus> {
         const state = log.stateOf(role)
         if (state?.lease?.kind !== 'lease') continue
         const authority = authorityOf(state.lease.token, state, lookup, this.#transactionVersion)
-        // A single look cannot prove a deposal, because the log may have moved on meanwhile. `describe` looks twice.
+        // One lookup cannot prove a deposal, because the log may have moved on. `describe` makes two.
         const shown = authority === 'superseded' ? 'unknown' : authority
         this.#authorities.set(role, { offset: state.lease.offset, authority: shown })
       }

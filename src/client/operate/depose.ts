@@ -103,8 +103,8 @@ async function mintInTurn(
 }
 
 /**
- * The bound of what follows the first mint. It does not depend on the caller's time or signal: the holder is deposed by then, and without
- * tombstones the next member would wait for the lease to expire.
+ * The deadline for what follows the first mint. It ignores the caller's time and signal: the holder is deposed by
+ * then, and without tombstones the next member would wait for the lease to expire.
  */
 export function untilVacant({ runtime, settings }: Services): Deadline {
   return {

@@ -1,5 +1,5 @@
 /**
- * Finds out why the broker refused a token: it reads the log to its end and, where that shows no successor, looks at the coordinator.
+ * Finds out why the broker refused a token: reads the log to its end and, without a successor, asks the coordinator.
  *
  * It takes a second at most, and must not send anything under the token.
  */

@@ -68,7 +68,7 @@ export class Renewals {
       const error = await this.#transactions.explain(failure)
       refuse(error)
       if (isCoordinationError(error) && isPermanent(error)) this.#state.end(error)
-      // The lease still lasts: try again until it has run out.
+      // The lease still lasts: try again until it has expired.
       this.#clock.renewIn(backoffMs(this.#services.runtime, this.#failures++))
     }
   }

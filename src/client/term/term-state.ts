@@ -101,7 +101,7 @@ export class TermState {
     this.end(leaseExpiredError(this.details, this.#wedge.error ?? this.#lastFailure?.error))
   }
 
-  /** Ends a term in which an answer was lost (I9). Where the lease ran out before that was known, the reason is the lease. */
+  /** Ends a term in which an answer was lost (I9). If the lease expired before that was known, that is the reason. */
   endInDoubt(why: string, cause?: unknown): void {
     this.endIfExpired()
     this.end(termEndedError(this.details, why, this.#wedge.error ?? cause))

@@ -37,13 +37,13 @@ export class TermTransactions {
     this.#partition = won.log.partitionOf(won.role)
   }
 
-  /** The bound of what the term itself needs: the whole lease, whatever time a caller has. */
+  /** The deadline of what the term itself needs: the whole lease, whatever time a caller has. */
   get wholeLease(): Deadline {
     const { settings } = this.#services
     return { expiresAt: this.#clock.deadline, replicationTimeoutMs: replicationTimeoutMs(settings, this.#won.policy) }
   }
 
-  /** Commits records and offsets in one transaction. `appended` gets the records' offsets by entry and record while the commit is in flight. */
+  /** Commits records and offsets atomically. `appended` gets the offsets, by entry and record, during the commit. */
   commit(
     entries: readonly PartitionRecords[],
     offsets: readonly GroupOffsets[],
@@ -145,7 +145,7 @@ export class TermTransactions {
         guardedRecords: transaction.recordCount - leases,
         durationMs: runtime.monotonicNow() - startedAt,
       })
-      // A tainted epoch begins no further transaction (I9). The caller is told the true outcome of this one.
+      // A tainted epoch begins no further transaction (I9). The caller gets the true outcome of this one.
       if (epoch.taint !== undefined && !this.#state.isFenced) this.#state.endInDoubt(epoch.taint)
     }
   }
@@ -158,7 +158,7 @@ export class TermTransactions {
     return { topic: settings.topic, partition: this.#partition, records: [record] }
   }
 
-  /** The bound of EndTxn, which may take longer than other requests: an answer that is given up ends the term. */
+  /** The deadline of EndTxn, which is later than that of other requests: giving up on its answer ends the term. */
   get #endDeadline(): Deadline {
     return { expiresAt: this.#clock.deadline, replicationTimeoutMs: endTimeoutMs(this.#services.settings) }
   }

@@ -133,8 +133,8 @@ export class Term {
   }
 
   /**
-   * As `send`, for a call with any stamp, such as that of an entity that this member serves. `appended` is called with the positions before
-   * the commit is answered: after a `COMMIT_UNKNOWN` the log tells there what became of the messages.
+   * As `send`, for a call with any stamp, such as an entity's. `appended` gets the positions before the commit is
+   * answered: after a `COMMIT_UNKNOWN` the log shows there what became of the messages.
    */
   async sendPrepared(
     prepare: () => PreparedCall,
@@ -396,7 +396,7 @@ export class Term {
     switch (seen?.kind) {
       case 'superseded':
       case 'fenced': {
-        // During a resignation, the answer to the seal tells whether somebody minted first.
+        // During a resignation, the answer to the seal shows whether somebody minted first.
         const error = lossError(this.#state.details, seen)
         if (error !== undefined && this.#resigning === undefined) this.#state.end(error)
         break
@@ -429,7 +429,7 @@ export class Term {
       return
     }
     this.#isLookupInFlight = false
-    // Records that arrived meanwhile may need another look.
+    // Records that arrived meanwhile may need another lookup.
     this.#changed()
   }
 
@@ -483,7 +483,7 @@ export class Term {
     }
     this.#state.end(resignedError(this.#state.details))
     await vacateSealed(this.#services, this.#won, sealed, deadline).catch((error: unknown) => {
-      // The token is dead all the same. The next member waits until the lease has run out.
+      // The token is dead all the same. The next member waits until the lease has expired.
       const message = 'the tombstone of a resignation was not confirmed'
       this.#services.diagnostics.warn({ ...this.#state.fields, err: error }, message)
     })

@@ -1,6 +1,6 @@
 /**
- * Detects that the broker cannot finish the last transaction of a term: the coordinator has answered CONCURRENT_TRANSACTIONS for too long,
- * and a look shows a transaction that is being finished.
+ * Detects that the broker cannot finish a term's last transaction: the coordinator has answered
+ * CONCURRENT_TRANSACTIONS for too long, and a lookup shows a transaction that is being finished.
  *
  * What it finds becomes the cause of the error with which the term may end. It ends nothing itself: the broker may recover in time.
  */
@@ -24,7 +24,7 @@ export class WedgeDetector {
   #timer: Timer | undefined
   #found: { readonly busySince: number; readonly error: CoordinationError } | undefined
 
-  /** `signal` ends its looks; `onFound` is called once for each wedge. */
+  /** `signal` ends its lookups; `onFound` is called once for each wedge. */
   constructor(services: Services, role: Role, signal: AbortSignal, onFound: (error: CoordinationError) => void) {
     this.#services = services
     this.#role = role
@@ -37,7 +37,7 @@ export class WedgeDetector {
     return this.#found?.busySince === this.#busySince ? this.#found?.error : undefined
   }
 
-  /** Runs `act`, a transaction or a seal, and looks for a wedge until it settles: sooner where little of the lease remains. */
+  /** Runs `act`, a transaction or a seal, and checks for a wedge meanwhile: sooner if little of the lease remains. */
   async during<T>(remainingMs: number, act: () => Promise<T>): Promise<T> {
     const patienceMs = Math.min(wedgedAfterMs, remainingMs / 2)
     this.#wait(patienceMs, patienceMs)
@@ -71,7 +71,7 @@ export class WedgeDetector {
       this.#wait(patienceMs - busyForMs, patienceMs)
       return
     }
-    // A look that fails shows nothing; the next one may.
+    // A lookup that fails shows nothing; the next one may.
     const unfinished = await this.#describeTransaction().catch(() => undefined)
     // `act` has settled since.
     if (this.#timer !== timer) return
@@ -82,7 +82,7 @@ export class WedgeDetector {
   }
 
   /**
-   * Looks on the `work` channel, because a seal that waits holds the turn on the `mint` channel. That is allowed where no mint follows.
+   * Uses the `work` channel, because a waiting seal holds the `mint` turn. That is allowed where no mint follows.
    * Undefined where the coordinator is not finishing anything.
    */
   async #describeTransaction(): Promise<Unfinished | undefined> {

@@ -49,7 +49,7 @@ export interface TopicWanted {
   readonly partitionsAreFixed: boolean
 }
 
-/** Longer than a coordinator waits by default between two looks for transactions that are past their timeout (10 s). */
+/** Longer than a coordinator's default interval between two checks for timed-out transactions (10 s). */
 export const timeoutSlackMs = 30_000
 const defaultLongestTransactionMs = 900_000
 const largestBatchBytes = 950_000
@@ -446,7 +446,7 @@ export function judgeTopicPermissions(topic: MetadataTopic, acls: Asked<readonly
   return [...judgeOwnPermissions(topic), ...judgeWriters(topic.topic, acls)]
 }
 
-/** Judges the rights to write to the fleet topic or of notes. */
+/** Judges the permissions to write to the fleet topic or the notes topic. */
 export function judgeRowWriters(topic: string, acls: Asked<readonly AclBinding[]>): readonly Judgement[] {
   // Both concern the whole cluster, and are reported for the coordination topic.
   if (acls.kind === 'absent' || acls.kind === 'forbidden') return []
@@ -477,7 +477,7 @@ function judgeOwnPermissions({ topic, authorizedOperations }: MetadataTopic): re
   }
   if (!may(operations.read)) report('READ', 'error', 'grant it: nothing can be followed without it')
   if (!may(operations.write)) {
-    report('WRITE', 'warning', 'grant it if this principal is to lead; one that only looks on needs none')
+    report('WRITE', 'warning', 'grant it if this principal is to lead; one that only observes needs none')
   }
   return findings
 }
@@ -530,7 +530,7 @@ export function judgeRolePermissions(
       return [missing('DESCRIBE', 'warning', 'grant it, or WRITE to lead: nobody can tell without it who leads')]
     }
     if (write.kind === 'answered' && !write.value) {
-      return [missing('WRITE', 'warning', 'grant it if this principal is to lead; one that only looks on needs none')]
+      return [missing('WRITE', 'warning', 'grant it if this principal is to lead; one that only observes needs none')]
     }
     const unasked = [describe, write].find(({ kind }) => kind !== 'answered' && kind !== 'absent')
     if (unasked === undefined || unasked.kind === 'answered') return []

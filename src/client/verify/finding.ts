@@ -68,7 +68,7 @@ const whys: Readonly<Record<VerifyCode, string>> = {
   'partition-count': 'members look for a role on different partitions, and depose each other',
   'permission-missing': 'roles cannot be followed or led without it',
   'write-held-widely': 'whoever may write there can delay a role, or keep it from being led',
-  clock: 'nothing is fenced by clocks, but what they tell misleads and some waits grow',
+  clock: 'nothing is fenced by clocks, but what they show misleads and some waits grow',
   'hanging-transaction': 'until it has ended nobody can take the role over, or read on behind it',
   'foreign-record': 'somebody writes there who is no member, and could do worse',
   'unreadable-record': 'what it was to say counts for nothing',
@@ -118,12 +118,12 @@ export function notChecked(
       return `grant ${asked.operation} on ${asked.resource} to this principal, or check as one that has it`
     }
     if (asked.kind === 'unsupported') return 'upgrade the brokers'
-    return 'check again; if it stays so, look at the brokers'
+    return 'check again; if it stays so, inspect the brokers'
   }
   return {
     code: 'not-checked',
     severity: 'info',
-    found: `${what} could not be looked at: ${asked.reason}`,
+    found: `${what} could not be checked: ${asked.reason}`,
     wanted: 'an answer',
     remedy: remedy(),
     ...where,

@@ -22,7 +22,7 @@ import type { Role } from '../../format/names.js'
 import { rolePartition } from '../../format/partition.js'
 import { type Judgement, notChecked } from './finding.js'
 
-/** What a look at a role showed. */
+/** What a lookup at a role showed. */
 export interface RoleLookup {
   readonly found: boolean
   readonly producerId: bigint
@@ -262,7 +262,7 @@ function judgeRegistrations(state: RoleState, { topic, now, policy }: LogContext
   ]
 }
 
-/** When the role came to be without a leader, in ms since 1970 by the broker's clock; undefined where that cannot be told. */
+/** Since when the role has no leader, in ms since 1970 by the broker's clock; undefined if unknown. */
 function endOf(lease: LeaseEntry | undefined): number | undefined {
   if (lease === undefined) return 0
   if (lease.appendTime === undefined || lease.kind === 'unreadable') return undefined

@@ -1,4 +1,4 @@
-/** Judges the addresses that members of fleets have told. Pure: `verify.ts` reads the topic. */
+/** Judges the addresses that members of fleets have published. Pure: `verify.ts` reads the topic. */
 
 import { isCoordinationError } from '../../base/errors.js'
 import type { SettledRecord } from '../../cluster/read/markers.js'

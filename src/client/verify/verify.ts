@@ -40,7 +40,7 @@ import { MemberAddresses } from './member-findings.js'
 const transactionLog = '__transaction_state'
 /** Roles mostly share their permissions, and to ask for those of one takes a request. */
 const maxRolesCheckedForPermissions = 50
-/** Younger transactions are simply in flight. */
+/** Younger transactions are simply in progress. */
 const youngestTransactionMs = 5_000
 /** A transaction that is being finished and has not changed for this time is stuck. */
 const finishingMs = 2_000

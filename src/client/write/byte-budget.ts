@@ -1,4 +1,4 @@
-/** A bound on the bytes that wait to be sent. Callers for whom there is no room wait, first come first served. */
+/** Limits the bytes that wait to be sent. Callers that do not fit wait, first come first served. */
 import { whenAborted } from '../../base/linked-signal.js'
 
 interface Waiter {
@@ -6,7 +6,7 @@ interface Waiter {
   readonly enter: () => void
 }
 
-/** A caller gets in while there is room, and always when nobody else is in: a record above the budget would else wait for ever. */
+/** Admits a caller that fits, or that is alone: a record above the budget would otherwise wait for ever. */
 export class ByteBudget {
   readonly #max: number
   #taken = 0
@@ -18,7 +18,7 @@ export class ByteBudget {
     this.#max = max
   }
 
-  /** Takes the bytes now if there is room for them and nobody waits. */
+  /** Takes the bytes now if they fit and nobody waits. */
   tryTake(bytes: number): boolean {
     if (this.#waiting.length > 0 || !this.#fits(bytes)) return false
     this.#taken += bytes

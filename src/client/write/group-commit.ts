@@ -19,7 +19,7 @@ import type { TransactionSize } from './transaction-size.js'
 
 /** What the leadership does for a group. */
 export interface GroupCommitter {
-  /** Commits records and offsets in one transaction. `appended` gets the records' offsets by entry and record while the commit is in flight. */
+  /** Commits records and offsets atomically. `appended` gets the offsets, by entry and record, during the commit. */
   commit(
     entries: readonly PartitionRecords[],
     offsets: readonly GroupOffsets[],

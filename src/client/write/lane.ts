@@ -46,13 +46,13 @@ export class Lane {
     void this.#run()
   }
 
-  /** Resolves when no job is in flight or waiting. */
+  /** Resolves when no job is in progress or waiting. */
   drained(): Promise<void> {
     if (!this.#running) return Promise.resolve()
     return new Promise((resolve) => this.#idleWaiters.push(resolve))
   }
 
-  /** Refuses all waiting and later jobs; the one in flight goes on. */
+  /** Refuses all waiting and later jobs; the one in progress goes on. */
   stop(error: unknown): void {
     this.#stopped ??= { error }
     for (const job of this.#jobs.splice(0)) job.refuse(error)

@@ -120,7 +120,7 @@ export function reportAppended({ calls, layout }: SharedCalls, offsets: readonly
   }
 }
 
-/** Tells each caller the positions of its messages. */
+/** Gives each caller the positions of its messages. */
 export function resolveAll(shared: SharedCalls, offsets: readonly (readonly bigint[])[]): void {
   reportAppended(shared, offsets)()
 }

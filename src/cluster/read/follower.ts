@@ -59,13 +59,13 @@ interface ReadFromEarliest {
 interface Followed {
   readonly partition: number
   readonly reader: PartitionReader
-  /** The broker whose poll the partition is in; undefined while it is looked for. */
+  /** The broker whose poll the partition is in; undefined while it is looked up. */
   leader: PartitionLeader | undefined
   /** The next offset to be read; undefined while a read from earliest looks for its first. */
   position: bigint | undefined
   /** Where the log was read to before the current read from earliest began. */
   readBefore: bigint | undefined
-  /** The read from earliest that is in flight; undefined once it has caught up. */
+  /** The read from earliest that is in progress; undefined once it has caught up. */
   reading: ReadFromEarliest | undefined
   lastFetchedEpoch: number
   open: OpenTransactions
@@ -180,7 +180,7 @@ export class Follower {
   /** Monotonic instant of the partition's last good answer, if it ever gave one. */
   lastAnswerAt(partition: number): number | undefined {
     const followed = this.#followed.get(partition)
-    // While the partition is read again, `position` is undefined and `readBefore` tells that there were answers.
+    // While the partition is read again, `position` is undefined and `readBefore` shows that there were answers.
     const hasAnswered = followed !== undefined && (followed.position ?? followed.readBefore) !== undefined
     return hasAnswered ? followed.lastAnswerAt.monotonic : undefined
   }
@@ -329,7 +329,6 @@ export class Follower {
     return { startedAt: instantOf(this.#options.runtime), endAskedAt: undefined, end: undefined }
   }
 
-  /** The bound of a single request. */
   #soon(): Deadline {
     return { expiresAt: this.#options.runtime.monotonicNow() + this.#options.requestTimeoutMs }
   }
@@ -481,7 +480,7 @@ export class Follower {
     )
   }
 
-  /** Takes the partition out of its poll and looks for its leader again. */
+  /** Takes the partition out of its poll and looks up its leader again. */
   #lose(followed: Followed, error: unknown): void {
     try {
       this.#noteFailure(followed, error)

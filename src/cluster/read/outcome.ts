@@ -1,5 +1,5 @@
 /**
- * Reads in a partition what became of a record whose transaction was not seen to end: the marker behind it tells.
+ * Finds the outcome of a record whose transaction was not seen to end, from the marker behind it in the partition.
  *
  * It waits for the marker and does nothing to get one: a mint of the transactional id ends the transaction, and so does the coordinator in time.
  */

@@ -43,7 +43,7 @@ export class TopicIdentityCheck {
     this.#changed = changed
   }
 
-  /** Begins to look; again does nothing. */
+  /** Starts the checks; a second call does nothing. */
   start(): void {
     if (!this.#isStopped) this.#timer ??= this.#checkIn(checkMs)
   }

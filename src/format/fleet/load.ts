@@ -53,7 +53,7 @@ export interface LoadRow {
   readonly axes: Axes
   /** The member is saturated, and no other can take any of its entities. This is the hottest one. */
   readonly stranded?: string | undefined
-  /** The entities that a member under pressure would give away first. With them any process can tell its plan. */
+  /** The entities that a member under pressure would give away first. Any process can derive its plan from them. */
   readonly hottest: readonly HotEntity[]
 }
 

@@ -38,7 +38,7 @@ import {
   textOf,
 } from './tagged-fields.js'
 
-/** What a member tells of itself. */
+/** What a member publishes about itself. */
 export interface MemberRow {
   /** The offset of the session's first row. The first row itself has none. */
   readonly session?: bigint | undefined

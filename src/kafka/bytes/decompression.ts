@@ -1,5 +1,5 @@
 /**
- * Unpacks the records of users' batches, in each of Kafka's codecs.
+ * Decompresses the records of users' batches, in each of Kafka's codecs.
  *
  * Node.js has gzip, and zstd from 22.15 and 23.8 on. The other codecs come from packages that the user installs. Each is loaded at its first batch.
  */
@@ -8,15 +8,15 @@ import { coordinationError, isCoordinationError } from '../../base/errors.js'
 import { lz4Bound } from './lz4-bound.js'
 import { MalformedError, Reader } from './reader.js'
 
-/** A batch that unpacks to more is refused. */
+/** A batch that decompresses to more is refused. */
 export const longestDecompressed: number = 128 * 1024 * 1024
 
 /** Counts records or headers of one batch before they are read. Throws `MalformedError` for too many. */
 export type CountEntries = (count: number) => void
 
 /**
- * A header takes two unpacked bytes and a hundred on the heap, so `longestDecompressed` alone would not protect the heap. A batch may have a
- * million records and headers, or one for each of its packed bytes.
+ * A header takes two decompressed bytes but a hundred on the heap, so `longestDecompressed` is not enough. A batch may
+ * have a million records and headers, or one for each of its compressed bytes.
  */
 export function entryCounter(compressedLength: number): CountEntries {
   const max = Math.max(1_000_000, compressedLength)
@@ -57,7 +57,7 @@ const maxXerialBlocks = 16_384
 /** By their number in the attributes of a batch. */
 const codecs: readonly ((bytes: Buffer) => Buffer | Promise<Buffer>)[] = [(bytes) => bytes, gzip, snappy, lz4, zstd]
 
-/** @throws `UNSUPPORTED` with the name of the package that is missing; `MalformedError` for bytes that cannot be unpacked. */
+/** @throws `UNSUPPORTED`, naming the missing package; `MalformedError` for bytes that cannot be decompressed. */
 export async function decompress(codec: number, bytes: Buffer): Promise<Buffer> {
   const decoder = codecs[codec]
   if (decoder === undefined) throw new MalformedError(`codec ${codec} is unknown`)
@@ -65,7 +65,7 @@ export async function decompress(codec: number, bytes: Buffer): Promise<Buffer> 
     return await decoder(bytes)
   } catch (cause) {
     if (cause instanceof MalformedError || isCoordinationError(cause)) throw cause
-    throw new MalformedError(`it cannot be unpacked: ${cause instanceof Error ? cause.message : cause}`, { cause })
+    throw new MalformedError(`it cannot be decompressed: ${cause instanceof Error ? cause.message : cause}`, { cause })
   }
 }
 
@@ -76,7 +76,7 @@ async function gzip(bytes: Buffer): Promise<Buffer> {
 async function snappy(bytes: Buffer): Promise<Buffer> {
   const { uncompress } = await load('snappy', 'snappy')
   const blocks = xerialMagic.equals(bytes.subarray(0, xerialMagic.length)) ? xerialBlocks(bytes) : [bytes]
-  // Each block begins with its unpacked length.
+  // Each block begins with its decompressed length.
   checkLength(blocks.reduce((sum, block) => sum + new Reader(block).unsignedVarint(), 0))
   return Buffer.concat(await Promise.all(blocks.map((block) => uncompress(block))))
 }
@@ -105,7 +105,7 @@ async function zstd(bytes: Buffer): Promise<Buffer> {
   await decoder.init()
   const { buffer, byteOffset, length } = decoder.decode(bytes, longestDecompressed)
   // The package answers every failure with no bytes.
-  if (length === 0) throw new MalformedError(`it is damaged, or unpacks to more than ${longestDecompressed} bytes`)
+  if (length === 0) throw new MalformedError(`it is damaged, or decompresses to more than ${longestDecompressed} bytes`)
   return Buffer.from(buffer, byteOffset, length)
 }
 
@@ -125,7 +125,8 @@ export function withoutChunk(decompressed: Buffer): Buffer {
 }
 
 function checkLength(length: number): void {
-  if (length > longestDecompressed) throw new MalformedError(`it unpacks to more than ${longestDecompressed} bytes`)
+  if (length > longestDecompressed)
+    throw new MalformedError(`it decompresses to more than ${longestDecompressed} bytes`)
 }
 
 const loaded: Partial<Packages> = {}

@@ -1,4 +1,4 @@
-/** Tells from the headers of lz4 frames how much they can unpack to. The package for this codec has no limit of its own. */
+/** Computes from their headers how large lz4 frames can get. The package for this codec has no limit of its own. */
 import { MalformedError, Reader } from './reader.js'
 
 const lz4Magic = 0x184d2204
@@ -7,7 +7,7 @@ const lz4BestRatio = 255
 /** With any last four bits. */
 const skippableMagic = 0x184d2a50
 
-/** The most bytes that the frames can unpack to. Throws `MalformedError`. */
+/** The most bytes that the frames can decompress to. Throws `MalformedError`. */
 export function lz4Bound(bytes: Buffer): number {
   let deadline = 0
   for (const reader of frames(bytes)) {

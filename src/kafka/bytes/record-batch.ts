@@ -1,9 +1,9 @@
 /**
  * Record batches, magic 2 (KIP-98): a `ProducedBatch` to bytes, and a Fetch's bytes to `FetchedBatch`es.
  *
- * Every batch is returned, also an empty one, a control batch, and records below the offset asked for. Encoding depends on the batch alone,
- * so that a batch sent again is the same bytes (I9). A wrong checksum throws, since nothing in that batch can be believed (I12). A batch with
- * a right checksum that cannot be read is `undecodable`.
+ * Empty batches, control batches and records below the requested offset are returned too. Encoding depends on the
+ * batch alone, so a resent batch has the same bytes (I9). A wrong checksum throws, since nothing in that batch can be
+ * trusted (I12). An unreadable batch with a correct checksum is `undecodable`.
  *
  * Each batch is copied out of the response, and keys and values are views of the copy. So a value that is kept holds only its own batch in
  * memory, and not a response of megabytes.
@@ -46,7 +46,7 @@ const codecNames = ['none', 'gzip', 'snappy', 'lz4', 'zstd']
 const logAppendTimeBit = 0x08
 const transactionalBit = 0x10
 const controlBit = 0x20
-/** gzip packs up to a thousandfold, so the size limits of a Fetch do not bound what its batches take in memory. */
+/** gzip compresses up to a thousandfold, so the size limits of a Fetch do not limit its batches in memory. */
 const maxDecompressedAtOnce = 8 * 1024 * 1024
 
 /** The bytes of a batch, uncompressed and with checksum. It must have at least one record. */
@@ -146,7 +146,7 @@ export function decodeBatches(bytes: Buffer, decompressed: Decompressed = { byte
   return splitBatches(bytes, decompressed, decodeBatch)
 }
 
-/** As `decodeBatches`, but a batch of data is checked and decoded only when it is unpacked. */
+/** As `decodeBatches`, but a batch of data is checked and decoded only when its `decode` is called. */
 export function encodedBatches(bytes: Buffer, decompressed: Decompressed = { bytes: 0 }): EncodedBatch[] {
   return splitBatches(bytes, decompressed, encodedBatch)
 }
@@ -170,7 +170,7 @@ function splitBatches<Batch>(
   return batches
 }
 
-/** Adds to `unpacked` what a compressed batch has unpacked to. */
+/** Adds the decompressed size of a compressed batch to `decompressed`. */
 function decodeBatch(bytes: Buffer, view: DataView, at: number, end: number, decompressed: Decompressed): FetchedBatch {
   const baseOffset = view.getBigInt64(at)
   const magic = view.getInt8(at + magicAt)
@@ -301,7 +301,7 @@ function decodeRecords(checked: Buffer, count: number, compression: number, base
     return { records, decompressedBytes: compression === gzip ? memoryOf(records, reader.offset) : 0 }
   } catch (error) {
     const reason = `records that cannot be read: ${error instanceof Error ? error.message : error}`
-    // zlib does not tell how much it had unpacked before it failed.
+    // zlib does not report how much it had unpacked before it failed.
     return { records: [], reason, decompressedBytes: compression === gzip ? checked.length * greatestGzipRatio : 0 }
   }
 }
@@ -312,7 +312,7 @@ function readRecord(reader: Reader, baseOffset: bigint, countEntries: CountEntri
   return readRecordContent(reader, baseOffset, end, countEntries)
 }
 
-/** Reads a record up to its timestamp, and tells where the record ends. */
+/** Reads a record up to its timestamp, and returns where the record ends. */
 function readRecordEnd(reader: Reader): number {
   const length = reader.varint()
   const end = reader.offset + length

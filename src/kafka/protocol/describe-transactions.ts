@@ -1,4 +1,4 @@
-/** DescribeTransactions 0: a look at transactional ids, at their coordinator (KIP-664). */
+/** DescribeTransactions 0: a lookup of transactional ids, at their coordinator (KIP-664). */
 import type { Codec } from './codec.js'
 
 export const describeTransactions: Codec<'DescribeTransactions'> = {

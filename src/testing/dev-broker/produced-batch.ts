@@ -75,7 +75,7 @@ function readBatch(bytes: Buffer, decompressed: Decompressed): DecodedBatch {
   }
   if (compression !== 0 && decompressed.bytes >= maxDecompressed) {
     return invalid(
-      `the batches before it in the request unpack to ${maxDecompressed} bytes or more; send fewer at once`,
+      `the batches before it in the request decompress to ${maxDecompressed} bytes or more; send fewer at once`,
     )
   }
   const transactional = (attributes & attributeBits.transactional) !== 0
@@ -91,7 +91,7 @@ function readBatch(bytes: Buffer, decompressed: Decompressed): DecodedBatch {
     if (compression !== 0) decompressed.bytes += memoryOf(records, plain.length)
     return { batch: { producerId, producerEpoch, baseSequence, transactional, records } }
   } catch (error) {
-    // zlib does not tell how much it had unpacked before it failed.
+    // zlib does not report how much it had unpacked before it failed.
     if (compression !== 0) decompressed.bytes += longestDecompressed
     return invalid(`the records cannot be read: ${error instanceof Error ? error.message : String(error)}`)
   }

@@ -7,7 +7,7 @@ export function checkNames(owner: string, given: object, known: readonly string[
   }
 }
 
-/** @throws where `value` is no whole number within the bounds. */
+/** @throws where `value` is no whole number within the limits. */
 export function whole(option: string, value: unknown, min: number, max: number): number {
   if (typeof value !== 'number' || !Number.isSafeInteger(value) || value < min || value > max) {
     throw new Error(`${option} is ${String(value)}: give a whole number from ${min} to ${max}`)

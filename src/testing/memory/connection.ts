@@ -432,7 +432,7 @@ function asItIs(request: ServedRequest): Adapted {
   return { request, adapt: (response) => response }
 }
 
-/** Unpacking copies the bytes, so that a reader that changes a message does not change the log. */
+/** Decoding copies the bytes, so that a reader that changes a message does not change the log. */
 function encoded(batch: StoredBatch): EncodedBatch {
   const bytes = bytesOf(batch)
   const copy = (field: Uint8Array | null): Buffer | null => field && Buffer.from(field)

@@ -113,8 +113,8 @@ export class Partition {
   }
 
   /**
-   * Tells a reader that its copy of the log differs: the end of the epoch that it read last, if it has read past that end. Undefined if
-   * the copy agrees; 'unknown' for an epoch that no leader ever had.
+   * Where a reader's copy of the log diverges: the end of the epoch that it read last, if it has read past that end.
+   * Undefined if the copy agrees; 'unknown' for an epoch that no leader ever had.
    */
   divergence(lastFetchedEpoch: number, offset: bigint): { epoch: number; endOffset: bigint } | 'unknown' | undefined {
     if (lastFetchedEpoch < 0) return undefined

@@ -116,7 +116,7 @@ export function refusalOf<A extends ServedName>(request: ServedRequest<A>, error
   return refuse(request, errorCode)
 }
 
-/** Calls `tell` for each partition of each topic, and keeps the order of the request. */
+/** Calls `answer` for each partition of each topic, and keeps the order of the request. */
 export function ofEachPartition<Asked, Answer>(
   topics: readonly { readonly topic: string; readonly partitions: readonly Asked[] }[],
   answer: (asked: Asked, topic: string) => Answer,

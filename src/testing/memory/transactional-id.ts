@@ -22,7 +22,7 @@ export interface EnlistedPartition {
 /** What the coordinator persists of a transactional id in the topic `__transaction_state`. */
 export interface TransactionalState {
   readonly producerId: bigint
-  /** The producer id before the last rotation; epochs that run out lead to a new producer id. */
+  /** The producer id before the last rotation; exhausted epochs lead to a new producer id. */
   readonly previousProducerId: bigint
   /** -1 until the first mint is durable. */
   readonly producerEpoch: number

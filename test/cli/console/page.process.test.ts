@@ -293,7 +293,7 @@ describeWithChromium('the page', () => {
     client.set('prod.orders', { expiresInMs: 30_000, holder: 'orders-2', token: '4242:9', term: 1310 })
     client.set('prod.lonely', { state: 'expired', roster: [] })
     await page.until(`${text('#announcer')} !== ''`)
-    expect(await page.evaluate('window.said')).toEqual(['prod.lonely: the lease ran out and nobody took over.'])
+    expect(await page.evaluate('window.said')).toEqual(['prod.lonely: the lease expired and nobody took over.'])
   })
 
   test.each([

@@ -217,7 +217,7 @@ describe('the console answers', () => {
     expect(await json(url, '/api/roles')).toMatchObject({ cluster: { state: 'reachable' } })
   })
 
-  test('that nobody can say who holds a role whose lease ran out while the cluster was away', async () => {
+  test('that nobody can say who holds a role whose lease expired while the cluster was away', async () => {
     const runtime = new ManualClock()
     const { url, client } = await start({ runtime })
     client.setUntold('orders', { expiresInMs: 25_000 })

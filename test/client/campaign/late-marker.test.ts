@@ -7,7 +7,7 @@ import { distantKafka } from '../../support/distant-kafka.js'
 
 const role = 'controller'
 const roundTripMs = 10
-/** Short enough that the first look of the challenger is still young afterwards. */
+/** Short enough that the first lookup of the challenger is still young afterwards. */
 const registrationDelayMs = 20
 /** The marker comes before the late registration, between that and the mint which could follow it, or after both. */
 const markerDelaysMs = Array.from({ length: 12 }, (_, step) => 4 * step)
@@ -26,7 +26,7 @@ async function outcomeOf({ transactionVersion, wasLedBefore, challengerId }: Sce
   const leader = new CoordinationClient({ ...options, kafka: cluster, memberId: 'leader' })
   const kafka = distantKafka(clock, cluster, roundTripMs)
   const challenger = new CoordinationClient({ ...options, kafka, memberId: challengerId })
-  // Connected, the challenger sends its look and its registration at the same time.
+  // Connected, the challenger sends its lookup and its registration at the same time.
   await clock.settle(challenger.acquire(wasLedBefore ? role : 'another').then((one) => one.resign()))
   await clock.advance(1_000)
 

@@ -7,7 +7,7 @@ import { distantKafka } from '../../support/distant-kafka.js'
 
 // At 150 ms what was read before a turn is nearly too old for it (I10).
 test.each([20, 150])(
-  'at %d ms a role holds the next one up for two round trips: a look and a mint',
+  'at %d ms a role holds the next one up for two round trips: a lookup and a mint',
   async (roundTripMs) => {
     const clock = new ManualClock()
     const cluster = new MemoryCluster({ runtime: clock })

@@ -57,7 +57,7 @@ test('a role is handed over in nine, four of them of the member that resigns', a
   expect(await resigned).toBe(4)
 })
 
-test('a role whose leader died is taken over in five once its lease has run out', async () => {
+test('a role whose leader died is taken over in five once its lease has expired', async () => {
   const leadership = await clock.settle(first.acquire(role))
   const next = second.acquire(role)
   await clock.advance(100)
@@ -67,7 +67,7 @@ test('a role whose leader died is taken over in five once its lease has run out'
   expect(await roundTripsOf(next)).toBe(remainingMs + 2 + 5)
 })
 
-test('a look from before a resignation is repeated, and not taken for one that shows a stranger', async () => {
+test('a lookup from before a resignation is repeated, and not taken for one that shows a stranger', async () => {
   for (const client of [first, second]) await clock.settle(client.acquire(role).then((one) => one.resign()))
   const held = cluster.rule({ api: 'Produce' }, { do: 'delay', ms: 50 })
   const late = second.acquire(role)

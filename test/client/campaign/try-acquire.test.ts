@@ -24,7 +24,7 @@ async function attempt(): Promise<readonly [isLed: boolean, waiting: number]> {
   return [leadership !== undefined, roster.length]
 }
 
-test('has the role of a holder that died, as soon as its lease has run out', async () => {
+test('has the role of a holder that died, as soon as its lease has expired', async () => {
   const link = cluster.link()
   const holder = new CoordinationClient({ kafka: link, runtime: clock })
   await clock.settle(holder.acquire(role))

@@ -82,7 +82,7 @@ async function observing(
 }
 
 describe('describe', () => {
-  test('is not fooled by a look that shows complete what was being finished while the log was read', async () => {
+  test('is not fooled by a lookup that shows complete what was being finished while the log was read', async () => {
     const observations = [
       { log: vacant, lookup: 'PrepareCommit' },
       { log: vacant, lookup: 'CompleteCommit' },

@@ -1,4 +1,4 @@
-/** When a watch says that a lease ran out: by what stands in the log, also where the observer was cut off meanwhile. */
+/** When a watch says that a lease expired: by what stands in the log, also where the observer was cut off meanwhile. */
 import { expect, test } from 'vitest'
 import { CoordinationClient } from '../../../src/index.js'
 import { ManualClock } from '../../../src/testing/clock.js'

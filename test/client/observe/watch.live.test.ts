@@ -15,7 +15,7 @@ import { kindsByTurn } from '../../support/kinds.js'
 import { discardMembersAfterEach, guardedTopic, Member, oneRecord, seenWaiting } from '../../support/live-member.js'
 import { describeRoles } from '../../support/lookup.js'
 
-/** Nobody leads because this ran out, and the second in the queue leaves the first all the time that it may need. */
+/** Nobody leads because this expired, and the second in the queue leaves the first all the time that it may need. */
 const timing = { leaseMs: 60_000, renewIntervalMs: 400, staggerMs: 10_000 }
 /** The same, but no renewal comes that a test did not ask for. */
 const long = { ...timing, renewIntervalMs: 20_000 }

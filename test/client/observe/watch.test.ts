@@ -202,7 +202,7 @@ describe('a watch', () => {
     await watch.return()
   })
 
-  test('tells that a lease ran out, and that a role is vacant, while a look stays unanswered', async () => {
+  test('tells that a lease expired, and that a role is vacant, while a lookup stays unanswered', async () => {
     const given = world()
     const leadership = await lead(given)
     const watch = given.watch([role])

@@ -118,7 +118,7 @@ describe('depose', () => {
     expect(await acquireMs(given)).toBeLessThan(floorMs)
   })
 
-  test('looks again where a look or a mint fails, and finds the coordinator again', async () => {
+  test('looks again where a lookup or a mint fails, and finds the coordinator again', async () => {
     const given = world(2)
     const { cluster, connection } = given
     await outcome(given, acquire(given, 'leader'))

@@ -64,7 +64,7 @@ describeWithKafka('a leader killed in mid-transaction', { nodes: 1, transactionV
     await leader.kill()
   }
 
-  test('holds up no other role of its partition, and its own until its lease runs out', async () => {
+  test('holds up no other role of its partition, and its own until its lease expires', async () => {
     const { bootstrap } = cluster()
     const topic = await guardedTopic(bootstrap, deaths.length)
     const held = freshName('crash')

@@ -21,7 +21,7 @@ const lease = { leaseMs: 20_000, renewIntervalMs: 10_000, staggerMs: 1_000 }
 /** A leader has a second to find out why it was refused: 10 s by this one's clock, and it renews no earlier than after 50 s. */
 const patient = { ...lease, clockRate: 0.1 }
 /**
- * Clocks decide when a member challenges: this one's runs so fast that a living leader's lease has run out for it. Its own lasts as long as
+ * Clocks decide when a member challenges: this one's runs so fast that a living leader's lease has expired for it. Its own lasts as long as
  * any other.
  */
 const hasty = { leaseMs: 300_000, renewIntervalMs: 100_000, staggerMs: 1_000, clockRate: 15, requestTimeoutMs: 60_000 }

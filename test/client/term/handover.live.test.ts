@@ -12,7 +12,7 @@ import { percentile, rounds, tell } from '../../support/form.js'
 import { Member } from '../../support/live-member.js'
 import { describeRoles } from '../../support/lookup.js'
 
-/** Far longer than any hand-over may take: nobody here leads because a lease ran out. */
+/** Far longer than any hand-over may take: nobody here leads because a lease expired. */
 const leaseMs = 30_000
 /** A member that held back for the seal, as for a stranger's mint, would take more than 1 s each time, on any machine. */
 const heldBackMs = 1_000

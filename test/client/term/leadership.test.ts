@@ -315,7 +315,7 @@ describe('a coordinator that cannot finish the last transaction', () => {
     expect(leadership.signal.reason).toMatchObject({ code: 'LEASE_EXPIRED', cause: wedged })
   })
 
-  test('is not named where a look shows nothing unfinished, nor after it has passed', async () => {
+  test('is not named where a lookup shows nothing unfinished, nor after it has passed', async () => {
     const { runtime, leadership, connection, told } = await lead()
     connection.always('AddPartitionsToTxn', addAnswer(51))
     await runtime.advanceUntil(() => leadership.signal.aborted, 9_500)
@@ -610,7 +610,7 @@ class AsyncLocalStorageProbe {
 }
 
 describe('a loss that the log shows', () => {
-  test('before any answer does: a look is made for each writer that nobody has named', async () => {
+  test('before any answer does: a lookup is made for each writer that nobody has named', async () => {
     const { runtime, cluster, connection } = await lead()
     const key = encodeKey({ kind: 'lease', role })
     const candidate = (): Promise<void> => commitAsStranger(cluster, runtime, () => ({ key, value: null }))

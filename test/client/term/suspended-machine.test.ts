@@ -80,7 +80,7 @@ test('a winner that slept over the answer to its first lease is given no term th
   expect(leadership.term > successor.term).toBe(true)
 })
 
-test('a challenger that slept over the answer to its look deposes nobody', async () => {
+test('a challenger that slept over the answer to its lookup deposes nobody', async () => {
   const holder = await clock.settle(others.acquire(role))
   const waiting = sleeper.acquire(role)
   await clock.advance(1_000)

@@ -92,7 +92,7 @@ describe('brokers', () => {
       'whose settings may not be read, told once',
       [broker({ settings: forbidden }), broker({ id: 2, settings: forbidden })],
       [
-        "info not-checked: the brokers' settings could not be looked at: DescribeConfigs answered CLUSTER_AUTHORIZATION_FAILED (31)",
+        "info not-checked: the brokers' settings could not be checked: DescribeConfigs answered CLUSTER_AUTHORIZATION_FAILED (31)",
       ],
     ],
   ])('%s', (_, brokers, expected) => {
@@ -201,7 +201,7 @@ describe('topics', () => {
       checkOf({ kind: 'absent', reason: 'no' }),
       ['info topic-missing: the coordination topic does not exist'],
     ],
-    ['silent', checkOf(silent), ['info not-checked: the coordination topic could not be looked at: timeout']],
+    ['silent', checkOf(silent), ['info not-checked: the coordination topic could not be checked: timeout']],
   ])('%s', (_, check, expected) => {
     expect(told(judgeTopic(check, wanted))).toEqual(expected)
   })
@@ -209,7 +209,7 @@ describe('topics', () => {
   test('where the settings may not be read', () => {
     const findings = judgeTopic({ ...checkOf(three), settings: forbidden }, wanted)
     expect(told(findings)).toEqual([
-      "info not-checked: the coordination topic's settings could not be looked at: DescribeConfigs answered CLUSTER_AUTHORIZATION_FAILED (31)",
+      "info not-checked: the coordination topic's settings could not be checked: DescribeConfigs answered CLUSTER_AUTHORIZATION_FAILED (31)",
     ])
     expect(findings[0]?.remedy).toContain('grant DescribeConfigs on the cluster')
   })
@@ -230,7 +230,7 @@ describe('topics', () => {
     expect(told(byProducers)).toEqual(['error topic-setting: message.timestamp.type = CreateTime'])
     expect(told(judgeOptionalTopic('fleets', checkOf(sixteen, { 'cleanup.policy': 'delete' })))).toHaveLength(1)
     expect(told(judgeOptionalTopic('fleets', { ...checkOf(sixteen), settings: forbidden }))).toEqual([
-      'info not-checked: the settings of the fleet topic could not be looked at: DescribeConfigs answered CLUSTER_AUTHORIZATION_FAILED (31)',
+      'info not-checked: the settings of the fleet topic could not be checked: DescribeConfigs answered CLUSTER_AUTHORIZATION_FAILED (31)',
     ])
   })
 
@@ -311,7 +311,7 @@ describe('permissions', () => {
       "warning permission-missing: this principal may not WRITE the transactional id 'r'",
     ])
     expect(told(judgeRolePermissions([{ role: 'r', describe: silent, write: silent }]))).toEqual([
-      "info not-checked: the coordinator of role 'r' could not be looked at: timeout",
+      "info not-checked: the coordinator of role 'r' could not be checked: timeout",
     ])
   })
 })
@@ -424,14 +424,14 @@ describe('records', () => {
     ])
   })
 
-  test('of a producer id that a look refutes, and of none without a look', () => {
+  test('of a producer id that a lookup refutes, and of none without a lookup', () => {
     const forged = settledRecord(5n, leaseRecord(role, { producerId: 9n, producerEpoch: 0 }), {
       transactional: true,
       producerId: 9n,
       producerEpoch: 0,
     })
     expect(judged([lease(1n), forged])).toEqual([
-      'warning foreign-record: a record, the first at offset 5: producer id 9, where a look shows 7',
+      'warning foreign-record: a record, the first at offset 5: producer id 9, where a lookup shows 7',
     ])
     expect(judged([lease(1n), forged], { lookups: new Map() })).toEqual([])
   })
@@ -499,7 +499,7 @@ describe('records', () => {
     expect(
       judged([], {}, [scan({ problem: 'Fetch answered X (1)', undecodable: [{ offset: 2n, reason: 'lz4' }] })]),
     ).toEqual([
-      'info not-checked: the rest of the partition could not be looked at: Fetch answered X (1)',
+      'info not-checked: the rest of the partition could not be checked: Fetch answered X (1)',
       'warning unreadable-record: a batch, the first at offset 2: lz4',
     ])
   })

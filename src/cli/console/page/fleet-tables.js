@@ -123,7 +123,7 @@ function stateOf(member) {
   return member.isStranded ? 'stranded' : member.state
 }
 
-/** Members that need a look come first, and barred ids last. @param {Member} member */
+/** Members that need attention come first, and barred ids last. @param {Member} member */
 function rankOf(member) {
   return ['live', 'gone'].indexOf(stateOf(member))
 }

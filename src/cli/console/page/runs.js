@@ -31,7 +31,7 @@ export function showRuns(role) {
 async function follow(role, signal) {
   for (let last = ''; !signal.aborted; await new Promise((resolve) => setTimeout(resolve, askAgainMs))) {
     if (document.hidden) continue
-    // The banner of the page tells when the console is away.
+    // The banner of the page shows when the console is unreachable.
     const text = await fetch(`/api/runs?role=${encodeURIComponent(role)}`)
       .then((response) => (response.ok ? response.text() : last))
       .catch(() => last)

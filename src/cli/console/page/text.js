@@ -6,7 +6,7 @@
 export const stateMeanings = {
   vacant: 'nobody holds the role',
   held: 'the lease is live',
-  expired: 'the lease ran out, and nobody took over yet',
+  expired: 'the lease expired, and nobody took over yet',
   unproven: 'the lease was there before the console and has not been renewed since, so its age is not known',
   unreadable: 'the lease cannot be decoded',
   unknown: 'the cluster has not said who holds it',
@@ -14,19 +14,19 @@ export const stateMeanings = {
 
 /** What each finding says of one role. @type {Readonly<Record<string, string>>} */
 export const findingWords = {
-  expired: 'the lease ran out and nobody took over',
+  expired: 'the lease expired and nobody took over',
   'nobody-leads': 'members wait and nobody leads',
   superseded: "the broker takes a newer token than the holder's",
   unreadable: 'the lease cannot be read',
   'no-standby': 'nobody stands by',
-  'authority-unknown': "no answer tells whether the holder's token is the newest",
+  'authority-unknown': "no answer shows whether the holder's token is the newest",
   'holder-waits': "the holder's name waits as well: it was restarted, or two processes share it",
   'epoch-near-exhaustion': 'the epoch is near 32767; the next leaders get another producer id',
 }
 
 /** What each finding says as the heading of a list of roles. @type {Readonly<Record<string, string>>} */
 export const findingTitles = {
-  expired: 'Lease ran out, nobody took over',
+  expired: 'Lease expired, nobody took over',
   'nobody-leads': 'Members wait, nobody leads',
   superseded: 'The broker takes a newer token',
   unreadable: 'Lease cannot be read',
@@ -41,7 +41,7 @@ export const endingWords = {
   open: 'nothing yet',
   vacated: 'resignation or deposal',
   succeeded: 'a successor',
-  expired: 'its lease ran out',
+  expired: 'its lease expired',
   unreadable: 'a lease that cannot be read',
 }
 

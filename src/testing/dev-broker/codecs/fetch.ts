@@ -103,7 +103,7 @@ function writePartition(
   fields.int32(partition.partition).int16(partition.errorCode).int64(partition.highWatermark)
   fields.int64(partition.lastStableOffset)
   if (version >= 5) fields.int64(partition.logStartOffset)
-  // Readers of everything are told of no aborted transactions.
+  // Readers of everything get no list of aborted transactions.
   fields.array(isolation === 0 ? null : abortedTransactions, (aborted, { producerId, firstOffset }) => {
     aborted.int64(producerId).int64(firstOffset).end()
   })
