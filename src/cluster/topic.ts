@@ -190,7 +190,7 @@ async function findOrCreate(dependencies: ClusterAccess, spec: TopicSpec, deadli
       const accepted = withoutRefused(configs, created.errorMessage ?? '')
       const leftOut = [...configs.keys()].filter((setting) => !accepted.has(setting)).join(', ')
       leftOutWarnings.push(
-        `Topic '${spec.topic}' is made without ${leftOut}, which the cluster refused (${created.errorMessage ?? kafkaErrorName(created.errorCode)}); mandate doctor tells what that means`,
+        `Topic '${spec.topic}' is made without ${leftOut}, which the cluster refused (${created.errorMessage ?? kafkaErrorName(created.errorCode)}); mandate doctor explains what that means`,
       )
       configs = accepted
       created = await create(configs)
