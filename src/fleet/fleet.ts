@@ -1,5 +1,5 @@
-/** `Fleet`, which applications use: it checks arguments and hands each call to the part that does the work. */
-// For the declarations of users whose `lib` does not name it.
+/** The public `Fleet` class. It checks arguments and delegates each call. */
+// Makes the type declarations compile for users whose tsconfig `lib` lacks `AsyncDisposable`.
 /// <reference lib="esnext.disposable" preserve="true" />
 
 import type { IncomingMessage, ServerResponse } from 'node:http'
@@ -37,7 +37,7 @@ const signalAlone = new Set(['signal'])
 const openOptions = new Set(['signal', 'exclusive'])
 const forwardOptions = new Set(['redirect'])
 
-/** Entities spread over many processes. Each has one owner at a time, and the broker refuses what a former owner sends. */
+/** Entities spread over many processes. Each has one owner at a time; the broker refuses a former owner's writes. */
 export class Fleet<State = undefined> implements AsyncDisposable {
   readonly #client: ClientInternals
   readonly #settings: FleetSettings<State>
@@ -64,7 +64,8 @@ export class Fleet<State = undefined> implements AsyncDisposable {
   /**
    * Makes this process a member that gets entities. Call it when your server listens.
    *
-   * @throws the signal's reason; `DECOMMISSIONED`, `SUPERSEDED`, `CONFIG`, `TOPIC`, `UNAUTHORIZED`, `UNSUPPORTED`, `CLOSED`.
+   * @throws the signal's reason; `DECOMMISSIONED`, `SUPERSEDED`, `CONFIG`, `TOPIC`, `UNAUTHORIZED`, `UNSUPPORTED`,
+   * `CLOSED`.
    */
   async join(options: { readonly signal?: AbortSignal | undefined } = {}): Promise<void> {
     checkOptions('join', options, signalAlone)
@@ -72,19 +73,21 @@ export class Fleet<State = undefined> implements AsyncDisposable {
   }
 
   /**
-   * Moves everything to other members and ends the membership, within `timeoutMs` (default 15000). Never throws. Call it before your server stops, for
-   * requests still come meanwhile. `forward` works afterwards.
+   * Moves everything to other members and ends the membership, within `timeoutMs` (default 15000). Never throws. Call
+   * it before your server stops, for requests still come meanwhile. `forward` works afterwards.
    */
   async leave({ timeoutMs }: { readonly timeoutMs?: number | undefined } = {}): Promise<void> {
     await this.#participation.leave(timeoutMs)
   }
 
   /**
-   * Brings an HTTP request to the owner of the entity. Call it before anything reads the request's body. It needs no membership.
+   * Brings an HTTP request to the owner of the entity. Call it before anything reads the request's body. It needs no
+   * membership.
    *
    * - False: this process is the owner. Serve the request. `open` gives the entity at once until `response` has closed.
-   * - True: the request was answered. The answer is the owner's, or 503 with `Retry-After` if nobody serves the entity now, or 502 if the owner broke
-   *   off, or 400 for a name that no entity can have. A request is sent again only if no other process has begun with it.
+   * - True: the request was answered. The answer is the owner's, or 503 with `Retry-After` if nobody serves the entity
+   *   now, or 502 if the owner broke off, or 400 for a name that no entity can have. A request is sent again only if no
+   *   other process has begun with it.
    *
    * @throws what `start` threw; `CONFIG` if the body was read; `TOPIC`, `UNAUTHORIZED`.
    */
@@ -99,9 +102,11 @@ export class Fleet<State = undefined> implements AsyncDisposable {
   }
 
   /**
-   * Sends an HTTP request to the owner of the entity, as the global `fetch` does, except that `redirect` is `manual` by default. It needs no membership.
+   * Sends an HTTP request to the owner of the entity, as the global `fetch` does, except that `redirect` is `manual` by
+   * default. It needs no membership.
    *
-   * @throws `TRANSPORT`, which is `retriable` if no process has begun with the request; the signal's reason; `CONFIG`, `TOPIC`, `UNAUTHORIZED`, `CLOSED`.
+   * @throws `TRANSPORT`, which is `retriable` if no process has begun with the request; the signal's reason; `CONFIG`,
+   * `TOPIC`, `UNAUTHORIZED`, `CLOSED`.
    */
   async fetch(entity: string, path: string, init: RequestInit = {}): Promise<Response> {
     const { fleet, router } = this.#forwarder
@@ -109,10 +114,11 @@ export class Fleet<State = undefined> implements AsyncDisposable {
   }
 
   /**
-   * Gives a handle on the entity if this process is the owner. An entity without an owner is taken if placement names this process. An entity that is
-   * moving is waited for.
+   * Gives a handle on the entity if this process is the owner. An entity without an owner is taken if placement names
+   * this process. An entity that is moving is waited for.
    *
-   * @throws what `start` threw; `NOT_OWNER`, also after `leave`; the signal's reason; `CONFIG` before `join`; as `send` if Kafka takes no claim.
+   * @throws what `start` threw; `NOT_OWNER`, also after `leave`; the signal's reason; `CONFIG` before `join`; as `send`
+   * if Kafka takes no claim.
    */
   async open(entity: string, options: OpenOptions = {}): Promise<OwnedEntity<State>> {
     checkOptions('open', options, openOptions)
@@ -120,7 +126,7 @@ export class Fleet<State = undefined> implements AsyncDisposable {
     return entities.open(entity, options)
   }
 
-  /** Ends the entity without `finish` and removes its note: for a tenant that was deleted. @throws as `open` */
+  /** Deletes an entity, such as a removed tenant: skips `finish` and removes its note. @throws as `open` */
   async forget(entity: string, options: AskOptions = {}): Promise<void> {
     await this.#client.ask(options, `forget('${entity}')`, async ({ signal }) => {
       const entities = await this.#participation.entities(signal)
@@ -129,13 +135,15 @@ export class Fleet<State = undefined> implements AsyncDisposable {
   }
 
   /**
-   * Serves the shards of a set, together with all processes that call this. Each process gets its fair share. `shards` is how many there are; the topics
-   * that they read must have as many partitions.
+   * Serves the shards of a set, together with all processes that call this. Each process gets its fair share. `shards`
+   * is how many there are; the topics that they read must have as many partitions.
    *
-   * Runs `work` for each shard of this process. A `work` that throws or returns early is started again after a back-off; other shards go on. Resolves when
-   * the signal aborts, after every `work` has settled, and when this process has left the fleet.
+   * Runs `work` for each shard of this process. A `work` that throws or returns early is started again after a
+   * back-off; other shards go on. Resolves when the signal aborts, after every `work` has settled, and when this
+   * process has left the fleet.
    *
-   * @throws as `join`; `CONFIG` if `read` or `table` gets a bad argument, or finds another number of partitions when it is called.
+   * @throws as `join`; `CONFIG` if `read` or `table` gets a bad argument, or finds another number of partitions when it
+   * is called.
    */
   async lead(
     set: string,
@@ -147,12 +155,12 @@ export class Fleet<State = undefined> implements AsyncDisposable {
     await this.#participation.lead(defineSet(this.#settings.fleet, set, shards, work), options.signal)
   }
 
-  /** The state of this process in the fleet. No request is made, so a probe may call this as often as it likes. */
+  /** The state of this process in the fleet. It sends no request, so a probe may call it often. */
   health(): FleetHealth {
     return this.#participation.health()
   }
 
-  /** Tells where an entity or a shard is, and why. @throws as `describe` of the client */
+  /** Reports which member owns an entity or a shard, and why. @throws as `describe` of the client */
   async describe(entity: string, options: AskOptions = {}): Promise<EntityStatus> {
     const name = parseObservedName(this.#settings.fleet, entity)
     return await this.#client.ask(options, `describe('${entity}')`, (deadline) =>
@@ -160,7 +168,7 @@ export class Fleet<State = undefined> implements AsyncDisposable {
     )
   }
 
-  /** The owners of an entity or a shard that compaction has left, oldest first, at most 100. It reads the fleet's whole log. @throws as `describe` */
+  /** Reads the whole log for an entity's or shard's last 100 uncompacted owners, oldest first. @throws as `describe` */
   async history(entity: string, options: AskOptions = {}): Promise<readonly PastOwner[]> {
     const name = parseObservedName(this.#settings.fleet, entity)
     return await this.#client.ask(options, `history('${entity}')`, (deadline) =>
@@ -183,7 +191,7 @@ export class Fleet<State = undefined> implements AsyncDisposable {
     )
   }
 
-  /** Tells what the members would move next if the load stayed as it is. Nothing is moved. It needs no membership. @throws as `describe` */
+  /** Predicts the next moves at the current load, without moving or joining. @throws as `describe` */
   async plan(options: AskOptions = {}): Promise<readonly PlannedMove[]> {
     const members = await this.#client.ask(options, 'plan()', (deadline) =>
       describeMembers(this.#client, this.#source, deadline),
@@ -192,7 +200,7 @@ export class Fleet<State = undefined> implements AsyncDisposable {
     return view === undefined ? [] : plannedMoves(view, members, this.#client.services.runtime.wallNow())
   }
 
-  /** The state of each named entity, or of all that have an owner, and then every change. A slow reader gets the newest state alone. */
+  /** Yields the state of the named (default: all owned) entities, then changes. A slow reader gets only the newest. */
   watch(
     entities?: string | readonly string[],
     options: { readonly signal?: AbortSignal | undefined } = {},
@@ -205,8 +213,9 @@ export class Fleet<State = undefined> implements AsyncDisposable {
   }
 
   /**
-   * Has a member give everything away and take nothing new, until it restarts. With `forGood` its id is barred for ever, also that of a process that is
-   * not running. Resolves when the request is written; `members` shows the progress.
+   * Has a member give everything away and take nothing new, until it restarts. With `forGood` its id is barred for
+   * ever, also that of a process that is not running. Resolves when the request is written; `members` shows the
+   * progress.
    *
    * @throws `CONFIG` for an id that is no member; `DECOMMISSIONED`; as `describe`.
    */
@@ -215,14 +224,14 @@ export class Fleet<State = undefined> implements AsyncDisposable {
     await this.#operator.drain(parseMemberId(member), options.forGood === true, ask)
   }
 
-  /** Takes `drain` back, unless the member is gone or has called `leave`. Entities that have moved stay where they are. @throws as `drain` */
+  /** Cancels `drain`, unless the member is gone or has called `leave`. Nothing moves back. @throws as `drain` */
   async cancelDrain(member: string, options: AskOptions = {}): Promise<void> {
     await this.#operator.cancelDrain(parseMemberId(member), askOptionsIn('cancelDrain', options))
   }
 
   /**
-   * Moves an entity to the member `to`, or to another one that placement names. With `force` it moves after 5 s even if `start` or `finish` hangs or
-   * fails. A shard can only be forced, without `to`. Resolves when the request is written.
+   * Moves an entity to the member `to`, or to another one that placement names. With `force` it moves after 5 s even if
+   * `start` or `finish` hangs or fails. A shard can only be forced, without `to`. Resolves when the request is written.
    *
    * @throws `CONFIG` for an entity without an owner, or a member that takes none; as `describe`.
    */
@@ -241,7 +250,7 @@ export class Fleet<State = undefined> implements AsyncDisposable {
     await this.#operator.setWeight(parseMemberId(member), weight, askOptionsIn('setWeight', options))
   }
 
-  /** Leaves. */
+  /** Calls `leave`. */
   async [Symbol.asyncDispose](): Promise<void> {
     await this.leave()
   }

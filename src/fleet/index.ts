@@ -1,4 +1,4 @@
-/** The public list of `mandate/fleet`: named exports only. */
+/** The exports of `mandate/fleet`. */
 export type { PlannedMove } from './balance/dry-run.js'
 export type { OpenOptions } from './entities/entities.js'
 export type { OwnedEntity, Ownership } from './entities/handle.js'

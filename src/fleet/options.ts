@@ -1,4 +1,4 @@
-/** The options of a fleet: what they mean, their defaults, and what is refused before any request. */
+/** The options of a fleet, their defaults and their validation. */
 
 import { badValueError } from '../base/config-errors.js'
 import { checkNames, checkSignal } from '../base/option-checks.js'
@@ -17,18 +17,19 @@ export interface FleetOptions<State> {
   readonly client: CoordinationClient
   /** Processes that give the same name share their entities. A slash is not allowed. */
   readonly name: string
-  /** Where other processes reach this one, such as `http://10.0.0.7:3000`. Without it, no request can be forwarded to this member. */
+  /** This process's URL, such as `http://10.0.0.7:3000`. Without it, no request can be forwarded to this member. */
   readonly address?: string | undefined
   /**
-   * Called when this process becomes the owner of an entity. The value that it returns is the entity's `state`. `last` tells how the term before
-   * ended; it is undefined for a new entity and for one that was released without a note.
+   * Called when this process becomes the owner of an entity. The value that it returns is the entity's `state`. `last`
+   * says how the previous term ended; it is undefined for a new entity and for one that was released without a note.
    *
    * Write `start` before `finish`, or TypeScript does not know the type of the state.
    */
   readonly start?: ((entity: Ownership, last: LastTerm | undefined) => State | Promise<State>) | undefined
   /**
-   * Called before an entity moves or goes idle, to save what is only in memory. It may `send`. It may return a note of at most 512 bytes for the next
-   * owner. If it throws, it is called again after a back-off. Nobody serves the entity until it has succeeded.
+   * Called before an entity moves or goes idle, to save what is only in memory. It may `send`. It may return a note of
+   * at most 512 bytes for the next owner. If it throws, it is called again after a back-off. Nobody serves the entity
+   * until it has succeeded.
    */
   readonly finish?:
     | ((entity: OwnedEntity<State>) => string | void | Promise<string | undefined> | Promise<void>)
@@ -39,11 +40,11 @@ export interface FleetOptions<State> {
   readonly weight?: number | undefined
   /** Where this member runs, such as a zone. Shown to operators. */
   readonly location?: string | undefined
-  /** The version of your program. During a deploy, entities go to the version that joined last, so that each moves once. */
+  /** Your program's version. During a deploy, entities go to the version that joined last, so each moves once. */
   readonly version?: string | undefined
-  /** How the member for an entity without an owner is chosen. Give all processes the same. Default `load`. */
+  /** How the member for an entity without an owner is chosen. Use one value in all processes. Default `load`. */
   readonly placement?: Placement | undefined
-  /** Your own measure of this member's load, from 0 to 1, such as the memory that entities take. Called every 5 s. Above 0.85 the member is saturated. */
+  /** Your own measure of load, such as memory use, from 0 to 1. Called every 5 s. Above 0.85 means saturated. */
   readonly load?: (() => number) | undefined
 }
 
@@ -72,7 +73,6 @@ export interface FleetSettings<State> {
 
 const wildcards: ReadonlySet<string> = new Set(['0.0.0.0', '[::]', '*'])
 
-/** @throws `CONFIG` naming the option and its value. */
 export function fleetSettingsOf<State>(options: FleetOptions<State>): FleetSettings<State> {
   checkNames('Fleet', options, names)
   const { client, name, address, start, finish, idleMs = 30_000, weight = 1, location, version, placement } = options
@@ -103,7 +103,7 @@ export function fleetSettingsOf<State>(options: FleetOptions<State>): FleetSetti
   }
 }
 
-/** Checks the options of a call, which are a signal and switches. @throws `CONFIG` */
+/** Checks options that consist of `signal` and booleans. @throws `CONFIG` */
 export function checkOptions(call: string, options: object, known: ReadonlySet<string>): void {
   checkNames(call, options, known)
   for (const [name, value] of Object.entries(options)) {
@@ -118,7 +118,7 @@ export function checkWeight(weight: unknown): void {
   }
 }
 
-/** Checks the names of a question's options, and the types of its own ones. Returns those that every question has. @throws `CONFIG` */
+/** Checks option names, and the types listed in `types`. Returns only `signal` and `timeoutMs`. @throws `CONFIG` */
 export function askOptionsIn(
   call: string,
   options: AskOptions,

@@ -1,4 +1,4 @@
-/** The membership of this process in a fleet: it begins with `join` or the first `lead`, ends with `leave`, and may begin again. */
+/** This process's membership in a fleet. It begins with `join` or `lead`, ends with `leave`, and may begin again. */
 
 import { coordinationError, isCoordinationError } from '../base/errors.js'
 import { withSignal } from '../base/linked-signal.js'
@@ -25,9 +25,12 @@ import { Shards } from './shards/shards.js'
 export interface FleetHealth {
   /** For a readiness probe: this process is a member, and is neither drained nor leaving. It may own nothing yet. */
   readonly isReady: boolean
-  /** For an alert: the own lease has not run out, nothing that this process should serve has waited for longer than a lease, and neither have the entities of a dead member. */
+  /**
+   * For an alert: false if this member's lease has expired, or if its own work or a dead member's entities have waited
+   * for longer than a lease.
+   */
   readonly isHealthy: boolean
-  /** The longest time for which an entity has waited for this process to serve it, or for the burial of its dead owner, in ms. 0 if none waits. */
+  /** The longest current wait of an entity, for this process or for its dead owner's eviction, in ms; 0 if none. */
   readonly unservedMs: number
   readonly problem?: string
 }
@@ -35,16 +38,14 @@ export interface FleetHealth {
 /** Work that a member serves: its entities, or a set of shards. */
 export interface Workload {
   readonly longestWait: { readonly entity: string; readonly ms: number } | undefined
-  /** Any other reason for an alert. */
+  /** A reason to report the member as unhealthy, other than a long wait. */
   readonly problem?: string | undefined
   terms?(): Iterable<TermControl>
-  /** Gives everything away; running work has `graceMs` to stop. Resolves when the signal aborts at the latest, and never throws. */
+  /** Hands off everything, giving running work `graceMs` to stop. Resolves early if the signal aborts; never throws. */
   endAll(signal: AbortSignal, graceMs: number): Promise<void>
-  /** Called when the member has left. */
   close(): void
 }
 
-/** A running membership. */
 export interface ActiveMembership<State> {
   readonly member: Member
   readonly entities: Entities<State>
@@ -54,7 +55,7 @@ export interface ActiveMembership<State> {
   readonly workloads: Set<Workload>
 }
 
-/** An attempt to become a member, which all callers share. It is given up when the last of them stops waiting. */
+/** An attempt to join, shared by all callers. It is cancelled when the last of them stops waiting. */
 interface Entry<State> {
   readonly membership: Promise<ActiveMembership<State>>
   readonly unwanted: AbortController
@@ -91,10 +92,7 @@ export class Participation<State> {
     this.#source = source
   }
 
-  /**
-   * The entities of the running membership. After `leave` they are those of the last one, which send callers to other members. An entry in flight
-   * is awaited for one lease.
-   */
+  /** Waits up to one lease for a join in progress. After `leave`, the result redirects callers to other members. */
   async entities(signal: AbortSignal | undefined): Promise<Entities<State>> {
     if (this.#membership !== undefined) return this.#membership.entities
     const { runtime, settings } = this.#client.services
@@ -113,10 +111,10 @@ export class Participation<State> {
     }
   }
 
-  /** As `Entities.hold`. Undefined = this process is no member. */
+  /** Calls `Entities.hold`. Resolves with undefined if this process is not a member. */
   async hold(entity: EntityName): Promise<OwnedEntity<State> | undefined> {
     if (this.#membership === undefined && this.#entry !== undefined) {
-      // Others route to this member as soon as they have read its row, which may be before it has.
+      // Others route to this member as soon as they read its row, which may be before its own join has resolved.
       const { runtime, settings } = this.#client.services
       const expiresAt = runtime.monotonicNow() + settings.requestTimeoutMs
       await withinTime(runtime, this.#entry.membership, { expiresAt }).catch(() => undefined)
@@ -124,7 +122,7 @@ export class Participation<State> {
     return await this.#membership?.entities.hold(entity, undefined)
   }
 
-  /** Makes this process a member, unless it is one. Placement gives it entities only with `isJoined`. Throws as `Fleet.join`. */
+  /** Makes this process a member, unless it is one. Without `isJoined` it serves only shards, no entities. */
   async enter(signal: AbortSignal | undefined, isJoined = false): Promise<ActiveMembership<State>> {
     signal?.throwIfAborted()
     const leaveCalls = this.#leaveCalls
@@ -144,7 +142,6 @@ export class Participation<State> {
     }
   }
 
-  /** Makes this process a member that gets entities. Throws as `Fleet.join`. */
   async join(signal: AbortSignal | undefined): Promise<void> {
     const { fleet, facts } = this.#settings
     const { member } = await this.enter(signal, true)
@@ -158,7 +155,7 @@ export class Participation<State> {
     this.#client.services.diagnostics.warn({ fleet, member: member.member }, message)
   }
 
-  /** A second call can only shorten the time. Never throws. */
+  /** Leaves the fleet. A second call can only shorten the timeout. Never throws. */
   leave(timeoutMs?: number): Promise<void> {
     this.#leaveCalls += 1
     if (this.#leaving === undefined) {
@@ -200,7 +197,7 @@ export class Participation<State> {
     const waitedMs = longest?.ms ?? 0
     const unservedMs = Math.max(waitedMs, member?.orphanedMs ?? 0)
     const lapse =
-      member !== undefined && !hasSession ? 'The lease of this member has run out, so it serves nothing' : undefined
+      member !== undefined && !hasSession ? 'The lease of this member has expired, so it serves nothing' : undefined
     const problem =
       waitedMs > leaseMs
         ? `'${longest?.entity}' has waited for ${Math.round(waitedMs)} ms to be served`
@@ -222,7 +219,7 @@ export class Participation<State> {
     const { services } = this.#client
     const { runtime, diagnostics, settings } = services
     const { fleet, facts, hooks, idleMs, placement } = this.#settings
-    // A `leave` whose time was up may still be giving up the member's role.
+    // An earlier `leave` that timed out may still be resigning the member's role.
     await this.#lastMember?.leave(signal)
     await checkPermissions(services, fleet, { expiresAt: runtime.monotonicNow() + settings.requestTimeoutMs, signal })
     const log = await this.#source.create(signal)
@@ -260,7 +257,7 @@ export class Participation<State> {
     if (membership === undefined) return
     this.#leftEntities = membership.entities
     membership.balancer.stop()
-    // The row is queued before those of the entities, so nothing has to wait for it.
+    // Queues the draining row ahead of the entities' rows, so there is no need to await it.
     membership.reconciler.leave()
     await Promise.all([...membership.workloads].map((workload) => workload.endAll(deadline.forWork, deadline.graceMs)))
     await vacate(membership, deadline.forMembership)

@@ -1,11 +1,10 @@
-/** The checks of what callers give to the lease store. Each throws `CONFIG`, before any request is sent. */
+/** Validates the arguments of the lease store. Each check throws `CONFIG`, before any request is sent. */
 import { badValueError } from '../base/config-errors.js'
 import { checkNames } from '../base/option-checks.js'
 import { maxInt32 } from '../format/bytes.js'
 import { storeNameBytes } from '../format/fleet/store-key.js'
 import { encodeNodeRow } from '../format/fleet/store-rows.js'
 
-/** The most partitions that one call may name. */
 export const maxPartitions = 100_000
 
 export function checkStoreOptions(options: unknown): void {
@@ -44,7 +43,6 @@ export function checkHeartbeat(address: string, ttlMs: number, groups: readonly 
   encodeNodeRow({ address, ttlMs, groups: [...groups], writtenAt: 0n })
 }
 
-/** Each partition once, in rising order. */
 export function distinctPartitions(partitions: Iterable<number>): readonly number[] {
   const refusal = (): Error => badValueError('partitions', partitions, `a list of at most ${maxPartitions} partitions`)
   if (typeof partitions?.[Symbol.iterator] !== 'function') throw refusal()

@@ -3,15 +3,16 @@ import { share } from '../base/share.js'
 import { checkIdentifiers, checkInteger, checkList, maxPartitions } from './arguments.js'
 import type { PartitionLease, ServiceMember } from './results.js'
 
-/** The next step of one node. Both lists are in rising order. */
+/** The partitions that one node should release and acquire next, each list in ascending order. */
 export interface FairShare {
   readonly release: readonly number[]
   readonly acquire: readonly number[]
 }
 
 /**
- * Tells which partitions a node should release and which it may acquire, so that they are spread evenly over the members that list the group. The
- * owners of the leases must be the names of the nodes. With the same members and leases, no two nodes are told to acquire the same partition.
+ * Computes which partitions a node should release and which it may acquire, to spread them evenly over the members that
+ * list the group. The owners of the leases must be the names of the nodes. Given the same members and leases, no two
+ * nodes get the same partition to acquire.
  *
  * @throws `CONFIG` for a bad argument.
  */

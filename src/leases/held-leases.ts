@@ -1,8 +1,6 @@
 /**
- * The signals of the leases that one store holds.
- *
- * A holder counts the ttl from before it sent the row, and everybody else from the row's receipt. So a signal is due before another owner can
- * acquire the lease.
+ * The abort signals of the leases that one store holds. The holder counts the ttl from before it sent the row, and
+ * others from when they read it. So a signal is due to abort before another owner can acquire the lease.
  */
 import { coordinationError } from '../base/errors.js'
 import type { Runtime, Timer } from '../base/runtime.js'
@@ -13,20 +11,19 @@ import { type Entry, endOf, type LeaseEntry, rowName } from './table/view.js'
 interface Holding {
   readonly lease: HeldLease
   readonly controller: AbortController
-  /** Monotonic. */
+  /** When the lease expires, in monotonic ms. */
   readonly deadline: number
   readonly timer: Timer
 }
 
 const endings = {
   RESIGNED: 'was released',
-  LEASE_EXPIRED: 'ran out without a confirmed renewal',
+  LEASE_EXPIRED: 'expired without a confirmed renewal',
   TERM_ENDED: 'was released or acquired elsewhere',
 } as const
 
 export class HeldLeases {
   readonly #runtime: Runtime
-  /** By `rowName`. */
   readonly #holdings = new Map<string, Holding>()
   /** The epochs of leases whose signals have aborted while their rows are still in the log, by `rowName`. */
   readonly #stopped = new Map<string, bigint>()
@@ -35,7 +32,7 @@ export class HeldLeases {
     this.#runtime = runtime
   }
 
-  /** Holds a lease whose row was sent at `sentAt`. A lease that is held already keeps its signal. Undefined: its time has passed. */
+  /** Starts or extends a lease, counting from `sentAt`; an extended one keeps its signal. Undefined if expired. */
   hold(entry: LeaseEntry, sentAt: number): HeldLease | undefined {
     const name = rowName(entry)
     const deadline = sentAt + entry.ttlMs
@@ -51,18 +48,18 @@ export class HeldLeases {
     return lease
   }
 
-  /** Whether the signal of this lease has aborted, and none has been given out since. */
+  /** Whether the signal of this lease has aborted, and the lease was not acquired again since. */
   isStopped(entry: LeaseEntry): boolean {
     return this.#stopped.get(rowName(entry)) === entry.epoch
   }
 
-  /** Lets a lease end at `deadline` at the latest. */
+  /** Shortens a held lease so that it expires no later than `deadline`. */
   limit(name: string, deadline: number): void {
     const holding = this.#holdings.get(name)
     if (holding !== undefined && deadline < holding.deadline) this.#keepUntil(name, holding, deadline)
   }
 
-  /** Follows the log, where another process may have written under the same owner's name. */
+  /** Ends or shortens a held lease when its row changes. Another process may write under the same owner name. */
   noteRow(name: string, entry: Entry | undefined): void {
     if (entry?.kind === 'lease' && entry.epoch === this.#holdings.get(name)?.lease.epoch) this.limit(name, endOf(entry))
     else this.#end(name, 'TERM_ENDED')

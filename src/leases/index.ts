@@ -1,4 +1,4 @@
-/** The public list of `mandate/leases`: named exports only. */
+/** The exports of `mandate/leases`. */
 export type { FairShare } from './fair-share.js'
 export { fairShare } from './fair-share.js'
 export type { HeldLease, PartitionLease, ServiceMember } from './results.js'

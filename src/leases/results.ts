@@ -1,4 +1,4 @@
-/** Leases and members as callers see them, made of the rows of the log. */
+/** The public types of leases and members, and their conversion from rows of the log. */
 import { newWithJson } from '../format/json.js'
 import type { LeaseEntry, NodeEntry } from './table/view.js'
 
@@ -7,7 +7,7 @@ export interface PartitionLease {
   readonly group: string
   readonly partition: number
   readonly owner: string
-  /** Rises with every change of owner. A target that compares epochs can refuse the older owner. */
+  /** Rises with every change of owner. An external system can compare epochs to refuse an older owner's writes. */
   readonly epoch: bigint
   /** The fields with the epoch as decimal text. */
   toJSON(): object
@@ -15,7 +15,7 @@ export interface PartitionLease {
 
 /** A lease that this process acquired or renewed. */
 export interface HeldLease extends PartitionLease {
-  /** Aborts when the lease was released or lost, or ran out. Give it to the partition's work. */
+  /** Aborts when the lease is released, is lost or expires. Pass it to the partition's work. */
   readonly signal: AbortSignal
 }
 

@@ -1,6 +1,4 @@
-/**
- * The calls of the lease store. Each says which row it wants in place of the present one, and `table/` makes that a compare-and-swap in the log.
- */
+/** The public `LeaseStore`. Each call computes a new row, which `table/` writes to the log by compare-and-swap. */
 
 import { coordinationError } from '../base/errors.js'
 import { longestTimeoutMs, wallNow } from '../base/runtime.js'
@@ -25,13 +23,14 @@ export interface LeaseStoreOptions {
 /**
  * Leases for frameworks that run the work themselves and bring their own names of owners and nodes.
  *
- * A lease does not fence: two owners may overlap for a moment. Each call rejects with `TRANSPORT` while Kafka is away. It may have taken effect
- * then, and may be repeated. Other rejections are `CONFIG`, `UNAUTHORIZED`, `TOPIC`, `UNSUPPORTED` and `CLOSED`.
+ * A lease does not fence: two owners may overlap for a moment. Each call rejects with `TRANSPORT` while Kafka is away.
+ * It may have taken effect then, and may be repeated. Other rejections are `CONFIG`, `UNAUTHORIZED`, `TOPIC`,
+ * `UNSUPPORTED` and `CLOSED`.
  */
 export class LeaseStore implements AsyncDisposable {
   readonly #client: ClientInternals
   readonly #held: HeldLeases
-  /** Stands for this store in the tables: the listener to all rows, and the author of its own. */
+  /** Listens to row changes. Its identity also marks the rows that this store wrote, which `close` removes. */
   readonly #user: RowListener
   readonly #tables: Tables
   readonly #calls = new Set<Promise<unknown>>()
@@ -52,14 +51,14 @@ export class LeaseStore implements AsyncDisposable {
     this.#unregister = this.#client.onClose(this.#closeWithin)
   }
 
-  /** Takes a partition that is free, released or expired. An owner that holds it already extends it and keeps the epoch. Undefined: another owner holds it. */
+  /** Takes a free or expired partition, or extends the owner's lease in its epoch. Undefined if another holds it. */
   async acquire(group: string, partition: number, owner: string, ttlMs: number): Promise<HeldLease | undefined> {
     checkIdentifiers({ group, owner })
     checkInteger('partition', partition, 0)
     checkInteger('ttlMs', ttlMs, 1)
     const key: LeaseKey = { kind: 'lease', group, partition }
     return await this.#call('acquire', group, async (table, deadline) => {
-      // The second attempt is for a process that stood still during the first.
+      // Try twice, because the lease may expire during the first attempt if the process is paused.
       for (let attempt = 0; attempt < 2; attempt++) {
         const outcome = await this.#writeLease(table, key, { owner, ttlMs, mayTake: true }, deadline)
         if (outcome !== 'over') return outcome
@@ -69,7 +68,7 @@ export class LeaseStore implements AsyncDisposable {
     })
   }
 
-  /** Extends those of the partitions that the owner still holds, and gives them in rising order. Up to 2,500 share one transaction. */
+  /** Extends the leases that the owner still holds, and returns them by partition. Up to 2,500 share a transaction. */
   async renew(
     group: string,
     partitions: Iterable<number>,
@@ -89,7 +88,7 @@ export class LeaseStore implements AsyncDisposable {
     })
   }
 
-  /** Frees a partition, so that others can take it at once. The lease's signal aborts first. False: the owner did not hold it. */
+  /** Aborts the lease's signal, then frees the partition for others at once. False if the owner did not hold it. */
   async release(group: string, partition: number, owner: string): Promise<boolean> {
     checkIdentifiers({ group, owner })
     checkInteger('partition', partition, 0)
@@ -116,7 +115,7 @@ export class LeaseStore implements AsyncDisposable {
     return leases.sort((a, b) => a.partition - b.partition)
   }
 
-  /** Says for `ttlMs` that a node of the service lives at an address and works for these groups. A later call replaces both. */
+  /** Registers a node of the service as alive for `ttlMs`. A later call replaces its address and groups. */
   async heartbeat(
     service: string,
     node: string,
@@ -152,8 +151,8 @@ export class LeaseStore implements AsyncDisposable {
   }
 
   /**
-   * Releases the leases and removes the nodes that this store was the last to write. The client stays open. Never rejects: if Kafka does not answer
-   * within the client's `requestTimeoutMs`, they run out instead.
+   * Releases the leases and removes the nodes that this store was the last to write. The client stays open. Never
+   * rejects: if Kafka does not answer within the client's `requestTimeoutMs`, they expire instead.
    */
   close(): Promise<void> {
     return this.#closeWithin(undefined)
@@ -173,7 +172,7 @@ export class LeaseStore implements AsyncDisposable {
     })
   }
 
-  /** Undefined: the lease is not the owner's to write. `over`: it was written, and has run out or been replaced since. */
+  /** Undefined if the owner may not write the lease; `over` if it was written but has expired or been replaced. */
   async #writeLease(
     table: Table,
     key: LeaseKey,
@@ -183,7 +182,7 @@ export class LeaseStore implements AsyncDisposable {
     const { runtime } = this.#client.services
     let sentAt = 0
     let epoch: bigint | undefined
-    // Renewals would otherwise keep a partition for ever whose work has stopped with its signal.
+    // Never renew a lease whose signal has aborted: its work has stopped.
     const mayHold = (entry: LeaseEntry): boolean => entry.owner === owner && (mayTake || !this.#held.isStopped(entry))
     const offset = await table.change(key, this.#user, deadline, (live) => {
       const isOwn = live?.kind === 'lease' && mayHold(live)
@@ -191,7 +190,7 @@ export class LeaseStore implements AsyncDisposable {
       epoch = isOwn ? live.epoch : undefined
       return () => {
         sentAt = runtime.monotonicNow()
-        // A shorter ttl counts for others even if this process never learns of the commit.
+        // Apply a shorter ttl now: others go by it even if this process never learns that the commit succeeded.
         this.#held.limit(rowName(key), sentAt + ttlMs)
         return encodeLeaseRow({ owner, epoch, ttlMs, writtenAt: wallNow(runtime) })
       }
@@ -212,12 +211,12 @@ export class LeaseStore implements AsyncDisposable {
     this.#closing.abort(coordinationError('CLOSED', 'The lease store is closed; make a new one', {}))
     this.#held.endAll(this.#closing.signal.reason)
     try {
-      // The client's `close` takes 0 and Infinity, and `ask` takes neither.
+      // Clamp the timeout: the client's `close` accepts 0 and Infinity, but `ask` accepts neither.
       await this.#client.ask(
         { timeoutMs: Math.min(Math.max(timeoutMs, 1), longestTimeoutMs) },
         'close',
         async (deadline) => {
-          // Calls whose commits are in flight still add rows.
+          // Await running calls first, because their commits may still add rows that must be removed.
           await Promise.allSettled(this.#calls)
           await this.#tables.removeRowsOf(this.#user, deadline)
         },
@@ -225,7 +224,7 @@ export class LeaseStore implements AsyncDisposable {
     } catch (err) {
       this.#client.services.diagnostics.warn(
         { err },
-        'The lease store closed without releasing everything; the rest runs out',
+        'The lease store closed without releasing everything; the rest expires',
       )
     }
     this.#tables.detach(this.#user)

@@ -1,9 +1,8 @@
 /**
- * Claims names in a log: appends the claims that wait, reads them back, and commits them only if the judge has no objection to any.
+ * Claims names in a log: appends the pending claims, reads them back, and commits only if `judge.ts` accepts all.
  *
- * It knows names, records and offsets, and nothing of what is claimed. Claims have transactions of their own, because these may be aborted. After an
- * abort the next transaction holds half as many claims and begins after a random pause. Otherwise members that want the same names abort each
- * other again and again.
+ * Claims get transactions of their own, because these may be aborted. After an abort the next transaction holds half as
+ * many claims and begins after a random pause. Otherwise members that want the same names keep aborting each other.
  */
 
 import { Deadlines } from '../base/deadlines.js'
@@ -16,7 +15,7 @@ import type { Deadline } from '../cluster/deadline.js'
 import type { Transaction } from '../cluster/transaction.js'
 import { firstOpenOffsets, hasHangingRows, keyText, type Objection, type OpenRow, objectionTo } from './judge.js'
 
-/** `won`: the row at `offset` is the newest of the name. `lost`: somebody else has it. */
+/** `won`: the claim at `offset` is now the name's newest row. `lost`: somebody else owns the name. */
 export type ClaimOutcome<Owner> =
   | { readonly kind: 'won'; readonly offset: bigint }
   | { readonly kind: 'lost'; readonly owner: Owner }
@@ -25,27 +24,26 @@ export type ClaimOutcome<Owner> =
 export interface ClaimedLog<Name, Owner> {
   readonly topic: string
   readonly partition: number
-  /** Who has the name by the settled rows; undefined = it is vacant. */
+  /** The name's owner according to the committed rows; undefined if it is vacant. */
   ownerOf(name: Name): Owner | undefined
-  /** The offset of the newest settled row of the name. */
   newestOffsetOf(name: Name): bigint | undefined
-  /** The rows whose markers were not read yet. */
+  /** The rows of transactions whose commit or abort marker has not been read yet. */
   openRows(): Iterable<OpenRow>
   /** Resolves when everything up to `offset` was read, open rows included. */
   readTo(offset: bigint, deadline: Deadline): Promise<void>
-  /** Resolves when the marker was read that decides about the rows of the producer up to `offset`. */
+  /** Resolves once the commit or abort marker for the producer's rows up to `offset` has been read. */
   readMarker(producerId: bigint, offset: bigint, deadline: Deadline): Promise<void>
 }
 
 export interface ClaimsOptions<Name, Owner> {
-  /** The role by which the broker knows who claims. */
+  /** The claimant's transactional id, for error messages. */
   readonly role: string
   readonly runtime: Runtime
   readonly requestTimeoutMs: number
-  /** The least time for which the marker of a commit is awaited, even past the claim's deadline. Default `requestTimeoutMs`. */
+  /** The minimum wait for a commit's marker, even past the claim's deadline. Default `requestTimeoutMs`. */
   readonly markerWaitMs?: number
   readonly log: ClaimedLog<Name, Owner>
-  /** Runs a job in a transaction that is committed when the job returns, and aborted when it throws; its error is rethrown. */
+  /** Runs `job` in a transaction: commits if it returns, aborts and rethrows if it throws. */
   readonly transact: <T>(job: (transaction: Transaction, deadline: Deadline) => Promise<T>) => Promise<T>
 }
 
@@ -57,15 +55,14 @@ interface Claim<Name, Owner> {
   readonly resolve: (outcome: ClaimOutcome<Owner>) => void
   readonly reject: (error: unknown) => void
   readonly unlink: (() => void) | undefined
-  /** The key of its row, once it was made. */
+  /** The record's key; null until `write` has been called. */
   key: Uint8Array | null
-  /** Its transaction is being committed, so it can no longer be taken back. */
+  /** True once the claim's transaction is being committed, so that it can no longer be cancelled. */
   isDecided: boolean
-  /** Why its caller no longer wants it. */
+  /** Set when the caller has cancelled the claim, or its deadline has passed. */
   givenUp: { readonly reason: unknown } | undefined
 }
 
-/** A claim in a transaction. */
 interface Written<Name, Owner> {
   readonly claim: Claim<Name, Owner>
   readonly record: ProducedRecord
@@ -74,24 +71,22 @@ interface Written<Name, Owner> {
 }
 
 const maxRows = 2_500
-/** Below the largest batch that brokers take by default. */
+/** Below the maximum batch size that brokers accept by default. */
 export const maxBatchBytes = 900_000
 const maxClaims = 100_000
 const longestPauseMs = 20
 
-/** Thrown in a transaction to abort it: one of its rows must not be committed, or there is none. */
+/** Thrown inside a transaction to abort it, because it is empty or one of its rows must not be committed. */
 export class Withdrawn extends Error {}
 
-/** The claims of one member. */
 export class Claims<Name, Owner> {
   readonly #options: ClaimsOptions<Name, Owner>
-  /** Every claim whose caller waits for its outcome. */
   readonly #claims = new Map<Name, Claim<Name, Owner>>()
-  /** Those that are to be written, in this order. */
+  /** The claims that wait to be written, in order. */
   #queue: Claim<Name, Owner>[] = []
   readonly #deadlines: Deadlines<Claim<Name, Owner>>
   #maxRows = maxRows
-  /** Of the last transaction, whose rows may still be open. */
+  /** The producer id of the last transaction, so that its open rows are not taken for a competitor's. */
   #producerId = -1n
   #isRunning = false
 
@@ -104,15 +99,14 @@ export class Claims<Name, Owner> {
   }
 
   /**
-   * Claims a name with the record that `write` makes once its transaction has begun. Resolves when the log shows the outcome. Claims that wait at
-   * the same time share a transaction.
+   * Claims a name with the record that `write` builds inside the transaction. Resolves when the log shows the outcome.
+   * Concurrent claims share a transaction.
    *
-   * `onDecided` gets the offset of the record in the tick in which the claim is judged good: the log then still shows the row that the claim replaces.
+   * `onDecided` gets the record's offset just before the commit, while the log still shows the row that it replaces.
+   * The deadline or signal cancels the claim, unless its commit is in flight: then the caller gets the outcome.
    *
-   * When the bound ends, the claim is taken back. If it is being committed by then, its outcome is told all the same, because it may be won.
-   *
-   * @throws the signal's reason; `TRANSPORT` at the deadline; what `transact` or `write` threw; `COMMIT_UNKNOWN` where the log does not show in
-   * time what became of the claim.
+   * @throws the signal's reason; `TRANSPORT` at the deadline; what `transact` or `write` threw; `COMMIT_UNKNOWN` if the
+   * log does not show the outcome in time.
    */
   claim(
     name: Name,
@@ -145,7 +139,7 @@ export class Claims<Name, Owner> {
     })
   }
 
-  /** Takes a claim back as its signal would. A signal for each claim costs more than the claim itself. */
+  /** Cancels a claim as its signal would. It exists because an AbortSignal per claim costs more than the claim. */
   giveUp(name: Name, reason: unknown): void {
     const claim = this.#claims.get(name)
     if (claim !== undefined) this.#giveUp(claim, reason)
@@ -162,13 +156,13 @@ export class Claims<Name, Owner> {
     this.#isRunning = false
   }
 
-  /** Whether all that wait are known to stand behind the open rows of others, so that a transaction would be empty. */
+  /** Whether every queued claim is blocked by another producer's open row, so a transaction would be empty. */
   #areAllContested(): boolean {
     const openOffsets = firstOpenOffsets(this.#options.log.openRows(), this.#producerId)
     return this.#queue.every((claim) => firstOpenOffsetOf(claim, openOffsets) !== undefined)
   }
 
-  /** Runs one transaction. Returns whether the claims of others stood in the way. */
+  /** Runs one transaction. Returns whether competing claims blocked it. */
   async #writeSome(): Promise<boolean> {
     let written: readonly Written<Name, Owner>[] = []
     try {
@@ -193,7 +187,7 @@ export class Claims<Name, Owner> {
     return false
   }
 
-  /** Takes claims out of the queue. Those that stand no chance now are told who has their name, or stay where they are. */
+  /** Dequeues the next batch. Claims of owned names resolve as lost; those blocked by an open row stay queued. */
   #takeNext(): readonly Written<Name, Owner>[] {
     const openOffsets = firstOpenOffsets(this.#options.log.openRows(), this.#producerId)
     const written: Written<Name, Owner>[] = []
@@ -214,7 +208,7 @@ export class Claims<Name, Owner> {
     return written
   }
 
-  /** Undefined for a claim that its caller gave up, that is lost, or that cannot be written. */
+  /** Builds the claim's record. Undefined if the claim was cancelled, is lost, or `write` threw. */
   #recordOf(claim: Claim<Name, Owner>): ProducedRecord | undefined {
     if (claim.givenUp !== undefined || this.#settleIfOwned(claim)) return undefined
     try {
@@ -234,13 +228,13 @@ export class Claims<Name, Owner> {
     const records = written.map(({ record }) => record)
     const [offsets = []] = await transaction.send([{ topic, partition, records }], deadline)
     for (const [index, one] of written.entries()) one.offset = offsets[index] ?? one.offset
-    // The other writes of this member wait meanwhile.
+    // Keep the read short, because this member's other writes wait for this transaction.
     const expiresAt = Math.min(deadline.expiresAt, runtime.monotonicNow() + requestTimeoutMs)
     await log.readTo(lastOffset(written), { ...deadline, expiresAt })
     if (hasHangingRows(log.openRows(), transaction.producerId, offsets[0] ?? -1n)) throw new Withdrawn()
   }
 
-  /** Throws unless all may be committed. */
+  /** Throws `Withdrawn` unless every claim of the transaction may be committed. */
   #judge(written: readonly Written<Name, Owner>[]): void {
     const { log } = this.#options
     const openOffsets = firstOpenOffsets(log.openRows(), this.#producerId)
@@ -261,7 +255,7 @@ export class Claims<Name, Owner> {
     }
   }
 
-  /** After an abort: those that passed go first, half as many at a time. Returns whether the claims of others stood in the way. */
+  /** Requeues claims after an abort, unopposed ones first, and halves the batch. Returns whether to back off. */
   #putBack(written: readonly Written<Name, Owner>[]): boolean {
     const wanted = written.filter(({ claim }) => claim.givenUp === undefined && !this.#settleIfOwned(claim))
     const passed = wanted.filter(({ objection }) => objection === undefined)
@@ -272,7 +266,7 @@ export class Claims<Name, Owner> {
     return wasContested || written.length === 0
   }
 
-  /** Tells each caller what the log shows once the marker was read, since only then the view is right about these names. */
+  /** Settles each claim after the transaction's marker is read, since only then does the view show the outcome. */
   async #settleOutcomes(written: readonly Written<Name, Owner>[], unknown: unknown): Promise<void> {
     const { log, runtime, requestTimeoutMs, markerWaitMs = requestTimeoutMs } = this.#options
     const expiresAt = Math.max(runtime.monotonicNow() + markerWaitMs, ...written.map(({ claim }) => claim.deadline))
@@ -303,7 +297,7 @@ export class Claims<Name, Owner> {
   #giveUp(claim: Claim<Name, Owner>, reason: unknown): void {
     claim.givenUp ??= { reason }
     if (!claim.isDecided) this.#fail(claim, reason)
-    // While no broker answers, no transaction takes claims out of the queue.
+    // Purge cancelled claims, or the queue would grow without limit while no broker answers.
     if (this.#queue.length > 2 * this.#claims.size) this.#queue = this.#queue.filter(({ givenUp }) => !givenUp)
   }
 
@@ -324,7 +318,7 @@ export class Claims<Name, Owner> {
     claim.reject(error)
   }
 
-  /** The name may have been claimed again since the caller gave up. */
+  /** Compares identity first, because the name may have a new claim since this one was cancelled. */
   #forget(claim: Claim<Name, Owner>): void {
     this.#deadlines.delete(claim)
     claim.unlink?.()

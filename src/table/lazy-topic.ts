@@ -10,7 +10,7 @@ export interface LazyTopicOptions<Reader> {
   readonly runtime: Runtime
   readonly requestTimeoutMs: number
   topic(): string
-  /** All callers share this call, so it must not depend on a caller's signal or deadline. */
+  /** Opens the reader. All callers share one call, so it must not depend on one caller's signal or deadline. */
   open(create: boolean): Promise<Reader>
 }
 
@@ -23,24 +23,22 @@ export class LazyTopic<Reader> {
     this.#options = options
   }
 
-  /** The reader, once it is open. */
   get current(): Reader | undefined {
     return this.#reader
   }
 
-  /** Whether the reader is open or being opened. */
   get isUsed(): boolean {
     return this.#opening !== undefined
   }
 
-  /** The reader for a writer. @throws the signal's reason, or as `open`. */
+  /** Returns the reader, creating the topic if it is missing. @throws the signal's reason, or as `open`. */
   async create(signal: AbortSignal | undefined): Promise<Reader> {
-    // An observer's opening fails if the topic is missing.
+    // An open that `find` began fails if the topic is missing, so let it settle instead of sharing it.
     if (this.#opening?.create === false) await withSignal(Promise.allSettled([this.#opening.reader]), signal)
     return await withSignal(this.#open(true), signal)
   }
 
-  /** The reader for an observer; undefined while the topic is missing. Throws as `create`. */
+  /** Returns the reader, or undefined while the topic is missing. Throws as `create`. */
   async find(signal: AbortSignal | undefined): Promise<Reader | undefined> {
     try {
       if (!this.isUsed && (await withSignal(this.#isMissing(), signal))) return undefined
@@ -51,11 +49,11 @@ export class LazyTopic<Reader> {
     }
   }
 
-  /** Believes a single answer. Opening would wait for two seconds before it calls the topic missing. */
+  /** A quick check with one metadata request. `open` would retry for two seconds before it reports a missing topic. */
   async #isMissing(): Promise<boolean> {
     const { metadata, runtime, requestTimeoutMs, topic } = this.#options
     const expiresAt = runtime.monotonicNow() + requestTimeoutMs
-    // After a failure the opening asks again, and reports a permanent error.
+    // Ignore a failure here: `open` asks again, and reports any permanent error.
     const lookup = await metadata.fetchMetadata(topic(), { expiresAt }).catch(() => undefined)
     return lookup?.kind === 'absent'
   }

@@ -12,14 +12,13 @@ import { isTombstone } from '../format/tombstone.js'
 /** The newest row of a key, which is not a tombstone. */
 export interface NewestRow<Row> {
   readonly offset: bigint
-  /** Undefined where it cannot be read, as one of a later version of the format. */
+  /** Undefined if the row cannot be decoded, for example because a later version wrote it. */
   readonly row: Row | undefined
 }
 
-/** The rows of one kind, by the name that they are about. */
 export interface Rows<Name, Row> {
   readonly newest: ReadonlyMap<Name, NewestRow<Row>>
-  /** Offsets of tombstones behind which an older row of the same name may still settle. */
+  /** The offsets of recent tombstones, kept so that an older row that commits later cannot revive its name. */
   readonly tombstones: ReadonlyMap<Name, bigint>
 }
 
@@ -31,9 +30,9 @@ export interface MutableRows<Name, Row> extends Rows<Name, Row> {
 /** The effect of a record on a view. */
 export type TakenRecord<Key> =
   | { readonly kind: 'taken'; readonly key: Key }
-  /** With a key, the view now knows that the row exists, but not its content. */
+  /** The record cannot be decoded. If `key` is set, the view knows that the row exists, but not its content. */
   | { readonly kind: 'unreadable'; readonly key?: Key; readonly reason: string }
-  /** Written outside a transaction, so no broker has checked the writer. The view ignores it, but compaction does not. */
+  /** Written outside a transaction, so no broker fenced the writer. The view ignores it, but compaction does not. */
   | { readonly kind: 'foreign'; readonly key?: Key; readonly reason: string }
   /** Meant for another reader, of an unknown kind, or older than the newest row of its key. */
   | { readonly kind: 'skipped' }
@@ -42,7 +41,7 @@ export function emptyRows<Name, Row>(): MutableRows<Name, Row> {
   return { newest: new Map(), tombstones: new Map() }
 }
 
-/** The offsets lie in the order in which they settled, which is about their own: one that is kept a little longer does no harm. */
+/** Drops tombstones below `settledBelow`. The map is only roughly sorted, so some stay longer, which is harmless. */
 export function forgetBelow<Name>(tombstones: Map<Name, bigint>, settledBelow: bigint): void {
   for (const [name, offset] of tombstones) {
     if (offset >= settledBelow) return

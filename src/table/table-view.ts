@@ -1,5 +1,6 @@
 /**
- * The view of one partition of a compacted topic, as this process has read it. Notes, fleets and the lease store use it.
+ * The view of one partition of a compacted topic, as this process has read it. Notes, fleets and the lease store use
+ * it.
  *
  * When the follower reads the partition again from its start, the records go into a new view. Readers keep the old one
  * until the new one has reached the end, so they never see a part of the log as the whole.
@@ -12,23 +13,23 @@ import type { SettledRecord } from '../cluster/read/markers.js'
 import type { Diagnostics } from '../telemetry/diagnostics.js'
 import type { TakenRecord } from './rows.js'
 
-/** What the records of a table mean. */
+/** Defines how a table's records are applied to its view. */
 export interface TableRules<View, Key> {
   empty(): View
   take(view: View, record: SettledRecord): TakenRecord<Key>
-  /** No record below `offset` can still settle. */
+  /** Called when every transaction below `offset` has been committed or aborted. */
   settled?(view: View, offset: bigint): void
-  /** The view was read from the start, and now replaces `earlier`. Returns the keys that may differ; default: any. */
+  /** Called when a view read from the start replaces `earlier`. Returns the keys that may differ; default: all. */
   rebuilt?(view: View, earlier: View): readonly Key[]
 }
 
-/** Each is called in the tick in which records were read. It must not throw and must not wait. */
+/** The methods are called synchronously when records are read, and must not throw or block. */
 export interface TableListener<Key> {
-  /** These rows changed. Undefined: the log was read again, and any row may have. */
+  /** Called with the keys of changed rows, or with undefined after a full reread, when any row may have changed. */
   changed?(keys: readonly Key[] | undefined): void
-  /** Records with these keys were written outside a transaction. Compaction will drop the true rows for them. */
+  /** Called with keys written outside a transaction. Compaction will keep those records and drop the true rows. */
   hidden?(keys: readonly Key[]): void
-  /** The topic is no longer the one that was read, and reading has stopped. `error` is `TOPIC`. */
+  /** Called with a `TOPIC` error when the topic was deleted or recreated. Reading has stopped. */
   ended(error: CoordinationError): void
 }
 
@@ -36,7 +37,7 @@ export interface TablePlace {
   readonly follower: Follower
   readonly partition: number
   readonly diagnostics: Diagnostics
-  /** Names the reader in events. */
+  /** The `fleet` field of the diagnostic events that this view emits. */
   readonly fleet?: string
 }
 
@@ -47,7 +48,7 @@ export class TableView<View, Key> {
   readonly #rules: TableRules<View, Key>
   readonly #listeners = new Set<TableListener<Key>>()
   #shown: View
-  /** Takes the records. It differs from `#shown` only while the partition is read from its start. */
+  /** The view to which new records are applied. It differs from `#shown` only during a read from the start. */
   #growing: View
   #ended: CoordinationError | undefined
 
@@ -79,12 +80,12 @@ export class TableView<View, Key> {
     })
   }
 
-  /** The committed rows, as far as they were read. It is another object after the log was read again. */
+  /** The committed rows read so far. A full reread replaces the object, so do not keep it. */
   get view(): View {
     return this.#shown
   }
 
-  /** @throws `TOPIC` once the topic is no longer the one that was read, because the view stands still then. */
+  /** @throws `TOPIC` once the topic was deleted or recreated, because the view is no longer updated then. */
   throwIfEnded(): void {
     if (this.#ended !== undefined) throw this.#ended
   }
@@ -105,7 +106,7 @@ export class TableView<View, Key> {
     return this.#place.follower.readToEnd(this.partition, deadline)
   }
 
-  /** Resolves when the log has been read up to `offset`, the rows of open transactions included. Throws as `readToEnd`. */
+  /** Resolves when the log has been read up to `offset`, including uncommitted rows. Throws as `readToEnd`. */
   readTo(offset: bigint, deadline: Deadline): Promise<void> {
     return this.#place.follower.readTo(this.partition, offset, deadline)
   }
@@ -118,7 +119,6 @@ export class TableView<View, Key> {
     return this.#place.follower.readTo(this.partition, offset, deadline, producerId)
   }
 
-  /** Returns how to stop listening. */
   listen(listener: TableListener<Key>): () => void {
     this.#listeners.add(listener)
     return () => void this.#listeners.delete(listener)

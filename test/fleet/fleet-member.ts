@@ -43,7 +43,7 @@ export function memberRecord(client: CoordinationClient): ProducedRecord {
 }
 
 /** The tombstone of a member's row, which ends its session. */
-export function burialRecord(member: MemberId): ProducedRecord {
+export function evictionRecord(member: MemberId): ProducedRecord {
   return { key: encodeFleetKey({ kind: 'member', fleet, member }), value: null, headers: [], timestamp: 0n }
 }
 

@@ -21,7 +21,7 @@ describe('an entity', () => {
     expect(String(written?.headers['mandate-term'])).toBe(String(handle.term))
   })
 
-  test('tells all callers why it did not start, and starts again for the next one', async () => {
+  test('reports to all callers why it did not start, and starts again for the next one', async () => {
     let isBroken = true
     const one = await join('one', {
       start: () => {
@@ -164,7 +164,7 @@ describe('a member that leaves', () => {
 })
 
 describe('a member that is cut off', () => {
-  test('ends its handles when its lease runs out, and others take over', async () => {
+  test('ends its handles when its lease expires, and others take over', async () => {
     const link = cluster.link()
     const one = await join('one', { placement: 'here' }, link)
     const two = await join('two', { placement: 'here' })

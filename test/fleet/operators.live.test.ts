@@ -1,4 +1,4 @@
-/** What operators do to a fleet with Kafka's own tools: they give too few rights, and they delete rows. */
+/** What operators do to a fleet with Kafka's own tools: they give too few permissions, and they delete rows. */
 import { AclOperationTypes, AclPermissionTypes, AclResourceTypes, Kafka, logLevel, ResourcePatternTypes } from 'kafkajs'
 import { expect, test } from 'vitest'
 import { isCoordinationError } from '../../src/base/errors.js'
@@ -27,7 +27,7 @@ const withRights: KafkaClusterOptions = {
 }
 
 describeWithOwnKafka('a fleet on a cluster with ACLs', withRights, (cluster) => {
-  test('takes a member only with the right to write under all ids of the fleet, and keeps rows that a tool deletes', async () => {
+  test('takes a member only with permission to write under all ids of the fleet, and keeps rows that a tool deletes', async () => {
     const { bootstrap, nodes } = cluster()
     const operator = new Kafka({ brokers: [...bootstrap], logLevel: logLevel.NOTHING })
     const sasl = { mechanism: 'plain', username: 'app', password: 's' } as const
@@ -62,7 +62,7 @@ describeWithOwnKafka('a fleet on a cluster with ACLs', withRights, (cluster) => 
       await expect(one.join()).rejects.toMatchObject({ code: 'UNAUTHORIZED', resource })
 
       await allow(AclResourceTypes.TRANSACTIONAL_ID, `${fleet}/`, ResourcePatternTypes.PREFIXED)
-      // The controller answers before the broker goes by the new right.
+      // The controller answers before the broker goes by the new permission.
       while (!one.health().isReady) {
         await one.join().catch((error: unknown) => {
           if (!isCoordinationError(error, 'UNAUTHORIZED')) throw error
@@ -90,7 +90,7 @@ describeWithOwnKafka('a fleet on a cluster with ACLs', withRights, (cluster) => 
     }
   })
 
-  test('lets a shard name each right that it lacks, and read with the documented ones', async () => {
+  test('lets a shard name each permission that it lacks, and read with the documented ones', async () => {
     const { bootstrap, nodes } = cluster()
     await using stage = await LiveStage.open(bootstrap, 1)
     const { TOPIC, GROUP, TRANSACTIONAL_ID } = AclResourceTypes

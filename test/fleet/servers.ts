@@ -38,7 +38,7 @@ export async function allServed(servers: readonly Child[], entities: number): Pr
   while (served.size < entities) {
     await Promise.race(servers.map((server) => server.next('pass')))
     for (const [server, from] of seen) {
-      // A pass that was in flight may have begun before this call.
+      // A pass that was in progress may have begun before this call.
       for (const pass of passesOf(server).slice(from + 1)) for (const entity of pass.served) served.set(entity, server)
     }
   }

@@ -1,4 +1,4 @@
-/** What goes wrong around a fleet, and how it is told or fixed. On the cluster in memory. */
+/** What goes wrong around a fleet, and how it is reported or fixed. On the cluster in memory. */
 import { subscribe, unsubscribe } from 'node:diagnostics_channel'
 import { describe, expect, test } from 'vitest'
 import type { FleetOptions } from '../../src/fleet/index.js'
@@ -135,7 +135,7 @@ test('rows that a Kafka tool deletes are reported and written again, so that com
   expect(await failure(two.fleet.open('acme'))).toMatchObject({ code: 'NOT_OWNER', owner: 'one' })
 })
 
-test('a process that may not bury other members is no member', async () => {
+test('a process that may not evict other members is no member', async () => {
   const ofAll = ({ request }: ArrivedRequest) => request.api === 'EndTxn' && request.transactionalId === 'tenants/'
   cluster.rule({ when: ofAll }, { do: 'answer', errorCode: 53 })
   const error = await failure(join('one'))

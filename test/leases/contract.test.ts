@@ -38,7 +38,7 @@ test.each<[Flaw, string]>([
   ['goes by wall clocks', 'wall clocks that jump neither end nor prolong a lease'],
   ['counts epochs in the row', 'only the owner releases, and the next epoch is higher'],
   ['lets anybody release', 'only the owner releases, and the next epoch is higher'],
-  ['never expires', 'a lease runs out while nobody writes'],
+  ['never expires', 'a lease expires while nobody writes'],
   ['never expires', 'members are the live nodes, as their last heartbeats say'],
 ])('a store that %s fails: %s', async (flaw, name) => {
   await expect(contract[name]?.(mapStage(flaw))).rejects.toThrow(AssertionError)

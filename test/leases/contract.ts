@@ -115,7 +115,7 @@ export const contract: Readonly<Record<string, (stage: Stage) => Promise<void>>>
     assert.deepEqual(brief(await c.owners(name)), ['1 b', '2 a', '10 a'])
   },
 
-  async 'a lease runs out while nobody writes'(stage) {
+  async 'a lease expires while nobody writes'(stage) {
     const { a, b, c, name } = stage
     const { epoch } = await take(a, name, 0, 'a')
     await a.renew(name, [0], 'a', short)

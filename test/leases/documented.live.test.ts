@@ -1,4 +1,4 @@
-/** The lease store as the manual describes it, on a broker with ACLs: the rights that it needs, and the loop of its first section as it stands there. */
+/** The lease store as the manual describes it, on a broker with ACLs: the permissions that it needs, and the loop of its first section as it stands there. */
 import { writeFileSync } from 'node:fs'
 import { AclOperationTypes, AclPermissionTypes, AclResourceTypes, Kafka, logLevel, ResourcePatternTypes } from 'kafkajs'
 import ts from 'typescript'
@@ -35,7 +35,7 @@ function storeOn(brokers: readonly string[], memberId: string, requestTimeoutMs?
 }
 
 describeWithOwnKafka('the lease store of the manual', withRights, (cluster) => {
-  test('needs the documented rights, and names each that is missing', async () => {
+  test('needs the documented permissions, and names each that is missing', async () => {
     const { bootstrap, nodes } = cluster()
     const admin = new Kafka({ brokers: [...bootstrap], logLevel: logLevel.NOTHING }).admin()
     const proxy = await startFrameProxy(bootstrap)
@@ -62,7 +62,7 @@ describeWithOwnKafka('the lease store of the manual', withRights, (cluster) => {
     // Its transactions outlast the test, unless somebody aborts them.
     const other = storeOn(proxy.bootstrap, 'other', 400_000)
     await other.acquire('g', 0, 'other', ttlMs)
-    // A row that has run out in a quiet log makes a new reader try to write.
+    // A row that has expired in a quiet log makes a new reader try to write.
     await other.heartbeat('g', 'dead', '', 500)
     await eventually(async () => expect(await other.members('g')).toEqual([]))
 

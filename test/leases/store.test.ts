@@ -39,7 +39,7 @@ describe('the signal of a lease', () => {
   )
 
   test(
-    'tells a release from a loss and from a deleted topic',
+    'distinguishes a release from a loss and from a deleted topic',
     inWorld(async (world) => {
       const { store } = world.start('a')
       const signals = await Promise.all(upTo(3).map((partition) => signalOf(store, partition)))

@@ -1,5 +1,5 @@
 /**
- * The model of claims: three members that claim one entity, look and commit, give it up, are buried and join again, on one partition whose markers
+ * The model of claims: three members that claim one entity, check and commit, give it up, are evicted and join again, on one partition whose markers
  * come whenever they like.
  *
  * What the log says, and whether a claim may be committed, is asked of `src`: the markers, the codecs, the view and the judge. What stands here is
@@ -136,7 +136,9 @@ function evict(world: ClaimWorld, index: number, member: Claimer): readonly Step
     const ended = transaction === 'open' ? written(world.log, minted, 'abort') : world.log
     const log = written(ended, minted, [{ ...memberRow(id), value: null }])
     const next = { ...member, pair: minted, transaction: 'committing' } as const
-    return checked(replaced({ ...left, log }, index, next), `${id} is buried`, [`a burial of one that is ${phase.at}`])
+    return checked(replaced({ ...left, log }, index, next), `${id} is evicted`, [
+      `an eviction of one that is ${phase.at}`,
+    ])
   })
 }
 

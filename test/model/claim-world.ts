@@ -15,7 +15,7 @@ export interface ClaimBounds {
   /** Claims that are written, by all members together. */
   readonly claims: number
   readonly releases: number
-  /** Members that are buried, dead or alive. */
+  /** Members that are evicted, dead or alive. */
   readonly evictions: number
   readonly rejoins: number
 }

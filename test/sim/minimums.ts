@@ -87,7 +87,7 @@ export const minimumsOfFleets: Minimums = {
   'log: claimed': 6_000,
   'log: released': 6_000,
   'log: handed off': 300,
-  'log: buried': 150,
+  'log: evicted': 150,
   'open: given up': 1_000,
   'start: with a note': 2_000,
   'start: after a crash': 150,

@@ -10,7 +10,7 @@ import type { ClaimOutcome } from '../../src/table/claims.js'
 import { ManualClock } from '../../src/testing/clock.js'
 import { MemoryCluster } from '../../src/testing/memory/cluster.js'
 import { watched } from '../cluster/support.js'
-import { burialRecord, entityRecord, FleetMember, fleet } from '../fleet/fleet-member.js'
+import { entityRecord, evictionRecord, FleetMember, fleet } from '../fleet/fleet-member.js'
 
 type Outcome = ClaimOutcome<EntityOwner>
 
@@ -87,7 +87,7 @@ describe('one member', () => {
     expect(markers(one, before).commit).toBeLessThanOrEqual(5)
   })
 
-  test('is told at once who owns an entity, itself too, without a transaction', async () => {
+  test('learns at once who owns an entity, itself too, without a transaction', async () => {
     const [one, other] = [await join('one'), await join('other')]
     await clock.settle(one.claim(acme))
     await clock.settle(other.log.readToEnd(soon(1_000)))
@@ -105,7 +105,7 @@ describe('one member', () => {
     expect(await clock.settle(first)).toMatchObject({ kind: 'won' })
   })
 
-  test('is told of a record that cannot be made, and gets the others', async () => {
+  test('is notified of a record that cannot be made, and gets the others', async () => {
     const one = await join('one')
     const broken = one.claims.claim(
       acme,
@@ -158,7 +158,7 @@ describe('several members', () => {
     const claimed = watched(other.claim(acme))
     await clock.advance(2_000)
     expect(claimed.now().state).toBe('pending')
-    // It looks before it writes, and then only waits.
+    // It checks before it writes, and then only waits.
     expect(transactions).toBe(1)
     abort()
     await clock.advance(100)
@@ -168,7 +168,7 @@ describe('several members', () => {
   test('take over what a dead one owned once its row is gone', async () => {
     const [one, other] = [await join('one'), await join('other')]
     await clock.settle(one.claim(acme))
-    await clock.settle(one.write([burialRecord(parseMemberId('one'))]))
+    await clock.settle(one.write([evictionRecord(parseMemberId('one'))]))
     await clock.settle(other.log.readToEnd(soon(1_000)))
     expect(await clock.settle(other.claim(acme))).toMatchObject({ kind: 'won' })
   })
@@ -198,7 +198,7 @@ describe('a caller that gives up', () => {
     expect(await clock.settle(one.claim(acme))).toMatchObject({ kind: 'won' })
   })
 
-  test('while the commit is in flight is told the outcome, so that it can release what it won', async () => {
+  test('while the commit is in flight gets the outcome, so that it can release what it won', async () => {
     const one = await join('one')
     const abort = new AbortController()
     cluster.rule({ api: 'EndTxn' }, { do: 'delayAnswer', ms: 100 })
@@ -227,7 +227,7 @@ describe('a caller that gives up', () => {
 })
 
 describe('a transaction that fails', () => {
-  test('is told to all whose claims it held, and to those that waited for the same term', async () => {
+  test('is reported to all whose claims it held, and to those that waited for the same term', async () => {
     const one = await join('one')
     await cluster.mint(one.leadership.role)
     const claims = claimAll(one, names(2))
@@ -246,7 +246,7 @@ describe('a transaction that fails', () => {
     })
   })
 
-  test('with an unknown outcome that the log never shows is told as such', async () => {
+  test('with an unknown outcome that the log never shows is reported as such', async () => {
     const one = await join('one')
     cluster.rule({ api: 'EndTxn', times: 100 }, { do: 'drop' })
     const claimed = watched(one.claim(acme, soon(20_000)))

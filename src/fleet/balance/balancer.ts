@@ -21,15 +21,14 @@ export interface BalancerOptions {
 }
 
 const graceMs = 5_000
-/** Below both of these a member has no load row, so an idle fleet writes nothing. */
+/** A member below both limits publishes no load row, so an idle fleet writes nothing. */
 const minLoad = 0.05
 const minBytes = 64 * 1_024
 
-/** Runs until `stop` is called or the membership ends. */
 export class Balancer {
   readonly #options: BalancerOptions
   readonly #meter: Meter
-  /** Entities that this member has handed off, with the time. They rest even if the handoff failed and they came back. */
+  /** When this member handed off each entity. It is not moved again for `restMs`, even if the handoff failed. */
   readonly #given = new Map<EntityName, EntityLoad['row']>()
   readonly #running = new Set<LoadMove>()
   #timer: Timer | undefined
@@ -84,7 +83,7 @@ export class Balancer {
     const mayGoOn = (): boolean => this.#timer !== undefined && member.session === session
     this.#isPublishing = true
     try {
-      // The plan rests on the member's own rows, so a member that is cut off from Kafka ends no term for its load.
+      // Publish first: a member that is cut off from Kafka fails here, and so stops no entity because of its load.
       await Promise.all([this.#publishLoad(session, measured), this.#publishSaturation()])
       if (mayGoOn()) this.#balance(measured)
     } catch (error) {
@@ -106,7 +105,7 @@ export class Balancer {
     const { services, member } = this.#options
     const row = member.log.view.members.newest.get(member.member)?.row
     if (row === undefined) return
-    // Shards follow the flag at once, and would come back as soon as their leaving has helped.
+    // Shards follow the flag at once. Keep it set for `restMs`, or they would return as soon as the load drops.
     const doShardsRest = row.shardSets.size > 0 && services.runtime.monotonicNow() - this.#saturatedAt < restMs
     const isSaturated = this.#saturation.isSaturated || doShardsRest
     if (row.isSaturated !== isSaturated) await member.updateRow({ isSaturated })
@@ -153,7 +152,7 @@ export class Balancer {
     for (const move of moves) this.#running.delete(move)
   }
 
-  /** A handoff whose `finish` never succeeds stops counting when its entity's rest is over. */
+  /** A handoff whose `finish` never succeeds stops counting as in progress after `restMs`. */
   #isInProgress(move: LoadMove): boolean {
     const isOwned = this.#options.member.termOf(move.entity) !== undefined
     return isOwned && this.#running.has(move) && this.#given.has(move.entity)

@@ -1,4 +1,4 @@
-/** Runs the planner for every member, on what the log tells of their entities. */
+/** Predicts the next moves by running the planner for every member, with the loads that they have published. */
 import { isShard } from '../../format/fleet/names.js'
 import type { MemberId } from '../../format/names.js'
 import { type FleetView, loadOf, ownerOf } from '../log/fleet-view.js'
@@ -12,7 +12,11 @@ export interface PlannedMove {
   readonly entity: string
   readonly from: string
   readonly to: string
-  /** `relief`: `from` is saturated. `spread`: it is busy, and `to` is underused. `bytes`, `entities`: it has far more of these than its share. */
+  /**
+   * - `relief`: `from` is saturated.
+   * - `spread`: `from` is busy, and `to` is underused.
+   * - `bytes`, `entities`: `from` has far more of these than its share.
+   */
   readonly reason: 'relief' | 'spread' | 'bytes' | 'entities'
 }
 

@@ -11,7 +11,7 @@ export interface MeterOptions {
   readonly runtime: Pick<Runtime, 'monotonicNow' | 'usage'>
   readonly member: Pick<Member, 'traffic' | 'sendProgress'>
   readonly load: () => number
-  /** Hears the first of a row of failures of `load`. */
+  /** Called when `load` fails, but not again until it has succeeded. */
   failed(error: unknown): void
 }
 
@@ -28,7 +28,7 @@ export class Meter {
   readonly #options: MeterOptions
   #measuredAt: number
   #usage: ReturnType<Required<Runtime>['usage']> | undefined
-  /** The ticks at which sends had begun that still wait, oldest first. */
+  /** The ticks that still have unsettled sends, oldest first. `begun` counts all sends started by that tick. */
   #backlog: readonly { readonly at: number; readonly begun: number }[] = []
   #hasFailed = false
 
@@ -59,7 +59,7 @@ export class Meter {
     this.#usage = usage
     if (before === undefined || usage === undefined) return { event_loop: 0, cpu: 0 }
     const cpuMs = usage.cpuMs - before.cpuMs
-    // The loop also looks busy while the process is stopped or waits for a core. Its entities are not the cause of that.
+    // The event loop also looks busy while the process is paused or waits for a core, so cap it at the CPU time.
     const busyMs = Math.min(usage.busyMs - before.busyMs, cpuMs)
     return { event_loop: clamped(busyMs / ms), cpu: clamped(cpuMs / usage.cores / ms) }
   }
@@ -88,8 +88,8 @@ export class Meter {
 }
 
 /**
- * Divides the load among entities by their work, hottest first. A handle that stays open counts as a call a second. Half of the user's own measure is
- * divided equally, because it may be memory, which idle entities hold too.
+ * Divides the member's load among its entities by their work, hottest first. An open handle counts as one call a
+ * second. Half of a custom load is divided equally, because it may measure memory, which idle entities hold too.
  */
 export function entityLoads(
   { axes, seconds, total, tallies }: Measurement,

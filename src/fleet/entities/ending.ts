@@ -1,4 +1,4 @@
-/** The ways in which a term of an entity ends in order, and the row that each leaves in the log. */
+/** The planned ways to end the ownership of an entity, and the row that each writes to the log. */
 import type { EntityReason, EntityRow } from '../../format/fleet/entity.js'
 import type { EntityName } from '../../format/fleet/names.js'
 import type { MemberId } from '../../format/names.js'
@@ -7,14 +7,14 @@ import type { Membership } from '../member/membership.js'
 import { type LastTerm, rowAfter, vacantRow } from './last-term.js'
 import type { Barrier, Throttle } from './pacing.js'
 
-/** How a term ends in order. Without `handoff` the entity becomes vacant. */
+/** A planned end of an ownership. Without `handoff` the entity becomes vacant. */
 export interface Ending {
-  /** Words for the error with which `signal` aborts. */
+  /** The reason, for the message of the error with which the handles' signals abort. */
   readonly why: string
-  /** The entity was deleted: neither `finish` nor a note is wanted. */
+  /** The entity was deleted, so `finish` is skipped and no note is kept. */
   readonly isForgotten?: boolean
   readonly handoff?: {
-    /** Called when the row is written, and again if that has to be repeated. */
+    /** Picks the next owner. Called for each attempt to write the row. */
     readonly to: () => MemberId | undefined
     readonly reason: EntityReason
     readonly finishes: Throttle
@@ -22,7 +22,6 @@ export interface Ending {
   }
 }
 
-/** The end of a term that nobody wants any more. */
 export const unused: Ending = { why: 'nobody uses the entity' }
 export const forced: Ending = { why: 'an operator has forced its move' }
 
@@ -30,11 +29,11 @@ interface EndedTerm {
   readonly name: EntityName
   readonly ending: Ending | undefined
   readonly last: LastTerm | undefined
-  /** The reason of the handoff that began the term, if `start` threw. */
+  /** Set if the entity was handed to this member and its `start` threw: the reason of that handoff. */
   readonly turnedDown: EntityReason | undefined
 }
 
-/** Undefined = a tombstone. The member that an operator has asked for comes before the target of the handoff. */
+/** The row that ends a term, or undefined for a tombstone. An operator's target overrides that of the handoff. */
 export function lastRowOf(
   membership: Pick<Membership, 'log' | 'receivingSessionOf'>,
   { name, ending, last, turnedDown }: EndedTerm,

@@ -1,8 +1,4 @@
-/**
- * The entities that this process serves: `open` finds out who has an entity, claims it, or says whom to ask.
- *
- * `served-entities.ts` has the terms of this member. The log decides who owns what.
- */
+/** Implements `Fleet.open`: looks up the owner in the log, then serves the entity, claims it, or names its owner. */
 import { type CoordinationError, coordinationError } from '../../base/errors.js'
 import { withSignal } from '../../base/linked-signal.js'
 import { type EntityName, isShard, parseEntityName } from '../../format/fleet/names.js'
@@ -19,23 +15,22 @@ import type { EntityContext, HandleKind, ServedEntity, TermControl } from './ser
 export interface OpenOptions {
   /** Ends the wait for an entity that is moving. Without a signal the wait ends after 2 s. */
   readonly signal?: AbortSignal | undefined
-  /** Ends the handle of an earlier exclusive opener. When this handle is closed, the entity has no idle time. Default false. */
+  /** Ends any earlier exclusive handle. Closing this one releases the entity without idle time. Default false. */
   readonly exclusive?: boolean | undefined
 }
 
 export interface EntitiesOptions<State> extends EntityContext<State> {
   readonly placement: Placement
   readonly idleMs: number
-  /** Outlives a membership: the ends of terms whose `start` or `finish` had not settled when this process left, or when they were forced. */
+  /** By entity, the `start` or `finish` still running after a leave or forced move. The next `start` awaits it. */
   readonly lingering: Map<string, Promise<unknown>>
 }
 
-/** Why a caller is sent away. */
 type Refusal = 'served' | 'moving' | 'expired' | 'full'
 
 const movingMs = 2_000
 const retryAfterMs = 1_000
-/** For how long a member leaves an entity to others after it could not start it as the target of a handoff. */
+/** How long a member leaves an entity to others after `start` threw for a handoff that it received. */
 const leftOutMs = 30_000
 
 export class Entities<State> {
@@ -69,7 +64,6 @@ export class Entities<State> {
     return this.#terms.longestWait
   }
 
-  /** The entities that are being served, and are not on their way out. */
   serving(): readonly Pick<ServedEntity<State>, 'name' | 'isInUse'>[] {
     return [...this.#terms.values()].filter(({ phase }) => phase === 'serving')
   }
@@ -79,19 +73,18 @@ export class Entities<State> {
     return this.#open(entity, exclusive ? 'exclusive' : 'shared', signal)
   }
 
-  /** As `open`, for a request that was routed here: placement is not asked again, and `open` gives handles at once until this one is closed. */
+  /** Opens an entity for a routed request, skipping placement. Until this handle closes, `open` does not wait. */
   hold(entity: EntityName, signal: AbortSignal | undefined): Promise<OwnedEntity<State>> {
     return this.#open(entity, 'hold', signal)
   }
 
-  /** Ends the entity without `finish`, and removes its note. */
   async forget(text: string, signal: AbortSignal): Promise<void> {
     const { membership } = this.#options
     const entity = parseEntityName(membership.fleet, text)
     const deadline = { expiresAt: Number.POSITIVE_INFINITY, signal }
     const hasRow = (): boolean => membership.log.view.entities.newest.has(entity)
     if (this.#terms.get(entity) === undefined) await membership.log.readToEnd(deadline)
-    // A caller of `open` may claim the entity as soon as its row has gone. That new term stays.
+    // A caller of `open` may claim the entity as soon as its row is deleted. That new ownership is left alone.
     do {
       signal.throwIfAborted()
       const owner = membership.log.ownerOf(entity)
@@ -103,7 +96,6 @@ export class Entities<State> {
     } while (hasRow())
   }
 
-  /** As `ServedEntities.handOff`. */
   handOff(moves: readonly Move[], options: HandoffOptions): Promise<void> {
     return this.#terms.handOff(moves, options)
   }
@@ -112,7 +104,7 @@ export class Entities<State> {
     return this.#terms.values()
   }
 
-  /** Places entities that move together among the other members. */
+  /** Returns a function that picks the next owner of each entity, counting its earlier picks to spread them. */
   successors(): (entity: EntityName) => MemberId | undefined {
     const inFlight = new Map<MemberId, number>()
     return (entity) => {
@@ -122,7 +114,7 @@ export class Entities<State> {
     }
   }
 
-  /** Hands off the entities in use and releases the others. Resolves when all are over, or when the signal aborts. */
+  /** Hands off the entities in use and releases the others. Resolves when done, or when the signal aborts. */
   async endAll(signal: AbortSignal, graceMs: number): Promise<void> {
     const next = this.successors()
     await this.#terms.leave((entity, wasInUse) => (wasInUse ? next(entity) : undefined), signal, graceMs)
@@ -157,7 +149,7 @@ export class Entities<State> {
     }
   }
 
-  /** The term to open or to wait for. @throws `NOT_OWNER` if the entity is another member's, or should become that */
+  /** Returns the entity's local term, claiming it if needed. @throws `NOT_OWNER` if it belongs elsewhere */
   #termFor(entity: EntityName, isPlacedHere: boolean): ServedEntity<State> {
     const { membership } = this.#options
     const { ended } = membership
@@ -166,7 +158,7 @@ export class Entities<State> {
     if (served?.isLost === false || membership.termOf(entity) !== undefined) return this.#terms.serve(entity)
     const owner = membership.log.ownerOf(entity)
     if (owner !== undefined) throw this.#ownedElsewhere(entity, owner)
-    // A lost term is still here while its `start` or `finish` hangs.
+    // If `served` exists here, it is a lost term whose `start` or `finish` has not settled yet.
     const isUnfit = served !== undefined || this.#turnedDown.has(entity) || this.#options.lingering.has(entity)
     if (isPlacedHere && !isUnfit && !this.#terms.isLeaving) return this.#terms.serve(entity)
     const placed = this.#placed(entity, isUnfit)
@@ -176,7 +168,7 @@ export class Entities<State> {
     return this.#terms.serve(entity)
   }
 
-  /** The member that takes a vacant entity. With `isUnfit` this one takes it only if no other can. */
+  /** Picks the member for a vacant entity. With `isUnfit`, this member is picked only if no other can take it. */
   #placed(entity: EntityName, isUnfit: boolean): Candidate | undefined {
     const { membership, placement, runtime } = this.#options
     const { member: self, log } = membership
@@ -184,14 +176,14 @@ export class Entities<State> {
       const other = placed(log.view, entity, this.#amongOthers())
       if (other !== undefined || this.#terms.isLeaving) return other
     }
-    // Placement might name the member that has turned the entity down, which would send the caller back.
+    // If a member's `start` has failed for the entity, skip placement: it could send the caller back there.
     const isNamed = isTurnedDown(log.view.entities.newest.get(entity)?.row)
     const isOut = (member: MemberId): boolean => member !== self && membership.isExpired(member)
-    // A spread of `#amongOthers()` would take longer than the placement, for each entity of a take-over.
+    // Built by hand: spreading `#amongOthers()` costs more than the placement, for each entity of a take-over.
     return placed(log.view, entity, { policy: placement, asked: self, isNamed, isOut, wallNow: runtime.wallNow() })
   }
 
-  /** Placement among the members that can take an entity from this one. */
+  /** A placement context that excludes this member and all members that cannot receive a handoff. */
   #amongOthers(): PlacementContext {
     const { membership, placement, runtime } = this.#options
     const isOut = (member: MemberId): boolean => membership.receivingSessionOf(member) === undefined
@@ -230,6 +222,6 @@ export class Entities<State> {
 const words: { readonly [Reason in Refusal]: string } = {
   served: 'another member has it',
   moving: 'it is being started, or handed over; try again soon',
-  expired: "its owner's lease has run out, and it can be taken when that member is buried; try again soon",
+  expired: "its owner's lease has expired, and it can be taken when that member is evicted; try again soon",
   full: 'no member may take it; start more members',
 }

@@ -1,16 +1,16 @@
-/** What users hold of an entity: an ownership while `start` runs, a handle afterwards. */
-// For the declarations of users whose `lib` does not name it.
+/** The objects through which users act on an entity: an `Ownership` in `start`, an `OwnedEntity` afterwards. */
+// Makes the type declarations compile for users whose tsconfig `lib` lacks `AsyncDisposable`.
 /// <reference lib="esnext.disposable" preserve="true" />
 
 import { coordinationError } from '../../base/errors.js'
 import type { Leadership, RecordPosition, Sendable, SendOptions } from '../../index.js'
 
 /**
- * One entity that this process owns for one term. Functions that take `term`, `signal`, `send`, `renew` or `remainingMs` of a `Leadership` take an
- * ownership as well.
+ * One entity that this process owns for one term. Functions that take `term`, `signal`, `send`, `renew` or
+ * `remainingMs` of a `Leadership` take an ownership as well.
  *
- * `signal` aborts when the work has to stop. If that was planned, `send` works until the handle is closed. After a loss `send` rejects as that of a
- * `Leadership` does.
+ * `signal` aborts when the work has to stop. If that was planned, `send` works until the handle is closed. After a loss
+ * `send` rejects as that of a `Leadership` does.
  */
 export interface Ownership extends Pick<Leadership, 'term' | 'signal' | 'send' | 'renew' | 'remainingMs'> {
   /** The name of the entity. */
@@ -22,11 +22,11 @@ export interface Ownership extends Pick<Leadership, 'term' | 'signal' | 'send' |
 export interface OwnedEntity<State> extends Ownership, AsyncDisposable {
   /** The value that `start` returned. All handles of a term share it. */
   readonly state: State
-  /** Gives the handle back. The entity goes idle with its last handle. */
+  /** Closes the handle. The entity becomes idle when its last handle is closed. */
   close(): Promise<void>
 }
 
-/** The term of the entity, which does the work of its handles. */
+/** The part of `ServedEntity` to which a handle delegates its calls. */
 export interface HandleTools {
   readonly name: string
   readonly term: bigint
@@ -36,10 +36,10 @@ export interface HandleTools {
   closed(handle: Handle<unknown>): void
 }
 
-/** An error, or words for a `CLOSED`. */
+/** Why a handle ended: an error, or the message for a `CLOSED` error. */
 type Reason = Error | string
 
-/** A server opens a handle for each request, so the signal and the errors are made only when somebody looks at them. */
+/** A server opens a handle for each request, so the signal and the errors are created lazily. */
 export class Handle<State> implements OwnedEntity<State> {
   readonly name: string
   readonly term: bigint
@@ -88,7 +88,7 @@ export class Handle<State> implements OwnedEntity<State> {
     await this.close()
   }
 
-  /** Asks the holder to stop. `send` goes on working. */
+  /** Aborts `signal`, so that the user's code stops. `send` still works. */
   askToStop(reason: Reason): void {
     this.#stopped ??= reason
     this.#abortIfStopped()

@@ -1,11 +1,11 @@
-/** Things that expire a fixed time after they were added. One timer serves all of them, because a member may hold 100,000. */
+/** Items that expire a fixed time after they were added. They share one timer, because there may be 100,000. */
 import type { Runtime, Timer } from '../../base/runtime.js'
 
 export class IdleList<T> {
   readonly #runtime: Runtime
   readonly #idleMs: number
   readonly #expire: (item: T) => void
-  /** Monotonic ms, rising in the order of the map. */
+  /** When each item expires, in monotonic ms. The map's order is the order of expiry. */
   readonly #dueAt = new Map<T, number>()
   #timer: Timer | undefined
 
@@ -15,7 +15,7 @@ export class IdleList<T> {
     this.#expire = expire
   }
 
-  /** Begins the item's time anew. */
+  /** Adds the item, or restarts its timeout. */
   add(item: T): void {
     if (this.#idleMs === Number.POSITIVE_INFINITY) return
     this.#dueAt.delete(item)

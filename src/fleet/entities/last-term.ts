@@ -1,4 +1,4 @@
-/** How an entity's last term ended, and the row that a term leaves behind: pure rules. */
+/** Converts between `LastTerm`, which says how an ownership ended, and the entity row that stores it. */
 import { coordinationError } from '../../base/errors.js'
 import { type EntityRow, encodeEntityRow } from '../../format/fleet/entity.js'
 import type { MemberId } from '../../format/names.js'
@@ -12,7 +12,7 @@ export interface LastTerm {
   readonly note?: string
 }
 
-/** The `last` of an owner, from the row that its claim replaced, or from the row that handed the entity to it. */
+/** Reads the `last` argument of `start` from the row that a claim replaced, or from the row of a handoff. */
 export function lastTermIn(row: EntityRow | undefined, isHandoff = false): LastTerm | undefined {
   if (row === undefined) return undefined
   const { owner, lastMember, isClean, note } = row
@@ -21,7 +21,7 @@ export function lastTermIn(row: EntityRow | undefined, isHandoff = false): LastT
   return note === undefined ? { memberId: lastMember, isClean } : { memberId: lastMember, isClean, note }
 }
 
-/** The end of a term whose `finish` has returned `note`. @throws `CONFIG` for a note that no row can hold */
+/** The `LastTerm` after `finish` has returned `note`. @throws `CONFIG` if the note is no string or too long */
 export function cleanEnd(memberId: MemberId, note: unknown): LastTerm {
   if (note === undefined || note === null) return { memberId, isClean: true }
   if (typeof note !== 'string') {
@@ -33,18 +33,18 @@ export function cleanEnd(memberId: MemberId, note: unknown): LastTerm {
   return last
 }
 
-/** A row without an owner that passes `last` on. */
+/** A row without an owner that stores `last` for the next owner. */
 export function rowAfter(last: LastTerm | undefined, since: bigint): EntityRow {
   const lastMember = last?.memberId as MemberId | undefined
   return { since, lastMember, isClean: last?.isClean ?? false, note: last?.note }
 }
 
-/** The row of a released entity; undefined = a tombstone, because there is nothing to tell. */
+/** The row of a released entity. Undefined (a tombstone) if the next owner has nothing to learn from it. */
 export function vacantRow(last: LastTerm | undefined, since: bigint): EntityRow | undefined {
   return last === undefined || (last.isClean && last.note === undefined) ? undefined : rowAfter(last, since)
 }
 
-/** Whether the target of a handoff has released the entity because its `start` threw. Only such a release keeps the reason. */
+/** Whether a handoff's target released the entity because `start` threw. No other ownerless row has a reason. */
 export function isTurnedDown(row: EntityRow | undefined): boolean {
   return row?.owner === undefined && row?.reason !== undefined
 }

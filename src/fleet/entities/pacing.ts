@@ -1,13 +1,13 @@
-/** Paces the entities that move together: few calls of the user's functions at a time, and one transaction for their rows. */
+/** Paces entities that move together: limits concurrent calls of user code, and batches their rows. */
 
 import { deferred } from '../../base/deferred.js'
 import type { Runtime, Timer } from '../../base/runtime.js'
 import { IdleList } from './idle-list.js'
 
 const sideBySide = 16
-/** A call stops counting after this time, so calls that hang do not hold up the others for ever. */
+/** A call frees its slot after this time, so calls that hang cannot block the queue for ever. */
 const longestTurnMs = 5_000
-/** Nobody serves a finished entity, so its row waits no longer than this for slower ones. */
+/** The longest wait of a finished entity for the rest of its batch. It is short, as nobody serves it meanwhile. */
 const longestBarrierMs = 100
 
 interface Turn {
@@ -15,7 +15,7 @@ interface Turn {
   next: Turn | undefined
 }
 
-/** Runs 16 calls at a time, in their order. */
+/** Runs at most 16 calls at a time, first in, first out. */
 export class Throttle {
   readonly #running = new Set<Turn>()
   readonly #overdue: IdleList<Turn>
@@ -31,7 +31,7 @@ export class Throttle {
     return this.#running.size >= sideBySide
   }
 
-  /** Queues a call that never rejects. A waiting call has no promise, because a handoff queues thousands before the first may begin. */
+  /** Queues a call that never rejects. Returns no promise, to stay cheap when a handoff queues thousands. */
   add(begin: () => Promise<unknown>): void {
     const turn = { begin, next: undefined }
     if (this.#last === undefined) this.#first = turn
@@ -44,7 +44,7 @@ export class Throttle {
     return new Promise((resolve, reject) => this.add(() => call().then(resolve, reject)))
   }
 
-  /** Stops counting the calls in flight, so that no timer of theirs keeps the process alive. */
+  /** Frees the slots of all running calls, so that their timeout does not keep the process alive. */
   clear(): void {
     this.#isCleared = true
     this.#overdue.clear()
@@ -75,7 +75,7 @@ export class Throttle {
   }
 }
 
-/** Lets those that have arrived go on in one tick: when all are there, or when the first has waited for 100 ms. */
+/** Releases all waiting callers together: when all have arrived, or when the first has waited for 100 ms. */
 export class Barrier {
   readonly #runtime: Runtime
   #missing: number

@@ -1,8 +1,8 @@
 /**
- * The terms that this member has, by name: it takes up those that the log gives to it, lets idle ones go, and hands others off.
+ * This member's `ServedEntity` objects: creates them from the log, releases idle ones, and hands others off.
  *
- * While a session runs, every name that the log gives to it has a term here. A name has one term at a time, so no `start` begins before the last
- * `finish` has settled. Where an entity should be is not decided here.
+ * While a session runs, every entity that the log assigns to it has exactly one such object (its term). So no `start`
+ * begins before the previous `finish` has settled. Placement is decided elsewhere.
  */
 import { Deadlines } from '../../base/deadlines.js'
 import type { CoordinationError } from '../../base/errors.js'
@@ -20,19 +20,18 @@ import { Barrier, Throttle } from './pacing.js'
 import { type EntityContext, ServedEntity, type TermKeeper } from './served-entity.js'
 
 export interface ServedEntitiesOptions<State> extends EntityContext<State> {
-  /** Infinity = terms never go idle. */
+  /** How long an unused entity is kept, in ms. Infinity keeps it for ever. */
   readonly idleMs: number
-  /** Whether a name of the log belongs to this table: entities and shards have one each. */
+  /** Selects the names that this instance manages: entities and shards have separate instances. */
   includes(name: EntityName): boolean
-  /** Called when a term has left the table. */
   ended?(served: ServedEntity<State>): void
 }
 
 export interface Move {
   readonly entity: EntityName
-  /** Names the next owner when the row is written. The entity is released where that is nobody, or a member that has gone or is leaving. */
+  /** Picks the next owner when the row is written. If there is none, or it is leaving, the entity is released. */
   readonly to: () => MemberId | undefined
-  /** Asked once, when the entity's turn has come. False = it stays. */
+  /** Called once, just before the entity is stopped. Returning false cancels its move. */
   readonly isWanted?: () => boolean
 }
 
@@ -42,16 +41,16 @@ export interface HandoffOptions {
   readonly graceMs: number
 }
 
-/** The part of its grace for which a leaving member goes on serving, if Kafka is slow to take its draining row. */
+/** The fraction of the grace period that a leaving member waits for its draining row before it stops serving. */
 const noticePartOfGrace = 1 / 20
 
 export class ServedEntities<State> {
   readonly #options: ServedEntitiesOptions<State>
   readonly #keeper: TermKeeper<State>
   readonly #served = new Map<EntityName, ServedEntity<State>>()
-  /** Terms that ended while no session ran, until the next one runs. The log may still give them to this member. */
+  /** Terms that ended between two sessions. The log may still assign their entities to this member. */
   readonly #interrupted = new Map<EntityName, ServedEntity<State>>()
-  /** Changed rows whose terms are not made yet. `get` and `values` make them first, so no caller sees a name without its term. */
+  /** Changed keys whose terms are not created yet. `get` and `values` create them first, so none is missed. */
   #backlog: readonly FleetKey[] | undefined
   readonly #idle: IdleList<ServedEntity<State>>
   readonly #starts: Throttle
@@ -108,7 +107,7 @@ export class ServedEntities<State> {
     return this.#served.values()
   }
 
-  /** The term of the name, which is started if it is dormant. Without one the name is claimed, and `reason` goes into its row. */
+  /** Returns the entity's term, starting it if dormant. If there is none, claims the entity with `reason`. */
   serve(name: EntityName, reason: EntityReason = 'placement'): ServedEntity<State> {
     const known = this.get(name)
     if (known !== undefined) {
@@ -121,7 +120,7 @@ export class ServedEntities<State> {
     return served
   }
 
-  /** Ends the name's term without `finish`, and removes its row. A vacant name is claimed for that, and not started. */
+  /** Ends the entity's term without `finish`, and deletes its row. A vacant entity is claimed first, not started. */
   forget(name: EntityName): ServedEntity<State> {
     const served = this.get(name) ?? this.serve(name)
     served.end({ why: 'the entity was forgotten', isForgotten: true })
@@ -130,10 +129,9 @@ export class ServedEntities<State> {
   }
 
   /**
-   * Gives entities to other members: aborts their signals, runs `finish` for 16 at a time, and writes the rows that are ready together in one
-   * transaction. An entity is served until its turn comes. A term that ends already keeps its way out, with the shorter of both graces.
-   *
-   * Resolves when all terms are over, and never rejects.
+   * Hands entities to other members: aborts their signals, runs `finish` for 16 at a time, and batches their rows into
+   * transactions. An entity is served until its turn comes. One that is already ending keeps that ending, with the
+   * shorter grace period. Resolves when all terms are over, and never rejects.
    */
   async handOff(moves: readonly Move[], { reason, graceMs }: HandoffOptions): Promise<void> {
     const { runtime } = this.#options
@@ -157,10 +155,10 @@ export class ServedEntities<State> {
   }
 
   /**
-   * Ends every term and starts none any more. Call it after the member has begun to tell that it is draining. Resolves when all terms are over, or when the
-   * signal aborts. `successorOf` is called as `Move.to` is.
+   * Ends every term and starts no new one. Resolves when all are over, or when the signal aborts.
    *
-   * No handoff is written before the draining row. So terms are served until the log shows that row, and end right after the call of `stopWork`.
+   * Queue the member's draining row first. No handoff is written before that row, so entities are served until the log
+   * shows it, and end right after `stopWork` is called. `successorOf` is called like `Move.to`.
    */
   async leave(
     successorOf: (entity: EntityName, wasInUse: boolean) => MemberId | undefined,
@@ -172,12 +170,12 @@ export class ServedEntities<State> {
     this.#isLeaving = true
     const moveOf = (served: ServedEntity<State>): Move => {
       const { name, isInUse } = served
-      // A caller that has come meanwhile would have to claim a released entity, which takes one more transaction.
+      // Also hand off an entity opened since: after a release, its caller would need another transaction to claim it.
       return { entity: name, to: () => successorOf(name, isInUse || served.isInUse) }
     }
     const end = (terms: readonly ServedEntity<State>[]): Promise<void> =>
       this.handOff(terms.map(moveOf), { reason: 'drain', graceMs })
-    // These were handed to this member meanwhile, or their rows could not be written.
+    // Dormant terms are entities handed to this member while it leaves, or those whose last row failed to commit.
     const endDormant = (): Promise<void> => end([...this.values()].filter(({ phase }) => phase === 'dormant'))
     const arrived = membership.handoffsArrived(signal)
     void end([...this.values()].filter(({ phase }) => phase !== 'serving'))
@@ -192,7 +190,6 @@ export class ServedEntities<State> {
     this.#options.warn(entity, undefined, message)
   }
 
-  /** Stops listening and cancels all timers. */
   close(): void {
     for (const unlisten of this.#unlisten) unlisten()
     for (const grace of this.#graces) grace.clear()
@@ -210,8 +207,8 @@ export class ServedEntities<State> {
   }
 
   /**
-   * Makes a term for a name that the log gives to this member. After a handoff it starts at once, also after an own one that was aborted. After a loss
-   * or an unanswered claim it stays dormant until somebody asks for it, or its idle time is over.
+   * Creates the term of an entity that the log assigns to this member. It starts at once after a handoff, received or
+   * aborted. After a loss or an unanswered claim it stays dormant until it is opened or its idle time ends.
    */
   #takeUp(name: EntityName, former = this.#interrupted.get(name)): void {
     const { membership, includes } = this.#options
@@ -232,7 +229,7 @@ export class ServedEntities<State> {
     }
   }
 
-  /** One warning for all that become dormant in the same tick: after a loss these are all entities of the member. */
+  /** Logs one warning for all entities that become dormant in the same tick, as all do after a lost lease. */
   async #reportDormant(name: EntityName, since = 0n): Promise<void> {
     if (this.#unreported++ > 0) return
     await Promise.resolve()
@@ -243,7 +240,7 @@ export class ServedEntities<State> {
     this.#options.warn(name, undefined, message)
   }
 
-  /** The first entities of a large handoff start without waiting until thousands of terms are made, which could only queue behind them. */
+  /** Defers creating terms once the start queue is full, so the first entities of a large handoff start sooner. */
   #takeUpChanged(keys: readonly FleetKey[]): void {
     const mayDefer = this.#backlog === undefined && !this.#starts.isFull
     for (const key of keys) {
@@ -276,7 +273,7 @@ export class ServedEntities<State> {
   }
 }
 
-/** Terms that serve nobody end at once. Those with open handles follow, because their grace takes time. */
+/** The sort key of a handoff: first terms that are not serving, then those in use, whose grace period takes time. */
 function turnOf({ phase, isInUse }: Pick<ServedEntity<unknown>, 'phase' | 'isInUse'>): number {
   if (phase !== 'serving') return 0
   return isInUse ? 1 : 2

@@ -1,8 +1,8 @@
 /**
- * One term of an entity in this process: the claim, `start`, handles, `finish`, and the row that ends the term.
+ * One ownership (term) of an entity in this process: the claim, `start`, handles, `finish`, and the last row.
  *
- * A term has one way out, taken once, and is over only when the user's functions have settled, unless it is forced. An idle term holds no promise, timer or signal,
- * because a member may have 100,000 of them.
+ * A term ends once, and unless forced, only after the user's functions have settled. An idle term holds no promise,
+ * timer or signal, because a member may have 100,000 of them.
  */
 
 import type { Deadlines } from '../../base/deadlines.js'
@@ -22,30 +22,27 @@ import { cleanEnd, type LastTerm, lastTermIn } from './last-term.js'
 import type { Throttle } from './pacing.js'
 import { type Step, sendOfEntity, tracedStep } from './traced-steps.js'
 
-/** The user's functions. */
 export interface EntityHooks<State> {
   start(entity: Ownership, last: LastTerm | undefined): State | Promise<State>
   finish(entity: OwnedEntity<State>): string | void | Promise<string | undefined> | Promise<void>
 }
 
-/** Shared by the entities of this process. */
 export interface EntityContext<State> {
   readonly membership: Membership
   readonly runtime: Runtime
   readonly hooks: EntityHooks<State>
   warn(entity: EntityName, error: unknown, message: string): void
-  /** Hears of a `start` or `finish` that goes on after a forced end of its term. */
+  /** Receives the promise of a `start` or `finish` that is still running when its term is ended by force. */
   abandoned?(entity: EntityName, call: Promise<unknown>): void
 }
 
-/** A caller of `changed`. */
 export interface Waiter {
   readonly deadline: number
   readonly late: () => unknown
   settle(failure?: { readonly error: unknown }): void
 }
 
-/** The table that holds a term, and hears of its changes in the same tick. */
+/** The collection that holds a term. The term calls it synchronously when its state changes. */
 export interface TermKeeper<State> extends EntityContext<State> {
   readonly deadlines: Deadlines<Waiter>
   used(served: ServedEntity<State>): void
@@ -53,13 +50,13 @@ export interface TermKeeper<State> extends EntityContext<State> {
   over(served: ServedEntity<State>): void
 }
 
-/** `dormant`: the log gives the entity to this member, and `start` was not called. */
+/** `dormant` means that the log assigns the entity to this member, but `start` has not been called. */
 export type Phase = 'claiming' | 'dormant' | 'starting' | 'serving' | 'ending' | 'over'
 
-/** `hold`: a request that was let in. While it is open the term gives handles even though it is ending, so the request can be served. */
+/** A `hold` is the handle of a routed request. While one is open, even an ending term still gives out handles. */
 export type HandleKind = 'shared' | 'exclusive' | 'hold'
 
-/** The step that a term waits for while it is not served. */
+/** The step that keeps an entity from being served or handed off. */
 export type Stall = 'start' | 'handles' | 'finish' | 'kafka'
 
 /** The part of a term that operators' requests act on. */
@@ -68,7 +65,7 @@ export type TermControl = Pick<
   'name' | 'isEnding' | 'isLost' | 'waitingSince' | 'stall' | 'force'
 >
 
-/** Not an error for callers that have come since: they claim the entity again. */
+/** Rejects a cancelled claim. Callers that arrived after the cancellation never see it: they claim again. */
 const takenBack = Symbol('the claim was taken back')
 
 export class ServedEntity<State> implements HandleTools {
@@ -86,16 +83,16 @@ export class ServedEntity<State> implements HandleTools {
   #ending: Ending | undefined
   #lost: CoordinationError | undefined
   #waitingSince: number | undefined
-  /** The handles of `start` and of `finish`. Neither keeps the entity from going idle. */
+  /** The handles passed to `start` and to `finish`. Neither keeps the entity from going idle. */
   #ownership: Handle<undefined> | undefined
   #finishing: Handle<State> | undefined
   #handles: Map<Handle<unknown>, HandleKind> | undefined
   #holds = 0
-  /** The handle of the last exclusive opener. A term that had one has no idle time. */
+  /** The newest exclusive handle. Once set, the term ends as soon as its last handle closes, without idle time. */
   #exclusive: Handle<unknown> | undefined
   #waiters: Set<Waiter> | undefined
   #sends = 0
-  /** Resolved by the last handle that closes, and by the last send that settles. */
+  /** Wakes `#until` when the last handle closes or the last send settles. */
   #quiet: Deferred<void> | undefined
   #over: Deferred<void> | undefined
 
@@ -120,17 +117,16 @@ export class ServedEntity<State> implements HandleTools {
     return this.#phase
   }
 
-  /** -1 until the claim is won. */
+  /** The fencing number of this ownership; -1 until the claim is won. */
   get term(): bigint {
     return this.#term
   }
 
-  /** The `last` of the next `start`, if the term ended now. */
+  /** The `last` argument that the next owner's `start` would get if the term ended now. */
   get last(): LastTerm | undefined {
     return this.#last
   }
 
-  /** Whether the term is on its way out. */
   get isEnding(): boolean {
     return this.#ending !== undefined
   }
@@ -139,7 +135,7 @@ export class ServedEntity<State> implements HandleTools {
     return this.#lost !== undefined
   }
 
-  /** Whether the term was to end in a handoff. */
+  /** Whether a handoff of this term has begun, and the term was not lost since. */
   get isHandedOff(): boolean {
     return this.#ending?.handoff !== undefined && this.#lost === undefined
   }
@@ -149,12 +145,11 @@ export class ServedEntity<State> implements HandleTools {
     return this.#hasFailed && this.#handoffReason !== undefined
   }
 
-  /** Whether somebody holds a handle, or waits for one. */
   get isInUse(): boolean {
     return this.#handles !== undefined || this.#waiters !== undefined
   }
 
-  /** Monotonic ms since which the entity waits for the claim, `start` or `finish`. */
+  /** When the current wait for the claim, `start` or `finish` began, in monotonic ms. */
   get waitingSince(): number | undefined {
     return this.#waitingSince
   }
@@ -165,7 +160,7 @@ export class ServedEntity<State> implements HandleTools {
     return this.#started !== undefined && this.#last?.isClean === false && !this.#isForced ? 'finish' : 'kafka'
   }
 
-  /** Resolves when this process has nothing to do with the term any more. */
+  /** Resolves when the term has ended completely. */
   get over(): Promise<void> {
     if (this.#phase === 'over') return Promise.resolve()
     this.#over ??= deferred()
@@ -196,7 +191,7 @@ export class ServedEntity<State> implements HandleTools {
   }
 
   /**
-   * Resolves when the entity begins to be served, or the term is over. A claim is taken back when the last caller gives up.
+   * Resolves when the entity is served or the term is over. A claim is cancelled when its last caller gives up.
    *
    * @throws what `start` threw; why the claim failed; the signal's reason; the error of `late` at the deadline.
    */
@@ -220,7 +215,6 @@ export class ServedEntity<State> implements HandleTools {
     })
   }
 
-  /** A new handle; undefined unless the entity is being served. */
   open(kind: HandleKind): OwnedEntity<State> | undefined {
     const isLetIn = this.#holds > 0 && kind !== 'hold' && !this.isLost
     if (this.#started === undefined || (this.isEnding && !isLetIn)) return undefined
@@ -239,11 +233,11 @@ export class ServedEntity<State> implements HandleTools {
     return handle
   }
 
-  /** Ends the term in order, unless it ends already. `finish` runs when the handles are closed, or after `endHandles`. */
+  /** Begins a planned end, unless one has begun. `finish` runs once all handles are closed or ended. */
   end(ending: Ending): void {
     if (this.#phase === 'over') return
     if (this.#ending !== undefined) {
-      // The `finish` of a deleted tenant may never succeed.
+      // `forget` overrides an earlier ending, because the `finish` of a deleted entity may never succeed.
       if (ending.isForgotten === true) this.#ending = ending
       return
     }
@@ -254,13 +248,13 @@ export class ServedEntity<State> implements HandleTools {
     else this.#ownership?.askToStop(this.#lost ?? ending.why)
   }
 
-  /** Ends the grace of those that still hold a handle on an ending term. */
+  /** Cuts the grace period short: ends the handles that are still open on an ending term. */
   endHandles(): void {
     if (this.#ending === undefined) return
     for (const handle of this.#handles?.keys() ?? []) handle.end(this.#ending.why)
   }
 
-  /** Ends the term without waiting for the user's code, which can send nothing from now on. Sends in flight still settle before the last row. */
+  /** Ends the term without awaiting user code, which can no longer send. Sends in flight are still awaited. */
   force(): void {
     this.#isForced = true
     this.end(forced)
@@ -268,7 +262,7 @@ export class ServedEntity<State> implements HandleTools {
     this.#abandon?.()
   }
 
-  /** Others may serve the entity from now on: handles end at once, `finish` is not called, and no row is written. */
+  /** Called when others may own the entity: ends all handles at once, skips `finish`, and writes no row. */
   lose(error: CoordinationError): void {
     if (this.#lost !== undefined) return
     this.#lost = error
@@ -310,7 +304,7 @@ export class ServedEntity<State> implements HandleTools {
     const ownership = new Handle(this, undefined)
     this.#ownership = ownership
     try {
-      // The call is deferred, so that the opener that woke the entity waits already and hears of an error.
+      // Yield first, so that the caller of `open` is registered as a waiter and gets any error of `start`.
       await Promise.resolve()
       const hasCaller = this.#waiters !== undefined && this.#handoffReason === undefined
       const start = async (): Promise<State> => await this.#unlessForced(hooks.start(ownership, last))
@@ -327,14 +321,14 @@ export class ServedEntity<State> implements HandleTools {
     else await this.#windUp(this.#ending)
   }
 
-  /** The one way out of a term. */
+  /** Every end of an owned term runs through here: close the handles, run `finish`, write the last row. */
   async #windUp({ why, handoff }: Ending): Promise<void> {
     this.#enter('ending')
     for (const handle of [this.#ownership, ...(this.#handles?.keys() ?? [])]) handle?.askToStop(this.#lost ?? why)
     await this.#until(() => this.#handles === undefined)
     if (this.#started !== undefined) await this.#finish(this.#started.state, handoff?.finishes)
     this.#ownership?.end(why)
-    // Nothing can send any more. The term's last records are committed before the row that ends it.
+    // All handles have ended. Await their sends, so that these commit before the row that ends the term.
     await this.#until(() => this.#sends === 0)
     await handoff?.rows.arrive()
     try {

@@ -17,7 +17,7 @@ export function tracedStep<T>(
   return traced(membership.diagnostics, 'entity', { ...subjectOf(membership, term), ...fields }, operation)
 }
 
-/** One span covers the send in all terms of the member's role that it takes. */
+/** Sends an entity's records. One span covers the whole send, including retries after the member's re-election. */
 export function sendOfEntity(
   membership: Membership,
   records: Sendable,

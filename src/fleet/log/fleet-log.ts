@@ -19,17 +19,17 @@ import {
   takeRecord,
 } from './fleet-view.js'
 
-/** How far a process has read. Offsets of two topics cannot be compared, so it names the topic's id; empty where the broker tells none. */
+/** How far a process has read. `topicId` (empty if unknown) keeps offsets of a recreated topic from being compared. */
 export interface LogPosition {
   readonly topicId: string
   readonly offset: bigint
 }
 
 /**
- * Reads the fleet's partition to its end, and follows it from then on. With `create`, a missing topic is made if the client's `createTopic` allows
- * it.
+ * Reads the fleet's partition to its end and follows it. With `create`, creates a missing topic if the client allows.
  *
- * @throws `TOPIC` where the topic is missing or does not fit; `UNAUTHORIZED`, `UNSUPPORTED`, `CLOSED`; `TRANSPORT` at the deadline.
+ * @throws `TOPIC` if the topic is missing or misconfigured; `UNAUTHORIZED`, `UNSUPPORTED`, `CLOSED`; `TRANSPORT` at the
+ * deadline.
  */
 export async function openFleetLog(
   services: Services,
@@ -52,7 +52,6 @@ export async function openFleetLog(
 export class FleetLog extends TableView<FleetFold, FleetKey> {
   readonly #follower: Follower
 
-  /** Made by `openFleetLog`. */
   constructor(follower: Follower, fleet: FleetName, diagnostics: Diagnostics) {
     super(
       { follower, partition: rolePartition(fleet, fleetPartitions), diagnostics, fleet },
@@ -65,23 +64,21 @@ export class FleetLog extends TableView<FleetFold, FleetKey> {
     return { topicId: this.#follower.topicId ?? '', offset: this.#follower.positionOf(this.partition) ?? 0n }
   }
 
-  /** Whether the position lies in this log, beyond what was read. */
+  /** Whether the given position is in the same topic and ahead of what this process has read. */
   isBefore({ topicId, offset }: LogPosition): boolean {
     const own = this.position
     return own.topicId === topicId && own.offset < offset
   }
 
-  /** The owner of an entity by the settled rows; undefined = vacant. */
   ownerOf(entity: EntityName): EntityOwner | undefined {
     return ownerOf(this.view, entity)
   }
 
-  /** The offset of the newest settled row of an entity, and of its tombstone while an older row may still settle. */
   newestOffsetOf(entity: EntityName): bigint | undefined {
     return newestOffsetOf(this.view, entity)
   }
 
-  /** Stops reading. Waits reject with `CLOSED`. */
+  /** Stops reading. Pending reads reject with `CLOSED`. */
   close(): void {
     this.#follower.close()
   }

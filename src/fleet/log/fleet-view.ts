@@ -1,8 +1,8 @@
 /**
- * What the settled rows of a fleet say: who is a member, who owns what, and what is vacant.
+ * The state of a fleet according to its committed rows: the members, and the owner of each entity.
  *
- * The newest row of a key is the truth, by offset and in whatever order the rows settled. So a reader of the compacted log knows the same as one
- * of the whole log. A view is changed in place, because a fleet may have 100,000 entities.
+ * The row with the highest offset wins, whatever the order of the commits, so a compacted log gives the same state as a
+ * whole one. A view is changed in place, because a fleet may have 100,000 entities.
  */
 
 import type { SettledRecord } from '../../cluster/read/markers.js'
@@ -30,28 +30,27 @@ export interface FleetView {
   readonly members: Rows<MemberId, MemberRow>
   readonly entities: Rows<EntityName, EntityRow>
   readonly loads: Rows<MemberId, LoadRow>
-  /** By their kind. `requests.ts` tells which are in force. */
+  /** Operators' requests by kind, including outdated ones. `requests.ts` selects those that still apply. */
   readonly requests: Readonly<
     Record<'weight' | 'drain' | 'decommission', Rows<MemberId, RequestRow>> & { move: Rows<EntityName, RequestRow> }
   >
   /** How many entities and shards name each session as their owner. */
   readonly owned: ReadonlyMap<bigint, number>
-  /** How many of those are shards. */
+  /** How many shards name each session as their owner. */
   readonly ownedShards: ReadonlyMap<bigint, number>
-  /** When each member's session began, in ms since 1970 by the broker's clock. After compaction it is the time of a later row. */
+  /** When each member's session began, in ms since 1970 by the broker's clock. Compaction can make it later. */
   readonly joinedAt: ReadonlyMap<MemberId, number>
 }
 
-/** Who has an entity. */
 export interface EntityOwner {
-  /** Undefined where the row cannot be read. Somebody owns the entity then, and nobody may claim it. */
+  /** Undefined if the row cannot be decoded. The entity then counts as owned, and nobody may claim it. */
   readonly member: MemberId | undefined
   readonly session: bigint | undefined
   /** The offset of the row that made this member the owner. */
   readonly term: bigint
 }
 
-/** The owner of an entity; undefined = vacant. */
+/** The owner of an entity, or undefined if it is vacant. */
 export function ownerOf({ members, entities }: FleetView, entity: EntityName): EntityOwner | undefined {
   const newest = entities.newest.get(entity)
   if (newest === undefined) return undefined
@@ -68,13 +67,13 @@ export function sessionOf({ members }: FleetView, member: MemberId): bigint | un
   return newest?.row === undefined ? undefined : sessionIn(newest.row, newest.offset)
 }
 
-/** The load that a member has published in its running session. Undefined = it is idle. */
+/** The load that a member has published in its current session, or undefined if the member is idle. */
 export function loadOf(view: FleetView, member: MemberId): LoadRow | undefined {
   const row = view.loads.newest.get(member)?.row
   return row !== undefined && row.session === sessionOf(view, member) ? row : undefined
 }
 
-/** Another member that tells the same address as this one. */
+/** Finds another member that has published the same address as `member`. */
 export function atSameAddress({ members }: FleetView, member: MemberId): MemberId | undefined {
   const address = members.newest.get(member)?.row?.address
   return [...members.newest].find(([other, { row }]) => other !== member && row?.address === address)?.[0]
@@ -85,7 +84,7 @@ export function newestOffsetOf({ entities }: FleetView, entity: EntityName): big
   return entities.newest.get(entity)?.offset ?? entities.tombstones.get(entity)
 }
 
-/** A member whose row cannot be read may have any session. So nobody takes what it owns. */
+/** A member row that cannot be decoded matches every session, so that nobody takes that member's entities. */
 function mayHaveSession(member: NewestRow<MemberRow> | undefined, session: bigint): boolean {
   if (member === undefined) return false
   return member.row === undefined || sessionIn(member.row, member.offset) === session
@@ -95,7 +94,7 @@ function sessionIn({ isGone, session }: MemberRow, offset: bigint): bigint | und
   return isGone ? undefined : (session ?? offset)
 }
 
-/** A view to which records are added. */
+/** The mutable form of `FleetView`, which `takeRecord` updates. */
 export interface FleetFold extends FleetView, KnownFleet {
   readonly members: MutableRows<MemberId, MemberRow>
   readonly entities: MutableRows<EntityName, EntityRow>
@@ -124,7 +123,6 @@ export function emptyFleetFold(fleet: FleetName): FleetFold {
   }
 }
 
-/** Adds a settled record. */
 export function takeRecord(fold: FleetFold, record: SettledRecord): TakenRecord<FleetKey> {
   const { value: key, reason } = decoded(record.key ?? new Uint8Array(0), (bytes) => decodeKeyFor(fold, bytes))
   if (key === undefined) return { kind: 'unreadable', reason }
@@ -177,7 +175,7 @@ function takeEntity(fold: FleetFold, entity: EntityName, record: SettledRecord):
   return taken
 }
 
-/** The claims or handoffs of one transaction mostly have equal rows. One object for all saves most of their time and memory. */
+/** Reuses the last decoded row if the bytes are equal, as most in one transaction are. This saves time and memory. */
 function sharedEntityRow(fold: FleetFold, bytes: Uint8Array): EntityRow {
   if (fold.lastEntityRow === undefined || !isSameBytes(fold.lastEntityRow.bytes, bytes)) {
     fold.lastEntityRow = { bytes: new Uint8Array(bytes), row: decodeEntityRow(bytes) }
@@ -191,7 +189,7 @@ function count(counts: Map<bigint, number>, session: bigint, difference: number)
   else counts.set(session, sum)
 }
 
-/** Forgets the tombstones behind which nothing older can settle any more. */
+/** Drops the tombstones below `settledBelow`: no older row can still commit and revive their keys. */
 export function forgetTombstones({ members, entities, loads, requests }: FleetFold, settledBelow: bigint): void {
   forgetBelow(members.tombstones, settledBelow)
   forgetBelow(entities.tombstones, settledBelow)

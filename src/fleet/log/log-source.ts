@@ -1,7 +1,6 @@
 /**
- * Opens the log of a fleet at its first use, for members, gateways and observers alike. The log stays open until the client closes.
- *
- * Only a member makes the fleet topic. To all others a missing topic is an empty fleet.
+ * Opens a fleet's log at first use, until the client closes. Only a member creates the fleet topic. To gateways and
+ * observers a missing topic is an empty fleet.
  */
 
 import type { Runtime } from '../../base/runtime.js'
@@ -10,12 +9,12 @@ import type { FleetName } from '../../format/fleet/names.js'
 import { LazyTopic } from '../../table/lazy-topic.js'
 import { type FleetLog, openFleetLog } from './fleet-log.js'
 
-/** A topic that was missing is looked for again after this time. */
+/** How often to check whether a missing fleet topic has been created. */
 export const pollIntervalMs = 1_000
 
 const sources = new WeakMap<Services, Map<FleetName, LogSource>>()
 
-/** A client has one source for each fleet, because the long polls of two logs would wait for each other on the fleet's channel. */
+/** One source per client and fleet: two would share a connection, and their long polls would block each other. */
 export function logSourceOf(services: Services, fleet: FleetName): LogSource {
   const ofClient = sources.get(services) ?? new Map<FleetName, LogSource>()
   const source = ofClient.get(fleet) ?? new LogSource(services, fleet)

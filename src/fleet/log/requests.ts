@@ -1,4 +1,4 @@
-/** The requests of operators that are in force: pure rules over the view. A request for another session or term is void. */
+/** Selects the operators' requests that still apply. A request for another session or term is ignored. */
 import type { EntityName } from '../../format/fleet/names.js'
 import type { RequestRow } from '../../format/fleet/request.js'
 import type { MemberId } from '../../format/names.js'
@@ -20,7 +20,7 @@ export function isToDrain(view: FleetView, member: MemberId): boolean {
   )
 }
 
-/** No session may begin under the id. One that runs is drained first. */
+/** Whether the id is decommissioned: no new session may begin under it, and a running one is drained. */
 export function isBarred({ members, requests }: FleetView, member: MemberId): boolean {
   return members.newest.get(member)?.row?.isGone === true || requests.decommission.newest.get(member)?.row !== undefined
 }

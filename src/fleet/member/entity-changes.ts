@@ -1,8 +1,8 @@
 /**
- * Writes rows of entities that this member owns: those that wait at the same time in one transaction, which holds nothing else.
+ * Writes the rows of entities that this member owns, batched into transactions that hold nothing else.
  *
- * A row is made when its transaction has begun, and only while the log still shows the term that it is about. So a row is never written twice after an
- * unanswered commit, and never over the row of a later owner.
+ * A row is built inside its transaction, and only while the log still shows its term. So a row is never written twice
+ * after an unanswered commit, and never over the row of a later owner.
  */
 
 import { type Deferred, deferred } from '../../base/deferred.js'
@@ -21,7 +21,7 @@ export interface EntityChangesOptions {
   readonly membership: Pick<Membership, 'log' | 'member' | 'session' | 'termOf' | 'receivingSessionOf'>
   readonly runtime: Runtime
   readonly rows: RowWriter
-  /** Resolves when the marker was read. Begins again in the member's next term where this one ends. */
+  /** Commits the rows and reads their marker. Retries if the member's role is re-elected meanwhile. */
   commit(rows: RowCommit): Promise<unknown>
 }
 
@@ -39,7 +39,7 @@ interface Written {
 
 export class EntityChanges {
   readonly #options: EntityChangesOptions
-  /** A change stays here until it is settled. */
+  /** The pending change of each entity, kept until its promise settles. */
   readonly #changes = new Map<EntityName, Change>()
   #isRunning = false
 
@@ -47,7 +47,7 @@ export class EntityChanges {
     this.#options = options
   }
 
-  /** Resolves when the log shows the row, or another end of the entity's term. @throws why the row was not written */
+  /** Resolves when the log shows the row, or shows that the entity's term has ended otherwise. */
   write(entity: EntityName, row: () => EntityRow | undefined): Promise<void> {
     const change = { ...deferred<void>(), term: this.#options.membership.termOf(entity), row }
     const replaced = this.#changes.get(entity)
@@ -57,7 +57,7 @@ export class EntityChanges {
     return change.promise
   }
 
-  /** Writes the row of an own entity again as it is, unless another row of it is on its way. */
+  /** Rewrites the current row of an entity that this member owns, unless a change of it is pending. */
   async repeat(entity: EntityName): Promise<void> {
     const { membership } = this.#options
     const term = membership.termOf(entity)
@@ -76,7 +76,7 @@ export class EntityChanges {
       } catch (error) {
         if (error instanceof Withdrawn) continue
         const failed = [...this.#changes]
-        // Callers may come back at once.
+        // Back off before rejecting, because callers may retry at once.
         if (membership.session !== undefined) await sleep(runtime, backoffMs(runtime, 3))
         for (const [entity, change] of failed) this.#take(entity, change).reject(error)
       }
@@ -108,7 +108,7 @@ export class EntityChanges {
       }
       const row = change.row()
       const records = [rows.entity(entity, row)]
-      // A request for the next term is written after this commit, so the tombstone cannot hide it.
+      // Delete the ending term's move request. One for the next term comes after this commit, so it survives.
       if (row?.term === undefined && membership.log.view.requests.move.newest.has(entity)) {
         records.push(rows.request({ kind: 'move', entity }, undefined))
       }
@@ -120,8 +120,8 @@ export class EntityChanges {
   }
 
   /**
-   * Withdraws a handoff whose target has begun to leave, because the note would be lost with the target's session. A target that begins to leave
-   * later sees these rows in the log, and waits for their marker (`handoffsArrived`).
+   * Aborts a handoff whose target has begun to leave, because the note would be lost with the target's session. A
+   * target that begins to leave later sees these rows in the log, and waits for their marker (`handoffsArrived`).
    */
   #checkTargets(written: readonly Written[]): void {
     const { membership } = this.#options

@@ -1,4 +1,4 @@
-/** Checks, copies and stamps the records of an entity's `send`. A call may be written much later, when the caller has changed its objects. */
+/** Checks, copies and stamps the records of an entity's `send`. The caller may change the originals afterwards. */
 
 import { coordinationError } from '../../base/errors.js'
 import type { Timer } from '../../base/runtime.js'
@@ -14,7 +14,7 @@ import type { EntityTerm } from './membership.js'
 type Stamp = readonly RecordHeader[]
 
 const noStamp: Stamp = Object.freeze([])
-/** A stamp costs more to encode than a small record, and more memory than the rest of an idle entity. So stamps are kept, while they are used. */
+/** Stamps (fencing headers) are slow to encode but large, so each is cached until it was unused for this long. */
 const stampLifeMs = 10_000
 
 export class EntityRecords {
@@ -23,7 +23,7 @@ export class EntityRecords {
   readonly #checkedTopics = new Set<string>()
   readonly #stamps = new Map<EntityTerm, { readonly stamp: Stamp; isUsed: boolean }>()
   #stampedToken: FencingToken | undefined
-  /** Shared by all stamps. */
+  /** The stamp's last header, which holds the member's token and so is shared by all entities. */
   #tokenHeader: Stamp | undefined
   #sweep: Timer | undefined
 
@@ -32,7 +32,6 @@ export class EntityRecords {
     this.#fleet = fleet
   }
 
-  /** @throws `CONFIG` naming the field and its value. */
   prepare(records: Sendable, options: SendOptions, stamp: Stamp): PreparedCall {
     return prepareCall(records, options, (record) => {
       const prepared = prepareSend(record, stamp, this.#services.runtime)
@@ -88,7 +87,7 @@ export class EntityRecords {
     void this.#warnOfOneReplica(topic)
   }
 
-  /** Silent where the fleet topic has one replica too, as on a cluster of one broker: the member depends on that anyway. */
+  /** No warning if the fleet topic has one replica too, as with a single broker: the risk exists anyway. */
   async #warnOfOneReplica(topic: string): Promise<void> {
     const { settings, diagnostics } = this.#services
     const hasOne = await this.#hasOneReplica(topic)
@@ -107,7 +106,7 @@ export class EntityRecords {
   }
 }
 
-/** The call with another stamp in place of the last headers of each record. */
+/** Copies the call, replacing the stamp (the last headers of each record) with a new one. */
 export function restamped(call: PreparedCall, stamp: Stamp): PreparedCall {
   if (stamp.length === 0) return call
   const sends = call.sends.map((send) => ({

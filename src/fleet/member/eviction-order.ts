@@ -1,8 +1,8 @@
-/** Who buries a dead member, and when nobody should: pure rules that all members compute alike. */
+/** Pure rules that all members compute alike: who evicts a dead member, and when nobody should. */
 import type { MemberId } from '../../format/names.js'
 import { hashOf, rendezvousScore } from '../placement/rendezvous.js'
 
-/** The members in the order in which they bury a session: another order for each, so that the work is spread (rendezvous hashing). */
+/** The order in which members try to evict a session. Rendezvous hashing varies it, which spreads the work. */
 export function evictionOrder(members: readonly MemberId[], dead: MemberId, session: bigint): readonly MemberId[] {
   const sessionHash = hashOf(`${dead}/${session}`)
   return members
@@ -12,8 +12,8 @@ export function evictionOrder(members: readonly MemberId[], dead: MemberId, sess
 }
 
 /**
- * The last instant at which so many leases had run out within one lease that Kafka or the network is the likelier cause: at least two, and half of the
- * other members. Undefined if there is none.
+ * The last time at which at least two leases, and those of half the other members, expired within `leaseMs`. Kafka or
+ * the network is then the likelier cause. Undefined if that never happened.
  */
 export function lastOutage(expiries: readonly number[], others: number, leaseMs: number): number | undefined {
   const many = Math.max(2, Math.ceil(others / 2))

@@ -1,8 +1,7 @@
 /**
- * Buries dead members: mints their transactional id, so that the broker refuses whatever they still send, and removes their rows, which makes their
- * entities vacant.
- *
- * Every member watches the leases of the others. One of them acts, in an order that all compute alike; the next one follows if nothing happened.
+ * Evicts dead members: mints their transactional id, so that the broker refuses their writes, and deletes their rows,
+ * which makes their entities vacant. Every member watches the others' leases. They act one after another, in an order
+ * that all compute alike, until one has succeeded.
  */
 
 import { isCoordinationError } from '../../base/errors.js'
@@ -32,27 +31,26 @@ export interface EvictionsOptions {
   readonly log: FleetLog
   readonly rows: RowWriter
   readonly member: MemberId
-  /** The running term of this member's own role; undefined between two terms. Only a member that renews may judge others. */
+  /** This member's own leadership, if it has one now. Only a member that renews its lease may evict others. */
   readonly roleTerm: () => Pick<Term, 'health' | 'renew'> | undefined
 }
 
-/** A member's session whose lease has run out, as this process has seen it. */
+/** A session of another member in which this process sees no live lease. */
 interface Absence {
   readonly session: bigint
-  /** Monotonic ms since which the role has no live lease. */
+  /** When the lease counts as expired, in monotonic ms. */
   readonly since: number
 }
 
 const longestPauseMs = 1_000
 
-/** Watches until `stop` is called. */
 export class Evictions {
   readonly #options: EvictionsOptions
   readonly #absences = new Map<MemberId, Absence>()
-  readonly #inFlight = new Map<MemberId, Promise<void>>()
+  readonly #inProgress = new Map<MemberId, Promise<void>>()
   readonly #stopping = new AbortController()
   #timer: Timer | undefined
-  /** A renewal that began after this monotonic instant proves that Kafka and the network are well, and that the others had time to renew. */
+  /** Evictions need an own renewal begun after this monotonic time: by then Kafka works, and others could renew. */
   #trustedFrom = Number.NEGATIVE_INFINITY
   /** Monotonic instant at which this member's last confirmed renewal began. */
   #confirmedAt: number | undefined
@@ -62,7 +60,6 @@ export class Evictions {
     void this.#watch()
   }
 
-  /** Whether the member's lease has run out. */
   isExpired(member: MemberId): boolean {
     const { services, log } = this.#options
     const absence = this.#absences.get(member)
@@ -70,7 +67,7 @@ export class Evictions {
     return absence.since <= services.runtime.monotonicNow()
   }
 
-  /** The longest time for which a member has owned something since its lease ran out, in ms. */
+  /** The longest time for which a member has still owned entities since its lease expired, in ms. */
   get orphanedMs(): number {
     const { services, log } = this.#options
     const owners = [...this.#absences].filter(
@@ -79,11 +76,11 @@ export class Evictions {
     return Math.max(0, ...owners.map(([, { since }]) => services.runtime.monotonicNow() - since))
   }
 
-  /** Resolves when no burial is in flight. Only those that have minted are completed. */
+  /** Resolves when no eviction is in progress. Those that have minted are completed, the others cancelled. */
   async stop(): Promise<void> {
     this.#stopping.abort()
     this.#timer?.cancel()
-    await Promise.all(this.#inFlight.values())
+    await Promise.all(this.#inProgress.values())
   }
 
   async #watch(): Promise<void> {
@@ -92,12 +89,12 @@ export class Evictions {
     try {
       pauseMs = await this.#check()
     } catch (error) {
-      this.#warn({ err: error }, 'Dead members of the fleet could not be looked for; trying again')
+      this.#warn({ err: error }, 'The check for dead members of the fleet failed; trying again')
     }
     if (!this.#stopping.signal.aborted) this.#timer = runtime.setTimer(pauseMs, () => void this.#watch())
   }
 
-  /** Buries whom this member has to bury now. Resolves with the time after which to look again, in ms. */
+  /** Starts the evictions that are due. Resolves with the delay until the next check, in ms. */
   async #check(): Promise<number> {
     const { services, log, member } = this.#options
     const { runtime, settings } = services
@@ -130,7 +127,7 @@ export class Evictions {
     const mayJudge = this.#mayJudge()
     if (this.#trustedFrom > now) next = Math.min(next, this.#trustedFrom)
     else if (absent.length > 0 && own !== undefined && !mayJudge) {
-      // The next renewal may be due much later. The others may have renewed meanwhile too, so all of them are looked at again.
+      // Renew now rather than wait for the next renewal. Then check again, since the others may have renewed too.
       await own.renew()
       return 0
     }
@@ -139,7 +136,7 @@ export class Evictions {
       const rank = evictionOrder(living, peer, session).indexOf(member)
       const dueAt = Math.max(since, this.#trustedFrom) + rank * staggerMs
       if (dueAt > now) next = Math.min(next, dueAt)
-      else if (mayJudge && !this.#inFlight.has(peer)) this.#evict(coordination, peer, session)
+      else if (mayJudge && !this.#inProgress.has(peer)) this.#evict(coordination, peer, session)
     }
     return Math.max(next - now, 1)
   }
@@ -149,7 +146,7 @@ export class Evictions {
     return this.#options.roleTerm() !== undefined && (this.#confirmedAt ?? 0) >= this.#trustedFrom
   }
 
-  /** Brokers that answer with errors cause no failure of a request, so an overdue renewal counts as trouble too. */
+  /** Notes recent trouble with Kafka. An overdue renewal counts too, as error answers are no failed requests. */
   #noteOwnState(): void {
     const { runtime, settings, failures } = this.#options.services
     const { leaseMs, renewIntervalMs } = settings.policy
@@ -165,7 +162,7 @@ export class Evictions {
     if (at !== undefined) this.#trustedFrom = Math.max(this.#trustedFrom, at + renewIntervalMs)
   }
 
-  /** A lease under a producer id that is new to its role counts only once a look names that id (I7). */
+  /** A lease with a new producer id counts only once DescribeTransactions has confirmed that id (invariant I7). */
   async #confirmNewTokens(
     coordination: CoordinationLog,
     peers: readonly MemberId[],
@@ -184,7 +181,7 @@ export class Evictions {
     }
   }
 
-  /** Returns when the peer's lease runs out (monotonic ms); undefined where it has no session, or where nothing is known of its role. */
+  /** Updates `#absences`. Returns the peer's lease expiry in monotonic ms, or undefined if that is unknown. */
   #noteAbsence(coordination: CoordinationLog, peer: MemberId, now: number): number | undefined {
     const { services, log } = this.#options
     const { leaseMs } = services.settings.policy
@@ -196,7 +193,7 @@ export class Evictions {
     }
     const expiry = expiryOf(state.lease, undefined, leaseMs)
     const known = this.#absences.get(peer)
-    // A role without a lease was resigned or deposed. Its member may be about to lead it again.
+    // A member without a lease has resigned or was deposed. It gets `leaseMs` to lead its role again.
     const since = expiry ?? (known?.session === session ? known.since : now + leaseMs)
     if (since > now && expiry !== undefined) this.#absences.delete(peer)
     else this.#absences.set(peer, { session, since })
@@ -206,10 +203,10 @@ export class Evictions {
   #evict(coordination: CoordinationLog, peer: MemberId, session: bigint): void {
     const eviction = this.#takeDown(coordination, peer, session)
       .catch((error: unknown) =>
-        this.#warn({ member: peer, err: error }, 'A dead member could not be buried; trying again'),
+        this.#warn({ member: peer, err: error }, 'A dead member could not be evicted; trying again'),
       )
-      .finally(() => this.#inFlight.delete(peer))
-    this.#inFlight.set(peer, eviction)
+      .finally(() => this.#inProgress.delete(peer))
+    this.#inProgress.set(peer, eviction)
   }
 
   async #takeDown(coordination: CoordinationLog, peer: MemberId, session: bigint): Promise<void> {
@@ -224,21 +221,21 @@ export class Evictions {
       this.#noteAbsence(coordination, peer, runtime.monotonicNow())
       return sessionOf(log.view, peer) === session && this.isExpired(peer) && this.#mayJudge()
     }
-    // This process may have stood still, or read late: the other one may have renewed, or others may have buried it. Then a mint would depose the living.
+    // Catch up first: the peer may have renewed, or been evicted and rejoined, and a mint would fence a live member.
     await Promise.all([coordination.readToEnd(role, patience), log.readToEnd(patience)])
     if (!isDead()) return
     const pair = await mintUntilAnswered(services, role, patience)
-    // Somebody else minted meanwhile: another burier, or the member itself, which lives.
+    // Somebody else minted meanwhile: another evicting member, or the peer itself, which is then alive.
     if (pair === undefined) return
     const deadline = untilVacant(services)
     coordination.nameProducer(role, pair.producerId)
     await Promise.all([coordination.readToEnd(role, deadline), log.readToEnd(deadline)])
-    // Rows that are open after a mint hang. After the commit of the tombstone, compaction would keep them as true. The next attempt buries.
+    // Rows still open after a mint lost their marker, and our commit would make them count. Abort now, evict next time.
     if ([...log.openRows()].some(({ producerId }) => producerId === pair.producerId)) {
       await abortHanging(services.transactions, role, pair, [log], deadline)
       return
     }
-    // The mint may have taken long. A member that has renewed or joined again meanwhile keeps its row, and leads at once when the role is vacant.
+    // The mint may have been slow. A peer that has renewed or rejoined since keeps its row, and can lead again at once.
     const tombstone = { topic: log.topic, partition: log.partition, records: lastRowsOf(rows, log.view, peer) }
     const more = isDead() ? [tombstone] : []
     await vacate(services, coordination, role, pair, { incarnation: undefined, member: peer }, deadline, more)

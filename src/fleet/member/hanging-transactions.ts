@@ -1,8 +1,8 @@
 /**
- * Frees committed readers from hanging transactions of the fleet's members, and reports those of anybody else.
+ * Aborts hanging transactions of the fleet's members, which block read-committed consumers, and reports other ones.
  *
- * The next leader of a role ends such a transaction by its first write, because it has the same transactional id. The next owner of an entity has
- * another id. So members look for them, in the topics that their clients use.
+ * A role's next leader ends such a transaction by its first write, because it has the same transactional id. An
+ * entity's next owner has another id. So members check for them in the topics that their clients use.
  */
 
 import { sleep, wallNow } from '../../base/runtime.js'
@@ -13,10 +13,9 @@ import { Survey } from '../../cluster/survey.js'
 import { parseRole, type Role } from '../../format/names.js'
 import type { FleetLog } from '../log/fleet-log.js'
 
-/** Each answer lists all producers, so members of a larger fleet look less often: after one lease more for each so many members. */
+/** Each answer lists all producers, so the check interval grows by one lease for every this many members. */
 const membersPerLease = 16
 
-/** Watches until `stop` is called. */
 export class HangingTransactions {
   readonly #services: Services
   readonly #log: FleetLog
@@ -69,7 +68,7 @@ export class HangingTransactions {
     for (const [id, transactions] of own) await this.#abort(parseRole(id), transactions)
   }
 
-  /** A member that lives loses a term of its role by this, and keeps its session. */
+  /** If the role's member is alive, the mint makes it lead its role anew, but it keeps its session. */
   async #abort(role: Role, transactions: readonly OpenTransaction[]): Promise<void> {
     const services = this.#services
     const coordination = await services.log(this.#deadline())

@@ -1,11 +1,11 @@
-/** Divides the time of a `leave`: grace for running work, then `finish`, and at the end the removal of the member's row. */
+/** Splits the timeout of `leave`: a grace period for running work, then `finish`, then deleting the member's row. */
 import { badValueError } from '../../base/config-errors.js'
 import type { Timer } from '../../base/runtime.js'
 import type { Services } from '../../client/internals.js'
 
 const defaultMs = 15_000
 const longestGraceMs = 5_000
-/** Without the removal of the row, unfinished entities would wait for a whole lease. */
+/** Time reserved for deleting the member's row. Otherwise its remaining entities would wait for a whole lease. */
 const longestRemovalMs = 1_000
 
 export class LeaveDeadline {
@@ -23,17 +23,17 @@ export class LeaveDeadline {
     return this.#graceMs
   }
 
-  /** Aborts when entities and shards are no longer waited for. */
+  /** Aborts when `leave` should stop waiting for entities and shards. */
   get forWork(): AbortSignal {
     return this.#work.signal
   }
 
-  /** Aborts when the whole time is up. */
+  /** Aborts when the whole timeout of `leave` has passed. */
   get forMembership(): AbortSignal {
     return this.#membership.signal
   }
 
-  /** The earliest limit counts. A bad value is reported and replaced, because a program that stops has to leave all the same. */
+  /** Adds a timeout; the earliest wins. A bad value is logged and replaced, because `leave` must not throw. */
   limitTo(timeoutMs: number = defaultMs): void {
     const { runtime, diagnostics } = this.#services
     if (!(typeof timeoutMs === 'number' && timeoutMs >= 0)) {

@@ -1,8 +1,8 @@
 /**
- * A member of a fleet: its row in the fleet's log names its session, and the session owns entities.
+ * A member of a fleet. Its row in the fleet's log names its session, and the session owns entities.
  *
- * The session outlives single terms of the role `FLEET/MEMBER`, so an unanswered commit costs no entity. Its entities rest while the lease has run out by the
- * own clock. The session ends when another member has removed the row, or when this one leaves.
+ * The session outlives single terms of the role `FLEET/MEMBER`, so an unanswered commit costs no entity. No entity is
+ * served while the lease is expired by the member's own clock. The session ends when the member leaves or is evicted.
  */
 
 import { type CoordinationError, coordinationError, isCoordinationError } from '../../base/errors.js'
@@ -38,7 +38,7 @@ import { Traffic } from './traffic.js'
 
 export type { MemberFacts }
 
-/** An open transaction that is older belongs to a member that has died. */
+/** How long a leaving member awaits open handoffs. A transaction that stays open longer is a dead member's. */
 const longestHandoffMs = 2_000
 
 export class Member implements Membership {
@@ -61,16 +61,14 @@ export class Member implements Membership {
   readonly #unlisten: () => void
   readonly #row: OwnRow
   #session: bigint | undefined
-  /** Aborts when others may serve the entities of the session, because this member did not renew its lease in time. */
+  /** Aborts when this member must stop serving its entities, as when it did not renew its lease in time. */
   #serving = new AbortController()
   #leaseEnd: Timer | undefined
-  /** Why the last term of the role ended, or why none follows. */
+  /** The error that ended the last term of the member's role, or the membership itself. */
   #lastEnd: CoordinationError | undefined
   #isOver = false
-  /** Monotonic ms. */
   #lostAt = 0
 
-  /** Begins to lead the member's role. */
   constructor(client: ClientInternals, log: FleetLog, fleet: FleetName, facts: MemberFacts) {
     const { runtime, settings } = client.services
     this.fleet = fleet
@@ -114,7 +112,7 @@ export class Member implements Membership {
       role: memberRole(fleet, this.member),
       runtime,
       requestTimeoutMs: settings.requestTimeoutMs,
-      // A claim that may be won holds the only copy of the last owner's note. Callers of `open` have deadlines of their own.
+      // No timeout: a claim that may have won holds the only copy of the last owner's note. `open` has its own.
       markerWaitMs: Number.POSITIVE_INFINITY,
       log,
       transact: async (job) => await (await this.#terms.next()).runTransaction(job),
@@ -148,7 +146,6 @@ export class Member implements Membership {
     await withSignal(this.#terms.next(), signal)
   }
 
-  /** The fields of the member's row, with changes that are not written yet. */
   get facts(): MemberFacts {
     return this.#row.facts
   }
@@ -220,7 +217,7 @@ export class Member implements Membership {
     return this.#sends.progress
   }
 
-  /** The longest time for which a member, this one included, has owned something since its lease ran out, in ms. */
+  /** The longest time for which any member, even this one, has owned entities since its lease expired, in ms. */
   get orphanedMs(): number {
     const hasOrphans =
       this.session === undefined && this.#session !== undefined && this.log.view.owned.has(this.#session)
@@ -253,20 +250,20 @@ export class Member implements Membership {
   }
 
   /**
-   * Ends the membership: the entities that the member still owns are vacant at once. Resolves when that is written, or when the signal aborts. Never
-   * rejects: where no broker answers, the others find out when the lease runs out.
+   * Ends the membership: the entities that the member still owns are vacant at once. Resolves when that is written, or
+   * when the signal aborts. Never rejects: where no broker answers, the others find out when the lease expires.
    */
   async leave(signal?: AbortSignal): Promise<void> {
     const reason = leftError(this.fleet)
-    // After a loss the others bury this member anyway.
+    // A member that has lost its lease leaves its row, since the others evict it anyway.
     const hasRow = this.#row.wasSent && !this.#serving.signal.aborted
-    // The broker accepts this member's writes until it resigns, so all handles end before its row goes.
+    // The broker accepts this member's writes until it resigns, so end all handles before deleting its row.
     this.#end(reason)
     if (hasRow) await withSignal(this.#removeRow(), signal).catch(() => undefined)
     await withSignal(Promise.all([this.#evictions.stop(), this.#terms.stop(reason)]), signal).catch(() => undefined)
   }
 
-  /** Ends a barred member as `gone`, if `isDue` holds until the commit. Call it after the member has begun to tell that it is draining. Never rejects. */
+  /** Marks a barred member `gone` if `isDue` holds until the commit. Queue the draining row first. Never rejects. */
   async retire(isDue: () => boolean): Promise<void> {
     const check = (): void => {
       if (!isDue()) throw new Withdrawn()
@@ -276,7 +273,7 @@ export class Member implements Membership {
       return this.#lastRows()
     }
     await this.handoffsArrived(this.#serving.signal)
-    // In line with `tell`, because no row of the member may follow this one.
+    // Queued behind other updates of the member's row, because none may follow the `gone` row.
     await this.#row.enqueue(async () => {
       try {
         await this.#inSession((roleTerm) => this.#commit(roleTerm, { records, check }))
@@ -295,11 +292,11 @@ export class Member implements Membership {
     await this.#terms.run((roleTerm) => transactRows(this.#place, roleTerm, { records }))
   }
 
-  /** Goes on with the session if it stands, or begins one. */
+  /** Runs after each mint: continues the session if the log still shows it, and otherwise begins a new one. */
   async #beginSession(roleTerm: Term): Promise<void> {
     const { runtime, settings } = this.#client.services
     const deadline = { expiresAt: runtime.monotonicNow() + 2 * settings.requestTimeoutMs, signal: roleTerm.signal }
-    // Others may have buried this member before the mint. So nothing is written before the log was read to an end asked for after it.
+    // Others may have evicted this member before the mint, so read the log to its current end before any write.
     await this.log.readToEnd(deadline)
     if (this.log.view.members.newest.get(this.member)?.row?.isGone === true)
       throw decommissionedError(this.fleet, this.member)
@@ -324,7 +321,7 @@ export class Member implements Membership {
     for (const listener of [...this.#listeners]) listener.running(session)
   }
 
-  /** The session goes on if the member leads again before its lease runs out. */
+  /** Called when a term of the role ends. The entities are lost unless the member leads again within its lease. */
   #awaitNextTerm({ ended, leaseRestMs, role, token, number: term }: Term): void {
     if (ended === undefined || this.#isOver) return
     this.#lastEnd = ended
@@ -333,7 +330,7 @@ export class Member implements Membership {
       return
     }
     this.#leaseEnd = this.#client.services.runtime.setTimer(leaseRestMs, () => {
-      const message = `The lease of '${role}' ran out before the member led again; others may serve its entities now`
+      const message = `The lease of '${role}' expired before the member led again; others may serve its entities now`
       const details = { role, member: this.member, token: token.toString(), term }
       this.#lose(coordinationError('LEASE_EXPIRED', message, details, { cause: ended }))
     })
@@ -370,7 +367,7 @@ export class Member implements Membership {
     return this.#terms.run(call, this.#serving.signal)
   }
 
-  /** Writes rows of this member again that compaction would drop, because somebody wrote their keys outside a transaction. */
+  /** Rewrites own rows whose keys somebody wrote outside a transaction, since compaction would drop the true rows. */
   async #repair(keys: readonly FleetKey[]): Promise<void> {
     if (keys.some((key) => key.kind === 'member' && key.member === this.member)) void this.updateRow({})
     const entities = keys.flatMap((key) => (key.kind === 'entity' ? [key.entity] : []))
@@ -384,7 +381,7 @@ export class Member implements Membership {
     return lastRowsOf(this.#rows, this.log.view, this.member)
   }
 
-  /** Why others may serve the entities of the session. */
+  /** The error for calls that fail because the session is lost or has ended. */
   #overError(): CoordinationError {
     return this.#lastEnd ?? coordinationError('CLOSED', `This process is no member of the fleet '${this.fleet}'`, {})
   }
@@ -399,7 +396,7 @@ export function leftError(fleet: FleetName): CoordinationError {
   return coordinationError('CLOSED', `This process has left the fleet '${fleet}'`, {})
 }
 
-/** Whether a term of the member's role that ended with this error leaves its lease standing. */
+/** Whether the member's lease is still valid after a term of its role has ended with this error. */
 function maySessionGoOn(error: unknown): boolean {
   return isCoordinationError(error, 'TERM_ENDED') || isCoordinationError(error, 'FENCED')
 }

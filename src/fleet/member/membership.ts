@@ -1,4 +1,4 @@
-/** What the entities of a fleet need of the member that serves them. `member.ts` implements it. */
+/** The interface through which entities use the member that serves them. `member.ts` implements it. */
 
 import type { CoordinationError } from '../../base/errors.js'
 import type { Deadline } from '../../cluster/deadline.js'
@@ -12,28 +12,27 @@ import type { FleetLog } from '../log/fleet-log.js'
 import type { EntityOwner } from '../log/fleet-view.js'
 import type { Traffic } from './traffic.js'
 
-/** The fields of its row that a member chooses. */
+/** The fields of a member's row that the member sets itself. */
 export type MemberFacts = Omit<MemberRow, 'session' | 'isGone'>
 
-/** The term of an entity that a record is written in. Pass the same object for each send, so that its stamp is encoded once. */
+/** The entity and term for which records are sent. Reuse the object: it is the cache key of the encoded stamp. */
 export interface EntityTerm {
   readonly name: EntityName
   readonly term: bigint
-  /** Between two ticks the sum is 0 only if all sends have settled. Awaiting each send instead would cost throughput. */
+  /** Called with 1 when a send begins and -1 when it settles. Counting is faster than awaiting each send. */
   countSends?(difference: 1 | -1): void
 }
 
-/** What came of a claim. */
 export type Claimed =
-  /** `replaced` is the row that the claim took the place of. */
+  /** `replaced` is the entity's row before the claim. */
   | { readonly kind: 'won'; readonly term: bigint; readonly replaced: EntityRow | undefined }
   | { readonly kind: 'lost'; readonly owner: EntityOwner }
 
-/** Both are called in the tick in which it happens, and must not throw. */
+/** Both methods are called synchronously, and must not throw. */
 export interface MembershipListener {
-  /** A session runs, and the log was read to an end asked for after the mint. It may be the one from before. */
+  /** A session, new or continued, is ready: the member has minted and then read the log to its end. */
   running(session: bigint): void
-  /** Other members may serve the entities now: no handle may go on, and no `finish` may run. */
+  /** Other members may serve the entities now, so all handles must end and no `finish` may run. */
   lost(error: CoordinationError): void
 }
 
@@ -44,9 +43,9 @@ export interface Membership {
   readonly diagnostics: Observed
   readonly leaseMs: number
   readonly traffic: Traffic
-  /** The session by which this member owns entities. Undefined before the first one, and after a loss until the next one runs. */
+  /** The id under which this member owns entities. Undefined before it has joined, and while its lease is lost. */
   readonly session: bigint | undefined
-  /** Why this process is no member any more. */
+  /** Set once the membership has ended for good: the reason. */
   readonly ended: CoordinationError | undefined
 
   /**
@@ -55,36 +54,36 @@ export interface Membership {
    * @throws the signal's reason; `TRANSPORT` at the deadline; why the member has no session any more.
    */
   claim(entity: EntityName, deadline: Deadline, reason?: EntityReason): Promise<Claimed>
-  /** Takes a claim back, which then rejects with `reason`. A claim that is being committed is won or lost all the same. */
+  /** Cancels a claim, which then rejects with `reason`. A claim whose commit is in flight is not cancelled. */
   giveUpClaim(entity: EntityName, reason: unknown): void
   /**
-   * Writes the row of an entity that this member owns. Resolves when the log shows the row. Changes that wait at the same time share a transaction,
-   * which holds nothing else. An unanswered commit is followed up in the log, and repeated only if it did not happen. `row` is called for each attempt;
-   * undefined is a tombstone.
+   * Writes the row of an entity that this member owns, and resolves when the log shows it. Concurrent changes share a
+   * transaction that holds nothing else. An unanswered commit is repeated only if the log shows that it failed. `row`
+   * is called for each attempt, and returns undefined for a tombstone.
    *
    * @throws why the session ended, or the transaction was aborted.
    */
   change(entity: EntityName, row: () => EntityRow | undefined): Promise<void>
-  /** The term in which the running session owns the entity by the log. */
+  /** The entity's term if the log shows that this member's current session owns it, otherwise undefined. */
   termOf(entity: EntityName): bigint | undefined
-  /** The session to which entities can be handed; undefined for this member, and for one that has gone, has expired or is draining. */
+  /** The session of `member` if it can receive handoffs: it is another member, and not gone, expired or draining. */
   receivingSessionOf(member: MemberId): bigint | undefined
-  /** For a member that has begun to tell that it is draining: resolves when no handoff to it can be committed any more. Never rejects. */
+  /** Call after queueing the draining row. Resolves when no handoff to this member can still commit. Never rejects. */
   handoffsArrived(signal: AbortSignal): Promise<void>
   /** Changes fields of the member's row. Resolves when the log shows them, or when the signal aborts. Never rejects. */
   updateRow(facts: Partial<MemberFacts>, signal?: AbortSignal): Promise<void>
   /**
-   * Commits users' records and offsets in one transaction, stamped with the entity's term. It waits while the member leads its role again.
+   * Commits users' records and offsets in one transaction, stamped with the entity's term. It waits while the member
+   * leads its role again.
    *
    * @throws as `Leadership.send`; why the session ended.
    */
   send(records: Sendable, options: SendOptions, term: EntityTerm): Promise<readonly RecordPosition[]>
   /** Resolves if the broker accepted the member's token after this call. Throws as `send`. */
   renew(): Promise<void>
-  /** Whether the lease of another member has run out, as far as this one has seen. It may still be served by nobody else. */
+  /** Whether this process has seen another member's lease expire. That member may not be evicted yet. */
   isExpired(member: MemberId): boolean
   /** For how long this member may still act as the owner of its entities, in ms. */
   remainingMs(): number
-  /** Returns how to stop listening. */
   listen(listener: MembershipListener): () => void
 }

@@ -1,4 +1,4 @@
-/** Publishes the fields of a member's own row, one write after the other, so that an older row never follows a newer one. */
+/** Writes a member's own row, one write at a time, so that an older row never follows a newer one. */
 
 import { sleep } from '../../base/runtime.js'
 import type { Services, Term } from '../../client/internals.js'
@@ -9,7 +9,7 @@ import type { MemberFacts } from './membership.js'
 export interface OwnRowOptions {
   readonly services: Services
   readonly fleet: FleetName
-  /** The signal of the running session. */
+  /** Returns a signal that aborts when the current session is lost. */
   serving(): AbortSignal
   /** Runs a call in a term of the member's role, and again in the next one if that term ends. */
   inSession<T>(call: (roleTerm: Term) => Promise<T>): Promise<T>
@@ -20,7 +20,7 @@ export interface OwnRowOptions {
 export class OwnRow {
   readonly #options: OwnRowOptions
   #facts: MemberFacts
-  /** The fields that the log shows. */
+  /** The fields as last committed, while `#facts` includes changes that are not written yet. */
   #published: MemberFacts | undefined
   #lastWrite: Promise<void> = Promise.resolve()
   #wasSent = false
@@ -30,7 +30,6 @@ export class OwnRow {
     this.#facts = facts
   }
 
-  /** With changes that are not written yet. */
   get facts(): MemberFacts {
     return this.#facts
   }
@@ -39,7 +38,7 @@ export class OwnRow {
     return this.#published === this.#facts
   }
 
-  /** Whether the log may have a row of this member. */
+  /** Whether a write was ever attempted, so that the log may have a row of this member. */
   get wasSent(): boolean {
     return this.#wasSent
   }
@@ -56,12 +55,10 @@ export class OwnRow {
     return this.#lastWrite
   }
 
-  /** Resolves when the writes that were enqueued so far have ended. */
   settled(): Promise<void> {
     return this.#lastWrite
   }
 
-  /** Writes the row now, and resolves with its offset. */
   async write(roleTerm: Term): Promise<bigint> {
     const facts = this.#facts
     this.#wasSent = true

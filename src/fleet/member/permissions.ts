@@ -1,4 +1,4 @@
-/** Whether this process may bury other members of its fleet. Otherwise a dead one would keep its entities for ever. */
+/** Checks that this process may evict other members. Otherwise a dead one would keep its entities for ever. */
 
 import { coordinationError } from '../../base/errors.js'
 import type { Services } from '../../client/internals.js'
@@ -7,8 +7,8 @@ import { Survey } from '../../cluster/survey.js'
 import type { FleetName } from '../../format/fleet/names.js'
 
 /**
- * A right that holds for `FLEET/` itself, which is no member's id, holds for all ids that begin with it. Where no broker answers in time, nothing is said
- * here.
+ * Tests the id `FLEET/`, which no member has: a permission on it covers all ids with that prefix. Passes if no broker
+ * answers in time.
  *
  * @throws `UNAUTHORIZED` without WRITE on the transactional ids of all members; the signal's reason.
  */
@@ -16,7 +16,7 @@ export async function checkPermissions(services: Services, fleet: FleetName, dea
   const { connection, coordinators, runtime, settings } = services
   const survey = new Survey({ connection, coordinators, runtime, requestTimeoutMs: settings.requestTimeoutMs })
   const asked = await survey.mayWriteUnder(`${fleet}/`, deadline)
-  // Without any right to the id, the broker does not even say who coordinates it.
+  // `forbidden`: without any permission on the id, the broker refuses even to name its coordinator.
   const isRefused = asked.kind === 'forbidden' || (asked.kind === 'answered' && !asked.value)
   if (!isRefused) return
   const resource = `all transactional ids that begin with '${fleet}/'`

@@ -1,8 +1,4 @@
-/**
- * Leads the role of a member again and again, and lends the running term to whoever writes.
- *
- * Nobody gets a term before `begin` has resolved for it. What a term is used for is not decided here.
- */
+/** Leads a member's role, again whenever a term ends, and gives writers the current term once `begin` has resolved. */
 
 import { isCoordinationError, isPermanent } from '../../base/errors.js'
 import { whenAborted, withSignal } from '../../base/linked-signal.js'
@@ -11,13 +7,13 @@ import type { Role } from '../../format/names.js'
 import type { FencingToken } from '../../format/token.js'
 
 export interface TermUser {
-  /** Called after each mint. Where it throws, the role is led again after a pause; a permanent error ends it for good. */
+  /** Called after each mint. If it throws, the role is led again after a pause, unless the error is permanent. */
   begin(roleTerm: Term): Promise<void>
-  /** The term is lent from this tick on. `ended` follows each call. */
+  /** Called when the new term becomes available to writers. A call of `ended` always follows. */
   running(): void
-  /** A term that had begun is over. It has ended by itself, unless `stop` was called. */
+  /** Called when the term that `running` announced has ended, by itself or through `stop`. */
   ended(roleTerm: Term): void
-  /** Called once, in the tick from which no term is lent any more. `reason` is that of `stop`, or a permanent error. */
+  /** Called once, when the role is given up for good. `reason` is the argument of `stop`, or a permanent error. */
   over(reason: unknown): void
 }
 
@@ -43,17 +39,15 @@ export class RoleTerms {
     this.#settled = this.#lead()
   }
 
-  /** The running term; undefined between two terms. */
   get current(): Term | undefined {
     return this.#current
   }
 
-  /** The token of the running term, or of the one before. */
   get lastToken(): FencingToken | undefined {
     return this.#lastToken
   }
 
-  /** Resolves with the running term, or with the next one. Rejects with the reason once the role is not led any more. */
+  /** Resolves with the current term, or waits for the next. Rejects once the role is given up for good. */
   next(): Promise<Term> {
     const { signal } = this.#stopping
     if (signal.aborted) return Promise.reject(signal.reason)
@@ -61,7 +55,7 @@ export class RoleTerms {
     return new Promise((resolve, reject) => this.#waiters.push({ resolve, reject }))
   }
 
-  /** Runs a call in the running term, and again in the next one where it threw because the term ended. */
+  /** Runs `call` in the current term. If it throws and the term has ended, retries it in the next term. */
   async run<T>(call: (roleTerm: Term) => Promise<T>, signal?: AbortSignal): Promise<T> {
     for (;;) {
       signal?.throwIfAborted()

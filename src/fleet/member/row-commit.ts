@@ -13,29 +13,28 @@ export interface RowPlace {
   readonly requestTimeoutMs: number
 }
 
-/** The rows of one transaction. */
 export interface RowCommit {
-  /** Called when the transaction has begun. */
+  /** Builds the rows. Called when the transaction has begun. */
   records(): readonly ProducedRecord[]
   /** Called when the log was read up to the last row. The transaction is aborted if it throws. */
   check?(): void
 }
 
-/** Commits rows, and returns the offset of the last one when their marker was read. Before that, the view says nothing about these rows. */
+/** Commits rows and waits until the view shows them, which is after their marker. Returns the last offset. */
 export async function commitRows(place: RowPlace, roleTerm: Term, rows: RowCommit): Promise<bigint> {
   const { log, runtime, requestTimeoutMs } = place
   const { producerId, offset } = await transactRows(place, roleTerm, rows)
   try {
     await log.readMarker(producerId, offset, { expiresAt: runtime.monotonicNow() + requestTimeoutMs })
   } catch (error) {
-    // A mint ends the transaction for certain, so the member leads its role again before it judges by the log.
+    // The outcome is unknown. Give up the term: the next mint ends the transaction, so the log is reliable again.
     roleTerm.abandonInDoubt(`the marker of its rows in ${log.topic}-${log.partition} was not read`, error)
     throw error
   }
   return offset
 }
 
-/** Appends rows, reads up to them, and commits. Behind hanging rows of this member it aborts instead, and begins again. */
+/** Appends rows, reads up to them, and commits. If earlier own rows lack their marker, aborts and retries. */
 export async function transactRows(
   place: RowPlace,
   roleTerm: Term,

@@ -1,4 +1,4 @@
-/** The records of a fleet's topic, made of their rows. */
+/** Encodes the rows of a fleet as Kafka records. */
 
 import { type Runtime, wallNow } from '../../base/runtime.js'
 import type { ProducedRecord } from '../../cluster/connection.js'
@@ -12,7 +12,7 @@ import type { MemberId } from '../../format/names.js'
 import type { FleetView } from '../log/fleet-view.js'
 import { isBarred } from '../log/requests.js'
 
-/** Writes rows of one fleet; an undefined row is a tombstone. */
+/** Each method builds one record. An undefined row gives a tombstone. */
 export interface RowWriter {
   member(member: MemberId, row: MemberRow | undefined): ProducedRecord
   load(member: MemberId, row: LoadRow | undefined): ProducedRecord
@@ -48,7 +48,7 @@ const goneRow: MemberRow = {
   shardSets: new Map(),
 }
 
-/** The rows that end a member. The tombstone of its load is always among them, because the view may not show the last row yet. */
+/** The records that remove a member. Its load row is always deleted, because the view may not show that row yet. */
 export function lastRowsOf(rows: RowWriter, view: FleetView, member: MemberId): readonly ProducedRecord[] {
   const requests = (['weight', 'drain', 'decommission'] as const)
     .filter((kind) => view.requests[kind].newest.has(member))

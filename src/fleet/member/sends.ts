@@ -1,8 +1,8 @@
 /**
- * Users' writes, in call order and across the terms of the member's role.
+ * Sends users' records in call order, across the terms of the member's role.
  *
- * A call whose term ended before its commit is repeated in the next one. After a commit that was not answered the log tells what became of the records,
- * because the next mint of the role ends the old transaction for certain.
+ * A call whose term ended before its commit is retried in the next term. The outcome of an unanswered commit is read
+ * from the log, because the role's next mint ends the old transaction for certain.
  */
 
 import { type Deferred, deferred } from '../../base/deferred.js'
@@ -19,11 +19,10 @@ export interface SendsOptions {
   readonly terms: Pick<RoleTerms, 'current' | 'lastToken' | 'next'>
   readonly records: EntityRecords
   readonly traffic: Traffic
-  /** Reads in the log what became of a record. */
   readonly outcomeOf: (record: AppendedRecord) => Promise<Outcome>
 }
 
-/** Numbers of calls. They settle in their order, so two looks tell the age of the oldest, and no call has to read a clock. */
+/** Counts of `send` calls. Calls settle in order, so samples give the oldest one's age without a clock per call. */
 export interface SendProgress {
   readonly begun: number
   readonly settled: number
@@ -37,25 +36,23 @@ interface Call {
   readonly prepared: PreparedCall
   readonly term: EntityTerm
   readonly signal: AbortSignal
-  /** Rises with each call. */
   readonly number: number
-  /** Where the last attempt put the records. */
+  /** The partitions and offsets at which the last attempt appended the records. */
   appended: Positions
-  /** The `COMMIT_UNKNOWN` of an attempt that may have been committed. */
+  /** The `COMMIT_UNKNOWN` error of an attempt that may have been committed. */
   doubt: Error | undefined
 }
 
-/** A call between two attempts. */
+/** A call that waits for its next attempt. */
 interface HeldCall extends Call, Deferred<Positions> {}
 
 export class Sends {
   readonly #options: SendsOptions
   #calls = 0
-  /** The term that has the calls in flight. Calls go to a later one only when these have settled, which keeps their order. */
+  /** The term of the calls in flight. A later term gets calls only after these have settled, to keep the order. */
   #roleTerm: Term | undefined
   #inFlight = 0
   #settled: Deferred<void> | undefined
-  /** Calls for the next term. */
   #waiting: HeldCall[] = []
   /** The calls of the one transaction whose commit was not answered. */
   readonly #inDoubt: HeldCall[] = []
@@ -92,7 +89,7 @@ export class Sends {
     for (const call of this.#waiting.splice(0)) this.#hold(call)
   }
 
-  /** Resolves when no call is with a term. */
+  /** Resolves when no call is in flight. Calls that wait for the next term do not count. */
   async settled(): Promise<void> {
     if (this.#inFlight === 0) return
     this.#settled ??= deferred()
@@ -170,7 +167,7 @@ export class Sends {
   /** Settles or repeats the calls of a transaction whose commit was not answered. */
   async #inquire({ token }: Term, calls: readonly HeldCall[]): Promise<void> {
     const { producerId, producerEpoch } = token
-    // Any record tells the outcome of all calls, but this process may lack READ on some topics.
+    // One record shows the outcome of the whole transaction. Try each topic, since READ may be missing on some.
     const byTopic = new Map(calls.flatMap(({ appended }) => appended.map((position) => [position.topic, position])))
     const outcome = await Promise.any(
       [...byTopic.values()].map(({ topic, partition, offset }) =>
@@ -180,7 +177,7 @@ export class Sends {
     for (const call of calls) {
       if (outcome === 'aborted' && call.appended.length > 0) call.doubt = undefined
       if (outcome === 'committed') call.resolve(call.appended)
-      // A transaction of offsets alone leaves nothing to read, and committing all of them again changes nothing.
+      // A transaction of only offsets leaves no record to check, but repeating all its calls is harmless.
       else if (outcome === 'aborted' || byTopic.size === 0) this.#hold(call)
       else call.reject(call.doubt)
     }

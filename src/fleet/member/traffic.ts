@@ -1,4 +1,4 @@
-/** Counts what entities and shards do between two looks. One that does nothing has no entry. */
+/** Counts the activity of each entity and shard for the balancer. An idle one has no entry. */
 
 export interface Tally {
   /** Handles opened, calls of `send`, and batches read. */

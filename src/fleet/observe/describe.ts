@@ -1,4 +1,4 @@
-/** Answers `describe` and `members` from logs that were read to ends asked for after the call. It must not write. */
+/** Implements `describe` and `members`. Each call first reads the logs to their current ends, and never writes. */
 
 import { isCoordinationError } from '../../base/errors.js'
 import { type ClientInternals, describeRole, statusOf } from '../../client/internals.js'
@@ -12,7 +12,7 @@ import type { LogSource } from '../log/log-source.js'
 import { isBarred } from '../log/requests.js'
 import { type EntityStatus, entityStatus, type MemberStatus, memberStatus, vacantStatus } from './status.js'
 
-/** The name of an entity, or that of a shard as `/SET/NUMBER`. @throws `CONFIG` */
+/** Parses the name of an entity, or of a shard as `/SET/NUMBER`. @throws `CONFIG` */
 export function parseObservedName(fleet: FleetName, text: string): EntityName {
   const [, set, shard] = /^\/(.+)\/(\d{1,9})$/s.exec(text) ?? []
   return set === undefined ? parseEntityName(fleet, text) : shardName(fleet, set, Number(shard))
@@ -35,7 +35,6 @@ export async function describeEntity(
   }
 }
 
-/** The members in the order of their ids. */
 export async function describeMembers(
   client: ClientInternals,
   source: LogSource,

@@ -1,4 +1,4 @@
-/** Reads the earlier owners of an entity. The view has the newest row alone, so the fleet's partition is read from its start. */
+/** Reads the earlier owners of an entity by scanning the fleet's partition, since the view has only the newest row. */
 
 import { coordinationError } from '../../base/errors.js'
 import type { ClientInternals } from '../../client/internals.js'
@@ -27,7 +27,6 @@ export type PastOwner = WithJson<OwnerFields>
 
 const maxTerms = 100
 
-/** The newest hundred terms that compaction has left, oldest first. */
 export async function ownersOverTime(
   { services }: ClientInternals,
   source: LogSource,

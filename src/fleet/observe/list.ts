@@ -8,20 +8,20 @@ import { memberRoles } from './describe.js'
 import { type EntityStatus, entityStatus } from './status.js'
 
 export interface EntityFilter {
-  /** Only those of this member. */
+  /** Only entities that this member owns. */
   readonly owner?: string | undefined
-  /** Only those with this text in their names. */
+  /** Only entities whose names contain this text. */
   readonly contains?: string | undefined
-  /** The `next` of the page before. */
+  /** The `next` of the previous page. */
   readonly after?: string | undefined
 }
 
 export interface EntityPage {
   /** The number of matches on all pages. */
   readonly total: number
-  /** At most 100, in the order of their names. */
+  /** At most 100 entities, sorted by name. */
   readonly entities: readonly EntityStatus[]
-  /** Absent on the last page. */
+  /** Pass it as `after` to get the next page. Absent on the last page. */
   readonly next?: string
 }
 
@@ -45,7 +45,7 @@ export async function listEntities(
   return { total, entities, ...(next !== undefined && { next }) }
 }
 
-/** Sorts no more than twice `count` names at a time, so the work grows with the fleet and no faster. */
+/** Finds the first `count` matches by name. It sorts at most `2 * count` names at once, so the cost is linear. */
 function firstMatches(
   view: FleetView,
   { owner, contains = '', after = '' }: EntityFilter,

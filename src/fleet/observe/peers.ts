@@ -1,7 +1,8 @@
 /**
- * Follows the lease of each member of a fleet, for routing and for watches. Gateways have no other way to tell a dead owner from a live one.
+ * Follows each member's lease, so that routers and watches can distinguish a dead owner from a live one.
  *
- * A lease counts as expired only after its partition was read to the end. So a process that is cut off from Kafka goes on routing by what it knows.
+ * A lease counts as expired only after its partition was read to the end. So a process that is cut off from Kafka keeps
+ * routing by what it last knew.
  */
 
 import { sleep } from '../../base/runtime.js'
@@ -12,7 +13,6 @@ import type { MemberId } from '../../format/names.js'
 import type { FleetLog } from '../log/fleet-log.js'
 import { sessionOf } from '../log/fleet-view.js'
 
-/** One session of a member. */
 interface Peer {
   readonly session: bigint
   readonly over: AbortController
@@ -24,7 +24,7 @@ interface Peer {
 
 const peersByLog = new WeakMap<FleetLog, Peers>()
 
-/** Begins to follow at the first call, and ends with the client. */
+/** Returns the log's one `Peers`, created at the first call. It runs until the client closes. */
 export function peersOf(client: ClientInternals, log: FleetLog): Peers {
   const known = peersByLog.get(log)
   if (known !== undefined) return known
@@ -33,7 +33,7 @@ export function peersOf(client: ClientInternals, log: FleetLog): Peers {
   return peers
 }
 
-/** Tells of entities that nobody has taken from a dead member for a whole lease, if this process follows the leases. */
+/** A health problem if dead members have kept entities for a whole lease, and this process follows the leases. */
 export function orphansIn(log: FleetLog | undefined): string | undefined {
   return log === undefined ? undefined : peersByLog.get(log)?.orphans()
 }
@@ -66,12 +66,12 @@ export class Peers {
     return peer === undefined ? 'unknown' : peer.state
   }
 
-  /** Aborts when no answer of the member is to be expected any more: its lease has run out, or its session ended a lease ago. */
+  /** Aborts when the member is presumed dead: its lease has expired, or its session ended one lease ago. */
   silenceOf(member: MemberId): AbortSignal | undefined {
     return this.#peers.get(member)?.silent.signal
   }
 
-  /** Calls `listener` when a member's session ends or the state of its lease changes. Returns how to stop listening. */
+  /** Calls `listener` when a member's session ends or its lease changes state. Returns an unsubscribe function. */
   listen(listener: (member: MemberId) => void): () => void {
     this.#listeners.add(listener)
     return () => void this.#listeners.delete(listener)
@@ -115,16 +115,16 @@ export class Peers {
   }
 
   #note(member: MemberId, peer: Peer, state: LeadershipState): void {
-    // A burial removes the lease and the member's row, and this process may read them in either order.
+    // An eviction deletes the lease and the member's row, read in either order. Stay `expired` until the row goes.
     if (state === peer.state || (state === 'vacant' && peer.state === 'expired')) return
     peer.state = state
     peer.since = this.#client.services.runtime.monotonicNow()
-    if (state === 'expired') peer.silent.abort(new Error('its lease has run out'))
+    if (state === 'expired') peer.silent.abort(new Error('its lease has expired'))
     else if (peer.silent.signal.aborted) peer.silent = new AbortController()
     this.#notify(member)
   }
 
-  /** A process that has left in order still finishes the requests that it has. */
+  /** Aborts `silent` only after one more lease, because a member that has left still finishes its requests. */
   async #outlast(peer: Peer): Promise<void> {
     const { services, closing } = this.#client
     await sleep(services.runtime, services.settings.policy.leaseMs, closing).catch(() => undefined)

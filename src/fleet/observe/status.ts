@@ -1,4 +1,4 @@
-/** The statuses of entities and members, from the view and the members' leases: pure. They may be out of date when they are read, so they fence nothing. */
+/** Builds the statuses of entities and members. A status may be stale when it is read, so never use it for fencing. */
 import type { LeadershipState, LeadershipStatus } from '../../election/status.js'
 import type { EntityReason } from '../../format/fleet/entity.js'
 import { utilisationOf } from '../../format/fleet/load.js'
@@ -27,7 +27,7 @@ export type EntityStatus = WithJson<EntityFields>
 
 export interface MemberStatus {
   readonly memberId: string
-  /** `unproven`: nothing shows that the member lives, and this process has not yet seen its lease run out. `gone`: its id is barred. */
+  /** `unproven`: no sign of life yet, but the lease was not seen to expire either. `gone`: the id is barred. */
   readonly state: 'live' | 'draining' | 'unproven' | 'expired' | 'gone'
   readonly address?: string
   readonly location?: string
@@ -35,7 +35,7 @@ export interface MemberStatus {
   readonly weight: number
   /** The number of entities and shards that the member owns. */
   readonly owned: number
-  /** The use of its scarcest resource, from 0 to 1. It is 0 for a member that is idle, or not known to live. */
+  /** The utilisation of the member's busiest resource, from 0 to 1; 0 if it is idle or not known to be alive. */
   readonly load: number
   /** The member has too much load, and no other can take any of it. Add members. */
   readonly isStranded: boolean
@@ -43,7 +43,7 @@ export interface MemberStatus {
   readonly hottest?: string
   /** When the member last renewed its lease, in ms since 1970 by its own clock. */
   readonly heardAt?: number
-  /** Why the member's drain does not go on. */
+  /** The reason why the member's drain makes no progress. */
   readonly blocked?: string
   /** The member is drained for good: it is `gone`, or will be unless the drain is cancelled. */
   readonly isBarred?: true
@@ -53,7 +53,6 @@ export function vacantStatus(entity: EntityName): EntityStatus {
   return newWithJson<EntityFields>({ entity, state: 'vacant' })
 }
 
-/** `lease` is the state of the owner's lease. */
 export function entityStatus(view: FleetView, entity: EntityName, lease: LeadershipState): EntityStatus {
   const owner = ownerOf(view, entity)
   if (owner === undefined) return vacantStatus(entity)
@@ -62,7 +61,7 @@ export function entityStatus(view: FleetView, entity: EntityName, lease: Leaders
   const address = view.members.newest.get(owner.member)?.row?.address
   return newWithJson<EntityFields>({
     entity,
-    // A member keeps its entities between two terms of its role.
+    // The owner's role is vacant between two of its terms, but the entity still has its owner.
     state: lease === 'vacant' ? 'unknown' : lease,
     owner: owner.member,
     ...(address !== undefined && { address }),
@@ -72,7 +71,6 @@ export function entityStatus(view: FleetView, entity: EntityName, lease: Leaders
   })
 }
 
-/** `role` is the status of the role `FLEET/MEMBER`. */
 export function memberStatus(view: FleetView, memberId: MemberId, role: LeadershipStatus): MemberStatus {
   const row = view.members.newest.get(memberId)?.row
   const session = sessionOf(view, memberId)
@@ -101,7 +99,7 @@ function memberState(
   { state, lease, observedAt }: LeadershipStatus,
 ): MemberStatus['state'] {
   if (state === 'expired') return 'expired'
-  // A process that has just started has seen no renewal, so it goes by the wall clocks.
+  // A process that has just started has seen no renewal yet, so it compares the lease's deadline with its wall clock.
   const isLive = state === 'held' || (lease !== undefined && lease.deadline > observedAt)
   if (!isLive) return 'unproven'
   return row?.isDraining === true ? 'draining' : 'live'

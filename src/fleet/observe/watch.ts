@@ -1,7 +1,6 @@
 /**
- * The iterator of `Fleet.watch`: the first state of each entity, then each change of owner, state or term.
- *
- * It keeps the names that have changed and not their changes, so a slow reader needs no more memory.
+ * The iterator of `Fleet.watch`: the first state of each entity, then each change of owner, state or term. It queues
+ * changed names rather than changes, so a slow reader needs no more memory.
  */
 
 import { deferred } from '../../base/deferred.js'
@@ -15,7 +14,7 @@ import { type LogSource, pollIntervalMs } from '../log/log-source.js'
 import { peersOf } from './peers.js'
 import { type EntityStatus, entityStatus, vacantStatus } from './status.js'
 
-/** Reports the named entities, or all that have an owner (undefined). The cluster is asked from the first `next` on. */
+/** Watches the entities in `named`, or all owned ones if that is undefined. Reading begins at the first `next`. */
 export class EntityWatch implements AsyncIterableIterator<EntityStatus> {
   readonly #client: ClientInternals
   readonly #named: ReadonlySet<EntityName> | undefined
@@ -44,7 +43,7 @@ export class EntityWatch implements AsyncIterableIterator<EntityStatus> {
     return this.#statuses.next()
   }
 
-  /** A generator alone would keep this call waiting behind a `next` that has no news. */
+  /** Aborts first, because a generator queues `return` behind a pending `next`, which may wait for ever. */
   return(): Promise<IteratorResult<EntityStatus, undefined>> {
     this.#returned.abort()
     return this.#statuses.return(undefined)
@@ -87,7 +86,7 @@ export class EntityWatch implements AsyncIterableIterator<EntityStatus> {
     for (;;) {
       this.#news = deferred()
       log.throwIfEnded()
-      // No entity's row changes with the lease or the session of its owner.
+      // An entity's row does not change when its owner's lease or session does, so find those entities by owner.
       const isConcerned = (entity: EntityName) => members.has(log.view.entities.newest.get(entity)?.row?.owner?.member)
       if (members.size > 0) this.#mark(log, all().filter(isConcerned))
       members.clear()
@@ -111,7 +110,7 @@ export class EntityWatch implements AsyncIterableIterator<EntityStatus> {
     this.#news.resolve()
   }
 
-  /** Gives the status unless the reader has it already. */
+  /** Yields the status unless it equals the last one yielded for the entity. */
   *#report(entity: EntityName, status: EntityStatus): Generator<EntityStatus> {
     const last = this.#reported.get(entity)
     if (last?.state === status.state && last.term === status.term) return

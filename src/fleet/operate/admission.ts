@@ -1,4 +1,4 @@
-/** Turns the calls of an operator into requests, or refuses them with `CONFIG` or `DECOMMISSIONED`: pure rules over the view. */
+/** Validates an operator's call against the view, and turns it into requests or throws `CONFIG` or `DECOMMISSIONED`. */
 import { type CoordinationError, coordinationError } from '../../base/errors.js'
 import type { RequestKey } from '../../format/fleet/key.js'
 import { type EntityName, isShard } from '../../format/fleet/names.js'
@@ -8,7 +8,7 @@ import { type FleetView, ownerOf, sessionOf } from '../log/fleet-view.js'
 import { isGone, isToDrain, requestedMove } from '../log/requests.js'
 import { decommissionedError } from '../member/member.js'
 
-/** Without a row, the request is taken back. */
+/** A request to append. Without `row` it is a tombstone, which cancels the earlier request. */
 export type Request = RequestKey & { readonly row?: RequestRow }
 export type MoveOptions = Pick<RequestRow, 'to' | 'isForced'>
 

@@ -1,4 +1,4 @@
-/** Why a drain does not go on. The words go into the member's row, so they hold no duration and no text of a user's error. */
+/** Explains why a drain is stalled. The text goes into the member's row, so it has no duration or user's error. */
 import { isShard } from '../../format/fleet/names.js'
 import type { Stall, TermControl } from '../entities/served-entity.js'
 import type { Membership } from '../member/membership.js'
@@ -12,7 +12,7 @@ const words: { readonly [Kind in Stall]: string } = {
   kafka: 'a write to Kafka is not committed',
 }
 
-/** Names the term that has waited longest, if that is longer than 5 s. `now` is monotonic. */
+/** Describes the entity that has stalled longest, if for more than 5 s. `now` is in monotonic ms. */
 export function longestStall(terms: readonly TermControl[], now: number): string | undefined {
   let longest: TermControl | undefined
   for (const term of terms) {
@@ -23,7 +23,7 @@ export function longestStall(terms: readonly TermControl[], now: number): string
   return `'${name}': ${isShard(name) && stall !== 'kafka' ? 'its work has not returned' : words[stall]}`
 }
 
-/** False for the last member, which releases its entities. */
+/** False if there is no other member: the last member drains by releasing its entities. */
 export function areOthersSaturated(membership: Pick<Membership, 'log' | 'receivingSessionOf'>): boolean {
   let hasOthers = false
   for (const [member, { row }] of membership.log.view.members.newest) {

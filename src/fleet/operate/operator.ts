@@ -1,4 +1,4 @@
-/** Checks an operator's request against the log, and appends it outside a transaction. It needs no membership; `compliance.ts` carries requests out. */
+/** Validates an operator's request and appends it without a transaction or membership. `reconciler.ts` acts on it. */
 
 import { coordinationError } from '../../base/errors.js'
 import type { ClientInternals } from '../../client/internals.js'
@@ -38,7 +38,7 @@ export class Operator {
     )
   }
 
-  /** A member withdraws a `gone` row that lies behind the cancellation. One in front of it may still commit, so its marker is awaited. */
+  /** A member aborts a `gone` row appended after the cancellation. An earlier one may commit, so await its marker. */
   async cancelDrain(member: MemberId, options: AskOptions): Promise<void> {
     await this.#client.ask(options, `cancelDrain('${member}')`, async (deadline) => {
       const log = await this.#submit((view) => admitCancel(view, member), deadline)

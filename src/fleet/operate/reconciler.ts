@@ -1,7 +1,8 @@
 /**
  * Carries out the requests for this member: its weight, its drain, its decommission, and moves of what it owns.
  *
- * Each round compares the log with the member's state. So a request survives an aborted transaction and a lost term, and needs no answer.
+ * Each round compares the log with the member's state. So a request survives an aborted transaction and a lost term,
+ * and needs no answer.
  */
 
 import type { Runtime, Timer } from '../../base/runtime.js'
@@ -18,28 +19,27 @@ import { areOthersSaturated, longestStall } from './blocked.js'
 export interface ReconcilerOptions {
   readonly member: Member
   readonly runtime: Runtime
-  /** The weight without a request. */
+  /** The configured weight, which applies unless an operator has requested another. */
   readonly weight: number
-  /** Shards need no such calls: the fair share follows the member's row. */
+  /** Entities only. Shards move by themselves, because their fair share follows the member's row. */
   readonly entities: {
     terms(): Iterable<TermControl>
     successors(): (entity: EntityName) => MemberId | undefined
     handOff(moves: readonly Move[], options: HandoffOptions): Promise<void>
   }
-  /** The terms of entities and shards. */
   terms(): readonly TermControl[]
 }
 
 const roundIntervalMs = 1_000
 const drainGraceMs = 30_000
 const moveGraceMs = 5_000
-/** A forced move still gives `finish` this time, so an entity that is well ends cleanly. */
+/** A forced move first waits this long for `finish`, so a healthy entity still ends cleanly. */
 const forceAfterMs = 5_000
 
 export class Reconciler {
   readonly #options: ReconcilerOptions
   readonly #unlisten: readonly (() => void)[]
-  /** Terms that wait for their turn in the drain. */
+  /** Terms that the drain has passed to `handOff`, but whose turn has not come yet. */
   readonly #queued = new WeakSet<TermControl>()
   readonly #begunMoves = new WeakMap<TermControl, RequestRow>()
   readonly #forced: IdleList<TermControl>
@@ -62,7 +62,7 @@ export class Reconciler {
     ]
   }
 
-  /** Tells the others that this member is draining, which no request takes back. The caller gives the work away. */
+  /** Publishes that this member is draining, which no request can cancel. The caller hands off the entities. */
   leave(): void {
     this.#isLeaving = true
     void this.#options.member.updateRow({ isDraining: true })
@@ -83,7 +83,7 @@ export class Reconciler {
     const weight = requestedWeight(view, member.member) ?? this.#options.weight
     const blocked = isDraining ? this.#blocked() : undefined
     const { facts } = member
-    // The row is queued before the handoffs, so nobody places their entities here again.
+    // Queue the draining row before the handoffs, so that nobody places those entities here again.
     if (isDraining !== facts.isDraining || weight !== facts.weight || blocked !== facts.blocked) {
       void member.updateRow({ isDraining, weight, blocked })
     }
@@ -106,7 +106,7 @@ export class Reconciler {
     if (lacksRoom && [...entities.terms()].some(({ isEnding }) => !isEnding)) {
       return 'all other members are saturated; add members'
     }
-    // A lost term holds up the drain only if the session has gone on, and so still owns the entity.
+    // A lost term stalls the drain only if the session has survived, and so still owns the entity.
     const owned = this.#options.terms().filter(({ name, isLost }) => !isLost || member.termOf(name) !== undefined)
     return longestStall(owned, runtime.monotonicNow())
   }
@@ -131,7 +131,7 @@ export class Reconciler {
     if (moves.length > 0) void entities.handOff(moves, { reason: 'drain', graceMs: drainGraceMs })
   }
 
-  /** Returns whether any request for a move is in force for this member. */
+  /** Starts the requested moves of this member's entities. Returns whether there is any such request. */
   #beginMoves(): boolean {
     const { member } = this.#options
     const { view } = member.log
@@ -148,7 +148,7 @@ export class Reconciler {
     return true
   }
 
-  /** The term looks up the requested target itself when it ends, because it may be on its way out already. */
+  /** `request.to` is not passed on: `lastRowOf` reads it, so it also applies to a term that is already ending. */
   #move(term: TermControl, request: RequestRow): void {
     const { entities } = this.#options
     this.#begunMoves.set(term, request)

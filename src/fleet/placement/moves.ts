@@ -1,4 +1,4 @@
-/** Chooses the entities of one pass and their takers: pure rules. `planner.ts` decides when a pass is due. */
+/** Chooses which entities a member hands off, and to whom. `planner.ts` decides when. */
 import type { EntityRow } from '../../format/fleet/entity.js'
 import type { EntityName } from '../../format/fleet/names.js'
 import type { MemberId } from '../../format/names.js'
@@ -16,7 +16,7 @@ import {
   shouldGive,
 } from './survey.js'
 
-/** An entity, with its part of its owner's load and bytes per second. */
+/** An entity, with its estimated share of its owner's load and bytes per second. */
 export interface EntityLoad {
   readonly entity: EntityName
   readonly load: number
@@ -29,7 +29,7 @@ export interface LoadMove extends EntityLoad {
   readonly motive: Motive
 }
 
-/** A giver and its takers. Moves count as done here before the load rows show them. */
+/** The source member (`own`) and its possible targets, adjusted for moves that the load rows do not show yet. */
 export interface Parties {
   readonly own: Standing
   readonly targets: readonly Standing[]
@@ -43,7 +43,6 @@ const reliefPerTick = 0.02
 const roomyBelow = 0.6
 const aboutHalf = 0.55
 
-/** `entities` are the giver's, hottest first. */
 export function movesFor(
   survey: Survey,
   motive: Motive,
@@ -54,12 +53,12 @@ export function movesFor(
   return isCorrection(motive) ? correct(survey, motive, parties, movable) : shed(survey, motive, parties, movable)
 }
 
-/** The entities that relief and spread look at first. */
+/** The entities with the most load among those that may move now. `entities` must be sorted hottest first. */
 export function hottestOf(entities: readonly EntityLoad[], wallNow: number): readonly EntityLoad[] {
   return entities.filter((one) => one.load > 0 && !isResting(one, wallNow)).slice(0, hottestCount)
 }
 
-/** Whether any member could take one of the hottest entities, now or after its rest. */
+/** Whether any member has room for one of the hottest entities, including those that moved too recently. */
 export function canBeRelieved(
   { sides, means, wallNow }: Survey,
   own: Standing,
@@ -86,12 +85,12 @@ function withEntity(target: Standing, entity: EntityLoad, source: Standing): Sta
   return { ...target, load, bytes: target.bytes + entity.bytes, entities: target.entities + 1 }
 }
 
-/** A member's capacity is taken to be proportional to its weight. */
+/** The target's load after the move, assuming that a member's capacity is proportional to its weight. */
 function loadWith(target: Standing, entity: EntityLoad, source: Standing): number {
   return target.load + (entity.load * source.weight) / target.weight
 }
 
-/** Relief and spread: the hottest entities that fit. */
+/** Plans moves that reduce load (`relief`, `spread`): the hottest entities for which a target has room. */
 function shed(survey: Survey, motive: Motive, before: Parties, entities: readonly EntityLoad[]): readonly LoadMove[] {
   const moves: LoadMove[] = []
   let parties = before
@@ -107,7 +106,7 @@ function shed(survey: Survey, motive: Motive, before: Parties, entities: readonl
   return moves
 }
 
-/** Corrections: half of the excess, by the entities with the most bytes, or by the coldest ones, whose callers notice least. */
+/** Moves half of a member's excess: the entities with the most bytes, or, by count, the least used ones. */
 function correct(
   survey: Survey,
   measure: Measure,
@@ -137,19 +136,19 @@ function moveOf(survey: Survey, motive: Motive, { own, targets }: Parties, entit
   const cameFrom = reason === 'load' && survey.wallNow - Number(since) < noReturnMs ? lastMember : undefined
   const hasRoom = (target: Standing): boolean => fits(motive, entity, own, target, survey.means)
   const isOnward = (target: Standing): boolean => target.member !== cameFrom && hasRoom(target)
-  // A way back is better than an hour of saturation beside the only member that has room.
+  // An entity may return to its last owner within the hour only to relieve saturation, if nobody else has room.
   const mayReturn = motive === 'relief' && cameFrom !== undefined && !survey.sides.relief.targets.some(isOnward)
   const target = highest(targets.filter(mayReturn ? hasRoom : isOnward), (one) => preference(motive, entity, one))
   return target && { ...entity, to: target.member, motive }
 }
 
-/** Spread ranks the takers as placement does. The other motives prefer the emptiest. */
+/** Scores a target: `spread` uses the hash that placement uses, and the other motives prefer the emptiest. */
 function preference(motive: Motive, { entity }: EntityLoad, target: Standing): number {
   if (motive === 'spread') return rendezvousScore(hashOf(entity), hashOf(target.member), target.weight)
   return motive === 'relief' ? -target.load : -target[motive] / target.weight
 }
 
-/** No move may give the taker a reason to pass the entity on. */
+/** Whether the target can take the entity without getting so loaded that it would hand it off again. */
 function fits(motive: Motive, entity: EntityLoad, own: Standing, target: Standing, means: Means): boolean {
   const load = loadWith(target, entity, own)
   if (load > (motive === 'relief' ? fullAbove : busyAbove)) return false
@@ -159,7 +158,7 @@ function fits(motive: Motive, entity: EntityLoad, own: Standing, target: Standin
   }
   if (load < own.load - entity.load) return true
   if (motive !== 'relief') return false
-  // By the rule above, an entity that saturates a member alone would never reach a larger one, and two equal ones would never part.
+  // Two exceptions for relief: a very hot entity may go to a larger member, and two equally hot ones may be split up.
   const isToLarger = target.weight > own.weight && load < own.load
   return isToLarger || (load < roomyBelow && entity.load < aboutHalf * own.load)
 }

@@ -11,7 +11,11 @@ import { type FleetView, loadOf, sessionOf } from '../log/fleet-view.js'
 import { hashOf, rendezvousScore } from './rendezvous.js'
 import { isAtCeiling } from './saturation.js'
 
-/** `load`: the less loaded of two members that the entity's name and the weights give. `count`: the member with the fewest entities for its weight. `here`: the member that was asked. */
+/**
+ * - `load`: the less loaded of two members, picked by the entity's name and the weights.
+ * - `count`: the member with the fewest entities for its weight.
+ * - `here`: the member that was asked.
+ */
 export type Placement = 'load' | 'count' | 'here'
 
 /** A member that may take entities. */
@@ -24,9 +28,9 @@ export interface Candidate {
 
 export interface PlacementContext {
   readonly policy: Placement
-  /** The member that the caller has reached. */
+  /** The member at which the request arrived. */
   readonly asked: MemberId
-  /** Another process has chosen `asked` already. Choosing again could send the caller to and fro. */
+  /** Another process has already placed the entity on `asked`. Placing it again could bounce the request back. */
   readonly isNamed?: boolean
   /** Leaves out members for reasons that the view does not show, such as an expired lease. */
   isOut(member: MemberId): boolean
@@ -36,17 +40,16 @@ export interface PlacementContext {
   readonly inFlight?: ReadonlyMap<MemberId, number>
 }
 
-/** With `count`, the member that was asked keeps the entity up to this multiple of the fewest. So members that are about equal save the hop. */
+/** With `count`, the asked member takes the entity, saving a hop, unless it has this many times the lowest share. */
 const maxAboveFewest = 1.5
-/** Versions that are still mixed so long after the last join are no deploy any more. */
+/** Mixed versions count as a deploy in progress only for this long after the last join. */
 export const longestDeployMs: number = 15 * 60_000
-/** Members differ in bytes per second only where the gap is above this part of the mean, and above this rate. */
+/** A difference in bytes per second matters only above this fraction of the mean, and above `minByteGap`. */
 export const minGap = 0.2
 export const minByteGap: number = 2 ** 20
-/** Saturated members whose loads differ by less share the new entities. */
+/** If all members are saturated, those within this margin of the lowest load share the new entities. */
 const minLoadGap = 0.05
 
-/** Undefined = no member may take the entity. */
 export function placed(view: FleetView, entity: EntityName, context: PlacementContext): Candidate | undefined {
   const { policy, asked, isNamed } = context
   const eligible = eligibleIn(view, context)
@@ -79,7 +82,7 @@ function hasClearlyLess(view: FleetView, one: Candidate, other: Candidate): bool
   return more - less > Math.max(minByteGap, (minGap * (more + less)) / 2)
 }
 
-/** The members that have called `join`, and are neither draining nor out. */
+/** The members that have called `join`, are not draining, and are not excluded by `isOut`. */
 export function joinedIn(view: FleetView, context: Pick<PlacementContext, 'isOut' | 'inFlight'>): readonly Candidate[] {
   const joined: Candidate[] = []
   for (const [member, { row }] of view.members.newest) {
@@ -91,7 +94,7 @@ export function joinedIn(view: FleetView, context: Pick<PlacementContext, 'isOut
   return joined
 }
 
-/** Saturated members count only where there is no other, and then the least loaded ones. */
+/** The unsaturated members, or if there are none, the least loaded saturated ones. */
 function eligibleIn(view: FleetView, context: PlacementContext): readonly Candidate[] {
   const joined = joinedIn(view, context)
   const unsaturated = joined.filter(({ row }) => !row.isSaturated)
@@ -103,8 +106,8 @@ function eligibleIn(view: FleetView, context: PlacementContext): readonly Candid
 }
 
 /**
- * During a deploy or a rollback, entities go to the version that joined last, so that each moves once. Members above the mean are not preferred, or
- * the first new pod would get everything.
+ * During a deploy or a rollback, entities go to the version that joined last, so that each moves once. Members above
+ * the mean are not preferred, or the first new pod would get everything.
  */
 function preferredVersion(view: FleetView, eligible: readonly Candidate[], wallNow: number): readonly Candidate[] {
   const newest = highest(eligible, ({ session }) => Number(session))
@@ -121,7 +124,7 @@ function shareOf({ entities, row }: Candidate): number {
   return entities / row.weight
 }
 
-/** Of equal candidates the first by name, because views list the members in different orders. */
+/** The candidate with the highest score. Ties go by name, because processes list members in different orders. */
 export function highest<T extends Pick<Candidate, 'member'>>(
   candidates: readonly T[],
   scoreOf: (candidate: T) => number,

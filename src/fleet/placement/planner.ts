@@ -1,4 +1,4 @@
-/** Decides at each tick whether a member gives entities away, and why: pure rules over the survey and the member's own measurements. */
+/** Decides at each tick whether a member hands off entities, and why. All functions are pure. */
 import type { EntityName } from '../../format/fleet/names.js'
 import type { MemberId } from '../../format/names.js'
 import { afterMove, canBeRelieved, type EntityLoad, type LoadMove, movesFor } from './moves.js'
@@ -14,10 +14,9 @@ import {
   ticksPerTurn,
 } from './survey.js'
 
-/** The member that plans. */
 export interface Source {
   readonly member: MemberId
-  /** The entities that it could give, hottest first. Called only under pressure. */
+  /** The member's movable entities, hottest first. Called only when the member has too much load. */
   entities(): readonly EntityLoad[]
   /** Whether the handoff of an earlier plan is still running. */
   isInProgress?(move: LoadMove): boolean
@@ -28,12 +27,12 @@ export interface Plan {
   readonly moves: readonly LoadMove[]
   /** The moves of earlier ticks that the next load rows may not show yet. */
   readonly earlierMoves: readonly LoadMove[]
-  /** The hottest entity of a saturated member from which no other can take anything. */
+  /** Set if the member is saturated and no other can take any of its entities: the hottest of them. */
   readonly stranded: EntityName | undefined
-  /** For how many ticks in a row each motive has held without being acted on. */
+  /** For each motive, the number of consecutive ticks at which it applied but caused no move. */
   readonly streaks: Readonly<Record<Motive, number>>
   readonly members: number
-  /** The time that has still to pass since a member went. */
+  /** The rest of the pause in balancing, in ms, that follows when a member has left. */
   readonly unsettledMs: number
 }
 
@@ -48,7 +47,7 @@ export const emptyPlan: Plan = {
   unsettledMs: 0,
 }
 
-/** The last plan of a member that has waited long enough for every motive. */
+/** A previous plan after which every motive is due at once, for the dry run. */
 export const duePlan: Plan = { ...emptyPlan, streaks: ticksNeeded }
 
 export function nextPlan(last: Plan, survey: Survey, source: Source): Plan {
@@ -66,7 +65,7 @@ export function nextPlan(last: Plan, survey: Survey, source: Source): Plan {
     const parties = pending.reduce(afterMove, { own, targets: targetsFor(survey, motive, own) })
     if (parties.targets.length === 0 || !shouldGive(motive, parties.own, survey.means)) continue
     moves = movesFor(survey, motive, parties, source.entities())
-    // A pass that found nothing is repeated in the next turn. With every second turn, a giver might always meet the same takers.
+    // If nothing could move, retry in the very next turn: skipping turns could always give the same targets.
     streaks[motive] = moves.length > 0 ? 0 : Math.max(ticksNeeded[motive] - ticksPerTurn, 0)
   }
   const isStuck = moves.length === 0 && pending.length === 0 && shouldGive('relief', own, survey.means)
@@ -75,7 +74,7 @@ export function nextPlan(last: Plan, survey: Survey, source: Source): Plan {
   return { moves, earlierMoves, stranded, streaks, members, unsettledMs }
 }
 
-/** Where all entities are idle, the load is that of shards, and no entity is to blame. */
+/** The entity to blame for saturation. There is none if all are idle, because the load then comes from shards. */
 function strandedOf(survey: Survey, own: Standing, entities: readonly EntityLoad[]): EntityName | undefined {
   const [hottest] = entities
   return hottest === undefined || hottest.load === 0 || canBeRelieved(survey, own, entities)

@@ -1,4 +1,4 @@
-/** Placement that remembers its choices until the view shows them. Without that, `count` would send a whole burst to the member that had the fewest. */
+/** Remembers placements until the view shows them. Otherwise `count` would send a whole burst to one member. */
 import type { EntityName } from '../../format/fleet/names.js'
 import type { MemberId } from '../../format/names.js'
 import { type FleetView, ownerOf } from '../log/fleet-view.js'
@@ -12,7 +12,7 @@ export class RecentPlacements {
   readonly #choices = new Map<EntityName, { readonly member: MemberId; readonly at: number }>()
   readonly #inFlight = new Map<MemberId, number>()
 
-  /** As `placed`. Further requests for an entity follow the first, so that no two members race for it. */
+  /** Like `placed`, but repeats an earlier choice for the same entity, so that no two members race to claim it. */
   place(view: FleetView, entity: EntityName, context: PlacementContext): Candidate | undefined {
     if (context.policy !== 'count') return placed(view, entity, context)
     for (const [name, { at }] of this.#choices) {

@@ -1,4 +1,4 @@
-/** Weighted rendezvous hashing: all processes rank the members alike for an entity, and a member that comes or goes changes no other's rank. */
+/** Weighted rendezvous hashing: all processes rank members alike, and a join or leave reorders no other members. */
 import { utf8 } from '../../format/bytes.js'
 import { keyPartition } from '../../format/partition.js'
 
@@ -13,7 +13,7 @@ export function rendezvousScore(entityHash: number, memberHash: number, weight: 
   return -weight / Math.log((mixed(entityHash ^ memberHash) + 0.5) / 2 ** 32)
 }
 
-/** The finalizer of MurmurHash3. With it each name is hashed once, and not each pair of names. */
+/** The finalizer of MurmurHash3. Mixing two cached hashes is cheaper than hashing each pair of names. */
 function mixed(bits: number): number {
   const once = Math.imul(bits ^ (bits >>> 16), 0x85ebca6b)
   const twice = Math.imul(once ^ (once >>> 13), 0xc2b2ae35)

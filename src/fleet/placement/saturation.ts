@@ -1,13 +1,13 @@
-/** When a member has too much load: pure rules. */
+/** Decides when a member is saturated, which means that it has too much load. */
 import { type LoadRow, utilisationOf } from '../../format/fleet/load.js'
 
-/** Members measure, publish and plan once in this time. */
+/** The interval at which a member measures its load, publishes it, and plans moves. */
 export const tickMs = 5_000
-/** A send that has waited for so long fills its axis. */
+/** A send that has waited this long counts as a load of 1. */
 export const longestSendMs = 120_000
 export const relievedBelow = 0.7
 const saturatedAbove = 0.85
-/** The weight of the newest measurement. An idle member is saturated after six ticks of full load. */
+/** The weight of the newest sample in the moving average. Six ticks of full load saturate an idle member. */
 const smoothing = 0.3
 
 export interface Saturation {
@@ -22,7 +22,7 @@ export function saturationAfter(before: Saturation, load: number): Saturation {
   return { smoothed, isSaturated: before.isSaturated ? smoothed >= relievedBelow : smoothed > saturatedAbove }
 }
 
-/** Whether a resource is used up and sends wait. */
+/** Whether a member can take nothing more: a resource is fully used, and its sends are backing up. */
 export function isAtCeiling(row: LoadRow | undefined): boolean {
   return row !== undefined && utilisationOf(row) >= 0.98 && row.axes.sends > 0
 }

@@ -1,16 +1,15 @@
-/** Which members should give entities away, and which can take them: a pure summary of the view, alike in all processes. */
+/** Summarises the view, alike in all processes: which members should hand off entities, and which can take them. */
 import { utilisationOf } from '../../format/fleet/load.js'
 import type { MemberId } from '../../format/names.js'
 import { type FleetView, loadOf } from '../log/fleet-view.js'
 import { joinedIn, longestDeployMs, minByteGap, minGap } from './placement.js'
 import { relievedBelow, tickMs } from './saturation.js'
 
-/** The reasons for a move, the most urgent first. The last two are corrections of a member's share. */
+/** The reasons for a move, most urgent first. `PlannedMove.reason` explains each. */
 export const motives = ['relief', 'spread', 'bytes', 'entities'] as const
 export type Motive = (typeof motives)[number]
 export type Measure = 'bytes' | 'entities'
 
-/** A member that takes part in balancing. */
 export interface Standing {
   readonly member: MemberId
   readonly weight: number
@@ -21,29 +20,29 @@ export interface Standing {
   readonly isStranded: boolean
 }
 
-/** The fleet's mean for a weight of 1. */
+/** The fleet's bytes per second and number of entities, per unit of weight. */
 export type Means = Readonly<Record<Measure, number>>
 
 export interface Survey {
   readonly wallNow: number
   readonly members: ReadonlyMap<MemberId, Standing>
   readonly means: Means
-  /** No member has just joined, and no deploy is in flight. */
+  /** True unless a member has just joined or a deploy is in progress. */
   readonly isSettled: boolean
-  /** Both lists are in the order of the members' sessions. */
+  /** For each motive, the members that should hand off and those that can receive, oldest session first. */
   readonly sides: Readonly<
     Record<Motive, { readonly sources: readonly Standing[]; readonly targets: readonly Standing[] }>
   >
 }
 
-/** For this time after a member has come or gone, loads say little. */
+/** After a member has joined or left, loads are unreliable for this long. */
 export const settlingMs = 30_000
 export const busyAbove = 0.5
-/** Relief fills no member beyond this load. */
+/** Relieving a saturated member never raises a target's load above this limit. */
 export const fullAbove = 0.8
 const underusedBelow = 0.35
 const floors: Means = { bytes: minByteGap, entities: 500 }
-/** A move shows in the taker's row within two ticks. */
+/** How long one source has a target to itself. A move shows in the target's load row within two ticks. */
 export const ticksPerTurn = 3
 
 export function surveyOf(view: FleetView, wallNow: number, isOut: (member: MemberId) => boolean): Survey {
@@ -88,12 +87,12 @@ function canTake(motive: Motive, one: Standing, means: Means): boolean {
   return one.load <= busyAbove && excessOf(motive, one, means) < 0
 }
 
-/** Negative for a member below the mean for its weight. */
+/** How far the member is above the fleet's mean for its weight; negative if it is below. */
 export function excessOf(measure: Measure, one: Standing, means: Means): number {
   return one[measure] - means[measure] * one.weight
 }
 
-/** The takers at which it is the giver's turn. Each taker has one giver at a time, or all givers would flood the same newcomer. */
+/** The targets that `source` may use now. Sources take turns at each target, or all would flood a new member. */
 export function targetsFor({ sides, wallNow }: Survey, motive: Motive, source: Standing): readonly Standing[] {
   const { sources, targets } = sides[motive]
   const rank = sources.indexOf(source)

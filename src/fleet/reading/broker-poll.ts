@@ -1,7 +1,8 @@
 /**
- * The one Fetch that is in flight at a broker, for all feeds whose partitions it leads. Full feeds are left out.
+ * Keeps one Fetch in flight at a broker, for all feeds whose partitions it leads and that are not full.
  *
- * A feed cannot join a Fetch that waits at the broker. So the wait is short after a feed has come or become full, and grows while nothing changes.
+ * A feed cannot join a Fetch that is waiting at the broker. So `maxWaitMs` is short after a feed was added or became
+ * full, and grows while nothing changes.
  */
 
 import { type Deferred, deferred } from '../../base/deferred.js'
@@ -23,14 +24,14 @@ interface Polled {
 const sizes = { minBytes: 1, maxBytes: 8 * 1024 * 1024, partitionMaxBytes: 1024 * 1024 }
 const shortestWaitMs = 2
 const longestWaitMs = 500
-/** A new feed would rather dial again than wait for longer. */
+/** If a new feed would wait longer than this for the Fetch in flight, the connection is reset to cancel it. */
 const longestJoinMs = 30
 
 export class BrokerPoll {
   readonly #services: Services
   readonly #node: Node
   readonly #channel: Channel
-  /** In the order of the next request: a feed that got records goes last, so that each has its turn at `maxBytes`. */
+  /** In the order of the next request. A feed that got records goes last, so that `maxBytes` starves none. */
   readonly #polled = new Set<Polled>()
   #changedAt = 0
   #inFlight: { readonly waitsUntil: number; isCancelled: boolean } | undefined
@@ -67,7 +68,7 @@ export class BrokerPoll {
   async #run(): Promise<void> {
     if (this.#isRunning) return
     this.#isRunning = true
-    // Feeds of the same tick share the first request.
+    // Yield, so that feeds added in the same tick share the first request.
     await Promise.resolve()
     for (let wanted = this.#wanted(); wanted.size > 0; wanted = this.#wanted()) await this.#fetch(wanted)
     this.#isRunning = false
@@ -131,7 +132,7 @@ function keyOf(topic: string, partition: number): string {
   return `${topic} ${partition}`
 }
 
-/** A topic may stand several times, which keeps the order of the feeds. */
+/** Lists a topic more than once if needed, to keep the order of the feeds. */
 function topicsOf(wanted: Iterable<Polled>): ApiRequest<'FetchCommitted'>['topics'] {
   const topics: { topic: string; partitions: ApiRequest<'Fetch'>['partitions'][number][] }[] = []
   for (const { feed, leaderEpoch } of wanted) {

@@ -1,4 +1,4 @@
-/** Picks the committed batches out of an answer at isolation 1. The broker sends aborted batches too, with a list of where they begin. */
+/** Filters a read-committed Fetch answer: the broker sends aborted batches too, with a list of where they begin. */
 import type { CommittedPartition, EncodedBatch } from '../../cluster/connection.js'
 
 export function committedBatches({

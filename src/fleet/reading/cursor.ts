@@ -1,8 +1,8 @@
 /**
- * Compares the place of a read loop in one partition with the group's offset.
+ * Tracks a read loop's position in one partition against the group's committed offset.
  *
- * The loop may commit its place by itself only while the user has committed every message that it gave. The loop must not go on behind a send that has
- * failed, because the next offset would cover the messages of that send.
+ * The loop may commit its position itself only when the user has committed every message delivered so far. It must not
+ * continue after a failed send, because the next offset would skip the messages of that send.
  */
 
 import type { GroupOffsets } from '../../cluster/transaction.js'
@@ -13,7 +13,7 @@ import { type Batch, messageOf } from './messages.js'
 export class Cursor {
   readonly feed: Feed
   readonly #groupId: string
-  /** The least offset that covers the messages that were given, until it is committed. */
+  /** The offset that the user must commit to cover all delivered messages. Undefined once it is committed. */
   #owed: bigint | undefined
   #failedSend: { readonly offset: bigint; readonly error: unknown } | undefined
   #isCommitDue: boolean
@@ -29,7 +29,7 @@ export class Cursor {
     return this.#isCommitDue && this.#owed === undefined ? this.#offsets : undefined
   }
 
-  /** A send that has failed, until another one commits its messages. */
+  /** The error of a failed send, until a later send commits the offsets of its messages. */
   get failedSend(): { readonly error: unknown } | undefined {
     return this.#failedSend
   }
@@ -38,18 +38,18 @@ export class Cursor {
     return this.feed.isReady || this.dueOffsets !== undefined || this.#failedSend !== undefined
   }
 
-  /** Undefined where the feed had no message. */
+  /** Takes the next batch from the feed. Undefined if the feed only skipped markers or aborted records. */
   async take(): Promise<Batch | undefined> {
     const records = await this.feed.take()
     this.#isCommitDue = true
     const last = records.at(-1)
     if (last === undefined) return undefined
-    // The position lies before the message where the log was cut or made again.
+    // The position is below the last message if the log was truncated or the topic recreated.
     this.#owed = last.offset < this.feed.position ? last.offset + 1n : this.feed.position
     return { topic: this.feed.source.topic, messages: records.map(messageOf), offsets: this.#offsets }
   }
 
-  /** Makes the same offset due again. */
+  /** Makes the loop commit its offset again, so that Kafka does not expire it. */
   refresh(): void {
     this.#isCommitDue = true
   }

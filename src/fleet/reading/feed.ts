@@ -1,4 +1,4 @@
-/** The queue between the fetches of one partition and its reader. Batches wait here packed, but for those that the reader takes next. */
+/** Buffers one partition's fetched batches for its reader. They stay encoded until shortly before they are taken. */
 
 import { coordinationError, isCoordinationError } from '../../base/errors.js'
 import type { CommittedPartition, DecodedBatch, EncodedBatch } from '../../cluster/connection.js'
@@ -6,23 +6,23 @@ import { committedBatches } from './committed.js'
 import type { ReadRecord } from './messages.js'
 import { nameOf, type Source } from './source.js'
 
-/** A step forward in the log. Markers, aborted records and jumps make steps without a batch. */
+/** Advances the position to `to`. Markers, aborted records and offset resets are steps without a batch. */
 interface Step {
   readonly batch?: EncodedBatch
   readonly to: bigint
   decoding?: Promise<DecodedBatch>
 }
 
-/** Nothing is fetched while so much waits. */
+/** Fetching pauses while this many bytes are buffered. */
 const fullBytes = 512 * 1024
-/** `take` unpacks no further batch when it has so much. */
+/** Limits how much one `take` decodes. */
 const isEnough = (bytes: number, records: number): boolean => bytes >= 1024 * 1024 || records >= 5_000
-/** Bounds the work of each fetch while a slow reader has many small batches waiting. */
+/** Limits the steps that `#decodeAhead` scans after each fetch, as a slow reader may have many small batches. */
 const maxStepsAhead = 100
 
 export class Feed {
   readonly source: Source
-  /** Called when the reader has left room for a fetch. */
+  /** Called after `take` if the buffer has room for another fetch. */
   onRoom: () => void = () => undefined
   readonly #onReady: () => void
   readonly #steps: Step[] = []
@@ -38,7 +38,7 @@ export class Feed {
     this.#onReady = onReady
   }
 
-  /** The offset behind everything that was taken. */
+  /** The offset after the last record that was taken or skipped. */
   get position(): bigint {
     return this.#position
   }
@@ -64,7 +64,7 @@ export class Feed {
       this.#bytes += batch.bytes
     }
     this.moveTo(last.lastOffset + 1n, last.partitionLeaderEpoch)
-    // `take` reports a batch that cannot be read.
+    // Ignore decoding errors here: `take` throws them when it reaches the batch.
     this.#decodeAhead().catch(() => undefined)
   }
 
@@ -75,13 +75,13 @@ export class Feed {
     this.#onReady()
   }
 
-  /** The reader gets the error after the records that wait. */
+  /** Makes `take` throw the error once the buffered records are consumed. */
   fail(error: unknown): void {
     this.#failure = { error }
     this.#onReady()
   }
 
-  /** The next committed records. There are none where the position only steps over others. */
+  /** Takes the next committed records. The list is empty if only markers or aborted records were skipped. */
   async take(): Promise<readonly ReadRecord[]> {
     if (this.#steps.length === 0 && this.#failure !== undefined) throw this.#failure.error
     const records: ReadRecord[] = []
@@ -109,7 +109,7 @@ export class Feed {
     return records
   }
 
-  /** Unpacks as much as one `take` gives, while the reader still waits for the commit of its last batch. */
+  /** Decodes the batches of the next `take` while the reader still waits for its previous commit. */
   async #decodeAhead(): Promise<void> {
     let bytes = 0
     let records = 0

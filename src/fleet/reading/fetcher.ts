@@ -1,4 +1,4 @@
-/** Keeps feeds filled: follows each partition from leader to leader, and finds the place to go on where an offset has left the log. */
+/** Keeps feeds filled: follows each partition's leader, and resets an offset that is no longer in the log. */
 
 import { sleep } from '../../base/runtime.js'
 import type { Services } from '../../client/internals.js'
@@ -13,7 +13,7 @@ import type { OldTransactions } from './old-transactions.js'
 import { leaderOf, nameOf, offsetAt, unavailable } from './source.js'
 import type { Cause } from './stalls.js'
 
-/** Hears in words that a feed does not go on where it was. */
+/** Called with an explanation when a feed's offset is reset to `to`. */
 type OnJump = (text: string, to: bigint) => void
 
 export class Fetcher {
@@ -28,7 +28,7 @@ export class Fetcher {
     this.#transactions = transactions
   }
 
-  /** Fills the feed until the signal of its source aborts, or Kafka refuses for good. The feed then fails with the reason. */
+  /** Fills the feed until its source's signal aborts or a permanent error occurs. The feed then fails with that. */
   follow(feed: Feed, onJump: OnJump): void {
     this.#follow(feed, onJump).catch((error: unknown) => feed.fail(error))
   }
@@ -60,14 +60,14 @@ export class Fetcher {
     }
   }
 
-  /** Chooses so that no record that exists is skipped. */
+  /** Resets the feed's offset if it is no longer in the log, without skipping any record that still exists. */
   async #jump(feed: Feed, cause: CommittedPartition | 'new topic' | undefined, onJump: OnJump): Promise<void> {
     const { offset } = feed.fetchFrom
     const start = await offsetAt(this.#services, feed.source, 'earliest')
     const end = await offsetAt(this.#services, feed.source, 'latest')
     const jump = (to: bigint, why: string): void => {
-      const bounds = `the log runs from ${start} to ${end}`
-      onJump(`offset ${offset} of ${nameOf(feed.source)} is gone, ${bounds}: ${why}`, to)
+      const range = `the log runs from ${start} to ${end}`
+      onJump(`offset ${offset} of ${nameOf(feed.source)} is gone, ${range}: ${why}`, to)
       feed.moveTo(to)
     }
     const cutAt = cause === 'new topic' ? undefined : cause?.divergingEpoch?.endOffset
@@ -82,7 +82,7 @@ export class Fetcher {
     { lastStableOffset, highWatermark }: CommittedPartition,
     { fetchFrom, isFull, source }: Feed,
   ): Cause | undefined {
-    // A full feed waits for the work, and gets no answer that would tell of the transaction's end.
+    // Report no stall for a full feed: it does not fetch, so it would not see the transaction end.
     if (isFull || fetchFrom.offset < lastStableOffset || lastStableOffset >= highWatermark) return undefined
     return {
       reason: 'open-transaction',

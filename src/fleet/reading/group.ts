@@ -1,7 +1,8 @@
 /**
  * The consumer group that keeps the offsets of shards. No member of the fleet joins it.
  *
- * Kafka accepts the offsets of a shard while consumers of the group read the same partition. So reading begins only while the group has no members.
+ * Kafka accepts the offsets of a shard while consumers of the group read the same partition. So reading begins only
+ * while the group has no members.
  */
 
 import { coordinationError } from '../../base/errors.js'
@@ -25,7 +26,7 @@ export class Group {
   readonly #services: Services
   readonly #transactions: OldTransactions
   readonly #reserved = new Set<string>()
-  /** The look that has not begun yet. A caller never shares one in flight, which may be older than the last owner's commit. */
+  /** The request not sent yet. Callers never join one in flight, which may predate the last owner's commit. */
   #nextRequest: { readonly partitions: Map<string, Set<number>>; readonly state: Promise<GroupState> } | undefined
   #lastRequest: Promise<unknown> = Promise.resolve()
 
@@ -35,7 +36,7 @@ export class Group {
     this.#transactions = transactions
   }
 
-  /** Keeps other loops of this process from the partition. Returns how to release it. @throws `CONFIG` */
+  /** Reserves the partition for one read loop of this process. Returns a function that frees it. @throws `CONFIG` */
   reserve(source: Source): () => void {
     const name = nameOf(source)
     if (this.#reserved.has(name)) {
@@ -46,7 +47,7 @@ export class Group {
     return () => this.#reserved.delete(name)
   }
 
-  /** Waits until neither a consumer nor an open transaction can change the group's offset. Undefined = the group has none. */
+  /** The group's committed offset, if any. Waits until no consumer or open transaction can change it. */
   async stableOffset(source: Source): Promise<bigint | undefined> {
     const { runtime } = this.#services
     for (let attempt = 0; ; attempt++) {
@@ -85,7 +86,7 @@ export class Group {
     return state
   }
 
-  /** The members are asked for first, because a consumer commits before it leaves. */
+  /** Checks for consumers before it fetches the offsets, because a consumer commits just before it leaves. */
   async #stateOf(wanted: ReadonlyMap<string, ReadonlySet<number>>): Promise<GroupState> {
     if (await this.hasConsumers()) return { hasConsumers: true, offsets: [] }
     const topics = [...wanted].map(([topic, partitions]) => ({ topic, partitions: [...partitions] }))

@@ -7,7 +7,7 @@ import type { GuardedOffsets } from '../../index.js'
 export interface Batch {
   readonly topic: string
   readonly messages: readonly ConsumedMessage[]
-  /** Give these to `send`, together with the results of the messages. Then each message has its effect in Kafka exactly once. */
+  /** Pass these offsets to `send` with the results, so that each message takes effect in Kafka exactly once. */
   readonly offsets: GuardedOffsets
 }
 
@@ -15,7 +15,7 @@ export interface Batch {
 export interface ConsumedMessage {
   readonly key: Buffer | null
   readonly value: Buffer | null
-  /** A name that stands several times has a list. A header without a value is left out. */
+  /** A repeated header has an array of values. A header without a value is left out. */
   readonly headers: { [name: string]: Buffer | Buffer[] | undefined }
   readonly offset: string
   readonly timestamp: string

@@ -1,4 +1,4 @@
-/** Names the transactions that hold up a reader, as far as this principal may describe them. */
+/** Names the open transactions that stall a reader, as far as this client has permission to describe them. */
 import type { Services } from '../../client/internals.js'
 import type { TransactionDescription } from '../../cluster/connection.js'
 import { type Asked, Survey } from '../../cluster/survey.js'
@@ -7,14 +7,14 @@ import { patienceMs } from './stalls.js'
 
 export class OldTransactions {
   readonly #services: Services
-  /** Readers that ask at the same time share the requests. */
+  /** The listing in progress, which concurrent callers share. */
   #listing: Promise<readonly TransactionDescription[]> | undefined
 
   constructor(services: Services) {
     this.#services = services
   }
 
-  /** A sentence about the old transactions in a partition, or in any partition of the topic. Never rejects. */
+  /** A sentence for the log that lists long-open transactions in the partition, or the whole topic. Never rejects. */
   async name(topic: string, partition?: number): Promise<string> {
     this.#listing ??= this.#list()
       .catch(() => [])

@@ -1,4 +1,4 @@
-/** The parts that the readers of one member share, and a regular look for consumers and partitions that have come since they began. */
+/** State that a member's shard readers share, and a periodic check for new consumers and added partitions. */
 
 import type { Timer } from '../../base/runtime.js'
 import type { Services } from '../../client/internals.js'
@@ -8,7 +8,6 @@ import { OldTransactions } from './old-transactions.js'
 import { oneRequest } from './source.js'
 import { Stalls } from './stalls.js'
 
-/** A read loop that runs. */
 export interface Watched {
   readonly group: Group
   readonly topics: readonly string[]
@@ -47,7 +46,6 @@ export class Reading {
     return group
   }
 
-  /** Returns how to stop watching. */
   watch(loop: Watched): () => void {
     if (this.#watched.size === 0) {
       this.#mismatch = undefined
@@ -65,7 +63,7 @@ export class Reading {
       this.#checkLater()
       const loops = [...this.#watched]
       const groups = [...new Set(loops.map(({ group }) => group))]
-      // The feeds report a cluster that does not answer.
+      // Errors are ignored here, because the feeds already report an unreachable cluster.
       void Promise.allSettled([this.#countPartitions(loops), ...groups.map((group) => checkForConsumers(group, loops))])
     })
   }
@@ -84,7 +82,7 @@ export class Reading {
   }
 }
 
-/** Undefined where the numbers fit. */
+/** An error message if the numbers of partitions and shards differ. */
 export function mismatchOf(topic: string, partitions: number, shards: number): string | undefined {
   if (partitions === shards) return undefined
   return `The topic '${topic}' has ${partitions} partitions, and is read by ${shards} shards; give lead() as many shards as there are partitions`

@@ -1,4 +1,4 @@
-/** `read` and `table` of one shard: the door of this folder. */
+/** Implements `read` and `table` of one shard. */
 
 import { deferred } from '../../base/deferred.js'
 import { coordinationError, isCoordinationError } from '../../base/errors.js'
@@ -18,24 +18,23 @@ import { tableOf } from './table.js'
 export interface ReadShard {
   readonly name: string
   readonly number: number
-  /** The number of shards in its set. */
   readonly shards: number
-  /** Ends every read with its reason. */
+  /** When this signal aborts, every read throws its reason. */
   readonly signal: AbortSignal
-  /** Calls `noteSettled`, as every send with offsets does. */
+  /** Commits offsets without records. Like every send with offsets, it must call `noteSettled`. */
   commit(offsets: GuardedOffsets): Promise<unknown>
   /** Resolves when the sends that are in flight now have settled. */
   sendsSettled(): Promise<unknown>
 }
 
-/** Kafka forgets an offset after 7 days without a commit. The first one comes early, because a term may never last a day. */
+/** When to recommit an offset, which Kafka expires after 7 days. The first time is early, as terms may be short. */
 const refreshMs = { first: 60_000, later: 24 * 60 * 60_000 }
 
 export class ShardReader {
   readonly #reading: Reading
   readonly #shard: ReadShard
   readonly #cursors = new Set<Cursor>()
-  /** Resolves when a loop may have something to do. */
+  /** Wakes the read loops when records arrive, a send settles or a signal aborts. */
   #change = deferred<void>()
 
   constructor(reading: Reading, shard: ReadShard) {
@@ -43,7 +42,7 @@ export class ShardReader {
     this.#shard = shard
   }
 
-  /** Ends only by a throw: the signal's reason, `CONFIG` for a wrong use, `TRANSACTION_ABORTED` after a failed send, or why Kafka refuses. */
+  /** Never returns. @throws the signal's reason; `CONFIG`; `TRANSACTION_ABORTED` after a failed send; Kafka's errors */
   async *read(topics: readonly string[], groupId: string): AsyncGenerator<Batch> {
     const group = this.#reading.group(groupId)
     const { signal, end } = this.#scope()
@@ -72,13 +71,12 @@ export class ShardReader {
     }
   }
 
-  /** Throws as `read`. */
   async table(topic: string): Promise<Map<string, Buffer>> {
     const { services, fetcher } = this.#reading
     const { signal, end } = this.#scope()
     try {
       const source = await this.#openSource(topic, signal)
-      // Another member's open transaction may hide records that the last owner has committed behind it. So the end is not the last stable offset.
+      // Read to the high watermark: the last stable offset may be below records that the last owner committed.
       const [first, last] = await Promise.all([
         offsetAt(services, source, 'earliest'),
         offsetAt(services, source, 'latest'),
@@ -134,10 +132,10 @@ export class ShardReader {
   async #openSource(topic: string, signal: AbortSignal): Promise<Source> {
     const { services, stalls } = this.#reading
     const { name, number, shards } = this.#shard
-    // Sends in flight decide where a loop begins, and what a table has.
+    // Await sends in flight, because they may change the group's offset or the table's content.
     await this.#shard.sendsSettled()
     signal.throwIfAborted()
-    // Asking for more partitions than there can be gets a fresh count.
+    // Asking for infinitely many partitions bypasses the cached count.
     const counting = partitionCountOf(
       services,
       topic,
@@ -160,7 +158,7 @@ export class ShardReader {
     }
   }
 
-  /** Everything that a call opens ends with this signal, also where the user abandons the loop. */
+  /** A signal that cleans up all that one `read` or `table` call opens, even if the user abandons the loop. */
   #scope(): { readonly signal: AbortSignal; readonly end: (reason?: Error) => void } {
     const ending = new AbortController()
     const { signal, unlink } = linkedSignal([this.#shard.signal, ending.signal])
@@ -182,7 +180,7 @@ export class ShardReader {
   }
 }
 
-/** A missing READ is `UNAUTHORIZED`, also where the reader's look at the topic or its commit is refused before its first fetch. */
+/** Unwraps `UNAUTHORIZED`, so a missing permission gives the same error from a lookup or commit as from a fetch. */
 function throwAsReader(error: unknown): never {
   throw isCoordinationError(error, 'REFUSED') && isCoordinationError(error.cause, 'UNAUTHORIZED') ? error.cause : error
 }

@@ -1,4 +1,4 @@
-/** A partition that a shard reads, and the questions about it that are repeated until Kafka answers. */
+/** A partition that a shard reads, and lookups of its leader and offsets that retry until Kafka answers. */
 
 import { withSignal } from '../../base/linked-signal.js'
 import type { Services } from '../../client/internals.js'
@@ -9,7 +9,7 @@ import { retry, untilAborted } from '../../cluster/retry.js'
 import type { Cause, NoteStall } from './stalls.js'
 
 export interface Source extends TopicPartition {
-  /** Ends every wait for the partition. */
+  /** Cancels all requests and retries for the partition. */
   readonly signal: AbortSignal
   readonly noteStall: NoteStall
 }
@@ -22,12 +22,11 @@ export function unavailable({ topic }: Source): Cause {
   return { reason: 'unavailable', text: `Kafka does not answer for a partition of '${topic}', or the topic is gone` }
 }
 
-/** The deadline of a request that is sent now. */
 export function oneRequest({ runtime, settings }: Services): { readonly expiresAt: number } {
   return { expiresAt: runtime.monotonicNow() + settings.requestTimeoutMs }
 }
 
-/** Repeats `ask` after each failure that may pass. @throws the signal's reason; a refusal for good */
+/** Retries `ask` after each retriable failure. @throws the signal's reason; a permanent error */
 export async function persist<T>({ runtime }: Services, source: Source, ask: () => Promise<T>): Promise<T> {
   const check = (error: unknown): void => {
     checkRetriable(error, readingOf(source))

@@ -1,22 +1,21 @@
-/** Reports why readers wait, once a wait has lasted for 5 s: in the log, on a diagnostics channel, and for `health`. */
+/** Reports a reader that has been stalled for 5 s: in the log, on a diagnostics channel, and in `health`. */
 
 import type { Runtime, Timer } from '../../base/runtime.js'
 import type { DiagnosticMessages, Diagnostics } from '../../telemetry/diagnostics.js'
 
 export interface Cause {
   readonly reason: DiagnosticMessages['shard-waiting']['reason']
-  /** Completes "Reading waits, because". Causes with the same text are the same. */
+  /** Completes the sentence "Reading waits, because". Causes are compared by this text. */
   readonly text: string
-  /** Asks the cluster for a further sentence. Never rejects. */
+  /** Fetches details for the warning. Never rejects. */
   readonly inquire?: () => Promise<string>
 }
 
-/** Notes why one reader waits now; undefined = it does not wait. */
+/** Records why a reader is stalled, or with undefined that it no longer is. */
 export type NoteStall = (cause: Cause | undefined) => void
 
 interface Stall {
   readonly cause: Cause
-  /** Monotonic ms. */
   readonly since: number
   readonly timer: Timer
 }
@@ -27,7 +26,7 @@ export class Stalls {
   readonly #fleet: string
   readonly #runtime: Runtime
   readonly #diagnostics: Diagnostics
-  /** The oldest comes first. */
+  /** The current stalls that have lasted for 5 s, oldest first. */
   readonly #reported = new Set<Stall>()
 
   constructor(fleet: string, runtime: Runtime, diagnostics: Diagnostics) {
@@ -43,7 +42,7 @@ export class Stalls {
     return `Reading has waited for ${ms} ms, because ${oldest.cause.text}`
   }
 
-  /** The caller has to note undefined in the end. */
+  /** Tracks one reader. When the reader ends, call the result with undefined to cancel its timer. */
   track(shard: string, topic: string): NoteStall {
     let current: Stall | undefined
     const emit = ({ reason }: Cause, state: 'began' | 'ended'): void =>
@@ -63,7 +62,7 @@ export class Stalls {
     }
   }
 
-  /** A cause that holds up many shards is logged once. */
+  /** Logs each cause once, however many shards it stalls. */
   async #report(stall: Stall): Promise<void> {
     const { text, inquire } = stall.cause
     const isKnown = [...this.#reported].some(({ cause }) => cause.text === text)

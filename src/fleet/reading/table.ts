@@ -16,7 +16,7 @@ export async function tableOf(
       const text = bytes.toString()
       const [table, name] = bytes.equals(Buffer.from(text)) ? [byText, text] : [byHex, bytes.toString('hex')]
       table.delete(name)
-      // A copy, because a view would keep its whole batch in memory.
+      // Copy the value, because a slice would keep its whole batch in memory.
       if (value !== null) table.set(name, Buffer.from(value))
     }
   }

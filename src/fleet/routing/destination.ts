@@ -15,7 +15,7 @@ export interface Target {
   readonly url: URL | undefined
 }
 
-/** No process has begun with the request. `why` goes to any caller, so it names no member and no address. */
+/** No process has begun to handle the request. `why` is sent to clients, so it names no member or address. */
 export interface Unserved {
   readonly kind: 'unserved'
   readonly why: string
@@ -26,7 +26,7 @@ export interface RouteContext {
   readonly policy: Placement
   readonly placements: RecentPlacements
   readonly trail: Trail
-  /** Members that did not take the request from this process. */
+  /** The members that this process has already tried for the request, without success. */
   readonly tried: readonly MemberId[]
   isExpired(member: MemberId): boolean
   readonly wallNow: number
@@ -41,7 +41,7 @@ export function destinationOf(view: FleetView, entity: EntityName, context: Rout
   if (owner === undefined) return placeOf(view, entity, context)
   const { member, session } = owner
   if (member === undefined || session === undefined) return unserved('its owner cannot be read from the log')
-  if (context.isExpired(member)) return unserved("its owner's lease has run out")
+  if (context.isExpired(member)) return unserved("its owner's lease has expired")
   const url = urlOf(view, member)
   if (!context.tried.includes(member)) return { kind: 'member', member, session, url }
   if (member === context.self) return unserved('it is being started or handed over')
@@ -55,7 +55,7 @@ function placeOf(view: FleetView, entity: EntityName, context: RouteContext): Ta
   const target = context.placements.place(view, entity, {
     policy,
     asked: self,
-    // After one connection has failed, the caller is not made to wait for another.
+    // After one failed attempt, prefer this member, so that the caller does not wait for another connection.
     isNamed: trail.named === sessionOf(view, self) || tried.length > 0,
     isOut: (member) => tried.includes(member) || context.isExpired(member) || isReported(member),
     wallNow,
@@ -64,7 +64,7 @@ function placeOf(view: FleetView, entity: EntityName, context: RouteContext): Ta
   return { kind: 'member', member: target.member, session: target.session, url: urlOf(view, target.member) }
 }
 
-/** Each address is parsed once, and not for each request. */
+/** Caches parsed addresses, to avoid parsing one for each request. */
 const urls = new WeakMap<MemberRow, URL | undefined>()
 
 function urlOf(view: FleetView, member: MemberId): URL | undefined {

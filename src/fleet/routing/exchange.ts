@@ -1,4 +1,4 @@
-/** A request that this process has received, with its response: when it is over, and the answers that the library gives itself. */
+/** Helpers for an incoming HTTP request and its response: detecting their end, and sending the library's replies. */
 import type { IncomingMessage, OutgoingHttpHeaders, ServerResponse } from 'node:http'
 import type { Socket } from 'node:net'
 import { whenAborted } from '../../base/linked-signal.js'
@@ -8,20 +8,20 @@ export interface Exchange {
   readonly response: ServerResponse
 }
 
-/** The path and query as the caller sent them. Mounted routers of Express and `rewriteUrl` of Fastify change `url`, and will do so again on the owner. */
+/** The original path and query. Express routers and Fastify's `rewriteUrl` change `url`, as the owner's will too. */
 export function sentUrl(request: IncomingMessage & { readonly originalUrl?: string }): string {
   return request.originalUrl ?? request.url ?? '/'
 }
 
-/** Whether the caller has gone, or has been answered by somebody else, such as a time-out of the server. */
+/** Whether the client has disconnected, or other code, such as a server timeout, has already responded. */
 export function isOver({ request, response }: Exchange): boolean {
   return response.destroyed || response.writableEnded || request.socket.destroyed
 }
 
-/** Calls `callback` when an exchange ends that is not over yet. It may be called twice. */
+/** Calls `callback`, possibly twice, when the response or connection closes. The exchange must not be over yet. */
 export function whenOver({ request, response }: Exchange, callback: () => void): void {
   response.once('close', callback)
-  // A pipelined response has no socket until its turn, and does not hear that the connection has closed.
+  // A pipelined response has no socket until its turn, and so emits no `close` if the connection closes.
   if (response.socket === null) response.once('close', whenAborted(closingOf(request.socket), callback))
 }
 
@@ -36,7 +36,7 @@ function closingOf(socket: Socket): AbortSignal {
   return closing.signal
 }
 
-/** Answers with a sentence. An answer that has begun is cut off, so that the caller cannot take it for whole. */
+/** Sends a plain-text reply. If a response has begun, destroys it, so the client cannot take it for complete. */
 export function reply(exchange: Exchange, status: number, sentence: string, headers: OutgoingHttpHeaders = {}): void {
   const { response } = exchange
   if (isOver(exchange)) return

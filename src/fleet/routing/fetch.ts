@@ -6,7 +6,7 @@ import type { EntityName } from '../../format/fleet/names.js'
 import type { Hop, Router } from './router.js'
 import { noTrail, routeField, unreachableField } from './trail.js'
 
-/** Signals stay linked to a body while it can be read. A body that the caller ignores never ends, so only the garbage collector can tell. */
+/** Unlinks a request's signals when its response body is garbage-collected, since an unread body never ends. */
 const bodies = new FinalizationRegistry<() => void>((unlink) => unlink())
 
 export async function fetchFromOwner(
@@ -15,7 +15,7 @@ export async function fetchFromOwner(
   path: string,
   init: RequestInit,
 ): Promise<Response> {
-  // Any other text behind the member's address could name another host.
+  // Without the leading slash, the path could change the host when it is appended to the member's address.
   if (typeof path !== 'string' || !path.startsWith('/')) {
     throw badValueError('path', path, 'a path that begins with a slash, such as /tenants/acme')
   }
@@ -26,7 +26,7 @@ export async function fetchFromOwner(
   return delivery.result
 }
 
-/** Undefined = the member took no connection, and the request can go elsewhere. */
+/** Resolves with undefined if connecting failed, so that the request can safely go to another member. */
 async function send(entity: EntityName, hop: Hop, path: string, init: RequestInit): Promise<Response | undefined> {
   const { redirect = 'manual', body } = init
   const { origin } = hop.url
@@ -44,7 +44,7 @@ async function send(entity: EntityName, hop: Hop, path: string, init: RequestIni
     init.signal?.throwIfAborted()
     const cause = error === hop.silence?.reason ? error : networkFailureIn(error)
     if (!(cause instanceof Error)) throw error
-    // With `follow`, the connection that failed may be one after the owner's answer.
+    // With `follow`, the failed connection may be to a redirect target, after the owner has handled the request.
     if (!isConnectFailure(cause) || redirect === 'follow') {
       const message = `The request for '${entity}' to ${origin} broke off: ${cause.message}. Its outcome is unknown, so it was not sent again`
       throw coordinationError('TRANSPORT', message, { retriable: false }, { cause })

@@ -1,4 +1,4 @@
-/** `Fleet.forward`: lets a request in if this process serves its entity, and answers it otherwise. */
+/** Implements `Fleet.forward`: leaves a request to the app if this process owns its entity, or else proxies it. */
 import { badValueError } from '../../base/config-errors.js'
 import { coordinationError, isCoordinationError } from '../../base/errors.js'
 import { type EntityName, type FleetName, parseEntityName } from '../../format/fleet/names.js'
@@ -13,17 +13,16 @@ export interface ForwardOptions {
   readonly redirect?: boolean | undefined
 }
 
-/** The parts of a fleet that `forward` works with. */
 export interface Forwarder {
   readonly fleet: FleetName
   readonly router: Router
-  /** Keeps the entity in this process until `close`, and claims it if it is vacant. Undefined = this process is no member. */
+  /** Keeps the entity here until `close`, claiming it if vacant. Undefined if this process is not a member. */
   hold(entity: EntityName): Promise<{ close(): Promise<void> } | undefined>
 }
 
 type Outcome = 'let-in' | 'answered'
 
-/** These say that this process cannot serve the entity now. Any other error is the program's to handle. */
+/** Error codes that mean that this process cannot serve the entity right now. Other errors are thrown to the app. */
 const passingCodes = new Set([
   'NOT_OWNER',
   'TRANSPORT',
@@ -48,7 +47,7 @@ export async function forward(
   if (entity === undefined) return true
   const url = sentUrl(exchange.request)
   const { headers } = exchange.request
-  // A request that was forwarded comes from a caller that may not reach the members.
+  // Never redirect a request that was already forwarded: its client may be unable to reach the members.
   const mayRedirect = redirect && url.startsWith('/') && headers[routeField] === undefined
   try {
     const delivery = await forwarder.router.deliver<Outcome>(entity, trailOf(url, headers), {
@@ -91,7 +90,7 @@ function replyUnserved(exchange: Exchange, why: string): void {
   reply(exchange, 503, `Nobody serves the entity now: ${why}. The request had no effect.`, { 'retry-after': '1' })
 }
 
-/** The name comes from the request, so a bad one is the caller's mistake and not the program's. */
+/** Replies 400 to an invalid entity name instead of throwing, because the name comes from the HTTP client. */
 function entityOrRefusal(fleet: FleetName, name: string, exchange: Exchange): EntityName | undefined {
   try {
     return parseEntityName(fleet, name)
@@ -102,7 +101,7 @@ function entityOrRefusal(fleet: FleetName, name: string, exchange: Exchange): En
   }
 }
 
-/** The owner checks too, so that a mistake shows on a developer's single process. */
+/** Runs even when nothing is forwarded, so that a mistake already shows in development with one process. */
 function checkCall(name: unknown, { request, response }: Exchange): void {
   if (typeof name !== 'string') throw badValueError('entity', name, 'the name of an entity, as a text')
   if (request?.httpVersionMajor !== 1 || typeof response?.writeHead !== 'function') {

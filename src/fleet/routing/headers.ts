@@ -1,27 +1,27 @@
-/** The headers that a forwarded request and its answer carry: all but those that concern one connection (RFC 9110, section 7.6.1). */
+/** Copies the headers of a forwarded request and its response, except hop-by-hop ones (RFC 9110, section 7.6.1). */
 import type { IncomingMessage } from 'node:http'
 import type { Hop } from './router.js'
 import { routeField, unreachableField } from './trail.js'
 
 const hopByHop = ['connection', 'keep-alive', 'proxy-connection', 'te', 'trailer', 'upgrade']
-/** Node has answered `expect` already. The others are written anew. */
+/** Request headers that are not copied. Node has answered `expect` already, and the last three are set anew. */
 const notInRequests = new Set([...hopByHop, 'expect', 'x-forwarded-for', routeField, unreachableField])
 const notInAnswers = new Set([...hopByHop, 'transfer-encoding'])
-/** `Connection` cannot remove these. Without its framing, the owner would read a body as a further request. */
+/** Kept even if `Connection` lists them. Without `transfer-encoding` the owner would parse a body as a request. */
 const essential = new Set(['host', 'transfer-encoding'])
 
 export function hasBody({ headers }: IncomingMessage): boolean {
   return headers['transfer-encoding'] !== undefined || Number(headers['content-length'] ?? 0) > 0
 }
 
-/** Names and values in turn, as the caller sent them. */
+/** The headers to forward, as a flat list of names and values like `rawHeaders`. */
 export function requestHeaders(request: IncomingMessage, { url, route, unreachable }: Hop): string[] {
   const { headers, method, socket } = request
   const list = [routeField, route]
   forEachEndToEnd(request, notInRequests, (name, value) => list.push(name, value))
   if (unreachable !== '') list.push(unreachableField, unreachable)
   if (headers.host === undefined) list.push('host', url.host)
-  // Node would send an empty chunked body, for which servers demand a content type.
+  // Without a length, Node would send an empty chunked body, for which some servers demand a content type.
   const isUnframed = !hasBody(request) && headers['content-length'] === undefined
   if (isUnframed && method !== 'GET' && method !== 'HEAD') list.push('content-length', '0')
   const earlier = headers['x-forwarded-for']
@@ -30,7 +30,7 @@ export function requestHeaders(request: IncomingMessage, { url, route, unreachab
   return list
 }
 
-/** By name, so that they replace headers that middleware has set here and on the owner alike. */
+/** Returns an object rather than a list, so that the owner's headers replace those that local middleware has set. */
 export function answerHeaders(answer: IncomingMessage): Record<string, string | string[]> {
   const headers: Record<string, string | string[]> = Object.create(null)
   forEachEndToEnd(answer, notInAnswers, (name, value) => {

@@ -1,8 +1,8 @@
 /**
  * Streams one request to another member, and its answer back.
  *
- * Nothing is sent, and nothing of the body is read, before the connection stands. So a request that found no connection can still go elsewhere. Any
- * later failure is final, because the member may have begun with the request.
+ * Nothing is sent, and nothing of the body is read, before the connection stands. So a request that found no connection
+ * can still go elsewhere. Any later failure is final, because the member may have begun with the request.
  */
 import type { ClientRequest, IncomingMessage, OutgoingMessage } from 'node:http'
 import http from 'node:http'
@@ -13,16 +13,16 @@ import { answerHeaders, hasBody, requestHeaders } from './headers.js'
 import type { Hop } from './router.js'
 
 /**
- * `timeout` limits both connecting and the idle time of a connection. Node's servers close idle connections after 5 s, and a request that crosses
- * with that has an unknown outcome. Idle connections do not keep the process alive.
+ * `timeout` limits both connecting and the idle time of a connection. Node's servers close idle connections after 5 s,
+ * and a request that crosses with that has an unknown outcome. Idle connections do not keep the process alive.
  */
 const pooling = { keepAlive: true, timeout: 2_000 }
 const plain = { request: http.request, agent: new http.Agent(pooling), connected: 'connect' }
 const secure = { request: https.request, agent: new https.Agent(pooling), connected: 'secureConnect' }
-/** Browsers accept this much, and Node 16 KiB by default. */
+/** The limit on the owner's response headers: as much as browsers accept. Node's default is only 16 KiB. */
 const maxAnswerHeaderBytes = 256 * 1024
 
-/** Resolves with true when the exchange is over, and with false if the member took no connection. */
+/** Resolves with true when the exchange is over, and with false if connecting to the member failed. */
 export function relay(exchange: Exchange, hop: Hop): Promise<boolean> {
   const { request } = exchange
   const { protocol, hostname, port } = hop.url
@@ -71,7 +71,7 @@ function passBack(answer: IncomingMessage, exchange: Exchange): void {
     response.writeHead(answer.statusCode ?? 502, answerHeaders(answer))
     stream(answer, response)
   } catch {
-    // The server has answered meanwhile, or Node refuses to send what it has read.
+    // This server has already responded, or Node refuses to send the owner's status or headers.
     replyBroken(exchange)
   }
 }
@@ -80,16 +80,16 @@ function stream(from: IncomingMessage, to: OutgoingMessage): void {
   if (from.headers['content-length'] === undefined) {
     // Node reads headers as Latin-1, but `flushHeaders` writes them as UTF-8.
     if (from.rawHeaders.some((text) => /[\x80-\xff]/.test(text))) to.write('', 'latin1')
-    // The first chunk of a stream may come much later than its headers.
+    // Send the headers now, because the first chunk of a stream may come much later.
     to.flushHeaders()
     from.once('end', () => to.addTrailers(from.trailers))
   }
   from.pipe(to)
 }
 
-/** The owner may answer before it has the whole body. The rest is dropped, so that the caller's connection stays usable. */
+/** The owner may respond before it has the whole body. Discard the rest, to keep the client's connection usable. */
 function release(request: IncomingMessage, upstream: ClientRequest): void {
-  // This does nothing to a connection that is back in the pool.
+  // `destroy` does not affect a connection that is already back in the pool.
   upstream.destroy()
   if (!request.readableEnded) request.unpipe(upstream).resume()
 }

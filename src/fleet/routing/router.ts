@@ -1,7 +1,6 @@
 /**
- * Brings a request to the member that serves its entity, and chooses again where that member does not take it. `forward` and `fetch` do the sending.
- *
- * Every route ends: a process tries each member once, and a request is passed on five times at most.
+ * Picks the member for a request, and picks again if that member does not take it. `forward` and `fetch` send it.
+ * Routing cannot loop: a process tries each member once, and a request is forwarded at most five times.
  */
 
 import { withSignal } from '../../base/linked-signal.js'
@@ -18,21 +17,21 @@ import { RecentPlacements } from '../placement/recent-placements.js'
 import { destinationOf, type Unserved, unserved } from './destination.js'
 import { maxHops, routeText, type Trail } from './trail.js'
 
-/** One step to another process. */
+/** The data for forwarding a request to one other process. */
 export interface Hop {
   readonly url: URL
-  /** The two parts of the trail, as text. The second may be empty. */
+  /** The values of the headers `mandate-route` and `mandate-unreachable`. The second may be empty. */
   readonly route: string
   readonly unreachable: string
   /** Aborts when the member counts as dead. */
   readonly silence: AbortSignal | undefined
-  /** Logs why the member took no connection. Callers are not told. */
+  /** Logs why connecting to the member failed. The HTTP client never sees this error. */
   warnUnreachable(error: Error): void
 }
 
-/** Each resolves with undefined only if no process has begun with the request. */
+/** Delivers a request. Both functions may resolve with undefined only if it is safe to try another member. */
 export interface Carrier<T> {
-  /** Serves the request in this process. Without it, this process is called at its address like any other. */
+  /** Serves the request locally. If omitted, this process is called over HTTP like any other member. */
   readonly here?: () => Promise<T | undefined>
   readonly there: (hop: Hop) => Promise<T | undefined>
 }
@@ -41,7 +40,7 @@ export type Delivery<T> = { readonly kind: 'delivered'; readonly result: T } | U
 
 const maxAttempts = 5
 const warnEveryMs = 10_000
-/** A request waits so long for the end of the log. Then the view decides as it is. */
+/** How long a request waits for the log to be read to its end. After that it is routed by the stale view. */
 const catchUpMs = 1_000
 
 export class Router {
@@ -103,7 +102,7 @@ export class Router {
         })
         if (result !== undefined) return { kind: 'delivered', result }
         unreachable.unshift(url.origin)
-        // The owner may have left a moment ago.
+        // The unreachable owner may have just left, so read the newest rows before choosing again.
         if (log.ownerOf(entity)?.member === member) await this.#catchUp(log, signal)
       }
     }
@@ -130,8 +129,8 @@ export class Router {
   }
 
   /**
-   * Reads to an end that is asked for after this call. Waiting for the position in a trail could take for ever, since anybody can write one. Callers
-   * share the reads, so that a flood of requests keeps one request to the broker in flight.
+   * Reads the log to its current end, not to the position in the request's header, which anybody can forge and which
+   * may never be reached. Callers share reads, so a flood of requests keeps only one broker request in flight.
    */
   async #catchUp(log: FleetLog, signal: AbortSignal | undefined): Promise<void> {
     const { runtime } = this.#client.services

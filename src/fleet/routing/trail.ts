@@ -1,7 +1,7 @@
 /**
- * The trail of a request: what the processes before this one found out. It travels in two headers, and in the query of a redirect.
+ * A request's trail is the routing state from earlier hops. It travels in two headers, or in a redirect's query.
  *
- * Any caller can write a trail. So it names no address to call and decides no ownership, and a part that makes no sense counts as left out.
+ * Any client can forge a trail. So it names no address to call and decides no ownership, and invalid parts are ignored.
  */
 import type { LogPosition } from '../log/fleet-log.js'
 
@@ -10,13 +10,13 @@ export const unreachableField = 'mandate-unreachable'
 export const maxHops = 5
 
 export interface Trail {
-  /** How often the request was passed on. */
+  /** How many times the request was forwarded. */
   readonly hops: number
-  /** The session of the member that the last process chose. */
+  /** The session of the member to which the previous process routed the request. */
   readonly named?: bigint
-  /** How far that process had read the fleet's log. */
+  /** How far the previous process had read the fleet's log. */
   readonly position?: LogPosition
-  /** Addresses that took no connection. */
+  /** Addresses to which earlier processes could not connect. */
   readonly unreachable: readonly string[]
 }
 
@@ -42,13 +42,13 @@ export function trailOf(url: string, headers: Readonly<Record<string, string | s
   return { hops: Number(hops), named: BigInt(named), position: { offset: BigInt(offset), topicId }, unreachable }
 }
 
-/** The path and query with this route in place of an earlier one. The caller's own query keeps its bytes. */
+/** Sets or replaces the route parameter in a URL, leaving the rest of the query byte for byte as it is. */
 export function withRoute(url: string, route: string): string {
   const bare = url.replace(routeInQuery, '')
   return `${bare}${bare.includes('?') ? '&' : '?'}${routeField}=${route}`
 }
 
-/** Undefined for a text that is no HTTP address. */
+/** The origin of an HTTP or HTTPS URL; undefined for any other text. */
 export function originOf(address: string | undefined): string | undefined {
   const url = address !== undefined && URL.canParse(address) ? new URL(address) : undefined
   return url?.protocol === 'http:' || url?.protocol === 'https:' ? url.origin : undefined

@@ -1,4 +1,4 @@
-/** Applies the fair share to a fleet's view: who takes part in a set, and which number of shards is in force. Pure. */
+/** Computes which member should own each shard of a set, and which shard count applies when members disagree. */
 
 import { share } from '../../base/share.js'
 import type { MemberRow } from '../../format/fleet/member.js'
@@ -6,7 +6,7 @@ import { type EntityName, isShard } from '../../format/fleet/names.js'
 import type { MemberId } from '../../format/names.js'
 import { type FleetView, ownerOf, sessionOf } from '../log/fleet-view.js'
 
-/** A member whose row lists the set. */
+/** A member that serves the set of shards, according to its row. */
 export interface Participant {
   readonly member: MemberId
   readonly session: bigint
@@ -15,9 +15,9 @@ export interface Participant {
 }
 
 export interface Plan {
-  /** The owner that each shard should have. Empty unless the number in force is that of the planner. */
+  /** The intended owner of each shard. Empty if this member's shard count differs from `inForce`. */
   readonly targets: readonly (MemberId | undefined)[]
-  /** The number of shards that may be served now. */
+  /** The shard count that applies now. Members configured with another count must wait. */
   readonly inForce: number | undefined
   readonly isAnyOwned: boolean
 }
@@ -25,11 +25,11 @@ export interface Plan {
 export interface PlanContext {
   /** Leaves out members for reasons that the view does not show, such as an expired lease. */
   isOut(member: MemberId): boolean
-  /** Whether a member has joined lately. Mixed versions are a deploy only then. */
+  /** Whether a member has joined recently. Only then do mixed versions count as a deploy. */
   readonly isJoinRecent: boolean
 }
 
-/** The oldest session comes first. */
+/** The members that serve the set, oldest session first. */
 export function participantsIn(view: FleetView, set: string): readonly Participant[] {
   const participants = [...view.members.newest].flatMap(([member, { row }]) => {
     const session = sessionOf(view, member)
@@ -44,7 +44,7 @@ export function parseShardName(name: EntityName): { readonly set: string; readon
   return { set: name.slice(1, slash), number: Number(name.slice(slash + 1)) }
 }
 
-/** Whether a shard of the set has an owner that does not list the set with this number. A member stops listing a set before its work has ended. */
+/** Whether a shard's owner lists another shard count, or none: a member unlists a set before its work has ended. */
 export function isOwnedUnderOtherNumber(view: FleetView, set: string, shards: number): boolean {
   return [...view.entities.newest.keys()].some((name) => {
     const owner = isShard(name) && parseShardName(name).set === set ? ownerOf(view, name)?.member : undefined
@@ -61,7 +61,7 @@ export function planOf(
   const owners = names.map((name) => ownerOf(view, name)?.member)
   const owning = new Set(owners)
   const isAnyOwned = owners.some((owner) => owner !== undefined)
-  // Owners decide, so a member with the old number that restarts during a deploy does not change the number in force.
+  // The oldest owner's count applies, so a member that restarts with the old count during a deploy cannot revert it.
   const inForce = (participants.find(({ member }) => owning.has(member)) ?? participants[0])?.shards
   if (inForce !== names.length) return { targets: [], inForce, isAnyOwned }
   const taking = participants.filter(

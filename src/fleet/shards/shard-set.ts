@@ -1,4 +1,4 @@
-/** One set of shards as a call of `lead` names it, and its plan by the member's view and clock. */
+/** One set of shards, as passed to `lead`, with the cached plan of who should own each shard. */
 import { badValueError } from '../../base/config-errors.js'
 import { checkWork } from '../../base/option-checks.js'
 import type { Services } from '../../client/internals.js'
@@ -11,16 +11,14 @@ import type { Work } from './worker.js'
 
 export interface SetDefinition {
   readonly name: string
-  /** The names of the shards, by their numbers. */
   readonly shards: readonly EntityName[]
   readonly work: Work
 }
 
 const maxShards = 10_000
-/** Members that start together find each other in this time, so that the first does not take everything. */
+/** How long to wait before claiming shards of an unowned set, so that members starting together share them. */
 export const coldStartMs = 1_000
 
-/** @throws `CONFIG` */
 export function defineSet(fleet: FleetName, name: string, shards: number, work: Work): SetDefinition {
   if (!Number.isInteger(shards) || shards < 1 || shards > maxShards) {
     throw badValueError('shards', shards, `a whole number from 1 to ${maxShards}`)
@@ -64,7 +62,7 @@ export class ShardSet {
     return this.#plan.targets[number]
   }
 
-  /** Plans without this member from now on. */
+  /** Excludes this member from the plan, so that its shards go to others. */
   stop(): void {
     this.#isStopped = true
     this.forgetPlan()

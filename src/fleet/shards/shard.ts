@@ -1,4 +1,4 @@
-/** The handle that one call of the user's work gets. It ends with that call, so a call that has failed cannot write beside the next one. */
+/** The handle for one call of the user's `work`. It ends with the call, which thus cannot write during a retry. */
 import { badValueError } from '../../base/config-errors.js'
 import { isCoordinationError } from '../../base/errors.js'
 import { linkedSignal } from '../../base/linked-signal.js'
@@ -16,32 +16,33 @@ export interface Shard extends Ownership {
   /** The shard's number, from 0. `read` and `table` read the partition of this number. */
   readonly number: number
   /**
-   * Reads the shard's partition of each topic: committed messages only, from the group's offset on. A new group begins with the oldest message. The loop
-   * ends when the shard is to move; return then. The loop throws when the shard was lost.
+   * Reads the shard's partition of each topic: committed messages only, from the group's offset on. A new group begins
+   * with the oldest message. The loop ends when the shard is to move; return then. The loop throws when the shard was
+   * lost.
    *
-   * The next batch comes when the shard's sends have settled. The loop throws instead if a send with its offsets has failed, and no later one has committed them.
-   * Reading waits while consumers of the same group run.
+   * The next batch comes when the shard's sends have settled. The loop throws instead if a send with its offsets has
+   * failed, and no later one has committed them. Reading waits while consumers of the same group run.
    */
   read(topics: string | readonly string[], options: { readonly groupId: string }): AsyncIterable<Batch>
   /**
-   * The newest value of each key in the shard's partition, in the order in which these values were written. Deleted keys are left out. The map has
-   * everything that earlier owners committed. The whole partition is read, so the topic should be compacted.
+   * The newest value of each key in the shard's partition, in the order in which these values were written. Deleted
+   * keys are left out. The map has everything that earlier owners committed. The whole partition is read, so the topic
+   * should be compacted.
    *
    * @throws the reason of `signal` when the shard is to move, or was lost; `FORMAT` for a key that is not UTF-8.
    */
   table(topic: string): Promise<Map<string, Buffer>>
 }
 
-/** One term of a shard. */
 export interface ShardTerm {
   readonly ownership: Ownership
   readonly number: number
   readonly shards: number
   readonly reading: Reading
   readonly traffic: Traffic
-  /** Aborts when the shard is to move in order. */
+  /** Aborts when a planned handoff of the shard begins. */
   readonly moving: AbortSignal
-  /** Hears of a mistake that no further call of the work can fix. */
+  /** Called with a `CONFIG` error from `read` or `table`, which restarting the work cannot fix. */
   misused(error: Error): void
 }
 
@@ -76,7 +77,7 @@ export function openShard(term: ShardTerm): { readonly shard: Shard; close(reaso
       reader.noteSettled(offsets)
       return positions
     } catch (error) {
-      // A second send might double the batch. The next call of the work learns the outcome from the group's offset.
+      // Resending could duplicate the batch, so close the handle. The restarted work reads on from the group's offset.
       if (isCoordinationError(error, 'COMMIT_UNKNOWN')) closed.abort(error)
       reader.noteSettled(offsets, { error })
       throw error
@@ -97,7 +98,7 @@ export function openShard(term: ShardTerm): { readonly shard: Shard; close(reaso
       return await sending.finally(() => sends.delete(sending))
     },
     async *read(topics, options) {
-      // A work that reads again and again would spin, and block the process.
+      // Throw rather than end again: work that calls `read` in a loop would spin and block the event loop.
       if (hasLoopEndedForMove) throw moving.reason
       try {
         for await (const batch of reader.read(listOfTopics(topics), groupIdIn(options))) {

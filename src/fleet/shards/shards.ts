@@ -1,8 +1,9 @@
 /**
- * The shards of one member: it claims the vacant ones that the plan gives to it, and hands off those that the plan gives to others.
+ * The shards of one member: it claims the vacant ones that the plan gives to it, and hands off those that the plan
+ * gives to others.
  *
- * A shard is an entity that never goes idle, so claims, handoffs and losses are those of `ServedEntities`. Members that plan differently cost a move,
- * and never make two owners.
+ * A shard is an entity that never goes idle, so claims, handoffs and losses are those of `ServedEntities`. Members that
+ * plan differently cost a move, and never make two owners.
  */
 
 import { deferred } from '../../base/deferred.js'
@@ -21,7 +22,7 @@ import { parseShardName } from './plan.js'
 import { coldStartMs, type SetDefinition, ShardSet } from './shard-set.js'
 import { Worker } from './worker.js'
 
-/** The first regular round ends the wait of a cold start. */
+/** Equal to `coldStartMs`, so that the first periodic round runs just when that wait ends. */
 const roundIntervalMs = coldStartMs
 
 export class Shards {
@@ -30,7 +31,7 @@ export class Shards {
   readonly #reading: Reading
   readonly #terms: ServedEntities<void>
   readonly #sets = new Map<string, ShardSet>()
-  /** Until the work has settled, which after a loss is later than the end of its term. */
+  /** A worker stays here until its work has settled, which after a lost lease is later than the end of its term. */
   readonly #workers = new Map<string, Worker>()
   readonly #moving = new Set<EntityName>()
   readonly #closed = new AbortController()
@@ -62,7 +63,7 @@ export class Shards {
       warn: (entity, error, message) => services.diagnostics.warn({ fleet, entity, err: error }, message),
       ended: ({ name, term }) => {
         this.#moving.delete(name)
-        // A claim that has failed waits for the next regular round.
+        // A term of -1 means that the claim failed. It is retried in the next periodic round, not at once.
         if (term >= 0n) this.#replan()
       },
     })
@@ -131,7 +132,7 @@ export class Shards {
     return this.#terms.isLeaving || this.#closed.signal.aborted
   }
 
-  /** Tells the other members which sets this one serves. */
+  /** Publishes in the member's row which sets it serves. */
   #announce(): void {
     if (this.#isLeaving) return
     const served = [...this.#sets.values()].filter(({ isStopped }) => !isStopped)
@@ -159,7 +160,7 @@ export class Shards {
     })
   }
 
-  /** Runs after each change of the view, and each second, because a plan also depends on the time. */
+  /** Claims and hands off shards to match the plan. Runs on view changes, and each second as plans depend on time. */
   #round(): void {
     this.#nextRound ??= this.#services.runtime.setTimer(roundIntervalMs, () => {
       this.#nextRound = undefined
@@ -179,7 +180,7 @@ export class Shards {
       .map((entity) => ({ entity, to: () => this.#targetOf(entity) }))
     for (const { entity } of moves) {
       this.#moving.add(entity)
-      // All stop at once, so that their last sends share a transaction.
+      // Stop all workers at once, so that their last sends share a transaction.
       this.#workers.get(entity)?.stop()
     }
     const reason = this.#member.facts.isDraining ? 'drain' : 'share'
@@ -191,7 +192,7 @@ export class Shards {
     await this.#workers.get(name)?.settled
     const { set, number } = this.#find(name)
     if (ownership.signal.aborted || this.#moving.has(name)) return
-    // Another member may hand a shard over before it has heard that this one serves the set no more.
+    // Another member may hand over a shard before it has read that this member no longer serves the set.
     if (set?.targetOf(number) !== this.#member.member) return this.#handOff([name])
     const { shards, work } = set.definition
     const worker = new Worker(

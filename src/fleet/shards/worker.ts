@@ -8,9 +8,9 @@ import { openShard, type Shard, type ShardTerm } from './shard.js'
 
 export type Work = (shard: Shard) => Promise<void>
 
-/** Stretches the back-off of requests to pauses from 0.1 to 10 s. */
+/** Scales the backoff of requests to restart delays of 0.1 to 10 s. */
 const pauseFactor = 10
-/** A call that runs for so long ends a row of failures. */
+/** A call of the work that runs this long resets the count of failures. */
 const recoveredMs = 10_000
 
 export class Worker {
@@ -18,7 +18,7 @@ export class Worker {
   readonly settled: Promise<void>
   readonly #term: ShardTerm
   readonly #moving = new AbortController()
-  /** A row of failures. The times are monotonic ms. */
+  /** The current streak of consecutive failures. The times are monotonic ms. */
   #failures: { readonly count: number; readonly since: number; retriedAt?: number } | undefined
 
   constructor(term: Omit<ShardTerm, 'moving'>, work: Work) {

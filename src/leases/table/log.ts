@@ -10,11 +10,11 @@ import { decoded, forgetBelow, type TakenRecord } from '../../table/rows.js'
 import { type TableRules, TableView } from '../../table/table-view.js'
 import { dateBy, type Entry, emptyStoreView, finishRead, rowName, type StoreView, takeStoreRecord } from './view.js'
 
-/** Each is called in the tick in which records were read. */
+/** Both methods are called synchronously when records are read. */
 export interface RowListener {
-  /** The row may have changed. Undefined: it is gone, or cannot be read. */
+  /** Called when a row may have changed. `entry` is undefined if the row was deleted or cannot be decoded. */
   changed(name: string, entry: Entry | undefined): void
-  /** The topic is no longer the one that was read; `error` is `TOPIC`. */
+  /** Called with a `TOPIC` error when the topic was deleted or recreated. */
   ended(error: CoordinationError): void
 }
 
@@ -25,7 +25,7 @@ export interface OwnRow {
   committedAt: bigint | undefined
 }
 
-/** The rules of the store's rows. A class, because the rules also date rows and recognise those of this process. */
+/** Applies records to the view. It has state, to estimate the age of rows and recognise this process's own. */
 class StoreRules implements TableRules<StoreView, string> {
   readonly ownRows = new Map<bigint, OwnRow>()
   readonly #runtime: Runtime
@@ -69,9 +69,8 @@ class StoreRules implements TableRules<StoreView, string> {
   }
 }
 
-/** The keys are those of `rowName`. */
 export class StoreLog extends TableView<StoreView, string> {
-  /** By offset. The writer of a row adds and removes it. */
+  /** This process's rows that are being committed, by offset. `Swaps` adds and removes them. */
   readonly ownRows: Map<bigint, OwnRow>
   readonly #rules: StoreRules
 
@@ -82,7 +81,7 @@ export class StoreLog extends TableView<StoreView, string> {
     this.#rules = rules
   }
 
-  /** Fixes the age of the rows that are older than this reader, by the last record that was read. */
+  /** Makes the final estimate of the age of rows that predate this reader, from the last record's append time. */
   settleAges(): void {
     this.#rules.date(this.view)
     this.view.undated.clear()

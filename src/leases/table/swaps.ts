@@ -1,8 +1,8 @@
 /**
- * Compare-and-swap on the rows of one partition. Each swap is a claim: it is appended, read back, and committed only if the row that it replaces is
- * still the newest. So a late renewal or release cannot hide a new owner.
+ * Compare-and-swap on the rows of one partition. Each swap is a claim: it is appended, read back, and committed only if
+ * the row that it replaces is still the newest. So a late renewal or release cannot hide a new owner.
  *
- * A swap waits behind an open row of its key. If the writer of that row stands still, its transaction is aborted from here.
+ * A swap waits for an uncommitted row of the same key, and aborts that row's transaction if its writer stalls.
  */
 
 import { sleep } from '../../base/runtime.js'
@@ -16,18 +16,18 @@ import type { OwnRow, StoreLog } from './log.js'
 import { rowName } from './view.js'
 import type { Writer } from './writer.js'
 
-/** Makes the value of a row just before it is sent, again for each attempt. Null removes the row. */
+/** Builds a row's value just before each attempt to send it. Null deletes the row. */
 export type ValueMaker = () => Uint8Array | null
 
 interface Swap extends OwnRow {
   readonly name: string
   readonly key: Uint8Array
-  /** The offset of the row to replace; undefined = there is none. */
+  /** The offset of the row to replace; undefined if the key has no row. */
   readonly expected: bigint | undefined
   toString(): string
 }
 
-/** A time in which swaps wait without a break. Each has its own claims, so that past contention does not make its transactions small. */
+/** A period with swaps always pending. Each has a new `Claims`, so past contention does not shrink its batches. */
 interface Burst {
   readonly claims: Claims<Swap, 'replaced'>
   readonly swaps: Set<Swap>
@@ -47,8 +47,8 @@ export class Swaps {
   }
 
   /**
-   * Replaces the row that the view shows now, and resolves with the new row's offset. Undefined: another process was first. The caller runs one
-   * swap of a key at a time. Throws as `Claims.claim`.
+   * Replaces the row that the view shows now, and resolves with the new row's offset. Undefined: another process was
+   * first. The caller runs one swap of a key at a time. Throws as `Claims.claim`.
    */
   async swap(
     key: StoreKey,
@@ -115,7 +115,7 @@ export class Swaps {
     return burst
   }
 
-  /** Brokers abort an abandoned transaction only after its timeout and up to 10 s more. */
+  /** Aborts stalled transactions that block a swap. The broker would take their timeout and up to 10 s more. */
   async #clearTheWay({ swaps, over: { signal } }: Burst): Promise<void> {
     const { runtime, settings, diagnostics } = this.#services
     const patienceMs = settings.requestTimeoutMs / 2

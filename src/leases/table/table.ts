@@ -1,4 +1,4 @@
-/** The rows in one partition of the fleet topic as a table: read them, change one by what it holds, and sweep out those that ended long ago. */
+/** One partition of the fleet topic as a table: reads rows, updates them atomically, and deletes long-expired ones. */
 
 import { coordinationError, isCoordinationError } from '../../base/errors.js'
 import { withSignal } from '../../base/linked-signal.js'
@@ -13,17 +13,17 @@ import { Swaps, type ValueMaker } from './swaps.js'
 import { type Entry, endOf, entriesOf, hasDoubt, rowName } from './view.js'
 import type { Writer } from './writer.js'
 
-/** A row that cannot be read, as one of a later version, never runs out. */
+/** A row that cannot be decoded, such as one of a later version, never expires. */
 export type LiveRow = Entry | { readonly kind: 'unreadable' }
 
-/** Says what replaces a row; undefined leaves it alone. Asked again whenever the row has changed. */
+/** Returns the replacement for a row, or undefined to keep it. Called again if the row changes meanwhile. */
 export type Decision = (live: LiveRow | undefined) => ValueMaker | undefined
 
 export const tombstone: ValueMaker = () => null
 
-/** A row is removed this long after its end, and a table is searched for such rows this often. */
+/** A row is deleted this long after it has expired. Also the interval between sweeps for such rows. */
 const sweepMs = 60_000
-/** Leaves room in a transaction for the rows of callers. */
+/** The maximum of deletions per step of a sweep, which leaves room in a transaction for callers' rows. */
 const sweptAtOnce = 500
 const maxChanges = 100_000
 
@@ -32,7 +32,7 @@ export class Table {
   readonly #log: StoreLog
   readonly #writer: Writer
   readonly #swaps: Swaps
-  /** The end of the last change of each row that has one in flight, by `rowName`. */
+  /** By `rowName`, the promise of each row's last pending change. The next change of that row waits for it. */
   readonly #turns = new Map<string, Promise<unknown>>()
   #changes = 0
   #pause: Promise<void> | undefined
@@ -48,7 +48,7 @@ export class Table {
     this.#swaps = new Swaps(services, log, writer)
   }
 
-  /** Reads to an end that is asked for after this call. Callers that wait together share the request. */
+  /** Reads to the log's current end. Callers share the next request, but never one that is already in flight. */
   read(deadline: Deadline): Promise<void> {
     return this.#repeat(deadline, () => {
       this.#nextRead ??= this.#lastRead.then(() => {
@@ -72,7 +72,7 @@ export class Table {
     return [...(this.#log.view.scopes.get(scope) ?? [])].filter((entry) => now < endOf(entry))
   }
 
-  /** Resolves with the offset of the new row, or with undefined if `decide` wanted none. Changes of one row run in the order of their calls. */
+  /** Resolves with the new row's offset, or undefined if `decide` kept the row. A row's changes run in call order. */
   async change(
     key: StoreKey,
     author: object | undefined,
@@ -97,7 +97,7 @@ export class Table {
     }
   }
 
-  /** Removes the rows that `author` was the last to write. Waits for a sweep too, or processes with short lives would never finish one. */
+  /** Deletes the rows that `author` wrote last. Also awaits the sweep, or short-lived processes would finish none. */
   async removeRowsOf(author: object, deadline: Deadline): Promise<void> {
     const own = entriesOf(this.#log.view).filter((entry) => entry.author === author)
     await this.#remove(own, deadline)
@@ -126,13 +126,13 @@ export class Table {
     try {
       await this.#appendPadding()
     } catch (error) {
-      // A principal that may only read goes by the records of others.
+      // A client without write permission estimates the age of rows from the records of others.
       if (!isCoordinationError(error, 'UNAUTHORIZED')) throw error
     }
     this.#log.settleAges()
   }
 
-  /** A quiet log has no recent append time, so a reader that needs one writes a record that means nothing. */
+  /** Appends a meaningless record to learn the broker's current time, since a quiet log has no recent one. */
   async #appendPadding(): Promise<void> {
     const { topic, partition } = this.#log
     const written = await this.#writer.transact(async (transaction, deadline) => {
@@ -142,7 +142,7 @@ export class Table {
     await this.#log.readMarker(written.producerId, written.lastOffset(topic, partition) ?? 0n, this.#writer.deadline())
   }
 
-  /** Sweeps all groups and services of the partition, because nobody may be left of the one that a row belongs to. */
+  /** Deletes expired rows of all groups and services in the partition, as their own processes may all be gone. */
   async #sweepOut(): Promise<void> {
     const { runtime, diagnostics } = this.#services
     this.#sweepAt = Number.POSITIVE_INFINITY
@@ -156,7 +156,7 @@ export class Table {
     this.#sweepAt = runtime.monotonicNow() + sweepMs
   }
 
-  /** Leaves out rows that were replaced meanwhile. */
+  /** Deletes the rows, except those that were replaced meanwhile. */
   async #remove(entries: readonly Entry[], deadline: Deadline): Promise<void> {
     const isNewest = (entry: Entry): boolean => this.#log.view.rows.newest.get(rowName(entry))?.offset === entry.offset
     await Promise.all(
@@ -164,7 +164,7 @@ export class Table {
     )
   }
 
-  /** Repeats a step until the bound ends. An unknown commit may be repeated too: the next swap is judged behind its marker. */
+  /** Retries a step until the deadline. Safe after an unknown commit too: the next swap is checked after its marker. */
   async #repeat<T>(deadline: Deadline, step: () => Promise<T>): Promise<T> {
     const { runtime } = this.#services
     for (let attempt = 0; ; attempt++) {

@@ -1,7 +1,6 @@
 /**
- * The tables that the lease stores of one client share, each opened at first use.
- *
- * Stores with a writer each would fence one another, because a client has one transactional id for them.
+ * The tables that all lease stores of a client share, each opened at first use. They share one writer too: a client has
+ * one transactional id for its stores, so separate writers would fence each other.
  */
 
 import { coordinationError } from '../../base/errors.js'
@@ -22,7 +21,6 @@ export class Tables {
   readonly #services: Services
   readonly #writer: Writer
   readonly #users = new Set<RowListener>()
-  /** By partition of the topic. */
   readonly #tables = new Map<number, Table>()
   readonly #closed = new AbortController()
   readonly #topic: LazyTopic<Follower>

@@ -1,9 +1,9 @@
 /**
  * The leases and nodes in one partition of the fleet topic, and until when each is live. No I/O and no clock.
  *
- * A row is live for its ttl from its receipt, on the reader's monotonic clock. A row that was in the log before the reader began may be older. Its
- * age counts only as far as two measures agree: the reader's wall clock against the writer's, and the append times of the brokers. So no single
- * wrong clock ends a lease early.
+ * A row is live for its ttl from its receipt, on the reader's monotonic clock. A row that was in the log before the
+ * reader began may be older. Its age counts only as far as two measures agree: the reader's wall clock against the
+ * writer's, and the append times of the brokers. So no single wrong clock ends a lease early.
  */
 
 import type { Instant } from '../../base/runtime.js'
@@ -15,9 +15,9 @@ import { emptyRows, type MutableRows, takeRow } from '../../table/rows.js'
 interface Received {
   readonly offset: bigint
   readonly appendTime: bigint | undefined
-  /** The monotonic instant from which the ttl counts. It only ever moves back. */
+  /** The monotonic time from which the ttl counts. Corrections only ever make it earlier. */
   seenAt: number
-  /** The store of this process that wrote the row. */
+  /** The `LeaseStore` that wrote the row, if it is one of this process. */
   author: object | undefined
 }
 
@@ -26,11 +26,10 @@ export type NodeEntry = NodeKey & NodeRow & Received
 export type Entry = LeaseEntry | NodeEntry
 
 export interface StoreView {
-  /** By `rowName`. */
   readonly rows: MutableRows<string, Entry>
   /** The readable rows of each group and service. */
   readonly scopes: Map<string, Set<Entry>>
-  /** Rows from before the reader began, with the monotonic instant at which the wall clocks say that they were written. */
+  /** Rows that predate this reader, each with its write time by the wall clocks, converted to monotonic ms. */
   readonly undated: Map<Entry, number>
 }
 
@@ -38,14 +37,14 @@ export function emptyStoreView(): StoreView {
   return { rows: emptyRows(), scopes: new Map(), undated: new Map() }
 }
 
-/** Tells a row from all others, in maps and in messages. */
+/** A unique, readable name of a row, used as a map key and in messages. */
 export function rowName(key: StoreKey): string {
   return key.kind === 'lease'
     ? `partition ${key.partition} of '${key.group}'`
     : `node ${JSON.stringify(key.node)} of '${key.service}'`
 }
 
-/** The monotonic instant at which a row is no longer live. */
+/** When the row expires, in monotonic ms. */
 export function endOf({ seenAt, ttlMs }: Entry): number {
   return seenAt + ttlMs
 }
@@ -54,7 +53,7 @@ export function entriesOf({ scopes }: StoreView): readonly Entry[] {
   return [...scopes.values()].flatMap((entries) => [...entries])
 }
 
-/** Adds a committed record. Returns why its value cannot be read, if so. */
+/** Applies a committed record to the view. Returns the reason if its value cannot be decoded. */
 export function takeStoreRecord(
   view: StoreView,
   key: StoreKey,
@@ -89,7 +88,7 @@ function entryOf(
   return Object.assign(received, key, row, { epoch: row.epoch ?? offset })
 }
 
-/** Completes a view that was read from the earliest offset. Rows that the `earlier` view had keep what was known of them. */
+/** Completes a view after a full read. Rows that the `earlier` view had keep their age and author. */
 export function finishRead(view: StoreView, earlier: StoreView, now: Instant): void {
   for (const entry of entriesOf(view)) {
     const known = earlier.rows.newest.get(rowName(entry))?.row
@@ -105,7 +104,7 @@ export function finishRead(view: StoreView, earlier: StoreView, now: Instant): v
 /** Wall clocks and append times count whole milliseconds. */
 const roundingMs = 1
 
-/** Makes the undated rows as old as both the wall clocks and the append time of a later record say. */
+/** Backdates undated rows by the smaller of two ages: by the wall clocks, and by the brokers' append times. */
 export function dateBy({ undated }: StoreView, { receivedAt, appendTime }: SettledRecord): void {
   for (const [entry, byWallClocks] of undated) {
     if (appendTime === undefined || entry.appendTime === undefined) continue
@@ -114,7 +113,7 @@ export function dateBy({ undated }: StoreView, { receivedAt, appendTime }: Settl
   }
 }
 
-/** Whether a row counts as live although the wall clocks say that it has run out. Only a new append time can settle that. */
+/** Whether a row counts as live although it has expired by the wall clocks. Only a new append time can decide. */
 export function hasDoubt({ undated }: StoreView, now: number): boolean {
   for (const [entry, byWallClocks] of undated) if (byWallClocks + entry.ttlMs <= now && now < endOf(entry)) return true
   return false

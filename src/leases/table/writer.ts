@@ -1,8 +1,8 @@
 /**
  * The transactions of a client's lease stores, one after the other, under the id `/leases/MEMBER`.
  *
- * The token only orders these transactions, and no lease depends on it. So the writer mints a new one after any doubt, and another process may
- * mint the id to abort a transaction that stands in its way.
+ * The token only orders these transactions, and no lease depends on it. So the writer mints a new one after any doubt,
+ * and another process may mint the id to abort a transaction that stands in its way.
  */
 
 import { coordinationError, isPermanent } from '../../base/errors.js'
@@ -40,7 +40,6 @@ export class Writer {
     this.#headers = [[writerHeader, memberBytes(memberId)]]
   }
 
-  /** Undefined before the first transaction. */
   get producerId(): bigint | undefined {
     return this.#epoch?.pair.producerId
   }
@@ -49,7 +48,7 @@ export class Writer {
     return { key, value, headers: this.#headers, timestamp: wallNow(this.#services.runtime) }
   }
 
-  /** The time for one step that several callers share, from now. */
+  /** A deadline, counted from now, for a step that several callers share and so cannot use one caller's. */
   deadline(): Deadline {
     const expiresAt = this.#services.runtime.monotonicNow() + this.#timeoutMs
     return { expiresAt, answersUntil: Number.POSITIVE_INFINITY, signal: this.#closed }
@@ -67,7 +66,7 @@ export class Writer {
     return outcome.catch((error: unknown) => Promise.reject(this.#errorOf(error)))
   }
 
-  /** Aborts the transaction of another process, if it is still open. Only ids of lease stores are minted, whatever the record says. */
+  /** Aborts another process's transaction, if still open, by minting its id. Only lease store ids can be minted. */
   async abortTransactionOf({ headers, producerId, producerEpoch }: SettledRecord): Promise<void> {
     const member = memberOfBytes(headers.find(([name]) => name === writerHeader)?.[1] ?? new Uint8Array(0))
     if (member === undefined) return
@@ -102,7 +101,7 @@ export class Writer {
     return result
   }
 
-  /** Two mints, for a token that no earlier process with this member id can have (I3). */
+  /** Mints twice, to get a token that no earlier process with this member id can have (invariant I3). */
   #mint(deadline: Deadline): Promise<ProducerEpoch> {
     const id = this.transactionalId
     return this.#afterLookup(id, deadline, async (turn) => {
@@ -135,7 +134,7 @@ export class Writer {
     if (reason.kind === 'commit-unknown')
       return coordinationError('COMMIT_UNKNOWN', message, { role: this.transactionalId }, { cause })
     const [refusal] = reason.kind === 'refused' ? reason.refusals : []
-    // A new token may overcome any other failure, such as a transaction that the coordinator no longer knows.
+    // Unless it is permanent, a failure is retriable: a new token fixes, say, a transaction the coordinator forgot.
     if (refusal === undefined) return isPermanent(cause) ? cause : transportError(error)
     // A broker may not have heard yet of a topic that was made just now.
     if (isUnknownTopic(refusal.kafkaCode)) return transportError(error)

@@ -76,7 +76,7 @@ test('plan leaves out an entity that an operator is moving', async () => {
   expect(await planned()).toEqual(['t2'])
 })
 
-test('plan tells an operator the move that follows, and moves nothing', async () => {
+test('plan shows an operator the move that follows, and moves nothing', async () => {
   const operator = operatorOf()
   expect(await clock.settle(operator.plan())).toEqual([])
   let load = 0
@@ -120,7 +120,7 @@ test('a member publishes what its shards read', async () => {
   expect(loadRows()[1]?.bytes).toBeCloseTo(100_000, -4)
 })
 
-test.each(['leaves', 'is buried'])('the load row goes when its member %s', async (end) => {
+test.each(['leaves', 'is evicted'])('the load row goes when its member %s', async (end) => {
   const link = cluster.link()
   const a = await join('a', { load: () => 0.3 }, link)
   await join('b')
@@ -131,7 +131,7 @@ test.each(['leaves', 'is buried'])('the load row goes when its member %s', async
   expect(loadRows().map((row) => row?.axes.custom)).toEqual([0.3, 0.3, undefined])
 })
 
-test('a dead member that cannot be buried shows no load, and its entities count as unserved', async () => {
+test('a dead member that cannot be evicted shows no load, and its entities count as unserved', async () => {
   const link = cluster.link()
   await open(await join('a', { load: () => 0.3 }, link))
   const b = await join('b')
@@ -143,7 +143,7 @@ test('a dead member that cannot be buried shows no load, and its entities count 
   expect(b.fleet.health()).toMatchObject({ isHealthy: false, unservedMs: expect.closeTo(46_000, -4) })
 })
 
-test('the entities of a member whose own lease has run out count as unserved, until it is back', async () => {
+test('the entities of a member whose own lease has expired count as unserved, until it is back', async () => {
   const link = cluster.link()
   const a = await join('a', {}, link)
   await open(a)

@@ -32,7 +32,7 @@ test.each([
   expect(metered().after(1_000, usage).axes).toMatchObject(axes)
 })
 
-test('the runtime of the machine tells the time that a loop has computed', () => {
+test('the runtime of the machine reports the time that a loop has computed', () => {
   const { member } = metered()
   const meter = new Meter({ runtime: systemRuntime, member, load: () => 0, failed: () => expect.unreachable() })
   for (const before = process.cpuUsage(); process.cpuUsage(before).user < 10_000; );

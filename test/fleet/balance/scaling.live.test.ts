@@ -39,7 +39,7 @@ for (const { name: kindName, kind } of kindsByTurn()) {
       const ownedBy = ({ memberId }: { readonly memberId: string }): number =>
         callers.filter(({ owner }) => owner === memberId).length
 
-      /** Calls the first three pods in turn until `isOver`, and tells what the callers saw. Returns the number of moves. */
+      /** Calls the first three pods in turn until `isOver`, and reports what the callers saw. Returns the number of moves. */
       async function callUntil(phase: string, isOver: () => boolean): Promise<number> {
         const times: number[] = []
         const timesOfMoves: number[] = []

@@ -91,7 +91,7 @@ test.each([3_600_000, -3_600_000])('a wall clock that steps by %d ms moves nothi
   expect(await failure(two.fleet.open('acme'))).toMatchObject({ owner: 'one', reason: 'served' })
 })
 
-describe('after its lease ran out, a member', () => {
+describe('after its lease expired, a member', () => {
   test('reports no negative age if its clock was set back', async () => {
     const link = cluster.link()
     const one = await join('one', {}, link)

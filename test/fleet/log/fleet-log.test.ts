@@ -56,7 +56,7 @@ describe('opening', () => {
     expect(named.topic).toBe('mine_fleet')
   })
 
-  test('makes no topic for who only looks, nor against `createTopic`', async () => {
+  test('makes no topic for a process that only reads, nor against `createTopic`', async () => {
     await expect(open(clientOf('one'), fleet, false)).rejects.toMatchObject({ code: 'TOPIC', setting: 'existence' })
     cluster.createTopic('__coordination_state', { configs: { 'cleanup.policy': 'compact' } })
     await expect(open(clientOf('one', { createTopic: false }))).rejects.toMatchObject({ code: 'TOPIC', topic })
@@ -152,7 +152,7 @@ describe('reading', () => {
   })
 })
 
-test('a row that somebody wrote outside a transaction changes nothing, and is told to whoever has to write the row again', async () => {
+test('a row that somebody wrote outside a transaction changes nothing, and is reported to whoever has to write the row again', async () => {
   const one = await join('one')
   await clock.settle(one.claim(entity))
   const { told, unlisten } = listenTo(one.log)

@@ -112,7 +112,7 @@ describe('a record', () => {
     expect(taken(settled(6n, key, null)).kind).toBe('skipped')
   })
 
-  test('that was written outside a transaction is told and changes nothing', () => {
+  test('that was written outside a transaction is reported and changes nothing', () => {
     const fold = folded(settled(5n, entityKey, entityValue(3n)))
     expect(takeRecord(fold, settled(6n, entityKey, null, false))).toEqual({
       kind: 'foreign',
@@ -122,7 +122,7 @@ describe('a record', () => {
     expect(newestOffsetOf(fold, entity)).toBe(5n)
   })
 
-  test('that cannot be read is told with the reason', () => {
+  test('that cannot be read is reported with the reason', () => {
     expect(taken(settled(6n, new Uint8Array(0), null))).toMatchObject({ kind: 'unreadable', reason: /key/ })
     const unreadable = { kind: 'unreadable', key: entityKey, reason: expect.stringContaining('version') }
     expect(taken(settled(6n, entityKey, new Uint8Array([0, 9])))).toEqual(unreadable)

@@ -1,4 +1,4 @@
-/** When a member is buried, and when it is spared. */
+/** When a member is evicted, and when it is spared. */
 import { expect, test } from 'vitest'
 import { lastOutage } from '../../../src/fleet/member/eviction-order.js'
 import { code } from '../../../src/testing/memory/codes.js'
@@ -29,7 +29,7 @@ test.each([
   expect(lastOutage(expiries, others, 10)).toBe(outage)
 })
 
-test('members that die together are buried a renewal interval after their leases have ended', async () => {
+test('members that die together are evicted a renewal interval after their leases have ended', async () => {
   const dead = [await joinWatched('a'), await joinWatched('b'), await joinWatched('c')]
   await joinWatched('d')
   for (const { link } of dead) link.cut()
@@ -53,7 +53,7 @@ test('the first member that is back after a long outage gives the others time to
   expect(evictions()).toBe(1)
 })
 
-test('a member that comes back while the mint of its burial is on its way keeps its entities', async () => {
+test('a member that comes back while the mint of its eviction is on its way keeps its entities', async () => {
   const [back] = [await joinWatched('a'), await joinWatched('b')]
   const mint = cluster.rule({ api: 'InitProducerId', when: isOf('a') }, { do: 'delay', ms: 4_000 })
   back.link.cut()
@@ -64,7 +64,7 @@ test('a member that comes back while the mint of its burial is on its way keeps 
   expect((await clock.settle(back.fleet.open('a'))).term).toBe(back.entity.term)
 })
 
-test('a burial that cannot mint does not hold up a member that leaves', async () => {
+test('an eviction that cannot mint does not hold up a member that leaves', async () => {
   const [dead, leaver] = [await joinWatched('a'), await joinWatched('b')]
   await leaver.entity.close()
   dead.link.cut()

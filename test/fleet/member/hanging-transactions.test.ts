@@ -58,7 +58,7 @@ test('a transaction that is only long is left alone', async () => {
   expect([values(), warnings]).toEqual([['first', 'slow'], []])
 })
 
-test("a burial does not commit the dead member's hanging rows", async () => {
+test("an eviction does not commit the dead member's hanging rows", async () => {
   const [a, b] = [await joinWatched('a'), await joinWatched('b')]
   const partition = rolePartition(fleet, fleetPartitions)
   hang('tenants/a', '__coordination_fleet', partition, entityRecord(parseEntityName(fleet, 'b')))

@@ -149,7 +149,7 @@ describe('a write whose commit nobody answers', () => {
 })
 
 describe('a dead member', () => {
-  test('is buried by another one when its lease has run out, and a living one is not', async () => {
+  test('is evicted by another one when its lease has expired, and a living one is not', async () => {
     const link = cluster.link()
     const one = await join('one', link)
     const two = await join('two')
@@ -166,7 +166,7 @@ describe('a dead member', () => {
     expect(one.said.at(-1)).toBe('lost LEASE_EXPIRED')
   })
 
-  test('is told from a living one whose renewals were read late', async () => {
+  test('is distinguished from a living one whose renewals were read late', async () => {
     const members = [await join('one', cluster, { leaseMs: 4_000 }), await join('two', cluster, { leaseMs: 4_000 })]
     const said = members.map((member) => [...member.said])
     const isOfLeases = ({ request }: ArrivedRequest) =>
@@ -177,7 +177,7 @@ describe('a dead member', () => {
     expect(members.map((member) => member.said)).toEqual(said)
   })
 
-  test('is buried as soon as renewals have gone on for a while after the last failure', async () => {
+  test('is evicted as soon as renewals have gone on for a while after the last failure', async () => {
     const links = [cluster.link(), cluster.link()]
     const one = await join('one', links[0])
     const two = await join('two', links[1])

@@ -92,7 +92,7 @@ describe('a drain', () => {
     expect((await membersOf(one.fleet))[0]?.blocked).toBe("'t0': `finish` has not succeeded")
   })
 
-  test('names a finish that still hangs after the lease had run out', async () => {
+  test('names a finish that still hangs after the lease had expired', async () => {
     const link = cluster.link()
     await use(await join('one', { finish: never }, link), 1)
     const operator = operatorOf()
@@ -160,13 +160,13 @@ describe('a decommission', () => {
     expect(await failure(one.fleet.join())).toMatchObject(barred)
   })
 
-  test.each(['is buried later', 'was buried', 'restarts'])('holds for a dead member that %s', async (fate) => {
+  test.each(['is evicted later', 'was evicted', 'restarts'])('holds for a dead member that %s', async (fate) => {
     const link = cluster.link()
     await open(await join('one', {}, link))
     const [two, operator] = [await join('two'), operatorOf()]
     link.silence()
-    if (fate === 'was buried') await clock.advance(45_000)
-    await carryOut(operator.drain('one', { forGood: true }), fate === 'is buried later' ? 45_000 : 0)
+    if (fate === 'was evicted') await clock.advance(45_000)
+    await carryOut(operator.drain('one', { forGood: true }), fate === 'is evicted later' ? 45_000 : 0)
     if (fate === 'restarts') await expect(join('one')).rejects.toMatchObject(barred)
     expect((await membersOf(operator))[0]).toMatchObject({ memberId: 'one', state: 'gone' })
     await open(two)

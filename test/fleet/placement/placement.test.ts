@@ -13,7 +13,7 @@ const fleet = parseFleetName('tenants')
 /** In the order in which they joined, all at the time 0. */
 type Members = Readonly<Record<string, Partial<MemberRow> & { readonly owns?: number; readonly shards?: number }>>
 
-/** The takers of so many entities, each of which counts for the next. */
+/** The targets of so many entities, each of which counts for the next. */
 function targets(members: Members, count: number, context: Partial<PlacementContext> = {}): (string | undefined)[] {
   const view = viewOf({})
   Object.entries(members).forEach(([member, { owns = 0, shards = 0, ...row }], index) => {
@@ -72,7 +72,7 @@ describe('by count, with claims in flight', () => {
   function gateway() {
     const [view, placements] = [viewOf({ a: {}, b: { owns: 2 } }), new RecentPlacements()]
     const context = { policy: 'count', asked: parseMemberId('gateway'), isOut: () => false, wallNow: 0 } as const
-    /** Each character is an entity, and each of the result its taker. */
+    /** Each character is an entity, and each of the result its target. */
     const place = (names: string, more: Partial<PlacementContext> = {}): string =>
       [...names]
         .map((name) => placements.place(view, parseEntityName(fleet, name), { ...context, ...more })?.member)

@@ -173,7 +173,7 @@ describe('spread', () => {
     }
   })
 
-  test.each([0, 15_000])('finds the one taker that has room, while two givers take turns from %i ms', (start) => {
+  test.each([0, 15_000])('finds the one target that has room, while two sources take turns from %i ms', (start) => {
     const members = { ...pair, c: { load: 0.6 }, d: { load: 0.34 } }
     let last = duePlan
     for (let tick = 0; tick < 24 && last.moves.length === 0; tick++) {
@@ -206,8 +206,8 @@ describe('correction', () => {
     ['an excess of 500', { a: { owns: 1_000 }, b: {} }],
     ['an excess of 20 %', { a: { owns: 12_000 }, b: { owns: 8_000 } }],
     ['a share that fits the weight', { a: { owns: 9_000, weight: 9 }, b: { owns: 1_000 } }],
-    ['a busy taker', { a: { owns: 9_000 }, b: { load: 0.6 } }],
-    ['a taker with too many bytes', { a: { owns: 9_000 }, b: { bytes: 9 * mebibyte } }],
+    ['a busy target', { a: { owns: 9_000 }, b: { load: 0.6 } }],
+    ['a target with too many bytes', { a: { owns: 9_000 }, b: { bytes: 9 * mebibyte } }],
   ])('gives nothing with %s', (_, members) => {
     expect(movesOf(members, times(300, 0))).toEqual([])
   })

@@ -79,7 +79,7 @@ export class SimulatedFleet {
     return pod
   }
 
-  /** The pods go at once, and placement finds new owners. It looks at every member, so a large fleet asks it once for up to 10 entities. */
+  /** The pods go at once, and placement finds new owners. It checks every member, so a large fleet asks it once for up to 10 entities. */
   remove(pods: readonly Pod[]): void {
     for (const { member } of pods) {
       this.pods.delete(member)
@@ -114,7 +114,7 @@ export class SimulatedFleet {
     }
   }
 
-  /** Once the rows have stopped changing, their survey is kept and only givers that have takers plan, because no other can move anything. */
+  /** Once the rows have stopped changing, their survey is kept and only sources that have targets plan, because no other can move anything. */
   runUntil(end: number): void {
     let steady: Survey | undefined
     for (let changedAt = this.now; this.now < end; this.now += tickMs) {

@@ -58,7 +58,7 @@ describeWithKafka('a shard', { nodes: 1, transactionVersion: 2 }, (cluster) => {
     },
   )
 
-  test('with slow work holds few unpacked messages (confluentinc/librdkafka#2076)', async () => {
+  test('with slow work holds few decoded messages (confluentinc/librdkafka#2076)', async () => {
     const partitions = 20
     await using stage = await LiveStage.open(cluster().bootstrap, partitions)
     const value = Buffer.alloc(1_000_000)

@@ -7,7 +7,7 @@ stageEachTest()
 
 const roundTripMs = 20
 
-test('readers pause for the handoff, the look at the group and one Fetch, however many they are', async () => {
+test('readers pause for the handoff, the lookup of the group and one Fetch, however many they are', async () => {
   const shards = 40
   createTopics(shards)
   const stoppedAt = new Map<number, number>()

@@ -5,7 +5,7 @@ import { isCoordinationError } from '../../../src/index.js'
 import type { FleetLife } from './life.js'
 import type { FleetWorld } from './world.js'
 
-/** Some leases, because a burial may have to wait for another one. */
+/** Some leases, because an eviction may have to wait for another one. */
 const restMs = 40_000
 const stepMs = 250
 const maxHops = 5

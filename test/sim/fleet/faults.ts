@@ -20,7 +20,7 @@ const stop: Fault = (world, ms) => {
   return () => found.process.continue()
 }
 
-/** A process is stopped with a request on its way: between the look at its claims and their commit, or after the commit. */
+/** A process is stopped with a request on its way: between the check of its claims and their commit, or after the commit. */
 const stopAtRequest: Fault = (world, ms) => {
   const api = oneOf(world, ['EndTxn', 'Produce', 'ListOffsets'] as const)
   const life = oneOf(world, world.living)
@@ -81,7 +81,7 @@ const lateReaders: Fault = (world, ms) => {
 }
 
 /**
- * A process stands still until others have buried it, and reads that late when it goes on. If its machine was frozen with both clocks, only the
+ * A process stands still until others have evicted it, and reads that late when it goes on. If its machine was frozen with both clocks, only the
  * broker can stop it.
  */
 const sleeper: Fault = (world) => {

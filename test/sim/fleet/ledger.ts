@@ -68,7 +68,7 @@ export class Ledger {
 
   #takeMember(member: string, { offset, value, producerId }: Committed): void {
     if (value === null) {
-      this.counts.note(this.#sessions.get(member)?.isDraining === true ? 'log: left' : 'log: buried')
+      this.counts.note(this.#sessions.get(member)?.isDraining === true ? 'log: left' : 'log: evicted')
       this.#sessions.delete(member)
       return
     }
