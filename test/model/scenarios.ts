@@ -95,7 +95,7 @@ export const scenarios: readonly Scenario[] = [
     { claims: 4 },
   ),
   claims(
-    'claims beside burials',
+    'claims beside evictions',
     { members: 2, claims: 2, releases: 1, evictions: 1, rejoins: 1 },
     { claims: 3, evictions: 2 },
   ),
@@ -159,8 +159,8 @@ export const sightsToReach: readonly string[] = [
   'a claim won',
   'a commit refused',
   'a release',
-  'a burial of one that is serving',
-  'a burial of one that is deciding',
+  'an eviction of one that is serving',
+  'an eviction of one that is deciding',
   'a member that joined again',
 ]
 
