@@ -32,7 +32,7 @@ export async function mintTwice(
   isEnough: (pair: ProducerPair) => boolean = () => false,
 ): Promise<Minted> {
   const first = await turn.mint(transactionTimeoutMs, coordinators.requestDeadline(deadline))
-  if (first.kind === 'look-again') return { kind: 'busy' }
+  if (first.kind === 'repeat-lookup') return { kind: 'busy' }
   if (first.kind === 'failed') return { kind: 'failed', cause: first.cause }
   minting.unusedPairs.set(role, first.pair)
   if (isEnough(first.pair)) return { kind: 'minted', pair: first.pair }

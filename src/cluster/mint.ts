@@ -31,7 +31,7 @@ export interface TransactionLookup extends ProducerPair {
 export type MintOutcome =
   | { readonly kind: 'minted'; readonly pair: ProducerPair }
   /** The coordinator is finishing another transaction: repeat the lookup. */
-  | { readonly kind: 'look-again' }
+  | { readonly kind: 'repeat-lookup' }
   /** Repeat the lookup after a back-off. Nothing was minted, unless `unknown`: then the answer was lost. */
   | { readonly kind: 'failed'; readonly unknown: boolean; readonly cause: unknown }
 
@@ -250,7 +250,7 @@ export class Turn {
       const response = await answer
       const disposition = dispositionOf('InitProducerId', response.errorCode)
       if (disposition === 'ok') return { kind: 'minted', pair: pairOf(response) }
-      if (disposition === 'retry-now') return { kind: 'look-again' }
+      if (disposition === 'retry-now') return { kind: 'repeat-lookup' }
       const refusal = refusalError('InitProducerId', response.errorCode, attempted)
       if (disposition === 'permanent') throw refusal
       this.#noteError()

@@ -28,7 +28,7 @@ export interface Lookup {
  * - `look-again`: the coordinator is finishing a transaction; repeat the lookup on the schedule of a retried 51.
  * - `stranger`: the log does not explain the coordinator's pair, so another process minted just now; see `judgeStranger`.
  */
-export type LookupVerdict = 'mint' | 'look-again' | 'stranger'
+export type LookupVerdict = 'mint' | 'repeat-lookup' | 'stranger'
 
 /** Whether the coordinator is finishing a transaction of the role or removing its id. No transaction begins before that is done. */
 export function isBeingFinished({ found, state }: Pick<Lookup, 'found' | 'state'>): boolean {
@@ -57,7 +57,7 @@ export function judgeLookup(
     const expiry = expiryOf(lease, context.ownRegistration, context.leaseMs)
     return expiry === undefined || context.now >= expiry ? 'mint' : 'stranger'
   }
-  if (isBeingFinished(lookup)) return 'look-again'
+  if (isBeingFinished(lookup)) return 'repeat-lookup'
   if (lease === undefined) {
     // The role was resigned long ago and its records are compacted away. Empty or Ongoing shows a member that minted and has not committed yet.
     return lookup.state === 'CompleteCommit' || lookup.state === 'CompleteAbort' ? 'mint' : 'stranger'

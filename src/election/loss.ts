@@ -34,7 +34,7 @@ export interface Successor {
 export type LossSeen =
   | { readonly kind: 'superseded'; readonly by: Superseding }
   | { readonly kind: 'fenced'; readonly successor: Successor | undefined }
-  | { readonly kind: 'look' }
+  | { readonly kind: 'lookup' }
   | { readonly kind: 'renew' }
 
 /** What was written after the own last lease; undefined where nothing was. `state` must know the own producer id as the role's. */
@@ -58,7 +58,7 @@ export function lossSeen(state: RoleState, held: HeldTerm): LossSeen | undefined
     else isDisturbed = true
   }
   if (state.candidates.some((candidate) => !candidate.refuted && candidate.entry.offset > held.lastLeaseOffset)) {
-    return { kind: 'look' }
+    return { kind: 'lookup' }
   }
   return isDisturbed || state.uncountedOffset > ownOffset ? { kind: 'renew' } : undefined
 }

@@ -50,7 +50,7 @@ describe('a plain mint', () => {
   test.each([
     ['a lost answer', lost, { kind: 'failed', unknown: true }],
     ['no connection', unreachable, { kind: 'failed', unknown: false }],
-    ['51', { errorCode: 51, producerId: -1n, producerEpoch: -1 }, { kind: 'look-again' }],
+    ['51', { errorCode: 51, producerId: -1n, producerEpoch: -1 }, { kind: 'repeat-lookup' }],
     ['14', { errorCode: 14, producerId: -1n, producerEpoch: -1 }, { kind: 'failed', unknown: false }],
     ['16', { errorCode: 16, producerId: -1n, producerEpoch: -1 }, { kind: 'failed', unknown: false }],
   ] as const)('is never repeated after %s', async (_name, step, outcome) => {

@@ -30,9 +30,9 @@ const table: readonly [string, readonly ReadRecord[], string, string, number, Lo
   ['our lease, two above after an abort', ours, '100:7', 'CompleteAbort', 2, 'stranger'],
   ['our lease, below', ours, '100:4', 'CompleteCommit', 2, 'stranger'],
   ['our lease, another id', ours, '200:0', 'Empty', 2, 'stranger'],
-  ['our lease, being aborted', ours, '100:5', 'PrepareAbort', 2, 'look-again'],
-  ['our lease, being committed by a rival', ours, '100:7', 'PrepareCommit', 2, 'look-again'],
-  ['our lease, being fenced', ours, '100:5', 'PrepareEpochFence', 2, 'look-again'],
+  ['our lease, being aborted', ours, '100:5', 'PrepareAbort', 2, 'repeat-lookup'],
+  ['our lease, being committed by a rival', ours, '100:7', 'PrepareCommit', 2, 'repeat-lookup'],
+  ['our lease, being fenced', ours, '100:5', 'PrepareEpochFence', 2, 'repeat-lookup'],
   ["a port's lease on version 2, its header", port, '100:8', 'Ongoing', 2, 'mint'],
   ["a port's lease on version 2, own commit", port, '100:9', 'CompleteCommit', 2, 'mint'],
   ["a port's lease on version 2, died in its next transaction", port, '100:9', 'Ongoing', 2, 'mint'],
@@ -55,7 +55,7 @@ const table: readonly [string, readonly ReadRecord[], string, string, number, Lo
   ['nothing known, aborted long ago', nothing, '100:5', 'CompleteAbort', 2, 'mint'],
   ['nothing known, minted and not used', nothing, '100:5', 'Empty', 2, 'stranger'],
   ['nothing known, a first lease in flight', nothing, '100:5', 'Ongoing', 2, 'stranger'],
-  ['nothing known, a first lease being committed', nothing, '100:5', 'PrepareCommit', 2, 'look-again'],
+  ['nothing known, a first lease being committed', nothing, '100:5', 'PrepareCommit', 2, 'repeat-lookup'],
 ]
 
 const unknown: Lookup = { ...lookup('0:0', ''), found: false }

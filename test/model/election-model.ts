@@ -250,7 +250,7 @@ class Moves {
     const { leaseMs } = this.#policy
     const now = msAt(tick)
     const verdict = judgeLookup(described.state, lookup, { transactionVersion: 2, now, ownRegistration, leaseMs })
-    if (verdict === 'look-again' || isBeingFinished(lookup)) {
+    if (verdict === 'repeat-lookup' || isBeingFinished(lookup)) {
       return [
         this.#checked(
           placed(world, index, back),
@@ -655,7 +655,7 @@ class Moves {
     const { memberId, incarnation } = process
     const held = { token: term.token, lastLeaseOffset: term.lastLease.offset, memberId, incarnation }
     let seen = lossSeen(process.state, held)
-    if (seen?.kind === 'look') {
+    if (seen?.kind === 'lookup') {
       seen = lossSeen(applyLookup(process.state, describeRoles(world.coordinator, world.tick)).state, held)
     }
     if (seen?.kind !== 'fenced' && seen?.kind !== 'superseded') return undefined

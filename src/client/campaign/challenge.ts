@@ -213,7 +213,7 @@ export class Challenge {
         leaseMs,
       }
       const verdict = judgeLookup(state, lookup, context)
-      if (verdict === 'look-again') return { kind: 'busy', lookup }
+      if (verdict === 'repeat-lookup') return { kind: 'busy', lookup }
       if (verdict === 'stranger' && !this.#isOwnUnusedMint(lookup)) {
         const judgement = judgeStranger(this.#stranger, lookup, {
           now,

@@ -399,7 +399,7 @@ export class Term {
         if (error !== undefined && this.#resigning === undefined) this.#state.end(error)
         break
       }
-      case 'look':
+      case 'lookup':
         void this.#confirmCandidates()
         break
       case 'renew':
