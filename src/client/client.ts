@@ -22,6 +22,7 @@ import { Leads } from './campaign/leads.js'
 import { connect } from './context/connect.js'
 import type { ClientHealth } from './context/health.js'
 import { type ClientServices, openServices } from './context/services.js'
+import { aloneIn } from './jobs/journal.js'
 import { type OncePerOptions, runOncePer } from './jobs/once.js'
 import { type DueRun, type PastRun, runsOf } from './jobs/runs.js'
 import { type ScheduleOptions, scheduledWork } from './jobs/schedule.js'
@@ -174,7 +175,8 @@ export class CoordinationClient implements AsyncDisposable {
   ): Promise<void> {
     this.#throwIfClosed()
     const scheduled = await scheduledWork(this.#services, cron, work, options)
-    await this.#leads.run(parseRole(role), scheduled, { ...leaseOptionsOf(options), signal: options.signal })
+    const alone = (leadership: Leadership): Promise<never> => aloneIn(termOf(leadership), () => scheduled(leadership))
+    await this.#leads.run(parseRole(role), alone, { ...leaseOptionsOf(options), signal: options.signal })
   }
 
   /**
@@ -186,11 +188,11 @@ export class CoordinationClient implements AsyncDisposable {
   async runOncePer(
     leadership: Leadership,
     periodMs: number,
-    work: (run: DueRun) => Promise<void>,
+    work: (leadership: Leadership, run: DueRun) => Promise<void>,
     options: OncePerOptions = {},
   ): Promise<boolean> {
     this.#throwIfClosed()
-    return await runOncePer(this.#services, termOf(leadership), periodMs, work, options)
+    return await aloneIn(termOf(leadership), () => runOncePer(this.#services, leadership, periodMs, work, options))
   }
 
   /**

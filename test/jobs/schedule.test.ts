@@ -309,7 +309,7 @@ test('once an hour holds for starts around the full hour, long waits and runs th
     setTime(time)
     const cutOff = new AbortController()
     let attempt: number | undefined
-    const work = async (run: DueRun): Promise<void> => {
+    const work = async (_: unknown, run: DueRun): Promise<void> => {
       attempt = run.attempt
       if (outcome === 'interrupted') cutOff.abort('cut off')
       cutOff.signal.throwIfAborted()
@@ -334,6 +334,15 @@ test('a work of runOncePer that throws is recorded as failed, and is not repeate
   await expect(once()).rejects.toBe(failure)
   expect(await once()).toBe(false)
   expect(await runs()).toMatchObject([{ outcome: 'failed', attempt: 1 }])
+})
+
+test('runOncePer is refused beside another run of the same leadership', async () => {
+  const { client } = stage.member('a')
+  const leadership = await stage.settle(client.acquire('job'))
+  const work = vi.fn(async () => undefined)
+  const calls = [1, 2].map(() => client.runOncePer(leadership, minute, work))
+  expect(await stage.settle(Promise.allSettled(calls))).toMatchObject([{ value: true }, { reason: { code: 'CONFIG' } }])
+  expect(work.mock.calls).toEqual([[leadership, { dueAt: expect.any(Number), attempt: 1 }]])
 })
 
 test.each([

@@ -71,7 +71,7 @@ export async function runUnlessDone(
   const { signal, unlink } = linkedSignal([job.endRequested, lost.signal])
   const failure = new Error('The command failed, or was cut off')
   let end: CommandEnd = { status: exitCodes.alreadyRun, ending: undefined }
-  const work = async (run: DueRun): Promise<void> => {
+  const work = async (_: Leadership, run: DueRun): Promise<void> => {
     end = await execute(job, leadership, run)
     if (end.ending !== undefined) lost.abort(failure)
     if (end.ending !== undefined || end.status !== exitCodes.ok) throw failure

@@ -23,6 +23,19 @@ interface JournalOptions {
   readonly signal?: AbortSignal | undefined
 }
 
+/** The terms that record runs now. Two journals of one term would give their runs the same numbers. */
+const recording = new WeakSet<Term>()
+
+/** Runs `record`, which may open a journal. @throws `CONFIG` while another call records runs of the term. */
+export async function aloneIn<T>(term: Term, record: () => Promise<T>): Promise<T> {
+  if (recording.has(term)) {
+    const message = `A run or schedule of '${term.role}' is in progress; await it, or give each job its own role`
+    throw coordinationError('CONFIG', message, { option: 'leadership' })
+  }
+  recording.add(term)
+  return await record().finally(() => recording.delete(term))
+}
+
 export class Journal {
   readonly #services: Services
   readonly #term: Term

@@ -3,7 +3,7 @@ import { badValueError } from '../../base/config-errors.js'
 import { checkWork } from '../../base/option-checks.js'
 import type { Services } from '../context/services.js'
 import { checkCallOptions } from '../options.js'
-import type { Term } from '../term/term.js'
+import { Leadership, termOf } from '../term/leadership.js'
 import { Journal } from './journal.js'
 import type { DueRun } from './runs.js'
 
@@ -26,18 +26,19 @@ const periodShare = 0.9
 /** Resolves with whether `job` was called. @throws what `job` threw; `CONFIG` for a bad argument */
 export async function runOncePer(
   services: Services,
-  term: Term,
+  leadership: Leadership,
   periodMs: number,
-  job: (run: DueRun) => Promise<void>,
+  job: (leadership: Leadership, run: DueRun) => Promise<void>,
   options: OncePerOptions,
 ): Promise<boolean> {
   const { runtime } = services
   checkWork(job)
   checkCallOptions('runOncePer', options)
   const { waitedMs = 0, interrupted = 'run', signal } = options
-  if (!(Number.isFinite(periodMs) && periodMs > 0)) throw badValueError('periodMs', periodMs, 'milliseconds above 0')
+  if (!(Number.isFinite(periodMs) && periodMs > 0))
+    throw badValueError('periodMs', periodMs, 'a number of milliseconds above 0')
   const startedAt = runtime.monotonicNow() - waitedMs
-  const journal = await Journal.open(services, term, { signal })
+  const journal = await Journal.open(services, termOf(leadership), { signal })
   const { last } = journal
   let run: DueRun = { dueAt: journal.now() - Math.floor(runtime.monotonicNow() - startedAt), attempt: 1 }
   if (last !== undefined && last.outcome !== 'skipped' && run.dueAt - last.dueAt < periodShare * periodMs) {
@@ -48,10 +49,10 @@ export async function runOncePer(
   const row = journal.newRow('running', run)
   await journal.record([row])
   try {
-    await job(run)
+    await job(leadership, run)
   } catch (error) {
     // The next leader recognises a run that was cut off by its missing end.
-    const isCutOff = signal?.aborted === true || term.signal.aborted
+    const isCutOff = signal?.aborted === true || leadership.signal.aborted
     if (!isCutOff) await journal.record([{ ...row, outcome: 'failed', endedAt: journal.now() }])
     throw error
   }
