@@ -35,6 +35,25 @@ jobs:
         env:
           MANDATE_TEST_TURN: ${{ matrix.turn }}
 
+  faults:
+    name: Known faults and long suites
+    runs-on: ubuntu-latest
+    timeout-minutes: 90
+    container:
+      image: node:24-trixie
+      options: --init
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          persist-credentials: false
+      - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
+      # The other long suites only measure, which takes a quiet machine.
+      - shell: bash
+        run: |
+          source .ci/install
+          npm run test:mutants
+          npx vitest run --config test/config/vitest.config.ts --project measures test/fleet test/chaos
+
   coverage:
     name: Coverage by folder
     runs-on: ubuntu-latest

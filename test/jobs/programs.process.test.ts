@@ -1,10 +1,13 @@
 /** Runs in the console, the flags of jobs, and the verifier of the vectors. */
 import { execFileSync } from 'node:child_process'
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
 import { startConsole } from '../../src/cli/console/server.js'
 import { readableRuns } from '../../src/cli/readable-runs.js'
 import { CoordinationClient } from '../../src/index.js'
-import { MemoryCluster } from '../../src/testing/index.js'
+import { MemoryCluster, startDevBroker } from '../../src/testing/index.js'
 import { findProgram } from '../brokers/requirements.js'
 import { Chromium, describeWithChromium } from '../cli/console/chromium.js'
 import { mandate } from '../cli/mandate.js'
@@ -39,6 +42,18 @@ test.each([
     code: 2,
     stderr: expect.stringContaining(message),
   })
+})
+
+test('a command that cannot be started leaves its period to the next start', async () => {
+  await using broker = await startDevBroker()
+  const folder = mkdtempSync(join(tmpdir(), 'mandate-once-'))
+  onTestFinished(() => rmSync(folder, { recursive: true }))
+  writeFileSync(join(folder, 'broken'), '#!/no/such/interpreter\n', { mode: 0o755 })
+  const once = (...command: string[]) =>
+    mandate(['run', 'job', '--brokers', broker.bootstrap.join(), '--once-per', '1h', '--', ...command])
+  expect(await once(join(folder, 'broken'))).toMatchObject({ code: 127 })
+  expect(await once('echo', 'ran')).toMatchObject({ code: 0, stdout: 'ran\n' })
+  expect(await once('echo', 'ran')).toMatchObject({ code: 12, stdout: '' })
 })
 
 describeUnless(

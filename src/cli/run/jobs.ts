@@ -67,14 +67,20 @@ export async function runUnlessDone(
   periodMs: number,
   options: Omit<OncePerOptions, 'signal'>,
 ): Promise<CommandEnd> {
-  const lost = new AbortController()
-  const { signal, unlink } = linkedSignal([job.endRequested, lost.signal])
+  const cutOff = new AbortController()
+  const { signal, unlink } = linkedSignal([job.endRequested, cutOff.signal])
   const failure = new Error('The command failed, or was cut off')
   let end: CommandEnd = { status: exitCodes.alreadyRun, ending: undefined }
   const work = async (_: Leadership, run: DueRun): Promise<void> => {
-    end = await execute(job, leadership, run)
-    if (end.ending !== undefined) lost.abort(failure)
-    if (end.ending !== undefined || end.status !== exitCodes.ok) throw failure
+    try {
+      end = await execute(job, leadership, run)
+      if (end.ending !== undefined) throw failure
+    } catch (error) {
+      // A command that did not start, or lost its role, leaves the period to the next start.
+      cutOff.abort(error)
+      throw error
+    }
+    if (end.status !== exitCodes.ok) throw failure
   }
   try {
     await job.client.runOncePer(leadership, periodMs, work, { ...options, signal })

@@ -5,7 +5,7 @@
  * there.
  */
 import { isCoordinationError } from '../../base/errors.js'
-import type { FetchedBatch } from '../connection.js'
+import { type FetchedBatch, RequestFailure } from '../connection.js'
 import { type Deadline, isPast, withinTime } from '../deadline.js'
 import { checkRetriable, isOperatingFailure, OperatingFailure } from '../failures.js'
 import type { ClusterAccess } from '../metadata.js'
@@ -40,7 +40,8 @@ export async function scanPartition(
   const log = new Log(place.partition)
   const check = (error: unknown, attempt: number): void => {
     checkRetriable(error, readingOf(place))
-    if (attempt + 1 >= maxAttempts) throw error
+    // Each timeout resets the socket that this client's leaders share.
+    if (attempt + 1 >= maxAttempts || (error instanceof RequestFailure && error.kind === 'timeout')) throw error
   }
   const ask = <T>(request: () => Promise<T>): Promise<T> => {
     deadline.signal?.throwIfAborted()
