@@ -74,7 +74,7 @@ export class Fleet<State = undefined> implements AsyncDisposable {
 
   /**
    * Moves everything to other members and ends the membership, within `timeoutMs` (default 15000). Never throws. Call
-   * it before your server stops, for requests still come meanwhile. `forward` works afterwards.
+   * it before your server stops, because requests keep arriving during the move. `forward` still works afterwards.
    */
   async leave({ timeoutMs }: { readonly timeoutMs?: number | undefined } = {}): Promise<void> {
     await this.#participation.leave(timeoutMs)
@@ -114,11 +114,11 @@ export class Fleet<State = undefined> implements AsyncDisposable {
   }
 
   /**
-   * Gives a handle on the entity if this process is the owner. An entity without an owner is taken if placement names
-   * this process. An entity that is moving is waited for.
+   * Returns a handle on the entity if this process owns it. If nobody owns it and placement chooses this process, this
+   * process becomes the owner. If the entity is moving, the call waits for the move.
    *
-   * @throws what `start` threw; `NOT_OWNER`, also after `leave`; the signal's reason; `CONFIG` before `join`; as `send`
-   * if Kafka takes no claim.
+   * @throws what `start` threw; `NOT_OWNER`, also after `leave`; the signal's reason; `CONFIG` before `join`; the
+   * errors of `send` if the new ownership cannot be written to Kafka.
    */
   async open(entity: string, options: OpenOptions = {}): Promise<OwnedEntity<State>> {
     checkOptions('open', options, openOptions)
@@ -168,7 +168,10 @@ export class Fleet<State = undefined> implements AsyncDisposable {
     )
   }
 
-  /** Reads the whole log for an entity's or shard's last 100 uncompacted owners, oldest first. @throws as `describe` */
+  /**
+   * Lists up to 100 latest owners of an entity or shard, oldest first. It reads the fleet's whole log, and misses
+   * owners that compaction has removed. @throws as `describe`
+   */
   async history(entity: string, options: AskOptions = {}): Promise<readonly PastOwner[]> {
     const name = parseObservedName(this.#settings.fleet, entity)
     return await this.#client.ask(options, `history('${entity}')`, (deadline) =>
@@ -200,7 +203,7 @@ export class Fleet<State = undefined> implements AsyncDisposable {
     return view === undefined ? [] : plannedMoves(view, members, this.#client.services.runtime.wallNow())
   }
 
-  /** Yields the state of the named (default: all owned) entities, then changes. A slow reader gets only the newest. */
+  /** Yields the status of the named (default: all owned) entities, then each change. A slow reader skips stale ones. */
   watch(
     entities?: string | readonly string[],
     options: { readonly signal?: AbortSignal | undefined } = {},
@@ -213,8 +216,8 @@ export class Fleet<State = undefined> implements AsyncDisposable {
   }
 
   /**
-   * Has a member give everything away and take nothing new, until it restarts. With `forGood` its id is barred for
-   * ever, also that of a process that is not running. Resolves when the request is written; `members` shows the
+   * Asks a member to give everything away and to take nothing new until it restarts. With `forGood`, its id can never
+   * join again; this works even if the member is not running. Resolves when the request is written; `members` shows the
    * progress.
    *
    * @throws `CONFIG` for an id that is no member; `DECOMMISSIONED`; as `describe`.

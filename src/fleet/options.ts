@@ -12,7 +12,7 @@ import type { Placement } from './placement/placement.js'
 import { originOf } from './routing/trail.js'
 
 export interface FleetOptions<State> {
-  /** After a crash, entities wait for the client's `leaseMs`. Closing the client leaves the fleet first. */
+  /** The client to use. Its `leaseMs` is how long entities wait after a crash. Closing it leaves the fleet first. */
   readonly client: CoordinationClient
   /** Processes that give the same name share their entities. A slash is not allowed. */
   readonly name: string

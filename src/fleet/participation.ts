@@ -29,7 +29,7 @@ export interface FleetHealth {
    * for longer than a lease.
    */
   readonly isHealthy: boolean
-  /** The longest current wait of an entity, for this process or for its dead owner's eviction, in ms; 0 if none. */
+  /** The longest time, in ms, that an entity is now waiting for this process or a dead owner's eviction; or 0. */
   readonly unservedMs: number
   readonly problem?: string
 }
@@ -91,7 +91,7 @@ export class Participation<State> {
     this.#source = source
   }
 
-  /** Waits up to one lease for a join in progress. After `leave`, the result redirects callers to other members. */
+  /** Waits up to `leaseMs` for a join in progress. After `leave`, the result refers callers to other members. */
   async entities(signal: AbortSignal | undefined): Promise<Entities<State>> {
     if (this.#membership !== undefined) return this.#membership.entities
     const { runtime, settings } = this.#client.services
@@ -121,7 +121,7 @@ export class Participation<State> {
     return await this.#membership?.entities.hold(entity, undefined)
   }
 
-  /** Makes this process a member, unless it is one. Without `isJoined` it serves only shards, no entities. */
+  /** Makes this process a member, unless it already is. If `isJoined` is false, the member serves only shards. */
   async enter(signal: AbortSignal | undefined, isJoined = false): Promise<ActiveMembership<State>> {
     signal?.throwIfAborted()
     const leaveCalls = this.#leaveCalls
@@ -172,7 +172,6 @@ export class Participation<State> {
     return this.#leaving.done
   }
 
-  /** Serves a set of shards until the signal aborts or the membership ends. Throws as `Fleet.lead`. */
   async lead(set: SetDefinition, signal: AbortSignal | undefined): Promise<void> {
     this.#client.closing.throwIfAborted()
     try {
@@ -256,7 +255,7 @@ export class Participation<State> {
     if (membership === undefined) return
     this.#leftEntities = membership.entities
     membership.balancer.stop()
-    // Queues the draining row ahead of the entities' rows, so there is no need to await it.
+    // This queues the write that marks the member as draining. Handoffs queue behind it, so it need not be awaited.
     membership.reconciler.leave()
     await Promise.all([...membership.workloads].map((workload) => workload.endAll(deadline.forWork, deadline.graceMs)))
     await vacate(membership, deadline.forMembership)

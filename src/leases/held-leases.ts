@@ -1,6 +1,6 @@
 /**
- * The abort signals of the leases that one store holds. The holder counts the ttl from before it sent the row, and
- * others from when they read it. So a signal is due to abort before another owner can acquire the lease.
+ * The abort signals of the leases that one store holds. The holder counts the ttl from before it wrote the lease, and
+ * other processes from when they read it. So a signal is due to abort before another owner can acquire the lease.
  */
 import { coordinationError } from '../base/errors.js'
 import type { Runtime, Timer } from '../base/runtime.js'
@@ -25,14 +25,14 @@ const endings = {
 export class HeldLeases {
   readonly #runtime: Runtime
   readonly #holdings = new Map<string, Holding>()
-  /** The epochs of leases whose signals have aborted while their rows are still in the log, by `rowName`. */
+  /** Maps `rowName` to the epoch of each lease whose signal has aborted although the log still shows the lease. */
   readonly #stopped = new Map<string, bigint>()
 
   constructor(runtime: Runtime) {
     this.#runtime = runtime
   }
 
-  /** Starts or extends a lease, counting from `sentAt`; an extended one keeps its signal. Undefined if expired. */
+  /** Starts or extends a lease, with its ttl counted from `sentAt`. Returns undefined if it has already expired. */
   hold(entry: LeaseEntry, sentAt: number): HeldLease | undefined {
     const name = rowName(entry)
     const deadline = sentAt + entry.ttlMs
@@ -48,18 +48,16 @@ export class HeldLeases {
     return lease
   }
 
-  /** Whether the signal of this lease has aborted, and the lease was not acquired again since. */
   isStopped(entry: LeaseEntry): boolean {
     return this.#stopped.get(rowName(entry)) === entry.epoch
   }
 
-  /** Shortens a held lease so that it expires no later than `deadline`. */
   limit(name: string, deadline: number): void {
     const holding = this.#holdings.get(name)
     if (holding !== undefined && deadline < holding.deadline) this.#keepUntil(name, holding, deadline)
   }
 
-  /** Ends or shortens a held lease when its row changes. Another process may write under the same owner name. */
+  /** Ends or shortens a held lease to match the log, where another process may write under the same owner name. */
   noteRow(name: string, entry: Entry | undefined): void {
     if (entry?.kind === 'lease' && entry.epoch === this.#holdings.get(name)?.lease.epoch) this.limit(name, endOf(entry))
     else this.#end(name, 'TERM_ENDED')

@@ -29,7 +29,7 @@ export interface LeaseStoreOptions {
 export class LeaseStore implements AsyncDisposable {
   readonly #client: ClientInternals
   readonly #held: HeldLeases
-  /** Listens to row changes. Its identity also marks the rows that this store wrote, which `close` removes. */
+  /** Listens to row changes. This store also tags the rows it writes with this object, so `close` can remove them. */
   readonly #user: RowListener
   readonly #tables: Tables
   readonly #calls = new Set<Promise<unknown>>()
@@ -50,7 +50,7 @@ export class LeaseStore implements AsyncDisposable {
     this.#unregister = this.#client.onClose(this.#closeWithin)
   }
 
-  /** Takes a free or expired partition, or extends the owner's lease in its epoch. Undefined if another holds it. */
+  /** Takes a free or expired partition, or extends `owner`'s lease in the same epoch. Undefined if held by another. */
   async acquire(group: string, partition: number, owner: string, ttlMs: number): Promise<HeldLease | undefined> {
     checkIdentifiers({ group, owner })
     checkInteger('partition', partition, 0)
@@ -97,7 +97,7 @@ export class LeaseStore implements AsyncDisposable {
       const offset = await table.change(key, this.#user, deadline, (live) => {
         if (live?.kind !== 'lease' || live.owner !== owner) return undefined
         return () => {
-          // An earlier call may have acquired the lease since this one began.
+          // Abort the signal again: an `acquire` that was queued before this `release` may have completed meanwhile.
           this.#held.release(key, owner)
           return null
         }
@@ -171,7 +171,7 @@ export class LeaseStore implements AsyncDisposable {
     })
   }
 
-  /** Undefined if the owner may not write the lease; `over` if it was written but has expired or been replaced. */
+  /** Returns undefined if the owner may not write the lease, and `over` if the written lease has already ended. */
   async #writeLease(
     table: Table,
     key: LeaseKey,
@@ -189,7 +189,7 @@ export class LeaseStore implements AsyncDisposable {
       epoch = isOwn ? live.epoch : undefined
       return () => {
         sentAt = runtime.monotonicNow()
-        // Apply a shorter ttl now: others go by it even if this process never learns that the commit succeeded.
+        // If the new ttl is shorter, apply it now: others will use it even if the answer to this commit is lost.
         this.#held.limit(rowName(key), sentAt + ttlMs)
         return encodeLeaseRow({ owner, epoch, ttlMs, writtenAt: wallNow(runtime) })
       }

@@ -1,4 +1,4 @@
-/** Every 5 s: measures this member's load, publishes it, and hands off what the planner names. */
+/** Every 5 s, measures and publishes this member's load, and hands off the entities that `planner.ts` selects. */
 import { type Timer, wallNow } from '../../base/runtime.js'
 import type { Services } from '../../client/internals.js'
 import { type LoadRow, utilisationOf } from '../../format/fleet/load.js'
@@ -20,7 +20,7 @@ export interface BalancerOptions {
 }
 
 const graceMs = 5_000
-/** A member below both limits publishes no load row, so an idle fleet writes nothing. */
+/** A member whose load and bytes per second are below these limits publishes no load, so an idle fleet is silent. */
 const minLoad = 0.05
 const minBytes = 64 * 1_024
 
@@ -104,7 +104,7 @@ export class Balancer {
     const { services, member } = this.#options
     const row = member.log.view.members.newest.get(member.member)?.row
     if (row === undefined) return
-    // Shards follow the flag at once. Keep it set for `restMs`, or they would return as soon as the load drops.
+    // Keep `isSaturated` set for `restMs`. Otherwise shards that moved away would return as soon as the load drops.
     const doShardsRest = row.shardSets.size > 0 && services.runtime.monotonicNow() - this.#saturatedAt < restMs
     const isSaturated = this.#saturation.isSaturated || doShardsRest
     if (row.isSaturated !== isSaturated) await member.updateRow({ isSaturated })

@@ -35,7 +35,7 @@ export function plannedMoves(
   })
 }
 
-/** An entity that its owner's load row does not name counts as idle. */
+/** Groups entities by owner. An entity counts as idle if its owner has published no load for it. */
 function entitiesByOwner(view: FleetView): ReadonlyMap<MemberId, EntityLoad[]> {
   const owned = new Map([...view.members.newest.keys()].map((member): [MemberId, EntityLoad[]] => [member, []]))
   for (const [entity, { row }] of view.entities.newest) {

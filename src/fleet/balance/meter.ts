@@ -11,7 +11,7 @@ export interface MeterOptions {
   readonly runtime: Pick<Runtime, 'monotonicNow' | 'usage'>
   readonly member: Pick<Member, 'traffic' | 'sendProgress'>
   readonly load: () => number
-  /** Called when `load` fails, but not again until it has succeeded. */
+  /** Called when `load` fails. Further failures are not reported until `load` has succeeded once. */
   failed(error: unknown): void
 }
 
@@ -28,7 +28,7 @@ export class Meter {
   readonly #options: MeterOptions
   #measuredAt: number
   #usage: ReturnType<Required<Runtime>['usage']> | undefined
-  /** The ticks that still have unsettled sends, oldest first. `begun` counts all sends started by that tick. */
+  /** One sample per tick, oldest first, kept until its sends have settled. `begun` counts all sends up to `at`. */
   #backlog: readonly { readonly at: number; readonly begun: number }[] = []
   #hasFailed = false
 

@@ -9,7 +9,7 @@ import type { Barrier, Throttle } from './pacing.js'
 
 /** A planned end of an ownership. Without `handoff` the entity becomes vacant. */
 export interface Ending {
-  /** The reason, for the message of the error with which the handles' signals abort. */
+  /** Why the ownership ends. The handles' signals abort with an error whose message includes this text. */
   readonly why: string
   /** The entity was deleted, so `finish` is skipped and no note is kept. */
   readonly isForgotten?: boolean
@@ -29,11 +29,11 @@ interface EndedTerm {
   readonly name: EntityName
   readonly ending: Ending | undefined
   readonly last: LastTerm | undefined
-  /** Set if the entity was handed to this member and its `start` threw: the reason of that handoff. */
+  /** The reason for the handoff that brought the entity here. Set only if `start` then threw. */
   readonly turnedDown: EntityReason | undefined
 }
 
-/** The row that ends a term, or undefined for a tombstone. An operator's target overrides that of the handoff. */
+/** Builds the row that ends a term; undefined deletes the row. A next owner chosen by an operator has priority. */
 export function lastRowOf(
   membership: Pick<Membership, 'log' | 'receivingSessionOf'>,
   { name, ending, last, turnedDown }: EndedTerm,

@@ -22,7 +22,7 @@ export interface OpenOptions {
 export interface EntitiesOptions<State> extends EntityContext<State> {
   readonly placement: Placement
   readonly idleMs: number
-  /** By entity, the `start` or `finish` still running after a leave or forced move. The next `start` awaits it. */
+  /** Maps an entity to a `start` or `finish` that outlived a leave or forced move. Its next `start` waits for that. */
   readonly lingering: Map<string, Promise<unknown>>
 }
 
@@ -30,7 +30,7 @@ type Refusal = 'served' | 'moving' | 'expired' | 'full'
 
 const movingMs = 2_000
 const retryAfterMs = 1_000
-/** How long a member leaves an entity to others after `start` threw for a handoff that it received. */
+/** If `start` throws for an entity that was handed to this member, the member avoids that entity for this long. */
 const leftOutMs = 30_000
 
 export class Entities<State> {
@@ -73,7 +73,10 @@ export class Entities<State> {
     return this.#open(entity, exclusive ? 'exclusive' : 'shared', signal)
   }
 
-  /** Opens an entity for a routed request, skipping placement. Until this handle closes, `open` does not wait. */
+  /**
+   * Opens an entity for a routed request, and claims it without placement if it has no owner. While this handle is
+   * open, `open` returns further handles at once, even if the entity has begun to move away.
+   */
   hold(entity: EntityName, signal: AbortSignal | undefined): Promise<OwnedEntity<State>> {
     return this.#open(entity, 'hold', signal)
   }
@@ -149,7 +152,7 @@ export class Entities<State> {
     }
   }
 
-  /** Returns the entity's local term, claiming it if needed. @throws `NOT_OWNER` if it belongs elsewhere */
+  /** Returns the entity's `ServedEntity`, claiming the entity if needed. @throws `NOT_OWNER` if it belongs elsewhere */
   #termFor(entity: EntityName, isPlacedHere: boolean): ServedEntity<State> {
     const { membership } = this.#options
     const { ended } = membership
@@ -176,14 +179,13 @@ export class Entities<State> {
       const other = placed(log.view, entity, this.#amongOthers())
       if (other !== undefined || this.#terms.isLeaving) return other
     }
-    // If a member's `start` has failed for the entity, skip placement: it could send the caller back there.
+    // If `start` threw on the last owner, prefer this member. Placement could pick the failing member again.
     const isNamed = isTurnedDown(log.view.entities.newest.get(entity)?.row)
     const isOut = (member: MemberId): boolean => member !== self && membership.isExpired(member)
-    // Built by hand: spreading `#amongOthers()` costs more than the placement, for each entity of a take-over.
+    // This context is not copied from `#amongOthers()`, because an object spread costs more than the placement itself.
     return placed(log.view, entity, { policy: placement, asked: self, isNamed, isOut, wallNow: runtime.wallNow() })
   }
 
-  /** A placement context that excludes this member and all members that cannot receive a handoff. */
   #amongOthers(): PlacementContext {
     const { membership, placement, runtime } = this.#options
     const isOut = (member: MemberId): boolean => membership.receivingSessionOf(member) === undefined

@@ -26,7 +26,6 @@ export interface OwnedEntity<State> extends Ownership, AsyncDisposable {
   close(): Promise<void>
 }
 
-/** The part of `ServedEntity` to which a handle delegates its calls. */
 export interface HandleTools {
   readonly name: string
   readonly term: bigint

@@ -15,7 +15,6 @@ export class IdleList<T> {
     this.#expire = expire
   }
 
-  /** Adds the item, or restarts its timeout. */
   add(item: T): void {
     if (this.#idleMs === Number.POSITIVE_INFINITY) return
     this.#dueAt.delete(item)

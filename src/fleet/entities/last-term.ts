@@ -33,7 +33,6 @@ export function cleanEnd(memberId: MemberId, note: unknown): LastTerm {
   return last
 }
 
-/** A row without an owner that stores `last` for the next owner. */
 export function rowAfter(last: LastTerm | undefined, since: bigint): EntityRow {
   const lastMember = last?.memberId as MemberId | undefined
   return { since, lastMember, isClean: last?.isClean ?? false, note: last?.note }
@@ -44,7 +43,7 @@ export function vacantRow(last: LastTerm | undefined, since: bigint): EntityRow 
   return last === undefined || (last.isClean && last.note === undefined) ? undefined : rowAfter(last, since)
 }
 
-/** Whether a handoff's target released the entity because `start` threw. No other ownerless row has a reason. */
+/** Whether the entity was released because `start` threw after a handoff. Only such a row has `reason` but no owner. */
 export function isTurnedDown(row: EntityRow | undefined): boolean {
   return row?.owner === undefined && row?.reason !== undefined
 }

@@ -6,7 +6,7 @@ import { IdleList } from './idle-list.js'
 const sideBySide = 16
 /** A call frees its slot after this time, so calls that hang cannot block the queue for ever. */
 const longestTurnMs = 5_000
-/** The longest wait of a finished entity for the rest of its batch. It is short, as nobody serves it meanwhile. */
+/** How long a finished entity waits to share a transaction with others. It is short, as nobody serves it meanwhile. */
 const longestBarrierMs = 100
 
 interface Turn {

@@ -1,8 +1,8 @@
 /**
- * This member's `ServedEntity` objects: creates them from the log, releases idle ones, and hands others off.
+ * Creates this member's `ServedEntity` objects from the fleet's log, releases idle ones, and hands others off.
  *
- * While a session runs, every entity that the log assigns to it has exactly one such object (its term). So no `start`
- * begins before the previous `finish` has settled. Placement is decided elsewhere.
+ * Each entity that the log assigns to this member has exactly one `ServedEntity`, called its term here. So no `start`
+ * begins before the previous `finish` of that entity has settled.
  */
 import { Deadlines } from '../../base/deadlines.js'
 import type { CoordinationError } from '../../base/errors.js'
@@ -20,7 +20,6 @@ import { Barrier, Throttle } from './pacing.js'
 import { type EntityContext, ServedEntity, type TermKeeper } from './served-entity.js'
 
 export interface ServedEntitiesOptions<State> extends EntityContext<State> {
-  /** How long an unused entity is kept, in ms. Infinity keeps it for ever. */
   readonly idleMs: number
   /** Selects the names that this instance manages: entities and shards have separate instances. */
   includes(name: EntityName): boolean
@@ -29,7 +28,7 @@ export interface ServedEntitiesOptions<State> extends EntityContext<State> {
 
 export interface Move {
   readonly entity: EntityName
-  /** Picks the next owner when the row is written. If there is none, or it is leaving, the entity is released. */
+  /** Picks the next owner when the handoff is written. With no pick, or a leaving one, the entity is released. */
   readonly to: () => MemberId | undefined
   /** Called once, just before the entity is stopped. Returning false cancels its move. */
   readonly isWanted?: () => boolean
@@ -41,16 +40,16 @@ export interface HandoffOptions {
   readonly graceMs: number
 }
 
-/** The fraction of the grace period that a leaving member waits for its draining row before it stops serving. */
+/** A leaving member keeps serving until the log shows that it leaves, but at most for this part of the grace period. */
 const noticePartOfGrace = 1 / 20
 
 export class ServedEntities<State> {
   readonly #options: ServedEntitiesOptions<State>
   readonly #keeper: TermKeeper<State>
   readonly #served = new Map<EntityName, ServedEntity<State>>()
-  /** Terms that ended between two sessions. The log may still assign their entities to this member. */
+  /** Terms that ended while this member had lost its lease. The log may still assign their entities to this member. */
   readonly #interrupted = new Map<EntityName, ServedEntity<State>>()
-  /** Changed keys whose terms are not created yet. `get` and `values` create them first, so none is missed. */
+  /** Keys that changed in the log but have no `ServedEntity` yet. `get` and `values` create those objects first. */
   #backlog: readonly FleetKey[] | undefined
   readonly #idle: IdleList<ServedEntity<State>>
   readonly #starts: Throttle
@@ -107,7 +106,7 @@ export class ServedEntities<State> {
     return this.#served.values()
   }
 
-  /** Returns the entity's term, starting it if dormant. If there is none, claims the entity with `reason`. */
+  /** Returns the entity's term, and calls `start` if it has not run yet. Claims the entity if it has no term here. */
   serve(name: EntityName, reason: EntityReason = 'placement'): ServedEntity<State> {
     const known = this.get(name)
     if (known !== undefined) {
@@ -120,7 +119,7 @@ export class ServedEntities<State> {
     return served
   }
 
-  /** Ends the entity's term without `finish`, and deletes its row. A vacant entity is claimed first, not started. */
+  /** Ends the entity's term without `finish`, and deletes its row. Claims an unowned entity without starting it. */
   forget(name: EntityName): ServedEntity<State> {
     const served = this.get(name) ?? this.serve(name)
     served.end({ why: 'the entity was forgotten', isForgotten: true })
@@ -129,9 +128,9 @@ export class ServedEntities<State> {
   }
 
   /**
-   * Hands entities to other members: aborts their signals, runs `finish` for 16 at a time, and batches their rows into
-   * transactions. An entity is served until its turn comes. One that is already ending keeps that ending, with the
-   * shorter grace period. Resolves when all terms are over, and never rejects.
+   * Hands entities to other members: aborts their signals, runs `finish` for 16 at a time, and writes the new owners in
+   * shared transactions. An entity is served until its turn comes. If it is already ending, only its grace period can
+   * get shorter. Resolves when all these terms are over, and never rejects.
    */
   async handOff(moves: readonly Move[], { reason, graceMs }: HandoffOptions): Promise<void> {
     const { runtime } = this.#options
@@ -155,10 +154,10 @@ export class ServedEntities<State> {
   }
 
   /**
-   * Ends every term and starts no new one. Resolves when all are over, or when the signal aborts.
+   * Ends every term and starts no new one. Resolves when all terms are over, or when the signal aborts.
    *
-   * Queue the member's draining row first. No handoff is written before that row, so entities are served until the log
-   * shows it, and end right after `stopWork` is called. `successorOf` is called like `Move.to`.
+   * The caller must first queue the write that marks this member as draining. No handoff can precede that write, so
+   * entities are served until the log shows it. Then `stopWork` is called, and each entity goes to `successorOf`.
    */
   async leave(
     successorOf: (entity: EntityName, wasInUse: boolean) => MemberId | undefined,
@@ -170,12 +169,12 @@ export class ServedEntities<State> {
     this.#isLeaving = true
     const moveOf = (served: ServedEntity<State>): Move => {
       const { name, isInUse } = served
-      // Also hand off an entity opened since: after a release, its caller would need another transaction to claim it.
+      // Check `isInUse` again: an entity that was opened meanwhile is handed off too, which saves its caller a claim.
       return { entity: name, to: () => successorOf(name, isInUse || served.isInUse) }
     }
     const end = (terms: readonly ServedEntity<State>[]): Promise<void> =>
       this.handOff(terms.map(moveOf), { reason: 'drain', graceMs })
-    // Dormant terms are entities handed to this member while it leaves, or those whose last row failed to commit.
+    // An entity is owned but not started (dormant) if it arrived during the leave, or if giving it away failed.
     const endDormant = (): Promise<void> => end([...this.values()].filter(({ phase }) => phase === 'dormant'))
     const arrived = membership.handoffsArrived(signal)
     void end([...this.values()].filter(({ phase }) => phase !== 'serving'))
@@ -207,8 +206,8 @@ export class ServedEntities<State> {
   }
 
   /**
-   * Creates the term of an entity that the log assigns to this member. It starts at once after a handoff, received or
-   * aborted. After a loss or an unanswered claim it stays dormant until it is opened or its idle time ends.
+   * Creates the term of an entity that the log assigns to this member. After a handoff to this member, or an aborted
+   * one from it, the entity starts at once. After a lost lease or an unanswered claim, it starts only when opened.
    */
   #takeUp(name: EntityName, former = this.#interrupted.get(name)): void {
     const { membership, includes } = this.#options
@@ -229,7 +228,7 @@ export class ServedEntities<State> {
     }
   }
 
-  /** Logs one warning for all entities that become dormant in the same tick, as all do after a lost lease. */
+  /** Logs one warning for all entities that are left unstarted in the same tick, as all are after a lost lease. */
   async #reportDormant(name: EntityName, since = 0n): Promise<void> {
     if (this.#unreported++ > 0) return
     await Promise.resolve()
@@ -240,7 +239,7 @@ export class ServedEntities<State> {
     this.#options.warn(name, undefined, message)
   }
 
-  /** Defers creating terms once the start queue is full, so the first entities of a large handoff start sooner. */
+  /** Creates terms for changed keys. If the start queue fills up, the rest waits so that queued starts can run. */
   #takeUpChanged(keys: readonly FleetKey[]): void {
     const mayDefer = this.#backlog === undefined && !this.#starts.isFull
     for (const key of keys) {
@@ -273,7 +272,7 @@ export class ServedEntities<State> {
   }
 }
 
-/** The sort key of a handoff: first terms that are not serving, then those in use, whose grace period takes time. */
+/** Orders the entities of a handoff: first those not being served, then those in use, as they need time to stop. */
 function turnOf({ phase, isInUse }: Pick<ServedEntity<unknown>, 'phase' | 'isInUse'>): number {
   if (phase !== 'serving') return 0
   return isInUse ? 1 : 2

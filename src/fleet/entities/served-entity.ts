@@ -41,7 +41,7 @@ export interface Waiter {
   settle(failure?: { readonly error: unknown }): void
 }
 
-/** The collection that holds a term. The term calls it synchronously when its state changes. */
+/** The collection that holds a `ServedEntity`, which calls these methods synchronously when its state changes. */
 export interface TermKeeper<State> extends EntityContext<State> {
   readonly deadlines: Deadlines<Waiter>
   used(served: ServedEntity<State>): void
@@ -52,19 +52,18 @@ export interface TermKeeper<State> extends EntityContext<State> {
 /** `dormant` means that the log assigns the entity to this member, but `start` has not been called. */
 export type Phase = 'claiming' | 'dormant' | 'starting' | 'serving' | 'ending' | 'over'
 
-/** A `hold` is the handle of a routed request. While one is open, even an ending term still gives out handles. */
+/** A routed request has a `hold` handle. While one is open, `open` succeeds even if the entity is moving away. */
 export type HandleKind = 'shared' | 'exclusive' | 'hold'
 
 /** The step that keeps an entity from being served or handed off. */
 export type Stall = 'start' | 'handles' | 'finish' | 'kafka'
 
-/** The part of a term that operators' requests act on. */
 export type TermControl = Pick<
   ServedEntity<unknown>,
   'name' | 'isEnding' | 'isLost' | 'waitingSince' | 'stall' | 'force'
 >
 
-/** Rejects a cancelled claim. Callers that arrived after the cancellation never see it: they claim again. */
+/** A cancelled claim rejects with this value. Callers that arrived after the cancellation then claim again. */
 const takenBack = Symbol('the claim was taken back')
 
 export class ServedEntity<State> implements HandleTools {
@@ -77,7 +76,7 @@ export class ServedEntity<State> implements HandleTools {
   #started: { readonly state: State } | undefined
   #hasFailed = false
   #isForced = false
-  /** Stops the wait for the running `start` or `finish`, or for the turn of `finish`. */
+  /** Calling this stops waiting for a running `start` or `finish`, or for a `finish` that is still queued. */
   #abandon: (() => void) | undefined
   #ending: Ending | undefined
   #lost: CoordinationError | undefined
@@ -87,7 +86,7 @@ export class ServedEntity<State> implements HandleTools {
   #finishing: Handle<State> | undefined
   #handles: Map<Handle<unknown>, HandleKind> | undefined
   #holds = 0
-  /** The newest exclusive handle. Once set, the term ends as soon as its last handle closes, without idle time. */
+  /** The newest exclusive handle. If set, the term ends as soon as its last handle closes, without idle time. */
   #exclusive: Handle<unknown> | undefined
   #waiters: Set<Waiter> | undefined
   #sends = 0
@@ -95,7 +94,7 @@ export class ServedEntity<State> implements HandleTools {
   #quiet: Deferred<void> | undefined
   #over: Deferred<void> | undefined
 
-  /** Without `owned` the entity is vacant, and `claim` has to follow. */
+  /** If `owned` is omitted, the entity has no owner yet, and the caller must call `claim` next. */
   constructor(
     keeper: TermKeeper<State>,
     name: EntityName,
@@ -139,7 +138,6 @@ export class ServedEntity<State> implements HandleTools {
     return this.#ending?.handoff !== undefined && this.#lost === undefined
   }
 
-  /** Whether another member handed the entity to this one, and `start` threw. */
   get isTurnedDown(): boolean {
     return this.#hasFailed && this.#handoffReason !== undefined
   }
@@ -159,7 +157,6 @@ export class ServedEntity<State> implements HandleTools {
     return this.#started !== undefined && this.#last?.isClean === false && !this.#isForced ? 'finish' : 'kafka'
   }
 
-  /** Resolves when the term has ended completely. */
   get over(): Promise<void> {
     if (this.#phase === 'over') return Promise.resolve()
     this.#over ??= deferred()
@@ -184,7 +181,7 @@ export class ServedEntity<State> implements HandleTools {
     void (this.#ending === undefined ? this.#start() : this.#windUp(this.#ending))
   }
 
-  /** Starts a dormant entity. Never rejects: callers of `changed` get the error. */
+  /** Calls `start` if the entity is owned but not started yet. Never rejects: callers of `changed` get the error. */
   async wake(): Promise<void> {
     if (this.#phase === 'dormant') await this.#start()
   }
@@ -253,7 +250,7 @@ export class ServedEntity<State> implements HandleTools {
     for (const handle of this.#handles?.keys() ?? []) handle.end(this.#ending.why)
   }
 
-  /** Ends the term without awaiting user code, which can no longer send. Sends in flight are still awaited. */
+  /** Ends the term without waiting for `start` or `finish`, which can no longer send. Sends in flight are awaited. */
   force(): void {
     this.#isForced = true
     this.end(forced)
@@ -320,7 +317,7 @@ export class ServedEntity<State> implements HandleTools {
     else await this.#windUp(this.#ending)
   }
 
-  /** Every end of an owned term runs through here: close the handles, run `finish`, write the last row. */
+  /** Ends an owned term, whatever the cause: closes the handles, runs `finish`, and writes the outcome to the log. */
   async #windUp({ why, handoff }: Ending): Promise<void> {
     this.#enter('ending')
     for (const handle of [this.#ownership, ...(this.#handles?.keys() ?? [])]) handle?.askToStop(this.#lost ?? why)

@@ -19,7 +19,7 @@ import {
   takeRecord,
 } from './fleet-view.js'
 
-/** How far a process has read. `topicId` (empty if unknown) keeps offsets of a recreated topic from being compared. */
+/** How far a process has read the log. Offsets are comparable only within one `topicId`, which is empty if unknown. */
 export interface LogPosition {
   readonly topicId: string
   readonly offset: bigint
@@ -64,7 +64,6 @@ export class FleetLog extends TableView<FleetFold, FleetKey> {
     return { topicId: this.#follower.topicId ?? '', offset: this.#follower.positionOf(this.partition) ?? 0n }
   }
 
-  /** Whether the given position is in the same topic and ahead of what this process has read. */
   isBefore({ topicId, offset }: LogPosition): boolean {
     const own = this.position
     return own.topicId === topicId && own.offset < offset
@@ -78,7 +77,6 @@ export class FleetLog extends TableView<FleetFold, FleetKey> {
     return newestOffsetOf(this.view, entity)
   }
 
-  /** Stops reading. Pending reads reject with `CLOSED`. */
   close(): void {
     this.#follower.close()
   }

@@ -33,9 +33,9 @@ export interface FleetView {
   readonly requests: Readonly<
     Record<'weight' | 'drain' | 'decommission', Rows<MemberId, RequestRow>> & { move: Rows<EntityName, RequestRow> }
   >
-  /** How many entities and shards name each session as their owner. */
+  /** For each session (one membership of a process), the number of entities and shards that it owns. */
   readonly owned: ReadonlyMap<bigint, number>
-  /** How many shards name each session as their owner. */
+  /** For each session, the number of shards that it owns. */
   readonly ownedShards: ReadonlyMap<bigint, number>
   /** When each member's session began, in ms since 1970 by the broker's clock. Compaction can make it later. */
   readonly joinedAt: ReadonlyMap<MemberId, number>
@@ -49,7 +49,6 @@ export interface EntityOwner {
   readonly term: bigint
 }
 
-/** The owner of an entity, or undefined if it is vacant. */
 export function ownerOf({ members, entities }: FleetView, entity: EntityName): EntityOwner | undefined {
   const newest = entities.newest.get(entity)
   if (newest === undefined) return undefined
@@ -60,7 +59,7 @@ export function ownerOf({ members, entities }: FleetView, entity: EntityName): E
   return mayHaveSession(members.newest.get(member), session) ? { member, session, term: row.term ?? offset } : undefined
 }
 
-/** The session of a member; undefined where it has none, or where its row cannot be read. */
+/** The id of the member's current membership. Undefined if it is no member now, or if its row cannot be decoded. */
 export function sessionOf({ members }: FleetView, member: MemberId): bigint | undefined {
   const newest = members.newest.get(member)
   return newest?.row === undefined ? undefined : sessionIn(newest.row, newest.offset)
@@ -78,12 +77,12 @@ export function atSameAddress({ members }: FleetView, member: MemberId): MemberI
   return [...members.newest].find(([other, { row }]) => other !== member && row?.address === address)?.[0]
 }
 
-/** The offset of the newest row of an entity, and of its tombstone while an older row may still settle. */
+/** The offset of the entity's newest row. For a deleted entity it is that of the tombstone, if still remembered. */
 export function newestOffsetOf({ entities }: FleetView, entity: EntityName): bigint | undefined {
   return entities.newest.get(entity)?.offset ?? entities.tombstones.get(entity)
 }
 
-/** A member row that cannot be decoded matches every session, so that nobody takes that member's entities. */
+/** Whether this may be the member's current session. True for an undecodable row, so nobody takes its entities. */
 function mayHaveSession(member: NewestRow<MemberRow> | undefined, session: bigint): boolean {
   if (member === undefined) return false
   return member.row === undefined || sessionIn(member.row, member.offset) === session
@@ -93,7 +92,6 @@ function sessionIn({ isGone, session }: MemberRow, offset: bigint): bigint | und
   return isGone ? undefined : (session ?? offset)
 }
 
-/** The mutable form of `FleetView`, which `takeRecord` updates. */
 export interface FleetFold extends FleetView, KnownFleet {
   readonly members: MutableRows<MemberId, MemberRow>
   readonly entities: MutableRows<EntityName, EntityRow>
@@ -174,7 +172,7 @@ function takeEntity(fold: FleetFold, entity: EntityName, record: SettledRecord):
   return taken
 }
 
-/** Reuses the last decoded row if the bytes are equal, as most in one transaction are. This saves time and memory. */
+/** Decodes an entity's row, or reuses the previous result for equal bytes. Most rows of one transaction are equal. */
 function sharedEntityRow(fold: FleetFold, bytes: Uint8Array): EntityRow {
   if (fold.lastEntityRow === undefined || !isSameBytes(fold.lastEntityRow.bytes, bytes)) {
     fold.lastEntityRow = { bytes: new Uint8Array(bytes), row: decodeEntityRow(bytes) }

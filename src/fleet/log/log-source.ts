@@ -1,6 +1,6 @@
 /**
- * Opens a fleet's log at first use, until the client closes. Only a member creates the fleet topic. To gateways and
- * observers a missing topic is an empty fleet.
+ * Opens a fleet's log at first use, and keeps it open until the client closes. Only a member creates the fleet topic. A
+ * process that only routes or observes treats a missing topic as an empty fleet.
  */
 import type { Runtime } from '../../base/runtime.js'
 import { fleetTopicSpec, type Services } from '../../client/internals.js'
@@ -36,7 +36,7 @@ export class LogSource extends LazyTopic<FleetLog> {
     this.#runtime = services.runtime
   }
 
-  /** A gateway calls this for each request, so a missing topic is remembered for a moment. */
+  /** Routing calls this for each request, so the answer that the topic is missing is cached briefly. */
   override async find(signal: AbortSignal | undefined): Promise<FleetLog | undefined> {
     signal?.throwIfAborted()
     const now = this.#runtime.monotonicNow()

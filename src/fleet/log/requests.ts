@@ -1,4 +1,4 @@
-/** Selects the operators' requests that still apply. A request for another session or term is ignored. */
+/** Selects the operators' requests that still apply. One made for an earlier membership or ownership is ignored. */
 import type { EntityName } from '../../format/fleet/names.js'
 import type { RequestRow } from '../../format/fleet/request.js'
 import type { MemberId } from '../../format/names.js'
@@ -20,12 +20,12 @@ export function isToDrain(view: FleetView, member: MemberId): boolean {
   )
 }
 
-/** Whether the id is decommissioned: no new session may begin under it, and a running one is drained. */
+/** Whether the member id is decommissioned: no process may join with it, and one that is using it gets drained. */
 export function isBarred({ members, requests }: FleetView, member: MemberId): boolean {
   return members.newest.get(member)?.row?.isGone === true || requests.decommission.newest.get(member)?.row !== undefined
 }
 
-/** The id is barred, and its last session is over. */
+/** Whether the member id is decommissioned and its last membership has ended. */
 export function isGone(view: FleetView, member: MemberId): boolean {
   return isBarred(view, member) && sessionOf(view, member) === undefined
 }

@@ -20,7 +20,7 @@ export interface EntityChangesOptions {
   readonly membership: Pick<Membership, 'log' | 'member' | 'session' | 'termOf' | 'receivingSessionOf'>
   readonly runtime: Runtime
   readonly rows: RowWriter
-  /** Commits the rows and reads their marker. Retries if the member's role is re-elected meanwhile. */
+  /** Commits the rows and waits until the log shows the commit. Retries if the member gets a new token meanwhile. */
   commit(rows: RowCommit): Promise<unknown>
 }
 
@@ -107,7 +107,7 @@ export class EntityChanges {
       }
       const row = change.row()
       const records = [rows.entity(entity, row)]
-      // Delete the ending term's move request. One for the next term comes after this commit, so it survives.
+      // Delete the operator's move request with the term. A request for the next term is written later, so it stays.
       if (row?.term === undefined && membership.log.view.requests.move.newest.has(entity)) {
         records.push(rows.request({ kind: 'move', entity }, undefined))
       }
@@ -119,8 +119,8 @@ export class EntityChanges {
   }
 
   /**
-   * Aborts a handoff whose target has begun to leave, because the note would be lost with the target's session. A
-   * target that begins to leave later sees these rows in the log, and waits for their marker (`handoffsArrived`).
+   * Aborts a handoff if the receiving member has begun to leave, because the entity's note would be lost when it is
+   * gone. A receiver that begins to leave later sees this open transaction and waits for it (`handoffsArrived`).
    */
   #checkTargets(written: readonly Written[]): void {
     const { membership } = this.#options

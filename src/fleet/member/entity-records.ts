@@ -1,4 +1,4 @@
-/** Checks, copies and stamps the records of an entity's `send`. The caller may change the originals afterwards. */
+/** Checks and copies the records of a `send`, so that the caller may reuse them, and adds the fencing headers. */
 
 import { coordinationError } from '../../base/errors.js'
 import type { Timer } from '../../base/runtime.js'
@@ -14,7 +14,7 @@ import type { EntityTerm } from './membership.js'
 type Stamp = readonly RecordHeader[]
 
 const noStamp: Stamp = Object.freeze([])
-/** Stamps (fencing headers) are slow to encode but large, so each is cached until it was unused for this long. */
+/** A stamp (an entity's fencing headers) is slow to encode, so it is cached. It is evicted if unused for this long. */
 const stampLifeMs = 10_000
 
 export class EntityRecords {
@@ -87,7 +87,7 @@ export class EntityRecords {
     void this.#warnOfOneReplica(topic)
   }
 
-  /** No warning if the fleet topic has one replica too, as with a single broker: the risk exists anyway. */
+  /** Warns of a topic with one replica, unless the fleet topic has only one too, as on a single broker. */
   async #warnOfOneReplica(topic: string): Promise<void> {
     const { settings, diagnostics } = this.#services
     const hasOne = await this.#hasOneReplica(topic)

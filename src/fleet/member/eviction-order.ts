@@ -2,7 +2,7 @@
 import type { MemberId } from '../../format/names.js'
 import { hashOf, rendezvousScore } from '../placement/rendezvous.js'
 
-/** The order in which members try to evict a session. Rendezvous hashing varies it, which spreads the work. */
+/** The order in which members try to evict `dead`. It differs for each eviction, which spreads the work. */
 export function evictionOrder(members: readonly MemberId[], dead: MemberId, session: bigint): readonly MemberId[] {
   const sessionHash = hashOf(`${dead}/${session}`)
   return members
@@ -12,8 +12,8 @@ export function evictionOrder(members: readonly MemberId[], dead: MemberId, sess
 }
 
 /**
- * The last time at which at least two leases, and those of half the other members, expired within `leaseMs`. Kafka or
- * the network is then the likelier cause. Undefined if that never happened.
+ * Returns the last time when many leases expired within one `leaseMs`, or undefined. Many means at least two, and at
+ * least half of the other members. An outage of Kafka or the network is then more likely than so many crashes.
  */
 export function lastOutage(expiries: readonly number[], others: number, leaseMs: number): number | undefined {
   const many = Math.max(2, Math.ceil(others / 2))

@@ -1,7 +1,7 @@
 /**
- * Evicts dead members: mints their transactional id, so that the broker refuses their writes, and deletes their rows,
- * which makes their entities vacant. Every member watches the others' leases. They act one after another, in an order
- * that all compute alike, until one has succeeded.
+ * Evicts a dead member: bumps its producer epoch, so that the broker refuses its writes, and deletes it from the
+ * fleet's log, which frees its entities. Every member watches the others' leases. The members try to evict one after
+ * another, in an order that all compute alike, until one has succeeded.
  */
 import { isCoordinationError } from '../../base/errors.js'
 import type { Timer } from '../../base/runtime.js'
@@ -30,11 +30,11 @@ export interface EvictionsOptions {
   readonly log: FleetLog
   readonly rows: RowWriter
   readonly member: MemberId
-  /** This member's own leadership, if it has one now. Only a member that renews its lease may evict others. */
+  /** Returns this member's leadership of its own role, if any. Only a member that renews its lease may evict others. */
   readonly roleTerm: () => Pick<Term, 'health' | 'renew'> | undefined
 }
 
-/** A session of another member in which this process sees no live lease. */
+/** Records that this process sees no live lease of another member. */
 interface Absence {
   readonly session: bigint
   /** When the lease counts as expired, in monotonic ms. */
@@ -49,7 +49,10 @@ export class Evictions {
   readonly #inProgress = new Map<MemberId, Promise<void>>()
   readonly #stopping = new AbortController()
   #timer: Timer | undefined
-  /** Evictions need an own renewal begun after this monotonic time: by then Kafka works, and others could renew. */
+  /**
+   * This member may evict only after renewing its own lease later than this monotonic time. That shows that Kafka works
+   * again after an outage, and that the other members have had time to renew too.
+   */
   #trustedFrom = Number.NEGATIVE_INFINITY
   /** Monotonic instant at which this member's last confirmed renewal began. */
   #confirmedAt: number | undefined
@@ -66,7 +69,7 @@ export class Evictions {
     return absence.since <= services.runtime.monotonicNow()
   }
 
-  /** The longest time for which a member has still owned entities since its lease expired, in ms. */
+  /** The longest time that another member has kept entities after its lease expired, in ms. */
   get orphanedMs(): number {
     const { services, log } = this.#options
     const owners = [...this.#absences].filter(
@@ -75,7 +78,7 @@ export class Evictions {
     return Math.max(0, ...owners.map(([, { since }]) => services.runtime.monotonicNow() - since))
   }
 
-  /** Resolves when no eviction is in progress. Those that have minted are completed, the others cancelled. */
+  /** Cancels the evictions that have not fenced their member yet, and waits for the others to complete. */
   async stop(): Promise<void> {
     this.#stopping.abort()
     this.#timer?.cancel()
@@ -145,7 +148,7 @@ export class Evictions {
     return this.#options.roleTerm() !== undefined && (this.#confirmedAt ?? 0) >= this.#trustedFrom
   }
 
-  /** Notes recent trouble with Kafka. An overdue renewal counts too, as error answers are no failed requests. */
+  /** Notes when Kafka last failed. An overdue renewal counts as a failure, because `failures` omits error responses. */
   #noteOwnState(): void {
     const { runtime, settings, failures } = this.#options.services
     const { leaseMs, renewIntervalMs } = settings.policy
@@ -161,7 +164,7 @@ export class Evictions {
     if (at !== undefined) this.#trustedFrom = Math.max(this.#trustedFrom, at + renewIntervalMs)
   }
 
-  /** A lease with a new producer id counts only once DescribeTransactions has confirmed that id (invariant I7). */
+  /** Checks new producer ids in peers' leases with DescribeTransactions. A lease is ignored until its id matches. */
   async #confirmNewTokens(
     coordination: CoordinationLog,
     peers: readonly MemberId[],
@@ -192,7 +195,7 @@ export class Evictions {
     }
     const expiry = expiryOf(state.lease, undefined, leaseMs)
     const known = this.#absences.get(peer)
-    // A member without a lease has resigned or was deposed. It gets `leaseMs` to lead its role again.
+    // A member has no lease after it resigned or was fenced. It gets `leaseMs` to acquire a new one.
     const since = expiry ?? (known?.session === session ? known.since : now + leaseMs)
     if (since > now && expiry !== undefined) this.#absences.delete(peer)
     else this.#absences.set(peer, { session, since })
@@ -220,21 +223,22 @@ export class Evictions {
       this.#noteAbsence(coordination, peer, runtime.monotonicNow())
       return sessionOf(log.view, peer) === session && this.isExpired(peer) && this.#mayJudge()
     }
-    // Catch up first: the peer may have renewed, or been evicted and rejoined, and a mint would fence a live member.
+    // Read the newest records first. If the peer has renewed or rejoined, fencing it would hit a live member.
     await Promise.all([coordination.readToEnd(role, patience), log.readToEnd(patience)])
     if (!isDead()) return
     const pair = await mintUntilAnswered(services, role, patience)
-    // Somebody else minted meanwhile: another evicting member, or the peer itself, which is then alive.
+    // Another process bumped the peer's epoch meanwhile: either another evicting member, or the peer, which is alive.
     if (pair === undefined) return
     const deadline = untilVacant(services)
     coordination.nameProducer(role, pair.producerId)
     await Promise.all([coordination.readToEnd(role, deadline), log.readToEnd(deadline)])
-    // Rows still open after a mint lost their marker, and our commit would make them count. Abort now, evict next time.
+    // Fencing ends the peer's transaction, so any of its rows that are still open belong to a hanging one. A commit
+    // under the peer's id would commit those rows too. So abort them now, and evict the peer at the next check.
     if ([...log.openRows()].some(({ producerId }) => producerId === pair.producerId)) {
       await abortHanging(services.transactions, role, pair, [log], deadline)
       return
     }
-    // The mint may have been slow. A peer that has renewed or rejoined since keeps its row, and can lead again at once.
+    // Fencing may have been slow. If the peer has renewed or rejoined since, it stays a member and keeps its entities.
     const tombstone = { topic: log.topic, partition: log.partition, records: lastRowsOf(rows, log.view, peer) }
     const more = isDead() ? [tombstone] : []
     await vacate(services, coordination, role, pair, { incarnation: undefined, member: peer }, deadline, more)

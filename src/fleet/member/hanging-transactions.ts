@@ -1,8 +1,9 @@
 /**
- * Aborts hanging transactions of the fleet's members, which block read-committed consumers, and reports other ones.
+ * Aborts hanging transactions of the fleet's members, which block read-committed consumers. Those of other producers
+ * are only reported.
  *
- * A role's next leader ends such a transaction by its first write, because it has the same transactional id. An
- * entity's next owner has another id. So members check for them in the topics that their clients use.
+ * A role's next leader has the same transactional id, so its first write ends such a transaction. An entity's next
+ * owner has another id and does not. So members look for hanging transactions in the topics that their clients use.
  */
 import { sleep, wallNow } from '../../base/runtime.js'
 import { mintUntilAnswered, type Services, untilVacant, vacateDeposed } from '../../client/internals.js'
@@ -12,7 +13,7 @@ import { Survey } from '../../cluster/survey.js'
 import { parseRole, type Role } from '../../format/names.js'
 import type { FleetLog } from '../log/fleet-log.js'
 
-/** Each answer lists all producers, so the check interval grows by one lease for every this many members. */
+/** Checks cost more in a larger fleet, so the pause between them grows by `leaseMs` for every this many members. */
 const membersPerLease = 16
 
 export class HangingTransactions {
@@ -67,7 +68,7 @@ export class HangingTransactions {
     for (const [id, transactions] of own) await this.#abort(parseRole(id), transactions)
   }
 
-  /** If the role's member is alive, the mint makes it lead its role anew, but it keeps its session. */
+  /** Fences the member to abort its transactions. A live member then gets a new token and keeps its entities. */
   async #abort(role: Role, transactions: readonly OpenTransaction[]): Promise<void> {
     const services = this.#services
     const coordination = await services.log(this.#deadline())

@@ -5,7 +5,7 @@ import type { Services } from '../../client/internals.js'
 
 const defaultMs = 15_000
 const longestGraceMs = 5_000
-/** Time reserved for deleting the member's row. Otherwise its remaining entities would wait for a whole lease. */
+/** Time reserved for removing the member from the log. Without that, its last entities wait until its lease expires. */
 const longestRemovalMs = 1_000
 
 export class LeaveDeadline {
@@ -28,7 +28,6 @@ export class LeaveDeadline {
     return this.#work.signal
   }
 
-  /** Aborts when the whole timeout of `leave` has passed. */
   get forMembership(): AbortSignal {
     return this.#membership.signal
   }

@@ -1,8 +1,9 @@
 /**
- * A member of a fleet. Its row in the fleet's log names its session, and the session owns entities.
+ * A member of a fleet. One membership, from joining until leaving or eviction, is a session. The session owns entities.
  *
- * The session outlives single terms of the role `FLEET/MEMBER`, so an unanswered commit costs no entity. No entity is
- * served while the lease is expired by the member's own clock. The session ends when the member leaves or is evicted.
+ * The member's lease and token come from leading the role `FLEET/MEMBER`. A session can span several terms of that
+ * role, so the member keeps its entities when an unanswered commit ends a term. It serves no entity while its lease is
+ * expired by its own clock.
  */
 
 import { type CoordinationError, coordinationError, isCoordinationError } from '../../base/errors.js'
@@ -38,7 +39,7 @@ import { Traffic } from './traffic.js'
 
 export type { MemberFacts }
 
-/** How long a leaving member awaits open handoffs. A transaction that stays open longer is a dead member's. */
+/** How long a leaving member waits for uncommitted handoffs to it. After that, their sender is presumed dead. */
 const longestHandoffMs = 2_000
 
 export class Member implements Membership {
@@ -138,7 +139,7 @@ export class Member implements Membership {
   }
 
   /**
-   * Resolves when a session runs.
+   * Resolves when this process has become a member.
    *
    * @throws the signal's reason; `DECOMMISSIONED`, `SUPERSEDED`, and whatever else ends the membership for good.
    */
@@ -217,7 +218,7 @@ export class Member implements Membership {
     return this.#sends.progress
   }
 
-  /** The longest time for which any member, even this one, has owned entities since its lease expired, in ms. */
+  /** The longest time that any member, this one included, has kept entities after its lease expired, in ms. */
   get orphanedMs(): number {
     const hasOrphans =
       this.session === undefined && this.#session !== undefined && this.log.view.owned.has(this.#session)
@@ -255,7 +256,7 @@ export class Member implements Membership {
    */
   async leave(signal?: AbortSignal): Promise<void> {
     const reason = leftError(this.fleet)
-    // A member that has lost its lease leaves its row, since the others evict it anyway.
+    // A member that has lost its lease does not delete its row, because the others will evict it anyway.
     const hasRow = this.#row.wasSent && !this.#serving.signal.aborted
     // The broker accepts this member's writes until it resigns, so end all handles before deleting its row.
     this.#end(reason)
@@ -263,7 +264,10 @@ export class Member implements Membership {
     await withSignal(Promise.all([this.#evictions.stop(), this.#terms.stop(reason)]), signal).catch(() => undefined)
   }
 
-  /** Marks a barred member `gone` if `isDue` holds until the commit. Queue the draining row first. Never rejects. */
+  /**
+   * Marks this decommissioned member as `gone` in the log, unless `isDue` returns false before the commit. The caller
+   * must first queue the write that marks the member as draining. Never rejects.
+   */
   async retire(isDue: () => boolean): Promise<void> {
     const check = (): void => {
       if (!isDue()) throw new Withdrawn()
@@ -292,11 +296,11 @@ export class Member implements Membership {
     await this.#terms.run((roleTerm) => transactRows(this.#place, roleTerm, { records }))
   }
 
-  /** Runs after each mint: continues the session if the log still shows it, and otherwise begins a new one. */
+  /** Runs after each new token. Continues the membership if the log still shows it, and otherwise joins anew. */
   async #beginSession(roleTerm: Term): Promise<void> {
     const { runtime, settings } = this.#client.services
     const deadline = { expiresAt: runtime.monotonicNow() + 2 * settings.requestTimeoutMs, signal: roleTerm.signal }
-    // Others may have evicted this member before the mint, so read the log to its current end before any write.
+    // Others may have evicted this member before it got the new token, so read the log to its end before any write.
     await this.log.readToEnd(deadline)
     if (this.log.view.members.newest.get(this.member)?.row?.isGone === true)
       throw decommissionedError(this.fleet, this.member)
@@ -321,7 +325,7 @@ export class Member implements Membership {
     for (const listener of [...this.#listeners]) listener.running(session)
   }
 
-  /** Called when a term of the role ends. The entities are lost unless the member leads again within its lease. */
+  /** Called when the member stops leading its role. It loses its entities unless it leads again within its lease. */
   #awaitNextTerm({ ended, leaseRestMs, role, token, number: term }: Term): void {
     if (ended === undefined || this.#isOver) return
     this.#lastEnd = ended
@@ -367,7 +371,10 @@ export class Member implements Membership {
     return this.#terms.run(call, this.#serving.signal)
   }
 
-  /** Rewrites own rows whose keys somebody wrote outside a transaction, since compaction would drop the true rows. */
+  /**
+   * Writes this member's rows again after a non-transactional write to their keys. Readers ignore such a write, but
+   * compaction would keep it and drop the valid row.
+   */
   async #repair(keys: readonly FleetKey[]): Promise<void> {
     if (keys.some((key) => key.kind === 'member' && key.member === this.member)) void this.updateRow({})
     const entities = keys.flatMap((key) => (key.kind === 'entity' ? [key.entity] : []))
@@ -381,7 +388,6 @@ export class Member implements Membership {
     return lastRowsOf(this.#rows, this.log.view, this.member)
   }
 
-  /** The error for calls that fail because the session is lost or has ended. */
   #overError(): CoordinationError {
     return this.#lastEnd ?? coordinationError('CLOSED', `This process is no member of the fleet '${this.fleet}'`, {})
   }

@@ -12,7 +12,6 @@ import type { FleetLog } from '../log/fleet-log.js'
 import type { EntityOwner } from '../log/fleet-view.js'
 import type { Traffic } from './traffic.js'
 
-/** The fields of a member's row that the member sets itself. */
 export type MemberFacts = Omit<MemberRow, 'session' | 'isGone'>
 
 /** The entity and term for which records are sent. Reuse the object: it is the cache key of the encoded stamp. */
@@ -30,9 +29,9 @@ export type Claimed =
 
 /** Both methods are called synchronously, and must not throw. */
 export interface MembershipListener {
-  /** A session, new or continued, is ready: the member has minted and then read the log to its end. */
+  /** Called when the member can serve: it has got a new token, and has then read the log to its end. */
   running(session: bigint): void
-  /** Other members may serve the entities now, so all handles must end and no `finish` may run. */
+  /** Called when other members may serve the entities. All handles must end, and no `finish` may run. */
   lost(error: CoordinationError): void
 }
 
@@ -43,9 +42,9 @@ export interface Membership {
   readonly diagnostics: Observed
   readonly leaseMs: number
   readonly traffic: Traffic
-  /** The id under which this member owns entities. Undefined before it has joined, and while its lease is lost. */
+  /** The id of the current membership, which owns the entities. Undefined before joining or with a lost lease. */
   readonly session: bigint | undefined
-  /** Set once the membership has ended for good: the reason. */
+  /** Why the membership has ended for good. Undefined until then. */
   readonly ended: CoordinationError | undefined
 
   /**
@@ -66,17 +65,17 @@ export interface Membership {
   change(entity: EntityName, row: () => EntityRow | undefined): Promise<void>
   /** The entity's term if the log shows that this member's current session owns it, otherwise undefined. */
   termOf(entity: EntityName): bigint | undefined
-  /** The session of `member` if it can receive handoffs: it is another member, and not gone, expired or draining. */
+  /** The session id of `member` if it can receive handoffs: it is another member, and not gone, expired or draining. */
   receivingSessionOf(member: MemberId): bigint | undefined
-  /** Call after queueing the draining row. Resolves when no handoff to this member can still commit. Never rejects. */
+  /** Resolves when no handoff to this member can still commit. Mark the member as draining first. Never rejects. */
   handoffsArrived(signal: AbortSignal): Promise<void>
   /** Changes fields of the member's row. Resolves when the log shows them, or when the signal aborts. Never rejects. */
   updateRow(facts: Partial<MemberFacts>, signal?: AbortSignal): Promise<void>
   /**
-   * Commits users' records and offsets in one transaction, stamped with the entity's term. It waits while the member
-   * leads its role again.
+   * Commits users' records and offsets in one transaction, with the entity's term in the headers. If the member is
+   * getting a new token, the call waits for that token.
    *
-   * @throws as `Leadership.send`; why the session ended.
+   * @throws as `Leadership.send`; why the membership ended.
    */
   send(records: Sendable, options: SendOptions, term: EntityTerm): Promise<readonly RecordPosition[]>
   /** Resolves if the broker accepted the member's token after this call. Throws as `send`. */

@@ -9,9 +9,9 @@ import type { MemberFacts } from './membership.js'
 export interface OwnRowOptions {
   readonly services: Services
   readonly fleet: FleetName
-  /** Returns a signal that aborts when the current session is lost. */
+  /** Returns a signal that aborts when the member loses its lease or its membership. */
   serving(): AbortSignal
-  /** Runs a call in a term of the member's role, and again in the next one if that term ends. */
+  /** Runs `call` while the member leads its role. If that term ends first, runs `call` again in the next term. */
   inSession<T>(call: (roleTerm: Term) => Promise<T>): Promise<T>
   /** Commits the row, and resolves with its offset. */
   commit(roleTerm: Term, facts: MemberFacts): Promise<bigint>
@@ -20,7 +20,7 @@ export interface OwnRowOptions {
 export class OwnRow {
   readonly #options: OwnRowOptions
   #facts: MemberFacts
-  /** The fields as last committed, while `#facts` includes changes that are not written yet. */
+  /** The fields as they were last committed. `#facts` also includes changes that are not written yet. */
   #published: MemberFacts | undefined
   #lastWrite: Promise<void> = Promise.resolve()
   #wasSent = false
@@ -43,7 +43,7 @@ export class OwnRow {
     return this.#wasSent
   }
 
-  /** Resolves when the log shows the changed fields, or when the session is lost: the next one writes them. */
+  /** Resolves when the log shows the changes, or when the lease is lost. They are then written once it is regained. */
   update(facts: Partial<MemberFacts>): Promise<void> {
     this.#facts = { ...this.#facts, ...facts }
     return this.enqueue(() => this.#writeUntilPublished())

@@ -6,8 +6,8 @@ import { Survey } from '../../cluster/survey.js'
 import type { FleetName } from '../../format/fleet/names.js'
 
 /**
- * Tests the id `FLEET/`, which no member has: a permission on it covers all ids with that prefix. Passes if no broker
- * answers in time.
+ * Checks the permission on the transactional id `FLEET/`. No member has that id, so only a prefix or wildcard ACL
+ * grants it, and such an ACL covers all members. The check passes if no broker answers in time.
  *
  * @throws `UNAUTHORIZED` without WRITE on the transactional ids of all members; the signal's reason.
  */

@@ -1,4 +1,4 @@
-/** Leads a member's role, again whenever a term ends, and gives writers the current term once `begin` has resolved. */
+/** Keeps a member leading its own role, term after term. Writers may use a term once `begin` has resolved for it. */
 import { isCoordinationError, isPermanent } from '../../base/errors.js'
 import { whenAborted, withSignal } from '../../base/linked-signal.js'
 import { type ClientInternals, type LeadTools, leadForEver, type Term, termOf } from '../../client/internals.js'
@@ -6,7 +6,7 @@ import type { Role } from '../../format/names.js'
 import type { FencingToken } from '../../format/token.js'
 
 export interface TermUser {
-  /** Called after each mint. If it throws, the role is led again after a pause, unless the error is permanent. */
+  /** Called at the start of each term. If it throws, a new term begins after a pause, unless the error is permanent. */
   begin(roleTerm: Term): Promise<void>
   /** Called when the new term becomes available to writers. A call of `ended` always follows. */
   running(): void

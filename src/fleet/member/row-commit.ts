@@ -15,25 +15,25 @@ export interface RowPlace {
 export interface RowCommit {
   /** Builds the rows. Called when the transaction has begun. */
   records(): readonly ProducedRecord[]
-  /** Called when the log was read up to the last row. The transaction is aborted if it throws. */
+  /** Called after the rows were read back from the log, before the commit. If it throws, the transaction is aborted. */
   check?(): void
 }
 
-/** Commits rows and waits until the view shows them, which is after their marker. Returns the last offset. */
+/** Commits rows, and waits until this process has read the commit from the log. Returns the last row's offset. */
 export async function commitRows(place: RowPlace, roleTerm: Term, rows: RowCommit): Promise<bigint> {
   const { log, runtime, requestTimeoutMs } = place
   const { producerId, offset } = await transactRows(place, roleTerm, rows)
   try {
     await log.readMarker(producerId, offset, { expiresAt: runtime.monotonicNow() + requestTimeoutMs })
   } catch (error) {
-    // The outcome is unknown. Give up the term: the next mint ends the transaction, so the log is reliable again.
+    // The outcome is unknown, so give up the term. The next term's epoch bump ends the transaction either way.
     roleTerm.abandonInDoubt(`the marker of its rows in ${log.topic}-${log.partition} was not read`, error)
     throw error
   }
   return offset
 }
 
-/** Appends rows, reads up to them, and commits. If earlier own rows lack their marker, aborts and retries. */
+/** Appends rows, reads them back, and commits. If an earlier transaction of this member hangs, aborts and retries. */
 export async function transactRows(
   place: RowPlace,
   roleTerm: Term,

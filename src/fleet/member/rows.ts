@@ -47,7 +47,7 @@ const goneRow: MemberRow = {
   shardSets: new Map(),
 }
 
-/** The records that remove a member. Its load row is always deleted, because the view may not show that row yet. */
+/** The records that remove a member. They always delete its load row, which may exist without having been read yet. */
 export function lastRowsOf(rows: RowWriter, view: FleetView, member: MemberId): readonly ProducedRecord[] {
   const requests = (['weight', 'drain', 'decommission'] as const)
     .filter((kind) => view.requests[kind].newest.has(member))

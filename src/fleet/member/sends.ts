@@ -1,8 +1,8 @@
 /**
- * Sends users' records in call order, across the terms of the member's role.
+ * Sends users' records in call order, even across terms of the member's own role, each of which has a new token.
  *
- * A call whose term ended before its commit is retried in the next term. The outcome of an unanswered commit is read
- * from the log, because the role's next mint ends the old transaction for certain.
+ * A call whose term ended before its commit is retried in the next term. If a commit was not answered, its outcome is
+ * read from the log: the next term bumps the producer epoch, which ends the old transaction for certain.
  */
 
 import { type Deferred, deferred } from '../../base/deferred.js'
@@ -22,7 +22,7 @@ export interface SendsOptions {
   readonly outcomeOf: (record: AppendedRecord) => Promise<Outcome>
 }
 
-/** Counts of `send` calls. Calls settle in order, so samples give the oldest one's age without a clock per call. */
+/** Counts of `send` calls. Calls settle in order, so periodic samples show how long the oldest one has waited. */
 export interface SendProgress {
   readonly begun: number
   readonly settled: number
@@ -43,13 +43,12 @@ interface Call {
   doubt: Error | undefined
 }
 
-/** A call that waits for its next attempt. */
 interface HeldCall extends Call, Deferred<Positions> {}
 
 export class Sends {
   readonly #options: SendsOptions
   #calls = 0
-  /** The term of the calls in flight. A later term gets calls only after these have settled, to keep the order. */
+  /** The role's term in which the calls in flight were sent. Later calls wait for them, to keep the order. */
   #roleTerm: Term | undefined
   #inFlight = 0
   #settled: Deferred<void> | undefined
@@ -83,7 +82,7 @@ export class Sends {
     }
   }
 
-  /** Rejects the calls that wait for a term and whose signal has aborted. */
+  /** Rejects every queued call whose signal has aborted. */
   dropAborted(): void {
     this.#options.records.forgetStamps()
     for (const call of this.#waiting.splice(0)) this.#hold(call)
@@ -177,7 +176,7 @@ export class Sends {
     for (const call of calls) {
       if (outcome === 'aborted' && call.appended.length > 0) call.doubt = undefined
       if (outcome === 'committed') call.resolve(call.appended)
-      // A transaction of only offsets leaves no record to check, but repeating all its calls is harmless.
+      // A transaction with only offsets leaves no record to check, but repeating all calls in it is harmless.
       else if (outcome === 'aborted' || byTopic.size === 0) this.#hold(call)
       else call.reject(call.doubt)
     }

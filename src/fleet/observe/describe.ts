@@ -46,7 +46,7 @@ export async function describeMembers(
     .map(([member, role]) => memberStatus(log.view, member, role))
 }
 
-/** The status of the role `FLEET/MEMBER` of each member and barred id, in the order of the ids. */
+/** The status of the role `FLEET/MEMBER` for each member and each decommissioned id, sorted by id. */
 export async function memberRoles(
   { services }: ClientInternals,
   log: FleetLog,

@@ -1,4 +1,4 @@
-/** Reads the earlier owners of an entity by scanning the fleet's partition, since the view has only the newest row. */
+/** Finds an entity's earlier owners by scanning the fleet's log, because only the newest row is kept in memory. */
 import { coordinationError } from '../../base/errors.js'
 import type { ClientInternals } from '../../client/internals.js'
 import type { Deadline } from '../../cluster/deadline.js'

@@ -17,7 +17,6 @@ interface Peer {
   readonly over: AbortController
   silent: AbortController
   state: LeadershipState | undefined
-  /** Monotonic ms at which `state` began. */
   since: number
 }
 
@@ -32,7 +31,7 @@ export function peersOf(client: ClientInternals, log: FleetLog): Peers {
   return peers
 }
 
-/** A health problem if dead members have kept entities for a whole lease, and this process follows the leases. */
+/** Describes the problem if dead members have kept entities for a whole lease. Undefined if leases are not watched. */
 export function orphansIn(log: FleetLog | undefined): string | undefined {
   return log === undefined ? undefined : peersByLog.get(log)?.orphans()
 }
@@ -65,7 +64,7 @@ export class Peers {
     return peer === undefined ? 'unknown' : peer.state
   }
 
-  /** Aborts when the member is presumed dead: its lease has expired, or its session ended one lease ago. */
+  /** Returns a signal that aborts when the member's lease has expired, or one `leaseMs` after its membership ended. */
   silenceOf(member: MemberId): AbortSignal | undefined {
     return this.#peers.get(member)?.silent.signal
   }
@@ -114,7 +113,7 @@ export class Peers {
   }
 
   #note(member: MemberId, peer: Peer, state: LeadershipState): void {
-    // An eviction deletes the lease and the member's row, read in either order. Stay `expired` until the row goes.
+    // An eviction deletes the lease and the member's row. If the lease goes first, keep reporting `expired`.
     if (state === peer.state || (state === 'vacant' && peer.state === 'expired')) return
     peer.state = state
     peer.since = this.#client.services.runtime.monotonicNow()
@@ -123,7 +122,7 @@ export class Peers {
     this.#notify(member)
   }
 
-  /** Aborts `silent` only after one more lease, because a member that has left still finishes its requests. */
+  /** Waits `leaseMs` before it aborts `silent`, so that a member that has left can finish its HTTP requests. */
   async #outlast(peer: Peer): Promise<void> {
     const { services, closing } = this.#client
     await sleep(services.runtime, services.settings.policy.leaseMs, closing).catch(() => undefined)

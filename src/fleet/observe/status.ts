@@ -27,7 +27,7 @@ export type EntityStatus = WithJson<EntityFields>
 
 export interface MemberStatus {
   readonly memberId: string
-  /** `unproven`: no sign of life yet, but the lease was not seen to expire either. `gone`: the id is barred. */
+  /** `unproven`: the member was seen neither to renew its lease nor to let it expire. `gone`: it is decommissioned. */
   readonly state: 'live' | 'draining' | 'unproven' | 'expired' | 'gone'
   readonly address?: string
   readonly location?: string
@@ -37,15 +37,15 @@ export interface MemberStatus {
   readonly owned: number
   /** The utilisation of the member's busiest resource, from 0 to 1; 0 if it is idle or not known to be alive. */
   readonly load: number
-  /** The member has too much load, and no other can take any of it. Add members. */
+  /** True if the member has too much load, and no other member can take any of it. The fleet needs more members. */
   readonly isStranded: boolean
-  /** The entity that brings a stranded member the most load. */
+  /** If `isStranded` is true, the entity that causes the most load on this member. */
   readonly hottest?: string
   /** When the member last renewed its lease, in ms since 1970 by its own clock. */
   readonly heardAt?: number
   /** The reason why the member's drain makes no progress. */
   readonly blocked?: string
-  /** The member is drained for good: it is `gone`, or will be unless the drain is cancelled. */
+  /** The member was drained with `forGood`. Its state is `gone`, or will be unless the drain is cancelled. */
   readonly isBarred?: true
 }
 
@@ -61,7 +61,7 @@ export function entityStatus(view: FleetView, entity: EntityName, lease: Leaders
   const address = view.members.newest.get(owner.member)?.row?.address
   return newWithJson<EntityFields>({
     entity,
-    // The owner's role is vacant between two of its terms, but the entity still has its owner.
+    // The owner holds no lease while it gets a new token. It still owns the entity, so do not report `vacant`.
     state: lease === 'vacant' ? 'unknown' : lease,
     owner: owner.member,
     ...(address !== undefined && { address }),

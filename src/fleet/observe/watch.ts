@@ -42,7 +42,7 @@ export class EntityWatch implements AsyncIterableIterator<EntityStatus> {
     return this.#statuses.next()
   }
 
-  /** Aborts first, because a generator queues `return` behind a pending `next`, which may wait for ever. */
+  /** Aborts the watch first. A generator runs `return` only after a pending `next`, which could wait for ever. */
   return(): Promise<IteratorResult<EntityStatus, undefined>> {
     this.#returned.abort()
     return this.#statuses.return(undefined)
@@ -85,7 +85,7 @@ export class EntityWatch implements AsyncIterableIterator<EntityStatus> {
     for (;;) {
       this.#news = deferred()
       log.throwIfEnded()
-      // An entity's row does not change when its owner's lease or session does, so find those entities by owner.
+      // An entity's row stays the same when its owner expires or leaves, so look up that owner's entities.
       const isConcerned = (entity: EntityName) => members.has(log.view.entities.newest.get(entity)?.row?.owner?.member)
       if (members.size > 0) this.#mark(log, all().filter(isConcerned))
       members.clear()
@@ -109,7 +109,6 @@ export class EntityWatch implements AsyncIterableIterator<EntityStatus> {
     this.#news.resolve()
   }
 
-  /** Yields the status unless it equals the last one yielded for the entity. */
   *#report(entity: EntityName, status: EntityStatus): Generator<EntityStatus> {
     const last = this.#reported.get(entity)
     if (last?.state === status.state && last.term === status.term) return

@@ -1,4 +1,4 @@
-/** Validates an operator's call against the view, and turns it into requests or throws `CONFIG` or `DECOMMISSIONED`. */
+/** Checks an operator's call against the fleet's state. Builds the requests to write, or throws if it is invalid. */
 import { type CoordinationError, coordinationError } from '../../base/errors.js'
 import type { RequestKey } from '../../format/fleet/key.js'
 import { type EntityName, isShard } from '../../format/fleet/names.js'

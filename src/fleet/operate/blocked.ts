@@ -1,4 +1,4 @@
-/** Explains why a drain is stalled. The text goes into the member's row, so it has no duration or user's error. */
+/** Explains why a drain is stalled. The text is stored in the log, so it omits durations and users' error messages. */
 import { isShard } from '../../format/fleet/names.js'
 import type { Stall, TermControl } from '../entities/served-entity.js'
 import type { Membership } from '../member/membership.js'
@@ -23,7 +23,7 @@ export function longestStall(terms: readonly TermControl[], now: number): string
   return `'${name}': ${isShard(name) && stall !== 'kafka' ? 'its work has not returned' : words[stall]}`
 }
 
-/** False if there is no other member: the last member drains by releasing its entities. */
+/** Whether all other members are saturated. False if there are none, so that the last member can still drain. */
 export function areOthersSaturated(membership: Pick<Membership, 'log' | 'receivingSessionOf'>): boolean {
   let hasOthers = false
   for (const [member, { row }] of membership.log.view.members.newest) {

@@ -37,7 +37,10 @@ export class Operator {
     )
   }
 
-  /** A member aborts a `gone` row appended after the cancellation. An earlier one may commit, so await its marker. */
+  /**
+   * A member that is being decommissioned may be committing its `gone` state right now. So after writing the
+   * cancellation, this waits for that transaction to end, and throws if the member is gone.
+   */
   async cancelDrain(member: MemberId, options: AskOptions): Promise<void> {
     await this.#client.ask(options, `cancelDrain('${member}')`, async (deadline) => {
       const log = await this.#submit((view) => admitCancel(view, member), deadline)

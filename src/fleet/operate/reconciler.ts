@@ -1,8 +1,8 @@
 /**
- * Carries out the requests for this member: its weight, its drain, its decommission, and moves of what it owns.
+ * Carries out operators' requests for this member: its weight, its drain, its decommission, and moves of its entities.
  *
- * Each round compares the log with the member's state. So a request survives an aborted transaction and a lost term,
- * and needs no answer.
+ * Each round compares the requests in the log with the member's state. So a request that was interrupted, for example
+ * by an aborted transaction, is tried again, and no request needs an acknowledgement.
  */
 import type { Runtime, Timer } from '../../base/runtime.js'
 import type { EntityName } from '../../format/fleet/names.js'
@@ -20,7 +20,7 @@ export interface ReconcilerOptions {
   readonly runtime: Runtime
   /** The configured weight, which applies unless an operator has requested another. */
   readonly weight: number
-  /** Entities only. Shards move by themselves, because their fair share follows the member's row. */
+  /** Shards are not included: they move by themselves when the member's published weight or drain state changes. */
   readonly entities: {
     terms(): Iterable<TermControl>
     successors(): (entity: EntityName) => MemberId | undefined
@@ -61,7 +61,7 @@ export class Reconciler {
     ]
   }
 
-  /** Publishes that this member is draining, which no request can cancel. The caller hands off the entities. */
+  /** Publishes that this member is draining; `cancelDrain` cannot undo that. The caller hands off the entities. */
   leave(): void {
     this.#isLeaving = true
     void this.#options.member.updateRow({ isDraining: true })
@@ -82,7 +82,7 @@ export class Reconciler {
     const weight = requestedWeight(view, member.member) ?? this.#options.weight
     const blocked = isDraining ? this.#blocked() : undefined
     const { facts } = member
-    // Queue the draining row before the handoffs, so that nobody places those entities here again.
+    // Mark the member as draining before the handoffs, so that nobody places those entities here again.
     if (isDraining !== facts.isDraining || weight !== facts.weight || blocked !== facts.blocked) {
       void member.updateRow({ isDraining, weight, blocked })
     }
@@ -105,7 +105,7 @@ export class Reconciler {
     if (lacksRoom && [...entities.terms()].some(({ isEnding }) => !isEnding)) {
       return 'all other members are saturated; add members'
     }
-    // A lost term stalls the drain only if the session has survived, and so still owns the entity.
+    // An entity that stopped because of a lost lease stalls the drain only if this member still owns it.
     const owned = this.#options.terms().filter(({ name, isLost }) => !isLost || member.termOf(name) !== undefined)
     return longestStall(owned, runtime.monotonicNow())
   }
@@ -147,7 +147,7 @@ export class Reconciler {
     return true
   }
 
-  /** `request.to` is not passed on: `lastRowOf` reads it, so it also applies to a term that is already ending. */
+  /** Starts a requested move. `lastRowOf` reads `request.to` itself, so that it also applies to a move under way. */
   #move(term: TermControl, request: RequestRow): void {
     const { entities } = this.#options
     this.#begunMoves.set(term, request)

@@ -29,7 +29,7 @@ export interface LoadMove extends EntityLoad {
   readonly motive: Motive
 }
 
-/** The source member (`own`) and its possible targets, adjusted for moves that the load rows do not show yet. */
+/** The member that gives entities away (`own`) and possible receivers. Their loads include moves not published yet. */
 export interface Parties {
   readonly own: Standing
   readonly targets: readonly Standing[]
@@ -106,7 +106,7 @@ function shed(survey: Survey, motive: Motive, before: Parties, entities: readonl
   return moves
 }
 
-/** Moves half of a member's excess: the entities with the most bytes, or, by count, the least used ones. */
+/** Plans moves that halve a member's excess. For `bytes` it picks the busiest entities, for `entities` the idlest. */
 function correct(
   survey: Survey,
   measure: Measure,
@@ -136,13 +136,13 @@ function moveOf(survey: Survey, motive: Motive, { own, targets }: Parties, entit
   const cameFrom = reason === 'load' && survey.wallNow - Number(since) < noReturnMs ? lastMember : undefined
   const hasRoom = (target: Standing): boolean => fits(motive, entity, own, target, survey.means)
   const isOnward = (target: Standing): boolean => target.member !== cameFrom && hasRoom(target)
-  // An entity may return to its last owner within the hour only to relieve saturation, if nobody else has room.
+  // Within an hour of a move, an entity may move back only if its owner is saturated and no other member has room.
   const mayReturn = motive === 'relief' && cameFrom !== undefined && !survey.sides.relief.targets.some(isOnward)
   const target = highest(targets.filter(mayReturn ? hasRoom : isOnward), (one) => preference(motive, entity, one))
   return target && { ...entity, to: target.member, motive }
 }
 
-/** Scores a target: `spread` uses the hash that placement uses, and the other motives prefer the emptiest. */
+/** Scores a receiver. `spread` ranks by the same hash as placement; other motives prefer the emptiest member. */
 function preference(motive: Motive, { entity }: EntityLoad, target: Standing): number {
   if (motive === 'spread') return rendezvousScore(hashOf(entity), hashOf(target.member), target.weight)
   return motive === 'relief' ? -target.load : -target[motive] / target.weight
@@ -158,7 +158,7 @@ function fits(motive: Motive, entity: EntityLoad, own: Standing, target: Standin
   }
   if (load < own.load - entity.load) return true
   if (motive !== 'relief') return false
-  // Two exceptions for relief: a very hot entity may go to a larger member, and two equally hot ones may be split up.
+  // A saturated member may also move an entity to a member of greater weight, or one of two equally busy entities.
   const isToLarger = target.weight > own.weight && load < own.load
   return isToLarger || (load < roomyBelow && entity.load < aboutHalf * own.load)
 }

@@ -1,7 +1,7 @@
 /**
- * Chooses the member for an entity that has no owner, or whose owner leaves: pure rules over the view.
+ * Chooses the member for an entity that has no owner, or whose owner leaves. All functions are pure.
  *
- * Placement only spreads the work. Two processes that disagree cost a hop or a lost claim, and never make two owners.
+ * If two processes choose differently, a request is forwarded once more or a claim fails. There are never two owners.
  */
 import { utilisationOf } from '../../format/fleet/load.js'
 import type { MemberRow } from '../../format/fleet/member.js'
@@ -18,7 +18,6 @@ import { isAtCeiling } from './saturation.js'
  */
 export type Placement = 'load' | 'count' | 'here'
 
-/** A member that may take entities. */
 export interface Candidate {
   readonly member: MemberId
   readonly session: bigint
@@ -30,17 +29,20 @@ export interface PlacementContext {
   readonly policy: Placement
   /** The member at which the request arrived. */
   readonly asked: MemberId
-  /** Another process has already placed the entity on `asked`. Placing it again could bounce the request back. */
+  /** True if another process already chose `asked` for the entity. Choosing again could bounce the request back. */
   readonly isNamed?: boolean
-  /** Leaves out members for reasons that the view does not show, such as an expired lease. */
+  /** Whether to exclude a member for a reason that the fleet's log does not show, such as an expired lease. */
   isOut(member: MemberId): boolean
   /** Milliseconds since 1970. */
   readonly wallNow: number
-  /** The number of entities on their way to each member, which the view does not show yet. */
+  /** The number of entities that are on their way to each member, but not in the fleet's log yet. */
   readonly inFlight?: ReadonlyMap<MemberId, number>
 }
 
-/** With `count`, the asked member takes the entity, saving a hop, unless it has this many times the lowest share. */
+/**
+ * With `count`, the asked member takes the entity itself, which saves forwarding the request. It does not if it has
+ * more than this many times the entities per weight of the emptiest member.
+ */
 const maxAboveFewest = 1.5
 /** Mixed versions count as a deploy in progress only for this long after the last join. */
 export const longestDeployMs: number = 15 * 60_000
@@ -82,7 +84,6 @@ function hasClearlyLess(view: FleetView, one: Candidate, other: Candidate): bool
   return more - less > Math.max(minByteGap, (minGap * (more + less)) / 2)
 }
 
-/** The members that have called `join`, are not draining, and are not excluded by `isOut`. */
 export function joinedIn(view: FleetView, context: Pick<PlacementContext, 'isOut' | 'inFlight'>): readonly Candidate[] {
   const joined: Candidate[] = []
   for (const [member, { row }] of view.members.newest) {
@@ -94,7 +95,6 @@ export function joinedIn(view: FleetView, context: Pick<PlacementContext, 'isOut
   return joined
 }
 
-/** The unsaturated members, or if there are none, the least loaded saturated ones. */
 function eligibleIn(view: FleetView, context: PlacementContext): readonly Candidate[] {
   const joined = joinedIn(view, context)
   const unsaturated = joined.filter(({ row }) => !row.isSaturated)
@@ -106,8 +106,8 @@ function eligibleIn(view: FleetView, context: PlacementContext): readonly Candid
 }
 
 /**
- * During a deploy or a rollback, entities go to the version that joined last, so that each moves once. Members above
- * the mean are not preferred, or the first new pod would get everything.
+ * During a deploy or a rollback, entities go to the version that joined last, so that each moves once. A member with
+ * more entities per weight than the mean is not preferred, or the first new pod would get everything.
  */
 function preferredVersion(view: FleetView, eligible: readonly Candidate[], wallNow: number): readonly Candidate[] {
   const newest = highest(eligible, ({ session }) => Number(session))

@@ -22,17 +22,17 @@ export interface Source {
   isInProgress?(move: LoadMove): boolean
 }
 
-/** The outcome of a tick, and all that the next one needs to know of earlier ticks. */
+/** The moves planned at one tick (every 5 s), and the state that the next tick needs. */
 export interface Plan {
   readonly moves: readonly LoadMove[]
-  /** The moves of earlier ticks that the next load rows may not show yet. */
+  /** Moves from earlier ticks that the members' published loads may not include yet. */
   readonly earlierMoves: readonly LoadMove[]
-  /** Set if the member is saturated and no other can take any of its entities: the hottest of them. */
+  /** The member's busiest entity. Set only if the member is saturated and no other can take any of its entities. */
   readonly stranded: EntityName | undefined
   /** For each motive, the number of consecutive ticks at which it applied but caused no move. */
   readonly streaks: Readonly<Record<Motive, number>>
   readonly members: number
-  /** The rest of the pause in balancing, in ms, that follows when a member has left. */
+  /** Balancing pauses after a member has left. This is the remaining time of that pause, in ms. */
   readonly unsettledMs: number
 }
 
@@ -47,7 +47,7 @@ export const emptyPlan: Plan = {
   unsettledMs: 0,
 }
 
-/** A previous plan after which every motive is due at once, for the dry run. */
+/** The dry run passes this as the previous plan, so that moves are planned at once instead of after several ticks. */
 export const duePlan: Plan = { ...emptyPlan, streaks: ticksNeeded }
 
 export function nextPlan(last: Plan, survey: Survey, source: Source): Plan {
@@ -65,7 +65,7 @@ export function nextPlan(last: Plan, survey: Survey, source: Source): Plan {
     const parties = pending.reduce(afterMove, { own, targets: targetsFor(survey, motive, own) })
     if (parties.targets.length === 0 || !shouldGive(motive, parties.own, survey.means)) continue
     moves = movesFor(survey, motive, parties, source.entities())
-    // If nothing could move, retry in the very next turn: skipping turns could always give the same targets.
+    // If nothing could move, retry as soon as the receivers rotate. A longer wait might always meet the same ones.
     streaks[motive] = moves.length > 0 ? 0 : Math.max(ticksNeeded[motive] - ticksPerTurn, 0)
   }
   const isStuck = moves.length === 0 && pending.length === 0 && shouldGive('relief', own, survey.means)

@@ -1,4 +1,4 @@
-/** Remembers placements until the view shows them. Otherwise `count` would send a whole burst to one member. */
+/** Remembers placements until the log shows them. Otherwise `count` would put many new entities on the same member. */
 import type { EntityName } from '../../format/fleet/names.js'
 import type { MemberId } from '../../format/names.js'
 import { type FleetView, ownerOf } from '../log/fleet-view.js'
@@ -8,7 +8,7 @@ import { type Candidate, type PlacementContext, placed } from './placement.js'
 const longestClaimMs = 5_000
 
 export class RecentPlacements {
-  /** Oldest first, which is about the order in which the claims commit. */
+  /** The choices, oldest first. Their claims commit in roughly the same order. */
   readonly #choices = new Map<EntityName, { readonly member: MemberId; readonly at: number }>()
   readonly #inFlight = new Map<MemberId, number>()
 

@@ -8,7 +8,7 @@ export function hashOf(name: string): number {
   return keyPartition(utf8(name), hashes)
 }
 
-/** A member has the highest score for a part of all entities that is proportional to its weight. */
+/** Scores a member for an entity. The chance that a member scores highest is proportional to its weight. */
 export function rendezvousScore(entityHash: number, memberHash: number, weight: number): number {
   return -weight / Math.log((mixed(entityHash ^ memberHash) + 0.5) / 2 ** 32)
 }

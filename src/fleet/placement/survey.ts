@@ -1,4 +1,4 @@
-/** Summarises the view, alike in all processes: which members should hand off entities, and which can take them. */
+/** Works out from the fleet's log which members should hand off entities and which can take them. */
 import { utilisationOf } from '../../format/fleet/load.js'
 import type { MemberId } from '../../format/names.js'
 import { type FleetView, loadOf } from '../log/fleet-view.js'
@@ -29,7 +29,7 @@ export interface Survey {
   readonly means: Means
   /** True unless a member has just joined or a deploy is in progress. */
   readonly isSettled: boolean
-  /** For each motive, the members that should hand off and those that can receive, oldest session first. */
+  /** For each motive, the members that should hand off and those that can receive, sorted by when they joined. */
   readonly sides: Readonly<
     Record<Motive, { readonly sources: readonly Standing[]; readonly targets: readonly Standing[] }>
   >
@@ -42,7 +42,7 @@ export const busyAbove = 0.5
 export const fullAbove = 0.8
 const underusedBelow = 0.35
 const floors: Means = { bytes: minByteGap, entities: 500 }
-/** How long one source has a target to itself. A move shows in the target's load row within two ticks. */
+/** Members take turns at handing entities to a receiver. A turn outlasts the two ticks until its load shows a move. */
 export const ticksPerTurn = 3
 
 export function surveyOf(view: FleetView, wallNow: number, isOut: (member: MemberId) => boolean): Survey {
@@ -92,7 +92,7 @@ export function excessOf(measure: Measure, one: Standing, means: Means): number 
   return one[measure] - means[measure] * one.weight
 }
 
-/** The targets that `source` may use now. Sources take turns at each target, or all would flood a new member. */
+/** The members to which `source` may hand entities now. Sources take turns, or together they would flood a new one. */
 export function targetsFor({ sides, wallNow }: Survey, motive: Motive, source: Standing): readonly Standing[] {
   const { sources, targets } = sides[motive]
   const rank = sources.indexOf(source)

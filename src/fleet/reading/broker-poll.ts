@@ -1,5 +1,5 @@
 /**
- * Keeps one Fetch in flight at a broker, for all feeds whose partitions it leads and that are not full.
+ * Keeps one Fetch in flight at a broker, for all feeds (partition buffers) that read from that broker and have room.
  *
  * A feed cannot join a Fetch that is waiting at the broker. So `maxWaitMs` is short after a feed was added or became
  * full, and grows while nothing changes.
@@ -30,7 +30,7 @@ export class BrokerPoll {
   readonly #services: Services
   readonly #node: Node
   readonly #channel: Channel
-  /** In the order of the next request. A feed that got records goes last, so that `maxBytes` starves none. */
+  /** The feeds, in the order of the next request. One that got records goes last, so that `maxBytes` starves none. */
   readonly #polled = new Set<Polled>()
   #changedAt = 0
   #inFlight: { readonly waitsUntil: number; isCancelled: boolean } | undefined
@@ -73,7 +73,7 @@ export class BrokerPoll {
     this.#isRunning = false
   }
 
-  /** A request can name a partition once, so two feeds of one partition take turns. */
+  /** Selects the feeds for the next Fetch. A Fetch names a partition once, so feeds of one partition take turns. */
   #wanted(): ReadonlyMap<string, Polled> {
     const wanted = new Map<string, Polled>()
     for (const polled of [...this.#polled]) {

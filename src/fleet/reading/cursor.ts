@@ -28,7 +28,7 @@ export class Cursor {
     return this.#isCommitDue && this.#owed === undefined ? this.#offsets : undefined
   }
 
-  /** The error of a failed send, until a later send commits the offsets of its messages. */
+  /** The error of a failed send. It is cleared when a later send commits the offsets that the failed send carried. */
   get failedSend(): { readonly error: unknown } | undefined {
     return this.#failedSend
   }
@@ -37,7 +37,7 @@ export class Cursor {
     return this.feed.isReady || this.dueOffsets !== undefined || this.#failedSend !== undefined
   }
 
-  /** Takes the next batch from the feed. Undefined if the feed only skipped markers or aborted records. */
+  /** Takes the next batch from the feed. Undefined if the feed held only transaction markers or aborted records. */
   async take(): Promise<Batch | undefined> {
     const records = await this.feed.take()
     this.#isCommitDue = true

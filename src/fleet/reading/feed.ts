@@ -5,16 +5,14 @@ import { committedBatches } from './committed.js'
 import type { ReadRecord } from './messages.js'
 import { nameOf, type Source } from './source.js'
 
-/** Advances the position to `to`. Markers, aborted records and offset resets are steps without a batch. */
+/** One advance of the read position, to `to`. Transaction markers, aborted records and offset resets have no batch. */
 interface Step {
   readonly batch?: EncodedBatch
   readonly to: bigint
   decoding?: Promise<DecodedBatch>
 }
 
-/** Fetching pauses while this many bytes are buffered. */
 const fullBytes = 512 * 1024
-/** Limits how much one `take` decodes. */
 const isEnough = (bytes: number, records: number): boolean => bytes >= 1024 * 1024 || records >= 5_000
 /** Limits the steps that `#decodeAhead` scans after each fetch, as a slow reader may have many small batches. */
 const maxStepsAhead = 100
@@ -80,7 +78,7 @@ export class Feed {
     this.#onReady()
   }
 
-  /** Takes the next committed records. The list is empty if only markers or aborted records were skipped. */
+  /** Takes the next committed records. The list is empty if there were only transaction markers or aborted records. */
   async take(): Promise<readonly ReadRecord[]> {
     if (this.#steps.length === 0 && this.#failure !== undefined) throw this.#failure.error
     const records: ReadRecord[] = []

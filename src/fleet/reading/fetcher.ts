@@ -27,7 +27,7 @@ export class Fetcher {
     this.#transactions = transactions
   }
 
-  /** Fills the feed until its source's signal aborts or a permanent error occurs. The feed then fails with that. */
+  /** Fills the feed until its source's signal aborts or a permanent error occurs. `take` then throws that error. */
   follow(feed: Feed, onJump: OnJump): void {
     this.#follow(feed, onJump).catch((error: unknown) => feed.fail(error))
   }

@@ -1,8 +1,8 @@
 /**
- * The consumer group that keeps the offsets of shards. No member of the fleet joins it.
+ * The consumer group that stores the offsets of shards. No member of the fleet joins it.
  *
- * Kafka accepts the offsets of a shard while consumers of the group read the same partition. So reading begins only
- * while the group has no members.
+ * Kafka would accept a shard's offsets even while ordinary consumers of the group read the same partition. So a shard
+ * begins to read only when the group has no members.
  */
 import { coordinationError } from '../../base/errors.js'
 import { sleep } from '../../base/runtime.js'
@@ -25,7 +25,7 @@ export class Group {
   readonly #services: Services
   readonly #transactions: OldTransactions
   readonly #reserved = new Set<string>()
-  /** The request not sent yet. Callers never join one in flight, which may predate the last owner's commit. */
+  /** The next request, which callers share. One already in flight might miss the previous owner's last commit. */
   #nextRequest: { readonly partitions: Map<string, Set<number>>; readonly state: Promise<GroupState> } | undefined
   #lastRequest: Promise<unknown> = Promise.resolve()
 

@@ -34,7 +34,7 @@ export function messageOf({ key, value, headers, offset, timestamp }: ReadRecord
   }
 }
 
-/** Collected in a map, because a header may be named `constructor` or `__proto__`. */
+/** Collects the headers in a `Map` first, because a header may be named `constructor` or `__proto__`. */
 function headersOf(headers: ReadRecord['headers']): ConsumedMessage['headers'] {
   const named = new Map<string, Buffer | Buffer[]>()
   for (const [name, value] of headers) {

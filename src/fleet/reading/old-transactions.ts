@@ -7,14 +7,13 @@ import { patienceMs } from './stalls.js'
 
 export class OldTransactions {
   readonly #services: Services
-  /** The listing in progress, which concurrent callers share. */
   #listing: Promise<readonly TransactionDescription[]> | undefined
 
   constructor(services: Services) {
     this.#services = services
   }
 
-  /** A sentence for the log that lists long-open transactions in the partition, or the whole topic. Never rejects. */
+  /** Returns a sentence for a warning that lists long-open transactions in the partition or topic. Never rejects. */
   async name(topic: string, partition?: number): Promise<string> {
     this.#listing ??= this.#list()
       .catch(() => [])

@@ -81,7 +81,6 @@ export class Reading {
   }
 }
 
-/** An error message if the numbers of partitions and shards differ. */
 export function mismatchOf(topic: string, partitions: number, shards: number): string | undefined {
   if (partitions === shards) return undefined
   return `The topic '${topic}' has ${partitions} partitions, and is read by ${shards} shards; give lead() as many shards as there are partitions`

@@ -22,11 +22,10 @@ export interface ReadShard {
   readonly signal: AbortSignal
   /** Commits offsets without records. Like every send with offsets, it must call `noteSettled`. */
   commit(offsets: GuardedOffsets): Promise<unknown>
-  /** Resolves when the sends that are in flight now have settled. */
   sendsSettled(): Promise<unknown>
 }
 
-/** When to recommit an offset, which Kafka expires after 7 days. The first time is early, as terms may be short. */
+/** Kafka expires offsets after 7 days, so they are recommitted. The first delay is short, as a shard may move soon. */
 const refreshMs = { first: 60_000, later: 24 * 60 * 60_000 }
 
 export class ShardReader {
@@ -157,7 +156,7 @@ export class ShardReader {
     }
   }
 
-  /** A signal that cleans up all that one `read` or `table` call opens, even if the user abandons the loop. */
+  /** Creates a signal for one `read` or `table` call. Its abort cleans up, even if the user abandons the loop. */
   #scope(): { readonly signal: AbortSignal; readonly end: (reason?: Error) => void } {
     const ending = new AbortController()
     const { signal, unlink } = linkedSignal([this.#shard.signal, ending.signal])

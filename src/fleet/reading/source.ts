@@ -8,7 +8,6 @@ import { retry, untilAborted } from '../../cluster/retry.js'
 import type { Cause, NoteStall } from './stalls.js'
 
 export interface Source extends TopicPartition {
-  /** Cancels all requests and retries for the partition. */
   readonly signal: AbortSignal
   readonly noteStall: NoteStall
 }

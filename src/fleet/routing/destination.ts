@@ -1,4 +1,4 @@
-/** Decides where a request for an entity goes next, from the view and without I/O. */
+/** Decides where a request for an entity goes next, from the fleet's state in memory and without I/O. */
 import type { MemberRow } from '../../format/fleet/member.js'
 import type { EntityName } from '../../format/fleet/names.js'
 import type { MemberId } from '../../format/names.js'
@@ -15,7 +15,7 @@ export interface Target {
   readonly url: URL | undefined
 }
 
-/** No process has begun to handle the request. `why` is sent to clients, so it names no member or address. */
+/** Says that no process has begun to handle the request. Clients see `why`, so it names no member or address. */
 export interface Unserved {
   readonly kind: 'unserved'
   readonly why: string
@@ -26,7 +26,6 @@ export interface RouteContext {
   readonly policy: Placement
   readonly placements: RecentPlacements
   readonly trail: Trail
-  /** The members that this process has already tried for the request, without success. */
   readonly tried: readonly MemberId[]
   isExpired(member: MemberId): boolean
   readonly wallNow: number
@@ -55,7 +54,7 @@ function placeOf(view: FleetView, entity: EntityName, context: RouteContext): Ta
   const target = context.placements.place(view, entity, {
     policy,
     asked: self,
-    // After one failed attempt, prefer this member, so that the caller does not wait for another connection.
+    // After one failed attempt, prefer this process as the new owner, so the caller waits for no second connection.
     isNamed: trail.named === sessionOf(view, self) || tried.length > 0,
     isOut: (member) => tried.includes(member) || context.isExpired(member) || isReported(member),
     wallNow,
@@ -64,7 +63,6 @@ function placeOf(view: FleetView, entity: EntityName, context: RouteContext): Ta
   return { kind: 'member', member: target.member, session: target.session, url: urlOf(view, target.member) }
 }
 
-/** Caches parsed addresses, to avoid parsing one for each request. */
 const urls = new WeakMap<MemberRow, URL | undefined>()
 
 function urlOf(view: FleetView, member: MemberId): URL | undefined {

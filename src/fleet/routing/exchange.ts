@@ -8,7 +8,7 @@ export interface Exchange {
   readonly response: ServerResponse
 }
 
-/** The original path and query. Express routers and Fastify's `rewriteUrl` change `url`, as the owner's will too. */
+/** The URL as the client sent it. Express and Fastify may rewrite `url`, and the owner would rewrite it again. */
 export function sentUrl(request: IncomingMessage & { readonly originalUrl?: string }): string {
   return request.originalUrl ?? request.url ?? '/'
 }

@@ -16,7 +16,7 @@ export interface ForwardOptions {
 export interface Forwarder {
   readonly fleet: FleetName
   readonly router: Router
-  /** Keeps the entity here until `close`, claiming it if vacant. Undefined if this process is not a member. */
+  /** Keeps the entity on this member until `close`, claiming it if unowned. Undefined if this is not a member. */
   hold(entity: EntityName): Promise<{ close(): Promise<void> } | undefined>
 }
 
@@ -101,7 +101,7 @@ function entityOrRefusal(fleet: FleetName, name: string, exchange: Exchange): En
   }
 }
 
-/** Runs even when nothing is forwarded, so that a mistake already shows in development with one process. */
+/** Checks the arguments even if nothing is forwarded, so that a mistake shows in development with a single process. */
 function checkCall(name: unknown, { request, response }: Exchange): void {
   if (typeof name !== 'string') throw badValueError('entity', name, 'the name of an entity, as a text')
   if (request?.httpVersionMajor !== 1 || typeof response?.writeHead !== 'function') {

@@ -1,8 +1,8 @@
 /**
  * Streams one request to another member, and its answer back.
  *
- * Nothing is sent, and nothing of the body is read, before the connection stands. So a request that found no connection
- * can still go elsewhere. Any later failure is final, because the member may have begun with the request.
+ * The body is neither read nor sent before the connection is established. So if connecting fails, the request can still
+ * go to another member. Any later failure is final, because the member may have begun to handle the request.
  */
 import type { ClientRequest, IncomingMessage, OutgoingMessage } from 'node:http'
 import http from 'node:http'
@@ -13,8 +13,8 @@ import { answerHeaders, hasBody, requestHeaders } from './headers.js'
 import type { Hop } from './router.js'
 
 /**
- * `timeout` limits both connecting and the idle time of a connection. Node's servers close idle connections after 5 s,
- * and a request that crosses with that has an unknown outcome. Idle connections do not keep the process alive.
+ * `timeout` limits both connecting and idle time. It is below the 5 s after which Node's servers close an idle
+ * connection, because a request sent during that close has an unknown outcome. Idle sockets keep no process alive.
  */
 const pooling = { keepAlive: true, timeout: 2_000 }
 const plain = { request: http.request, agent: new http.Agent(pooling), connected: 'connect' }

@@ -16,13 +16,12 @@ import { RecentPlacements } from '../placement/recent-placements.js'
 import { destinationOf, type Unserved, unserved } from './destination.js'
 import { maxHops, routeText, type Trail } from './trail.js'
 
-/** The data for forwarding a request to one other process. */
 export interface Hop {
   readonly url: URL
   /** The values of the headers `mandate-route` and `mandate-unreachable`. The second may be empty. */
   readonly route: string
   readonly unreachable: string
-  /** Aborts when the member counts as dead. */
+  /** Aborts when the member that receives the request is presumed dead. */
   readonly silence: AbortSignal | undefined
   /** Logs why connecting to the member failed. The HTTP client never sees this error. */
   warnUnreachable(error: Error): void
@@ -39,7 +38,7 @@ export type Delivery<T> = { readonly kind: 'delivered'; readonly result: T } | U
 
 const maxAttempts = 5
 const warnEveryMs = 10_000
-/** How long a request waits for the log to be read to its end. After that it is routed by the stale view. */
+/** How long a request waits for the log to be read to its end. After that it is routed by what has been read so far. */
 const catchUpMs = 1_000
 
 export class Router {

@@ -10,9 +10,8 @@ export const unreachableField = 'mandate-unreachable'
 export const maxHops = 5
 
 export interface Trail {
-  /** How many times the request was forwarded. */
   readonly hops: number
-  /** The session of the member to which the previous process routed the request. */
+  /** The session (membership id) of the member to which the previous process routed the request. */
   readonly named?: bigint
   /** How far the previous process had read the fleet's log. */
   readonly position?: LogPosition
@@ -48,7 +47,6 @@ export function withRoute(url: string, route: string): string {
   return `${bare}${bare.includes('?') ? '&' : '?'}${routeField}=${route}`
 }
 
-/** The origin of an HTTP or HTTPS URL; undefined for any other text. */
 export function originOf(address: string | undefined): string | undefined {
   const url = address !== undefined && URL.canParse(address) ? new URL(address) : undefined
   return url?.protocol === 'http:' || url?.protocol === 'https:' ? url.origin : undefined

@@ -22,13 +22,13 @@ export interface Plan {
 }
 
 export interface PlanContext {
-  /** Leaves out members for reasons that the view does not show, such as an expired lease. */
+  /** Whether to exclude a member for a reason that the fleet's log does not show, such as an expired lease. */
   isOut(member: MemberId): boolean
   /** Whether a member has joined recently. Only then do mixed versions count as a deploy. */
   readonly isJoinRecent: boolean
 }
 
-/** The members that serve the set, oldest session first. */
+/** The members that serve the set, in the order in which they joined. */
 export function participantsIn(view: FleetView, set: string): readonly Participant[] {
   const participants = [...view.members.newest].flatMap(([member, { row }]) => {
     const session = sessionOf(view, member)
@@ -43,7 +43,10 @@ export function parseShardName(name: EntityName): { readonly set: string; readon
   return { set: name.slice(1, slash), number: Number(name.slice(slash + 1)) }
 }
 
-/** Whether a shard's owner lists another shard count, or none: a member unlists a set before its work has ended. */
+/**
+ * Whether some shard's owner publishes a different shard count for the set. An owner that publishes no count is
+ * included, because a member withdraws its count before its work on the shards has ended.
+ */
 export function isOwnedUnderOtherNumber(view: FleetView, set: string, shards: number): boolean {
   return [...view.entities.newest.keys()].some((name) => {
     const owner = isShard(name) && parseShardName(name).set === set ? ownerOf(view, name)?.member : undefined
@@ -60,7 +63,7 @@ export function planOf(
   const owners = names.map((name) => ownerOf(view, name)?.member)
   const owning = new Set(owners)
   const isAnyOwned = owners.some((owner) => owner !== undefined)
-  // The oldest owner's count applies, so a member that restarts with the old count during a deploy cannot revert it.
+  // Use the count of the owner that joined first, so that a restart with the old count cannot revert a deploy.
   const inForce = (participants.find(({ member }) => owning.has(member)) ?? participants[0])?.shards
   if (inForce !== names.length) return { targets: [], inForce, isAnyOwned }
   const taking = participants.filter(

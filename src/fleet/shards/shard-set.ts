@@ -16,7 +16,7 @@ export interface SetDefinition {
 }
 
 const maxShards = 10_000
-/** How long to wait before claiming shards of an unowned set, so that members starting together share them. */
+/** If no shard of a set has an owner, claims wait this long, so that members that start together share the set. */
 export const coldStartMs = 1_000
 
 export function defineSet(fleet: FleetName, name: string, shards: number, work: Work): SetDefinition {
@@ -51,7 +51,6 @@ export class ShardSet {
     return this.#isStopped
   }
 
-  /** The shards that this member should serve now. */
   get wanted(): readonly EntityName[] {
     const { targets, isAnyOwned } = this.#plan
     if (!isAnyOwned && this.#services.runtime.monotonicNow() - this.#beganAt < coldStartMs) return []

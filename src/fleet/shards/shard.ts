@@ -1,4 +1,4 @@
-/** The handle for one call of the user's `work`. It ends with the call, which thus cannot write during a retry. */
+/** The handle for one call of the user's `work`. It closes with the call, so old work cannot write during a retry. */
 import { badValueError } from '../../base/config-errors.js'
 import { isCoordinationError } from '../../base/errors.js'
 import { linkedSignal } from '../../base/linked-signal.js'
@@ -48,7 +48,7 @@ export interface ShardTerm {
 
 const readOptionNames: ReadonlySet<string> = new Set(['groupId'])
 
-/** `close` resolves when the sends of the handle have settled. */
+/** Creates the handle for one call of `work`. The returned `close` resolves when the handle's sends have settled. */
 export function openShard(term: ShardTerm): { readonly shard: Shard; close(reason: Error): Promise<unknown> } {
   const { ownership, number, shards, moving } = term
   const { name } = ownership
@@ -98,7 +98,7 @@ export function openShard(term: ShardTerm): { readonly shard: Shard; close(reaso
       return await sending.finally(() => sends.delete(sending))
     },
     async *read(topics, options) {
-      // Throw rather than end again: work that calls `read` in a loop would spin and block the event loop.
+      // The loop has already ended once for the move. Throw now, or work that keeps calling `read` would spin.
       if (hasLoopEndedForMove) throw moving.reason
       try {
         for await (const batch of reader.read(listOfTopics(topics), groupIdIn(options))) {

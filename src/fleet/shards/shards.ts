@@ -1,9 +1,9 @@
 /**
- * The shards of one member: it claims the vacant ones that the plan gives to it, and hands off those that the plan
- * gives to others.
+ * Manages the shards of one member: claims unowned shards that the plan assigns to it, and hands off shards that the
+ * plan assigns to others.
  *
- * A shard is an entity that never goes idle, so claims, handoffs and losses are those of `ServedEntities`. Members that
- * plan differently cost a move, and never make two owners.
+ * A shard is an entity that never goes idle, so `ServedEntities` does the claims and handoffs. If members compute
+ * different plans, a shard may move needlessly, but it never has two owners.
  */
 import { deferred } from '../../base/deferred.js'
 import { coordinationError, isCoordinationError } from '../../base/errors.js'
@@ -131,7 +131,6 @@ export class Shards {
     return this.#terms.isLeaving || this.#closed.signal.aborted
   }
 
-  /** Publishes in the member's row which sets it serves. */
   #announce(): void {
     if (this.#isLeaving) return
     const served = [...this.#sets.values()].filter(({ isStopped }) => !isStopped)
@@ -159,7 +158,7 @@ export class Shards {
     })
   }
 
-  /** Claims and hands off shards to match the plan. Runs on view changes, and each second as plans depend on time. */
+  /** Claims and hands off shards to match the plan. Runs on log changes, and each second as plans depend on time. */
   #round(): void {
     this.#nextRound ??= this.#services.runtime.setTimer(roundIntervalMs, () => {
       this.#nextRound = undefined

@@ -7,7 +7,7 @@ import { openShard, type Shard, type ShardTerm } from './shard.js'
 
 export type Work = (shard: Shard) => Promise<void>
 
-/** Scales the backoff of requests to restart delays of 0.1 to 10 s. */
+/** Multiplies the backoff that Kafka requests use, so that failed work restarts after 0.1 to 10 s. */
 const pauseFactor = 10
 /** A call of the work that runs this long resets the count of failures. */
 const recoveredMs = 10_000

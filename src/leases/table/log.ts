@@ -1,4 +1,4 @@
-/** Follows one partition of the fleet topic, and keeps the view of its leases and nodes. It writes nothing. */
+/** Follows one partition of the fleet topic, and keeps its leases and nodes in memory. It writes nothing. */
 import type { CoordinationError } from '../../base/errors.js'
 import { instantOf, type Runtime } from '../../base/runtime.js'
 import type { Services } from '../../client/internals.js'
@@ -20,11 +20,11 @@ export interface RowListener {
 /** A row of this process whose transaction is being committed. */
 export interface OwnRow {
   readonly author: object | undefined
-  /** Set when the row was read as committed. A later row may replace it in the same tick. */
+  /** The row's offset, set once it is read as committed. A later row may replace it in the table in the same tick. */
   committedAt: bigint | undefined
 }
 
-/** Applies records to the view. It has state, to estimate the age of rows and recognise this process's own. */
+/** Applies records to the in-memory table. It also estimates the age of rows, and recognises this process's own. */
 class StoreRules implements TableRules<StoreView, string> {
   readonly ownRows = new Map<bigint, OwnRow>()
   readonly #runtime: Runtime
@@ -80,7 +80,7 @@ export class StoreLog extends TableView<StoreView, string> {
     this.#rules = rules
   }
 
-  /** Makes the final estimate of the age of rows that predate this reader, from the last record's append time. */
+  /** Settles the age of rows written before this reader started, using the broker's timestamp of the last record. */
   settleAges(): void {
     this.#rules.date(this.view)
     this.view.undated.clear()

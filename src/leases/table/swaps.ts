@@ -1,6 +1,6 @@
 /**
- * Compare-and-swap on the rows of one partition. Each swap is a claim: it is appended, read back, and committed only if
- * the row that it replaces is still the newest. So a late renewal or release cannot hide a new owner.
+ * Compare-and-swap on the rows of one partition. A new row is appended in a transaction, read back, and committed only
+ * if the row that it replaces is still the newest. So a late renewal or release cannot overwrite a new owner.
  *
  * A swap waits for an uncommitted row of the same key, and aborts that row's transaction if its writer stalls.
  */
@@ -26,7 +26,7 @@ interface Swap extends OwnRow {
   toString(): string
 }
 
-/** A period with swaps always pending. Each has a new `Claims`, so past contention does not shrink its batches. */
+/** State kept until no swap is pending. `Claims` shrinks its batches on conflicts, so each burst gets a new one. */
 interface Burst {
   readonly claims: Claims<Swap, 'replaced'>
   readonly swaps: Set<Swap>
@@ -46,8 +46,8 @@ export class Swaps {
   }
 
   /**
-   * Replaces the row that the view shows now, and resolves with the new row's offset. Undefined: another process was
-   * first. The caller runs one swap of a key at a time. Throws as `Claims.claim`.
+   * Replaces the key's current row, and resolves with the new row's offset, or with undefined if another process
+   * replaced it first. The caller must run only one swap of a key at a time. Throws as `Claims.claim`.
    */
   async swap(
     key: StoreKey,
@@ -114,7 +114,7 @@ export class Swaps {
     return burst
   }
 
-  /** Aborts stalled transactions that block a swap. The broker would take their timeout and up to 10 s more. */
+  /** Aborts stalled transactions that block a swap. The broker would abort them only up to 10 s after their timeout. */
   async #clearTheWay({ swaps, over: { signal } }: Burst): Promise<void> {
     const { runtime, settings, diagnostics } = this.#services
     const patienceMs = settings.requestTimeoutMs / 2
@@ -132,7 +132,7 @@ export class Swaps {
     }
   }
 
-  /** One row of each transaction that has been open since before `since` and has the key of a swap. */
+  /** Finds the transactions that block a swap and have been open since before `since`. Returns one row of each. */
   #rowsInTheWay(swaps: ReadonlySet<Swap>, since: number): readonly SettledRecord[] {
     const old = [...this.#log.openRows()].filter(
       ({ receivedAt, producerId }) => receivedAt <= since && producerId !== this.#writer.producerId,

@@ -22,7 +22,7 @@ export const tombstone: ValueMaker = () => null
 
 /** A row is deleted this long after it has expired. Also the interval between sweeps for such rows. */
 const sweepMs = 60_000
-/** The maximum of deletions per step of a sweep, which leaves room in a transaction for callers' rows. */
+/** A sweep deletes at most this many rows per step, which leaves room in the transaction for callers' rows. */
 const sweptAtOnce = 500
 const maxChanges = 100_000
 
@@ -96,7 +96,7 @@ export class Table {
     }
   }
 
-  /** Deletes the rows that `author` wrote last. Also awaits the sweep, or short-lived processes would finish none. */
+  /** Deletes the rows that `author` wrote last. Also awaits the sweep, or a short-lived process would finish none. */
   async removeRowsOf(author: object, deadline: Deadline): Promise<void> {
     const own = entriesOf(this.#log.view).filter((entry) => entry.author === author)
     await this.#remove(own, deadline)
@@ -155,7 +155,6 @@ export class Table {
     this.#sweepAt = runtime.monotonicNow() + sweepMs
   }
 
-  /** Deletes the rows, except those that were replaced meanwhile. */
   async #remove(entries: readonly Entry[], deadline: Deadline): Promise<void> {
     const isNewest = (entry: Entry): boolean => this.#log.view.rows.newest.get(rowName(entry))?.offset === entry.offset
     await Promise.all(
@@ -163,7 +162,10 @@ export class Table {
     )
   }
 
-  /** Retries a step until the deadline. Safe after an unknown commit too: the next swap is checked after its marker. */
+  /**
+   * Retries a step until the deadline. That is safe after `COMMIT_UNKNOWN` too, because the next swap is checked only
+   * after the earlier transaction has ended.
+   */
   async #repeat<T>(deadline: Deadline, step: () => Promise<T>): Promise<T> {
     const { runtime } = this.#services
     for (let attempt = 0; ; attempt++) {

@@ -52,7 +52,6 @@ export class Tables {
     this.#topic.current?.close()
   }
 
-  /** The table of a group or service, read to its end. */
   async read(scope: string, deadline: Deadline): Promise<Table> {
     deadline.signal?.throwIfAborted()
     const follower = await this.#topic.create(deadline.signal)

@@ -1,9 +1,9 @@
 /**
- * The leases and nodes in one partition of the fleet topic, and until when each is live. No I/O and no clock.
+ * The leases and nodes in one partition of the fleet topic, and when each expires. No I/O and no clock.
  *
- * A row is live for its ttl from its receipt, on the reader's monotonic clock. A row that was in the log before the
- * reader began may be older. Its age counts only as far as two measures agree: the reader's wall clock against the
- * writer's, and the append times of the brokers. So no single wrong clock ends a lease early.
+ * A row's ttl counts from when this process read it. A row that was written before this process began to read may be
+ * much older, so its age is estimated twice: from the writer's and the reader's wall clocks, and from the brokers'
+ * timestamps. The smaller age is used, so that no single wrong clock ends a lease early.
  */
 import type { Instant } from '../../base/runtime.js'
 import type { SettledRecord } from '../../cluster/read/markers.js'
@@ -28,7 +28,7 @@ export interface StoreView {
   readonly rows: MutableRows<string, Entry>
   /** The readable rows of each group and service. */
   readonly scopes: Map<string, Set<Entry>>
-  /** Rows that predate this reader, each with its write time by the wall clocks, converted to monotonic ms. */
+  /** Maps each row written before this reader started to its writer's timestamp, converted to local monotonic ms. */
   readonly undated: Map<Entry, number>
 }
 
@@ -87,7 +87,7 @@ function entryOf(
   return Object.assign(received, key, row, { epoch: row.epoch ?? offset })
 }
 
-/** Completes a view after a full read. Rows that the `earlier` view had keep their age and author. */
+/** Completes a view after the partition was read in full. Rows that `earlier` also had keep their age and author. */
 export function finishRead(view: StoreView, earlier: StoreView, now: Instant): void {
   for (const entry of entriesOf(view)) {
     const known = earlier.rows.newest.get(rowName(entry))?.row
@@ -103,7 +103,7 @@ export function finishRead(view: StoreView, earlier: StoreView, now: Instant): v
 /** Wall clocks and append times count whole milliseconds. */
 const roundingMs = 1
 
-/** Backdates undated rows by the smaller of two ages: by the wall clocks, and by the brokers' append times. */
+/** Ages the `undated` rows by the smaller of two estimates: from the wall clocks, and from brokers' timestamps. */
 export function dateBy({ undated }: StoreView, { receivedAt, appendTime }: SettledRecord): void {
   for (const [entry, byWallClocks] of undated) {
     if (appendTime === undefined || entry.appendTime === undefined) continue
@@ -112,7 +112,7 @@ export function dateBy({ undated }: StoreView, { receivedAt, appendTime }: Settl
   }
 }
 
-/** Whether a row counts as live although it has expired by the wall clocks. Only a new append time can decide. */
+/** Whether a row has expired by the wall clocks but still counts as live. A fresh broker timestamp would settle it. */
 export function hasDoubt({ undated }: StoreView, now: number): boolean {
   for (const [entry, byWallClocks] of undated) if (byWallClocks + entry.ttlMs <= now && now < endOf(entry)) return true
   return false

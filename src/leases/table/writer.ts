@@ -1,8 +1,8 @@
 /**
- * The transactions of a client's lease stores, one after the other, under the id `/leases/MEMBER`.
+ * Runs the transactions of a client's lease stores one at a time, under the transactional id `/leases/MEMBER`.
  *
- * The token only orders these transactions, and no lease depends on it. So the writer mints a new one after any doubt,
- * and another process may mint the id to abort a transaction that stands in its way.
+ * No lease depends on the producer epoch of that id. So the writer bumps the epoch whenever an outcome is unknown, and
+ * another process may bump it to abort a transaction that blocks its own.
  */
 import { coordinationError, isPermanent } from '../../base/errors.js'
 import { sleep, wallNow } from '../../base/runtime.js'
@@ -47,7 +47,7 @@ export class Writer {
     return { key, value, headers: this.#headers, timestamp: wallNow(this.#services.runtime) }
   }
 
-  /** A deadline, counted from now, for a step that several callers share and so cannot use one caller's. */
+  /** Returns a new deadline for a step that several callers share, to which no single caller's deadline applies. */
   deadline(): Deadline {
     const expiresAt = this.#services.runtime.monotonicNow() + this.#timeoutMs
     return { expiresAt, answersUntil: Number.POSITIVE_INFINITY, signal: this.#closed }
@@ -65,7 +65,7 @@ export class Writer {
     return outcome.catch((error: unknown) => Promise.reject(this.#errorOf(error)))
   }
 
-  /** Aborts another process's transaction, if still open, by minting its id. Only lease store ids can be minted. */
+  /** Aborts the open transaction of another process's lease store by bumping its producer epoch. */
   async abortTransactionOf({ headers, producerId, producerEpoch }: SettledRecord): Promise<void> {
     const member = memberOfBytes(headers.find(([name]) => name === writerHeader)?.[1] ?? new Uint8Array(0))
     if (member === undefined) return
@@ -100,7 +100,7 @@ export class Writer {
     return result
   }
 
-  /** Mints twice, to get a token that no earlier process with this member id can have (invariant I3). */
+  /** Bumps the producer epoch twice, to get an epoch that no earlier process with this member id can hold. */
   #mint(deadline: Deadline): Promise<ProducerEpoch> {
     const id = this.transactionalId
     return this.#afterLookup(id, deadline, async (turn) => {
@@ -133,7 +133,7 @@ export class Writer {
     if (reason.kind === 'commit-unknown')
       return coordinationError('COMMIT_UNKNOWN', message, { role: this.transactionalId }, { cause })
     const [refusal] = reason.kind === 'refused' ? reason.refusals : []
-    // Unless it is permanent, a failure is retriable: a new token fixes, say, a transaction the coordinator forgot.
+    // All but permanent failures are retriable: a new epoch helps even if the coordinator forgot the transaction.
     if (refusal === undefined) return isPermanent(cause) ? cause : transportError(error)
     // A broker may not have heard yet of a topic that was made just now.
     if (isUnknownTopic(refusal.kafkaCode)) return transportError(error)
