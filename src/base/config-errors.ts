@@ -5,7 +5,6 @@
  */
 import { type CoordinationError, coordinationError } from './errors.js'
 
-/** The `CONFIG` of a bad value. */
 export function badValueError(name: string, value: unknown, wanted: string): CoordinationError {
   return coordinationError('CONFIG', `${name} is ${shown(value)}, wanted ${wanted}`, { option: name })
 }

@@ -121,7 +121,6 @@ export type CoordinationErrorOf<Code extends ErrorCode> = CoordinationError & {
   readonly code: Code
 } & ErrorDetails[Code]
 
-/** Makes the error of `code`. The message names the thing, the value and the way out. */
 export function coordinationError<Code extends ErrorCode>(
   code: Code,
   message: string,

@@ -16,9 +16,7 @@ const callbacks = new AsyncLocalStorage<CallbackFrame>()
 
 /** A user's callback that can be recognised from within. */
 export interface TrackedCallback<A extends unknown[], R> {
-  /** Runs the callback in the async context in which `trackCallback` was called. */
   readonly run: (...given: A) => R
-  /** Says that the callback has ended. */
   readonly end: () => void
 }
 

@@ -6,7 +6,6 @@
 import { constants } from 'node:os'
 import { type ErrorCode, isCoordinationError } from '../base/errors.js'
 
-/** Exit codes by name. `run` exits with its command's own code, which may equal one of these. */
 export const exitCodes = {
   ok: 0,
   /** Anything without a code of its own, such as a fault of this program or a "no" to the question of `depose`. */
@@ -26,7 +25,6 @@ export const exitCodes = {
   notFound: 127,
 } as const
 
-/** How a process ends: with an exit code, or of a signal. */
 export type ExitStatus = number | NodeJS.Signals
 
 /** The exit code by which shells report a process that a signal ended. */
@@ -73,7 +71,6 @@ const codeOfError: { readonly [Code in ErrorCode]: number } = {
   TRANSPORT: exitCodes.unreachable,
 }
 
-/** The code to end with after `error`. */
 export function exitCodeOf(error: unknown): number {
   if (error instanceof CommandError) return error.exitCode
   return isCoordinationError(error) ? codeOfError[error.code] : exitCodes.failed

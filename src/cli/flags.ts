@@ -6,7 +6,6 @@
  */
 import { type Command, InvalidArgumentError } from 'commander'
 
-/** A flag whose value is a `Value`. */
 export interface Flag<Value> {
   /** How the help writes the value, such as `<ms>`; undefined for a flag that stands alone. */
   readonly placeholder?: string
@@ -61,7 +60,6 @@ export function duration(help: string): Flag<number> {
   return { placeholder: '<period>', help, parse }
 }
 
-/** A flag without a value: it is given, or it is not. */
 export function given(help: string): Flag<boolean> {
   return { help, parse: () => true }
 }

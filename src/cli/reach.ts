@@ -11,7 +11,6 @@ import type { CoordinationClient } from '../index.js'
 import { CommandError, exitCodes } from './exit-codes.js'
 import type { OpenedKafka } from './kafka.js'
 
-/** A client, and the kafkajs client that it connects with. */
 export interface Attempt {
   readonly client: CoordinationClient
   readonly kafka: OpenedKafka

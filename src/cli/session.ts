@@ -15,7 +15,6 @@ import { reachCluster } from './reach.js'
 import { kafkaSettingsOf } from './settings/configuration.js'
 import { nameWarning } from './settings/name-warning.js'
 
-/** The flags of every subcommand that asks a cluster. */
 export interface ClusterFlags {
   readonly brokers?: string
   readonly clientId?: string
@@ -24,13 +23,11 @@ export interface ClusterFlags {
   readonly logLevel: string
 }
 
-/** An open client, and the log. */
 export interface Session {
   readonly client: CoordinationClient
   readonly logger: Logger
 }
 
-/** What a subcommand wants of its session, beside the flags. */
 export interface SessionOptions {
   /** Options of the client. Subcommands that only read do not make the topic. */
   readonly client: Partial<ClientOptions> & { readonly createTopic: boolean }
@@ -49,7 +46,6 @@ export interface SessionOptions {
 /** How long to wait for the cluster's first answer if the subcommand does not wait longer. */
 const answerWithinMs = 5_000
 
-/** Runs `use` with a client, and closes the client. */
 export async function withSession<T>(
   flags: ClusterFlags,
   options: SessionOptions,

@@ -6,7 +6,6 @@ import type { Services } from './context/services.js'
 import type { AskOptions, Question } from './options.js'
 import type { Leadership } from './term/leadership.js'
 
-/** The part that this process has in a fleet. */
 export interface FleetStats {
   readonly fleet: string
   readonly entities: number
@@ -30,7 +29,6 @@ export interface ClientInternals {
   ask<T>(options: AskOptions, what: string, question: Question<T>): Promise<T>
   /** Lets `close` await `closer` before it resigns any role. Returns how to undo that. */
   onClose(closer: Closer): () => void
-  /** Adds a fleet to `fleets`. Returns how to remove it. */
   registerFleet(stats: () => FleetStats): () => void
   /** The fleets of which the client is a member, for the metrics. */
   fleets(): readonly FleetStats[]

@@ -39,7 +39,6 @@ export interface AskOptions {
   readonly timeoutMs?: number | undefined
 }
 
-/** Asks the cluster until the deadline. */
 export type Question<T> = (deadline: Deadline & { readonly signal: AbortSignal }) => Promise<T>
 
 /** Options of `describe`. */
@@ -118,7 +117,6 @@ export function listOfRoles(roles: string | readonly string[]): readonly string[
   return roles
 }
 
-/** The lease options among other options; absent ones are left out. */
 export function leaseOptionsOf(options: LeaseOptions): LeaseOptions {
   const { leaseMs, renewIntervalMs, staggerMs, transactionTimeoutMs } = options
   return {

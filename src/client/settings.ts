@@ -48,7 +48,6 @@ export interface ClientOptions extends LeaseOptions {
   readonly logger?: Logger | undefined
 }
 
-/** The options, complete and checked. */
 export interface Settings {
   readonly kafka: unknown
   readonly runtime: Runtime

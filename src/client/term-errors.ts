@@ -43,7 +43,6 @@ export function resignedError(term: TermDetails): CoordinationError {
   return coordinationError('RESIGNED', `The leadership of '${term.role}' was resigned`, term)
 }
 
-/** The error of a process whose member id a later one uses. */
 export function supersededError(
   role: string,
   member: string,
@@ -62,7 +61,6 @@ export const wedgedAfterMs = 5_000
 /** What the coordinator says of a transaction that it has not finished. */
 export type Unfinished = Pick<TransactionLookup, 'state' | 'partitions'>
 
-/** The error of a role whose last transaction the broker cannot finish. */
 export function wedgedError(role: string, lookup: Unfinished | undefined): CoordinationError {
   const partitions = lookup?.partitions ?? []
   return coordinationError(

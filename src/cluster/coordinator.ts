@@ -29,7 +29,6 @@ import { permanentError, throwIfPermanent, Unanswered, unauthorizedError } from 
 import { metadataLagMs } from './metadata.js'
 import { backoffMs, concurrentTransactionsDelayMs } from './retry.js'
 
-/** Whose coordinator is meant. */
 export interface CoordinatorKey {
   readonly keyType: 'group' | 'transaction'
   readonly key: string
@@ -46,7 +45,6 @@ export interface Answered<A extends ApiName> {
   readonly appliedBefore: boolean
 }
 
-/** Coordinators of many transactional ids. */
 export interface FoundCoordinators {
   readonly groups: readonly { readonly node: Node; readonly ids: readonly string[] }[]
   /** The `UNAUTHORIZED` of each id that this client may not ask for. */
@@ -59,14 +57,12 @@ interface Search {
   readonly deadline: number
 }
 
-/** What requests to coordinators need. */
 export interface CoordinatorAccess {
   readonly connection: ClusterConnection
   readonly coordinators: Coordinators
   readonly runtime: Runtime
 }
 
-/** Finds coordinators and remembers them until they are said to be wrong. */
 export class Coordinators {
   readonly #connection: ClusterConnection
   readonly #runtime: Runtime
@@ -146,17 +142,14 @@ export class Coordinators {
     return { groups: [...byNode.values()], refused }
   }
 
-  /** Drops what is known of a coordinator. */
   forget(key: CoordinatorKey): void {
     this.#known.delete(nameOf(key))
   }
 
-  /** Drops what is known of every coordinator on a node. */
   forgetNode(nodeId: number): void {
     for (const [name, { id }] of this.#known) if (id === nodeId) this.#known.delete(name)
   }
 
-  /** Remembers that the coordinator of `key` gave an error just now. */
   noteError(key: CoordinatorKey): void {
     this.#lastErrorAt.set(nameOf(key), this.#runtime.monotonicNow())
   }
@@ -309,7 +302,6 @@ export class Coordinators {
   }
 }
 
-/** The key by which a role's transaction coordinator is found. */
 export function transactionKey(role: string): CoordinatorKey {
   return { keyType: 'transaction', key: role }
 }

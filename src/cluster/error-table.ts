@@ -9,7 +9,6 @@ import type { ApiName } from './connection.js'
 
 /** What a caller does after an answer. */
 export type Disposition =
-  /** Done. */
   | 'ok'
   /** The token is not the newest epoch of its transactional id. */
   | 'fenced'
@@ -263,7 +262,6 @@ export function isLogInRefusal(code: unknown): boolean {
   return logInRefusals.has(code)
 }
 
-/** A resource and the operation on it, for an `UNAUTHORIZED` message. */
 export interface Attempted {
   readonly operation: string
   readonly resource: string

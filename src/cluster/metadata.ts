@@ -10,7 +10,6 @@ import { askAnyBroker } from './any-broker.js'
 import type { ClusterConnection, MetadataTopic, Node, RequestOptions } from './connection.js'
 import { dispositionOf } from './error-table.js'
 
-/** What requests about topics need. */
 export interface ClusterAccess {
   readonly connection: ClusterConnection
   readonly metadata: Metadata
@@ -18,7 +17,6 @@ export interface ClusterAccess {
   readonly requestTimeoutMs: number
 }
 
-/** A partition's leader and the epoch in which it leads. */
 export interface PartitionLeader {
   readonly node: Node
   readonly leaderEpoch: number
@@ -61,7 +59,6 @@ const absenceMemoryMs = 60_000
 /** Stay this long with a broker of the list: leaving it costs a dial, and while a leader is away every answer names it again. */
 const shortestSeedStayMs = 5_000
 
-/** The leaders of the partitions that were asked for. */
 export class Metadata {
   readonly #connection: ClusterConnection
   readonly #runtime: Runtime
@@ -130,7 +127,6 @@ export class Metadata {
     return asked
   }
 
-  /** Drops what is known of every partition that a node leads. */
   forgetNode(nodeId: number): void {
     for (const [topic, { leaders }] of this.#topics) {
       for (const [partition, { node }] of leaders) if (node.id === nodeId) this.forget(topic, partition)

@@ -8,7 +8,6 @@ import type { Coordinators } from './coordinator.js'
 import type { Deadline } from './deadline.js'
 import { type Minting, mintExpecting, type ProducerPair, type Turn } from './mint.js'
 
-/** What came of both mints. */
 export type Minted =
   | { readonly kind: 'minted'; readonly pair: ProducerPair }
   /** Somebody else minted after the first mint. The old token is dead all the same. */

@@ -27,7 +27,6 @@ export interface TransactionLookup extends ProducerPair {
   readonly answeredAt: number
 }
 
-/** The outcome of one plain mint. */
 export type MintOutcome =
   | { readonly kind: 'minted'; readonly pair: ProducerPair }
   /** The coordinator is finishing another transaction: repeat the lookup. */
@@ -304,7 +303,6 @@ export async function mintExpecting(
   throw refusalError('InitProducerId', answered.errorCode, attempted)
 }
 
-/** A description of a transactional id as the answer to a lookup. */
 export function transactionLookup(
   { state, producerId, producerEpoch, topics }: TransactionDescription,
   found: boolean,

@@ -10,7 +10,6 @@ import { throwIfPermanent } from './failures.js'
 import type { ClusterAccess, PartitionLeader } from './metadata.js'
 import { backoffMs } from './retry.js'
 
-/** One batch and where it goes. */
 export interface PartitionBatch {
   readonly topic: string
   readonly partition: number

@@ -36,7 +36,6 @@ export type Asked<T> =
   | { readonly kind: 'refused'; readonly reason: string }
   | { readonly kind: 'unanswered'; readonly reason: string }
 
-/** What asking needs of the cluster. */
 export interface SurveyDependencies extends CoordinatorAccess {
   readonly requestTimeoutMs: number
 }
@@ -50,7 +49,6 @@ const maxIdsAtOnce = 500
 /** No coordinator ever assigns this producer id, so a request under it is refused before it changes anything. */
 const nobodysProducerId = 2n ** 63n - 1n
 
-/** Asks the brokers of one cluster. */
 export class Survey {
   readonly #dependencies: SurveyDependencies
 

@@ -12,7 +12,6 @@ import { checkAnswer, OperatingFailure } from './failures.js'
 import type { ClusterAccess } from './metadata.js'
 import { retryRequest } from './retry.js'
 
-/** What is wanted of the topic. */
 export interface TopicSpec {
   readonly topic: string
   readonly create: boolean
@@ -25,7 +24,6 @@ export interface TopicSpec {
   readonly needsAppendTime?: boolean
 }
 
-/** What was found. */
 export interface TopicFacts {
   readonly partitions: number
   /** Undefined where the cluster does not say. */

@@ -69,7 +69,6 @@ export interface GroupOffsets {
   readonly topics: ApiRequest<'TxnOffsetCommit'>['topics']
 }
 
-/** Why a transaction could not go on. */
 export type TransactionFailureReason =
   /** The broker refused the token. */
   | { readonly kind: 'fenced' }
@@ -105,12 +104,10 @@ export interface ProducerEpoch {
   additionLost: boolean
 }
 
-/** A fresh epoch: no sequence used, no taint. */
 export function producerEpoch(transactionalId: string, pair: ProducerPair): ProducerEpoch {
   return { transactionalId, pair, sequences: new Map(), batchLimits: new Map(), taint: undefined, additionLost: false }
 }
 
-/** What a transaction needs of the cluster. */
 export interface TransactionDependencies extends ClusterAccess {
   readonly coordinators: Coordinators
 }
@@ -120,7 +117,6 @@ const longestBatchBytes = 950_000
 
 const nameOf = (topic: string, partition: number): string => `${topic}-${partition}`
 
-/** A transaction from its first request to its EndTxn. */
 export class Transaction {
   readonly #dependencies: TransactionDependencies
   readonly #epoch: ProducerEpoch
@@ -144,12 +140,10 @@ export class Transaction {
     return this.#begun
   }
 
-  /** The producer id under which the transaction writes. */
   get producerId(): bigint {
     return this.#epoch.pair.producerId
   }
 
-  /** How many records were appended. */
   get recordCount(): number {
     return this.#recordCount
   }

@@ -9,7 +9,6 @@ import type { LeasePolicy } from './policy.js'
 import type { Receipt } from './receipt.js'
 import type { RoleState } from './role-state.js'
 
-/** The answer of a DescribeTransactions for the role. */
 export interface Lookup {
   /** Kafka's word for the state of the transactional id. */
   readonly state: string

@@ -9,7 +9,6 @@ import type { FencingToken } from '../format/token.js'
 import type { RoleState } from './role-state.js'
 import { type Superseding, supersededBy } from './succession.js'
 
-/** The term that this process holds. */
 export interface HeldTerm {
   readonly token: FencingToken
   /** Offset of the newest lease record of this term whose commit was confirmed. */
@@ -18,7 +17,6 @@ export interface HeldTerm {
   readonly incarnation: Incarnation
 }
 
-/** Who leads after a loss. */
 export interface Successor {
   readonly member: MemberId
   readonly token: FencingToken

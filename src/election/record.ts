@@ -72,7 +72,6 @@ export type LeaseRead = LeaseKeyed &
     | { readonly kind: 'unreadable-lease'; readonly reason: string }
   )
 
-/** What a record says. */
 export type ReadRecord =
   | RegistrationRead
   | LeaseRead

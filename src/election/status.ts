@@ -52,7 +52,6 @@ interface StatusFields {
 /** The state of a role as one observer saw it. Prints as JSON, 64-bit numbers as text. */
 export type LeadershipStatus = WithJson<StatusFields>
 
-/** What an observer adds to the state. */
 export interface StatusContext {
   readonly role: Role
   /** Monotonic ms. */

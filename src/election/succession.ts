@@ -13,7 +13,6 @@ import type { LeasePolicy } from './policy.js'
 import { type Receipt, seenAt } from './receipt.js'
 import { type RegistrationEntry, type RoleState, registrationOf } from './role-state.js'
 
-/** The member for whom the rules are evaluated. */
 export interface Self {
   readonly memberId: MemberId
   readonly incarnation: Incarnation

@@ -16,7 +16,6 @@ import { holderOf, latestSlot, type Self, type Slot, slots } from './succession.
  */
 const longestReturnMs = 10_000
 
-/** What a sweep is judged by. */
 export interface SweepContext {
   /** Monotonic ms. */
   readonly now: number

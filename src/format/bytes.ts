@@ -7,12 +7,9 @@
  */
 import { type CoordinationErrorOf, coordinationError } from '../base/errors.js'
 
-/** The smallest and the greatest signed 64-bit integer. */
 export const minInt64: bigint = -(2n ** 63n)
 export const maxInt64: bigint = 2n ** 63n - 1n
-/** The greatest signed 32-bit integer. */
 export const maxInt32: number = 2 ** 31 - 1
-/** The greatest signed 16-bit integer. */
 export const maxInt16: number = 2 ** 15 - 1
 
 const encoder = new TextEncoder()
@@ -57,7 +54,6 @@ export function utf8Text(bytes: Uint8Array): string | undefined {
   }
 }
 
-/** Whether both have the same bytes. */
 export function isSameBytes(a: Uint8Array, b: Uint8Array): boolean {
   return a.length === b.length && isSameUpTo(a, b, a.length)
 }
@@ -174,7 +170,6 @@ export interface ByteWriter {
   offset: number
 }
 
-/** A writer over `size` fresh bytes. */
 export function byteWriter(size: number): ByteWriter {
   return { bytes: new Uint8Array(size), offset: 0 }
 }
@@ -207,7 +202,6 @@ export function writeInt64(writer: ByteWriter, field: string, value: bigint): vo
   writeScratch(writer, 8)
 }
 
-/** Writes bytes as they are. */
 export function writeBytes(writer: ByteWriter, bytes: Uint8Array): void {
   writer.bytes.set(bytes, writer.offset)
   writer.offset += bytes.length

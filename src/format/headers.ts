@@ -7,7 +7,6 @@
  */
 import { byteReader, byteWriter, maxInt64, readBytes, readInt64, utf8, writeBytes, writeInt64 } from './bytes.js'
 
-/** One record header: its key and its value. */
 export type Header = readonly [key: string, value: Uint8Array | null]
 
 /** On registrations and leases: 16 random bytes, i64 birth, i64 registered_at. */

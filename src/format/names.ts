@@ -81,7 +81,6 @@ function nameOfBytes(bytes: Uint8Array): string | undefined {
   return utf8Text(bytes)
 }
 
-/** What a name has to be, and how its refusal reads. */
 export interface NameRule {
   /** What it names, such as `role name`. */
   readonly thing: string

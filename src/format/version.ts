@@ -5,7 +5,6 @@
  */
 import { type ByteReader, formatError, readInt16 } from './bytes.js'
 
-/** The version of the format that this library writes, and the only one it reads. */
 export const formatVersion: number = 0
 
 /** Reads the version. Throws `FORMAT` for one that is not known. */

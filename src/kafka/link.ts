@@ -44,7 +44,6 @@ export interface LinkObserver {
 
 const metadataApiKey = 3
 
-/** A socket to a broker. `open` it once, then `send`. */
 export class Link {
   readonly #brokers: KafkajsBrokerPool
   readonly #runtime: Runtime

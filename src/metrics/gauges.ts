@@ -4,7 +4,6 @@ import type { FleetStats } from '../client/internals.js'
 import type { RoleHealth } from '../index.js'
 import type { AnyRegistry } from './instruments.js'
 
-/** The present state of one client, each item with the value of its label. */
 export interface GaugeSource {
   roles(): readonly (readonly [label: string, RoleHealth])[]
   fleets(): readonly (readonly [label: string, FleetStats])[]

@@ -5,7 +5,6 @@ import type { Services } from '../client/internals.js'
 const maxLabels = 100
 const otherRoles = '(other)'
 
-/** The labels of one registry. */
 export interface KnownLabels {
   readonly labels: Set<string>
   /** Called once for each label, before it is used. */

@@ -6,7 +6,6 @@ import { type Deadline, waitWithin } from '../cluster/deadline.js'
 import { retry, untilAborted } from '../cluster/retry.js'
 import type { RegistrySettings } from './options.js'
 
-/** The registry's answer about one schema. */
 export interface SchemaAnswer {
   readonly schema: string
   /** Absent for Avro. */

@@ -10,7 +10,6 @@ export interface RecordSource {
   readonly offset: string | bigint | number
 }
 
-/** Bytes in the wire format, taken apart. */
 export interface Framed {
   readonly schemaId: number
   readonly body: Buffer

@@ -51,7 +51,6 @@ export interface TraceObserver {
   began<Name extends TraceName>(name: Name, fields: TraceFields[Name]): (settled: PromiseSettledResult<unknown>) => void
 }
 
-/** The part of a client's diagnostics that tracing needs. */
 export interface Observed {
   readonly observers: ReadonlySet<TraceObserver>
 }

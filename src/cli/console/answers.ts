@@ -23,7 +23,6 @@ export interface AnswerServices {
   readonly allowedHosts: readonly string[]
   readonly registry: RoleRegistry
   readonly fleets: FleetRegistry
-  /** The JSON fields of a role. */
   readonly roleJson: (role: string) => object
   readonly observer: Observer
   readonly streams: EventStreams
@@ -47,7 +46,6 @@ const json = 'application/json; charset=utf-8'
 const eventStream = 'text/event-stream'
 const oneRole = '/api/roles/'
 
-/** The function that answers one request. */
 export function answerTo(
   services: AnswerServices,
 ): (request: IncomingMessage, response: ServerResponse) => Promise<void> {

@@ -7,12 +7,9 @@
 import type { ServerResponse } from 'node:http'
 import type { Runtime, Timer } from '../../base/runtime.js'
 
-/** Where the streams read what they send. */
 export interface EventSource {
   roles(): Iterable<string>
-  /** The role as JSON fields. */
   role(role: string): object
-  /** The state of the cluster as JSON fields. */
   cluster(): object
 }
 
@@ -78,7 +75,6 @@ export class EventStreams {
     this.#heartbeat ??= this.#runtime.setTimer(heartbeatMs, () => this.#sendHeartbeats())
   }
 
-  /** The role has changed. */
   changed(role: string): void {
     for (const stream of this.#streams) stream.roles.add(role)
     this.#gather()

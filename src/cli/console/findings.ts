@@ -47,7 +47,6 @@ const longestHandOverMs = 30_000
 /** The last epoch is 32767. */
 const lastEpochs = 30_000
 
-/** What the rules need beside the status. */
 export interface FindingContext {
   /** Whether the coordinator was asked about the token for this status. Otherwise the authority `unknown` is no finding. */
   readonly wasAsked: boolean

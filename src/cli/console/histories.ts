@@ -15,7 +15,6 @@ export type TermJson = Omit<JsonOf<PastTerm>, 'toJSON' | 'ending' | 'confirmedAt
   readonly ending: SeenTerm['ending']
 }
 
-/** What could be read of a role's past. */
 export interface History {
   readonly terms: readonly PastTerm[]
   /** Why `terms` is empty although the log was not read. */

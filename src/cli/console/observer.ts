@@ -12,7 +12,6 @@ import type { CoordinationClient } from '../../index.js'
 import type { FleetRegistry } from './fleet-registry.js'
 import type { RoleRegistry } from './role-registry.js'
 
-/** The part of a client that the console uses. */
 export type ConsoleClient = Pick<CoordinationClient, 'watch' | 'roles' | 'history' | 'health'>
 
 /** Whether the cluster answers; `starting` until the first answer, and again after a time without viewers. */

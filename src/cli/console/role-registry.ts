@@ -10,7 +10,6 @@ import type { MemberId } from '../../format/names.js'
 import type { FencingToken } from '../../format/token.js'
 import { findingsOf, type RoleFinding } from './findings.js'
 
-/** What the page shows of a role. */
 export interface RoleView {
   readonly status: LeadershipStatus
   /** Monotonic ms at which `status` came. */
@@ -48,7 +47,6 @@ interface Entry {
 const maxTerms = 100
 const forgottenAfterMs = 3_600_000
 
-/** The roles by name. */
 export class RoleRegistry {
   readonly #runtime: Runtime
   readonly #changed: (role: string) => void

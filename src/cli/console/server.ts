@@ -38,7 +38,6 @@ export interface ConsoleOptions {
   readonly runtime?: Runtime
 }
 
-/** A console that accepts requests. */
 export interface RunningConsole {
   readonly url: string
   /** Resolves when the console has ended, by its signal or because the client was closed. */

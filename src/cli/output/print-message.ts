@@ -6,7 +6,6 @@
 import { printableLines } from './printable.js'
 import { writeError } from './standard-error.js'
 
-/** Prints `mandate:` and the sentence. */
 export function printMessage(message: string): void {
   writeError(`mandate: ${printableLines(message)}\n`)
 }

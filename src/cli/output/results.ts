@@ -19,7 +19,6 @@ export interface Table {
   readonly rows: readonly (readonly string[])[]
 }
 
-/** One result in each format. */
 export interface Result {
   /** For `-o json`. */
   readonly document: object
@@ -29,7 +28,6 @@ export interface Result {
   readonly text: string
 }
 
-/** Prints in the format that was chosen. */
 export interface Output {
   print(result: Result): void
   /** Prints one entry of an output without an end, as `watch` has it. */

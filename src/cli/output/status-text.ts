@@ -15,7 +15,6 @@ export function localTime(ms: number): string {
   return timeFormat.format(ms)
 }
 
-/** A table with one row for each role. */
 export function rolesTable(statuses: readonly LeadershipStatus[]): string {
   return tableText({
     columns: ['ROLE', 'STATE', 'HOLDER', 'TOKEN', 'TERM', 'LEASE LEFT', 'STANDBYS'],

@@ -13,7 +13,6 @@ import { printMessage } from '../output/print-message.js'
 /** Where the system looks for a command when PATH is not set. */
 const defaultPath = '/bin:/usr/bin'
 
-/** A running command. */
 export class Command {
   /** Resolves with the command's exit code, or with the signal that ended it. */
   readonly ended: Promise<ExitStatus>

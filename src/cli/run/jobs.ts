@@ -7,7 +7,6 @@ import { type ExitStatus, exitCodes, usageError } from '../exit-codes.js'
 import type { JobFlags } from './job-flags.js'
 import type { Ending } from './lease-guard.js'
 
-/** How a command ended. */
 export interface CommandEnd {
   readonly status: ExitStatus
   /** Set if the command had to end because the role was lost, or because its lease could not be renewed in time. */

@@ -15,7 +15,6 @@ export interface Ending {
   readonly killAt: number
 }
 
-/** A term as far as the guard needs it. */
 export type GuardedTerm = Pick<Leadership, 'signal' | 'remainingMs' | 'renew'>
 
 export interface GuardPolicy {
@@ -64,7 +63,6 @@ async function tryRenewal(runtime: Runtime, term: GuardedTerm): Promise<void> {
   done.abort()
 }
 
-/** Waits for `delayMs`, or until one of the signals aborts. */
 async function pause(runtime: Runtime, delayMs: number, signals: readonly AbortSignal[]): Promise<void> {
   const { signal, unlink } = linkedSignal(signals)
   await sleep(runtime, delayMs, signal).catch(() => undefined)

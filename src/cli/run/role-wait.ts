@@ -10,7 +10,6 @@ import { type Runtime, sleep } from '../../base/runtime.js'
 import type { CoordinationClient, Leadership, RoleHealth } from '../../index.js'
 import { CommandError, exitCodes } from '../exit-codes.js'
 
-/** The part of a client that a wait uses. */
 export type WaitingClient = Pick<CoordinationClient, 'acquire' | 'tryAcquire' | 'describe' | 'health'>
 
 export interface RoleWait {
@@ -129,7 +128,6 @@ function isTroubled(client: Pick<WaitingClient, 'health'>, role: string, sinceCh
   return heardMsAgo > longestSilenceMs || (lastError !== undefined && lastError.msAgo < sinceCheckMs)
 }
 
-/** Asks the cluster who holds the role. */
 async function obstacleOf(client: WaitingClient, role: string, signal: AbortSignal): Promise<Obstacle> {
   try {
     const { state, holder } = await client.describe(role, { timeoutMs: describeTimeoutMs, signal })

@@ -19,7 +19,6 @@ import {
   systemFiles,
 } from './setting-sources.js'
 
-/** How to connect and log in to a cluster. */
 export interface KafkaSettings {
   readonly brokers: readonly string[]
   readonly clientId: string

@@ -9,7 +9,6 @@ import { decodeText, withoutLineEnd } from '../text-file.js'
 import { parseJaas, parseProperties } from './properties.js'
 import { similarName } from './similar-name.js'
 
-/** The flags that say where Kafka is. */
 export interface KafkaFlags {
   readonly brokers?: string
   readonly clientId?: string
@@ -18,7 +17,6 @@ export interface KafkaFlags {
 
 export type Environment = Readonly<Record<string, string | undefined>>
 
-/** The file system, as far as settings name files. */
 export interface Files {
   /** @throws if `path` is no file that can be read. */
   read(path: string): Uint8Array
@@ -154,7 +152,6 @@ function blanksIn(settings: Settings): readonly string[] {
   })
 }
 
-/** The file that a setting names. */
 export function readFileOf(files: Files, path: string, source: string): Uint8Array {
   try {
     return files.read(path)

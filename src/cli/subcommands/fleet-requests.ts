@@ -20,7 +20,6 @@ export interface MoveFlags extends RequestFlags {
   readonly force?: boolean
 }
 
-/** Why a request is not done. */
 interface Pending {
   readonly reason: string
   /** The request is void, so waiting does not help. */

@@ -8,7 +8,6 @@ import { decodeText } from '../text-file.js'
 import { type Column, columnsOf } from './columns.js'
 import { fieldAt, type Layout } from './layouts.js'
 
-/** One difference between the printed lines and the published ones. */
 export interface VectorFinding {
   readonly kind: 'differs' | 'missing' | 'unknown' | 'doubled' | 'count'
   /** The name of the vector, `file/id`. For a wrong count it is `vectors`, the first word of the first line. */
@@ -29,13 +28,11 @@ export interface VectorsReport {
   readonly findings: readonly VectorFinding[]
 }
 
-/** Why the input is no list of vectors. */
 export interface VectorsUnreadable {
   readonly kind: 'unreadable'
   readonly reason: string
 }
 
-/** A line that is not blank, with its place in the input. */
 interface Line {
   readonly line: string
   readonly number: number

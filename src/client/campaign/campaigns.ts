@@ -22,7 +22,6 @@ import type { WonTerm } from '../term/won-term.js'
 import { Campaign } from './campaign.js'
 import { withStallAlert } from './stall-alert.js'
 
-/** How a campaign is to run. */
 interface CampaignRules {
   readonly policy: LeasePolicy
   readonly signal: AbortSignal

@@ -31,7 +31,6 @@ import { supersededError } from '../term-errors.js'
 import { endTimeoutMs, renewalReserveMs, replicationTimeoutMs } from '../timeouts.js'
 import { takeOverTime } from './take-over-time.js'
 
-/** What came of one challenge. */
 export type ChallengeOutcome =
   | { readonly kind: 'led'; readonly won: WonTerm }
   /** The rules no longer ask for a challenge, or somebody else was first: evaluate again. */
@@ -61,7 +60,6 @@ export interface Reading {
   readonly transactionVersion: number | undefined
 }
 
-/** What a challenge asks its campaign, again after each answer of the cluster. */
 export interface CampaignView {
   self(): Self
   evaluate(): Evaluation

@@ -9,7 +9,6 @@ import { type Runtime, sleep } from '../../base/runtime.js'
 import { longestPauseMs } from '../context/health.js'
 import { type Leadership, termOf } from '../term/leadership.js'
 
-/** What `lead` needs of its client. */
 export interface LeadTools {
   readonly runtime: Runtime
   acquire(signal: AbortSignal): Promise<Leadership>

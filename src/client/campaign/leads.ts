@@ -22,7 +22,6 @@ interface Lead {
   readonly abandoned: AbortController
 }
 
-/** The works that `close` waits for. */
 export interface AwaitedWorks {
   readonly roles: ReadonlySet<Role>
   readonly settled: Promise<unknown>
@@ -36,7 +35,6 @@ export class Leads {
   readonly #closing: AbortSignal
   readonly #leads = new Set<Lead>()
 
-  /** `closing` stops every work. */
   constructor(services: ClientServices, campaigns: Campaigns, closing: AbortSignal) {
     this.#services = services
     this.#campaigns = campaigns

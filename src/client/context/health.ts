@@ -51,7 +51,6 @@ interface ClientHealthFields {
 /** The health of a client. Prints as JSON. */
 export type ClientHealth = WithJson<ClientHealthFields>
 
-/** What a term reports. */
 export interface TermHealth {
   readonly memberId: MemberId
   readonly token: FencingToken
@@ -70,7 +69,6 @@ export interface Heard {
   holder(): MemberId | undefined
 }
 
-/** What a campaign reports, as it happens. */
 export interface CampaignHealth {
   /** A step failed and is repeated. */
   failed(error: unknown): void
@@ -95,7 +93,6 @@ interface Entry {
   term: (() => TermHealth) | undefined
 }
 
-/** What a call of `lead` reports. */
 export interface LeadHealth {
   /** The work threw and the role was given up, after a term with leases of `leaseMs`. */
   workThrew(error: unknown, leaseMs: number): void
@@ -106,7 +103,6 @@ export interface LeadHealth {
 /** The longest pause of `lead` between two terms, in ms. */
 export const longestPauseMs = 5_000
 
-/** The health of the roles of one client. */
 export class HealthRegistry {
   readonly #runtime: Runtime
   /** The longest time that the follower of a healthy partition may go without an answer. */
@@ -162,7 +158,6 @@ export class HealthRegistry {
     }
   }
 
-  /** A call of `lead` begins. */
   lead(role: Role): LeadHealth {
     this.#leads.set(role, (this.#leads.get(role) ?? 0) + 1)
     return {

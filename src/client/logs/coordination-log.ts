@@ -48,14 +48,12 @@ interface Listener {
   readonly topicChanged: (error: CoordinationError) => void
 }
 
-/** A listener to the changes of every role. */
 export interface LogListener {
   /** Records of the role were folded, or its state became unknown or known. */
   changed(role: Role): void
   topicChanged(error: CoordinationError): void
 }
 
-/** The states of the roles of one coordination topic. */
 export class CoordinationLog {
   readonly partitions: number
   readonly #follower: Follower
@@ -103,7 +101,6 @@ export class CoordinationLog {
     return newest
   }
 
-  /** The partition that holds everything about the role. */
   partitionOf(role: Role): number {
     return rolePartition(role, this.partitions)
   }

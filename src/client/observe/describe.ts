@@ -31,7 +31,6 @@ const newestLeaseAttempts = 4
 /** How long the markers of a transaction are waited for. */
 const longestMarkerWaitMs = 1_000
 
-/** The state of a role as the log and the coordinator show it now. */
 export async function describeRole(services: Services, role: Role, deadline: Deadline): Promise<LeadershipStatus> {
   const { status } = await observeRole(services, role, deadline)
   return status
@@ -87,7 +86,6 @@ export async function describeAll(services: Services, deadline: Deadline): Promi
   return statuses
 }
 
-/** The public status of a role. */
 export function statusOf(
   { runtime }: Services,
   log: CoordinationLog,

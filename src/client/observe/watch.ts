@@ -48,7 +48,6 @@ export class Watch implements AsyncIterableIterator<LeadershipStatus> {
   readonly #highestTerms = new Map<Role, bigint>()
   /** What the last lookup at a role showed, and the offset of the lease that it was about. */
   readonly #authorities = new Map<Role, { readonly offset: bigint; readonly authority: Authority }>()
-  /** Roles that need a lookup. */
   readonly #wanted = new Set<Role>()
   /** Roles whose lookup is in flight. */
   readonly #describedAt = new Set<Role>()

@@ -36,7 +36,6 @@ export interface PaddingProgress {
   readonly wantedRecords: number
 }
 
-/** Which padding is wanted. */
 export interface Padding {
   /** Every later offset of every partition has to be greater. */
   readonly aboveTerm: bigint

@@ -15,7 +15,6 @@ import type { WonTerm } from './won-term.js'
 
 const longestInquiryMs = 1_000
 
-/** What the term itself knows of its loss. */
 export interface LossKnown {
   /** What the log shows above the term's last lease. */
   seenInLog(): LossSeen | undefined
@@ -23,7 +22,6 @@ export interface LossKnown {
   readonly confirmedMsAgo: number
 }
 
-/** The error with which a fenced term ends. */
 export async function inquireFence(
   services: Services,
   won: WonTerm,

@@ -16,7 +16,6 @@ export interface LeaseClockEvents {
   expired(): void
 }
 
-/** The clock of one term, from its first lease until it is stopped. */
 export class LeaseClock {
   readonly #runtime: Runtime
   readonly #policy: LeasePolicy
@@ -78,7 +77,6 @@ export class LeaseClock {
     return (this.budgetDeadline + this.deadline) / 2
   }
 
-  /** Sets the timers. */
   start(): void {
     this.#state = 'renewing'
     this.#arm()
@@ -90,7 +88,6 @@ export class LeaseClock {
     this.#arm()
   }
 
-  /** Cancels the timers. */
   stop(): void {
     this.#state = 'stopped'
     this.#renewTimer?.cancel()
@@ -111,7 +108,6 @@ export class LeaseClock {
     this.#arm()
   }
 
-  /** Makes the next renewal due in `delayMs`. */
   renewIn(delayMs: number): void {
     this.#renewAt = this.#runtime.monotonicNow() + delayMs
     this.#arm()

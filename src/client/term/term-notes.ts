@@ -19,7 +19,6 @@ export interface TermNotes {
   read(): Promise<RoleRows>
   /** Commits the records in one transaction, and reads them back: a commit is answered before readers can see it. */
   write(records: readonly NotesRecord[]): Promise<RoleRows>
-  /** Removes all rows of the role. */
   forget(): Promise<void>
 }
 

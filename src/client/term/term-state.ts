@@ -14,9 +14,7 @@ import type { WedgeDetector } from './wedge-detector.js'
 import type { WonTerm } from './won-term.js'
 
 export class TermState {
-  /** What names the term in errors. */
   readonly details: TermDetails
-  /** What names the term in diagnostics. */
   readonly fields: TermFields
   readonly #services: Services
   readonly #won: WonTerm

@@ -266,12 +266,10 @@ export class Term {
     return this.#state.ended
   }
 
-  /** Whether `resign` was called. */
   get isResigning(): boolean {
     return this.#resigning !== undefined
   }
 
-  /** What `health` reports of the term. */
   get health(): TermHealth {
     const { remainingMs, confirmedMsAgo } = this.#clock
     const { isUp, lastFailure } = this.#state
@@ -431,7 +429,6 @@ export class Term {
     this.#changed()
   }
 
-  /** What the end of the term sets off. */
   #windUp(error: CoordinationError): void {
     this.#clock.stop()
     for (const unlisten of this.#unlisten) unlisten()

@@ -14,7 +14,6 @@ import { type Unfinished, wedgedAfterMs, wedgedError } from '../term-errors.js'
 
 const pollIntervalMs = 1_000
 
-/** The detector of one term. */
 export class WedgeDetector {
   readonly #services: Services
   readonly #role: Role

@@ -34,7 +34,6 @@ export interface BrokerFacts {
 
 type Settings = ReadonlyMap<string, string | null>
 
-/** The answers about one topic. */
 export interface TopicCheck {
   readonly name: string
   readonly topic: Asked<MetadataTopic>
@@ -143,7 +142,6 @@ function judgeTransactionVersion(brokers: readonly BrokerFacts[]): readonly Judg
   ]
 }
 
-/** The coordination topic by its settings and partitions. */
 export function judgeTopic(check: TopicCheck, wanted: TopicWanted): readonly Judgement[] {
   const { name, topic, settings } = check
   if (topic.kind === 'absent') return [missing(name, wanted)]
@@ -446,7 +444,6 @@ export function judgeTopicPermissions(topic: MetadataTopic, acls: Asked<readonly
   return [...judgeOwnPermissions(topic), ...judgeWriters(topic.topic, acls)]
 }
 
-/** Judges the permissions to write to the fleet topic or the notes topic. */
 export function judgeRowWriters(topic: string, acls: Asked<readonly AclBinding[]>): readonly Judgement[] {
   // Both concern the whole cluster, and are reported for the coordination topic.
   if (acls.kind === 'absent' || acls.kind === 'forbidden') return []

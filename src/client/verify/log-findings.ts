@@ -22,7 +22,6 @@ import type { Role } from '../../format/names.js'
 import { rolePartition } from '../../format/partition.js'
 import { type Judgement, notChecked } from './finding.js'
 
-/** What a lookup at a role showed. */
 export interface RoleLookup {
   readonly found: boolean
   readonly producerId: bigint
@@ -94,7 +93,6 @@ export class LogReading {
     }
   }
 
-  /** All findings about the records. */
   findings(scans: readonly PartitionScan[], context: LogContext): readonly Judgement[] {
     const states = [...this.#states.values()].map((state) => this.#described(state, context.lookups.get(state.role)))
     const now = Math.max(context.now, ...scans.map(({ newestAppendTime }) => Number(newestAppendTime ?? 0n)))

@@ -16,7 +16,6 @@ import type { Job } from './lane.js'
 import { reportAppended, type SharedCalls, shareTransaction, type WaitingCall } from './send-call.js'
 import type { TransactionSize } from './transaction-size.js'
 
-/** What the leadership does for a group. */
 export interface GroupCommitter {
   /** Commits records and offsets atomically. `appended` gets the offsets, by entry and record, during the commit. */
   commit(
@@ -158,7 +157,6 @@ function isOffsetOf({ calls }: SharedCalls, call: number, refusal: Refusal): boo
   )
 }
 
-/** The error of a refused record, partition or offset. */
 export function refusedError(refusal: Refusal): Error {
   const { topic, partition, consumerGroupId, kafkaCode, error } = refusal
   if (error !== undefined) return error

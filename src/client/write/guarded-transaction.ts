@@ -23,7 +23,6 @@ export interface TransactionScope {
   sendOffsets(offsets: GuardedOffsets): Promise<void>
 }
 
-/** What the leadership does for the callback's sends. */
 export interface ScopeTools {
   trace<Given extends Sendable, T>(records: Given, send: (records: Given) => Promise<T>): Promise<T>
   prepare(records: Sendable, options: SendOptions): PreparedCall
@@ -36,7 +35,6 @@ export interface ScopeTools {
   explain(error: unknown): Promise<unknown>
 }
 
-/** One `transact` call's side of its transaction. */
 export class GuardedTransaction implements TransactionScope {
   readonly #role: Role
   readonly #transaction: Transaction

@@ -12,7 +12,6 @@ export interface Job {
   refuse(error: unknown): void
 }
 
-/** Runs jobs until it is stopped. */
 export class Lane {
   readonly #urgent: () => Job | undefined
   readonly #jobs: Job[] = []

@@ -6,7 +6,6 @@ import { newWithJson } from '../../format/json.js'
 import { keyPartition } from '../../format/partition.js'
 import type { PreparedSend, RecordPosition } from './records.js'
 
-/** What one call writes. */
 export interface PlaceableCall {
   readonly sends: readonly PreparedSend[]
   /** The partition, modulo the topic's count, of messages that have neither key nor partition. */

@@ -68,7 +68,6 @@ const recordFields: ReadonlySet<string> = new Set(['topic', 'messages', 'codec']
 const largestInt64 = 2n ** 63n - 1n
 const namesOfFirst = namesOf(0)
 
-/** The names of a message and its fields in errors. */
 function namesOf(index: number): { readonly message: string; readonly key: string; readonly value: string } {
   const message = `messages[${index}]`
   return { message, key: `${message}.key`, value: `${message}.value` }

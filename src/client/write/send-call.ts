@@ -120,7 +120,6 @@ export function reportAppended({ calls, layout }: SharedCalls, offsets: readonly
   }
 }
 
-/** Gives each caller the positions of its messages. */
 export function resolveAll(shared: SharedCalls, offsets: readonly (readonly bigint[])[]): void {
   reportAppended(shared, offsets)()
 }

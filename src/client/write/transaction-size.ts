@@ -15,7 +15,6 @@ const maxFirstBytes = 704 * 1024
 /** After a slow transaction the size does not grow for this time. Kafka counts a quota over 11 s by default. */
 const restMs = 30_000
 
-/** The size of the next transaction of one term. */
 export class TransactionSize {
   readonly #runtime: Runtime
   /** A transaction that takes longer is slow. */

@@ -105,7 +105,6 @@ export const restMs = 20
 /** Decoded records take several times their bytes. Those of larger answers outlive the young generation, and the heap grows by hundreds of megabytes. */
 const fetchBytes = 256 * 1024
 
-/** The partitions of one topic that a client follows. */
 export class Follower {
   readonly #options: FollowerOptions
   readonly #identity: TopicIdentityCheck

@@ -13,7 +13,6 @@ import { retry } from '../retry.js'
 import { fetchAt, listOffset, readingOf, type TopicPartition } from './at-leader.js'
 import { type OpenTransactions, oldestOpenOffset, type SettledRecord, settleBatch } from './markers.js'
 
-/** What reading a partition found besides its records. */
 export interface PartitionScan {
   readonly partition: number
   readonly firstOffset: bigint | undefined

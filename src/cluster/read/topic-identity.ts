@@ -25,7 +25,6 @@ export interface TopicIdentityOptions extends Omit<ClusterAccess, 'connection'> 
 /** How often the topic is asked for. */
 const checkMs = 10_000
 
-/** Watches one topic from `start` to `stop`. */
 export class TopicIdentityCheck {
   readonly #options: TopicIdentityOptions
   readonly #changed: (change: TopicChange) => void

@@ -23,7 +23,6 @@ export type RequestKey =
   | { readonly kind: 'weight' | 'drain' | 'decommission'; readonly member: MemberId }
   | { readonly kind: 'move'; readonly entity: EntityName }
 
-/** What a row is about. */
 export type FleetKey =
   | { readonly kind: 'member'; readonly fleet: FleetName; readonly member: MemberId }
   | { readonly kind: 'load'; readonly fleet: FleetName; readonly member: MemberId }

@@ -89,7 +89,6 @@ export function checkedInteger(option: string, value: number, min: number, max: 
   throw coordinationError('CONFIG', message, { option })
 }
 
-/** Reads one field. */
 export type FieldReader<T> = (reader: ByteReader, name: string) => T
 
 /** The fields of a row by name. Each reader stands at the size of its field and ends with the field. */

@@ -27,7 +27,6 @@ const codecs: { readonly [Name in Compression]: Codec } = {
   },
 }
 
-/** Whether this Node.js has the codec. */
 export function isSupported(compression: Compression): boolean {
   return codecs[compression].compress !== undefined
 }

@@ -11,7 +11,6 @@ export class MalformedError extends Error {
   override readonly name = 'MalformedError'
 }
 
-/** A place in a buffer that moves forward with each read. */
 export class Reader {
   readonly #buffer: Buffer
   readonly #end: number
@@ -100,7 +99,6 @@ export class Reader {
     this.#take(length)
   }
 
-  /** `length` bytes of UTF-8. */
   utf8(length: number): string {
     const start = this.#take(length)
     return this.#buffer.toString('utf8', start, start + length)

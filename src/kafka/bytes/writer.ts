@@ -8,7 +8,6 @@
 /** A shorter run of bytes is copied faster than it is handed to a socket by itself. */
 const minAttachedBytes = 16_384
 
-/** A buffer that is written front to back. */
 export class Writer {
   #buffer: Buffer
   #length = 0
@@ -139,7 +138,6 @@ export class Writer {
     return this
   }
 
-  /** A section of tagged fields without any. */
   noTaggedFields(): this {
     return this.unsignedVarint(0)
   }

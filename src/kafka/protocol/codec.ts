@@ -14,7 +14,6 @@ export interface Decoded<Response> {
   readonly response: Response
 }
 
-/** One API at one version. */
 export interface Codec<A extends ApiName> {
   readonly name: A
   readonly apiKey: number

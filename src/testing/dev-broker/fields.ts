@@ -12,7 +12,6 @@ export type TaggedField = readonly [tag: number, write: (fields: FieldWriter) =>
 
 const uuidLength = 16
 
-/** Reads the fields of a request. */
 export class FieldReader {
   readonly #reader: Reader
   readonly #flexible: boolean
@@ -92,7 +91,6 @@ export class FieldReader {
   }
 }
 
-/** Writes the fields of an answer. */
 export class FieldWriter {
   readonly #writer: Writer
   readonly #flexible: boolean

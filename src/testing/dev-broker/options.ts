@@ -25,7 +25,6 @@ export interface ClusterServerOptions<Cluster extends ServingCluster> extends Co
   readonly cluster: Cluster
 }
 
-/** The options, complete and checked. */
 export interface DevBrokerSettings {
   readonly cluster: ServingCluster | undefined
   readonly port: number
@@ -66,7 +65,6 @@ export function settingsOf(options: AnyOptions): DevBrokerSettings {
   return { cluster, port, brokers, transactionVersion, logger }
 }
 
-/** The error of an option. */
 export function bad(option: string, problem: string): Error {
   return coordinationError('CONFIG', `the option \`${option}\` ${problem}`, { option })
 }

@@ -8,7 +8,6 @@ import { Writer } from '../../kafka/bytes/writer.js'
 import { FieldReader, FieldWriter } from './fields.js'
 import type { Range } from './server-codec.js'
 
-/** The first fields of every request. */
 export interface RequestStart {
   readonly apiKey: number
   readonly version: number

@@ -10,7 +10,6 @@ import type { FieldReader, FieldWriter } from './fields.js'
 /** Sends one request to the cluster. Rejects with `NoAnswer` if the cluster gives no answer. */
 export type Ask = <A extends ServedName>(request: ServedRequest<A>) => Promise<ServedResponse<A>>
 
-/** What a codec can use beside its request. */
 export interface Site {
   readonly ask: Ask
   readonly version: number
@@ -34,7 +33,6 @@ export class NoAnswer extends Error {
   }
 }
 
-/** An API and the range of its versions that is served. */
 export interface Range {
   readonly name: string
   readonly apiKey: number
@@ -50,7 +48,6 @@ export interface ServerCodec<Request, Response> extends Range {
   readonly decodeRequest: (fields: FieldReader, version: number) => Request
   /** Asks the cluster, once or several times. */
   readonly serve: (request: Request, site: Site) => Promise<Response>
-  /** Writes the answer's body. */
   readonly encodeResponse: (fields: FieldWriter, response: Response, version: number) => void
 }
 
@@ -63,7 +60,6 @@ export interface ServedApi extends Range {
   readonly handle: (fields: FieldReader, site: Site) => Promise<(fields: FieldWriter) => void>
 }
 
-/** Runs the three steps of `codec` one after the other. */
 export function servedApi<Request, Response>(codec: ServerCodec<Request, Response>): ServedApi {
   const { name, apiKey, minVersion, maxVersion, flexibleFrom } = codec
   return {

@@ -16,7 +16,6 @@ const commitType = 1
 const otherType = 2
 const coordinatorEpoch = 0
 
-/** The bytes of `batch`. */
 export function encodeStored(batch: StoredBatch): Buffer {
   const records = batch.control === undefined ? batch.records : [controlRecord(batch)]
   const writer = new Writer(512)

@@ -21,7 +21,6 @@ import {
   transactionalIdExpiryMs,
 } from './transaction-coordinators.js'
 
-/** The parts of a cluster. */
 export interface ClusterParts {
   readonly runtime: Runtime
   readonly nodes: readonly Node[]

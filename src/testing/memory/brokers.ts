@@ -46,7 +46,6 @@ export class Brokers {
     return this.#brokers.get(nodeId)?.isUp === true
   }
 
-  /** The brokers that the controller considers alive. */
   get alive(): readonly number[] {
     return [...this.#brokers.values()].filter(({ isAlive }) => isAlive).map(({ nodeId }) => nodeId)
   }

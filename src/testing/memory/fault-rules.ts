@@ -56,7 +56,6 @@ interface ActiveRule extends Rule {
   take(arrived: ArrivedRequest): Fault | undefined
 }
 
-/** The fields of each fault. */
 const faultFields: { readonly [Do in Fault['do']]: readonly string[] } = {
   answer: ['errorCode'],
   delay: ['ms'],

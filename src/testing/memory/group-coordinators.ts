@@ -37,7 +37,6 @@ export class GroupCoordinators {
     this.#options = options
   }
 
-  /** The partition of the offsets topic that the group belongs to. */
   partitionOf(groupId: string): Partition {
     const partitions = this.#options.topics.find(consumerOffsetsTopic)?.partitions ?? []
     const partition = partitions[hashedPartition(groupId, partitions.length)]

@@ -43,7 +43,6 @@ export class GroupOffsets {
     this.#place(groupId, offsets, this.#written)
   }
 
-  /** Offsets of an open transaction. */
   add(pending: PendingOffsets): void {
     this.#place(pending.groupId, [], this.#written)
     this.#written += 1

@@ -13,7 +13,6 @@ interface WrittenSequences {
   readonly baseOffset: bigint
 }
 
-/** One producer as a partition knows it. */
 export interface ProducerState {
   readonly producerId: bigint
   epoch: number
@@ -64,7 +63,6 @@ function isInOrder(
   return batch.baseSequence === (state.lastSequence + 1) % sequences
 }
 
-/** Notes a batch of data that was appended. */
 export function noteBatch(
   states: Map<bigint, ProducerState>,
   batch: Pick<ProducedBatch, 'producerId' | 'producerEpoch' | 'baseSequence' | 'transactional'>,

@@ -7,7 +7,6 @@ type DescribedTransaction = ServedResponse<'DescribeTransactions'>['transactions
 
 const noNode = { id: -1, host: '', port: -1 }
 
-/** A partition that Fetch refuses to read. */
 export function unfetched(partition: number, errorCode: number): FetchedPartition {
   return {
     partition,
@@ -20,17 +19,14 @@ export function unfetched(partition: number, errorCode: number): FetchedPartitio
   }
 }
 
-/** A partition of which ListOffsets answers no offset. */
 export function unlisted(partition: number, errorCode: number): ListedPartition {
   return { partition, errorCode, timestamp: -1n, offset: -1n, leaderEpoch: -1 }
 }
 
-/** A partition to which Produce appended nothing. */
 export function unproduced(partition: number, errorCode: number): ProducedPartition {
   return { partition, errorCode, baseOffset: -1n, errorMessage: null, recordErrors: [] }
 }
 
-/** A transactional id that DescribeTransactions refuses to describe. */
 export function undescribed(transactionalId: string, errorCode: number): DescribedTransaction {
   return {
     errorCode,
@@ -44,7 +40,6 @@ export function undescribed(transactionalId: string, errorCode: number): Describ
   }
 }
 
-/** The answer to a JoinGroup that is refused. */
 export function unjoined(memberId: string, errorCode: number): ServedResponse<'JoinGroup'> {
   return { errorCode, generationId: -1, protocolName: '', leaderId: '', memberId, members: [] }
 }
@@ -108,7 +103,6 @@ const refusals: { readonly [A in ServedName]: (request: ServedRequest<A>, errorC
   OffsetFetch: (_, errorCode) => ({ errorCode, offsets: [] }),
 }
 
-/** Every API that a broker in memory serves. */
 export const servedNames: readonly string[] = Object.keys(refusals)
 
 export function refusalOf<A extends ServedName>(request: ServedRequest<A>, errorCode: number): ServedResponse<A> {

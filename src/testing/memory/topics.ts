@@ -85,7 +85,6 @@ export class Topics {
     return offset
   }
 
-  /** Every partition of every topic. */
   *partitions(): Iterable<Partition> {
     for (const { partitions } of this.#topics.values()) yield* partitions
   }
@@ -175,12 +174,10 @@ export class Topics {
   }
 }
 
-/** Whether Kafka accepts the name for a topic. */
 function isTopicName(name: string): boolean {
   return topicName.test(name) && name !== '.' && name !== '..'
 }
 
-/** The error code for a topic that does not exist. */
 export function absenceOf(topic: string): number {
   return isTopicName(topic) ? code.unknownTopicOrPartition : code.invalidTopic
 }

@@ -69,7 +69,6 @@ export class TransactionCoordinators {
     this.#options = options
   }
 
-  /** The partition of the state topic that the id belongs to. */
   partitionOf(transactionalId: string): Partition {
     const partitions = this.#options.topics.find(transactionStateTopic)?.partitions ?? []
     const partition = partitions[hashedPartition(transactionalId, partitions.length)]

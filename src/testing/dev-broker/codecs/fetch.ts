@@ -117,7 +117,6 @@ function writePartition(
   fields.end(...tagged)
 }
 
-/** The limit of each partition, by topic and partition. */
 function partitionLimits({ topics }: Asked): ReadonlyMap<string, number> {
   return new Map(
     topics.flatMap(({ topic, partitions }) =>
