@@ -3,7 +3,7 @@ import { badValueError } from '../../base/config-errors.js'
 import { checkWork } from '../../base/option-checks.js'
 import type { Services } from '../context/services.js'
 import { checkCallOptions } from '../options.js'
-import { Leadership, termOf } from '../term/leadership.js'
+import { type Leadership, termOf } from '../term/leadership.js'
 import { Journal } from './journal.js'
 import type { DueRun } from './runs.js'
 
