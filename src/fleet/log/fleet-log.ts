@@ -1,4 +1,4 @@
-/** The log of one fleet as this process has read it. `fleet-view.ts` says what its rows mean. */
+/** Reads a fleet's log from Kafka, and applies each committed record to an in-memory `FleetView`. */
 
 import { fleetTopicSpec, type Services } from '../../client/internals.js'
 import type { Deadline } from '../../cluster/deadline.js'
@@ -26,7 +26,8 @@ export interface LogPosition {
 }
 
 /**
- * Reads the fleet's partition to its end and follows it. With `create`, creates a missing topic if the client allows.
+ * Reads the fleet's partition to its end, and keeps reading new records in the background. With `create`, a missing
+ * topic is created first, if the client's settings allow that.
  *
  * @throws `TOPIC` if the topic is missing or misconfigured; `UNAUTHORIZED`, `UNSUPPORTED`, `CLOSED`; `TRANSPORT` at the
  * deadline.

@@ -1,8 +1,8 @@
 /**
  * The state of a fleet according to its committed rows: the members, and the owner of each entity.
  *
- * The row with the highest offset wins, whatever the order of the commits, so a compacted log gives the same state as a
- * whole one. A view is changed in place, because a fleet may have 100,000 entities.
+ * For each key, the row with the highest offset wins, even if its transaction committed earlier. Compaction keeps that
+ * same row, so it does not change the state. A view is mutated, because copying 100,000 entities would be slow.
  */
 import type { SettledRecord } from '../../cluster/read/markers.js'
 import { isSameBytes } from '../../format/bytes.js'
@@ -37,12 +37,12 @@ export interface FleetView {
   readonly owned: ReadonlyMap<bigint, number>
   /** For each session, the number of shards that it owns. */
   readonly ownedShards: ReadonlyMap<bigint, number>
-  /** When each member's session began, in ms since 1970 by the broker's clock. Compaction can make it later. */
+  /** The broker's timestamp of the first row read of each member's current session, in ms since 1970. */
   readonly joinedAt: ReadonlyMap<MemberId, number>
 }
 
 export interface EntityOwner {
-  /** Undefined if the row cannot be decoded. The entity then counts as owned, and nobody may claim it. */
+  /** Undefined if the entity's row cannot be decoded. The entity then counts as owned, and nobody may claim it. */
   readonly member: MemberId | undefined
   readonly session: bigint | undefined
   /** The offset of the row that made this member the owner. */
@@ -77,12 +77,12 @@ export function atSameAddress({ members }: FleetView, member: MemberId): MemberI
   return [...members.newest].find(([other, { row }]) => other !== member && row?.address === address)?.[0]
 }
 
-/** The offset of the entity's newest row. For a deleted entity it is that of the tombstone, if still remembered. */
+/** The offset of the entity's newest row, or of the tombstone that deleted it. Undefined if the view holds neither. */
 export function newestOffsetOf({ entities }: FleetView, entity: EntityName): bigint | undefined {
   return entities.newest.get(entity)?.offset ?? entities.tombstones.get(entity)
 }
 
-/** Whether this may be the member's current session. True for an undecodable row, so nobody takes its entities. */
+/** Whether `session` is the member's current one. An undecodable row counts as yes, so nobody claims its entities. */
 function mayHaveSession(member: NewestRow<MemberRow> | undefined, session: bigint): boolean {
   if (member === undefined) return false
   return member.row === undefined || sessionIn(member.row, member.offset) === session
@@ -186,7 +186,10 @@ function count(counts: Map<bigint, number>, session: bigint, difference: number)
   else counts.set(session, sum)
 }
 
-/** Drops the tombstones below `settledBelow`: no older row can still commit and revive their keys. */
+/**
+ * A tombstone is remembered so that an older row of its key is ignored if that row commits late. All transactions with
+ * records below the offset `settledBelow` have ended, so the tombstones below it are no longer needed.
+ */
 export function forgetTombstones({ members, entities, loads, requests }: FleetFold, settledBelow: bigint): void {
   forgetBelow(members.tombstones, settledBelow)
   forgetBelow(entities.tombstones, settledBelow)

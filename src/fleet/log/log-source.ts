@@ -13,7 +13,7 @@ export const pollIntervalMs = 1_000
 
 const sources = new WeakMap<Services, Map<FleetName, LogSource>>()
 
-/** One source per client and fleet: two would share a connection, and their long polls would block each other. */
+/** Returns the client's one source for the fleet. Two would share a connection and block each other's fetches. */
 export function logSourceOf(services: Services, fleet: FleetName): LogSource {
   const ofClient = sources.get(services) ?? new Map<FleetName, LogSource>()
   const source = ofClient.get(fleet) ?? new LogSource(services, fleet)
@@ -36,7 +36,10 @@ export class LogSource extends LazyTopic<FleetLog> {
     this.#runtime = services.runtime
   }
 
-  /** Routing calls this for each request, so the answer that the topic is missing is cached briefly. */
+  /**
+   * Returns the log, or undefined if its topic is missing. Routing calls this for every request. So once the topic was
+   * found missing, Kafka is not asked again for one second.
+   */
   override async find(signal: AbortSignal | undefined): Promise<FleetLog | undefined> {
     signal?.throwIfAborted()
     const now = this.#runtime.monotonicNow()

@@ -1,8 +1,9 @@
 /**
  * Writes the rows of entities that this member owns, batched into transactions that hold nothing else.
  *
- * A row is built inside its transaction, and only while the log still shows its term. So a row is never written twice
- * after an unanswered commit, and never over the row of a later owner.
+ * Each attempt to write a row first checks that the member still owns the entity in the term for which the change was
+ * requested. If it does not, the change is dropped. So a retry cannot end a term twice or overwrite a later owner's
+ * row.
  */
 import { type Deferred, deferred } from '../../base/deferred.js'
 import { type Runtime, sleep } from '../../base/runtime.js'
@@ -46,7 +47,10 @@ export class EntityChanges {
     this.#options = options
   }
 
-  /** Resolves when the log shows the row, or shows that the entity's term has ended otherwise. */
+  /**
+   * Queues a write of the entity's row, and resolves when the log shows it. If the entity's term ends before the row is
+   * written, this resolves without writing.
+   */
   write(entity: EntityName, row: () => EntityRow | undefined): Promise<void> {
     const change = { ...deferred<void>(), term: this.#options.membership.termOf(entity), row }
     const replaced = this.#changes.get(entity)
@@ -75,7 +79,7 @@ export class EntityChanges {
       } catch (error) {
         if (error instanceof Withdrawn) continue
         const failed = [...this.#changes]
-        // Back off before rejecting, because callers may retry at once.
+        // Callers may retry as soon as they are rejected. Wait first, so that a lasting error causes no busy loop.
         if (membership.session !== undefined) await sleep(runtime, backoffMs(runtime, 3))
         for (const [entity, change] of failed) this.#take(entity, change).reject(error)
       }
@@ -107,7 +111,8 @@ export class EntityChanges {
       }
       const row = change.row()
       const records = [rows.entity(entity, row)]
-      // Delete the operator's move request with the term. A request for the next term is written later, so it stays.
+      // A row without `term` ends the entity's current term. An operator's request to move the entity applies to that
+      // term only, so delete it too. A request for the next term can only come after this tombstone, and survives it.
       if (row?.term === undefined && membership.log.view.requests.move.newest.has(entity)) {
         records.push(rows.request({ kind: 'move', entity }, undefined))
       }
@@ -118,10 +123,9 @@ export class EntityChanges {
     return written
   }
 
-  /**
-   * Aborts a handoff if the receiving member has begun to leave, because the entity's note would be lost when it is
-   * gone. A receiver that begins to leave later sees this open transaction and waits for it (`handoffsArrived`).
-   */
+  // Aborts the transaction if it hands an entity to a member that has begun to leave or has lost its session. That
+  // member would never start the entity, and the entity's note would be lost. A member that begins to leave after this
+  // check is safe: it sees this open transaction in the log, and waits for it to end.
   #checkTargets(written: readonly Written[]): void {
     const { membership } = this.#options
     const targets = new Map(written.flatMap(({ owner }) => (owner ? [[owner.member, owner.session]] : [])))

@@ -14,7 +14,10 @@ import type { EntityTerm } from './membership.js'
 type Stamp = readonly RecordHeader[]
 
 const noStamp: Stamp = Object.freeze([])
-/** A stamp (an entity's fencing headers) is slow to encode, so it is cached. It is evicted if unused for this long. */
+/**
+ * How long an unused stamp stays cached. A stamp is the set of record headers with an entity's name and term and the
+ * member's token. Stamps are cached because they are slow to encode.
+ */
 const stampLifeMs = 10_000
 
 export class EntityRecords {
@@ -87,7 +90,7 @@ export class EntityRecords {
     void this.#warnOfOneReplica(topic)
   }
 
-  /** Warns of a topic with one replica, unless the fleet topic has only one too, as on a single broker. */
+  /** Warns if `topic` has one replica. Stays silent if the fleet topic has one too, which suggests a single broker. */
   async #warnOfOneReplica(topic: string): Promise<void> {
     const { settings, diagnostics } = this.#services
     const hasOne = await this.#hasOneReplica(topic)

@@ -1,4 +1,4 @@
-/** Pure rules that all members compute alike: who evicts a dead member, and when nobody should. */
+/** Pure functions that decide which member evicts a dead one first, and whether expired leases suggest an outage. */
 import type { MemberId } from '../../format/names.js'
 import { hashOf, rendezvousScore } from '../placement/rendezvous.js'
 
@@ -12,8 +12,9 @@ export function evictionOrder(members: readonly MemberId[], dead: MemberId, sess
 }
 
 /**
- * Returns the last time when many leases expired within one `leaseMs`, or undefined. Many means at least two, and at
- * least half of the other members. An outage of Kafka or the network is then more likely than so many crashes.
+ * Detects an outage of Kafka or the network from `expiries`, the times at which other members' leases expired. If at
+ * least two leases, and those of at least half of the `others`, expired within one `leaseMs`, an outage is more likely
+ * than so many crashes. Returns the last expiry of the latest such group, or undefined if there is none.
  */
 export function lastOutage(expiries: readonly number[], others: number, leaseMs: number): number | undefined {
   const many = Math.max(2, Math.ceil(others / 2))

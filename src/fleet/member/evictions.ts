@@ -34,7 +34,7 @@ export interface EvictionsOptions {
   readonly roleTerm: () => Pick<Term, 'health' | 'renew'> | undefined
 }
 
-/** Records that this process sees no live lease of another member. */
+/** Another member whose lease has expired, or that holds no lease at all. It may be evicted from `since` on. */
 interface Absence {
   readonly session: bigint
   /** When the lease counts as expired, in monotonic ms. */
@@ -49,10 +49,9 @@ export class Evictions {
   readonly #inProgress = new Map<MemberId, Promise<void>>()
   readonly #stopping = new AbortController()
   #timer: Timer | undefined
-  /**
-   * This member may evict only after renewing its own lease later than this monotonic time. That shows that Kafka works
-   * again after an outage, and that the other members have had time to renew too.
-   */
+  // After a Kafka outage, live members look dead because they could not renew. So each sign of an outage sets this
+  // monotonic time to one renewal interval later, which gives them time to renew. This member evicts nobody until it
+  // has renewed its own lease after this time, which proves that Kafka works again.
   #trustedFrom = Number.NEGATIVE_INFINITY
   /** Monotonic instant at which this member's last confirmed renewal began. */
   #confirmedAt: number | undefined
@@ -129,7 +128,8 @@ export class Evictions {
     const mayJudge = this.#mayJudge()
     if (this.#trustedFrom > now) next = Math.min(next, this.#trustedFrom)
     else if (absent.length > 0 && own !== undefined && !mayJudge) {
-      // Renew now rather than wait for the next renewal. Then check again, since the others may have renewed too.
+      // A peer looks dead, but this member may not evict until a renewal of its own proves that Kafka works again.
+      // Renew now to save time. Then check again from the start, because the peer may have renewed meanwhile.
       await own.renew()
       return 0
     }
@@ -148,7 +148,8 @@ export class Evictions {
     return this.#options.roleTerm() !== undefined && (this.#confirmedAt ?? 0) >= this.#trustedFrom
   }
 
-  /** Notes when Kafka last failed. An overdue renewal counts as a failure, because `failures` omits error responses. */
+  // Postpones evictions if this member has had trouble reaching Kafka. `failures` records only requests that got no
+  // response. So an overdue renewal of the own lease also counts as trouble, which covers a broker that returns errors.
   #noteOwnState(): void {
     const { runtime, settings, failures } = this.#options.services
     const { leaseMs, renewIntervalMs } = settings.policy
@@ -164,7 +165,8 @@ export class Evictions {
     if (at !== undefined) this.#trustedFrom = Math.max(this.#trustedFrom, at + renewIntervalMs)
   }
 
-  /** Checks new producer ids in peers' leases with DescribeTransactions. A lease is ignored until its id matches. */
+  // A lease record counts only if it was written with the producer id of the peer's transactional id. The log does not
+  // show whose an id is, so this asks the broker (DescribeTransactions) about each id that has not been seen before.
   async #confirmNewTokens(
     coordination: CoordinationLog,
     peers: readonly MemberId[],
@@ -183,7 +185,8 @@ export class Evictions {
     }
   }
 
-  /** Updates `#absences`. Returns the peer's lease expiry in monotonic ms, or undefined if that is unknown. */
+  // Records the peer as absent if its lease has expired or it has none, and clears that record otherwise. Returns the
+  // monotonic time from which the peer counts as expired, or undefined if the state of its lease is not known yet.
   #noteAbsence(coordination: CoordinationLog, peer: MemberId, now: number): number | undefined {
     const { services, log } = this.#options
     const { leaseMs } = services.settings.policy
@@ -195,7 +198,8 @@ export class Evictions {
     }
     const expiry = expiryOf(state.lease, undefined, leaseMs)
     const known = this.#absences.get(peer)
-    // A member has no lease after it resigned or was fenced. It gets `leaseMs` to acquire a new one.
+    // A live peer has no lease for a moment after it resigned or was fenced. So a peer without a lease counts as
+    // expired only `leaseMs` after this process first saw it without one.
     const since = expiry ?? (known?.session === session ? known.since : now + leaseMs)
     if (since > now && expiry !== undefined) this.#absences.delete(peer)
     else this.#absences.set(peer, { session, since })
@@ -232,13 +236,14 @@ export class Evictions {
     const deadline = untilVacant(services)
     coordination.nameProducer(role, pair.producerId)
     await Promise.all([coordination.readToEnd(role, deadline), log.readToEnd(deadline)])
-    // Fencing ends the peer's transaction, so any of its rows that are still open belong to a hanging one. A commit
-    // under the peer's id would commit those rows too. So abort them now, and evict the peer at the next check.
+    // Fencing has ended the peer's transaction. If the log still shows uncommitted rows of the peer, Kafka has lost
+    // their commit or abort marker. The eviction commits under the peer's producer id, which would commit those rows
+    // too. So abort them now, and evict the peer at the next check.
     if ([...log.openRows()].some(({ producerId }) => producerId === pair.producerId)) {
       await abortHanging(services.transactions, role, pair, [log], deadline)
       return
     }
-    // Fencing may have been slow. If the peer has renewed or rejoined since, it stays a member and keeps its entities.
+    // The peer may have renewed or rejoined while it was being fenced. So delete its rows only if it is still dead.
     const tombstone = { topic: log.topic, partition: log.partition, records: lastRowsOf(rows, log.view, peer) }
     const more = isDead() ? [tombstone] : []
     await vacate(services, coordination, role, pair, { incarnation: undefined, member: peer }, deadline, more)

@@ -1,9 +1,9 @@
 /**
- * Aborts hanging transactions of the fleet's members, which block read-committed consumers. Those of other producers
- * are only reported.
+ * Aborts hanging transactions of the fleet's members, and logs those of other producers. A transaction hangs if Kafka
+ * never wrote its commit or abort marker to a partition. Read-committed consumers cannot read past it.
  *
- * A role's next leader has the same transactional id, so its first write ends such a transaction. An entity's next
- * owner has another id and does not. So members look for hanging transactions in the topics that their clients use.
+ * A later transaction under the same transactional id would end it. But a dead member's entities go to members with
+ * other ids, so none may ever come. Each member therefore checks the topics that its client uses periodically.
  */
 import { sleep, wallNow } from '../../base/runtime.js'
 import { mintUntilAnswered, type Services, untilVacant, vacateDeposed } from '../../client/internals.js'
@@ -13,7 +13,7 @@ import { Survey } from '../../cluster/survey.js'
 import { parseRole, type Role } from '../../format/names.js'
 import type { FleetLog } from '../log/fleet-log.js'
 
-/** Checks cost more in a larger fleet, so the pause between them grows by `leaseMs` for every this many members. */
+/** Every member runs the check. To limit the total load, the pause between checks grows by `leaseMs` per 16 members. */
 const membersPerLease = 16
 
 export class HangingTransactions {
@@ -68,7 +68,8 @@ export class HangingTransactions {
     for (const [id, transactions] of own) await this.#abort(parseRole(id), transactions)
   }
 
-  /** Fences the member to abort its transactions. A live member then gets a new token and keeps its entities. */
+  // Aborts the hanging transactions of the member that leads `role`. That requires taking over its transactional id,
+  // which fences the member. If the member is alive, it gets a new token and keeps its entities.
   async #abort(role: Role, transactions: readonly OpenTransaction[]): Promise<void> {
     const services = this.#services
     const coordination = await services.log(this.#deadline())

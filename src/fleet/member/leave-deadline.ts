@@ -1,11 +1,11 @@
-/** Splits the timeout of `leave`: a grace period for running work, then `finish`, then deleting the member's row. */
+/** Divides the timeout of `leave` into three steps: handles may still send, `finish` runs, the member is removed. */
 import { badValueError } from '../../base/config-errors.js'
 import type { Timer } from '../../base/runtime.js'
 import type { Services } from '../../client/internals.js'
 
 const defaultMs = 15_000
 const longestGraceMs = 5_000
-/** Time reserved for removing the member from the log. Without that, its last entities wait until its lease expires. */
+/** The last part of the timeout, kept for deleting the member's row. That frees its remaining entities at once. */
 const longestRemovalMs = 1_000
 
 export class LeaveDeadline {
@@ -32,7 +32,10 @@ export class LeaveDeadline {
     return this.#membership.signal
   }
 
-  /** Adds a timeout; the earliest wins. A bad value is logged and replaced, because `leave` must not throw. */
+  /**
+   * Makes `leave` end within `timeoutMs`, unless an earlier call set a sooner end. An invalid value is logged and
+   * replaced by the default, because `leave` must not throw.
+   */
   limitTo(timeoutMs: number = defaultMs): void {
     const { runtime, diagnostics } = this.#services
     if (!(typeof timeoutMs === 'number' && timeoutMs >= 0)) {

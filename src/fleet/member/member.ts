@@ -1,9 +1,9 @@
 /**
  * A member of a fleet. One membership, from joining until leaving or eviction, is a session. The session owns entities.
  *
- * The member's lease and token come from leading the role `FLEET/MEMBER`. A session can span several terms of that
- * role, so the member keeps its entities when an unanswered commit ends a term. It serves no entity while its lease is
- * expired by its own clock.
+ * The member gets its lease and its fencing token by leading its own role, `FLEET/MEMBER`. A term of that role can end
+ * while the member is healthy, for example when a commit gets no response. The member then leads again with a new
+ * token, and keeps its session and entities. It serves no entity while its lease is expired by its own clock.
  */
 
 import { type CoordinationError, coordinationError, isCoordinationError } from '../../base/errors.js'
@@ -113,7 +113,8 @@ export class Member implements Membership {
       role: memberRole(fleet, this.member),
       runtime,
       requestTimeoutMs: settings.requestTimeoutMs,
-      // No timeout: a claim that may have won holds the only copy of the last owner's note. `open` has its own.
+      // Wait without limit to learn whether a claim was committed. A committed claim replaces the row with the last
+      // owner's note, so giving up would lose that note. Callers of `open` still time out at their own deadline.
       markerWaitMs: Number.POSITIVE_INFINITY,
       log,
       transact: async (job) => await (await this.#terms.next()).runTransaction(job),
@@ -226,7 +227,7 @@ export class Member implements Membership {
     return Math.max(ownMs, this.#evictions.orphanedMs)
   }
 
-  /** Writes or removes the member's load row. Resolves when the log shows it. Throws as `change`. */
+  /** Writes the member's load row, or deletes it if `row` is undefined. Resolves when the log shows the commit. */
   async publish(row: LoadRow | undefined): Promise<void> {
     await this.#inSession((roleTerm) => this.#commit(roleTerm, { records: () => [this.#rows.load(this.member, row)] }))
   }
@@ -258,15 +259,17 @@ export class Member implements Membership {
     const reason = leftError(this.fleet)
     // A member that has lost its lease does not delete its row, because the others will evict it anyway.
     const hasRow = this.#row.wasSent && !this.#serving.signal.aborted
-    // The broker accepts this member's writes until it resigns, so end all handles before deleting its row.
+    // Deleting the row lets other members claim the entities, but the broker accepts this member's writes until it
+    // resigns its role. So end all handles first, or one could write to an entity that already has a new owner.
     this.#end(reason)
     if (hasRow) await withSignal(this.#removeRow(), signal).catch(() => undefined)
     await withSignal(Promise.all([this.#evictions.stop(), this.#terms.stop(reason)]), signal).catch(() => undefined)
   }
 
   /**
-   * Marks this decommissioned member as `gone` in the log, unless `isDue` returns false before the commit. The caller
-   * must first queue the write that marks the member as draining. Never rejects.
+   * Completes a decommission: writes the `gone` row that bars this member id for good, and ends the membership. Writes
+   * nothing if `isDue` returns false before the commit. The caller must first mark the member as draining with
+   * `updateRow`, so that no further entity is handed to it. Never rejects.
    */
   async retire(isDue: () => boolean): Promise<void> {
     const check = (): void => {
@@ -277,7 +280,7 @@ export class Member implements Membership {
       return this.#lastRows()
     }
     await this.handoffsArrived(this.#serving.signal)
-    // Queued behind other updates of the member's row, because none may follow the `gone` row.
+    // Wait for pending updates of the member's row. One that was written after the `gone` row would overwrite it.
     await this.#row.enqueue(async () => {
       try {
         await this.#inSession((roleTerm) => this.#commit(roleTerm, { records, check }))
@@ -371,10 +374,8 @@ export class Member implements Membership {
     return this.#terms.run(call, this.#serving.signal)
   }
 
-  /**
-   * Writes this member's rows again after a non-transactional write to their keys. Readers ignore such a write, but
-   * compaction would keep it and drop the valid row.
-   */
+  // Called when somebody has written to `keys` outside a transaction. Readers ignore such a record, but compaction
+  // would keep it as the newest and drop the valid row. So this member writes its own rows among `keys` again.
   async #repair(keys: readonly FleetKey[]): Promise<void> {
     if (keys.some((key) => key.kind === 'member' && key.member === this.member)) void this.updateRow({})
     const entities = keys.flatMap((key) => (key.kind === 'entity' ? [key.entity] : []))

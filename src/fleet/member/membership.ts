@@ -14,11 +14,11 @@ import type { Traffic } from './traffic.js'
 
 export type MemberFacts = Omit<MemberRow, 'session' | 'isGone'>
 
-/** The entity and term for which records are sent. Reuse the object: it is the cache key of the encoded stamp. */
+/** The entity and term that a `send` belongs to. Pass the same object each time: headers are cached by its identity. */
 export interface EntityTerm {
   readonly name: EntityName
   readonly term: bigint
-  /** Called with 1 when a send begins and -1 when it settles. Counting is faster than awaiting each send. */
+  /** Called with 1 when a send begins and -1 when it settles, so that the entity can await its sends before it ends. */
   countSends?(difference: 1 | -1): void
 }
 
@@ -31,7 +31,7 @@ export type Claimed =
 export interface MembershipListener {
   /** Called when the member can serve: it has got a new token, and has then read the log to its end. */
   running(session: bigint): void
-  /** Called when other members may serve the entities. All handles must end, and no `finish` may run. */
+  /** Called when the lease or the membership is lost. The listener must end all handles without running `finish`. */
   lost(error: CoordinationError): void
 }
 
@@ -50,24 +50,27 @@ export interface Membership {
   /**
    * Claims an entity that is vacant. Claims that wait at the same time share a transaction.
    *
-   * @throws the signal's reason; `TRANSPORT` at the deadline; why the member has no session any more.
+   * @throws the signal's reason; `TRANSPORT` at the deadline; the error with which the member lost its session.
    */
   claim(entity: EntityName, deadline: Deadline, reason?: EntityReason): Promise<Claimed>
   /** Cancels a claim, which then rejects with `reason`. A claim whose commit is in flight is not cancelled. */
   giveUpClaim(entity: EntityName, reason: unknown): void
   /**
    * Writes the row of an entity that this member owns, and resolves when the log shows it. Concurrent changes share a
-   * transaction that holds nothing else. An unanswered commit is repeated only if the log shows that it failed. `row`
-   * is called for each attempt, and returns undefined for a tombstone.
+   * transaction that holds nothing else. A commit that got no response is repeated only if the log shows that it
+   * failed. `row` builds the row anew for each attempt, and returns undefined to delete it.
    *
-   * @throws why the session ended, or the transaction was aborted.
+   * @throws the error that ended the session or aborted the transaction.
    */
   change(entity: EntityName, row: () => EntityRow | undefined): Promise<void>
   /** The entity's term if the log shows that this member's current session owns it, otherwise undefined. */
   termOf(entity: EntityName): bigint | undefined
   /** The session id of `member` if it can receive handoffs: it is another member, and not gone, expired or draining. */
   receivingSessionOf(member: MemberId): bigint | undefined
-  /** Resolves when no handoff to this member can still commit. Mark the member as draining first. Never rejects. */
+  /**
+   * Waits up to 2 s for other members' open transactions in the log, since they may hand entities to this member. The
+   * caller must first mark the member as draining, so that no new handoff begins. Never rejects.
+   */
   handoffsArrived(signal: AbortSignal): Promise<void>
   /** Changes fields of the member's row. Resolves when the log shows them, or when the signal aborts. Never rejects. */
   updateRow(facts: Partial<MemberFacts>, signal?: AbortSignal): Promise<void>
@@ -75,12 +78,12 @@ export interface Membership {
    * Commits users' records and offsets in one transaction, with the entity's term in the headers. If the member is
    * getting a new token, the call waits for that token.
    *
-   * @throws as `Leadership.send`; why the membership ended.
+   * @throws the errors of `Leadership.send`, or the error that ended the membership.
    */
   send(records: Sendable, options: SendOptions, term: EntityTerm): Promise<readonly RecordPosition[]>
-  /** Resolves if the broker accepted the member's token after this call. Throws as `send`. */
+  /** Renews the member's lease now. Success proves that the member had not been fenced when the call began. */
   renew(): Promise<void>
-  /** Whether this process has seen another member's lease expire. That member may not be evicted yet. */
+  /** Whether this process has seen another member's lease expire. It is true even before that member is evicted. */
   isExpired(member: MemberId): boolean
   /** For how long this member may still act as the owner of its entities, in ms. */
   remainingMs(): number

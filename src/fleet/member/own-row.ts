@@ -43,7 +43,10 @@ export class OwnRow {
     return this.#wasSent
   }
 
-  /** Resolves when the log shows the changes, or when the lease is lost. They are then written once it is regained. */
+  /**
+   * Writes the changed fields, and resolves when the log shows them. If the member loses its lease first, this resolves
+   * at once, and the fields are written when the member has a lease again.
+   */
   update(facts: Partial<MemberFacts>): Promise<void> {
     this.#facts = { ...this.#facts, ...facts }
     return this.enqueue(() => this.#writeUntilPublished())

@@ -6,8 +6,9 @@ import { Survey } from '../../cluster/survey.js'
 import type { FleetName } from '../../format/fleet/names.js'
 
 /**
- * Checks the permission on the transactional id `FLEET/`. No member has that id, so only a prefix or wildcard ACL
- * grants it, and such an ACL covers all members. The check passes if no broker answers in time.
+ * Evicting a member requires WRITE on its transactional id, `FLEET/MEMBER`. This asks the broker about the id `FLEET/`.
+ * No member has that id, so only a prefix or wildcard ACL grants it, and such an ACL covers all members. The check
+ * passes if no broker answers in time.
  *
  * @throws `UNAUTHORIZED` without WRITE on the transactional ids of all members; the signal's reason.
  */
@@ -15,7 +16,7 @@ export async function checkPermissions(services: Services, fleet: FleetName, dea
   const { connection, coordinators, runtime, settings } = services
   const survey = new Survey({ connection, coordinators, runtime, requestTimeoutMs: settings.requestTimeoutMs })
   const asked = await survey.mayWriteUnder(`${fleet}/`, deadline)
-  // `forbidden`: without any permission on the id, the broker refuses even to name its coordinator.
+  // A client with no permission at all on the id gets `forbidden`. One that lacks only WRITE gets the answer false.
   const isRefused = asked.kind === 'forbidden' || (asked.kind === 'answered' && !asked.value)
   if (!isRefused) return
   const resource = `all transactional ids that begin with '${fleet}/'`

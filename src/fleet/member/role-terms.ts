@@ -1,4 +1,4 @@
-/** Keeps a member leading its own role, term after term. Writers may use a term once `begin` has resolved for it. */
+/** Leads the role `FLEET/MEMBER`, which gives a member its lease and token, and leads again whenever a term ends. */
 import { isCoordinationError, isPermanent } from '../../base/errors.js'
 import { whenAborted, withSignal } from '../../base/linked-signal.js'
 import { type ClientInternals, type LeadTools, leadForEver, type Term, termOf } from '../../client/internals.js'
@@ -6,7 +6,10 @@ import type { Role } from '../../format/names.js'
 import type { FencingToken } from '../../format/token.js'
 
 export interface TermUser {
-  /** Called at the start of each term. If it throws, a new term begins after a pause, unless the error is permanent. */
+  /**
+   * Called at the start of each term. Callers of `next` and `run` get the term only once this has resolved. If it
+   * throws, a new term begins after a pause, unless the error is permanent.
+   */
   begin(roleTerm: Term): Promise<void>
   /** Called when the new term becomes available to writers. A call of `ended` always follows. */
   running(): void

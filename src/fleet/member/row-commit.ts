@@ -26,14 +26,18 @@ export async function commitRows(place: RowPlace, roleTerm: Term, rows: RowCommi
   try {
     await log.readMarker(producerId, offset, { expiresAt: runtime.monotonicNow() + requestTimeoutMs })
   } catch (error) {
-    // The outcome is unknown, so give up the term. The next term's epoch bump ends the transaction either way.
+    // The commit marker was not read, so this process's view of the log may lack these rows. End the role's term, so
+    // that no write relies on that view. The next term reads the log to its end before it writes.
     roleTerm.abandonInDoubt(`the marker of its rows in ${log.topic}-${log.partition} was not read`, error)
     throw error
   }
   return offset
 }
 
-/** Appends rows, reads them back, and commits. If an earlier transaction of this member hangs, aborts and retries. */
+/**
+ * Appends rows, reads the log up to them, and commits. The log may show older rows of this producer whose commit or
+ * abort marker Kafka has lost. A commit would commit those too, so this aborts, which discards them, and retries.
+ */
 export async function transactRows(
   place: RowPlace,
   roleTerm: Term,

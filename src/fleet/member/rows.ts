@@ -47,7 +47,10 @@ const goneRow: MemberRow = {
   shardSets: new Map(),
 }
 
-/** The records that remove a member. They always delete its load row, which may exist without having been read yet. */
+/**
+ * The records that remove a member: tombstones for its requests, its load and its row. A decommissioned member gets a
+ * `gone` row instead. The load is deleted even if `view` shows none, because `view` may lag behind the log.
+ */
 export function lastRowsOf(rows: RowWriter, view: FleetView, member: MemberId): readonly ProducedRecord[] {
   const requests = (['weight', 'drain', 'decommission'] as const)
     .filter((kind) => view.requests[kind].newest.has(member))

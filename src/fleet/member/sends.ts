@@ -1,8 +1,8 @@
 /**
  * Sends users' records in call order, even across terms of the member's own role, each of which has a new token.
  *
- * A call whose term ended before its commit is retried in the next term. If a commit was not answered, its outcome is
- * read from the log: the next term bumps the producer epoch, which ends the old transaction for certain.
+ * A call whose term ended before its commit is retried in the next term. If a commit got no response, the next term's
+ * epoch bump makes Kafka commit or abort that transaction. Its outcome is then read from a partition that it wrote to.
  */
 
 import { type Deferred, deferred } from '../../base/deferred.js'
@@ -22,7 +22,10 @@ export interface SendsOptions {
   readonly outcomeOf: (record: AppendedRecord) => Promise<Outcome>
 }
 
-/** Counts of `send` calls. Calls settle in order, so periodic samples show how long the oldest one has waited. */
+/**
+ * How many `send` calls have begun and settled so far. Calls settle in order. So if `settled` is still below the
+ * `begun` of an earlier sample, some call has been waiting since that sample.
+ */
 export interface SendProgress {
   readonly begun: number
   readonly settled: number
@@ -48,7 +51,8 @@ interface HeldCall extends Call, Deferred<Positions> {}
 export class Sends {
   readonly #options: SendsOptions
   #calls = 0
-  /** The role's term in which the calls in flight were sent. Later calls wait for them, to keep the order. */
+  // The term of the member's role in which the calls in flight were sent. A call made in a newer term is queued until
+  // they have settled, because they may need a retry, and it must not overtake them.
   #roleTerm: Term | undefined
   #inFlight = 0
   #settled: Deferred<void> | undefined
@@ -65,7 +69,7 @@ export class Sends {
     return { begun: this.#calls, settled: this.#calls - this.#inFlight - this.#waiting.length - this.#inDoubt.length }
   }
 
-  /** `signal` aborts when others may serve the entity. @throws as `Leadership.send`; the signal's reason */
+  /** Commits records for an entity. `signal` aborts when the member loses its lease, which rejects a queued call. */
   send(given: Sendable, options: SendOptions, term: EntityTerm, signal: AbortSignal): Promise<Positions> {
     try {
       const { records, terms, traffic } = this.#options
@@ -166,7 +170,8 @@ export class Sends {
   /** Settles or repeats the calls of a transaction whose commit was not answered. */
   async #inquire({ token }: Term, calls: readonly HeldCall[]): Promise<void> {
     const { producerId, producerEpoch } = token
-    // One record shows the outcome of the whole transaction. Try each topic, since READ may be missing on some.
+    // A transaction commits or aborts as a whole, so reading back any one of its records shows the outcome. Try one
+    // record of each topic, because this client may lack READ permission on some of them.
     const byTopic = new Map(calls.flatMap(({ appended }) => appended.map((position) => [position.topic, position])))
     const outcome = await Promise.any(
       [...byTopic.values()].map(({ topic, partition, offset }) =>
@@ -176,7 +181,8 @@ export class Sends {
     for (const call of calls) {
       if (outcome === 'aborted' && call.appended.length > 0) call.doubt = undefined
       if (outcome === 'committed') call.resolve(call.appended)
-      // A transaction with only offsets leaves no record to check, but repeating all calls in it is harmless.
+      // If `byTopic` is empty, the transaction held only consumer offsets, and its outcome cannot be read. Committing
+      // the same offsets twice is harmless, so its calls are retried like those of an aborted transaction.
       else if (outcome === 'aborted' || byTopic.size === 0) this.#hold(call)
       else call.reject(call.doubt)
     }

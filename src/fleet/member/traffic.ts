@@ -1,7 +1,7 @@
 /** Counts the activity of each entity and shard for the balancer. An idle one has no entry. */
 
 export interface Tally {
-  /** Handles opened, calls of `send`, and batches read. */
+  /** The sum of handles opened, calls of `send`, and batches of messages that a shard has read. */
   calls: number
   records: number
   bytes: number
@@ -21,7 +21,7 @@ export class Traffic {
     tally.bytes += bytes
   }
 
-  /** Returns the tallies since the last call. */
+  /** Returns what was counted since the previous `take`, and resets the counts. */
   take(): ReadonlyMap<string, Readonly<Tally>> {
     const tallies = this.#tallies
     this.#tallies = new Map()

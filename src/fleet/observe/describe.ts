@@ -1,4 +1,4 @@
-/** Implements `describe` and `members`. Each call first reads the logs to their current ends, and never writes. */
+/** Implements `Fleet.describe` and `Fleet.members`. Each call reads the newest rows and leases, and writes nothing. */
 import { isCoordinationError } from '../../base/errors.js'
 import { type ClientInternals, describeRole, statusOf } from '../../client/internals.js'
 import type { Deadline } from '../../cluster/deadline.js'

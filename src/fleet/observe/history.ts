@@ -21,7 +21,7 @@ interface OwnerFields {
   readonly reason?: EntityReason
 }
 
-/** One term of an entity. Prints as JSON, the term as text. */
+/** One owner that an entity has had, with its term. `JSON.stringify` works on it: the bigint term becomes a string. */
 export type PastOwner = WithJson<OwnerFields>
 
 const maxTerms = 100

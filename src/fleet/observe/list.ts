@@ -12,7 +12,7 @@ export interface EntityFilter {
   readonly owner?: string | undefined
   /** Only entities whose names contain this text. */
   readonly contains?: string | undefined
-  /** The `next` of the previous page. */
+  /** Only entities whose names sort after this one. Pass the previous page's `next` to get the following page. */
   readonly after?: string | undefined
 }
 
@@ -45,7 +45,7 @@ export async function listEntities(
   return { total, entities, ...(next !== undefined && { next }) }
 }
 
-/** Finds the first `count` matches by name. It sorts at most `2 * count` names at once, so the cost is linear. */
+/** Counts all matches and returns the first `count` by name. For speed it sorts at most `2 * count` names at once. */
 function firstMatches(
   view: FleetView,
   { owner, contains = '', after = '' }: EntityFilter,

@@ -1,8 +1,8 @@
 /**
  * Follows each member's lease, so that routers and watches can distinguish a dead owner from a live one.
  *
- * A lease counts as expired only after its partition was read to the end. So a process that is cut off from Kafka keeps
- * routing by what it last knew.
+ * A lease counts as expired only after its partition was read to the end without finding a renewal. A process that is
+ * cut off from Kafka cannot do that read, so it sees no lease expire and keeps routing to the owners it last knew.
  */
 import { sleep } from '../../base/runtime.js'
 import { type ClientInternals, Watch } from '../../client/internals.js'
@@ -31,7 +31,10 @@ export function peersOf(client: ClientInternals, log: FleetLog): Peers {
   return peers
 }
 
-/** Describes the problem if dead members have kept entities for a whole lease. Undefined if leases are not watched. */
+/**
+ * Returns a message for `health` if a member still owns entities a whole `leaseMs` after its lease expired. Returns
+ * undefined otherwise, and also if this process does not follow the members' leases.
+ */
 export function orphansIn(log: FleetLog | undefined): string | undefined {
   return log === undefined ? undefined : peersByLog.get(log)?.orphans()
 }
@@ -64,7 +67,10 @@ export class Peers {
     return peer === undefined ? 'unknown' : peer.state
   }
 
-  /** Returns a signal that aborts when the member's lease has expired, or one `leaseMs` after its membership ended. */
+  /**
+   * Returns the signal that cancels HTTP requests forwarded to the member. It aborts when the member's lease expires,
+   * or one `leaseMs` after its membership has ended.
+   */
   silenceOf(member: MemberId): AbortSignal | undefined {
     return this.#peers.get(member)?.silent.signal
   }
@@ -113,7 +119,8 @@ export class Peers {
   }
 
   #note(member: MemberId, peer: Peer, state: LeadershipState): void {
-    // An eviction deletes the lease and the member's row. If the lease goes first, keep reporting `expired`.
+    // An eviction deletes both the lease and the member's row, and this process may read the lease's deletion first.
+    // The state would then change from `expired` to `vacant`, and the dead member would no longer count as dead.
     if (state === peer.state || (state === 'vacant' && peer.state === 'expired')) return
     peer.state = state
     peer.since = this.#client.services.runtime.monotonicNow()
@@ -122,7 +129,8 @@ export class Peers {
     this.#notify(member)
   }
 
-  /** Waits `leaseMs` before it aborts `silent`, so that a member that has left can finish its HTTP requests. */
+  // Cancels the HTTP requests forwarded to a member whose session has ended. It waits `leaseMs` first, because a member
+  // that left cleanly may still be answering them.
   async #outlast(peer: Peer): Promise<void> {
     const { services, closing } = this.#client
     await sleep(services.runtime, services.settings.policy.leaseMs, closing).catch(() => undefined)

@@ -22,12 +22,12 @@ interface EntityFields {
   readonly reason?: EntityReason
 }
 
-/** Where an entity is, and why. Prints as JSON, the term as text. */
+/** Which member owns an entity, and why. `JSON.stringify` works on it: the bigint term becomes a string. */
 export type EntityStatus = WithJson<EntityFields>
 
 export interface MemberStatus {
   readonly memberId: string
-  /** `unproven`: the member was seen neither to renew its lease nor to let it expire. `gone`: it is decommissioned. */
+  /** `unproven`: this process cannot tell yet whether the member is alive. `gone`: its id is decommissioned. */
   readonly state: 'live' | 'draining' | 'unproven' | 'expired' | 'gone'
   readonly address?: string
   readonly location?: string
@@ -99,7 +99,8 @@ function memberState(
   { state, lease, observedAt }: LeadershipStatus,
 ): MemberStatus['state'] {
   if (state === 'expired') return 'expired'
-  // A process that has just started has seen no renewal yet, so it compares the lease's deadline with its wall clock.
+  // The state is `held` only once this process has seen the member renew, which a process that has just started has
+  // not. So the member also counts as live if its lease's deadline is still ahead by this process's wall clock.
   const isLive = state === 'held' || (lease !== undefined && lease.deadline > observedAt)
   if (!isLive) return 'unproven'
   return row?.isDraining === true ? 'draining' : 'live'

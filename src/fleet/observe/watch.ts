@@ -1,6 +1,7 @@
 /**
- * The iterator of `Fleet.watch`: the first state of each entity, then each change of owner, state or term. It queues
- * changed names rather than changes, so a slow reader needs no more memory.
+ * The iterator of `Fleet.watch`. It yields each entity's current status, and again when its owner, state or term
+ * changes. Only the names of changed entities are queued, so a slow reader skips intermediate statuses and no backlog
+ * grows.
  */
 import { deferred } from '../../base/deferred.js'
 import { linkedSignal, whenAborted, withSignal } from '../../base/linked-signal.js'
@@ -42,7 +43,7 @@ export class EntityWatch implements AsyncIterableIterator<EntityStatus> {
     return this.#statuses.next()
   }
 
-  /** Aborts the watch first. A generator runs `return` only after a pending `next`, which could wait for ever. */
+  /** Ends the watch. The abort ends a pending `next`, behind which the generator's `return` could wait for ever. */
   return(): Promise<IteratorResult<EntityStatus, undefined>> {
     this.#returned.abort()
     return this.#statuses.return(undefined)
@@ -85,7 +86,8 @@ export class EntityWatch implements AsyncIterableIterator<EntityStatus> {
     for (;;) {
       this.#news = deferred()
       log.throwIfEnded()
-      // An entity's row stays the same when its owner expires or leaves, so look up that owner's entities.
+      // `members` holds those whose lease or session has changed. That changes the status of their entities without
+      // changing the entities' rows, so the log's listener does not report them. Mark them as changed here.
       const isConcerned = (entity: EntityName) => members.has(log.view.entities.newest.get(entity)?.row?.owner?.member)
       if (members.size > 0) this.#mark(log, all().filter(isConcerned))
       members.clear()

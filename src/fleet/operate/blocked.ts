@@ -1,4 +1,7 @@
-/** Explains why a drain is stalled. The text is stored in the log, so it omits durations and users' error messages. */
+/**
+ * Builds the text that explains why a drain is stalled. The member rewrites its row whenever the text changes, so the
+ * text contains no durations. Anyone who reads the log sees it, so it contains no error messages of users' code.
+ */
 import { isShard } from '../../format/fleet/names.js'
 import type { Stall, TermControl } from '../entities/served-entity.js'
 import type { Membership } from '../member/membership.js'
@@ -23,7 +26,10 @@ export function longestStall(terms: readonly TermControl[], now: number): string
   return `'${name}': ${isShard(name) && stall !== 'kafka' ? 'its work has not returned' : words[stall]}`
 }
 
-/** Whether all other members are saturated. False if there are none, so that the last member can still drain. */
+/**
+ * Whether all members that could take entities are saturated (overloaded), which pauses a drain. False if there is no
+ * such member, so that the last member of a fleet can still drain.
+ */
 export function areOthersSaturated(membership: Pick<Membership, 'log' | 'receivingSessionOf'>): boolean {
   let hasOthers = false
   for (const [member, { row }] of membership.log.view.members.newest) {

@@ -1,4 +1,4 @@
-/** Validates an operator's request and appends it without a transaction or membership. `reconciler.ts` acts on it. */
+/** Writes operators' requests (drain, weight, move) to the fleet's log, for the member concerned to carry out. */
 import { coordinationError } from '../../base/errors.js'
 import type { ClientInternals } from '../../client/internals.js'
 import type { Deadline } from '../../cluster/deadline.js'
@@ -38,8 +38,8 @@ export class Operator {
   }
 
   /**
-   * A member that is being decommissioned may be committing its `gone` state right now. So after writing the
-   * cancellation, this waits for that transaction to end, and throws if the member is gone.
+   * Cancels a drain or a decommission. The member may be committing the row that completes its decommission at the same
+   * moment. So this waits for that transaction to end, and throws `DECOMMISSIONED` if the cancellation came too late.
    */
   async cancelDrain(member: MemberId, options: AskOptions): Promise<void> {
     await this.#client.ask(options, `cancelDrain('${member}')`, async (deadline) => {

@@ -1,8 +1,8 @@
 /**
  * Carries out operators' requests for this member: its weight, its drain, its decommission, and moves of its entities.
  *
- * Each round compares the requests in the log with the member's state. So a request that was interrupted, for example
- * by an aborted transaction, is tried again, and no request needs an acknowledgement.
+ * Each round compares the requests in the log with the member's state, and starts whatever is still to do. So work that
+ * was interrupted, for example by an aborted transaction, is picked up by a later round.
  */
 import type { Runtime, Timer } from '../../base/runtime.js'
 import type { EntityName } from '../../format/fleet/names.js'
@@ -20,7 +20,9 @@ export interface ReconcilerOptions {
   readonly runtime: Runtime
   /** The configured weight, which applies unless an operator has requested another. */
   readonly weight: number
-  /** Shards are not included: they move by themselves when the member's published weight or drain state changes. */
+  /**
+   * The entities that this member serves. Shards are left out, because they follow drains and weights by themselves.
+   */
   readonly entities: {
     terms(): Iterable<TermControl>
     successors(): (entity: EntityName) => MemberId | undefined
@@ -38,7 +40,7 @@ const forceAfterMs = 5_000
 export class Reconciler {
   readonly #options: ReconcilerOptions
   readonly #unlisten: readonly (() => void)[]
-  /** Terms that the drain has passed to `handOff`, but whose turn has not come yet. */
+  /** Entities that wait in the queue of `handOff` for a drain. Later rounds skip them, so none is queued twice. */
   readonly #queued = new WeakSet<TermControl>()
   readonly #begunMoves = new WeakMap<TermControl, RequestRow>()
   readonly #forced: IdleList<TermControl>
@@ -61,7 +63,7 @@ export class Reconciler {
     ]
   }
 
-  /** Publishes that this member is draining; `cancelDrain` cannot undo that. The caller hands off the entities. */
+  /** Marks this leaving member as draining, which `cancelDrain` cannot undo. The caller must hand off the entities. */
   leave(): void {
     this.#isLeaving = true
     void this.#options.member.updateRow({ isDraining: true })
@@ -82,7 +84,7 @@ export class Reconciler {
     const weight = requestedWeight(view, member.member) ?? this.#options.weight
     const blocked = isDraining ? this.#blocked() : undefined
     const { facts } = member
-    // Mark the member as draining before the handoffs, so that nobody places those entities here again.
+    // Publish `isDraining` before the handoffs below begin. Otherwise other members could send the entities back here.
     if (isDraining !== facts.isDraining || weight !== facts.weight || blocked !== facts.blocked) {
       void member.updateRow({ isDraining, weight, blocked })
     }
@@ -105,7 +107,7 @@ export class Reconciler {
     if (lacksRoom && [...entities.terms()].some(({ isEnding }) => !isEnding)) {
       return 'all other members are saturated; add members'
     }
-    // An entity that stopped because of a lost lease stalls the drain only if this member still owns it.
+    // An entity with `isLost` was stopped when the lease was lost. Ignore it unless this member still owns it.
     const owned = this.#options.terms().filter(({ name, isLost }) => !isLost || member.termOf(name) !== undefined)
     return longestStall(owned, runtime.monotonicNow())
   }
@@ -147,7 +149,9 @@ export class Reconciler {
     return true
   }
 
-  /** Starts a requested move. `lastRowOf` reads `request.to` itself, so that it also applies to a move under way. */
+  // Starts a requested move, with placement's choice as the default target. The operator's target, `request.to`, is not
+  // passed here. It is read from the log when the handoff is written, so it also redirects a handoff that began
+  // earlier.
   #move(term: TermControl, request: RequestRow): void {
     const { entities } = this.#options
     this.#begunMoves.set(term, request)
