@@ -20,20 +20,22 @@ export interface BalancerOptions {
 }
 
 const graceMs = 5_000
-/** A member whose load and bytes per second are below these limits publishes no load, so an idle fleet is silent. */
+// A member publishes its load (0 to 1) only if the load or the bytes that it sends per second reach these limits. An
+// idle fleet therefore writes no load rows to the log.
 const minLoad = 0.05
 const minBytes = 64 * 1_024
 
 export class Balancer {
   readonly #options: BalancerOptions
   readonly #meter: Meter
-  /** When this member handed off each entity. It is not moved again for `restMs`, even if the handoff failed. */
+  // The entities that this member tried to hand off in the last 10 minutes, and when. A failed handoff leaves no trace
+  // in the log, so without this map the planner could pick the same entity again at once.
   readonly #given = new Map<EntityName, EntityLoad['row']>()
   readonly #running = new Set<LoadMove>()
   #timer: Timer | undefined
   #load = 0
   #saturation = unsaturated
-  /** Monotonic ms of the last tick at which the member was saturated. */
+  /** When a measurement last found this member saturated (overloaded), in ms on the monotonic clock. */
   #saturatedAt = Number.NEGATIVE_INFINITY
   #plan: Plan = emptyPlan
   #hottest: LoadRow['hottest'] = []
@@ -82,7 +84,8 @@ export class Balancer {
     const mayGoOn = (): boolean => this.#timer !== undefined && member.session === session
     this.#isPublishing = true
     try {
-      // Publish first: a member that is cut off from Kafka fails here, and so stops no entity because of its load.
+      // Publish before balancing. If Kafka is unreachable, publishing throws and balancing is skipped. Balancing would
+      // stop entities whose handoff could not be written, and then nobody would serve them.
       await Promise.all([this.#publishLoad(session, measured), this.#publishSaturation()])
       if (mayGoOn()) this.#balance(measured)
     } catch (error) {
@@ -104,7 +107,8 @@ export class Balancer {
     const { services, member } = this.#options
     const row = member.log.view.members.newest.get(member.member)?.row
     if (row === undefined) return
-    // Keep `isSaturated` set for `restMs`. Otherwise shards that moved away would return as soon as the load drops.
+    // A member that reads shards reports itself as saturated for 10 more minutes after its load has dropped. The flag
+    // moves some shards to other members. Clearing it at once would bring them back and repeat the overload.
     const doShardsRest = row.shardSets.size > 0 && services.runtime.monotonicNow() - this.#saturatedAt < restMs
     const isSaturated = this.#saturation.isSaturated || doShardsRest
     if (row.isSaturated !== isSaturated) await member.updateRow({ isSaturated })
@@ -151,7 +155,8 @@ export class Balancer {
     for (const move of moves) this.#running.delete(move)
   }
 
-  /** A handoff whose `finish` never succeeds stops counting as in progress after `restMs`. */
+  // Whether a handoff is still running, in which case the planner counts the entity's load as already moved. A handoff
+  // can hang for ever in `finish`, so this turns false after 10 minutes, when the entity leaves `#given`.
   #isInProgress(move: LoadMove): boolean {
     const isOwned = this.#options.member.termOf(move.entity) !== undefined
     return isOwned && this.#running.has(move) && this.#given.has(move.entity)

@@ -35,7 +35,7 @@ export function plannedMoves(
   })
 }
 
-/** Groups entities by owner. An entity counts as idle if its owner has published no load for it. */
+/** Groups the movable entities by owner. Owners publish loads only for their busiest entities; the rest get 0. */
 function entitiesByOwner(view: FleetView): ReadonlyMap<MemberId, EntityLoad[]> {
   const owned = new Map([...view.members.newest.keys()].map((member): [MemberId, EntityLoad[]] => [member, []]))
   for (const [entity, { row }] of view.entities.newest) {

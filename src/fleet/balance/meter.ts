@@ -1,4 +1,4 @@
-/** Measures the load of this process from one tick to the next, and estimates each entity's part of it. */
+/** Measures this process's load (0 to 1) since the last measurement, and estimates how much each entity caused. */
 import { badValueError } from '../../base/config-errors.js'
 import type { Runtime } from '../../base/runtime.js'
 import { type Axes, utilisationOf } from '../../format/fleet/load.js'
@@ -11,7 +11,7 @@ export interface MeterOptions {
   readonly runtime: Pick<Runtime, 'monotonicNow' | 'usage'>
   readonly member: Pick<Member, 'traffic' | 'sendProgress'>
   readonly load: () => number
-  /** Called when `load` fails. Further failures are not reported until `load` has succeeded once. */
+  /** Called when the user's `load` function throws or returns no number. Consecutive failures cause only one call. */
   failed(error: unknown): void
 }
 
@@ -28,7 +28,8 @@ export class Meter {
   readonly #options: MeterOptions
   #measuredAt: number
   #usage: ReturnType<Required<Runtime>['usage']> | undefined
-  /** One sample per tick, oldest first, kept until its sends have settled. `begun` counts all sends up to `at`. */
+  // Used to estimate how long the oldest unsettled send has waited. Each entry says that `begun` sends had been started
+  // in total by the time `at`. An entry is dropped once that many sends have settled.
   #backlog: readonly { readonly at: number; readonly begun: number }[] = []
   #hasFailed = false
 
@@ -59,7 +60,8 @@ export class Meter {
     this.#usage = usage
     if (before === undefined || usage === undefined) return { event_loop: 0, cpu: 0 }
     const cpuMs = usage.cpuMs - before.cpuMs
-    // The event loop also looks busy while the process is paused or waits for a core, so cap it at the CPU time.
+    // Node counts the event loop as busy even while the process is paused or waits for a core. That would look like
+    // load, so the busy time is capped at the CPU time that the process really used.
     const busyMs = Math.min(usage.busyMs - before.busyMs, cpuMs)
     return { event_loop: clamped(busyMs / ms), cpu: clamped(cpuMs / usage.cores / ms) }
   }
@@ -88,8 +90,11 @@ export class Meter {
 }
 
 /**
- * Divides the member's load among its entities by their work, hottest first. An open handle counts as one call a
- * second. Half of a custom load is divided equally, because it may measure memory, which idle entities hold too.
+ * Estimates how much of the member's load each entity causes, and returns the entities with the highest load first.
+ *
+ * The load is split in proportion to each entity's calls + records + KiB sent. An entity that is in use gets one extra
+ * call per second. If the member's load is the value of the user's `load` option, half of it is split equally instead,
+ * because that value may measure memory, which idle entities occupy too.
  */
 export function entityLoads(
   { axes, seconds, total, tallies }: Measurement,

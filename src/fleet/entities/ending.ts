@@ -7,14 +7,14 @@ import type { Membership } from '../member/membership.js'
 import { type LastTerm, rowAfter, vacantRow } from './last-term.js'
 import type { Barrier, Throttle } from './pacing.js'
 
-/** A planned end of an ownership. Without `handoff` the entity becomes vacant. */
+/** Describes how this member gives up an entity: to another member if `handoff` is set, otherwise to nobody. */
 export interface Ending {
   /** Why the ownership ends. The handles' signals abort with an error whose message includes this text. */
   readonly why: string
   /** The entity was deleted, so `finish` is skipped and no note is kept. */
   readonly isForgotten?: boolean
   readonly handoff?: {
-    /** Picks the next owner. Called for each attempt to write the row. */
+    /** Returns the next owner, or undefined for none. Called again whenever the write of the handoff is retried. */
     readonly to: () => MemberId | undefined
     readonly reason: EntityReason
     readonly finishes: Throttle
@@ -29,11 +29,14 @@ interface EndedTerm {
   readonly name: EntityName
   readonly ending: Ending | undefined
   readonly last: LastTerm | undefined
-  /** The reason for the handoff that brought the entity here. Set only if `start` then threw. */
+  /** Set only if the entity was handed to this member and `start` then threw. Holds the reason of that handoff. */
   readonly turnedDown: EntityReason | undefined
 }
 
-/** Builds the row that ends a term; undefined deletes the row. A next owner chosen by an operator has priority. */
+/**
+ * Builds the entity's row for the end of a term, or returns undefined if the row is to be deleted. If an operator has
+ * asked to move the entity to a member that can receive it, that member becomes the owner instead of `handoff.to()`.
+ */
 export function lastRowOf(
   membership: Pick<Membership, 'log' | 'receivingSessionOf'>,
   { name, ending, last, turnedDown }: EndedTerm,

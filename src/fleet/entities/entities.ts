@@ -13,16 +13,19 @@ import type { EntityContext, HandleKind, ServedEntity, TermControl } from './ser
 
 /** Options of `open`. */
 export interface OpenOptions {
-  /** Ends the wait for an entity that is moving. Without a signal the wait ends after 2 s. */
+  /** Aborts the wait for the entity. Without a signal, `open` waits 2 s for a moving entity, then rejects. */
   readonly signal?: AbortSignal | undefined
-  /** Ends any earlier exclusive handle. Closing this one releases the entity without idle time. Default false. */
+  /**
+   * If true, ends the handle of any earlier exclusive `open` of this entity. The entity is then released as soon as its
+   * last handle closes, instead of after `idleMs`. Default false.
+   */
   readonly exclusive?: boolean | undefined
 }
 
 export interface EntitiesOptions<State> extends EntityContext<State> {
   readonly placement: Placement
   readonly idleMs: number
-  /** Maps an entity to a `start` or `finish` that outlived a leave or forced move. Its next `start` waits for that. */
+  /** By entity, a `start` or `finish` still running after a leave or forced move. The next `start` waits for it. */
   readonly lingering: Map<string, Promise<unknown>>
 }
 
@@ -30,7 +33,8 @@ type Refusal = 'served' | 'moving' | 'expired' | 'full'
 
 const movingMs = 2_000
 const retryAfterMs = 1_000
-/** If `start` throws for an entity that was handed to this member, the member avoids that entity for this long. */
+// If `start` throws for an entity that was handed to this member, it would probably throw here again. For this long the
+// member therefore claims that entity only if no other member can take it.
 const leftOutMs = 30_000
 
 export class Entities<State> {
@@ -74,8 +78,9 @@ export class Entities<State> {
   }
 
   /**
-   * Opens an entity for a routed request, and claims it without placement if it has no owner. While this handle is
-   * open, `open` returns further handles at once, even if the entity has begun to move away.
+   * Opens a handle that keeps the entity on this member while an HTTP request for it is handled. Until it is closed,
+   * the request handler's own `open` succeeds, even if a handoff has begun. The router has already chosen this member,
+   * so an entity without an owner is normally claimed here without running placement again.
    */
   hold(entity: EntityName, signal: AbortSignal | undefined): Promise<OwnedEntity<State>> {
     return this.#open(entity, 'hold', signal)
@@ -87,7 +92,8 @@ export class Entities<State> {
     const deadline = { expiresAt: Number.POSITIVE_INFINITY, signal }
     const hasRow = (): boolean => membership.log.view.entities.newest.has(entity)
     if (this.#terms.get(entity) === undefined) await membership.log.readToEnd(deadline)
-    // A caller of `open` may claim the entity as soon as its row is deleted. That new ownership is left alone.
+    // Repeat until the entity's row is gone. If a waiting `open` claims the entity right after the deletion, the loop
+    // still ends: that claim is not in the log yet, so the new term is not forgotten too.
     do {
       signal.throwIfAborted()
       const owner = membership.log.ownerOf(entity)
@@ -107,7 +113,7 @@ export class Entities<State> {
     return this.#terms.values()
   }
 
-  /** Returns a function that picks the next owner of each entity, counting its earlier picks to spread them. */
+  /** Returns a function that picks another member for an entity. It counts earlier picks as that member's entities. */
   successors(): (entity: EntityName) => MemberId | undefined {
     const inFlight = new Map<MemberId, number>()
     return (entity) => {
@@ -161,7 +167,8 @@ export class Entities<State> {
     if (served?.isLost === false || membership.termOf(entity) !== undefined) return this.#terms.serve(entity)
     const owner = membership.log.ownerOf(entity)
     if (owner !== undefined) throw this.#ownedElsewhere(entity, owner)
-    // If `served` exists here, it is a lost term whose `start` or `finish` has not settled yet.
+    // Prefer another member if `start` recently threw here after a handoff, or if an earlier `start` or `finish` of the
+    // entity is still running here. A defined `served` is such a case: its term was lost but is not over yet.
     const isUnfit = served !== undefined || this.#turnedDown.has(entity) || this.#options.lingering.has(entity)
     if (isPlacedHere && !isUnfit && !this.#terms.isLeaving) return this.#terms.serve(entity)
     const placed = this.#placed(entity, isUnfit)
@@ -179,10 +186,11 @@ export class Entities<State> {
       const other = placed(log.view, entity, this.#amongOthers())
       if (other !== undefined || this.#terms.isLeaving) return other
     }
-    // If `start` threw on the last owner, prefer this member. Placement could pick the failing member again.
+    // If the last owner released the entity because `start` threw, take the entity here, if this member is eligible.
+    // Normal placement could send it back to the member on which it has just failed.
     const isNamed = isTurnedDown(log.view.entities.newest.get(entity)?.row)
     const isOut = (member: MemberId): boolean => member !== self && membership.isExpired(member)
-    // This context is not copied from `#amongOthers()`, because an object spread costs more than the placement itself.
+    // The context is written out in full, because spreading a shared object would take longer than `placed` itself.
     return placed(log.view, entity, { policy: placement, asked: self, isNamed, isOut, wallNow: runtime.wallNow() })
   }
 

@@ -6,11 +6,11 @@ import { coordinationError } from '../../base/errors.js'
 import type { Leadership, RecordPosition, Sendable, SendOptions } from '../../index.js'
 
 /**
- * One entity that this process owns for one term. Functions that take `term`, `signal`, `send`, `renew` or
- * `remainingMs` of a `Leadership` take an ownership as well.
+ * This process's ownership of one entity for one term. It has the `term`, `signal`, `send`, `renew` and `remainingMs`
+ * of a `Leadership`, so it can be passed to functions that need only those.
  *
- * `signal` aborts when the work has to stop. If that was planned, `send` works until the handle is closed. After a loss
- * `send` rejects as that of a `Leadership` does.
+ * `signal` aborts when your code must stop using the entity. After a planned stop, such as a handoff, `send` still
+ * works until the handle is closed or its grace period ends. If the member has lost its lease, `send` rejects at once.
  */
 export interface Ownership extends Pick<Leadership, 'term' | 'signal' | 'send' | 'renew' | 'remainingMs'> {
   /** The name of the entity. */
@@ -38,7 +38,7 @@ export interface HandleTools {
 /** Why a handle ended: an error, or the message for a `CLOSED` error. */
 type Reason = Error | string
 
-/** A server opens a handle for each request, so the signal and the errors are created lazily. */
+/** A server opens a handle per request. To keep that cheap, the signal and errors are created only when needed. */
 export class Handle<State> implements OwnedEntity<State> {
   readonly name: string
   readonly term: bigint

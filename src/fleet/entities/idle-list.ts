@@ -5,7 +5,7 @@ export class IdleList<T> {
   readonly #runtime: Runtime
   readonly #idleMs: number
   readonly #expire: (item: T) => void
-  /** When each item expires, in monotonic ms. The map's order is the order of expiry. */
+  /** When each item expires, in monotonic ms. All items wait equally long, so the first entry expires first. */
   readonly #dueAt = new Map<T, number>()
   #timer: Timer | undefined
 

@@ -12,7 +12,10 @@ export interface LastTerm {
   readonly note?: string
 }
 
-/** Reads the `last` argument of `start` from the row that a claim replaced, or from the row of a handoff. */
+/**
+ * Builds the `last` argument of `start` from an entity's row. After a claim, `row` is the row that the claim replaced;
+ * if it still names an owner, that owner never finished. With `isHandoff`, `row` is the one that names the new owner.
+ */
 export function lastTermIn(row: EntityRow | undefined, isHandoff = false): LastTerm | undefined {
   if (row === undefined) return undefined
   const { owner, lastMember, isClean, note } = row
@@ -38,7 +41,7 @@ export function rowAfter(last: LastTerm | undefined, since: bigint): EntityRow {
   return { since, lastMember, isClean: last?.isClean ?? false, note: last?.note }
 }
 
-/** The row of a released entity. Undefined (a tombstone) if the next owner has nothing to learn from it. */
+/** Builds the row of a released entity. Returns undefined (delete the row) if it has no note and no unclean end. */
 export function vacantRow(last: LastTerm | undefined, since: bigint): EntityRow | undefined {
   return last === undefined || (last.isClean && last.note === undefined) ? undefined : rowAfter(last, since)
 }

@@ -1,12 +1,13 @@
-/** Paces entities that move together: limits concurrent calls of user code, and batches their rows. */
+/** Used when many entities move at once: limits concurrent `start` and `finish` calls, and batches log writes. */
 import { deferred } from '../../base/deferred.js'
 import type { Runtime, Timer } from '../../base/runtime.js'
 import { IdleList } from './idle-list.js'
 
 const sideBySide = 16
-/** A call frees its slot after this time, so calls that hang cannot block the queue for ever. */
+/** A call that has run this long no longer counts towards the limit, so hung calls cannot block the queue. */
 const longestTurnMs = 5_000
-/** How long a finished entity waits to share a transaction with others. It is short, as nobody serves it meanwhile. */
+// After its `finish`, an entity waits at most this long for the other entities of the handoff, so that their rows are
+// written in one transaction. The wait is short because nobody serves the entity meanwhile.
 const longestBarrierMs = 100
 
 interface Turn {
@@ -30,7 +31,7 @@ export class Throttle {
     return this.#running.size >= sideBySide
   }
 
-  /** Queues a call that never rejects. Returns no promise, to stay cheap when a handoff queues thousands. */
+  /** Queues `begin`, which must not reject. Unlike `run` it creates no promise, so queueing thousands is cheap. */
   add(begin: () => Promise<unknown>): void {
     const turn = { begin, next: undefined }
     if (this.#last === undefined) this.#first = turn
@@ -43,7 +44,7 @@ export class Throttle {
     return new Promise((resolve, reject) => this.add(() => call().then(resolve, reject)))
   }
 
-  /** Frees the slots of all running calls, so that their timeout does not keep the process alive. */
+  /** For shutdown: stops counting the running calls and cancels their timer, which would keep the process alive. */
   clear(): void {
     this.#isCleared = true
     this.#overdue.clear()

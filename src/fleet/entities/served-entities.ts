@@ -1,8 +1,8 @@
 /**
  * Creates this member's `ServedEntity` objects from the fleet's log, releases idle ones, and hands others off.
  *
- * Each entity that the log assigns to this member has exactly one `ServedEntity`, called its term here. So no `start`
- * begins before the previous `finish` of that entity has settled.
+ * A `ServedEntity` stands for one term of an entity. The object for the next term is created only when the previous one
+ * is over. That keeps `start` from running while the entity's previous `finish` still runs.
  */
 import { Deadlines } from '../../base/deadlines.js'
 import type { CoordinationError } from '../../base/errors.js'
@@ -21,14 +21,14 @@ import { type EntityContext, ServedEntity, type TermKeeper } from './served-enti
 
 export interface ServedEntitiesOptions<State> extends EntityContext<State> {
   readonly idleMs: number
-  /** Selects the names that this instance manages: entities and shards have separate instances. */
+  /** Whether this object manages the named entity. A member has one such object for shards and one for the rest. */
   includes(name: EntityName): boolean
   ended?(served: ServedEntity<State>): void
 }
 
 export interface Move {
   readonly entity: EntityName
-  /** Picks the next owner when the handoff is written. With no pick, or a leaving one, the entity is released. */
+  /** Returns the next owner. If it returns undefined, or a member that is leaving, the entity is released instead. */
   readonly to: () => MemberId | undefined
   /** Called once, just before the entity is stopped. Returning false cancels its move. */
   readonly isWanted?: () => boolean
@@ -36,20 +36,23 @@ export interface Move {
 
 export interface HandoffOptions {
   readonly reason: EntityReason
-  /** For how long open handles may still be used, in ms. */
+  /** For how many ms open handles can still send after their signal has aborted. Then they are ended. */
   readonly graceMs: number
 }
 
-/** A leaving member keeps serving until the log shows that it leaves, but at most for this part of the grace period. */
+// A leaving member keeps serving its entities until the log shows that it is leaving. This fraction of the grace period
+// limits that wait: 250 ms if the grace period is 5 s.
 const noticePartOfGrace = 1 / 20
 
 export class ServedEntities<State> {
   readonly #options: ServedEntitiesOptions<State>
   readonly #keeper: TermKeeper<State>
   readonly #served = new Map<EntityName, ServedEntity<State>>()
-  /** Terms that ended while this member had lost its lease. The log may still assign their entities to this member. */
+  // Terms that ended while this member had no lease. If the member gets its lease back and still owns such an entity,
+  // the saved term supplies the `last` argument for the next `start`.
   readonly #interrupted = new Map<EntityName, ServedEntity<State>>()
-  /** Keys that changed in the log but have no `ServedEntity` yet. `get` and `values` create those objects first. */
+  // Changed keys of the log whose processing was postponed because too many `start` calls were running. `get` and
+  // `values` process them first, so that callers never miss an entity that this member owns.
   #backlog: readonly FleetKey[] | undefined
   readonly #idle: IdleList<ServedEntity<State>>
   readonly #starts: Throttle
@@ -106,7 +109,7 @@ export class ServedEntities<State> {
     return this.#served.values()
   }
 
-  /** Returns the entity's term, and calls `start` if it has not run yet. Claims the entity if it has no term here. */
+  /** Returns the entity's `ServedEntity` and starts it if needed. Without one, creates it and claims the entity. */
   serve(name: EntityName, reason: EntityReason = 'placement'): ServedEntity<State> {
     const known = this.get(name)
     if (known !== undefined) {
@@ -119,7 +122,7 @@ export class ServedEntities<State> {
     return served
   }
 
-  /** Ends the entity's term without `finish`, and deletes its row. Claims an unowned entity without starting it. */
+  /** Ends the term without `finish` and deletes the row. Only an owner can, so a vacant entity is claimed first. */
   forget(name: EntityName): ServedEntity<State> {
     const served = this.get(name) ?? this.serve(name)
     served.end({ why: 'the entity was forgotten', isForgotten: true })
@@ -129,8 +132,8 @@ export class ServedEntities<State> {
 
   /**
    * Hands entities to other members: aborts their signals, runs `finish` for 16 at a time, and writes the new owners in
-   * shared transactions. An entity is served until its turn comes. If it is already ending, only its grace period can
-   * get shorter. Resolves when all these terms are over, and never rejects.
+   * shared transactions. An entity is served until its turn comes. An entity that is already ending keeps its
+   * destination, but its handles are ended within `graceMs`. Resolves when all these terms are over; never rejects.
    */
   async handOff(moves: readonly Move[], { reason, graceMs }: HandoffOptions): Promise<void> {
     const { runtime } = this.#options
@@ -156,8 +159,10 @@ export class ServedEntities<State> {
   /**
    * Ends every term and starts no new one. Resolves when all terms are over, or when the signal aborts.
    *
-   * The caller must first queue the write that marks this member as draining. No handoff can precede that write, so
-   * entities are served until the log shows it. Then `stopWork` is called, and each entity goes to `successorOf`.
+   * Before this call, the caller must queue the write that marks this member as leaving. Handoffs are written after
+   * that mark, so stopping entities earlier would only leave them unserved. They are therefore served until the log
+   * shows the mark, or a short timeout. Then `stopWork` is called, and each goes to the member that `successorOf`
+   * picks.
    */
   async leave(
     successorOf: (entity: EntityName, wasInUse: boolean) => MemberId | undefined,
@@ -169,12 +174,14 @@ export class ServedEntities<State> {
     this.#isLeaving = true
     const moveOf = (served: ServedEntity<State>): Move => {
       const { name, isInUse } = served
-      // Check `isInUse` again: an entity that was opened meanwhile is handed off too, which saves its caller a claim.
+      // `to` runs later, when the row is written, and reads `isInUse` again. An entity that was opened in between thus
+      // gets a successor too. If it were released instead, its caller would have to wait for a new claim.
       return { entity: name, to: () => successorOf(name, isInUse || served.isInUse) }
     }
     const end = (terms: readonly ServedEntity<State>[]): Promise<void> =>
       this.handOff(terms.map(moveOf), { reason: 'drain', graceMs })
-    // An entity is owned but not started (dormant) if it arrived during the leave, or if giving it away failed.
+    // Gives away the entities that this member owns but has not started. These appear during a leave when another
+    // member hands one over, or when the write of a handoff from this member fails.
     const endDormant = (): Promise<void> => end([...this.values()].filter(({ phase }) => phase === 'dormant'))
     const arrived = membership.handoffsArrived(signal)
     void end([...this.values()].filter(({ phase }) => phase !== 'serving'))
@@ -205,10 +212,10 @@ export class ServedEntities<State> {
     this.#options.ended?.(served)
   }
 
-  /**
-   * Creates the term of an entity that the log assigns to this member. After a handoff to this member, or an aborted
-   * one from it, the entity starts at once. After a lost lease or an unanswered claim, it starts only when opened.
-   */
+  // Creates the `ServedEntity` for an entity that the log assigns to this member, unless it has one. The entity is
+  // queued to start if it was handed to this member, or if a handoff from this member failed. Otherwise it starts at
+  // the next `open`. That happens when the member has regained its lease, or a claim committed after its caller gave
+  // up.
   #takeUp(name: EntityName, former = this.#interrupted.get(name)): void {
     const { membership, includes } = this.#options
     const term = this.#served.has(name) || !includes(name) ? undefined : membership.termOf(name)
@@ -228,7 +235,8 @@ export class ServedEntities<State> {
     }
   }
 
-  /** Logs one warning for all entities that are left unstarted in the same tick, as all are after a lost lease. */
+  // Warns that this member owns entities that it has not started. After a lost lease that is true of all its entities,
+  // so calls made in the same synchronous run are counted and produce a single warning.
   async #reportDormant(name: EntityName, since = 0n): Promise<void> {
     if (this.#unreported++ > 0) return
     await Promise.resolve()
@@ -239,7 +247,9 @@ export class ServedEntities<State> {
     this.#options.warn(name, undefined, message)
   }
 
-  /** Creates terms for changed keys. If the start queue fills up, the rest waits so that queued starts can run. */
+  // Creates a `ServedEntity` for each changed key that names a new entity of this member. One handoff can bring
+  // thousands. Once 16 starts are under way, the remaining keys are postponed so that this loop does not delay those
+  // starts.
   #takeUpChanged(keys: readonly FleetKey[]): void {
     const mayDefer = this.#backlog === undefined && !this.#starts.isFull
     for (const key of keys) {
@@ -272,7 +282,8 @@ export class ServedEntities<State> {
   }
 }
 
-/** Orders the entities of a handoff: first those not being served, then those in use, as they need time to stop. */
+// Sort key for a handoff, lowest first. Entities that are not being served need not wait for a turn. Entities in use
+// come before idle ones, because their callers need time to close their handles.
 function turnOf({ phase, isInUse }: Pick<ServedEntity<unknown>, 'phase' | 'isInUse'>): number {
   if (phase !== 'serving') return 0
   return isInUse ? 1 : 2

@@ -1,8 +1,8 @@
 /**
- * One ownership (term) of an entity in this process: the claim, `start`, handles, `finish`, and the last row.
+ * One ownership (term) of an entity in this process: the claim, `start`, handles, `finish`, and the final log write.
  *
- * A term ends once, and unless forced, only after the user's functions have settled. An idle term holds no promise,
- * timer or signal, because a member may have 100,000 of them.
+ * A term is over only after the user's `start` and `finish` have settled, unless `force` is called. An idle term holds
+ * no promise, timer or signal, because a member may have 100,000 of them.
  */
 import type { Deadlines } from '../../base/deadlines.js'
 import { type Deferred, deferred } from '../../base/deferred.js'
@@ -41,7 +41,7 @@ export interface Waiter {
   settle(failure?: { readonly error: unknown }): void
 }
 
-/** The collection that holds a `ServedEntity`, which calls these methods synchronously when its state changes. */
+/** A `ServedEntity` tells its collection when it stops being idle (`used`), becomes idle (`unused`) or is `over`. */
 export interface TermKeeper<State> extends EntityContext<State> {
   readonly deadlines: Deadlines<Waiter>
   used(served: ServedEntity<State>): void
@@ -52,10 +52,13 @@ export interface TermKeeper<State> extends EntityContext<State> {
 /** `dormant` means that the log assigns the entity to this member, but `start` has not been called. */
 export type Phase = 'claiming' | 'dormant' | 'starting' | 'serving' | 'ending' | 'over'
 
-/** A routed request has a `hold` handle. While one is open, `open` succeeds even if the entity is moving away. */
+/**
+ * `shared` and `exclusive` handles come from `Fleet.open`. The HTTP router opens a `hold` handle around each request.
+ * While that is open, the request handler's own `open` succeeds even if a handoff of the entity has begun.
+ */
 export type HandleKind = 'shared' | 'exclusive' | 'hold'
 
-/** The step that keeps an entity from being served or handed off. */
+/** What a term is waiting for: the user's `start`, open handles to close, the user's `finish`, or a Kafka write. */
 export type Stall = 'start' | 'handles' | 'finish' | 'kafka'
 
 export type TermControl = Pick<
@@ -63,7 +66,8 @@ export type TermControl = Pick<
   'name' | 'isEnding' | 'isLost' | 'waitingSince' | 'stall' | 'force'
 >
 
-/** A cancelled claim rejects with this value. Callers that arrived after the cancellation then claim again. */
+// The rejection value of a claim that this process cancelled. It is never passed on to callers of `open`: those who are
+// waiting see the term end, and try again with a new claim.
 const takenBack = Symbol('the claim was taken back')
 
 export class ServedEntity<State> implements HandleTools {
@@ -76,12 +80,12 @@ export class ServedEntity<State> implements HandleTools {
   #started: { readonly state: State } | undefined
   #hasFailed = false
   #isForced = false
-  /** Calling this stops waiting for a running `start` or `finish`, or for a `finish` that is still queued. */
+  /** Set while a `start` or `finish` is awaited. `force` calls it to end that wait; the user's function runs on. */
   #abandon: (() => void) | undefined
   #ending: Ending | undefined
   #lost: CoordinationError | undefined
   #waitingSince: number | undefined
-  /** The handles passed to `start` and to `finish`. Neither keeps the entity from going idle. */
+  /** The handles passed to `start` and `finish`. They are not in `#handles`, so the entity can still go idle. */
   #ownership: Handle<undefined> | undefined
   #finishing: Handle<State> | undefined
   #handles: Map<Handle<unknown>, HandleKind> | undefined
@@ -90,7 +94,7 @@ export class ServedEntity<State> implements HandleTools {
   #exclusive: Handle<unknown> | undefined
   #waiters: Set<Waiter> | undefined
   #sends = 0
-  /** Wakes `#until` when the last handle closes or the last send settles. */
+  /** Resolved when the last handle closes or the last send settles. An ending term waits on it for both events. */
   #quiet: Deferred<void> | undefined
   #over: Deferred<void> | undefined
 
@@ -163,7 +167,7 @@ export class ServedEntity<State> implements HandleTools {
     return this.#over.promise
   }
 
-  /** Claims the entity and starts it. Never rejects: callers of `changed` get the error. */
+  /** Claims the entity and starts it. Never rejects: an error rejects the promises that `changed()` has returned. */
   async claim(reason: EntityReason): Promise<void> {
     const { membership, runtime } = this.#keeper
     this.#enter('claiming')
@@ -181,15 +185,15 @@ export class ServedEntity<State> implements HandleTools {
     void (this.#ending === undefined ? this.#start() : this.#windUp(this.#ending))
   }
 
-  /** Calls `start` if the entity is owned but not started yet. Never rejects: callers of `changed` get the error. */
+  /** Calls `start` if the entity is owned but not started. Never rejects: errors go to those awaiting `changed()`. */
   async wake(): Promise<void> {
     if (this.#phase === 'dormant') await this.#start()
   }
 
   /**
-   * Resolves when the entity is served or the term is over. A claim is cancelled when its last caller gives up.
+   * Resolves when the entity is served or the term is over. If all callers stop waiting, a pending claim is cancelled.
    *
-   * @throws what `start` threw; why the claim failed; the signal's reason; the error of `late` at the deadline.
+   * @throws the error of `start` or of the claim; the signal's reason; at the deadline, the error that `late` returns.
    */
   changed({ expiresAt, signal }: Deadline, late: () => unknown): Promise<void> {
     return new Promise((resolve, reject) => {
@@ -229,11 +233,12 @@ export class ServedEntity<State> implements HandleTools {
     return handle
   }
 
-  /** Begins a planned end, unless one has begun. `finish` runs once all handles are closed or ended. */
+  /** Begins to end the term, unless it is already ending. `finish` runs once no handle is open any more. */
   end(ending: Ending): void {
     if (this.#phase === 'over') return
     if (this.#ending !== undefined) {
-      // `forget` overrides an earlier ending, because the `finish` of a deleted entity may never succeed.
+      // `forget` replaces an earlier ending, so that `finish` is no longer retried. For a deleted entity `finish` might
+      // fail every time, and the term would never end.
       if (ending.isForgotten === true) this.#ending = ending
       return
     }
@@ -244,13 +249,13 @@ export class ServedEntity<State> implements HandleTools {
     else this.#ownership?.askToStop(this.#lost ?? ending.why)
   }
 
-  /** Cuts the grace period short: ends the handles that are still open on an ending term. */
+  /** If the term is ending, ends the handles that callers have not closed yet, so that `finish` can run. */
   endHandles(): void {
     if (this.#ending === undefined) return
     for (const handle of this.#handles?.keys() ?? []) handle.end(this.#ending.why)
   }
 
-  /** Ends the term without waiting for `start` or `finish`, which can no longer send. Sends in flight are awaited. */
+  /** Ends the term and all handles without waiting for `start` or `finish`. Sends already begun are still awaited. */
   force(): void {
     this.#isForced = true
     this.end(forced)
@@ -258,7 +263,7 @@ export class ServedEntity<State> implements HandleTools {
     this.#abandon?.()
   }
 
-  /** Called when others may own the entity: ends all handles at once, skips `finish`, and writes no row. */
+  /** Called when the member loses its lease or session. Ends all handles at once, skips `finish`, and writes no row. */
   lose(error: CoordinationError): void {
     if (this.#lost !== undefined) return
     this.#lost = error
@@ -300,13 +305,16 @@ export class ServedEntity<State> implements HandleTools {
     const ownership = new Handle(this, undefined)
     this.#ownership = ownership
     try {
-      // Yield first, so that the caller of `open` is registered as a waiter and gets any error of `start`.
+      // Wait one microtask, so that the `open` that caused this start has called `changed()` by then. Otherwise a
+      // `start` that throws synchronously would find nobody waiting, and `open` would not get the error.
       await Promise.resolve()
       const hasCaller = this.#waiters !== undefined && this.#handoffReason === undefined
       const start = async (): Promise<State> => await this.#unlessForced(hooks.start(ownership, last))
       if (!this.isEnding) this.#started = { state: await this.#traced('start', start, hasCaller) }
     } catch (error) {
-      // A `start` may throw because its signal has aborted. Its callers then wait for the next owner.
+      // If the term is already ending, `start` probably threw because its signal aborted. That does not count as a
+      // failure: the error is only logged, and waiting callers of `open` look for the owner again once the term is
+      // over.
       this.#hasFailed = !this.isEnding
       this.#ending ??= { why: '`start` has failed' }
       if (this.#hasFailed && this.#waiters !== undefined) this.#rejectWaiters(error)
@@ -335,7 +343,8 @@ export class ServedEntity<State> implements HandleTools {
     this.#enter('over')
   }
 
-  /** Calls `finish` until it succeeds, so that no entity is given away without its last writes. */
+  // Calls the user's `finish` and retries until it succeeds, because it may have to save state before the entity moves.
+  // Gives up only if the term is lost or ended by force, or the entity is forgotten.
   async #finish(state: State, throttle: Throttle | undefined): Promise<void> {
     const { runtime } = this.#keeper
     const call = (): Promise<void> => this.#callFinish(state)

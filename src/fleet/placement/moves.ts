@@ -29,7 +29,7 @@ export interface LoadMove extends EntityLoad {
   readonly motive: Motive
 }
 
-/** The member that gives entities away (`own`) and possible receivers. Their loads include moves not published yet. */
+/** The member that gives entities away (`own`) and the possible receivers, with loads as if planned moves were done. */
 export interface Parties {
   readonly own: Standing
   readonly targets: readonly Standing[]
@@ -53,12 +53,15 @@ export function movesFor(
   return isCorrection(motive) ? correct(survey, motive, parties, movable) : shed(survey, motive, parties, movable)
 }
 
-/** The entities with the most load among those that may move now. `entities` must be sorted hottest first. */
+/** Returns up to 8 entities with most load, skipping idle and recently moved ones. Pass `entities` busiest first. */
 export function hottestOf(entities: readonly EntityLoad[], wallNow: number): readonly EntityLoad[] {
   return entities.filter((one) => one.load > 0 && !isResting(one, wallNow)).slice(0, hottestCount)
 }
 
-/** Whether any member has room for one of the hottest entities, including those that moved too recently. */
+/**
+ * Whether another member has room for one of `own`'s busiest entities. A recently moved entity counts too, although it
+ * may not move yet: it will be movable within 10 minutes, so `own` is not stuck.
+ */
 export function canBeRelieved(
   { sides, means, wallNow }: Survey,
   own: Standing,
@@ -90,7 +93,8 @@ function loadWith(target: Standing, entity: EntityLoad, source: Standing): numbe
   return target.load + (entity.load * source.weight) / target.weight
 }
 
-/** Plans moves that reduce load (`relief`, `spread`): the hottest entities for which a target has room. */
+// Plans moves that lower the member's load, trying its busiest entities first. `spread` moves one entity; `relief` goes
+// on until the load is 2% lower. The search ends early once 8 entities have found no receiver with room.
 function shed(survey: Survey, motive: Motive, before: Parties, entities: readonly EntityLoad[]): readonly LoadMove[] {
   const moves: LoadMove[] = []
   let parties = before
@@ -106,7 +110,8 @@ function shed(survey: Survey, motive: Motive, before: Parties, entities: readonl
   return moves
 }
 
-/** Plans moves that halve a member's excess. For `bytes` it picks the busiest entities, for `entities` the idlest. */
+// Plans moves for a member with more bytes per second, or more entities, than its fair share. They remove up to half of
+// the surplus. For `bytes` the entities that send most go first; for `entities` those with the least load do.
 function correct(
   survey: Survey,
   measure: Measure,
@@ -136,13 +141,15 @@ function moveOf(survey: Survey, motive: Motive, { own, targets }: Parties, entit
   const cameFrom = reason === 'load' && survey.wallNow - Number(since) < noReturnMs ? lastMember : undefined
   const hasRoom = (target: Standing): boolean => fits(motive, entity, own, target, survey.means)
   const isOnward = (target: Standing): boolean => target.member !== cameFrom && hasRoom(target)
-  // Within an hour of a move, an entity may move back only if its owner is saturated and no other member has room.
+  // For an hour after a move for load, an entity does not go back to the member that it came from, so that it does not
+  // bounce between the two. The exception is when its owner is saturated and no other member has room for it.
   const mayReturn = motive === 'relief' && cameFrom !== undefined && !survey.sides.relief.targets.some(isOnward)
   const target = highest(targets.filter(mayReturn ? hasRoom : isOnward), (one) => preference(motive, entity, one))
   return target && { ...entity, to: target.member, motive }
 }
 
-/** Scores a receiver. `spread` ranks by the same hash as placement; other motives prefer the emptiest member. */
+// Scores a possible receiver; the highest score wins. `spread` uses the hash ranking that also places new entities. The
+// other motives prefer the member with the least load, or the fewest bytes or entities for its weight.
 function preference(motive: Motive, { entity }: EntityLoad, target: Standing): number {
   if (motive === 'spread') return rendezvousScore(hashOf(entity), hashOf(target.member), target.weight)
   return motive === 'relief' ? -target.load : -target[motive] / target.weight
@@ -158,7 +165,9 @@ function fits(motive: Motive, entity: EntityLoad, own: Standing, target: Standin
   }
   if (load < own.load - entity.load) return true
   if (motive !== 'relief') return false
-  // A saturated member may also move an entity to a member of greater weight, or one of two equally busy entities.
+  // The target would end up at least as loaded as `own`, which normally rules the move out. A saturated member may
+  // still move the entity in two cases: the target has a greater weight and stays below `own`'s present load, or the
+  // target keeps plenty of room and the entity causes at most about half of `own`'s load.
   const isToLarger = target.weight > own.weight && load < own.load
   return isToLarger || (load < roomyBelow && entity.load < aboutHalf * own.load)
 }

@@ -1,7 +1,8 @@
 /**
  * Chooses the member for an entity that has no owner, or whose owner leaves. All functions are pure.
  *
- * If two processes choose differently, a request is forwarded once more or a claim fails. There are never two owners.
+ * Processes need not agree on the choice, because only one claim in the log can win. A disagreement costs only an extra
+ * forward of the request, or a failed claim.
  */
 import { utilisationOf } from '../../format/fleet/load.js'
 import type { MemberRow } from '../../format/fleet/member.js'
@@ -12,8 +13,10 @@ import { hashOf, rendezvousScore } from './rendezvous.js'
 import { isAtCeiling } from './saturation.js'
 
 /**
- * - `load`: the less loaded of two members, picked by the entity's name and the weights.
- * - `count`: the member with the fewest entities for its weight.
+ * How the owner is chosen for an entity that has none:
+ * - `load`: a weighted hash of the entity's name ranks the members. The first is chosen, unless the second sends
+ *   clearly fewer bytes per second.
+ * - `count`: the member with the fewest entities for its weight, or the member that was asked if it is close to that.
  * - `here`: the member that was asked.
  */
 export type Placement = 'load' | 'count' | 'here'
@@ -29,7 +32,7 @@ export interface PlacementContext {
   readonly policy: Placement
   /** The member at which the request arrived. */
   readonly asked: MemberId
-  /** True if another process already chose `asked` for the entity. Choosing again could bounce the request back. */
+  /** True if `asked` was already chosen. It then wins if eligible, so that the request is not forwarded in circles. */
   readonly isNamed?: boolean
   /** Whether to exclude a member for a reason that the fleet's log does not show, such as an expired lease. */
   isOut(member: MemberId): boolean
@@ -39,17 +42,15 @@ export interface PlacementContext {
   readonly inFlight?: ReadonlyMap<MemberId, number>
 }
 
-/**
- * With `count`, the asked member takes the entity itself, which saves forwarding the request. It does not if it has
- * more than this many times the entities per weight of the emptiest member.
- */
+// With the `count` policy, the member that received the request takes the entity itself, which saves a forward. The
+// exception is a member with more than this many times the entities (per unit of weight) of the emptiest member.
 const maxAboveFewest = 1.5
-/** Mixed versions count as a deploy in progress only for this long after the last join. */
+/** If members run different program versions, a deploy is assumed to be running for this long after the last join. */
 export const longestDeployMs: number = 15 * 60_000
-/** A difference in bytes per second matters only above this fraction of the mean, and above `minByteGap`. */
+/** Balancing ignores differences in bytes per second below 20% of the mean (`minGap`) or 1 MiB (`minByteGap`). */
 export const minGap = 0.2
 export const minByteGap: number = 2 ** 20
-/** If all members are saturated, those within this margin of the lowest load share the new entities. */
+/** If all members are saturated, new entities go to those whose load exceeds the lowest by less than this. */
 const minLoadGap = 0.05
 
 export function placed(view: FleetView, entity: EntityName, context: PlacementContext): Candidate | undefined {
@@ -105,10 +106,9 @@ function eligibleIn(view: FleetView, context: PlacementContext): readonly Candid
   return withRoom.filter((one) => utilisation(one) < min + minLoadGap)
 }
 
-/**
- * During a deploy or a rollback, entities go to the version that joined last, so that each moves once. A member with
- * more entities per weight than the mean is not preferred, or the first new pod would get everything.
- */
+// During a deploy or rollback, narrows the candidates to members that run the same program version as the newest
+// member. The others are about to stop, so an entity placed on them would have to move again. Members with more
+// entities per weight than the mean are left out, because otherwise the first new pod would get every entity.
 function preferredVersion(view: FleetView, eligible: readonly Candidate[], wallNow: number): readonly Candidate[] {
   const newest = highest(eligible, ({ session }) => Number(session))
   if (newest === undefined || wallNow - (view.joinedAt.get(newest.member) ?? 0) > longestDeployMs) return eligible
@@ -124,7 +124,7 @@ function shareOf({ entities, row }: Candidate): number {
   return entities / row.weight
 }
 
-/** The candidate with the highest score. Ties go by name, because processes list members in different orders. */
+/** Returns the candidate with the highest score. Ties go to the lowest member id, so that all processes agree. */
 export function highest<T extends Pick<Candidate, 'member'>>(
   candidates: readonly T[],
   scoreOf: (candidate: T) => number,

@@ -1,4 +1,4 @@
-/** Decides at each tick whether a member hands off entities, and why. All functions are pure. */
+/** Decides every 5 s (one tick) whether a member hands off entities to balance load. All functions are pure. */
 import type { EntityName } from '../../format/fleet/names.js'
 import type { MemberId } from '../../format/names.js'
 import { afterMove, canBeRelieved, type EntityLoad, type LoadMove, movesFor } from './moves.js'
@@ -16,7 +16,7 @@ import {
 
 export interface Source {
   readonly member: MemberId
-  /** The member's movable entities, hottest first. Called only when the member has too much load. */
+  /** Returns the member's movable entities, busiest first. Called only if the member should give some away. */
   entities(): readonly EntityLoad[]
   /** Whether the handoff of an earlier plan is still running. */
   isInProgress?(move: LoadMove): boolean
@@ -25,14 +25,14 @@ export interface Source {
 /** The moves planned at one tick (every 5 s), and the state that the next tick needs. */
 export interface Plan {
   readonly moves: readonly LoadMove[]
-  /** Moves from earlier ticks that the members' published loads may not include yet. */
+  /** Moves of earlier ticks. Published loads lag behind them, so the planner adjusts the loads by these moves. */
   readonly earlierMoves: readonly LoadMove[]
   /** The member's busiest entity. Set only if the member is saturated and no other can take any of its entities. */
   readonly stranded: EntityName | undefined
-  /** For each motive, the number of consecutive ticks at which it applied but caused no move. */
+  /** For each reason to move, for how many ticks in a row it has applied. Moves need a minimum count, and reset it. */
   readonly streaks: Readonly<Record<Motive, number>>
   readonly members: number
-  /** Balancing pauses after a member has left. This is the remaining time of that pause, in ms. */
+  /** For how many more ms balancing is paused because a member has left. Saturated members ignore the pause. */
   readonly unsettledMs: number
 }
 
@@ -65,7 +65,8 @@ export function nextPlan(last: Plan, survey: Survey, source: Source): Plan {
     const parties = pending.reduce(afterMove, { own, targets: targetsFor(survey, motive, own) })
     if (parties.targets.length === 0 || !shouldGive(motive, parties.own, survey.means)) continue
     moves = movesFor(survey, motive, parties, source.entities())
-    // If nothing could move, retry as soon as the receivers rotate. A longer wait might always meet the same ones.
+    // If nothing could move, set the count back so that the next attempt comes within one turn (`ticksPerTurn`). Each
+    // turn gives this member different receivers. A longer wait could skip turns and meet the same ones every time.
     streaks[motive] = moves.length > 0 ? 0 : Math.max(ticksNeeded[motive] - ticksPerTurn, 0)
   }
   const isStuck = moves.length === 0 && pending.length === 0 && shouldGive('relief', own, survey.means)
@@ -74,7 +75,8 @@ export function nextPlan(last: Plan, survey: Survey, source: Source): Plan {
   return { moves, earlierMoves, stranded, streaks, members, unsettledMs }
 }
 
-/** The entity to blame for saturation. There is none if all are idle, because the load then comes from shards. */
+// Returns the busiest entity of a saturated member if no other member has room for any of its busy entities. Returns
+// undefined if all its entities are idle, because the load then has another cause, such as shards.
 function strandedOf(survey: Survey, own: Standing, entities: readonly EntityLoad[]): EntityName | undefined {
   const [hottest] = entities
   return hottest === undefined || hottest.load === 0 || canBeRelieved(survey, own, entities)

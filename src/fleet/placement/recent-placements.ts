@@ -1,18 +1,21 @@
-/** Remembers placements until the log shows them. Otherwise `count` would put many new entities on the same member. */
+/**
+ * Remembers the members chosen for new entities until their claims appear in the log. The `count` policy reads entity
+ * counts from the log, so without this it would send a whole burst of new entities to the same member.
+ */
 import type { EntityName } from '../../format/fleet/names.js'
 import type { MemberId } from '../../format/names.js'
 import { type FleetView, ownerOf } from '../log/fleet-view.js'
 import { type Candidate, type PlacementContext, placed } from './placement.js'
 
-/** A choice that has led to no claim in this time is forgotten. */
+/** A choice is forgotten if the log still shows no owner for the entity after this long. */
 const longestClaimMs = 5_000
 
 export class RecentPlacements {
-  /** The choices, oldest first. Their claims commit in roughly the same order. */
+  /** The member chosen for each entity, oldest choice first. Choices are forgotten in this order. */
   readonly #choices = new Map<EntityName, { readonly member: MemberId; readonly at: number }>()
   readonly #inFlight = new Map<MemberId, number>()
 
-  /** Like `placed`, but repeats an earlier choice for the same entity, so that no two members race to claim it. */
+  /** Chooses a member for a vacant entity. A recent choice is repeated, so that two members do not both claim it. */
   place(view: FleetView, entity: EntityName, context: PlacementContext): Candidate | undefined {
     if (context.policy !== 'count') return placed(view, entity, context)
     for (const [name, { at }] of this.#choices) {

@@ -1,4 +1,4 @@
-/** Weighted rendezvous hashing: all processes rank members alike, and a join or leave reorders no other members. */
+/** Weighted rendezvous hashing: every process computes the same ranking of the members for a given entity. */
 import { utf8 } from '../../format/bytes.js'
 import { keyPartition } from '../../format/partition.js'
 
@@ -13,7 +13,7 @@ export function rendezvousScore(entityHash: number, memberHash: number, weight: 
   return -weight / Math.log((mixed(entityHash ^ memberHash) + 0.5) / 2 ** 32)
 }
 
-/** The finalizer of MurmurHash3. Mixing two cached hashes is cheaper than hashing each pair of names. */
+/** Scrambles 32 bits (MurmurHash3's finalizer). Scrambling two XORed hashes is cheaper than hashing both names anew. */
 function mixed(bits: number): number {
   const once = Math.imul(bits ^ (bits >>> 16), 0x85ebca6b)
   const twice = Math.imul(once ^ (once >>> 13), 0xc2b2ae35)

@@ -3,11 +3,11 @@ import { type LoadRow, utilisationOf } from '../../format/fleet/load.js'
 
 /** The interval at which a member measures its load, publishes it, and plans moves. */
 export const tickMs = 5_000
-/** A send that has waited this long counts as a load of 1. */
+/** The wait of the oldest unsettled send is one measure of load. A wait of this length counts as full load (1). */
 export const longestSendMs = 120_000
 export const relievedBelow = 0.7
 const saturatedAbove = 0.85
-/** The weight of the newest sample in the moving average. Six ticks of full load saturate an idle member. */
+/** The newest sample's weight in the moving average of the load. An idle member saturates after 30 s of full load. */
 const smoothing = 0.3
 
 export interface Saturation {

@@ -5,7 +5,10 @@ import { type FleetView, loadOf } from '../log/fleet-view.js'
 import { joinedIn, longestDeployMs, minByteGap, minGap } from './placement.js'
 import { relievedBelow, tickMs } from './saturation.js'
 
-/** The reasons for a move, most urgent first. `PlannedMove.reason` explains each. */
+/**
+ * Why a member hands off entities, most urgent first: it is saturated (`relief`), it is busy while another is underused
+ * (`spread`), or it has far more than its share of the bytes per second (`bytes`) or of the entities (`entities`).
+ */
 export const motives = ['relief', 'spread', 'bytes', 'entities'] as const
 export type Motive = (typeof motives)[number]
 export type Measure = 'bytes' | 'entities'
@@ -27,7 +30,7 @@ export interface Survey {
   readonly wallNow: number
   readonly members: ReadonlyMap<MemberId, Standing>
   readonly means: Means
-  /** True unless a member has just joined or a deploy is in progress. */
+  /** False shortly after a member has joined, and during a deploy. Only saturated members hand off entities then. */
   readonly isSettled: boolean
   /** For each motive, the members that should hand off and those that can receive, sorted by when they joined. */
   readonly sides: Readonly<
@@ -35,14 +38,17 @@ export interface Survey {
   >
 }
 
-/** After a member has joined or left, loads are unreliable for this long. */
+/** After a member has joined or left, loads are still shifting, so only saturated members hand off for this long. */
 export const settlingMs = 30_000
 export const busyAbove = 0.5
-/** Relieving a saturated member never raises a target's load above this limit. */
+/** A saturated member hands off an entity only if the receiver's load (0 to 1) would stay within this limit. */
 export const fullAbove = 0.8
 const underusedBelow = 0.35
 const floors: Means = { bytes: minByteGap, entities: 500 }
-/** Members take turns at handing entities to a receiver. A turn outlasts the two ticks until its load shows a move. */
+/**
+ * Only one member at a time hands entities to a given receiver, for a turn of this many 5 s ticks. A move takes two
+ * ticks to show in the receiver's published load, so a turn of three lets the next member see its predecessor's move.
+ */
 export const ticksPerTurn = 3
 
 export function surveyOf(view: FleetView, wallNow: number, isOut: (member: MemberId) => boolean): Survey {
@@ -87,12 +93,15 @@ function canTake(motive: Motive, one: Standing, means: Means): boolean {
   return one.load <= busyAbove && excessOf(motive, one, means) < 0
 }
 
-/** How far the member is above the fleet's mean for its weight; negative if it is below. */
+/** How many more bytes per second or entities the member has than its share by weight; negative if it has fewer. */
 export function excessOf(measure: Measure, one: Standing, means: Means): number {
   return one[measure] - means[measure] * one.weight
 }
 
-/** The members to which `source` may hand entities now. Sources take turns, or together they would flood a new one. */
+/**
+ * Returns the members to which `source` may hand entities now. Each receiver is assigned to one source at a time, in
+ * rotation by the clock. Otherwise all busy members would pick the same idle member at once and overload it.
+ */
 export function targetsFor({ sides, wallNow }: Survey, motive: Motive, source: Standing): readonly Standing[] {
   const { sources, targets } = sides[motive]
   const rank = sources.indexOf(source)
