@@ -81,13 +81,12 @@ export class Fleet<State = undefined> implements AsyncDisposable {
   }
 
   /**
-   * Brings an HTTP request to the owner of the entity. Call it before anything reads the request's body. It needs no
-   * membership.
+   * Proxies an HTTP request to the entity's owner, unless this process is the owner. Call it before anything reads the
+   * request's body. It works without `join`. A request is sent again only if no other process has begun to handle it.
    *
-   * - False: this process is the owner. Serve the request. `open` gives the entity at once until `response` has closed.
-   * - True: the request was answered. The answer is the owner's, or 503 with `Retry-After` if nobody serves the entity
-   *   now, or 502 if the owner broke off, or 400 for a name that no entity can have. A request is sent again only if no
-   *   other process has begun with it.
+   * - False: this process is the owner, and you must respond. Until `response` closes, `open` succeeds without waiting.
+   * - True: do not respond, because `forward` has done so. It sent the owner's response, or 503 with `Retry-After` if
+   *   nobody serves the entity now, or 502 if the connection to the owner broke, or 400 for an invalid entity name.
    *
    * @throws what `start` threw; `CONFIG` if the body was read; `TOPIC`, `UNAUTHORIZED`.
    */
@@ -126,7 +125,7 @@ export class Fleet<State = undefined> implements AsyncDisposable {
     return entities.open(entity, options)
   }
 
-  /** Deletes an entity, such as a removed tenant: skips `finish` and removes its note. @throws as `open` */
+  /** Deletes an entity, such as a removed tenant, and its note. `finish` is not called. @throws what `open` throws */
   async forget(entity: string, options: AskOptions = {}): Promise<void> {
     await this.#client.ask(options, `forget('${entity}')`, async ({ signal }) => {
       const entities = await this.#participation.entities(signal)
@@ -135,15 +134,14 @@ export class Fleet<State = undefined> implements AsyncDisposable {
   }
 
   /**
-   * Serves the shards of a set, together with all processes that call this. Each process gets its fair share. `shards`
-   * is how many there are; the topics that they read must have as many partitions.
+   * Runs `work` for each shard that this process owns. A set is a fixed number (`shards`) of entities that are always
+   * served, shared among all processes that lead the set. Shard N reads partition N of topics with `shards` partitions.
    *
-   * Runs `work` for each shard of this process. A `work` that throws or returns early is started again after a
-   * back-off; other shards go on. Resolves when the signal aborts, after every `work` has settled, and when this
-   * process has left the fleet.
+   * A `work` that throws, or returns before its shard's signal aborts, is restarted after a back-off. The call resolves
+   * once `signal` has aborted and every `work` has settled. It also resolves if this process leaves the fleet.
    *
-   * @throws as `join`; `CONFIG` if `read` or `table` gets a bad argument, or finds another number of partitions when it
-   * is called.
+   * @throws what `join` throws; `CONFIG` if `shard.read` or `shard.table` is called with a bad argument, or with a
+   * topic whose partition count differs from `shards`.
    */
   async lead(
     set: string,
@@ -160,7 +158,10 @@ export class Fleet<State = undefined> implements AsyncDisposable {
     return this.#participation.health()
   }
 
-  /** Reports which member owns an entity or a shard, and why. @throws as `describe` of the client */
+  /**
+   * Reports which member owns an entity or a shard, and why it got it.
+   * @throws the signal's reason; `TRANSPORT` if Kafka is away; `TOPIC`, `UNAUTHORIZED`, `UNSUPPORTED`, `CLOSED`.
+   */
   async describe(entity: string, options: AskOptions = {}): Promise<EntityStatus> {
     const name = parseObservedName(this.#settings.fleet, entity)
     return await this.#client.ask(options, `describe('${entity}')`, (deadline) =>
@@ -203,7 +204,10 @@ export class Fleet<State = undefined> implements AsyncDisposable {
     return view === undefined ? [] : plannedMoves(view, members, this.#client.services.runtime.wallNow())
   }
 
-  /** Yields the status of the named (default: all owned) entities, then each change. A slow reader skips stale ones. */
+  /**
+   * Yields the current status of the named (default: all owned) entities, and then each change. If an entity changes
+   * several times before your loop asks for the next value, you get only its newest status.
+   */
   watch(
     entities?: string | readonly string[],
     options: { readonly signal?: AbortSignal | undefined } = {},
@@ -233,10 +237,11 @@ export class Fleet<State = undefined> implements AsyncDisposable {
   }
 
   /**
-   * Moves an entity to the member `to`, or to another one that placement names. With `force` it moves after 5 s even if
-   * `start` or `finish` hangs or fails. A shard can only be forced, without `to`. Resolves when the request is written.
+   * Asks the owner to hand an entity to the member `to`, or by default to one that placement chooses. Resolves when the
+   * request is written. With `force`, the entity moves after 5 s even if `start` or `finish` hangs or fails. To move a
+   * shard, you must set `force` and omit `to`.
    *
-   * @throws `CONFIG` for an entity without an owner, or a member that takes none; as `describe`.
+   * @throws `CONFIG` if the entity has no owner, or the target member accepts no entities; what `describe` throws.
    */
   async move(
     entity: string,

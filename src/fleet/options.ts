@@ -12,7 +12,7 @@ import type { Placement } from './placement/placement.js'
 import { originOf } from './routing/trail.js'
 
 export interface FleetOptions<State> {
-  /** The client to use. Its `leaseMs` is how long entities wait after a crash. Closing it leaves the fleet first. */
+  /** The client to use. If this process crashes, its entities wait for `leaseMs`. `client.close()` calls `leave`. */
   readonly client: CoordinationClient
   /** Processes that give the same name share their entities. A slash is not allowed. */
   readonly name: string
@@ -35,15 +35,18 @@ export interface FleetOptions<State> {
     | undefined
   /** An entity stays here for this time, in ms, after its last handle was closed. Default 30000. */
   readonly idleMs?: number | undefined
-  /** This member's part of the work, relative to the others. A member of weight 2 takes twice as much. Default 1. */
+  /** This member's share of the entities, relative to other members. Weight 2 takes twice as many as 1. Default 1. */
   readonly weight?: number | undefined
   /** Where this member runs, such as a zone. Shown to operators. */
   readonly location?: string | undefined
-  /** Your program's version. During a deploy, entities go to the version that joined last, so each moves once. */
+  /** Your program's version. In a deploy, entities prefer the version that joined last, to avoid a second move. */
   readonly version?: string | undefined
   /** How the member for an entity without an owner is chosen. Use one value in all processes. Default `load`. */
   readonly placement?: Placement | undefined
-  /** Your own measure of load, such as memory use, from 0 to 1. Called every 5 s. Above 0.85 means saturated. */
+  /**
+   * Returns how busy this process is by a measure of your own, such as memory use, from 0 to 1. It is called every 5 s.
+   * While the result stays above 0.85, the member counts as overloaded, and entities go to other members if possible.
+   */
   readonly load?: (() => number) | undefined
 }
 
@@ -102,7 +105,7 @@ export function fleetSettingsOf<State>(options: FleetOptions<State>): FleetSetti
   }
 }
 
-/** Checks options that consist of `signal` and booleans. @throws `CONFIG` */
+/** Throws `CONFIG` unless every option is in `known`, `signal` is an AbortSignal, and all others are booleans. */
 export function checkOptions(call: string, options: object, known: ReadonlySet<string>): void {
   checkNames(call, options, known)
   for (const [name, value] of Object.entries(options)) {
@@ -117,7 +120,7 @@ export function checkWeight(weight: unknown): void {
   }
 }
 
-/** Checks option names, and the types listed in `types`. Returns only `signal` and `timeoutMs`. @throws `CONFIG` */
+/** Throws `CONFIG` if an option has an unknown name or not the type in `types`. Returns `{ signal, timeoutMs }`. */
 export function askOptionsIn(
   call: string,
   options: AskOptions,

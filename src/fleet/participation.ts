@@ -25,22 +25,25 @@ export interface FleetHealth {
   /** For a readiness probe: this process is a member, and is neither drained nor leaving. It may own nothing yet. */
   readonly isReady: boolean
   /**
-   * For an alert: false if this member's lease has expired, or if its own work or a dead member's entities have waited
-   * for longer than a lease.
+   * For an alert: false if this member's lease has expired, if `unservedMs` exceeds `leaseMs`, or if a shard cannot
+   * read its partition properly. `problem` then gives the reason.
    */
   readonly isHealthy: boolean
-  /** The longest time, in ms, that an entity is now waiting for this process or a dead owner's eviction; or 0. */
+  /**
+   * The longest current wait of an entity, in ms, or 0. An entity waits while this process claims, starts or finishes
+   * it, while a shard's `work` keeps failing, and while its owner's lease has expired but nobody has evicted the owner.
+   */
   readonly unservedMs: number
   readonly problem?: string
 }
 
-/** Work that a member serves: its entities, or a set of shards. */
+/** What `leave` and `health` need from the manager of a member's entities, and from the manager of its shards. */
 export interface Workload {
   readonly longestWait: { readonly entity: string; readonly ms: number } | undefined
   /** A reason to report the member as unhealthy, other than a long wait. */
   readonly problem?: string | undefined
   terms?(): Iterable<TermControl>
-  /** Hands off everything, giving running work `graceMs` to stop. Resolves early if the signal aborts; never throws. */
+  /** Gives all entities or shards away. Their users get `graceMs` to stop. Resolves early on abort; never throws. */
   endAll(signal: AbortSignal, graceMs: number): Promise<void>
   close(): void
 }
@@ -50,7 +53,6 @@ export interface ActiveMembership<State> {
   readonly entities: Entities<State>
   readonly balancer: Balancer
   readonly reconciler: Reconciler
-  /** `leave` and `health` cover everything in this set. */
   readonly workloads: Set<Workload>
 }
 
@@ -91,7 +93,10 @@ export class Participation<State> {
     this.#source = source
   }
 
-  /** Waits up to `leaseMs` for a join in progress. After `leave`, the result refers callers to other members. */
+  /**
+   * Returns the object that opens this member's entities, after waiting up to `leaseMs` for a join in progress. After
+   * `leave` it returns the old object, whose `open` rejects with `NOT_OWNER` and names the member to ask instead.
+   */
   async entities(signal: AbortSignal | undefined): Promise<Entities<State>> {
     if (this.#membership !== undefined) return this.#membership.entities
     const { runtime, settings } = this.#client.services
@@ -110,10 +115,11 @@ export class Participation<State> {
     }
   }
 
-  /** Calls `Entities.hold`. Resolves with undefined if this process is not a member. */
+  /** Opens an entity for a routed HTTP request, and claims it if it has no owner. Undefined if not a fleet member. */
   async hold(entity: EntityName): Promise<OwnedEntity<State> | undefined> {
     if (this.#membership === undefined && this.#entry !== undefined) {
-      // Others route to this member as soon as they read its row, which may be before its own join has resolved.
+      // Other members send requests here as soon as they read this member's row in the log. That can be before `join`
+      // has resolved in this process, so wait for the join instead of turning the request away.
       const { runtime, settings } = this.#client.services
       const expiresAt = runtime.monotonicNow() + settings.requestTimeoutMs
       await withinTime(runtime, this.#entry.membership, { expiresAt }).catch(() => undefined)
@@ -121,7 +127,7 @@ export class Participation<State> {
     return await this.#membership?.entities.hold(entity, undefined)
   }
 
-  /** Makes this process a member, unless it already is. If `isJoined` is false, the member serves only shards. */
+  /** Makes this process a member, unless it is one. With `isJoined` false, a new member gets shards but no entities. */
   async enter(signal: AbortSignal | undefined, isJoined = false): Promise<ActiveMembership<State>> {
     signal?.throwIfAborted()
     const leaveCalls = this.#leaveCalls
@@ -217,7 +223,7 @@ export class Participation<State> {
     const { services } = this.#client
     const { runtime, diagnostics, settings } = services
     const { fleet, facts, hooks, idleMs, placement } = this.#settings
-    // An earlier `leave` that timed out may still be resigning the member's role.
+    // If an earlier `leave` timed out, the old membership may still be ending. Wait for that before starting a new one.
     await this.#lastMember?.leave(signal)
     await checkPermissions(services, fleet, { expiresAt: runtime.monotonicNow() + settings.requestTimeoutMs, signal })
     const log = await this.#source.create(signal)
@@ -255,7 +261,8 @@ export class Participation<State> {
     if (membership === undefined) return
     this.#leftEntities = membership.entities
     membership.balancer.stop()
-    // This queues the write that marks the member as draining. Handoffs queue behind it, so it need not be awaited.
+    // Queue the write that tells the others that this member is leaving. There is no need to await it: the writes that
+    // hand off entities enter the same queue, so they cannot overtake it.
     membership.reconciler.leave()
     await Promise.all([...membership.workloads].map((workload) => workload.endAll(deadline.forWork, deadline.graceMs)))
     await vacate(membership, deadline.forMembership)

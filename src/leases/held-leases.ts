@@ -1,6 +1,7 @@
 /**
- * The abort signals of the leases that one store holds. The holder counts the ttl from before it wrote the lease, and
- * other processes from when they read it. So a signal is due to abort before another owner can acquire the lease.
+ * Aborts the signal of each lease that a store holds when that lease ends. The holder counts the ttl from just before
+ * it wrote the lease. Other processes count it from a later moment, after the write. The holder's deadline therefore
+ * comes first, and its signal is due to abort before anybody else can acquire the lease.
  */
 import { coordinationError } from '../base/errors.js'
 import type { Runtime, Timer } from '../base/runtime.js'
@@ -25,7 +26,7 @@ const endings = {
 export class HeldLeases {
   readonly #runtime: Runtime
   readonly #holdings = new Map<string, Holding>()
-  /** Maps `rowName` to the epoch of each lease whose signal has aborted although the log still shows the lease. */
+  /** The epochs, by row name, of leases whose signal has aborted but which the log still shows. `renew` skips them. */
   readonly #stopped = new Map<string, bigint>()
 
   constructor(runtime: Runtime) {
@@ -57,7 +58,10 @@ export class HeldLeases {
     if (holding !== undefined && deadline < holding.deadline) this.#keepUntil(name, holding, deadline)
   }
 
-  /** Ends or shortens a held lease to match the log, where another process may write under the same owner name. */
+  /**
+   * Called when a lease's row changes in the log. Aborts the held lease if the row is gone or has another epoch. In the
+   * same epoch it can only shorten the lease: a process with the same owner name may have written a shorter ttl.
+   */
   noteRow(name: string, entry: Entry | undefined): void {
     if (entry?.kind === 'lease' && entry.epoch === this.#holdings.get(name)?.lease.epoch) this.limit(name, endOf(entry))
     else this.#end(name, 'TERM_ENDED')

@@ -9,7 +9,7 @@ export interface PartitionLease {
   readonly owner: string
   /** Rises with every change of owner. An external system can compare epochs to refuse an older owner's writes. */
   readonly epoch: bigint
-  /** The fields with the epoch as decimal text. */
+  /** Returns the fields for `JSON.stringify`, with the bigint `epoch` as a decimal string. */
   toJSON(): object
 }
 
@@ -19,11 +19,11 @@ export interface HeldLease extends PartitionLease {
   readonly signal: AbortSignal
 }
 
-/** A live node of a service. */
+/** A process that has registered with `heartbeat`, and whose ttl has not expired. */
 export interface ServiceMember {
   readonly node: string
   readonly address: string
-  /** The groups whose partitions the node takes. */
+  /** The lease groups in which this node wants partitions. `fairShare` gives it partitions of these groups only. */
   readonly groups: readonly string[]
 }
 

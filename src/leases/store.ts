@@ -20,11 +20,11 @@ export interface LeaseStoreOptions {
 }
 
 /**
- * Leases for frameworks that run the work themselves and bring their own names of owners and nodes.
+ * Stores leases on numbered partitions, and lists of live nodes, for frameworks that schedule their own tasks.
  *
- * A lease does not fence: two owners may overlap for a moment. Each call rejects with `TRANSPORT` while Kafka is away.
- * It may have taken effect then, and may be repeated. Other rejections are `CONFIG`, `UNAUTHORIZED`, `TOPIC`,
- * `UNSUPPORTED` and `CLOSED`.
+ * A lease blocks no writes, so an old and a new owner may both act for a moment. While Kafka is unreachable, calls
+ * reject with `TRANSPORT`; such a call may still have taken effect, and is safe to repeat. Other rejections are
+ * `CONFIG`, `UNAUTHORIZED`, `TOPIC`, `UNSUPPORTED` and `CLOSED`.
  */
 export class LeaseStore implements AsyncDisposable {
   readonly #client: ClientInternals
@@ -37,7 +37,7 @@ export class LeaseStore implements AsyncDisposable {
   readonly #unregister: () => void
   #closed: Promise<void> | undefined
 
-  /** Sends no request. @throws `CONFIG` */
+  /** Creates the store without contacting Kafka. @throws `CONFIG` for a bad option */
   constructor(options: LeaseStoreOptions) {
     checkStoreOptions(options)
     this.#client = internalsOf(options.client)
@@ -50,7 +50,10 @@ export class LeaseStore implements AsyncDisposable {
     this.#unregister = this.#client.onClose(this.#closeWithin)
   }
 
-  /** Takes a free or expired partition, or extends `owner`'s lease in the same epoch. Undefined if held by another. */
+  /**
+   * Leases a free or expired partition to `owner` for `ttlMs`. If `owner` already holds it, the lease is extended and
+   * keeps its epoch. Resolves with undefined if another owner holds it.
+   */
   async acquire(group: string, partition: number, owner: string, ttlMs: number): Promise<HeldLease | undefined> {
     checkIdentifiers({ group, owner })
     checkInteger('partition', partition, 0)
@@ -67,7 +70,7 @@ export class LeaseStore implements AsyncDisposable {
     })
   }
 
-  /** Extends the leases that the owner still holds, and returns them by partition. Up to 2,500 share a transaction. */
+  /** Extends the leases that `owner` still holds, up to 2,500 per transaction. Returns those, sorted by partition. */
   async renew(
     group: string,
     partitions: Iterable<number>,
@@ -80,7 +83,7 @@ export class LeaseStore implements AsyncDisposable {
     return await this.#call('renew', group, async (table, deadline) => {
       const spec = { owner, ttlMs, mayTake: false }
       const writes = keys.map((key) => this.#writeLease(table, key, spec, deadline))
-      // `close` waits for this call, so no write may outlast it.
+      // Wait for every write, even if one fails early. `close` waits only for this call, and would miss a later write.
       await Promise.allSettled(writes)
       const outcomes = await Promise.all(writes)
       return outcomes.filter((outcome) => typeof outcome === 'object').filter(({ signal }) => !signal.aborted)
@@ -106,7 +109,7 @@ export class LeaseStore implements AsyncDisposable {
     })
   }
 
-  /** The live leases, by partition. */
+  /** Lists the group's leases that have not expired, sorted by partition. */
   async owners(group: string): Promise<readonly PartitionLease[]> {
     checkIdentifiers({ group })
     const entries = await this.#call('owners', group, async (table) => table.liveIn(group))
@@ -133,7 +136,7 @@ export class LeaseStore implements AsyncDisposable {
     return member
   }
 
-  /** Removes the node at once. It keeps the leases that it has not released. */
+  /** Removes the node from the service's members at once. Its leases stay until they are released or expire. */
   async leave(service: string, node: string): Promise<void> {
     checkIdentifiers({ service, node })
     await this.#call('leave', service, (table, deadline) =>
@@ -141,7 +144,7 @@ export class LeaseStore implements AsyncDisposable {
     )
   }
 
-  /** The live members, by node. */
+  /** Lists the service's nodes whose last heartbeat has not expired, sorted by node name. */
   async members(service: string): Promise<readonly ServiceMember[]> {
     checkIdentifiers({ service })
     const entries = await this.#call('members', service, async (table) => table.liveIn(service))
@@ -162,7 +165,7 @@ export class LeaseStore implements AsyncDisposable {
     await this.close()
   }
 
-  /** Runs a call on the table of a group or service, which has been read to its end. */
+  /** Reads the log partition that stores the group or service `scope` to its end, then calls `work` with its rows. */
   async #call<T>(name: string, scope: string, work: (table: Table, deadline: Deadline) => Promise<T>): Promise<T> {
     return await this.#client.ask({ signal: this.#closing.signal }, `${name} of '${scope}'`, (deadline) => {
       const call = this.#tables.read(scope, deadline).then((table) => work(table, deadline))
@@ -171,7 +174,8 @@ export class LeaseStore implements AsyncDisposable {
     })
   }
 
-  /** Returns undefined if the owner may not write the lease, and `over` if the written lease has already ended. */
+  // Writes the lease for `owner`. Only with `mayTake` may it take a free partition. Returns undefined if nothing was
+  // written, and `over` if the lease was written but had expired or been replaced by the time that was confirmed.
   async #writeLease(
     table: Table,
     key: LeaseKey,
@@ -181,7 +185,8 @@ export class LeaseStore implements AsyncDisposable {
     const { runtime } = this.#client.services
     let sentAt = 0
     let epoch: bigint | undefined
-    // Never renew a lease whose signal has aborted: its work has stopped.
+    // `renew` must not extend a lease whose signal has aborted, because the user has stopped working on its partition.
+    // Only `acquire` (`mayTake`) may, since its caller gets a new signal and starts again.
     const mayHold = (entry: LeaseEntry): boolean => entry.owner === owner && (mayTake || !this.#held.isStopped(entry))
     const offset = await table.change(key, this.#user, deadline, (live) => {
       const isOwn = live?.kind === 'lease' && mayHold(live)
@@ -189,7 +194,8 @@ export class LeaseStore implements AsyncDisposable {
       epoch = isOwn ? live.epoch : undefined
       return () => {
         sentAt = runtime.monotonicNow()
-        // If the new ttl is shorter, apply it now: others will use it even if the answer to this commit is lost.
+        // If the new ttl ends the lease sooner, shorten the local deadline before writing. Other processes go by the
+        // new ttl once it is committed, even if this process never learns that the commit succeeded.
         this.#held.limit(rowName(key), sentAt + ttlMs)
         return encodeLeaseRow({ owner, epoch, ttlMs, writtenAt: wallNow(runtime) })
       }

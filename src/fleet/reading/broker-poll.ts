@@ -1,8 +1,8 @@
 /**
- * Keeps one Fetch in flight at a broker, for all feeds (partition buffers) that read from that broker and have room.
+ * Long-polls one broker with one Fetch request at a time, to fill the feeds (buffers) of the partitions that it leads.
  *
- * A feed cannot join a Fetch that is waiting at the broker. So `maxWaitMs` is short after a feed was added or became
- * full, and grows while nothing changes.
+ * A feed that is added, or has room again, must wait until the Fetch in flight returns. To keep that wait short,
+ * `maxWaitMs` is small just after a feed was added or became full. It grows while neither happens.
  */
 import { type Deferred, deferred } from '../../base/deferred.js'
 import { withSignal } from '../../base/linked-signal.js'
@@ -30,7 +30,8 @@ export class BrokerPoll {
   readonly #services: Services
   readonly #node: Node
   readonly #channel: Channel
-  /** The feeds, in the order of the next request. One that got records goes last, so that `maxBytes` starves none. */
+  // The feeds, in the order in which the next Fetch lists them. The broker fills its answer in that order until it
+  // reaches `maxBytes`. A feed that got records moves to the end, so that a busy partition cannot starve the others.
   readonly #polled = new Set<Polled>()
   #changedAt = 0
   #inFlight: { readonly waitsUntil: number; isCancelled: boolean } | undefined
@@ -43,9 +44,10 @@ export class BrokerPoll {
   }
 
   /**
-   * Fills the feed until the broker refuses its partition or its offset, and resolves with that answer.
+   * Keeps fetching into the feed until the broker reports an error or a truncated log for it. Resolves with that
+   * answer.
    *
-   * @throws the reason of the source's signal; why a request failed.
+   * @throws the abort reason of `feed.source.signal`; the error of a failed Fetch request.
    */
   async fill(feed: Feed, leaderEpoch: number, answered: Polled['answered']): Promise<CommittedPartition> {
     const polled = { feed, leaderEpoch, answered, refusal: deferred<CommittedPartition>() }
@@ -131,7 +133,7 @@ function keyOf(topic: string, partition: number): string {
   return `${topic} ${partition}`
 }
 
-/** Lists a topic more than once if needed, to keep the order of the feeds. */
+/** Groups only adjacent feeds by topic. Merging all feeds of a topic would change the order that the broker serves. */
 function topicsOf(wanted: Iterable<Polled>): ApiRequest<'FetchCommitted'>['topics'] {
   const topics: { topic: string; partitions: ApiRequest<'Fetch'>['partitions'][number][] }[] = []
   for (const { feed, leaderEpoch } of wanted) {

@@ -1,11 +1,11 @@
-/** Filters a read-committed Fetch answer: the broker sends aborted batches too, with a list of where they begin. */
+/** Drops aborted batches and transaction markers, which brokers include even in a read-committed Fetch answer. */
 import type { CommittedPartition, EncodedBatch } from '../../cluster/connection.js'
 
 export function committedBatches({
   batches,
   abortedTransactions,
 }: Pick<CommittedPartition, 'batches' | 'abortedTransactions'>): readonly EncodedBatch[] {
-  // The broker lists transactions in the order in which they ended.
+  // The broker lists aborted transactions by where they ended, but the scan below needs them by where they began.
   const latestFirst = [...abortedTransactions].sort((a, b) => Number(b.firstOffset - a.firstOffset))
   const aborting = new Set<bigint>()
   return batches.filter(({ lastOffset, producerId, transactional, control }) => {

@@ -1,8 +1,8 @@
 /**
- * Tracks a read loop's position in one partition against the group's committed offset.
+ * Tracks how far a `shard.read` loop has read one partition, and whether the user has committed that offset.
  *
- * The loop may commit its position itself only when the user has committed every message delivered so far. It must not
- * continue after a failed send, because the next offset would skip the messages of that send.
+ * The user commits offsets by passing them to `send`. The loop also commits by itself, but only while no delivered
+ * message is uncommitted. If a send fails, the loop must stop: committing a later offset would skip its messages.
  */
 import type { GroupOffsets } from '../../cluster/transaction.js'
 import type { GuardedOffsets } from '../../index.js'
@@ -43,7 +43,8 @@ export class Cursor {
     this.#isCommitDue = true
     const last = records.at(-1)
     if (last === undefined) return undefined
-    // The position is below the last message if the log was truncated or the topic recreated.
+    // Normally the user must commit the offset after the last message. But if the log was truncated or the topic was
+    // recreated, the feed has jumped back. The batch then carries that lower position, so only that can be expected.
     this.#owed = last.offset < this.feed.position ? last.offset + 1n : this.feed.position
     return { topic: this.feed.source.topic, messages: records.map(messageOf), offsets: this.#offsets }
   }

@@ -5,7 +5,7 @@ import { committedBatches } from './committed.js'
 import type { ReadRecord } from './messages.js'
 import { nameOf, type Source } from './source.js'
 
-/** One advance of the read position, to `to`. Transaction markers, aborted records and offset resets have no batch. */
+/** A buffer entry. Taking it moves the read position to `to`. Without a `batch`, it only moves the position. */
 interface Step {
   readonly batch?: EncodedBatch
   readonly to: bigint
@@ -14,7 +14,7 @@ interface Step {
 
 const fullBytes = 512 * 1024
 const isEnough = (bytes: number, records: number): boolean => bytes >= 1024 * 1024 || records >= 5_000
-/** Limits the steps that `#decodeAhead` scans after each fetch, as a slow reader may have many small batches. */
+// After each fetch, at most this many buffer entries are decoded in advance, so that a long buffer is cheap to scan.
 const maxStepsAhead = 100
 
 export class Feed {
@@ -94,7 +94,7 @@ export class Feed {
           if (records.length > 0) break
           throw this.#unreadableError(error, step.to)
         }
-        // The group's offset may lie within a batch.
+        // Brokers return whole batches, so the first one may hold records from before the offset that was asked for.
         for (const record of decoded.records) if (record.offset >= this.#position) records.push(record)
         bytes += decoded.bytes
         this.#bytes -= step.batch.bytes
@@ -106,7 +106,7 @@ export class Feed {
     return records
   }
 
-  /** Decodes the batches of the next `take` while the reader still waits for its previous commit. */
+  /** Decodes buffered batches in advance, so that decoding overlaps with the reader's wait for its previous commit. */
   async #decodeAhead(): Promise<void> {
     let bytes = 0
     let records = 0

@@ -1,4 +1,4 @@
-/** Keeps feeds filled: follows each partition's leader, and resets an offset that is no longer in the log. */
+/** Fetches each partition from its current leader into a feed (buffer). Resets offsets that have left the log. */
 import { sleep } from '../../base/runtime.js'
 import type { Services } from '../../client/internals.js'
 import type { Channel, CommittedPartition, Node } from '../../cluster/connection.js'
@@ -81,7 +81,8 @@ export class Fetcher {
     { lastStableOffset, highWatermark }: CommittedPartition,
     { fetchFrom, isFull, source }: Feed,
   ): Cause | undefined {
-    // Report no stall for a full feed: it does not fetch, so it would not see the transaction end.
+    // A reader is stalled if it has reached an open transaction. A full feed is never reported: it stops fetching, so
+    // no later answer would clear the report when the transaction ends.
     if (isFull || fetchFrom.offset < lastStableOffset || lastStableOffset >= highWatermark) return undefined
     return {
       reason: 'open-transaction',

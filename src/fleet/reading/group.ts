@@ -1,8 +1,8 @@
 /**
- * The consumer group that stores the offsets of shards. No member of the fleet joins it.
+ * The consumer group in which shards store their offsets. Shards commit offsets to it without joining it.
  *
- * Kafka would accept a shard's offsets even while ordinary consumers of the group read the same partition. So a shard
- * begins to read only when the group has no members.
+ * Kafka accepts these commits even while an ordinary consumer of the group reads the same partition, so both would
+ * process the same messages. To prevent that, a shard begins to read only when the group has no consumers.
  */
 import { coordinationError } from '../../base/errors.js'
 import { sleep } from '../../base/runtime.js'
@@ -25,7 +25,8 @@ export class Group {
   readonly #services: Services
   readonly #transactions: OldTransactions
   readonly #reserved = new Set<string>()
-  /** The next request, which callers share. One already in flight might miss the previous owner's last commit. */
+  // The offset lookup that will be sent next. All shards that ask before it is sent share it. A shard never uses a
+  // lookup already in flight, because that may have been answered before the shard's previous owner last committed.
   #nextRequest: { readonly partitions: Map<string, Set<number>>; readonly state: Promise<GroupState> } | undefined
   #lastRequest: Promise<unknown> = Promise.resolve()
 
@@ -85,7 +86,8 @@ export class Group {
     return state
   }
 
-  /** Checks for consumers before it fetches the offsets, because a consumer commits just before it leaves. */
+  // Checks for consumers first and fetches the offsets second. In the other order, a consumer could commit and leave
+  // between the two requests, and the offsets would be stale although the group looks empty.
   async #stateOf(wanted: ReadonlyMap<string, ReadonlySet<number>>): Promise<GroupState> {
     if (await this.hasConsumers()) return { hasConsumers: true, offsets: [] }
     const topics = [...wanted].map(([topic, partitions]) => ({ topic, partitions: [...partitions] }))

@@ -10,7 +10,7 @@ export interface Batch {
   readonly offsets: GuardedOffsets
 }
 
-/** A message in kafkajs's shape, so that the functions of a consumer take it as it is. */
+/** A message in the shape that kafkajs consumers get, so that existing message handlers accept it unchanged. */
 export interface ConsumedMessage {
   readonly key: Buffer | null
   readonly value: Buffer | null
@@ -34,7 +34,7 @@ export function messageOf({ key, value, headers, offset, timestamp }: ReadRecord
   }
 }
 
-/** Collects the headers in a `Map` first, because a header may be named `constructor` or `__proto__`. */
+// Uses a `Map`, because on a plain object the header names `constructor` and `__proto__` would hit inherited values.
 function headersOf(headers: ReadRecord['headers']): ConsumedMessage['headers'] {
   const named = new Map<string, Buffer | Buffer[]>()
   for (const [name, value] of headers) {

@@ -1,4 +1,4 @@
-/** State that a member's shard readers share, and a periodic check for new consumers and added partitions. */
+/** What all shard readers of a member share. Checks every 10 s if their groups got consumers or their topics grew. */
 import type { Timer } from '../../base/runtime.js'
 import type { Services } from '../../client/internals.js'
 import { Fetcher } from './fetcher.js'
@@ -62,7 +62,7 @@ export class Reading {
       this.#checkLater()
       const loops = [...this.#watched]
       const groups = [...new Set(loops.map(({ group }) => group))]
-      // Errors are ignored here, because the feeds already report an unreachable cluster.
+      // A failed check is ignored. If Kafka is unreachable, the fetches fail too, and they report it.
       void Promise.allSettled([this.#countPartitions(loops), ...groups.map((group) => checkForConsumers(group, loops))])
     })
   }

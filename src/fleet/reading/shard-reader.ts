@@ -20,12 +20,13 @@ export interface ReadShard {
   readonly shards: number
   /** When this signal aborts, every read throws its reason. */
   readonly signal: AbortSignal
-  /** Commits offsets without records. Like every send with offsets, it must call `noteSettled`. */
+  /** Commits offsets without records. The implementation must report the outcome to `ShardReader.noteSettled`. */
   commit(offsets: GuardedOffsets): Promise<unknown>
   sendsSettled(): Promise<unknown>
 }
 
-/** Kafka expires offsets after 7 days, so they are recommitted. The first delay is short, as a shard may move soon. */
+// By default Kafka deletes an offset 7 days after its commit, so an idle reader commits it again every day. The first
+// repeat comes after a minute, because a shard that changes owner more than once a day would otherwise never get one.
 const refreshMs = { first: 60_000, later: 24 * 60 * 60_000 }
 
 export class ShardReader {
@@ -40,7 +41,7 @@ export class ShardReader {
     this.#shard = shard
   }
 
-  /** Never returns. @throws the signal's reason; `CONFIG`; `TRANSACTION_ABORTED` after a failed send; Kafka's errors */
+  /** Yields batches until it throws: the signal's reason, `CONFIG`, `TRANSACTION_ABORTED` or an error from Kafka. */
   async *read(topics: readonly string[], groupId: string): AsyncGenerator<Batch> {
     const group = this.#reading.group(groupId)
     const { signal, end } = this.#scope()
@@ -74,7 +75,8 @@ export class ShardReader {
     const { signal, end } = this.#scope()
     try {
       const source = await this.#openSource(topic, signal)
-      // Read to the high watermark: the last stable offset may be below records that the last owner committed.
+      // `latest` is the end of the log, including open transactions. Stopping at the first open transaction instead
+      // could miss records that the shard's previous owner committed after that transaction began.
       const [first, last] = await Promise.all([
         offsetAt(services, source, 'earliest'),
         offsetAt(services, source, 'latest'),
@@ -133,7 +135,7 @@ export class ShardReader {
     // Await sends in flight, because they may change the group's offset or the table's content.
     await this.#shard.sendsSettled()
     signal.throwIfAborted()
-    // Asking for infinitely many partitions bypasses the cached count.
+    // A cached partition count is used only if it is at least the number given, so Infinity forces a fresh lookup.
     const counting = partitionCountOf(
       services,
       topic,
@@ -156,7 +158,8 @@ export class ShardReader {
     }
   }
 
-  /** Creates a signal for one `read` or `table` call. Its abort cleans up, even if the user abandons the loop. */
+  // Creates a signal that aborts when one `read` or `table` call ends, or when the shard's signal aborts. Cleanup
+  // listens to this signal, because a generator's `finally` never runs if the user just stops calling `next`.
   #scope(): { readonly signal: AbortSignal; readonly end: (reason?: Error) => void } {
     const ending = new AbortController()
     const { signal, unlink } = linkedSignal([this.#shard.signal, ending.signal])
@@ -178,7 +181,7 @@ export class ShardReader {
   }
 }
 
-/** Unwraps `UNAUTHORIZED`, so a missing permission gives the same error from a lookup or commit as from a fetch. */
+/** Lookups and commits wrap `UNAUTHORIZED` in `REFUSED`, and fetches do not. Unwraps it, so users see one code. */
 function throwAsReader(error: unknown): never {
   throw isCoordinationError(error, 'REFUSED') && isCoordinationError(error.cause, 'UNAUTHORIZED') ? error.cause : error
 }

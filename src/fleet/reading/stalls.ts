@@ -4,7 +4,7 @@ import type { DiagnosticMessages, Diagnostics } from '../../telemetry/diagnostic
 
 export interface Cause {
   readonly reason: DiagnosticMessages['shard-waiting']['reason']
-  /** Completes the sentence "Reading waits, because". Causes are compared by this text. */
+  /** The end of the warning "Reading waits, because ...". Two causes with the same text count as the same cause. */
   readonly text: string
   /** Fetches details for the warning. Never rejects. */
   readonly inquire?: () => Promise<string>
@@ -41,7 +41,7 @@ export class Stalls {
     return `Reading has waited for ${ms} ms, because ${oldest.cause.text}`
   }
 
-  /** Tracks one reader. When the reader ends, call the result with undefined to cancel its timer. */
+  /** Returns a reader's function for reporting stalls. Call it with undefined at the end, to cancel its timer. */
   track(shard: string, topic: string): NoteStall {
     let current: Stall | undefined
     const emit = ({ reason }: Cause, state: 'began' | 'ended'): void =>

@@ -2,7 +2,7 @@
 import { coordinationError } from '../../base/errors.js'
 import type { ReadRecord } from './messages.js'
 
-/** @throws `FORMAT` for a key that has a value and is not UTF-8: as text, different keys would become one. */
+/** @throws `FORMAT` if a key in the result is not UTF-8, because two such keys could decode to the same string. */
 export async function tableOf(
   batches: AsyncIterable<readonly ReadRecord[]>,
   partitionName: string,

@@ -15,7 +15,7 @@ export interface Target {
   readonly url: URL | undefined
 }
 
-/** Says that no process has begun to handle the request. Clients see `why`, so it names no member or address. */
+/** No member took the request, so a retry is safe. `why` goes to HTTP clients and must name no member or address. */
 export interface Unserved {
   readonly kind: 'unserved'
   readonly why: string
@@ -54,7 +54,8 @@ function placeOf(view: FleetView, entity: EntityName, context: RouteContext): Ta
   const target = context.placements.place(view, entity, {
     policy,
     asked: self,
-    // After one failed attempt, prefer this process as the new owner, so the caller waits for no second connection.
+    // `isNamed` makes this process take the unowned entity itself if it can. It does so if the previous process chose
+    // it, or if an attempt has already failed, because trying yet another member would keep the client waiting longer.
     isNamed: trail.named === sessionOf(view, self) || tried.length > 0,
     isOut: (member) => tried.includes(member) || context.isExpired(member) || isReported(member),
     wallNow,

@@ -8,7 +8,7 @@ export interface Exchange {
   readonly response: ServerResponse
 }
 
-/** The URL as the client sent it. Express and Fastify may rewrite `url`, and the owner would rewrite it again. */
+/** The URL before Express or Fastify rewrote it. Forwarding the rewritten one would make the owner rewrite it twice. */
 export function sentUrl(request: IncomingMessage & { readonly originalUrl?: string }): string {
   return request.originalUrl ?? request.url ?? '/'
 }
@@ -21,7 +21,8 @@ export function isOver({ request, response }: Exchange): boolean {
 /** Calls `callback`, possibly twice, when the response or connection closes. The exchange must not be over yet. */
 export function whenOver({ request, response }: Exchange, callback: () => void): void {
   response.once('close', callback)
-  // A pipelined response has no socket until its turn, and so emits no `close` if the connection closes.
+  // With HTTP pipelining, a response has no socket until the earlier responses on its connection are sent. Until then
+  // it emits no `close` when the client disconnects, so listen to the request's socket as well.
   if (response.socket === null) response.once('close', whenAborted(closingOf(request.socket), callback))
 }
 
@@ -36,7 +37,7 @@ function closingOf(socket: Socket): AbortSignal {
   return closing.signal
 }
 
-/** Sends a plain-text reply. If a response has begun, destroys it, so the client cannot take it for complete. */
+/** Sends a plain-text response. If headers were already sent, it cuts the connection so the client sees a failure. */
 export function reply(exchange: Exchange, status: number, sentence: string, headers: OutgoingHttpHeaders = {}): void {
   const { response } = exchange
   if (isOver(exchange)) return

@@ -6,7 +6,8 @@ import type { EntityName } from '../../format/fleet/names.js'
 import type { Hop, Router } from './router.js'
 import { noTrail, routeField, unreachableField } from './trail.js'
 
-/** Unlinks a request's signals when its response body is garbage-collected, since an unread body never ends. */
+// A request's abort listeners must stay while its response body can be read. The caller may never read the body to its
+// end, so the listeners are removed when the body is garbage-collected.
 const bodies = new FinalizationRegistry<() => void>((unlink) => unlink())
 
 export async function fetchFromOwner(
@@ -44,7 +45,8 @@ async function send(entity: EntityName, hop: Hop, path: string, init: RequestIni
     init.signal?.throwIfAborted()
     const cause = error === hop.silence?.reason ? error : networkFailureIn(error)
     if (!(cause instanceof Error)) throw error
-    // With `follow`, the failed connection may be to a redirect target, after the owner has handled the request.
+    // Only a failure to connect proves that the owner never saw the request. With `redirect: 'follow'` even that is no
+    // proof: the owner may have handled the request and redirected it to a host that cannot be reached.
     if (!isConnectFailure(cause) || redirect === 'follow') {
       const message = `The request for '${entity}' to ${origin} broke off: ${cause.message}. Its outcome is unknown, so it was not sent again`
       throw coordinationError('TRANSPORT', message, { retriable: false }, { cause })
@@ -57,7 +59,7 @@ async function send(entity: EntityName, hop: Hop, path: string, init: RequestIni
   }
 }
 
-/** `fetch` rejects with a TypeError both for bad arguments and for the network. */
+/** Returns the network error behind a rejection of `fetch`, or undefined if `fetch` rejected for a bad argument. */
 function networkFailureIn(error: unknown): Error | undefined {
   const cause = error instanceof Error ? error.cause : undefined
   if (!(cause instanceof Error)) return undefined

@@ -9,20 +9,20 @@ import type { Hop, Router } from './router.js'
 import { routeField, trailOf, withRoute } from './trail.js'
 
 export interface ForwardOptions {
-  /** Answers 307 with the owner's address instead of forwarding, for callers that can reach it. Default false. */
+  /** Redirect (307) to the owner instead of proxying. Use it only if clients can reach every member. Default false. */
   readonly redirect?: boolean | undefined
 }
 
 export interface Forwarder {
   readonly fleet: FleetName
   readonly router: Router
-  /** Keeps the entity on this member until `close`, claiming it if unowned. Undefined if this is not a member. */
+  /** Opens the entity, claiming it if unowned, and keeps it here until `close`. Undefined if not a fleet member. */
   hold(entity: EntityName): Promise<{ close(): Promise<void> } | undefined>
 }
 
 type Outcome = 'let-in' | 'answered'
 
-/** Error codes that mean that this process cannot serve the entity right now. Other errors are thrown to the app. */
+/** If opening the entity fails with one of these codes, `forward` routes again or replies 503. Others are rethrown. */
 const passingCodes = new Set([
   'NOT_OWNER',
   'TRANSPORT',
@@ -35,7 +35,7 @@ const passingCodes = new Set([
   'TRANSACTION_ABORTED',
 ])
 
-/** Resolves with whether the request was answered. */
+/** Resolves with false if this process owns the entity and the app must respond; with true if the app must not. */
 export async function forward(
   forwarder: Forwarder,
   name: string,
@@ -47,7 +47,8 @@ export async function forward(
   if (entity === undefined) return true
   const url = sentUrl(exchange.request)
   const { headers } = exchange.request
-  // Never redirect a request that was already forwarded: its client may be unable to reach the members.
+  // A request with the route header was passed on by another process. It is proxied even with `redirect`, because the
+  // redirect would go back to the original client, which may be unable to reach the members directly.
   const mayRedirect = redirect && url.startsWith('/') && headers[routeField] === undefined
   try {
     const delivery = await forwarder.router.deliver<Outcome>(entity, trailOf(url, headers), {

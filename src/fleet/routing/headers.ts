@@ -4,10 +4,12 @@ import type { Hop } from './router.js'
 import { routeField, unreachableField } from './trail.js'
 
 const hopByHop = ['connection', 'keep-alive', 'proxy-connection', 'te', 'trailer', 'upgrade']
-/** Request headers that are not copied. Node has answered `expect` already, and the last three are set anew. */
+// Request headers that are not copied to the owner. Node has already answered `expect` with 100 Continue, and
+// `requestHeaders` writes new values for the last three.
 const notInRequests = new Set([...hopByHop, 'expect', 'x-forwarded-for', routeField, unreachableField])
 const notInAnswers = new Set([...hopByHop, 'transfer-encoding'])
-/** Kept even if `Connection` lists them. Without `transfer-encoding` the owner would parse a body as a request. */
+// A proxy normally drops every header that the `Connection` header names, but these two are always kept. Without
+// `transfer-encoding`, the owner would not know that a body follows, and would parse the body as a further request.
 const essential = new Set(['host', 'transfer-encoding'])
 
 export function hasBody({ headers }: IncomingMessage): boolean {
@@ -21,7 +23,8 @@ export function requestHeaders(request: IncomingMessage, { url, route, unreachab
   forEachEndToEnd(request, notInRequests, (name, value) => list.push(name, value))
   if (unreachable !== '') list.push(unreachableField, unreachable)
   if (headers.host === undefined) list.push('host', url.host)
-  // Without a length, Node would send an empty chunked body, for which some servers demand a content type.
+  // Given no length, Node sends a POST or PUT without a body as an empty chunked body. Some servers then reject the
+  // request for lacking a content type. A length of 0 prevents the chunking.
   const isUnframed = !hasBody(request) && headers['content-length'] === undefined
   if (isUnframed && method !== 'GET' && method !== 'HEAD') list.push('content-length', '0')
   const earlier = headers['x-forwarded-for']
@@ -30,7 +33,7 @@ export function requestHeaders(request: IncomingMessage, { url, route, unreachab
   return list
 }
 
-/** Returns an object rather than a list, so that the owner's headers replace those that local middleware has set. */
+/** The owner's response headers, as an object: `writeHead` then overwrites same-named ones set by local middleware. */
 export function answerHeaders(answer: IncomingMessage): Record<string, string | string[]> {
   const headers: Record<string, string | string[]> = Object.create(null)
   forEachEndToEnd(answer, notInAnswers, (name, value) => {
@@ -53,6 +56,7 @@ function forEachEndToEnd(
     if (key === 'content-length') continue
     if (!leftOut.has(key) && (!listed.has(key) || essential.has(key))) take(name, rawHeaders[index + 1] ?? '')
   }
-  // The length goes last, because Node recodes a `Content-Disposition` that follows it.
+  // `content-length` goes last. Once Node has seen it, Node turns a `Content-Disposition` value into Latin-1 bytes and
+  // reads those back as UTF-8, which corrupts file names that are not ASCII.
   if (headers['content-length'] !== undefined) take('content-length', headers['content-length'])
 }

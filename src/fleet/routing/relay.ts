@@ -12,17 +12,16 @@ import { type Exchange, isOver, reply, sentUrl, whenOver } from './exchange.js'
 import { answerHeaders, hasBody, requestHeaders } from './headers.js'
 import type { Hop } from './router.js'
 
-/**
- * `timeout` limits both connecting and idle time. It is below the 5 s after which Node's servers close an idle
- * connection, because a request sent during that close has an unknown outcome. Idle sockets keep no process alive.
- */
+// `timeout` limits how long connecting may take, and how long a pooled connection may stay idle. Node's servers close
+// an idle connection after 5 s. A request sent at that moment would fail with an unknown outcome and could not be
+// retried, so this side closes first. Idle pooled sockets do not keep the process alive.
 const pooling = { keepAlive: true, timeout: 2_000 }
 const plain = { request: http.request, agent: new http.Agent(pooling), connected: 'connect' }
 const secure = { request: https.request, agent: new https.Agent(pooling), connected: 'secureConnect' }
 /** The limit on the owner's response headers: as much as browsers accept. Node's default is only 16 KiB. */
 const maxAnswerHeaderBytes = 256 * 1024
 
-/** Resolves with true when the exchange is over, and with false if connecting to the member failed. */
+/** True once the client got a response or disconnected. False if connecting failed: try another member then. */
 export function relay(exchange: Exchange, hop: Hop): Promise<boolean> {
   const { request } = exchange
   const { protocol, hostname, port } = hop.url
@@ -71,14 +70,15 @@ function passBack(answer: IncomingMessage, exchange: Exchange): void {
     response.writeHead(answer.statusCode ?? 502, answerHeaders(answer))
     stream(answer, response)
   } catch {
-    // This server has already responded, or Node refuses to send the owner's status or headers.
+    // `writeHead` throws if other code has already responded, or if the owner's status or headers are invalid.
     replyBroken(exchange)
   }
 }
 
 function stream(from: IncomingMessage, to: OutgoingMessage): void {
   if (from.headers['content-length'] === undefined) {
-    // Node reads headers as Latin-1, but `flushHeaders` writes them as UTF-8.
+    // Node decoded these headers as Latin-1, but `flushHeaders` would encode them as UTF-8 and so change every byte
+    // above 127. An empty Latin-1 write sends the headers first, with their original bytes.
     if (from.rawHeaders.some((text) => /[\x80-\xff]/.test(text))) to.write('', 'latin1')
     // Send the headers now, because the first chunk of a stream may come much later.
     to.flushHeaders()
@@ -87,9 +87,9 @@ function stream(from: IncomingMessage, to: OutgoingMessage): void {
   from.pipe(to)
 }
 
-/** The owner may respond before it has the whole body. Discard the rest, to keep the client's connection usable. */
+/** Ends the request to the owner. Discards any unread request body, which would block the client's next request. */
 function release(request: IncomingMessage, upstream: ClientRequest): void {
-  // `destroy` does not affect a connection that is already back in the pool.
+  // This cancels an unfinished request. A finished one has returned its connection to the pool, and that stays open.
   upstream.destroy()
   if (!request.readableEnded) request.unpipe(upstream).resume()
 }

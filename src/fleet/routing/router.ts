@@ -21,13 +21,16 @@ export interface Hop {
   /** The values of the headers `mandate-route` and `mandate-unreachable`. The second may be empty. */
   readonly route: string
   readonly unreachable: string
-  /** Aborts when the member that receives the request is presumed dead. */
+  /** Aborts when the target member's lease expires, or a lease after it has left. The request is then given up. */
   readonly silence: AbortSignal | undefined
   /** Logs why connecting to the member failed. The HTTP client never sees this error. */
   warnUnreachable(error: Error): void
 }
 
-/** Delivers a request. Both functions may resolve with undefined only if it is safe to try another member. */
+/**
+ * How to deliver a request, here or to another member. A function that resolves with undefined makes the router choose
+ * again, so it may do that only if nobody has begun to handle the request.
+ */
 export interface Carrier<T> {
   /** Serves the request locally. If omitted, this process is called over HTTP like any other member. */
   readonly here?: () => Promise<T | undefined>
@@ -56,7 +59,10 @@ export class Router {
     this.#policy = policy
   }
 
-  /** @throws what the carrier throws; the signal's reason; `CLOSED`, `TOPIC`, `UNAUTHORIZED`, `UNSUPPORTED`. */
+  /**
+   * Chooses members for the request until `carrier` delivers it to one. If none takes it, the result says why.
+   * @throws what `carrier` throws; the signal's reason; `CLOSED`, `TOPIC`, `UNAUTHORIZED`, `UNSUPPORTED`.
+   */
   async deliver<T>(entity: EntityName, trail: Trail, carrier: Carrier<T>, signal?: AbortSignal): Promise<Delivery<T>> {
     const { runtime, settings } = this.#client.services
     const self = settings.memberId
@@ -126,10 +132,9 @@ export class Router {
     }
   }
 
-  /**
-   * Reads the log to its current end, not to the position in the request's header, which anybody can forge and which
-   * may never be reached. Callers share reads, so a flood of requests keeps only one broker request in flight.
-   */
+  // Reads the fleet's log to its current end, to learn the newest owners. The log position in a request's route header
+  // is not used as the goal, because a client can forge one that the log never reaches. Concurrent callers share a
+  // read, so a flood of HTTP requests keeps only one broker request in flight.
   async #catchUp(log: FleetLog, signal: AbortSignal | undefined): Promise<void> {
     const { runtime } = this.#client.services
     this.#nextRead ??= this.#lastRead.then(() => {

@@ -1,7 +1,8 @@
 /**
- * A request's trail is the routing state from earlier hops. It travels in two headers, or in a redirect's query.
+ * A trail is what one process tells the next about a request that it passes on, in two headers or a redirect's query.
  *
- * Any client can forge a trail. So it names no address to call and decides no ownership, and invalid parts are ignored.
+ * Any client can forge a trail, so it is only a hint: it never supplies an address to connect to, and never overrides
+ * the owner in the log. Invalid parts are ignored.
  */
 import type { LogPosition } from '../log/fleet-log.js'
 
@@ -21,7 +22,7 @@ export interface Trail {
 
 export const noTrail: Trail = { hops: 0, unreachable: [] }
 
-/** `HOPS.SESSION.OFFSET.TOPIC-ID`, which needs no escapes in a header or a query. */
+/** A route is `HOPS.SESSION.OFFSET.TOPIC-ID`: a trail's `hops`, `named` and `position`. It needs no URL escaping. */
 const routePattern = /^([1-5])\.(\d{1,19})\.(\d{1,19})\.([\w-]{0,64})$/
 const routeInQuery = new RegExp(`[?&]${routeField}=([^&]*)$`)
 

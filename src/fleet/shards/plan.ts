@@ -16,7 +16,7 @@ export interface Participant {
 export interface Plan {
   /** The intended owner of each shard. Empty if this member's shard count differs from `inForce`. */
   readonly targets: readonly (MemberId | undefined)[]
-  /** The shard count that applies now. Members configured with another count must wait. */
+  /** The shard count that the set runs with now. A member that passed another count to `lead` gets no shards. */
   readonly inForce: number | undefined
   readonly isAnyOwned: boolean
 }
@@ -24,7 +24,7 @@ export interface Plan {
 export interface PlanContext {
   /** Whether to exclude a member for a reason that the fleet's log does not show, such as an expired lease. */
   isOut(member: MemberId): boolean
-  /** Whether a member has joined recently. Only then do mixed versions count as a deploy. */
+  /** Whether a member joined recently. If so, shards prefer members of the program version that joined last. */
   readonly isJoinRecent: boolean
 }
 
@@ -44,8 +44,8 @@ export function parseShardName(name: EntityName): { readonly set: string; readon
 }
 
 /**
- * Whether some shard's owner publishes a different shard count for the set. An owner that publishes no count is
- * included, because a member withdraws its count before its work on the shards has ended.
+ * Whether any shard of the set is owned by a member whose row does not list the set with `shards` shards. That includes
+ * a row without the set, because a stopping member removes the set from its row while its shards still run.
  */
 export function isOwnedUnderOtherNumber(view: FleetView, set: string, shards: number): boolean {
   return [...view.entities.newest.keys()].some((name) => {
@@ -63,7 +63,8 @@ export function planOf(
   const owners = names.map((name) => ownerOf(view, name)?.member)
   const owning = new Set(owners)
   const isAnyOwned = owners.some((owner) => owner !== undefined)
-  // Use the count of the owner that joined first, so that a restart with the old count cannot revert a deploy.
+  // While a deploy changes the shard count, members disagree on it. The longest-standing member that owns a shard
+  // decides. A process that restarts with the old count joins last, so it cannot switch the set back to that count.
   const inForce = (participants.find(({ member }) => owning.has(member)) ?? participants[0])?.shards
   if (inForce !== names.length) return { targets: [], inForce, isAnyOwned }
   const taking = participants.filter(

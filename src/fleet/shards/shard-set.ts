@@ -16,7 +16,7 @@ export interface SetDefinition {
 }
 
 const maxShards = 10_000
-/** If no shard of a set has an owner, claims wait this long, so that members that start together share the set. */
+/** If no shard has an owner yet, a member waits this long to claim, so the first to start does not take them all. */
 export const coldStartMs = 1_000
 
 export function defineSet(fleet: FleetName, name: string, shards: number, work: Work): SetDefinition {

@@ -1,4 +1,4 @@
-/** The handle for one call of the user's `work`. It closes with the call, so old work cannot write during a retry. */
+/** The `shard` object that the user's `work` gets. Each call gets a new one, so an ended call can no longer write. */
 import { badValueError } from '../../base/config-errors.js'
 import { isCoordinationError } from '../../base/errors.js'
 import { linkedSignal } from '../../base/linked-signal.js'
@@ -16,12 +16,12 @@ export interface Shard extends Ownership {
   /** The shard's number, from 0. `read` and `table` read the partition of this number. */
   readonly number: number
   /**
-   * Reads the shard's partition of each topic: committed messages only, from the group's offset on. A new group begins
-   * with the oldest message. The loop ends when the shard is to move; return then. The loop throws when the shard was
-   * lost.
+   * Yields the committed messages of the shard's partition of each topic, from the offset stored for `groupId`, or else
+   * from the oldest message. Reading waits while ordinary consumers are in that group. The loop ends when the shard is
+   * about to move; return from `work` then. It throws if this process has lost the shard.
    *
-   * The next batch comes when the shard's sends have settled. The loop throws instead if a send with its offsets has
-   * failed, and no later one has committed them. Reading waits while consumers of the same group run.
+   * The next batch comes only after the shard's sends have settled. If a `send` with a batch's offsets has failed and
+   * no later `send` has committed them, the loop throws instead, because reading on would skip that batch.
    */
   read(topics: string | readonly string[], options: { readonly groupId: string }): AsyncIterable<Batch>
   /**
@@ -77,7 +77,8 @@ export function openShard(term: ShardTerm): { readonly shard: Shard; close(reaso
       reader.noteSettled(offsets)
       return positions
     } catch (error) {
-      // Resending could duplicate the batch, so close the handle. The restarted work reads on from the group's offset.
+      // The batch may or may not be committed, so sending it again could duplicate it. Close the handle to prevent
+      // that. `work` is then restarted and reads from the group's stored offset, which is right in either case.
       if (isCoordinationError(error, 'COMMIT_UNKNOWN')) closed.abort(error)
       reader.noteSettled(offsets, { error })
       throw error
@@ -98,7 +99,8 @@ export function openShard(term: ShardTerm): { readonly shard: Shard; close(reaso
       return await sending.finally(() => sends.delete(sending))
     },
     async *read(topics, options) {
-      // The loop has already ended once for the move. Throw now, or work that keeps calling `read` would spin.
+      // When the shard begins to move, the read loop ends without an error. A later `read` must throw instead: if it
+      // also ended at once, a `work` that calls `read` in an endless loop would spin and never return.
       if (hasLoopEndedForMove) throw moving.reason
       try {
         for await (const batch of reader.read(listOfTopics(topics), groupIdIn(options))) {

@@ -21,7 +21,7 @@ import { parseShardName } from './plan.js'
 import { coldStartMs, type SetDefinition, ShardSet } from './shard-set.js'
 import { Worker } from './worker.js'
 
-/** Equal to `coldStartMs`, so that the first periodic round runs just when that wait ends. */
+// How often shards are compared with the plan. It equals the wait before first claims, so a check follows that wait.
 const roundIntervalMs = coldStartMs
 
 export class Shards {
@@ -30,7 +30,8 @@ export class Shards {
   readonly #reading: Reading
   readonly #terms: ServedEntities<void>
   readonly #sets = new Map<string, ShardSet>()
-  /** A worker stays here until its work has settled, which after a lost lease is later than the end of its term. */
+  // The worker that runs the user's `work`, by shard name. It stays here until `work` has settled, even if the shard
+  // was lost before. If this member gets the shard again, the new worker can then wait for the old one.
   readonly #workers = new Map<string, Worker>()
   readonly #moving = new Set<EntityName>()
   readonly #closed = new AbortController()
@@ -79,9 +80,9 @@ export class Shards {
   }
 
   /**
-   * Serves the set, and gives its shards away before it throws.
+   * Serves this member's shards of the set. It never resolves: it ends by giving the shards away and then throwing.
    *
-   * @throws the signal's reason; `CLOSED` when the member has left; `CONFIG`; why the membership has ended for good.
+   * @throws the signal's reason; `CLOSED` when the member has left; `CONFIG`; the error that ended the membership.
    */
   async lead(definition: SetDefinition, signal: AbortSignal | undefined): Promise<void> {
     const { name, shards } = definition
@@ -158,7 +159,8 @@ export class Shards {
     })
   }
 
-  /** Claims and hands off shards to match the plan. Runs on log changes, and each second as plans depend on time. */
+  // Claims and hands off shards to match the plan. It runs when the log changes, and also every second, because the
+  // plan can change without a new record, for example when a member's lease expires.
   #round(): void {
     this.#nextRound ??= this.#services.runtime.setTimer(roundIntervalMs, () => {
       this.#nextRound = undefined
@@ -190,7 +192,8 @@ export class Shards {
     await this.#workers.get(name)?.settled
     const { set, number } = this.#find(name)
     if (ownership.signal.aborted || this.#moving.has(name)) return
-    // Another member may hand over a shard before it has read that this member no longer serves the set.
+    // This member can be handed a shard that its own plan does not give it, for example by a member that has not yet
+    // read that this one stopped serving the set. Pass such a shard on without running `work`.
     if (set?.targetOf(number) !== this.#member.member) return this.#handOff([name])
     const { shards, work } = set.definition
     const worker = new Worker(

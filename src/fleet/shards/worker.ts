@@ -1,4 +1,4 @@
-/** Runs the user's work for one term of a shard, and again after each throw or early return. */
+/** Calls the user's `work` while this process owns a shard, and calls it again if it throws or returns too early. */
 import { coordinationError } from '../../base/errors.js'
 import { linkedSignal } from '../../base/linked-signal.js'
 import { sleep } from '../../base/runtime.js'
@@ -9,11 +9,11 @@ export type Work = (shard: Shard) => Promise<void>
 
 /** Multiplies the backoff that Kafka requests use, so that failed work restarts after 0.1 to 10 s. */
 const pauseFactor = 10
-/** A call of the work that runs this long resets the count of failures. */
+/** Once a restarted `work` has run this long, it counts as recovered, and the back-off starts from the beginning. */
 const recoveredMs = 10_000
 
 export class Worker {
-  /** Resolves when the work and its sends have settled for the last time. */
+  /** Resolves when the worker has stopped for good, and the last call of `work` and all its sends have settled. */
   readonly settled: Promise<void>
   readonly #term: ShardTerm
   readonly #moving = new AbortController()
@@ -29,14 +29,14 @@ export class Worker {
     this.settled = this.#run(work)
   }
 
-  /** For how long the work has failed again and again, in ms; 0 if it has not. */
+  /** How long `work` has kept failing, in ms, from its first failure to its latest restart; 0 if it has recovered. */
   get failingMs(): number {
     const now = this.#term.reading.services.runtime.monotonicNow()
     const { since = now, retriedAt = now } = this.#failures ?? {}
     return now - retriedAt < recoveredMs ? retriedAt - since : 0
   }
 
-  /** Ends the read loops and aborts the signal. `send` works until the work has returned. */
+  /** Aborts `shard.signal` and ends the `shard.read` loops. `shard.send` keeps working until `work` has returned. */
   stop(): void {
     const message = `The shard '${this.#term.ownership.name}' moves away from this process`
     this.#moving.abort(coordinationError('CLOSED', message, {}))
@@ -81,7 +81,7 @@ export class Worker {
   }
 }
 
-/** Node's functions wrap the reason of their signal in an `AbortError`. */
+/** Whether the error only reports the abort: it is the signal's reason, or Node's `AbortError` that wraps it. */
 function isStop(error: unknown, { reason }: AbortSignal): boolean {
   return error === reason || (error instanceof Error && error.cause === reason)
 }

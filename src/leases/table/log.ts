@@ -9,7 +9,7 @@ import { decoded, forgetBelow, type TakenRecord } from '../../table/rows.js'
 import { type TableRules, TableView } from '../../table/table-view.js'
 import { dateBy, type Entry, emptyStoreView, finishRead, rowName, type StoreView, takeStoreRecord } from './view.js'
 
-/** Both methods are called synchronously when records are read. */
+/** Tells a lease store of changes in the log. Both methods are called synchronously as the records are read. */
 export interface RowListener {
   /** Called when a row may have changed. `entry` is undefined if the row was deleted or cannot be decoded. */
   changed(name: string, entry: Entry | undefined): void
@@ -20,11 +20,14 @@ export interface RowListener {
 /** A row of this process whose transaction is being committed. */
 export interface OwnRow {
   readonly author: object | undefined
-  /** The row's offset, set once it is read as committed. A later row may replace it in the table in the same tick. */
+  /**
+   * Set to the row's offset when the log shows it committed. The writer learns of its success from this field, because
+   * in the table a later row of the same key may already have replaced the row.
+   */
   committedAt: bigint | undefined
 }
 
-/** Applies records to the in-memory table. It also estimates the age of rows, and recognises this process's own. */
+/** Applies records to the in-memory table, estimates how old the rows are, and marks those that this process wrote. */
 class StoreRules implements TableRules<StoreView, string> {
   readonly ownRows = new Map<bigint, OwnRow>()
   readonly #runtime: Runtime
@@ -69,7 +72,7 @@ class StoreRules implements TableRules<StoreView, string> {
 }
 
 export class StoreLog extends TableView<StoreView, string> {
-  /** This process's rows that are being committed, by offset. `Swaps` adds and removes them. */
+  /** The rows that this process is committing, by offset, so that they are recognised when read back from the log. */
   readonly ownRows: Map<bigint, OwnRow>
   readonly #rules: StoreRules
 
@@ -80,7 +83,7 @@ export class StoreLog extends TableView<StoreView, string> {
     this.#rules = rules
   }
 
-  /** Settles the age of rows written before this reader started, using the broker's timestamp of the last record. */
+  /** Estimates the age of rows that predate this reader one last time, by the newest record's broker timestamp. */
   settleAges(): void {
     this.#rules.date(this.view)
     this.view.undated.clear()

@@ -26,7 +26,8 @@ interface Swap extends OwnRow {
   toString(): string
 }
 
-/** State kept until no swap is pending. `Claims` shrinks its batches on conflicts, so each burst gets a new one. */
+// State shared by swaps that overlap in time, and dropped when none is pending. `claims` batches swaps into
+// transactions and shrinks the batches after conflicts. Dropping it lets later swaps start with full batches again.
 interface Burst {
   readonly claims: Claims<Swap, 'replaced'>
   readonly swaps: Set<Swap>
@@ -47,7 +48,8 @@ export class Swaps {
 
   /**
    * Replaces the key's current row, and resolves with the new row's offset, or with undefined if another process
-   * replaced it first. The caller must run only one swap of a key at a time. Throws as `Claims.claim`.
+   * replaced it first. The caller must run only one swap of a key at a time.
+   * @throws the signal's reason; `TRANSPORT` at the deadline; `COMMIT_UNKNOWN`; the error of a failed transaction.
    */
   async swap(
     key: StoreKey,
@@ -114,7 +116,8 @@ export class Swaps {
     return burst
   }
 
-  /** Aborts stalled transactions that block a swap. The broker would abort them only up to 10 s after their timeout. */
+  // A swap must wait while another process has an uncommitted row of the same key. If that lasts for half a request
+  // timeout, this loop aborts the other transaction. The broker would do so only up to 10 s after it has timed out.
   async #clearTheWay({ swaps, over: { signal } }: Burst): Promise<void> {
     const { runtime, settings, diagnostics } = this.#services
     const patienceMs = settings.requestTimeoutMs / 2

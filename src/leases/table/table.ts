@@ -12,7 +12,7 @@ import { Swaps, type ValueMaker } from './swaps.js'
 import { type Entry, endOf, entriesOf, hasDoubt, rowName } from './view.js'
 import type { Writer } from './writer.js'
 
-/** A row that cannot be decoded, such as one of a later version, never expires. */
+/** A row that has not expired. One that cannot be decoded, say from a newer release, always counts as not expired. */
 export type LiveRow = Entry | { readonly kind: 'unreadable' }
 
 /** Returns the replacement for a row, or undefined to keep it. Called again if the row changes meanwhile. */
@@ -47,7 +47,7 @@ export class Table {
     this.#swaps = new Swaps(services, log, writer)
   }
 
-  /** Reads to the log's current end. Callers share the next request, but never one that is already in flight. */
+  /** Reads the log to its end. Callers share the next read, not one in flight, which could miss the newest writes. */
   read(deadline: Deadline): Promise<void> {
     return this.#repeat(deadline, () => {
       this.#nextRead ??= this.#lastRead.then(() => {
@@ -65,13 +65,16 @@ export class Table {
     return this.#services.runtime.monotonicNow() < endOf(newest.row) ? newest.row : undefined
   }
 
-  /** The live rows of the group and of the service with this name. */
+  /** The unexpired leases of the group named `scope`, and the unexpired nodes of the service named `scope`. */
   liveIn(scope: string): readonly Entry[] {
     const now = this.#services.runtime.monotonicNow()
     return [...(this.#log.view.scopes.get(scope) ?? [])].filter((entry) => now < endOf(entry))
   }
 
-  /** Resolves with the new row's offset, or undefined if `decide` kept the row. A row's changes run in call order. */
+  /**
+   * Replaces the key's row with the value that `decide` chooses. Changes of one key run in the order of the calls.
+   * Resolves with the new row's offset, or with undefined if `decide` chose to keep the row.
+   */
   async change(
     key: StoreKey,
     author: object | undefined,
@@ -96,7 +99,10 @@ export class Table {
     }
   }
 
-  /** Deletes the rows that `author` wrote last. Also awaits the sweep, or a short-lived process would finish none. */
+  /**
+   * Deletes the rows whose newest version `author` wrote. It also waits for a running cleanup of expired rows, because
+   * a short-lived process would otherwise always close before its cleanup completes.
+   */
   async removeRowsOf(author: object, deadline: Deadline): Promise<void> {
     const own = entriesOf(this.#log.view).filter((entry) => entry.author === author)
     await this.#remove(own, deadline)
@@ -125,13 +131,14 @@ export class Table {
     try {
       await this.#appendPadding()
     } catch (error) {
-      // A client without write permission estimates the age of rows from the records of others.
+      // Without write permission, go on: the ages are then estimated from the newest record that others have written.
       if (!isCoordinationError(error, 'UNAUTHORIZED')) throw error
     }
     this.#log.settleAges()
   }
 
-  /** Appends a meaningless record to learn the broker's current time, since a quiet log has no recent one. */
+  // Writes a dummy record and reads it back, because its timestamp tells the broker's current time. The age of old rows
+  // is measured against that time, and a quiet log has no recent record that would tell it.
   async #appendPadding(): Promise<void> {
     const { topic, partition } = this.#log
     const written = await this.#writer.transact(async (transaction, deadline) => {
@@ -162,10 +169,8 @@ export class Table {
     )
   }
 
-  /**
-   * Retries a step until the deadline. That is safe after `COMMIT_UNKNOWN` too, because the next swap is checked only
-   * after the earlier transaction has ended.
-   */
+  // Retries a step until the deadline, also after `COMMIT_UNKNOWN`. That is safe because the retry compares rows only
+  // after the transaction in doubt has ended, so it sees whether the first attempt was committed.
   async #repeat<T>(deadline: Deadline, step: () => Promise<T>): Promise<T> {
     const { runtime } = this.#services
     for (let attempt = 0; ; attempt++) {
@@ -174,7 +179,7 @@ export class Table {
       } catch (cause) {
         if (!isCoordinationError(cause)) throw cause
         if (cause.code !== 'COMMIT_UNKNOWN' && !(cause.code === 'TRANSPORT' && cause.retriable)) throw cause
-        // Steps that failed together pause together, so that they share a transaction again.
+        // All steps that fail now wait on one timer, so that they retry at the same moment and share one transaction.
         this.#pause ??= sleep(runtime, backoffMs(runtime, attempt), this.#writer.deadline().signal).finally(() => {
           this.#pause = undefined
         })

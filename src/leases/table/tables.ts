@@ -30,14 +30,14 @@ export class Tables {
     const spec = (): TopicSpec => fleetTopicSpec(services.settings, true)
     const open = async (): Promise<Follower> => {
       const follower = await services.follow(spec(), 'fleet /leases', this.#writer.deadline())
-      // The last store may have closed meanwhile.
+      // If the last store closed during the `await`, it could not close this log reader yet, so close it here.
       if (this.#closed.signal.aborted) follower.close()
       return follower
     }
     this.#topic = new LazyTopic({ ...services.transactions, topic: () => spec().topic, open })
   }
 
-  /** The tables of a client. They stay open until the last user has detached. */
+  /** Registers a lease store and returns its client's shared tables, which stay open until every store has detached. */
   static attach(services: Services, user: RowListener): Tables {
     const tables = tablesOfClients.get(services) ?? new Tables(services)
     tablesOfClients.set(services, tables)

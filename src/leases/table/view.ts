@@ -14,7 +14,7 @@ import { emptyRows, type MutableRows, takeRow } from '../../table/rows.js'
 interface Received {
   readonly offset: bigint
   readonly appendTime: bigint | undefined
-  /** The monotonic time from which the ttl counts. Corrections only ever make it earlier. */
+  /** The local monotonic time from which the row's ttl counts. It moves earlier if the row is found to be older. */
   seenAt: number
   /** The `LeaseStore` that wrote the row, if it is one of this process. */
   author: object | undefined
@@ -28,7 +28,10 @@ export interface StoreView {
   readonly rows: MutableRows<string, Entry>
   /** The readable rows of each group and service. */
   readonly scopes: Map<string, Set<Entry>>
-  /** Maps each row written before this reader started to its writer's timestamp, converted to local monotonic ms. */
+  /**
+   * The rows whose age is not settled, because they were written before this process began to read. Each maps to when
+   * it was written according to the writer's wall clock, converted to this process's monotonic time.
+   */
   readonly undated: Map<Entry, number>
 }
 
@@ -87,7 +90,10 @@ function entryOf(
   return Object.assign(received, key, row, { epoch: row.epoch ?? offset })
 }
 
-/** Completes a view after the partition was read in full. Rows that `earlier` also had keep their age and author. */
+/**
+ * Call it when the partition has been read from its start into `view`. Rows that the previous view, `earlier`, also had
+ * keep their age and author. Rows whose age is not settled are added to `view.undated`.
+ */
 export function finishRead(view: StoreView, earlier: StoreView, now: Instant): void {
   for (const entry of entriesOf(view)) {
     const known = earlier.rows.newest.get(rowName(entry))?.row
@@ -100,10 +106,13 @@ export function finishRead(view: StoreView, earlier: StoreView, now: Instant): v
   }
 }
 
-/** Wall clocks and append times count whole milliseconds. */
+/** Added to an estimated write time, because timestamps are whole ms and rounding must not end a lease early. */
 const roundingMs = 1
 
-/** Ages the `undated` rows by the smaller of two estimates: from the wall clocks, and from brokers' timestamps. */
+/**
+ * Moves `seenAt` of each row of unknown age back to when it was written. One estimate of that time comes from the
+ * writer's wall clock, one from the broker's timestamps on the row and on the given record. The later one is used.
+ */
 export function dateBy({ undated }: StoreView, { receivedAt, appendTime }: SettledRecord): void {
   for (const [entry, byWallClocks] of undated) {
     if (appendTime === undefined || entry.appendTime === undefined) continue
@@ -112,7 +121,10 @@ export function dateBy({ undated }: StoreView, { receivedAt, appendTime }: Settl
   }
 }
 
-/** Whether a row has expired by the wall clocks but still counts as live. A fresh broker timestamp would settle it. */
+/**
+ * Whether some row of unknown age has expired by its writer's wall clock, but not yet by the broker's timestamps. The
+ * newest broker timestamp may just be old, so the caller should get a fresh one.
+ */
 export function hasDoubt({ undated }: StoreView, now: number): boolean {
   for (const [entry, byWallClocks] of undated) if (byWallClocks + entry.ttlMs <= now && now < endOf(entry)) return true
   return false

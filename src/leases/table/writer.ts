@@ -1,8 +1,8 @@
 /**
  * Runs the transactions of a client's lease stores one at a time, under the transactional id `/leases/MEMBER`.
  *
- * No lease depends on the producer epoch of that id. So the writer bumps the epoch whenever an outcome is unknown, and
- * another process may bump it to abort a transaction that blocks its own.
+ * Bumping that id's producer epoch ends its open transaction, but no lease, because leases are only rows in the log. So
+ * the writer bumps it whenever an outcome is unknown, and another process may bump it to abort a blocking transaction.
  */
 import { coordinationError, isPermanent } from '../../base/errors.js'
 import { sleep, wallNow } from '../../base/runtime.js'
@@ -47,7 +47,7 @@ export class Writer {
     return { key, value, headers: this.#headers, timestamp: wallNow(this.#services.runtime) }
   }
 
-  /** Returns a new deadline for a step that several callers share, to which no single caller's deadline applies. */
+  /** A fresh deadline for a step that several callers share, so that one caller's timeout cannot fail the others. */
   deadline(): Deadline {
     const expiresAt = this.#services.runtime.monotonicNow() + this.#timeoutMs
     return { expiresAt, answersUntil: Number.POSITIVE_INFINITY, signal: this.#closed }
@@ -100,7 +100,8 @@ export class Writer {
     return result
   }
 
-  /** Bumps the producer epoch twice, to get an epoch that no earlier process with this member id can hold. */
+  // Gets a new producer epoch, which fences earlier processes with this member id. It bumps twice, because Kafka can
+  // hand out the next epoch when a transaction ends, so an earlier process may hold the result of the first bump.
   #mint(deadline: Deadline): Promise<ProducerEpoch> {
     const id = this.transactionalId
     return this.#afterLookup(id, deadline, async (turn) => {
@@ -133,9 +134,10 @@ export class Writer {
     if (reason.kind === 'commit-unknown')
       return coordinationError('COMMIT_UNKNOWN', message, { role: this.transactionalId }, { cause })
     const [refusal] = reason.kind === 'refused' ? reason.refusals : []
-    // All but permanent failures are retriable: a new epoch helps even if the coordinator forgot the transaction.
+    // No partition refused the write. Unless the cause is permanent, report a retriable error: the retry gets a new
+    // producer epoch, which works even if the transaction coordinator no longer knows the old one.
     if (refusal === undefined) return isPermanent(cause) ? cause : transportError(error)
-    // A broker may not have heard yet of a topic that was made just now.
+    // Retry on "unknown topic" too, because a broker may not have heard yet of a topic that was just created.
     if (isUnknownTopic(refusal.kafkaCode)) return transportError(error)
     return refusalError('Produce', refusal.kafkaCode, { operation: 'Write', resource: `topic '${refusal.topic}'` })
   }
