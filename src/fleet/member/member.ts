@@ -299,7 +299,7 @@ export class Member implements Membership {
     await this.#terms.run((roleTerm) => transactRows(this.#place, roleTerm, { records }))
   }
 
-  /** Runs after each new token. Continues the membership if the log still shows it, and otherwise joins anew. */
+  /** Runs whenever this member wins its role. Continues the membership if the log still shows it, or joins anew. */
   async #beginSession(roleTerm: Term): Promise<void> {
     const { runtime, settings } = this.#client.services
     const deadline = { expiresAt: runtime.monotonicNow() + 2 * settings.requestTimeoutMs, signal: roleTerm.signal }

@@ -26,7 +26,7 @@ export type Entry = LeaseEntry | NodeEntry
 
 export interface StoreView {
   readonly rows: MutableRows<string, Entry>
-  /** The readable rows of each group and service. */
+  /** The decoded rows, by the name of the lease group or service that they belong to. */
   readonly scopes: Map<string, Set<Entry>>
   /**
    * The rows whose age is not settled, because they were written before this process began to read. Each maps to when
