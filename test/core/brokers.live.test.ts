@@ -20,7 +20,7 @@ import {
 import type { RawRecord } from '../support/raw-log.js'
 import { readCommittedLog } from '../support/raw-log.js'
 import type { Told } from './steady-writer.js'
-import { endsOf, findings, findingsOf, SteadyWriter } from './steady-writer.js'
+import { endsOf, findings, findingsOf, firstWritesMs, SteadyWriter } from './steady-writer.js'
 
 /**
  * Brokers that are taken for dead sooner than by default, so that a crash takes seconds here. A coordinator waits for a broker that
@@ -312,7 +312,7 @@ describe.each(kindsByTurn({ nodes: 3 }))('$name', ({ kind }) => {
       await placedTopic(bootstrap, commands, [ledBy(1)])
       const role = freshName('moved')
       const writer = new SteadyWriter(leader, role, commands)
-      await writer.goesOn(5, 30_000)
+      await writer.goesOn(5, firstWritesMs)
       const began = performance.now()
       const leadersSeen: string[] = []
       for (let move = 0; move < moves; move++) {

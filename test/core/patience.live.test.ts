@@ -15,7 +15,7 @@ import {
   placedTopic,
   transactionState,
 } from '../support/placement.js'
-import { findingsOf, SteadyWriter } from './steady-writer.js'
+import { findingsOf, firstWritesMs, SteadyWriter } from './steady-writer.js'
 
 /** Kafka's default is 9 s. This leaves a busy machine as much again before a request of 12 s is given up. */
 const overrides = { 'broker.session.timeout.ms': '7000', 'broker.heartbeat.interval.ms': '500' }
@@ -42,7 +42,7 @@ describe.each(kindsByTurn({ nodes: 3 }))('$name', ({ kind }) => {
         await placedTopic(bootstrap, commands, [[...others, node.id]])
         writers.push(new SteadyWriter(client, role, commands))
       }
-      await Promise.all(writers.map((writer) => writer.goesOn(5, 30_000)))
+      await Promise.all(writers.map((writer) => writer.goesOn(5, firstWritesMs)))
       const killedAt = performance.now()
       await node.kill()
       await Promise.all(writers.map((writer) => writer.goesOn(5, 60_000)))

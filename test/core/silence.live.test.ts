@@ -14,7 +14,7 @@ import { describeRoles } from '../support/lookup.js'
 import { coordinatorPartition, leadersOf, placedTopic, transactionState } from '../support/placement.js'
 import { readCommittedLog } from '../support/raw-log.js'
 import { untilWaiting } from '../support/roster.js'
-import { endsOf, findingsOf, SteadyWriter } from './steady-writer.js'
+import { endsOf, findingsOf, firstWritesMs, SteadyWriter } from './steady-writer.js'
 
 const lease = { leaseMs: 5_000, renewIntervalMs: 500, staggerMs: 250, requestTimeoutMs: 3_000 }
 /** What the end of a term, or a rejection, may take past its instant on a busy machine; what heeds no deadline takes for ever. */
@@ -302,7 +302,7 @@ async function oneLinkGone({ bootstrap }: SharedCluster, fault: Fault): Promise<
     await placedTopic(bootstrap, commands, [ledBy(other)])
     writers.push(new SteadyWriter(leader, role, commands))
   }
-  await Promise.all(writers.map((writer) => writer.goesOn(5, 30_000)))
+  await Promise.all(writers.map((writer) => writer.goesOn(5, firstWritesMs)))
   const address = bootstrap[gone - 1] ?? ''
   const lift = disturb(proxy, fault, address)
   const goneAt = performance.now()

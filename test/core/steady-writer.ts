@@ -10,6 +10,9 @@ import { isCoordinationError } from '../../src/index.js'
 import { codeOf } from '../support/code-of.js'
 import { headerText, type RawRecord, readCommittedLog } from '../support/raw-log.js'
 
+/** The wait for a writer's first writes judges nothing: it includes the start of brokers on a busy machine. */
+export const firstWritesMs = 180_000
+
 /** What a caller was told of one write. */
 export interface Told {
   readonly value: string
