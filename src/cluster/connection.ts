@@ -273,6 +273,8 @@ export interface ApiTable {
         readonly partitions: readonly {
           readonly partition: number
           readonly offset: bigint
+          /** Of the record before `offset`, so that a later reader notices a log that was cut (KIP-320). Default -1. */
+          readonly leaderEpoch?: number
           readonly metadata: string | null
         }[]
       }[]
@@ -327,7 +329,11 @@ export interface ApiTable {
       readonly errorCode: number
       readonly topics: readonly {
         readonly topic: string
-        readonly partitions: readonly (PartitionError & { readonly offset: bigint; readonly metadata: string | null })[]
+        readonly partitions: readonly (PartitionError & {
+          readonly offset: bigint
+          readonly leaderEpoch?: number
+          readonly metadata: string | null
+        })[]
       }[]
     }
   }
@@ -343,7 +349,8 @@ export interface ApiTable {
       readonly partitions: readonly {
         readonly partition: number
         readonly currentLeaderEpoch: number
-        readonly at: 'earliest' | 'latest'
+        /** A time, in ms since 1970, asks for the first record at or after it. The offset is -1 if there is none. */
+        readonly at: 'earliest' | 'latest' | bigint
       }[]
     }
     response: {
