@@ -288,6 +288,29 @@ export class CoordinationClient implements AsyncDisposable {
   }
 
   /**
+   * Reads the committed messages of topics, in batches. It needs no role and no consumer group. Breaking out of the loop
+   * frees everything.
+   *
+   * @throws `CONFIG`, `CLOSED` at once. The iteration rejects with the signal's reason; `REFUSED` for a missing topic;
+   * `UNAUTHORIZED`; `UNSUPPORTED` for a missing codec; `FORMAT` for a damaged batch; `TRANSPORT` if no broker answers at first.
+   */
+  read(topics: string | readonly string[], options: ReadOptions = {}): AsyncIterableIterator<ReadBatch> {
+    this.#throwIfClosed()
+    return batchesOf(plainOwner(this.#services, {}, this.#closing.signal), planOf('client.read', topics, options))
+  }
+
+  /**
+   * The newest committed value of each key of a topic, without deleted keys. It reads the whole topic, so that should be
+   * compacted. It waits for transactions that are open at the call.
+   *
+   * @throws as `read`; `FORMAT` for a key that is not UTF-8.
+   */
+  async table(topic: string, options: TableOptions = {}): Promise<Map<string, Buffer>> {
+    this.#throwIfClosed()
+    return await tableOf(plainOwner(this.#services, {}, this.#closing.signal), planOf('table', topic, options))
+  }
+
+  /**
    * Ends the term of whoever holds the role, for operators. When this resolves, the broker refuses the holder's token, and the next member in the
    * queue leads. A process that runs `lead` queues again behind all others. Returns the state that was ended; a vacant role is left as it is.
    * Once the token is refused, the rest is done even if the call's time or signal ends it.

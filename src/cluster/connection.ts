@@ -18,12 +18,12 @@ export interface Node {
  * Each broker has one connection per channel, opened at first use:
  * - `poll` carries the long-poll Fetch of the coordination topic and nothing else,
  * - `fleet NAME` carries that of a fleet, because a broker answers the requests of a connection one after the other,
- * - `read NAME` carries the Fetch for the shards of a fleet,
+ * - `read` carries the Fetch for users' topics,
  * - `notes` carries the long-poll Fetch of the notes topic,
  * - `mint` carries lookups, mints and seals, one request at a time (I10),
  * - `work` carries all other requests.
  */
-export type Channel = 'poll' | `fleet ${string}` | `read ${string}` | 'notes' | 'work' | 'mint'
+export type Channel = 'poll' | `fleet ${string}` | 'read' | 'notes' | 'work' | 'mint'
 
 /** A record header: its key and its value. */
 export type RecordHeader = readonly [key: string, value: Uint8Array | null]

@@ -67,6 +67,7 @@ export class Metadata {
   readonly #absent = new Map<string, { readonly since: number; readonly askedAt: number }>()
   /** Leaders that callers found wrong, to compare with the next answer. */
   readonly #doubted = new Map<string, PartitionLeader>()
+  #clusterId: string | undefined
   #seedLeftAt = Number.NEGATIVE_INFINITY
   /** The newest leader epoch ever answered for each partition. Kept when a broker calls the topic missing, which it may do after an absence. */
   readonly #leaderEpochs = new Map<
@@ -78,6 +79,10 @@ export class Metadata {
   constructor(connection: ClusterConnection, runtime: Runtime) {
     this.#connection = connection
     this.#runtime = runtime
+  }
+
+  get clusterId(): string | undefined {
+    return this.#clusterId
   }
 
   /** The topics that this client has asked for and found. */
@@ -146,6 +151,7 @@ export class Metadata {
     const askedAt = this.#runtime.monotonicNow()
     const request = { api: 'Metadata', topics: [topic] } as const
     const answer = await askAnyBroker(this.#connection, this.#runtime, request, options)
+    this.#clusterId = answer.clusterId ?? undefined
     const found = answer.topics.find((candidate) => candidate.topic === topic)
     const disposition = found === undefined ? 'absent' : dispositionOf('Metadata', found.errorCode)
     if (found === undefined || disposition === 'absent') {

@@ -238,7 +238,7 @@ function withoutRefused(configs: ReadonlyMap<string, string>, message: string): 
 }
 
 /** Undefined when this principal may not read the settings. */
-async function readSettings(
+export async function readSettings(
   dependencies: ClusterAccess,
   topic: string,
   deadline: Deadline,

@@ -51,6 +51,8 @@ export type FakeLeadership = Leadership & {
   readonly committed: readonly CommittedRecord[]
   /** Consumer offsets that were committed, in order. */
   readonly committedOffsets: readonly CommittedGroupOffsets[]
+  /** Adds messages to a topic as another producer would, for `read` and `table`. They are not among `committed`. */
+  append(record: GuardedRecord): void
   /**
    * Ends the term: `signal` aborts with the error (default `FENCED`, by a takeover), and the broker refuses what is in flight.
    *
@@ -89,6 +91,7 @@ export function fakeLeadership(options: FakeLeadershipOptions): FakeLeadership {
   const configs = { 'cleanup.policy': 'compact', 'message.timestamp.type': 'LogAppendTime' }
   cluster.createTopic(notesTopic(settings.topic), { partitions: notesPartitions, configs })
   const services = openServices(settings, connection, diagnosticsTo(undefined))
+  sharedReading(services, true)
   return new FakeHandle(services, cluster, connection, {
     role,
     policy: { ...leasePolicy({}), leaseMs: remainingMs },
@@ -129,6 +132,15 @@ class FakeHandle extends Leadership {
 
   get committedOffsets(): readonly CommittedGroupOffsets[] {
     return this.#connection.committedOffsets
+  }
+
+  append(record: GuardedRecord): void {
+    const sends = [prepareSend(record, [], termOf(this).services.runtime)]
+    const partitions = this.#connection.make(record.topic)
+    for (const send of sends) checkPartitions(send, partitions)
+    for (const { topic, partition, records } of layOut([{ sends, fallback: 0 }], () => partitions).entries) {
+      this.#cluster.append(topic, partition, { records })
+    }
   }
 
   lose(why: LossCode | CoordinationError = 'FENCED'): void {

@@ -45,7 +45,7 @@ export class RecordedConnection extends ForwardingConnection {
   ): Promise<ApiResponse<A>> {
     const asked: ApiRequest<ApiName> = request
     for (const named of 'topics' in asked ? asked.topics : []) {
-      this.#make(typeof named === 'string' ? named : named.topic)
+      this.make(typeof named === 'string' ? named : named.topic)
     }
     const response = await super.request<A>(node, channel, request, options)
     if (asked.api === 'Produce') this.#noteRecords(asked, response as ApiResponse<'Produce'>)
@@ -63,14 +63,16 @@ export class RecordedConnection extends ForwardingConnection {
     return response
   }
 
-  #make(topic: string): void {
-    if (this.#topics.has(topic)) return
+  /** Creates the topic if it is new, and returns its number of partitions. */
+  make(topic: string): number {
+    if (this.#topics.has(topic)) return this.#partitions
     this.#topics.add(topic)
     try {
       this.#cluster.createTopic(topic, { partitions: this.#partitions })
     } catch {
       // An invalid topic name: the request goes on, and the cluster answers it as Kafka does.
     }
+    return this.#partitions
   }
 
   #noteRecords({ topics }: ApiRequest<'Produce'>, response: ApiResponse<'Produce'>): void {

@@ -32,6 +32,8 @@ export class Leadership implements AsyncDisposable {
   readonly term: bigint
 
   readonly #term: Term
+  /** Made at the first `read` or `table`, so that other leaders pay nothing for it. */
+  #reader: TermReader | undefined
 
   /** @internal */
   constructor(term: Term) {
@@ -66,7 +68,8 @@ export class Leadership implements AsyncDisposable {
    * `TRANSACTION_ABORTED`, `TRANSPORT` where nothing was committed; `COMMIT_UNKNOWN` where nobody can tell.
    */
   send<Value>(records: Sendable<Value>, options: SendOptions = {}): Promise<readonly RecordPosition[]> {
-    return this.#term.send(records, options)
+    if (this.#reader === undefined || options?.offsets === undefined) return this.#term.send(records, options)
+    return this.#reader.writer.commits.during((track) => this.#term.send(records, track(options)))
   }
 
   /**
@@ -81,7 +84,40 @@ export class Leadership implements AsyncDisposable {
     work: (transaction: TransactionScope) => Promise<T>,
     options: { timeoutMs?: number | undefined } = {},
   ): Promise<T> {
-    return this.#term.transact(work, options)
+    if (this.#reader === undefined || typeof work !== 'function') return this.#term.transact(work, options)
+    return this.#reader.writer.commits.during((track) => {
+      const tracked = (scope: TransactionScope): TransactionScope => ({
+        send: (records, sendOptions) => scope.send(records, track(sendOptions)),
+        sendOffsets: (offsets) => scope.sendOffsets(track({ offsets }).offsets),
+      })
+      return this.#term.transact((scope) => work(tracked(scope)), options)
+    })
+  }
+
+  /**
+   * As `client.read`, from the offsets of a consumer group. Pass each batch's `offsets` to `send` with its results, so that
+   * each message takes effect in Kafka exactly once. Reading waits while ordinary consumers are in the group.
+   *
+   * The next batch comes when the sends with offsets have settled. If one has failed and no later one has committed its
+   * offsets, the loop throws `TRANSACTION_ABORTED`, because reading on would skip messages. The loop also throws the reason
+   * of `signal`.
+   */
+  read(topics: string | readonly string[], options: GroupReadOptions): AsyncIterableIterator<GroupBatch>
+  /** As `client.read`. The loop also throws the reason of `signal`. */
+  read(topics: string | readonly string[], options?: ReadOptions): AsyncIterableIterator<ReadBatch>
+  read(topics: string | readonly string[], options: Partial<GroupReadOptions> = {}): AsyncIterableIterator<ReadBatch> {
+    this.#reader ??= termReader(this.#term)
+    return batchesOf(this.#reader, planOf('leadership.read', topics, options))
+  }
+
+  /**
+   * As `client.table`. The map has everything that earlier terms committed, and the sends of this term that have resolved.
+   *
+   * @throws as `client.table`; the reason of `signal`.
+   */
+  async table(topic: string, options: TableOptions = {}): Promise<Map<string, Buffer>> {
+    this.#reader ??= termReader(this.#term)
+    return await tableOf(this.#reader, planOf('table', topic, options))
   }
 
   /**

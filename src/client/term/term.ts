@@ -115,6 +115,10 @@ export class Term {
     this.#changed()
   }
 
+  get services(): Services {
+    return this.#services
+  }
+
   get signal(): AbortSignal {
     return this.#work.signal
   }

@@ -22,11 +22,14 @@ export function readingOf({ topic }: { readonly topic: string }): Attempted {
   return { operation: 'Read', resource: `topic '${topic}'` }
 }
 
-/** `latest` is the high watermark, so it lies behind the records of open transactions. Pass a failure to `checkRetriable`. */
+/**
+ * `latest` is the high watermark, so it lies behind the records of open transactions. A time gives the first record at or
+ * after it, or -1. Pass a failure to `checkRetriable`.
+ */
 export function listOffset(
   dependencies: ClusterAccess,
   place: TopicPartition,
-  at: 'earliest' | 'latest',
+  at: 'earliest' | 'latest' | bigint,
   deadline: Deadline,
 ): Promise<bigint> {
   const { topic, partition } = place
@@ -35,7 +38,7 @@ export function listOffset(
     const answer = await dependencies.connection.request(node, 'work', request, options)
     const found = answer.partitions.find((candidate) => candidate.partition === partition)
     if (found !== undefined) checkCode(dependencies, place, 'ListOffsets', found.errorCode)
-    if (found === undefined || found.offset < 0n) throw new OperatingFailure('ListOffsets answered no offset')
+    if (found === undefined || (found.offset < 0n && typeof at === 'string')) throw new OperatingFailure('ListOffsets answered no offset')
     return found.offset
   })
 }

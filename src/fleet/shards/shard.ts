@@ -7,9 +7,12 @@ import { checkTopicName, prepareOffsets } from '../../client/internals.js'
 import { maxInt16 } from '../../format/bytes.js'
 import type { Ownership } from '../entities/handle.js'
 import type { Traffic } from '../member/traffic.js'
-import type { Batch } from '../reading/messages.js'
-import type { Reading } from '../reading/reading.js'
-import { ShardReader } from '../reading/shard-reader.js'
+
+/** Messages of the shard's partition of one topic, in their order. There is at least one. */
+export interface Batch extends Pick<GroupBatch, 'topic' | 'messages' | 'offsets'> {}
+
+/** Options of `shard.read`. */
+export interface ShardReadOptions extends Pick<GroupReadOptions, 'groupId' | 'from' | 'maxMessages'> {}
 
 /** A shard that this process owns. Its name is `/SET/NUMBER`. */
 export interface Shard extends Ownership {
@@ -17,13 +20,13 @@ export interface Shard extends Ownership {
   readonly number: number
   /**
    * Yields the committed messages of the shard's partition of each topic, from the offset stored for `groupId`, or else
-   * from the oldest message. Reading waits while ordinary consumers are in that group. The loop ends when the shard is
+   * where `from` says. Reading waits while ordinary consumers are in that group. The loop ends when the shard is
    * about to move; return from `work` then. It throws if this process has lost the shard.
    *
    * The next batch comes only after the shard's sends have settled. If a `send` with a batch's offsets has failed and
    * no later `send` has committed them, the loop throws instead, because reading on would skip that batch.
    */
-  read(topics: string | readonly string[], options: { readonly groupId: string }): AsyncIterable<Batch>
+  read(topics: string | readonly string[], options: ShardReadOptions): AsyncIterable<Batch>
   /**
    * The newest value of each key in the shard's partition, in the order in which these values were written. Deleted
    * keys are left out. The map has everything that earlier owners committed. The whole partition is read, so the topic
@@ -38,49 +41,68 @@ export interface ShardTerm {
   readonly ownership: Ownership
   readonly number: number
   readonly shards: number
-  readonly reading: Reading
+  readonly reading: ShardReading
   readonly traffic: Traffic
   /** Aborts when a planned handoff of the shard begins. */
   readonly moving: AbortSignal
   /** Called with a `CONFIG` error from `read` or `table`, which restarting the work cannot fix. */
   misused(error: Error): void
+  /** Called when messages that a loop gave have been committed. */
+  progressed(): void
 }
 
-const readOptionNames: ReadonlySet<string> = new Set(['groupId'])
+/** The handle for one call of `work`. */
+export interface OpenShard {
+  readonly shard: Shard
+  /** Resolves when the handle's sends have settled, with whether messages that a loop gave are left uncommitted. */
+  close(reason: Error): Promise<boolean>
+}
 
-/** Creates the handle for one call of `work`. The returned `close` resolves when the handle's sends have settled. */
-export function openShard(term: ShardTerm): { readonly shard: Shard; close(reason: Error): Promise<unknown> } {
-  const { ownership, number, shards, moving } = term
+export function openShard(term: ShardTerm): OpenShard {
+  const { ownership, number, shards, moving, reading } = term
+  const { services, fleet } = reading
   const { name } = ownership
   const closed = new AbortController()
   const { signal, unlink } = linkedSignal([ownership.signal, moving, closed.signal])
-  const sends = new Set<Promise<unknown>>()
-  const sendsSettled = (): Promise<unknown> => Promise.allSettled(sends)
+  const commits = new Commits(services, term.progressed)
+  const tables = new Set<string>()
   let hasLoopEndedForMove = false
-  const reader = new ShardReader(term.reading, {
-    name,
-    number,
-    shards,
+  const owner: ReadOwner = {
+    services,
+    subject: { fleet },
     signal,
-    sendsSettled,
-    commit: (offsets) => shard.send([], { offsets }),
-  })
+    trackStalls: (topic) => reading.stalls.track(name, topic),
+    warn: reading.warn,
+    sendsSettled: () => commits.settled(),
+    counted: (topic, partitions, isFirst) => reading.noteCount(topic, partitions, shards, isFirst, signal),
+    writer: {
+      name,
+      commits,
+      // Every member may write the fleet topic, so positions need no further permission.
+      positionsTopic: () => Promise.resolve(fleetTopic(services.settings.topic)),
+      commit: (offsets) => shard.send([], { offsets }),
+    },
+  }
   const failed = (error: unknown): never => {
     if (isCoordinationError(error, 'CONFIG')) term.misused(error)
     throw error
   }
-  const sendAndNote: Shard['send'] = async (records, options) => {
-    if (options?.offsets === undefined) return await ownership.send(records, options)
-    const offsets = prepareOffsets(options.offsets)
+  const warnOfOtherPartitions = (positions: readonly RecordPosition[]): void => {
+    const stray = positions.find(({ topic, partition }) => partition !== number && tables.has(topic))
+    if (stray === undefined) return
+    reading.warn(
+      `A shard read '${stray.topic}' by table(), and wrote to another partition of it than its own, where its next owner will not find that state. Give these messages partition: shard.number`,
+    )
+  }
+  const send: Shard['send'] = async (records, options) => {
     try {
       const positions = await ownership.send(records, options)
-      reader.noteSettled(offsets)
+      if (tables.size > 0) warnOfOtherPartitions(positions)
       return positions
     } catch (error) {
       // The batch may or may not be committed, so sending it again could duplicate it. Close the handle to prevent
       // that. `work` is then restarted and reads from the group's stored offset, which is right in either case.
-      if (isCoordinationError(error, 'COMMIT_UNKNOWN')) closed.abort(error)
-      reader.noteSettled(offsets, { error })
+      if (options?.offsets !== undefined && isCoordinationError(error, 'COMMIT_UNKNOWN')) closed.abort(error)
       throw error
     }
   }
@@ -94,18 +116,18 @@ export function openShard(term: ShardTerm): { readonly shard: Shard; close(reaso
     toJSON: () => ({ ...ownership.toJSON(), number }),
     async send(records, options) {
       closed.signal.throwIfAborted()
-      const sending = sendAndNote(records, options)
-      sends.add(sending)
-      return await sending.finally(() => sends.delete(sending))
+      return await commits.during((track) => send(records, track(options)))
     },
     async *read(topics, options) {
       // When the shard begins to move, the read loop ends without an error. A later `read` must throw instead: if it
       // also ended at once, a `work` that calls `read` in an endless loop would spin and never return.
       if (hasLoopEndedForMove) throw moving.reason
       try {
-        for await (const batch of reader.read(listOfTopics(topics), groupIdIn(options))) {
-          term.traffic.count(name, batch.messages.length, bytesIn(batch))
-          yield batch
+        const plan = { ...planOf('shard.read', topics, options), partitions: [number] }
+        for await (const batch of batchesOf(owner, plan)) {
+          const { topic, messages, offsets } = batch as GroupBatch
+          term.traffic.count(name, messages.length, bytesIn(batch))
+          yield { topic, messages, offsets }
         }
       } catch (error) {
         if (!moving.aborted || error !== moving.reason) failed(error)
@@ -114,8 +136,9 @@ export function openShard(term: ShardTerm): { readonly shard: Shard; close(reaso
     },
     async table(topic) {
       try {
-        checkTopicName(topic)
-        return await reader.table(topic)
+        const table = await tableOf(owner, { ...planOf('table', topic), partitions: [number] })
+        tables.add(topic)
+        return table
       } catch (error) {
         return failed(error)
       }
@@ -123,33 +146,15 @@ export function openShard(term: ShardTerm): { readonly shard: Shard; close(reaso
   }
   return {
     shard,
-    close(reason) {
+    async close(reason) {
       closed.abort(reason)
       unlink()
-      return sendsSettled()
+      await commits.settled()
+      return commits.hasUncommitted
     },
   }
 }
 
-function bytesIn({ messages }: Batch): number {
+function bytesIn({ messages }: ReadBatch): number {
   return messages.reduce((sum, { key, value }) => sum + (key?.length ?? 0) + (value?.length ?? 0), 0)
-}
-
-function listOfTopics(topics: string | readonly string[]): readonly string[] {
-  const list = typeof topics === 'string' ? [topics] : topics
-  if (!Array.isArray(list) || list.length === 0)
-    throw badValueError('topics', topics, 'the name of a topic, or a list of names')
-  for (const topic of list) checkTopicName(topic)
-  return [...new Set(list)]
-}
-
-function groupIdIn(options: { readonly groupId?: unknown } = {}): string {
-  checkNames('read', options, readOptionNames)
-  const { groupId } = options
-  if (typeof groupId === 'string' && groupId !== '' && Buffer.byteLength(groupId) <= maxInt16) return groupId
-  throw badValueError(
-    'groupId',
-    groupId,
-    `the name of the consumer group that keeps the offsets, 1 to ${maxInt16} bytes`,
-  )
 }

@@ -16,7 +16,6 @@ import type { Ownership } from '../entities/handle.js'
 import { ServedEntities } from '../entities/served-entities.js'
 import type { TermControl } from '../entities/served-entity.js'
 import type { Member } from '../member/member.js'
-import { Reading } from '../reading/reading.js'
 import { parseShardName } from './plan.js'
 import { coldStartMs, type SetDefinition, ShardSet } from './shard-set.js'
 import { Worker } from './worker.js'
@@ -27,7 +26,7 @@ const roundIntervalMs = coldStartMs
 export class Shards {
   readonly #member: Member
   readonly #services: Services
-  readonly #reading: Reading
+  readonly #reading: ShardReading
   readonly #terms: ServedEntities<void>
   readonly #sets = new Map<string, ShardSet>()
   // The worker that runs the user's `work`, by shard name. It stays here until `work` has settled, even if the shard
@@ -43,7 +42,7 @@ export class Shards {
     const { fleet } = member
     this.#member = member
     this.#services = services
-    this.#reading = new Reading(services, fleet)
+    this.#reading = new ShardReading(services, fleet)
     this.#unlisten = [
       member.listen({ running: () => this.#replan(), lost: () => void this.#awaitSession() }),
       member.log.listen({
@@ -76,7 +75,7 @@ export class Shards {
   }
 
   get problem(): string | undefined {
-    return this.#reading.problem
+    return [...this.#workers.values()].find(({ problem }) => problem !== undefined)?.problem ?? this.#reading.problem
   }
 
   /**

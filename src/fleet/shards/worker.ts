@@ -19,13 +19,18 @@ export class Worker {
   readonly #moving = new AbortController()
   /** The current streak of consecutive failures. The times are monotonic ms. */
   #failures: { readonly count: number; readonly since: number; retriedAt?: number } | undefined
+  /** Calls of `work` that ended on an uncommitted batch since the last commit, however long each of them ran. */
+  #failuresWithoutCommit = 0
 
-  constructor(term: Omit<ShardTerm, 'moving'>, work: Work) {
+  constructor(term: Omit<ShardTerm, 'moving' | 'progressed'>, work: Work) {
     const misused = (error: Error): void => {
       term.misused(error)
       this.#moving.abort(error)
     }
-    this.#term = { ...term, misused, moving: this.#moving.signal }
+const progressed = (): void => {
+this.#failuresWithoutCommit = 0
+}
+    this.#term = { ...term, misused, progressed, moving: this.#moving.signal }
     this.settled = this.#run(work)
   }
 
@@ -34,6 +39,12 @@ export class Worker {
     const now = this.#term.reading.services.runtime.monotonicNow()
     const { since = now, retriedAt = now } = this.#failures ?? {}
     return now - retriedAt < recoveredMs ? retriedAt - since : 0
+  }
+
+  get problem(): string | undefined {
+    const failures = this.#failuresWithoutCommit
+    if (failures < 2) return undefined
+    return `The work of the shard '${this.#term.ownership.name}' has failed ${failures} times without committing a batch; fix it, or read smaller batches with maxMessages`
   }
 
   /** Aborts `shard.signal` and ends the `shard.read` loops. `shard.send` keeps working until `work` has returned. */
@@ -74,9 +85,8 @@ export class Worker {
     } catch (err) {
       return { err }
     } finally {
-      await opened.close(
-        coordinationError('CLOSED', `The work that got the shard '${opened.shard.name}' has ended`, {}),
-      )
+      const ended = coordinationError('CLOSED', `The work that got the shard '${opened.shard.name}' has ended`, {})
+      if (await opened.close(ended)) this.#failuresWithoutCommit += 1
     }
   }
 }

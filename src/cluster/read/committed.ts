@@ -1,5 +1,5 @@
 /** Drops aborted batches and transaction markers, which brokers include even in a read-committed Fetch answer. */
-import type { CommittedPartition, EncodedBatch } from '../../cluster/connection.js'
+import type { CommittedPartition, EncodedBatch } from '../connection.js'
 
 export function committedBatches({
   batches,

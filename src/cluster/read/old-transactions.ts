@@ -1,16 +1,16 @@
 /** Names the open transactions that stall a reader, as far as this client has permission to describe them. */
-import type { Services } from '../../client/internals.js'
-import type { TransactionDescription } from '../../cluster/connection.js'
-import { type Asked, Survey } from '../../cluster/survey.js'
+import type { TransactionDependencies } from '../../client/internals.js'
+import type { TransactionDescription } from '../connection.js'
+import { type Asked, Survey } from '../survey.js'
 import { oneRequest } from './source.js'
-import { patienceMs } from './stalls.js'
+import { patienceMs } from '../../client/read/stalls.js'
 
 export class OldTransactions {
-  readonly #services: Services
+  readonly #cluster: TransactionDependencies
   #listing: Promise<readonly TransactionDescription[]> | undefined
 
-  constructor(services: Services) {
-    this.#services = services
+  constructor(cluster: TransactionDependencies) {
+    this.#cluster = cluster
   }
 
   /** Returns a sentence for a warning that lists long-open transactions in the partition or topic. Never rejects. */
@@ -31,8 +31,8 @@ export class OldTransactions {
   }
 
   async #list(): Promise<readonly TransactionDescription[]> {
-    const survey = new Survey(this.#services.transactions)
-    const deadline = oneRequest(this.#services)
+    const survey = new Survey(this.#cluster)
+    const deadline = oneRequest(this.#cluster)
     const brokers = answersIn([await survey.metadata([], deadline)]).flatMap((answer) => answer.brokers)
     const ids = await Promise.all(brokers.map((node) => survey.unfinishedTransactions(node, patienceMs / 2, deadline)))
     return answersIn((await survey.transactions(answersIn(ids).flat(), deadline)).values())

@@ -1,19 +1,21 @@
 /**
- * The consumer group in which shards store their offsets. Shards commit offsets to it without joining it.
+ * The consumer group in which a reader stores its offsets, without joining it.
  *
  * Kafka accepts these commits even while an ordinary consumer of the group reads the same partition, so both would
- * process the same messages. To prevent that, a shard begins to read only when the group has no consumers.
+ * process the same messages. To prevent that, reading begins only when the group has no consumers.
  */
 import { coordinationError } from '../../base/errors.js'
 import { sleep } from '../../base/runtime.js'
-import type { Services } from '../../client/internals.js'
-import type { ApiRequest, ApiResponse } from '../../cluster/connection.js'
-import { isUndecidedOffset } from '../../cluster/error-table.js'
-import { checkAnswer } from '../../cluster/failures.js'
-import { readingOf } from '../../cluster/read/at-leader.js'
-import { backoffMs } from '../../cluster/retry.js'
+import type { TransactionDependencies } from '../../client/internals.js'
+import type { ApiRequest, ApiResponse } from '../connection.js'
+import { isUndecidedOffset } from '../error-table.js'
+import { checkAnswer } from '../failures.js'
+import { readingOf } from './at-leader.js'
+import { backoffMs } from '../retry.js'
 import type { OldTransactions } from './old-transactions.js'
 import { nameOf, oneRequest, persist, type Source } from './source.js'
+
+export type StoredOffset = ApiResponse<'OffsetFetch'>['topics'][number]['partitions'][number]
 
 interface GroupState {
   readonly hasConsumers: boolean
@@ -22,17 +24,17 @@ interface GroupState {
 
 export class Group {
   readonly id: string
-  readonly #services: Services
+  readonly #cluster: TransactionDependencies
   readonly #transactions: OldTransactions
   readonly #reserved = new Set<string>()
-  // The offset lookup that will be sent next. All shards that ask before it is sent share it. A shard never uses a
-  // lookup already in flight, because that may have been answered before the shard's previous owner last committed.
+  // The offset lookup that will be sent next. All readers that ask before it is sent share it. A reader never uses a
+  // lookup already in flight, because that may have been answered before its predecessor last committed.
   #nextRequest: { readonly partitions: Map<string, Set<number>>; readonly state: Promise<GroupState> } | undefined
   #lastRequest: Promise<unknown> = Promise.resolve()
 
-  constructor(services: Services, id: string, transactions: OldTransactions) {
+  constructor(cluster: TransactionDependencies, id: string, transactions: OldTransactions) {
     this.id = id
-    this.#services = services
+    this.#cluster = cluster
     this.#transactions = transactions
   }
 
@@ -47,12 +49,12 @@ export class Group {
     return () => this.#reserved.delete(name)
   }
 
-  /** The group's committed offset, if any. Waits until no consumer or open transaction can change it. */
-  async stableOffset(source: Source): Promise<bigint | undefined> {
-    const { runtime } = this.#services
+  /** The group's committed offset, which is -1 if it has none. Waits until no consumer or open transaction can change it. */
+  async stableOffset(source: Source): Promise<StoredOffset> {
+    const { runtime } = this.#cluster
     for (let attempt = 0; ; attempt++) {
-      const offset = await persist(this.#services, source, async () => offsetIn(await this.#fetchState(source), source))
-      if (typeof offset === 'bigint') return offset < 0n ? undefined : offset
+      const offset = await persist(this.#cluster, source, async () => offsetIn(await this.#fetchState(source), source))
+      if (typeof offset === 'object') return offset
       source.noteStall(
         offset === 'consumers'
           ? { reason: offset, text: `consumers of the group '${this.id}' run; stop them` }
@@ -67,8 +69,16 @@ export class Group {
   }
 
   async hasConsumers(): Promise<boolean> {
-    const { members } = await this.#ask<'DescribeGroups'>({ api: 'DescribeGroups', groupId: this.id })
-    return members.length > 0
+    const { members, state } = await this.#ask<'DescribeGroups'>({ api: 'DescribeGroups', groupId: this.id })
+    if (state !== 'Dead') return members.length > 0
+    // DescribeGroups calls a group dead if its consumers use `group.protocol=consumer` (KIP-848).
+    try {
+      const described = await this.#ask<'ConsumerGroupDescribe'>({ api: 'ConsumerGroupDescribe', groupId: this.id })
+      return described.members.length > 0
+    } catch (error) {
+      if (isCoordinationError(error, 'UNSUPPORTED')) return false
+      throw error
+    }
   }
 
   #fetchState({ topic, partition }: Source): Promise<GroupState> {
@@ -95,13 +105,13 @@ export class Group {
     return { hasConsumers: false, offsets: answer.topics }
   }
 
-  async #ask<A extends 'DescribeGroups' | 'OffsetFetch'>(
+  async #ask<A extends 'DescribeGroups' | 'ConsumerGroupDescribe' | 'OffsetFetch'>(
     request: ApiRequest<A> & { readonly api: A },
   ): Promise<ApiResponse<A>> {
     const attempted = { operation: 'Read', resource: `group '${this.id}'` }
     const key = { keyType: 'group', key: this.id } as const
-    const deadline = oneRequest(this.#services)
-    const answer = await this.#services.coordinators.ask<A>(
+    const deadline = oneRequest(this.#cluster)
+    const answer = await this.#cluster.coordinators.ask<A>(
       key,
       'work',
       request,
@@ -109,16 +119,17 @@ export class Group {
       attempted,
       deadline,
     )
-    checkAnswer(request.api, answer.errorCode, attempted)
+    if (answer.disposition !== 'absent') checkAnswer(request.api, answer.errorCode, attempted)
     return answer.response
   }
 }
 
-function offsetIn({ hasConsumers, offsets }: GroupState, source: Source): bigint | 'consumers' | 'undecided-offset' {
+function offsetIn({ hasConsumers, offsets }: GroupState, source: Source): StoredOffset | 'consumers' | 'undecided-offset' {
   if (hasConsumers) return 'consumers'
-  const partitions = offsets.flatMap(({ topic, partitions }) => (topic === source.topic ? partitions : []))
-  const { errorCode = -1, offset = -1n } = partitions.find(({ partition }) => partition === source.partition) ?? {}
-  if (isUndecidedOffset(errorCode)) return 'undecided-offset'
-  checkAnswer('OffsetFetch', errorCode, readingOf(source))
-  return offset
+  const partitions = offsets.find(({ topic }) => topic === source.topic)?.partitions
+  const stored = partitions?.find(({ partition }) => partition === source.partition)
+  if (stored === undefined) throw new OperatingFailure(`OffsetFetch did not answer for ${nameOf(source)}`)
+  if (isUndecidedOffset(stored.errorCode)) return 'undecided-offset'
+  checkAnswer('OffsetFetch', stored.errorCode, readingOf(source))
+  return stored
 }

@@ -1,11 +1,17 @@
 /** The messages and batches that users get, in kafkajs's shape. */
 import type { DecodedBatch } from '../../cluster/connection.js'
-import type { GuardedOffsets } from '../../index.js'
 
-/** Messages of one partition, in their order. There is at least one. */
-export interface Batch {
+/** Committed messages of one partition, in their order. There is at least one. */
+export interface ReadBatch {
   readonly topic: string
+  readonly partition: number
   readonly messages: readonly ConsumedMessage[]
+  /** Where reading goes on after this batch. Give it to `from` to resume there. */
+  readonly nextOffset: string
+}
+
+/** A batch of a loop that has a consumer group. */
+export interface GroupBatch extends ReadBatch {
   /** Pass these offsets to `send` with the results, so that each message takes effect in Kafka exactly once. */
   readonly offsets: GuardedOffsets
 }
@@ -20,8 +26,6 @@ export interface ConsumedMessage {
   readonly timestamp: string
   readonly attributes: number
 }
-
-export type ReadRecord = DecodedBatch['records'][number]
 
 export function messageOf({ key, value, headers, offset, timestamp }: ReadRecord): ConsumedMessage {
   return {

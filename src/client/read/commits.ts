@@ -1,0 +1,88 @@
+/** Follows the sends of one leader or shard that carry offsets: adds to them what its loops know, and reports the outcome. */
+import { prepareOffsets } from '../write/records.js'
+
+export class Commits {
+  readonly #services: Services
+  /** A cursor stays after its loop has ended, because the user may commit its last batch later. */
+  readonly #cursors = new Map<string, Cursor>()
+  readonly #inFlight = new Set<Promise<unknown>>()
+  readonly #onProgress: () => void
+
+  /** `onProgress` is called when delivered messages have been committed. */
+  constructor(services: Services, onProgress: () => void = () => undefined) {
+    this.#services = services
+    this.#onProgress = onProgress
+  }
+
+  get hasUncommitted(): boolean {
+    return [...this.#cursors.values()].some((cursor) => cursor.hasUncommitted)
+  }
+
+  add(cursor: Cursor): void {
+    const { topic, partition } = cursor.feed.source
+    this.#cursors.set(keyOf(cursor.groupId, topic, partition), cursor)
+  }
+
+  /** Resolves when the calls that are in flight now have settled, and their cursors know it. */
+  settled(): Promise<unknown> {
+    return Promise.all(this.#inFlight)
+  }
+
+  /**
+   * Runs a call that commits or fails as a whole. It must pass the options of each of its sends through `track`. No loop
+   * gives a further batch until the call has settled.
+   */
+  during<T>(call: (track: <Options extends SendOptions | undefined>(options: Options) => Options) => Promise<T>): Promise<T> {
+    const carried: (readonly [Cursor, bigint])[] = []
+    const result = call((options) => {
+      const offsets = options?.offsets && this.#track(options.offsets, carried)
+      return offsets ? { ...options, offsets } : options
+    })
+    const settle = (failure?: { readonly error: unknown }): void => {
+      this.#inFlight.delete(noted)
+      if (failure === undefined && carried.some(([cursor]) => cursor.hasUncommitted)) this.#onProgress()
+      for (const [cursor, offset] of carried) cursor.noteSettled(offset, failure)
+    }
+    const noted = result.then(
+      () => settle(),
+      (error: unknown) => settle({ error }),
+    )
+    this.#inFlight.add(noted)
+    // A new promise, so that a failure which the user ignores is still an unhandled rejection.
+    return noted.then(() => result)
+  }
+
+  /** Undefined for malformed offsets, which the send itself then refuses. */
+  #track(given: GuardedOffsets, carried: (readonly [Cursor, bigint])[]): TrackedOffsets | undefined {
+    let offsets: GroupOffsets
+    try {
+      offsets = prepareOffsets(given)
+    } catch {
+      return undefined
+    }
+    const { runtime, metadata } = this.#services
+    const { consumerGroupId } = offsets
+    const positions: (readonly [TopicPartition, ReadPosition])[] = []
+    let positionsTopic: string | undefined
+    const topics = offsets.topics.map(({ topic, partitions }) => ({
+      topic,
+      partitions: partitions.map((one) => {
+        const cursor = this.#cursors.get(keyOf(consumerGroupId, topic, one.partition))
+        if (cursor === undefined) return one
+        const position = cursor.feed.positionAt(one.offset)
+        carried.push([cursor, one.offset])
+        positions.push([cursor.feed.source, position])
+        positionsTopic = cursor.positionsTopic
+        const mark = one.metadata ?? topicMark(metadata.clusterId, position.topicId)
+        return { ...one, leaderEpoch: position.leaderEpoch, metadata: mark }
+      }),
+    }))
+    if (positions.length === 0) return undefined
+    const copies = positionsTopic === undefined ? [] : [positionRecords(runtime, positionsTopic, consumerGroupId, positions)]
+    return new TrackedOffsets({ consumerGroupId, topics }, copies)
+  }
+}
+
+function keyOf(group: string, topic: string, partition: number): string {
+  return `${topic} ${partition} ${group}`
+}

@@ -1,0 +1,101 @@
+/**
+ * Keeps a copy of each committed offset, its *position*, in a compacted topic of the library.
+ *
+ * Kafka deletes a group's offsets after `offsets.retention.minutes`. For a group that once had consumers it counts that
+ * time from when they left, whatever is committed later. A reader would then begin at the oldest message again.
+ */
+import { decoded } from '../../table/rows.js'
+import { nameOf, oneRequest } from '../../cluster/read/source.js'
+import { utf8 } from '../../format/bytes.js'
+
+type Positions = ReadonlyMap<string, ReadPosition>
+
+/** The notes topic and the fleet topic have the same number of partitions. */
+function partitionOf(group: string): number {
+  return keyPartition(utf8(group), notesPartitions)
+}
+
+/** The records for `topic` that store these positions of one group. */
+export function positionRecords(
+  runtime: Runtime,
+  topic: string,
+  group: string,
+  positions: readonly (readonly [TopicPartition, ReadPosition])[],
+): PreparedSend {
+  const partition = partitionOf(group)
+  const timestamp = wallNow(runtime)
+  const records = positions.map(([source, position]) => ({
+    key: encodePositionKey({ group, topic: source.topic, partition: source.partition }),
+    value: encodePositionRow(position),
+    headers: [],
+    timestamp,
+  }))
+  const messages = records.map((record) => ({ partition, record }))
+  return { topic, messages, bytes: bytesOf(records), partitionsNamed: partition + 1 }
+}
+
+/**
+ * Finds or makes the notes topic for a leader's positions. Undefined, after a warning, if this client may not use it.
+ *
+ * @throws `TRANSPORT`, `CLOSED`
+ */
+export async function notesTopicForPositions(services: Services, role: string): Promise<string | undefined> {
+  const { transactions: cluster, settings, diagnostics, runtime } = services
+  try {
+    const spec = notesTopicSpec(settings, true)
+    const deadline = { expiresAt: runtime.monotonicNow() + 3 * settings.requestTimeoutMs }
+    await ensureTopic(cluster, spec, deadline)
+    const asked = await new Survey(cluster).metadata([spec.topic], deadline)
+    if (asked.kind !== 'answered') throw coordinationError('TRANSPORT', asked.reason, { retriable: true })
+    const needed = (1 << operations.read) | (1 << operations.write)
+    if (((asked.value.topics[0]?.authorizedOperations ?? needed) & needed) === needed) return spec.topic
+    const attempted = { operation: 'Write', resource: `topic '${spec.topic}'` }
+    throw coordinationError('UNAUTHORIZED', `READ and WRITE on ${attempted.resource} are not both granted`, attempted)
+  } catch (error) {
+    if (!isCoordinationError(error) || error.code === 'CLOSED' || !isPermanent(error)) throw error
+    const message = `The offsets of '${role}' are kept by their group alone, so messages are read again if Kafka lets the offsets expire. The notes topic would keep them, but: ${error.message}`
+    diagnostics.alert({ role }, message)
+    return undefined
+  }
+}
+
+/** Reads stored positions. That is needed only for a partition without an offset, so it scans and keeps nothing. */
+export class PositionLookups {
+  readonly #cluster: ClusterAccess
+  /** The scans that have not begun. One in progress is not shared, because it may end before the newest position. */
+  readonly #waiting = new Map<string, Promise<Positions>>()
+  #last: Promise<unknown> = Promise.resolve()
+
+  constructor(cluster: ClusterAccess) {
+    this.#cluster = cluster
+  }
+
+  /** @throws OperatingFailure if the positions could not be read to their end. */
+  async find(topic: string, group: string, source: TopicPartition): Promise<ReadPosition | undefined> {
+    const key = `${topic} ${group}`
+    let scan = this.#waiting.get(key)
+    if (scan === undefined) {
+      scan = this.#last.then(() => {
+        this.#waiting.delete(key)
+        return this.#scan(topic, group)
+      })
+      this.#waiting.set(key, scan)
+      this.#last = scan.catch(() => undefined)
+    }
+    return (await scan).get(nameOf(source))
+  }
+
+  async #scan(topic: string, group: string): Promise<Positions> {
+    const newest = emptyRows<string, ReadPosition>()
+    const take = (records: readonly SettledRecord[]): void => {
+      for (const record of records) {
+        const key = record.transactional && record.key ? decoded(record.key, decodePositionKey).value : undefined
+        if (key?.group === group) takeRow(newest, nameOf(key), record, decodePositionRow)
+      }
+    }
+    const place = { topic, partition: partitionOf(group) }
+    const { problem } = await scanPartition(this.#cluster, place, take, untilAborted(undefined))
+    if (problem !== undefined) throw new OperatingFailure(`The positions in ${nameOf(place)} were not read: ${problem}`)
+    return new Map([...newest.newest].flatMap(([name, { row }]) => (row === undefined ? [] : [[name, row]])))
+  }
+}

@@ -1,0 +1,69 @@
+/** Finds where a loop begins in one partition: at the group's offset, else at its stored position, else as `from` says. */
+import { nameOf, offsetAt, persist, topicIdOf } from '../../cluster/read/source.js'
+
+/** kafkajs's `resetOffsets` stores this for "earliest". Its -1 for "latest" looks like no offset at all. */
+const resetToEarliest = -2n
+
+/**
+ * The metadata of an offset, which names the topic that the offset belongs to. Kafka deletes offsets with their topic, but a
+ * slow loop may commit one afterwards. It names the cluster too, because a mirrored topic has another id and the same offsets.
+ */
+export function topicMark(clusterId: string | undefined, topicId: string | undefined): string | null {
+  return clusterId === undefined || topicId === undefined ? null : `mandate ${clusterId} ${topicId}`
+}
+
+export interface StartContext {
+  readonly cluster: ClusterAccess
+  readonly reading: Reading
+  /** Logs each text once. */
+  warn(text: string): void
+}
+
+/** Undefined if the group has neither an offset nor a position. Waits while consumers of the group run. */
+export async function storedStart(
+  { cluster, reading, warn }: StartContext,
+  source: Source,
+  group: Group,
+  positionsTopic: string | undefined,
+): Promise<ReadPosition | undefined> {
+  const { offset, leaderEpoch = -1, metadata } = await group.stableOffset(source)
+  const topicId = topicIdOf(cluster, source.topic)
+  if (offset >= 0n) {
+    const [word, clusterId, marked] = metadata?.split(' ') ?? []
+    const isMarked = word === 'mandate' && clusterId === cluster.metadata.clusterId
+    return { offset, leaderEpoch, topicId: isMarked ? marked : topicId }
+  }
+  if (offset === resetToEarliest) return await chosenStart(cluster, source, 'earliest')
+  if (positionsTopic === undefined) return undefined
+  const position = await persist(cluster, source, () => reading.positions.find(positionsTopic, group.id, source))
+  if (position === undefined) return undefined
+  if (!isOtherTopic(position.topicId, topicId)) {
+    warn(
+      `The group '${group.id}' has lost offsets of '${source.topic}': they expired, or the group was deleted. Reading goes on where it was last committed. To read the messages again, stop the readers and run kafka-consumer-groups.sh --reset-offsets, or use a new groupId`,
+    )
+  }
+  return { ...position, topicId: position.topicId ?? topicId }
+}
+
+export async function chosenStart(
+  cluster: ClusterAccess,
+  source: Source,
+  start: Exclude<Start, 'none'>,
+): Promise<ReadPosition> {
+  const offset = await offsetOf(cluster, source, start ?? 'earliest')
+  return { offset, leaderEpoch: -1, topicId: topicIdOf(cluster, source.topic) }
+}
+
+async function offsetOf(cluster: ClusterAccess, source: Source, start: Exclude<Start, 'none' | undefined>): Promise<bigint> {
+  if (typeof start === 'string') return await offsetAt(cluster, source, start)
+  if ('offset' in start) return start.offset
+  // The end is asked for first, so that a message that arrives between the two requests is not skipped.
+  const end = await offsetAt(cluster, source, 'latest')
+  const found = await offsetAt(cluster, source, start.time)
+  return found < 0n ? end : found
+}
+
+export function noOffsetError(source: Source, groupId: string): Error {
+  const message = `The group '${groupId}' has no offset for ${nameOf(source)}, and from is 'none'; check the groupId, set the offset, or choose another from`
+  return coordinationError('CONFIG', message, { option: 'from' })
+}

@@ -1,0 +1,121 @@
+/** Fetches each partition from its current leader into a feed (buffer). Resets offsets that have left the log. */
+import { BrokerPoll } from './broker-poll.js'
+import { fetchAt, readingOf } from './at-leader.js'
+import { leaderOf, nameOf, offsetAt, oneRequest, type StallCause, topicIdOf, unavailable } from './source.js'
+
+/** Called when a feed's offset is reset. `text` names the partition, the old offset and the reason. */
+type OnJump = (text: string, change: LogChange) => void
+
+/** A broker that gives up on a read from tiered storage answers without records, by default after 500 ms. */
+const localReadMs = 250
+
+export class Fetcher {
+  readonly budget: ReadBudget = new ReadBudget()
+  readonly #cluster: ClusterAccess
+  readonly #transactions: OldTransactions
+  readonly #isClockStill: boolean
+  readonly #polls = new Map<string, BrokerPoll>()
+  readonly #probing = new Set<Feed>()
+
+  /** `isClockStill` is for tests whose time never passes, so that a long poll never ends by itself. */
+  constructor(cluster: ClusterAccess, transactions: OldTransactions, isClockStill: boolean) {
+    this.#cluster = cluster
+    this.#transactions = transactions
+    this.#isClockStill = isClockStill
+  }
+
+  /** Fills the feed until the signal of its source aborts or a permanent error comes. The feed then fails with that. */
+  follow(feed: Feed, onJump: OnJump): void {
+    this.#follow(feed, onJump).catch((error: unknown) => feed.fail(error))
+  }
+
+  async #follow(feed: Feed, onJump: OnJump): Promise<never> {
+    const { metadata, runtime } = this.#cluster
+    const { source } = feed
+    let refusal: CommittedPartition | undefined
+    for (let attempt = 0; ; attempt++) {
+      const { node, leaderEpoch } = await leaderOf(this.#cluster, source)
+      const isNewTopic = isOtherTopic(feed.fetchFrom.topicId, topicIdOf(this.#cluster, source.topic))
+      if (isNewTopic || refusal !== undefined) await this.checkPosition(feed, refusal, onJump)
+      // A full feed gets no answer that would clear an earlier report.
+      if (feed.isFull) source.noteStall(undefined)
+      try {
+        refusal = await this.#pollAt(node).fill(feed, leaderEpoch, (answer, isIdle) => {
+          attempt = 0
+          source.noteStall(this.#openTransactionIn(answer, feed))
+          if (isIdle) void this.#stepOverGap(feed, answer)
+        })
+        const isOutOfRange = dispositionOf('Fetch', refusal.errorCode) === 're-read'
+        if (!isOutOfRange) checkAnswer('Fetch', refusal.errorCode, readingOf(source))
+      } catch (error) {
+        checkRetriable(error, readingOf(source))
+        refusal = undefined
+      }
+      source.noteStall(unavailable(source))
+      metadata.forget(source.topic, source.partition)
+      await sleep(runtime, backoffMs(runtime, attempt), source.signal)
+    }
+  }
+
+  /** Makes the feed jump if its next offset is no longer in the log that it was reading. */
+  async checkPosition(feed: Feed, refusal: CommittedPartition | undefined, onJump: OnJump): Promise<void> {
+    const { source, fetchFrom } = feed
+    const start = await offsetAt(this.#cluster, source, 'earliest')
+    const end = await offsetAt(this.#cluster, source, 'latest')
+    const topicId = topicIdOf(this.#cluster, source.topic)
+    const change = changeOf(fetchFrom, { topicId, start, end, cutAt: refusal?.divergingEpoch?.endOffset })
+    // The leader may lack the epoch and no record. Without the epoch the next Fetch goes on.
+    if (change === undefined) return feed.moveTo({ ...fetchFrom, leaderEpoch: -1 })
+    const range = `the log runs from ${start} to ${end}`
+    onJump(`offset ${fetchFrom.offset} of ${nameOf(source)} is gone, ${range}: ${change.why}`, change)
+    feed.jumpTo({ offset: change.to, leaderEpoch: -1, topicId }, end)
+  }
+
+  /**
+   * Compaction can remove the last batches of a log, and a reading up to its end would then wait for ever. An empty
+   * answer alone does not prove that (I12), so the partition is fetched once more by itself.
+   */
+  async #stepOverGap(feed: Feed, { lastStableOffset }: CommittedPartition): Promise<void> {
+    const { fetchFrom, source, end } = feed
+    if (end === undefined || fetchFrom.offset >= lastStableOffset || this.#probing.has(feed)) return
+    const { runtime } = this.#cluster
+    this.#probing.add(feed)
+    try {
+      const settings = await readSettings(this.#cluster, source.topic, oneRequest(this.#cluster))
+      const sentAt = runtime.monotonicNow()
+      const batches = await fetchAt(this.#cluster, source, fetchFrom.offset, oneRequest(this.#cluster))
+      const isLocal =
+        settings === undefined
+          ? runtime.monotonicNow() - sentAt < localReadMs
+          : settings.get('remote.storage.enable') !== 'true'
+      if (isLocal && batches.length === 0 && feed.fetchFrom === fetchFrom) {
+        feed.moveTo({ ...fetchFrom, offset: lastStableOffset, leaderEpoch: -1 })
+      }
+    } catch {
+      // The next empty answer tries again.
+    } finally {
+      this.#probing.delete(feed)
+    }
+  }
+
+  #openTransactionIn(
+    { lastStableOffset, highWatermark }: CommittedPartition,
+    { fetchFrom, isFull, source }: Feed,
+  ): StallCause | undefined {
+    // A reader is stalled if it has reached an open transaction. A full feed is never reported: it stops fetching, so
+    // no later answer would clear the report when the transaction ends.
+    if (isFull || fetchFrom.offset < lastStableOffset || lastStableOffset >= highWatermark) return undefined
+    return {
+      reason: 'open-transaction',
+      text: `a transaction is open at offset ${lastStableOffset} of ${nameOf(source)}`,
+      inquire: () => this.#transactions.name(source.topic, source.partition),
+    }
+  }
+
+  #pollAt(node: Node): BrokerPoll {
+    const key = `${node.id} ${node.host} ${node.port}`
+    const poll = this.#polls.get(key) ?? new BrokerPoll(this.#cluster, node, this.budget, this.#isClockStill)
+    this.#polls.set(key, poll)
+    return poll
+  }
+}

@@ -1,0 +1,32 @@
+/**
+ * Divides a client's memory for reading evenly among the partitions that it reads.
+ *
+ * A share only makes fetches and batches smaller. No reader waits for another, so a stuck loop cannot starve the rest.
+ */
+
+const total = { bytes: 64 * 1024 * 1024, records: 100_000 }
+
+export class ReadBudget {
+  #feeds = 0
+
+  /** The most that one partition fetches at once, and the most that one batch for its loop holds. */
+  get bytes(): number {
+    return this.#share(total.bytes, 16 * 1024, 1024 * 1024)
+  }
+
+  get records(): number {
+    return this.#share(total.records, 10, 5_000)
+  }
+
+  /** Returns how to give the share back. */
+  join(): () => void {
+    this.#feeds += 1
+    return () => {
+      this.#feeds -= 1
+    }
+  }
+
+  #share(sum: number, min: number, max: number): number {
+    return Math.min(Math.max(Math.floor(sum / this.#feeds), min), max)
+  }
+}

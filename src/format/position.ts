@@ -1,0 +1,77 @@
+/**
+ * A copy of a consumer group's offset that does not expire. Leaders keep it in the notes topic and shards in the fleet
+ * topic. Readers of notes, fleets and leases skip its kind.
+ *
+ * Key: `version i16 = 0 | kind i16 = 9 | group string | topic string | partition i32`.
+ * Value: `version i16 = 0 | offset i64 | leader_epoch i32 | topic_id string | tagged fields`.
+ */
+import { byteReader, byteWriter, expectEnd, formatError, readInt16, readInt32, readInt64, readUtf8, utf8, writeInt16, writeInt32, writeInt64, writeString, writeBytes, type ByteReader } from './bytes.js'
+import { atLeast, encodeTaggedFields, readTaggedFields } from './fleet/tagged-fields.js'
+import { formatVersion, readVersion } from './version.js'
+
+export interface PositionKey {
+  readonly group: string
+  readonly topic: string
+  readonly partition: number
+}
+
+export interface PositionRow {
+  readonly offset: bigint
+  /** -1 if unknown. */
+  readonly leaderEpoch: number
+  readonly topicId: string | undefined
+}
+
+const positionKind = 9
+
+export function encodePositionKey({ group, topic, partition }: PositionKey): Uint8Array {
+  const [groupBytes, topicBytes] = [utf8(group), utf8(topic)]
+  const writer = byteWriter(12 + groupBytes.length + topicBytes.length)
+  writeInt16(writer, formatVersion)
+  writeInt16(writer, positionKind)
+  writeString(writer, groupBytes)
+  writeString(writer, topicBytes)
+  writeInt32(writer, partition)
+  return writer.bytes
+}
+
+/** Undefined for a key of another kind. @throws `FORMAT` */
+export function decodePositionKey(bytes: Uint8Array): PositionKey | undefined {
+  const reader = byteReader('position-key', bytes)
+  readVersion(reader)
+  if (readInt16(reader, 'kind') !== positionKind) return undefined
+  const group = readText(reader, 'group')
+  const topic = readText(reader, 'topic')
+  const partition = atLeast<number>(0, readInt32)(reader, 'partition')
+  expectEnd(reader)
+  return { group, topic, partition }
+}
+
+export function encodePositionRow({ offset, leaderEpoch, topicId = '' }: PositionRow): Uint8Array {
+  const [id, tagged] = [utf8(topicId), encodeTaggedFields([])]
+  const writer = byteWriter(16 + id.length + tagged.length)
+  writeInt16(writer, formatVersion)
+  writeInt64(writer, 'offset', offset)
+  writeInt32(writer, leaderEpoch)
+  writeString(writer, id)
+  writeBytes(writer, tagged)
+  return writer.bytes
+}
+
+/** @throws `FORMAT` */
+export function decodePositionRow(bytes: Uint8Array): PositionRow {
+  const reader = byteReader('position', bytes)
+  readVersion(reader)
+  const offset = atLeast<bigint>(0n, readInt64)(reader, 'offset')
+  const leaderEpoch = atLeast<number>(-1, readInt32)(reader, 'leader_epoch')
+  const topicId = readText(reader, 'topic_id')
+  readTaggedFields(reader, [])
+  return { offset, leaderEpoch, topicId: topicId === '' ? undefined : topicId }
+}
+
+function readText(reader: ByteReader, field: string): string {
+  const at = reader.offset
+  const text = readUtf8(reader, field, atLeast<number>(0, readInt16)(reader, field))
+  if (text === undefined) throw formatError(reader, field, at, 'it is not UTF-8')
+  return text
+}
