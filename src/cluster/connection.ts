@@ -337,8 +337,14 @@ export interface ApiTable {
       }[]
     }
   }
+  /** A group with `group.protocol=consumer` has the state `Dead` here, like a group that does not exist. */
   DescribeGroups: {
     request: { readonly api: 'DescribeGroups'; readonly groupId: string }
+    response: ApiTable['ConsumerGroupDescribe']['response'] & { readonly state: string }
+  }
+  /** A group with `group.protocol=consumer` (KIP-848). Optional: a broker without it fails it as `unsupported`. */
+  ConsumerGroupDescribe: {
+    request: { readonly api: 'ConsumerGroupDescribe'; readonly groupId: string }
     response: { readonly errorCode: number; readonly members: readonly { readonly memberId: string }[] }
   }
   /** Isolation 0: `latest` is the high watermark. */

@@ -4,6 +4,7 @@ import { addOffsetsToTxn } from './add-offsets-to-txn.js'
 import { addPartitionsToTxn } from './add-partitions-to-txn.js'
 import { apiVersions } from './api-versions.js'
 import type { Codec } from './codec.js'
+import { consumerGroupDescribe } from './consumer-group-describe.js'
 import { createTopics } from './create-topics.js'
 import { describeAcls } from './describe-acls.js'
 import { describeBrokerConfigs, describeConfigs } from './describe-configs.js'
@@ -44,4 +45,5 @@ export const codecs: { readonly [A in ApiName]: Codec<A> } = {
   FetchCommitted: fetchCommitted,
   OffsetFetch: offsetFetch,
   DescribeGroups: describeGroups,
+  ConsumerGroupDescribe: consumerGroupDescribe,
 }

@@ -1,4 +1,4 @@
-/** DescribeGroups 5: the members of one consumer group. A group that does not exist has none. */
+/** DescribeGroups 5: the state and members of one consumer group. A group that does not exist has none. */
 import { MalformedError, type Reader } from '../bytes/reader.js'
 import type { Codec } from './codec.js'
 
@@ -18,13 +18,13 @@ export const describeGroups: Codec<'DescribeGroups'> = {
     const [response] = reader.compactArray(() => {
       const errorCode = reader.int16()
       reader.compactString() // Group id.
-      reader.compactString() // State.
+      const state = reader.compactString()
       reader.compactString() // Protocol type.
       reader.compactString() // Protocol.
       const members = reader.compactArray(readMember)
       reader.int32() // Authorized operations.
       reader.taggedFields()
-      return { errorCode, members }
+      return { errorCode, state, members }
     })
     if (response === undefined) throw new MalformedError('one group was asked for, none was answered')
     reader.taggedFields()

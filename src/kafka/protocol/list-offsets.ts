@@ -1,4 +1,4 @@
-/** ListOffsets 7 at isolation 0: the first offset of a partition, or its high watermark. */
+/** ListOffsets 7 at isolation 0: the first offset of a partition, its high watermark, or the offset of a time. */
 import type { ApiResponse } from '../../cluster/connection.js'
 import type { Reader } from '../bytes/reader.js'
 import type { Codec } from './codec.js'
@@ -17,7 +17,8 @@ export const listOffsets: Codec<'ListOffsets'> = {
     writer.int32(noReplica).int8(readUncommitted)
     writer.compactArray([request.topic], (_, topic) => {
       writer.compactString(topic).compactArray(request.partitions, (__, { partition, currentLeaderEpoch, at }) => {
-        writer.int32(partition).int32(currentLeaderEpoch).int64(timestampOf[at]).noTaggedFields()
+        const timestamp = typeof at === 'bigint' ? at : timestampOf[at]
+        writer.int32(partition).int32(currentLeaderEpoch).int64(timestamp).noTaggedFields()
       })
       writer.noTaggedFields()
     })

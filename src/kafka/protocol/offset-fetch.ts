@@ -18,10 +18,11 @@ export const offsetFetch: Codec<'OffsetFetch'> = {
     const topics = readTopics(reader, () => {
       const partition = reader.int32()
       const offset = reader.int64()
-      reader.int32() // Leader epoch.
-      const committed = { partition, offset, metadata: reader.compactNullableString(), errorCode: reader.int16() }
+      const leaderEpoch = reader.int32()
+      const metadata = reader.compactNullableString()
+      const errorCode = reader.int16()
       reader.taggedFields()
-      return committed
+      return { partition, offset, leaderEpoch, metadata, errorCode }
     })
     const errorCode = reader.int16()
     reader.taggedFields()

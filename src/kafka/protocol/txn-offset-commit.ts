@@ -16,8 +16,12 @@ export const txnOffsetCommit: Codec<'TxnOffsetCommit'> = {
     writer.int64(request.producerId).int16(request.producerEpoch)
     writer.int32(noGeneration).compactString(noMember).compactNullableString(null)
     writer.compactArray(request.topics, (_, { topic, partitions }) => {
-      writer.compactString(topic).compactArray(partitions, (__, { partition, offset, metadata }) => {
-        writer.int32(partition).int64(offset).int32(noLeaderEpoch).compactNullableString(metadata).noTaggedFields()
+      writer.compactString(topic).compactArray(partitions, (__, { partition, offset, leaderEpoch, metadata }) => {
+        writer
+          .int32(partition)
+          .int64(offset)
+          .int32(leaderEpoch ?? noLeaderEpoch)
+        writer.compactNullableString(metadata).noTaggedFields()
       })
       writer.noTaggedFields()
     })

@@ -298,7 +298,7 @@ export class MemoryCluster implements ServingCluster, ConnectableCluster {
 
   /** The consumer offsets that a group committed, those of open transactions left out. */
   committedOffsets(groupId: string): readonly CommittedOffset[] {
-    return this.#groupOffsets.of(groupId)
+    return this.#groupOffsets.of(groupId).map(({ leaderEpoch, ...committed }) => committed)
   }
 
   /** Applies `fault` to the requests that `match`, in the same process and over TCP. */

@@ -6,7 +6,7 @@
 import type { Runtime } from '../../base/runtime.js'
 import { code } from './codes.js'
 import { ConsumerGroup } from './consumer-group.js'
-import type { CommittedOffset, GroupOffsets } from './group-offsets.js'
+import type { GroupOffsets, StoredOffset } from './group-offsets.js'
 import { noLeader, type Partition } from './partition.js'
 import { ofEachPartition, refusalOf } from './refusal.js'
 import type { GroupMember, ServedRequest, ServedResponse } from './served.js'
@@ -116,6 +116,14 @@ export class GroupCoordinators {
     return { ...refusalOf(request, refusal), state: isThere ? 'Empty' : 'Dead' }
   }
 
+  /** Every group in memory is a classic one, which Kafka does not find by this request. */
+  describeConsumerProtocol(
+    nodeId: number,
+    request: ServedRequest<'ConsumerGroupDescribe'>,
+  ): ServedResponse<'ConsumerGroupDescribe'> {
+    return refusalOf(request, this.#refusal(nodeId, request.groupId) || code.groupIdNotFound)
+  }
+
   list(nodeId: number): ServedResponse<'ListGroups'> {
     const groupIds = new Set([...this.#options.offsets.groupIds, ...this.#groups.keys()])
     return {
@@ -174,7 +182,7 @@ export class GroupCoordinators {
   }
 
   /** Appends a record for the transaction's marker to find, and keeps the offsets until that marker is written. */
-  #addToTransaction(request: ServedRequest<'TxnOffsetCommit'>, offsets: readonly CommittedOffset[]): void {
+  #addToTransaction(request: ServedRequest<'TxnOffsetCommit'>, offsets: readonly StoredOffset[]): void {
     const { groupId, transactionalId, producerId, producerEpoch } = request
     const partition = this.partitionOf(groupId)
     this.#options.topics.append(partition, {

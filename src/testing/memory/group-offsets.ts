@@ -15,15 +15,19 @@ export interface CommittedOffset {
   readonly metadata: string | null
 }
 
+export interface StoredOffset extends CommittedOffset {
+  readonly leaderEpoch?: number
+}
+
 interface PendingOffsets {
   readonly groupId: string
   readonly statePartition: number
   readonly producerId: bigint
-  readonly offsets: readonly CommittedOffset[]
+  readonly offsets: readonly StoredOffset[]
 }
 
 interface Place {
-  readonly committed: CommittedOffset
+  readonly committed: StoredOffset
   /** Number of the write. The latest write wins, even if an earlier one is committed after it. */
   readonly order: number
 }
@@ -38,7 +42,7 @@ export class GroupOffsets {
   }
 
   /** Offsets outside any transaction. */
-  commit(groupId: string, offsets: readonly CommittedOffset[]): void {
+  commit(groupId: string, offsets: readonly StoredOffset[]): void {
     this.#written += 1
     this.#place(groupId, offsets, this.#written)
   }
@@ -76,15 +80,15 @@ export class GroupOffsets {
     this.#pending = this.#pending.filter((one) => !isDecided(one))
   }
 
-  of(groupId: string): readonly CommittedOffset[] {
+  of(groupId: string): readonly StoredOffset[] {
     return [...(this.#committed.get(groupId)?.values() ?? [])].map(({ committed }) => committed)
   }
 
-  pendingOf(groupId: string): readonly CommittedOffset[] {
+  pendingOf(groupId: string): readonly StoredOffset[] {
     return this.#pending.flatMap((one) => (one.groupId === groupId ? one.offsets : []))
   }
 
-  #place(groupId: string, offsets: readonly CommittedOffset[], order: number): void {
+  #place(groupId: string, offsets: readonly StoredOffset[], order: number): void {
     const places = this.#committed.get(groupId) ?? new Map<string, Place>()
     this.#committed.set(groupId, places)
     for (const committed of offsets) {
@@ -104,10 +108,10 @@ export function offsetsOfPartitions(
     errorCode,
     topics: ofEachPartition(topics, (partition, topic) => {
       const isMeant = (one: (typeof undecided)[number]): boolean => one.topic === topic && one.partition === partition
-      const none = { partition, offset: -1n, metadata: '' }
+      const none = { partition, offset: -1n, leaderEpoch: -1, metadata: '' }
       if (requireStable && undecided.some(isMeant)) return { ...none, errorCode: code.unstableOffsetCommit }
-      const { offset, metadata } = offsets.find(isMeant) ?? none
-      return { partition, offset, metadata, errorCode: code.none }
+      const { offset, leaderEpoch = -1, metadata } = offsets.find(isMeant) ?? none
+      return { partition, offset, leaderEpoch, metadata, errorCode: code.none }
     }),
   }
 }

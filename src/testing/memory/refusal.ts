@@ -98,6 +98,7 @@ const refusals: { readonly [A in ServedName]: (request: ServedRequest<A>, errorC
     topics: ofEachPartition(topics, ({ partition }) => ({ partition, errorCode })),
   }),
   DescribeGroups: (_, errorCode) => ({ errorCode, state: 'Dead', protocolType: '', protocolName: '', members: [] }),
+  ConsumerGroupDescribe: (_, errorCode) => ({ errorCode, members: [] }),
   ListGroups: (_, errorCode) => ({ errorCode, groups: [] }),
   DeleteGroups: (_, errorCode) => ({ errorCode }),
   OffsetFetch: (_, errorCode) => ({ errorCode, offsets: [] }),

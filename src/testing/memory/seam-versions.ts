@@ -27,4 +27,5 @@ export const seamVersions: { readonly [A in ApiName]: { readonly apiKey: number;
   DescribeProducers: { apiKey: 61, version: 0 },
   DescribeTransactions: { apiKey: 65, version: 0 },
   ListTransactions: { apiKey: 66, version: 1 },
+  ConsumerGroupDescribe: { apiKey: 69, version: 0 },
 }

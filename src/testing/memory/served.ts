@@ -254,6 +254,7 @@ export interface ServedTable extends Omit<ApiTable, Widened> {
         readonly topic: string
         readonly partition: number
         readonly offset: bigint
+        readonly leaderEpoch?: number
         readonly metadata: string | null
       }[]
       /** Partitions for which an open transaction has an offset. */

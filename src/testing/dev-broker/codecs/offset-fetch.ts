@@ -43,9 +43,10 @@ export const offsetFetch: ServerCodec<OffsetFetchQuestion, ApiResponse<'OffsetFe
   encodeResponse: (fields, { errorCode, topics }, version) => {
     if (version >= 3) fields.int32(noThrottle)
     fields.array(topics, (topicFields, { topic, partitions }) => {
-      topicFields.string(topic).array(partitions, (writer, { partition, offset, metadata, errorCode: ofPartition }) => {
+      topicFields.string(topic).array(partitions, (writer, committed) => {
+        const { partition, offset, leaderEpoch = noLeaderEpoch, metadata, errorCode: ofPartition } = committed
         writer.int32(partition).int64(offset)
-        if (version >= 5) writer.int32(noLeaderEpoch)
+        if (version >= 5) writer.int32(leaderEpoch)
         // Version 1 has no code of the whole answer.
         writer
           .string(metadata)

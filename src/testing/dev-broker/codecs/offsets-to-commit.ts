@@ -2,6 +2,8 @@
 import type { ServedRequest } from '../../memory/served.js'
 import type { FieldReader } from '../fields.js'
 
+const noLeaderEpoch = -1
+
 export function readOffsetsToCommit(
   fields: FieldReader,
   hasLeaderEpoch: boolean,
@@ -11,10 +13,10 @@ export function readOffsetsToCommit(
     const partitions = topicFields.array((partitionFields) => {
       const partition = partitionFields.int32()
       const offset = partitionFields.int64()
-      if (hasLeaderEpoch) partitionFields.int32()
+      const leaderEpoch = hasLeaderEpoch ? partitionFields.int32() : noLeaderEpoch
       const metadata = partitionFields.nullableString()
       partitionFields.end()
-      return { partition, offset, metadata }
+      return { partition, offset, leaderEpoch, metadata }
     })
     topicFields.end()
     return { topic, partitions }
