@@ -58,5 +58,7 @@ export const sentVersions: readonly {
   readonly version: number
   readonly isOptional: boolean
 }[] = Object.values(codecs)
+  // A broker without this request has no groups for it to describe, so `verify` has nothing to report.
+  .filter(({ name }) => name !== 'ConsumerGroupDescribe')
   .filter(({ apiKey }, index, all) => all.findIndex((other) => other.apiKey === apiKey) === index)
   .map(({ name, apiKey, version }) => ({ api: name, apiKey, version, isOptional: optionalApis.has(name) }))
