@@ -83,12 +83,23 @@ export interface FetchedBatch {
 export interface EncodedBatch
   extends Pick<FetchedBatch, 'lastOffset' | 'partitionLeaderEpoch' | 'producerId' | 'transactional' | 'control'> {
   readonly bytes: number
-  /** @throws `UNSUPPORTED` where the package of a codec is missing; any other error for bytes that cannot be read. */
+  /**
+   * Checks the checksum and decompresses.
+   * @throws `UNSUPPORTED` where the package of a codec is missing; any other error for bytes that cannot be read.
+   */
   decode(): Promise<DecodedBatch>
 }
 
+export interface DecodedRecord extends FetchedRecord {
+  readonly timestamp: bigint
+}
+
 export interface DecodedBatch {
-  readonly records: readonly (FetchedRecord & { readonly timestamp: bigint })[]
+  /**
+   * A single pass that decodes one record at a time, so that a thousand readers do not each hold a decoded batch.
+   * Leaving a `for` loop does not end it. From a malformed record on, every `next()` throws.
+   */
+  readonly records: IterableIterator<DecodedRecord>
   readonly bytes: number
 }
 

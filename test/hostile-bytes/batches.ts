@@ -1,5 +1,12 @@
 /** Record batches with any content, also such as no producer writes. */
-import { attributesAt, encodeBatch, headerLength, sealBatch } from '../../src/kafka/bytes/record-batch.js'
+import type { DecodedRecord } from '../../src/cluster/connection.js'
+import {
+  attributesAt,
+  encodeBatch,
+  encodedBatches,
+  headerLength,
+  sealBatch,
+} from '../../src/kafka/bytes/record-batch.js'
 
 export const codecNames = ['uncompressed', 'gzip', 'snappy', 'lz4', 'zstd'] as const
 
@@ -14,6 +21,12 @@ export function packed(batch: Buffer, codec: (typeof codecNames)[number], pack: 
   const bytes = Buffer.concat([batch.subarray(0, headerLength), pack(batch.subarray(headerLength))])
   bytes.writeInt16BE(codecNames.indexOf(codec), attributesAt)
   return sealBatch(bytes)
+}
+
+/** Every record of the batches, as the reader of users' topics decodes them. */
+export async function usersRecords(bytes: Buffer): Promise<DecodedRecord[]> {
+  const batches = await Promise.all(encodedBatches(bytes).map((batch) => batch.decode()))
+  return batches.flatMap(({ records }) => [...records])
 }
 
 /** A frame of zstd (RFC 8878) that stores `content` as it is, in blocks of `blockBytes`. */

@@ -6,14 +6,14 @@ import { compressSync } from 'snappy'
 import type { ApiName } from '../../src/cluster/connection.js'
 import { decompress, longestDecompressed } from '../../src/kafka/bytes/decompression.js'
 import { MalformedError } from '../../src/kafka/bytes/reader.js'
-import { decodeBatches, encodedBatches, headerLength, sealBatch } from '../../src/kafka/bytes/record-batch.js'
+import { decodeBatches, headerLength, sealBatch } from '../../src/kafka/bytes/record-batch.js'
 import type { Codec } from '../../src/kafka/protocol/codec.js'
 import { codecs } from '../../src/kafka/protocol/codecs.js'
 import { decodePayload } from '../../src/kafka/protocol/frame.js'
 import { decodeProduced } from '../../src/testing/dev-broker/produced-batch.js'
 import { projectPath } from '../support/project-root.js'
 import { WireWriter } from '../support/wire.js'
-import { batchOf, codecNames, packed, zstdFrame } from './batches.js'
+import { batchOf, codecNames, packed, usersRecords, zstdFrame } from './batches.js'
 import type { Decoder } from './fuzz.js'
 
 const lines = readFileSync(projectPath('test/hostile-bytes/recorded.tsv'), 'utf8')
@@ -75,7 +75,7 @@ export const decoders: readonly Decoder[] = [
     (codec): Decoder => ({
       name: `user's batch, ${codec}`,
       samples: [...recorded(codec), packed(records(400), codec, packers[codec])],
-      decode: (bytes) => Promise.all(encodedBatches(bytes).map((batch) => batch.decode())),
+      decode: usersRecords,
       isOwnError,
       seal,
       // snappy announces how much room it needs, and a few bytes of zstd can fill the limit.

@@ -13,7 +13,7 @@ import { fetch } from '../../src/kafka/protocol/fetch.js'
 import { attributeBits } from '../../src/testing/dev-broker/batch-layout.js'
 import { decodeProduced } from '../../src/testing/dev-broker/produced-batch.js'
 import { ManualClock, MemoryCluster } from '../../src/testing/index.js'
-import { batchOf, packed } from './batches.js'
+import { batchOf, packed, usersRecords } from './batches.js'
 import { orderSchema } from './registry.js'
 
 const mebibyte = Buffer.alloc(2 ** 20)
@@ -29,7 +29,7 @@ describe('compressed batches', () => {
     const bytes = packed(batch, 'gzip', (body) => zlib.gzipSync(headers === 0 ? body.fill(0) : body))
     const reason = 'more than 1000000 records and headers'
     expect(decodeBatches(bytes)[0]?.undecodable).toContain(reason)
-    await expect(encodedBatches(bytes)[0]?.decode()).rejects.toThrow(reason)
+    await expect(usersRecords(bytes)).rejects.toThrow(reason)
     expect(decodeProduced(bytes)).toEqual({ errorCode: 87, reason: expect.stringContaining(reason) })
   })
 
@@ -60,7 +60,7 @@ describe('compressed batches', () => {
 
   test.each([
     ['the reader of own topics', (bytes: Buffer) => decodeBatches(bytes)[0]],
-    ["the reader of users' topics", (bytes: Buffer) => encodedBatches(bytes)[0]?.decode()],
+    ["the reader of users' topics", async (bytes: Buffer) => ({ records: await usersRecords(bytes) })],
     ['the dev broker', (bytes: Buffer) => [decodeProduced(bytes)].find((decoded) => 'batch' in decoded)?.batch],
   ])('that are short do not keep a chunk of zlib each in %s', async (_, read) => {
     const bytes = packed(batchOf(1, Buffer.of(1)), 'gzip', zlib.gzipSync)

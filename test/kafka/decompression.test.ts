@@ -1,7 +1,9 @@
 /** Packed batches that cannot be read. `test/fleet/reading` has each codec as a real broker writes it. */
 import { expect, test } from 'vitest'
+import type { DecodedBatch } from '../../src/cluster/connection.js'
 import { decompress } from '../../src/kafka/bytes/decompression.js'
-import { encodeBatch, encodedBatches } from '../../src/kafka/bytes/record-batch.js'
+import { encodeBatch, encodedBatches, headerLength, sealBatch } from '../../src/kafka/bytes/record-batch.js'
+import { batchOf } from '../hostile-bytes/batches.js'
 
 test('a wrong checksum fails its own batch only, when that is unpacked', async () => {
   const records = [{ key: null, value: Buffer.from('order'), headers: [], timestamp: 7n }]
@@ -9,7 +11,35 @@ test('a wrong checksum fails its own batch only, when that is unpacked', async (
   const damaged = Buffer.from(whole).fill(1, whole.length - 3, whole.length - 2)
   const [first, second] = encodedBatches(Buffer.concat([damaged, whole]))
   await expect(first?.decode()).rejects.toThrow('checksum')
-  expect(await second?.decode()).toMatchObject({ records })
+  expect([...((await second?.decode())?.records ?? [])]).toMatchObject(records)
+})
+
+async function recordsOf(bytes: Buffer): Promise<DecodedBatch['records']> {
+  const [batch] = encodedBatches(bytes)
+  if (batch === undefined) throw new Error('the bytes hold no batch')
+  return (await batch.decode()).records
+}
+
+test('records go on where a loop has left them, and come once', async () => {
+  const records = await recordsOf(batchOf(3, Buffer.from('order')))
+  const [first] = records
+  expect(first?.offset).toBe(0n)
+  expect([...records].map(({ offset }) => offset)).toEqual([1n, 2n])
+  expect([...records]).toEqual([])
+})
+
+test('a malformed record throws when it is reached, and at every later call', async () => {
+  const bytes = batchOf(3, Buffer.from('order'))
+  const secondAt = headerLength + (bytes.length - headerLength) / 3
+  const records = await recordsOf(sealBatch(bytes.fill(2, secondAt, secondAt + 1)))
+  expect(records.next().value).toMatchObject({ offset: 0n })
+  for (let call = 0; call < 3; call += 1) expect(() => records.next()).toThrow('offset 1 has another length')
+})
+
+test('bytes behind the last record throw in place of the end', async () => {
+  const records = await recordsOf(sealBatch(Buffer.concat([batchOf(1, Buffer.from('order')), Buffer.of(0)])))
+  expect(records.next().done).toBe(false)
+  expect(() => records.next()).toThrow('1 bytes are left over')
 })
 
 test.each([1, 2, 3, 4, 5])('codec %i refuses bytes that it has not written', async (codec) => {

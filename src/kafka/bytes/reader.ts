@@ -69,8 +69,15 @@ export class Reader {
 
   /** A zigzag varint of at most 64 bits, as records use for timestamps. */
   varlong(): bigint {
-    let value = 0n
-    for (let shift = 0n; shift < 70n; shift += 7n) {
+    // Arithmetic on bigints is slow, and four bytes hold a timestamp delta of more than a day.
+    let low = 0
+    for (let shift = 0; shift < 28; shift += 7) {
+      const byte = this.#byte()
+      low |= (byte & 0x7f) << shift
+      if ((byte & 0x80) === 0) return BigInt((low >>> 1) ^ -(low & 1))
+    }
+    let value = BigInt(low)
+    for (let shift = 28n; shift < 70n; shift += 7n) {
       const byte = this.#byte()
       value |= BigInt(byte & 0x7f) << shift
       if ((byte & 0x80) === 0) {

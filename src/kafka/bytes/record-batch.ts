@@ -11,6 +11,7 @@
 import { gunzipSync } from 'node:zlib'
 import type {
   DecodedBatch,
+  DecodedRecord,
   EncodedBatch,
   FetchedBatch,
   FetchedRecord,
@@ -235,24 +236,55 @@ async function decodeBatchRecords(batch: Buffer): Promise<DecodedBatch> {
   if (batch.readUInt32BE(crcAt) !== crc32c(batch.subarray(checkedFrom)))
     throw new MalformedError('its checksum is wrong')
   const count = batch.readInt32BE(57)
-  if (count === 0) return { records: [], bytes: 0 }
-  const attributes = batch.readInt16BE(attributesAt)
-  const baseOffset = batch.readBigInt64BE(0)
-  const baseTimestamp = batch.readBigInt64BE(27)
-  const appendTime = (attributes & logAppendTimeBit) === 0 ? undefined : batch.readBigInt64BE(35)
+  if (count === 0) return { records: [].values(), bytes: 0 }
   const countEntries = entryCounter(batch.length)
   countEntries(count)
-  const decompressed = await decompress(attributes & compressionMask, batch.subarray(headerLength))
-  const reader = new Reader(decompressed)
-  const records: DecodedBatch['records'][number][] = []
-  for (let index = 0; index < count; index += 1) {
-    const end = readRecordEnd(reader)
-    const createTime = baseTimestamp + reader.varlong()
-    const { offset, key, value, headers } = readRecordContent(reader, baseOffset, end, countEntries)
-    records.push({ offset, key, value, headers, timestamp: appendTime ?? createTime })
+  const decompressed = await decompress(batch.readInt16BE(attributesAt) & compressionMask, batch.subarray(headerLength))
+  return { records: new RecordIterator(batch, decompressed, count, countEntries), bytes: decompressed.length }
+}
+
+/** Not a generator: one that has thrown says `done` afterwards, and its reader would skip the rest of the batch. */
+class RecordIterator implements IterableIterator<DecodedRecord> {
+  readonly #reader: Reader
+  readonly #countEntries: CountEntries
+  readonly #baseOffset: bigint
+  readonly #baseTimestamp: bigint
+  readonly #appendTime: bigint | undefined
+  #remaining: number
+  #failure: unknown
+
+  constructor(batch: Buffer, decompressed: Buffer, count: number, countEntries: CountEntries) {
+    this.#reader = new Reader(decompressed)
+    this.#countEntries = countEntries
+    this.#baseOffset = batch.readBigInt64BE(0)
+    this.#baseTimestamp = batch.readBigInt64BE(27)
+    this.#appendTime = (batch.readInt16BE(attributesAt) & logAppendTimeBit) === 0 ? undefined : batch.readBigInt64BE(35)
+    this.#remaining = count
   }
-  reader.expectEnd()
-  return { records, bytes: decompressed.length }
+
+  [Symbol.iterator](): this {
+    return this
+  }
+
+  next(): IteratorResult<DecodedRecord, undefined> {
+    if (this.#failure !== undefined) throw this.#failure
+    const reader = this.#reader
+    if (this.#remaining <= 0) {
+      reader.expectEnd()
+      return { done: true, value: undefined }
+    }
+    this.#remaining -= 1
+    try {
+      const end = readRecordEnd(reader)
+      const delta = reader.varlong()
+      const timestamp = this.#appendTime ?? this.#baseTimestamp + delta
+      const { offset, key, value, headers } = readRecordContent(reader, this.#baseOffset, end, this.#countEntries)
+      return { done: false, value: { offset, key, value, headers, timestamp } }
+    } catch (error) {
+      this.#failure = error
+      throw error
+    }
+  }
 }
 
 /** A message of the formats before magic 2: its offset is known, and nothing else is read. */

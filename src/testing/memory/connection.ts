@@ -12,6 +12,7 @@ import {
   type Channel as ChannelName,
   type ClusterConnection,
   type ConnectableCluster,
+  type DecodedRecord,
   type EncodedBatch,
   type Node,
   RequestFailure,
@@ -431,17 +432,31 @@ function asItIs(request: ServedRequest): Adapted {
   return { request, adapt: (response) => response }
 }
 
-/** Decoding copies the bytes, so that a reader that changes a message does not change the log. */
 function encoded(batch: StoredBatch): EncodedBatch {
   const bytes = bytesOf(batch)
+  return { ...batch, bytes, decode: async () => ({ records: copiedRecords(batch), bytes }) }
+}
+
+/** Copies each record when it is asked for, so that a reader that changes a message does not change the log. */
+function copiedRecords(batch: StoredBatch): IterableIterator<DecodedRecord> {
   const copy = (field: Uint8Array | null): Buffer | null => field && Buffer.from(field)
-  const records = () =>
-    batch.records.map(({ offset, timestamp, key, value, headers }) => ({
-      offset,
-      timestamp: batch.logAppendTime ? batch.maxTimestamp : timestamp,
-      key: copy(key),
-      value: copy(value),
-      headers: headers.map(([name, content]) => [name, copy(content)] as const),
-    }))
-  return { ...batch, bytes, decode: async () => ({ records: records(), bytes }) }
+  let index = 0
+  // Not a generator, which would end when a `for` loop is left.
+  return {
+    [Symbol.iterator]() {
+      return this
+    },
+    next() {
+      const record = batch.records[index++]
+      if (record === undefined) return { done: true, value: undefined }
+      const value = {
+        offset: record.offset,
+        timestamp: batch.logAppendTime ? batch.maxTimestamp : record.timestamp,
+        key: copy(record.key),
+        value: copy(record.value),
+        headers: record.headers.map(([name, content]) => [name, copy(content)] as const),
+      }
+      return { done: false, value }
+    },
+  }
 }
