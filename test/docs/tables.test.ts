@@ -111,6 +111,7 @@ const verifyCodes: Record<VerifyCode, true> = {
   'id-near-expiry': true,
   'short-lease': true,
   'member-address': true,
+  'stamp-clash': true,
   'not-checked': true,
 }
 

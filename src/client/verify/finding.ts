@@ -28,6 +28,7 @@ export type VerifyCode =
   | 'id-near-expiry'
   | 'short-lease'
   | 'member-address'
+  | 'stamp-clash'
   | 'not-checked'
 
 /**
@@ -77,6 +78,7 @@ const whys: Readonly<Record<VerifyCode, string>> = {
   'id-near-expiry': 'the coordinator will forget the id, and tokens begin anew',
   'short-lease': 'a crash of the coordinating broker lasts longer than that',
   'member-address': 'requests for its entities reach another process, or none',
+  'stamp-clash': 'a guard that reads the records of both compares their terms, and drops valid records as stale',
   'not-checked': 'what is there may be as wanted or not',
 }
 

@@ -35,6 +35,7 @@ import {
 import { type Judgement, notChecked, orderedFindings, type VerifyFinding } from './finding.js'
 import { LogReading, type RoleLookup } from './log-findings.js'
 import { MemberAddresses } from './member-findings.js'
+import { StampClashes } from './stamp-findings.js'
 
 const transactionLog = '__transaction_state'
 /** Roles mostly share their permissions, and to ask for those of one takes a request. */
@@ -78,7 +79,7 @@ export async function verifyCluster(services: Services, deadline: Deadline): Pro
   const roles = await roleFacts(services, survey, log, facts, within(0.9))
   const own = new Set<string>(log.reading.roles)
   const hanging = await hangingTransactions(services, survey, unfinished.ids, own, within(0.9))
-  const addresses = await memberAddresses(services, topicIn(metadata.value, fleets), brokers, within(0.9))
+  const ofFleets = await fleetFindings(services, topicIn(metadata.value, fleets), brokers, own, within(0.9))
   return orderedFindings([
     ...judgeBrokers(facts, sentVersions, settings.policy.transactionTimeoutMs),
     ...judgeTopic(topicCheck, {
@@ -95,7 +96,7 @@ export async function verifyCluster(services: Services, deadline: Deadline): Pro
     ...producers,
     ...hanging,
     ...roles,
-    ...addresses,
+    ...ofFleets,
   ])
 }
 
@@ -176,20 +177,26 @@ async function readLog(
   return { reading, scans: await scanTopic(services, topic.value, brokers, reading.take.bind(reading), deadline) }
 }
 
-async function memberAddresses(
+async function fleetFindings(
   services: Services,
   asked: Asked<MetadataTopic>,
   brokers: readonly Node[],
+  roles: ReadonlySet<string>,
   deadline: Deadline,
 ): Promise<readonly Judgement[]> {
   if (asked.kind !== 'answered' || !mayRead(asked.value)) return []
   const { topic } = asked.value
   const addresses = new MemberAddresses()
-  const scans = await scanTopic(services, asked.value, brokers, (_, records) => addresses.take(records), deadline)
+  const clashes = new StampClashes(roles)
+  const take = (_: number, records: readonly SettledRecord[]): void => {
+    addresses.take(records)
+    clashes.take(records)
+  }
+  const scans = await scanTopic(services, asked.value, brokers, take, deadline)
   // A part of a log names members that have left since.
   const reason = scans.find(({ problem }) => problem !== undefined)?.problem
-  if (reason === undefined) return addresses.findings(topic)
-  return [notChecked('the addresses of members', { kind: 'unanswered', reason }, { topic })]
+  if (reason === undefined) return [...addresses.findings(topic), ...clashes.findings()]
+  return [notChecked('the addresses of members and the names of entities', { kind: 'unanswered', reason }, { topic })]
 }
 
 async function scanTopic(
