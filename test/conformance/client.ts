@@ -189,7 +189,7 @@ export class ContractClient {
 
   async listed(
     topic: string,
-    at: 'earliest' | 'latest',
+    at: 'earliest' | 'latest' | bigint,
     options: { readonly currentLeaderEpoch?: number; readonly node?: Node; readonly partition?: number } = {},
   ): Promise<ApiResponse<'ListOffsets'>['partitions'][number]> {
     const { currentLeaderEpoch = -1, partition = 0 } = options

@@ -419,8 +419,8 @@ function putMember(body: Body, { groupId, generationId, memberId }: GroupMember)
 function putOffsets(body: Body, topics: ServedRequest<'OffsetCommit'>['topics']): void {
   const noLeaderEpoch = -1
   body.putArray(topics, ({ topic, partitions }) => {
-    body.putString(topic).putArray(partitions, ({ partition, offset, metadata }) => {
-      body.writer.int32(partition).int64(offset).int32(noLeaderEpoch)
+    body.putString(topic).putArray(partitions, ({ partition, offset, leaderEpoch = noLeaderEpoch, metadata }) => {
+      body.writer.int32(partition).int64(offset).int32(leaderEpoch)
       body.putString(metadata).putTags()
     })
     body.putTags()

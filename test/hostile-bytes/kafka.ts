@@ -58,6 +58,21 @@ function oneAcl(): Buffer {
   return writer.tags().tags().tags().toBuffer()
 }
 
+/** kafkajs, which made the recorded groups, does not speak the new group protocol. */
+function oneConsumer(): Buffer {
+  const writer = new WireWriter().tags().int32(0).unsignedVarint(2).int16(0).compactString(null)
+  writer.compactString('readers').compactString('Stable').int32(1).int32(1).compactString('uniform')
+  writer.unsignedVarint(2).compactString('member').compactString(null).compactString(null).int32(1)
+  writer.compactString('client').compactString('host').unsignedVarint(2).compactString('orders').compactString(null)
+  writer.unsignedVarint(2).bytes(Buffer.alloc(16, 9)).compactString('orders').unsignedVarint(2).int32(0).tags().tags()
+  return writer.unsignedVarint(1).tags().tags().int32(0).tags().tags().toBuffer()
+}
+
+function answersTo(api: ApiName): readonly Buffer[] {
+  if (api === 'ConsumerGroupDescribe') return [oneConsumer()]
+  return api === 'DescribeAcls' ? [...recorded(api), oneAcl()] : recorded(api)
+}
+
 // zstddec reserves its room at the first use, which must not count against one input.
 await decompress(4, zstdFrame(Buffer.of(1)))
 
@@ -65,7 +80,7 @@ export const decoders: readonly Decoder[] = [
   ...Object.values(codecs).map(
     (codec): Decoder => ({
       name: `answer to ${codec.name}`,
-      samples: [...recorded(codec.name), ...(codec.name === 'DescribeAcls' ? [oneAcl()] : [])],
+      samples: answersTo(codec.name),
       decode: (bytes) => decodePayload(codec as Codec<ApiName>, bytes),
       isOwnError,
       ...(codec.name === 'ListTransactions' && { shapes: { transactions } }),

@@ -262,7 +262,15 @@ const cases: { readonly [A in ApiName]: Case<A> } = {
       api: 'TxnOffsetCommit',
       ...identity,
       groupId: 'g',
-      topics: [{ topic: 'a', partitions: [{ partition: 1, offset: 2n ** 40n, metadata: null }] }],
+      topics: [
+        {
+          topic: 'a',
+          partitions: [
+            { partition: 1, offset: 2n ** 40n, metadata: null },
+            { partition: 2, offset: 2n ** 40n, leaderEpoch: 6, metadata: null },
+          ],
+        },
+      ],
     },
     body: body()
       .compactString('role')
@@ -274,14 +282,20 @@ const cases: { readonly [A in ApiName]: Case<A> } = {
       .compactString(null)
       .compactArray(['a'], (writer, topic) => {
         writer.compactString(topic)
-        writer.compactArray([1], (partition, index) => {
-          partition
-            .int32(index)
-            .int64(2n ** 40n)
-            .int32(-1)
-            .compactString(null)
-            .tags()
-        })
+        writer.compactArray(
+          [
+            [1, -1],
+            [2, 6],
+          ] as const,
+          (partition, [index, leaderEpoch]) => {
+            partition
+              .int32(index)
+              .int64(2n ** 40n)
+              .int32(leaderEpoch)
+              .compactString(null)
+              .tags()
+          },
+        )
         writer.tags()
       })
       .tags(),
@@ -380,6 +394,7 @@ const cases: { readonly [A in ApiName]: Case<A> } = {
       partitions: [
         { partition: 0, currentLeaderEpoch: -1, at: 'latest' },
         { partition: 1, currentLeaderEpoch: 4, at: 'earliest' },
+        { partition: 2, currentLeaderEpoch: 4, at: 1_700_000_000_000n },
       ],
     },
     body: body()
@@ -391,6 +406,7 @@ const cases: { readonly [A in ApiName]: Case<A> } = {
           [
             [0, -1, -1n],
             [1, 4, -2n],
+            [2, 4, 1_700_000_000_000n],
           ] as const,
           (partition, [index, epoch, timestamp]) => {
             partition.int32(index).int32(epoch).int64(timestamp).tags()
@@ -649,7 +665,9 @@ const cases: { readonly [A in ApiName]: Case<A> } = {
       .tags(),
     response: {
       errorCode: 14,
-      topics: [{ topic: 'a', partitions: [{ partition: 2, offset: 40n, metadata: 'm', errorCode: 88 }] }],
+      topics: [
+        { topic: 'a', partitions: [{ partition: 2, offset: 40n, leaderEpoch: 5, metadata: 'm', errorCode: 88 }] },
+      ],
     },
   },
   DescribeGroups: {
@@ -663,7 +681,30 @@ const cases: { readonly [A in ApiName]: Case<A> } = {
         writer.compactString('subscription').compactString('assignment').tags().int32(0).tags()
       })
       .tags(),
-    response: { errorCode: 0, members: [{ memberId: 'm' }] },
+    response: { errorCode: 0, state: 'Stable', members: [{ memberId: 'm' }] },
+  },
+  ConsumerGroupDescribe: {
+    version: 0,
+    request: { api: 'ConsumerGroupDescribe', groupId: 'g' },
+    body: body().unsignedVarint(2).compactString('g').boolean(false).tags(),
+    answer: throttled()
+      .compactArray(['g'], (writer, group) => {
+        writer.int16(0).compactString(null).compactString(group).compactString('Stable')
+        writer.int32(3).int32(2).compactString('uniform')
+        writer.compactArray(['m', 'n'], (member, id) => {
+          member.compactString(id).compactString(null).compactString('rack').int32(3)
+          member.compactString('client').compactString('host').unsignedVarint(2).compactString('a').compactString(null)
+          for (const partitions of [[0], [0, 1]]) {
+            member.unsignedVarint(2).bytes(Buffer.alloc(16, 9)).compactString('a')
+            member.compactArray(partitions, (list, partition) => list.int32(partition))
+            member.tags().tags()
+          }
+          member.tags()
+        })
+        writer.int32(0).tags()
+      })
+      .tags(),
+    response: { errorCode: 0, members: [{ memberId: 'm' }, { memberId: 'n' }] },
   },
   DescribeAcls: {
     version: 2,
@@ -783,11 +824,14 @@ test('a client without a client id has a null one', () => {
   expect(frame.subarray(12, 15).toString('hex')).toBe('ffff00')
 })
 
-test.each(['FindCoordinator', 'CreateTopics', 'DescribeConfigs', 'DescribeBrokerConfigs'] as const)(
-  '%s needs exactly one answer',
-  (name) => {
-    expect(() => codecs[name].decodeResponse(new Reader(body().int32(0).unsignedVarint(1).tags().toBuffer()))).toThrow(
-      MalformedError,
-    )
-  },
-)
+test.each([
+  'FindCoordinator',
+  'CreateTopics',
+  'DescribeConfigs',
+  'DescribeBrokerConfigs',
+  'ConsumerGroupDescribe',
+] as const)('%s needs exactly one answer', (name) => {
+  expect(() => codecs[name].decodeResponse(new Reader(body().int32(0).unsignedVarint(1).tags().toBuffer()))).toThrow(
+    MalformedError,
+  )
+})

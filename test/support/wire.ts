@@ -46,6 +46,7 @@ export const apiKeys = {
   DescribeProducers: 61,
   DescribeTransactions: 65,
   ListTransactions: 66,
+  ConsumerGroupDescribe: 69,
 } as const
 
 export type ApiKeyName = keyof typeof apiKeys
@@ -89,6 +90,7 @@ const firstFlexibleVersion: Readonly<Partial<Record<ApiKeyName, number>>> = {
   DescribeProducers: 0,
   DescribeTransactions: 0,
   ListTransactions: 0,
+  ConsumerGroupDescribe: 0,
 }
 
 const nameByKey: ReadonlyMap<number, ApiKeyName> = new Map(

@@ -270,23 +270,26 @@ export function listOffsets(
           ? code.unknownTopicOrPartition
           : refusalOfOffset(nodeId, found, { currentLeaderEpoch, at, version })
       if (found === undefined || errorCode !== code.none) return unlisted(partition, errorCode)
-      return { partition, errorCode, leaderEpoch: found.leaderEpoch, ...offsetAt(found, at, request.isolation) }
+      return { partition, errorCode, ...offsetAt(found, at, request.isolation) }
     }),
   }
 }
 
 function offsetAt(
-  { log, highWatermark, lastStableOffset }: Partition,
+  { log, highWatermark, lastStableOffset, leaderEpoch }: Partition,
   at: 'earliest' | 'latest' | bigint,
   isolation: 0 | 1,
-): { readonly timestamp: bigint; readonly offset: bigint } {
-  if (at === 'earliest') return { timestamp: -1n, offset: log.startOffset }
-  if (at === 'latest') return { timestamp: -1n, offset: isolation === 1 ? lastStableOffset : highWatermark }
-  for (const { records } of log.batches) {
+): { readonly timestamp: bigint; readonly offset: bigint; readonly leaderEpoch: number } {
+  if (at === 'earliest') return { timestamp: -1n, offset: log.startOffset, leaderEpoch }
+  if (at === 'latest')
+    return { timestamp: -1n, offset: isolation === 1 ? lastStableOffset : highWatermark, leaderEpoch }
+  for (const { records, partitionLeaderEpoch } of log.batches) {
     const found = records.find(({ timestamp }) => timestamp >= at)
-    if (found !== undefined && found.offset < highWatermark) return { timestamp: found.timestamp, offset: found.offset }
+    if (found !== undefined && found.offset < highWatermark) {
+      return { timestamp: found.timestamp, offset: found.offset, leaderEpoch: partitionLeaderEpoch }
+    }
   }
-  return { timestamp: -1n, offset: -1n }
+  return { timestamp: -1n, offset: -1n, leaderEpoch: -1 }
 }
 
 export function describeProducers(

@@ -1,6 +1,7 @@
 /** Consumer groups: members, generations, and the offsets that a group commits outside transactions and within. */
 import { expect } from 'vitest'
 import type { Node } from '../../../src/cluster/connection.js'
+import { dispositionOf } from '../../../src/cluster/error-table.js'
 import type { ServedResponse } from '../../../src/testing/memory/served.js'
 import { freshName } from '../../brokers/suites.js'
 import type { ContractClient } from '../client.js'
@@ -144,6 +145,22 @@ async function untilCalledBack(client: ContractClient, member: GroupMember): Pro
 }
 
 export const groupCases: readonly ContractCase[] = [
+  {
+    name: 'finds no group of the new protocol under a name that nobody has used',
+    // The dev broker does not serve the request.
+    where: ({ kafka }) => kafka !== undefined,
+    body: async (client) => {
+      const groupId = freshName('group')
+      const node = await client.coordinator(groupId, 'group')
+      const { errorCode, members } = await client.settled(
+        () => client.send(node, { api: 'ConsumerGroupDescribe', groupId }),
+        (answer) => answer.errorCode,
+      )
+      expect(dispositionOf('ConsumerGroupDescribe', errorCode)).toBe('absent')
+      expect(members).toEqual([])
+      expect(await client.send(node, { api: 'DescribeGroups', groupId })).toMatchObject({ errorCode: 0, state: 'Dead' })
+    },
+  },
   {
     name: 'lets a first member in as the leader of the first generation, from JoinGroup 4 on with an id that it gives first',
     body: async (client) => {

@@ -6,6 +6,21 @@ import type { ContractCase } from './case.js'
 
 export const logCases: readonly ContractCase[] = [
   {
+    name: 'lists the first offset at or after a time, and -1 where there is none',
+    body: async (client) => {
+      const [topic, now] = [await client.topic(), client.now()]
+      expect(await client.listed(topic, 0n)).toEqual({ partition: 0, errorCode: 0, offset: -1n, leaderEpoch: -1 })
+      for (const times of [[10n, 30n, 20n], [40n]]) {
+        const records = times.map((ms) => ({ timestamp: now + ms }))
+        expect(await client.produce(topic, records)).toMatchObject({ errorCode: 0 })
+      }
+      const found = []
+      for (const ms of [-now, 10n, 11n, 20n, 31n, 40n, 41n]) found.push(await client.listed(topic, now + ms))
+      expect(found.map(({ offset }) => offset)).toEqual([0n, 0n, 1n, 1n, 3n, 3n, -1n])
+      expect(found.map(({ leaderEpoch }) => leaderEpoch)).toEqual([0, 0, 0, 0, 0, 0, -1])
+    },
+  },
+  {
     name: 'shows records as they were produced, and a plain batch without a producer',
     body: async (client) => {
       const [topic, timestamp] = [await client.topic(), client.now()]

@@ -1,5 +1,6 @@
 /** The life of a transaction: begun, written, ended, ended again, ended late; and what the coordinator says of it (R6). */
 import { expect } from 'vitest'
+import type { ApiResponse } from '../../../src/cluster/connection.js'
 import { freshName } from '../../brokers/suites.js'
 import type { ContractClient, Pair } from '../client.js'
 import { later, only, pairOf } from '../client.js'
@@ -315,6 +316,47 @@ export const transactionCases: readonly ContractCase[] = [
       expect(await isListed()).toBe(false)
       expect(await client.committedOffset(group, topic)).toBeUndefined()
       expect(await remove()).toBe(69)
+    },
+  },
+  {
+    name: 'keeps the leader epoch of an offset, committed in a transaction or outside, and -1 for none',
+    body: async (client) => {
+      const [id, topic, groupId] = [freshName('id'), await client.topic({}, { partitions: 4 }), freshName('group')]
+      const [pair, node] = [await client.minted(id), await client.coordinator(groupId, 'group')]
+      const at = { offset: 7n, metadata: '' }
+      const taken = async (commit: () => Promise<ApiResponse<'TxnOffsetCommit'>>): Promise<void> => {
+        const { topics } = await client.settled(commit, (answer) => answer.topics[0]?.partitions[0]?.errorCode ?? 0)
+        expect(only(topics).partitions.filter(({ errorCode }) => errorCode !== 0)).toEqual([])
+      }
+      const outside = [{ topic, partitions: [{ ...at, partition: 2, leaderEpoch: 5 }] }]
+      const member = { groupId, generationId: -1, memberId: '' }
+      await taken(() => client.target.other.ask(node, { api: 'OffsetCommit', ...member, topics: outside }, 6))
+      expect(
+        await client.settled(
+          () => client.addOffsets(id, pair, groupId),
+          (code) => code,
+        ),
+      ).toBe(0)
+      const within = [
+        {
+          topic,
+          partitions: [
+            { ...at, partition: 0, leaderEpoch: 3 },
+            { ...at, partition: 1 },
+          ],
+        },
+      ]
+      await taken(() =>
+        client.send(node, { api: 'TxnOffsetCommit', transactionalId: id, ...pair, groupId, topics: within }),
+      )
+      await client.ended(id, pair, true)
+      const { topics } = await client.until(
+        () => client.send(node, { api: 'OffsetFetch', groupId, topics: [{ topic, partitions: [0, 1, 2, 3] }] }),
+        (answer) => answer.topics[0]?.partitions.every(({ errorCode }) => errorCode === 0) === true,
+        'stable offsets',
+      )
+      const epochs = only(topics).partitions.map(({ partition, leaderEpoch }) => [partition, leaderEpoch])
+      expect(Object.fromEntries(epochs)).toEqual({ 0: 3, 1: -1, 2: 5, 3: -1 })
     },
   },
   {

@@ -64,7 +64,7 @@ interface Exchange<A extends ApiName> {
 }
 
 /** The addresses that clients are told are those where the dev broker listens; an id that it does not know is left as it is. */
-const exchanges: { readonly [A in ApiName]: Exchange<A> } = {
+const exchanges: { readonly [A in Exclude<ApiName, 'ConsumerGroupDescribe'>]: Exchange<A> } = {
   ApiVersions: {
     request: { api: 'ApiVersions' },
     answered: { errorCode: 0, apis: [], features: new Map([['transaction.version', 2]]) },
@@ -149,7 +149,7 @@ const exchanges: { readonly [A in ApiName]: Exchange<A> } = {
       api: 'TxnOffsetCommit',
       ...identity,
       groupId: 'g',
-      topics: [{ topic: 't', partitions: [{ partition: 2, offset: 2n ** 40n, metadata: null }] }],
+      topics: [{ topic: 't', partitions: [{ partition: 2, offset: 2n ** 40n, leaderEpoch: 4, metadata: null }] }],
     },
     asked: { generationId: -1, memberId: '' },
     answered: topicErrors,
@@ -303,7 +303,7 @@ const exchanges: { readonly [A in ApiName]: Exchange<A> } = {
     asked: { topics: undefined },
     answered: {
       errorCode: 0,
-      offsets: [0, 1].map((partition) => ({ topic: 't', partition, offset: 9n, metadata: null })),
+      offsets: [0, 1].map((partition) => ({ topic: 't', partition, offset: 9n, leaderEpoch: 4, metadata: null })),
       undecided: [{ topic: 't', partition: 1 }],
     },
     told: {
@@ -312,8 +312,8 @@ const exchanges: { readonly [A in ApiName]: Exchange<A> } = {
         {
           topic: 't',
           partitions: [
-            { partition: 0, offset: 9n, metadata: null, errorCode: 0 },
-            { partition: 1, offset: -1n, metadata: '', errorCode: 88 },
+            { partition: 0, offset: 9n, leaderEpoch: 4, metadata: null, errorCode: 0 },
+            { partition: 1, offset: -1n, leaderEpoch: -1, metadata: '', errorCode: 88 },
           ],
         },
       ],
@@ -328,7 +328,7 @@ const exchanges: { readonly [A in ApiName]: Exchange<A> } = {
       protocolName: 'range',
       members: [{ memberId: 'm', clientId: 'c', metadata: Buffer.from('a'), assignment: Buffer.from('b') }],
     },
-    told: { errorCode: 0, members: [{ memberId: 'm' }] },
+    told: { errorCode: 0, state: 'Stable', members: [{ memberId: 'm' }] },
   },
   DescribeAcls: {
     request: { api: 'DescribeAcls', topic: 't' },
@@ -362,7 +362,17 @@ afterAll(async () => {
   await broker.close()
 })
 
-const names = Object.keys(codecs) as ApiName[]
+test('ConsumerGroupDescribe is not served, and fails alone', async () => {
+  const options = { expiresAt: systemRuntime.monotonicNow() + 15_000 }
+  const [refused, answered] = await Promise.allSettled([
+    connection.request('seed', 'work', { api: 'ConsumerGroupDescribe', groupId: 'g' }, options),
+    connection.request('seed', 'work', { api: 'DescribeGroups', groupId: 'g' }, options),
+  ])
+  expect(refused).toMatchObject({ reason: { name: 'RequestFailure', kind: 'unsupported', written: false } })
+  expect(answered).toMatchObject({ value: { state: 'Stable' } })
+})
+
+const names = (Object.keys(codecs) as ApiName[]).filter((name) => name !== 'ConsumerGroupDescribe')
 
 test.each(names)('%s', async (name) => {
   const { request, asked, answered, told }: Exchange<ApiName> = exchanges[name]

@@ -302,7 +302,7 @@ export const cases: readonly Case[] = [
       body.array([0], (topic) => {
         topic.string('t').array([0], (partition) => {
           partition.int32(2).int64(99n)
-          if (version >= 2) partition.int32(-1)
+          if (version >= 2) partition.int32(5)
           partition.string('note').tags()
         })
         topic.tags()
@@ -315,7 +315,12 @@ export const cases: readonly Case[] = [
         ...identity,
         groupId: 'g',
         ...(version >= 3 ? { generationId: 4, memberId: 'm' } : {}),
-        topics: [{ topic: 't', partitions: [{ partition: 2, offset: 99n, metadata: 'note' }] }],
+        topics: [
+          {
+            topic: 't',
+            partitions: [{ partition: 2, offset: 99n, leaderEpoch: version >= 2 ? 5 : -1, metadata: 'note' }],
+          },
+        ],
       },
     ],
     answers: { TxnOffsetCommit: topicErrors },
@@ -928,16 +933,21 @@ export const cases: readonly Case[] = [
       body.array([0], (topic) => {
         topic.string('t').array([0], (partition) => {
           partition.int32(2).int64(99n)
-          if (version >= 6) partition.int32(-1)
+          if (version >= 6) partition.int32(5)
           partition.string('note')
         })
       })
     },
-    asked: () => [
+    asked: (version) => [
       {
         api: 'OffsetCommit',
         ...member,
-        topics: [{ topic: 't', partitions: [{ partition: 2, offset: 99n, metadata: 'note' }] }],
+        topics: [
+          {
+            topic: 't',
+            partitions: [{ partition: 2, offset: 99n, leaderEpoch: version >= 6 ? 5 : -1, metadata: 'note' }],
+          },
+        ],
       },
     ],
     answers: { OffsetCommit: topicErrors },
