@@ -15,6 +15,7 @@ export { mintUntilAnswered, untilVacant, vacateDeposed } from './operate/depose.
 export { termOf } from './term/leadership.js'
 export { Term } from './term/term.js'
 export { vacate } from './vacate.js'
+export { checkNotOwn, ownTopics } from './write/own-topics.js'
 export { checkTopicName, type PreparedSend, prepareOffsets, prepareSend } from './write/records.js'
-export { type PreparedCall, prepareCall } from './write/send-call.js'
+export { messageCount, type PreparedCall, prepareCall } from './write/send-call.js'
 export { tracedSend } from './write/traced-send.js'

@@ -124,6 +124,7 @@ export class Transaction {
   readonly #enlistedAt = new Map<string, Instant>()
   readonly #lastOffsets = new Map<string, bigint>()
   readonly #groups = new Set<string>()
+  readonly #recordsByTopic = new Map<string, number>()
   #recordCount = 0
   #begun = false
 
@@ -146,6 +147,10 @@ export class Transaction {
 
   get recordCount(): number {
     return this.#recordCount
+  }
+
+  recordsIn(topic: string): number {
+    return this.#recordsByTopic.get(topic) ?? 0
   }
 
   /** Just before the AddPartitionsToTxn that enlisted a partition was first sent; undefined if it is not enlisted. */
@@ -224,6 +229,7 @@ export class Transaction {
         if (outcome?.kind === 'appended') {
           for (let left = records.length, offset = outcome.baseOffset; left > 0; left--) done.push(offset++)
           this.#recordCount += records.length
+          this.#recordsByTopic.set(topic, this.recordsIn(topic) + records.length)
           this.#lastOffsets.set(nameOf(topic, partition), outcome.baseOffset + BigInt(records.length - 1))
         } else if (outcome?.kind === 'refused' && mayBeSplit(outcome, records)) {
           this.#epoch.batchLimits.set(topic, bytesOf(records) / 2)

@@ -54,8 +54,8 @@ export class RecordedConnection extends ForwardingConnection {
     } else if (asked.api === 'EndTxn') {
       const { errorCode } = response as ApiResponse<'EndTxn'>
       if (errorCode === 0 && asked.committed) {
-        this.committed.push(...this.#records)
-        this.committedOffsets.push(...this.#offsets)
+        for (const record of this.#records) this.committed.push(record)
+        for (const offsets of this.#offsets) this.committedOffsets.push(offsets)
       }
       this.#records = []
       this.#offsets = []

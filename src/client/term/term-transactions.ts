@@ -11,6 +11,7 @@ import type { Services } from '../context/services.js'
 import { leaseRecord } from '../logs/coordination-records.js'
 import { endTimeoutMs, replicationTimeoutMs } from '../timeouts.js'
 import { refusedError } from '../write/group-commit.js'
+import { ownTopics } from '../write/own-topics.js'
 import type { LeaseClock } from './lease-clock.js'
 import type { TermState } from './term-state.js'
 import type { WedgeDetector } from './wedge-detector.js'
@@ -26,6 +27,7 @@ export class TermTransactions {
   readonly #state: TermState
   /** The partition of the coordination topic that holds the lease. */
   readonly #partition: number
+  readonly #ownTopics: readonly string[]
 
   constructor(services: Services, won: WonTerm, clock: LeaseClock, wedge: WedgeDetector, state: TermState) {
     this.#services = services
@@ -34,6 +36,7 @@ export class TermTransactions {
     this.#wedge = wedge
     this.#state = state
     this.#partition = won.log.partitionOf(won.role)
+    this.#ownTopics = ownTopics(services.settings.topic)
   }
 
   /** The deadline of what the term itself needs: the whole lease, whatever time a caller has. */
@@ -56,10 +59,11 @@ export class TermTransactions {
     return this.run(this.#clock.budgetDeadline, fill, appended)
   }
 
-  /** Guarded records as the client's option has them. Coordination records are never compressed, so that members of any language can read them. */
+  /** Guarded records as the client's option has them. The library's own records are never compressed, so that members of any language can read them. */
   compressed(entries: readonly PartitionRecords[]): readonly PartitionRecords[] {
     const { compression } = this.#services.settings
-    return compression === undefined ? entries : entries.map((entry) => ({ ...entry, compression }))
+    if (compression === undefined) return entries
+    return entries.map((entry) => (this.#ownTopics.includes(entry.topic) ? entry : { ...entry, compression }))
   }
 
   /**
@@ -133,7 +137,7 @@ export class TermTransactions {
       if (error instanceof TransactionFailure && error.reason.kind === 'commit-unknown') outcome = 'unknown'
       throw await this.#abort(transaction, error)
     } finally {
-      const leases = transaction.lastOffset(settings.topic, partition) === undefined ? 0 : 1
+      const own = this.#ownTopics.reduce((sum, topic) => sum + transaction.recordsIn(topic), 0)
       diagnostics.emit('transaction', {
         role,
         member,
@@ -141,7 +145,7 @@ export class TermTransactions {
         term,
         outcome,
         records: transaction.recordCount,
-        guardedRecords: transaction.recordCount - leases,
+        guardedRecords: transaction.recordCount - own,
         durationMs: runtime.monotonicNow() - startedAt,
       })
       // A tainted epoch begins no further transaction (I9). The caller gets the true outcome of this one.

@@ -27,6 +27,7 @@ import type { Sendable } from '../write/codec.js'
 import { GroupCommit, type GroupCommitter } from '../write/group-commit.js'
 import { GuardedTransaction, type TransactionScope } from '../write/guarded-transaction.js'
 import { Lane } from '../write/lane.js'
+import { checkNotOwn, ownTopics } from '../write/own-topics.js'
 import { type GuardedRecord, type PreparedSend, prepareSend, type RecordPosition } from '../write/records.js'
 import { type PreparedCall, prepareCall, type SendOptions } from '../write/send-call.js'
 import { tracedSend } from '../write/traced-send.js'
@@ -63,6 +64,7 @@ export class Term {
   readonly #transactionSize: TransactionSize
   /** The headers that name this term in each guarded record. */
   readonly #stamp: readonly RecordHeader[]
+  readonly #ownTopics: readonly string[]
   /** Behind `signal`: it aborts when the term ends, and before that when the caller of `lead` aborts. */
   readonly #work = new AbortController()
   readonly #over = new AbortController()
@@ -87,6 +89,7 @@ export class Term {
     this.#budget = new ByteBudget(settings.maxQueuedBytes)
     this.#transactionSize = new TransactionSize(runtime, won.policy.renewIntervalMs)
     this.#stamp = Object.freeze(settings.stampRecords ? stampHeaders(won) : [])
+    this.#ownTopics = ownTopics(settings.topic)
     this.#lane = new Lane(() => this.#renewals.job())
     this.#clock = new LeaseClock(runtime, won.policy, won.leaseSentAt, {
       renewalDue: () => this.#lane.wake(),
@@ -326,17 +329,8 @@ export class Term {
   }
 
   #prepare(record: GuardedRecord): PreparedSend {
-    const { settings, runtime } = this.#services
-    const prepared = prepareSend(record, this.#stamp, runtime)
-    if (prepared.topic === settings.topic) {
-      throw coordinationError(
-        'CONFIG',
-        `topic '${settings.topic}' is the coordination topic; guarded records go elsewhere`,
-        {
-          option: 'topic',
-        },
-      )
-    }
+    const prepared = prepareSend(record, this.#stamp, this.#services.runtime)
+    checkNotOwn(prepared.topic, this.#ownTopics)
     return prepared
   }
 

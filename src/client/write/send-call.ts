@@ -17,6 +17,7 @@ import {
   prepareOffsets,
   type RecordPosition,
 } from './records.js'
+import { TrackedOffsets } from './tracked-offsets.js'
 
 /** Options of `send`. */
 export interface SendOptions {
@@ -27,8 +28,10 @@ export interface SendOptions {
 /** A call, checked and copied, before its partitions are known. */
 export interface PreparedCall {
   readonly sends: readonly PreparedSend[]
+  /** Records for topics of the library, which commit with the call. They have no stamp, and the caller gets no position of them. */
+  readonly own: readonly PreparedSend[]
   readonly offsets: GroupOffsets | undefined
-  /** About the size on the wire. */
+  /** About the size on the wire, without `own`. */
   readonly bytes: number
 }
 
@@ -50,6 +53,8 @@ export interface SharedCalls {
   readonly offsets: readonly GroupOffsets[]
 }
 
+const noSends: readonly PreparedSend[] = []
+
 /**
  * `prepare` makes the sends of one record.
  *
@@ -64,10 +69,11 @@ export function prepareCall(
   const sends = isList(records)
     ? records.map((record, index) => inList(index, () => prepare(encoded(record))))
     : [prepare(encoded(records))]
-  const given = options.offsets === undefined ? undefined : prepareOffsets(options.offsets)
+  const tracked = options.offsets instanceof TrackedOffsets ? options.offsets : undefined
+  const given = tracked ?? (options.offsets === undefined ? undefined : prepareOffsets(options.offsets))
   const offsets = given?.topics.length === 0 ? undefined : given
   const bytes = sends.reduce((sum, send) => sum + send.bytes, offsets === undefined ? 0 : offsetBytes(offsets))
-  return { sends, offsets, bytes }
+  return { sends, own: tracked?.positions ?? noSends, offsets, bytes }
 }
 
 /** Lays out the calls whose partitions exist, and rejects the others. Each topic is asked for once, also where the answer is an error. */
@@ -77,7 +83,7 @@ export async function shareTransaction(
 ): Promise<SharedCalls> {
   const named = new Map<string, number>()
   for (const { prepared } of waiting) {
-    for (const { topic, partitionsNamed } of prepared.sends) {
+    for (const { topic, partitionsNamed } of allSends(prepared)) {
       if (partitionsNamed > (named.get(topic) ?? -1)) named.set(topic, partitionsNamed)
     }
   }
@@ -95,7 +101,7 @@ export async function shareTransaction(
   }
   const calls = waiting.filter(({ prepared, reject }) => {
     try {
-      for (const send of prepared.sends) checkPartitions(send, countOf(send.topic))
+      for (const send of allSends(prepared)) checkPartitions(send, countOf(send.topic))
       return true
     } catch (error) {
       reject(error)
@@ -104,14 +110,15 @@ export async function shareTransaction(
   })
   const offsets: GroupOffsets[] = []
   for (const { prepared } of calls) if (prepared.offsets !== undefined) offsets.push(prepared.offsets)
-  const placeable = calls.map(({ prepared: { sends }, fallback }) => ({ sends, fallback }))
+  const placeable = calls.map(({ prepared, fallback }) => ({ sends: allSends(prepared), fallback }))
   return { calls, layout: layOut(placeable, countOf), offsets: mergeOffsets(offsets) }
 }
 
 /** Finds the positions of each call from the offsets by entry and record, and calls its `appended`. Returns how to resolve the calls with them. */
 export function reportAppended({ calls, layout }: SharedCalls, offsets: readonly (readonly bigint[])[]): () => void {
-  const reported = calls.map(({ appended, resolve }, call) => {
-    const positions = positionsOf(layout, call, offsets)
+  const reported = calls.map(({ prepared, appended, resolve }, call) => {
+    const all = positionsOf(layout, call, offsets)
+    const positions = prepared.own.length === 0 ? all : all.slice(0, messageCount(prepared))
     appended?.(positions)
     return { resolve, positions }
   })
@@ -122,6 +129,15 @@ export function reportAppended({ calls, layout }: SharedCalls, offsets: readonly
 
 export function resolveAll(shared: SharedCalls, offsets: readonly (readonly bigint[])[]): void {
   reportAppended(shared, offsets)()
+}
+
+/** How many messages the caller gave. */
+export function messageCount({ sends }: PreparedCall): number {
+  return sends.reduce((sum, { messages }) => sum + messages.length, 0)
+}
+
+function allSends({ sends, own }: PreparedCall): readonly PreparedSend[] {
+  return own.length === 0 ? sends : [...sends, ...own]
 }
 
 function isList(records: Sendable): records is readonly AnyRecord[] {

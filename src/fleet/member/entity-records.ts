@@ -1,8 +1,7 @@
 /** Checks and copies the records of a `send`, so that the caller may reuse them, and adds the fencing headers. */
 
-import { coordinationError } from '../../base/errors.js'
 import type { Timer } from '../../base/runtime.js'
-import { type PreparedCall, prepareCall, prepareSend, type Services } from '../../client/internals.js'
+import { checkNotOwn, ownTopics, type PreparedCall, prepareCall, prepareSend, type Services } from '../../client/internals.js'
 import type { RecordHeader } from '../../cluster/connection.js'
 import { entityRole, type FleetName } from '../../format/fleet/names.js'
 import { fleetTopic } from '../../format/fleet/topic.js'
@@ -81,11 +80,7 @@ export class EntityRecords {
   }
 
   #checkTopic(topic: string): void {
-    const { settings } = this.#services
-    if (topic === settings.topic || topic === fleetTopic(settings.topic)) {
-      const message = `topic '${topic}' is a coordination topic; guarded records go elsewhere`
-      throw coordinationError('CONFIG', message, { option: 'topic' })
-    }
+    checkNotOwn(topic, ownTopics(this.#services.settings.topic))
     this.#checkedTopics.add(topic)
     void this.#warnOfOneReplica(topic)
   }

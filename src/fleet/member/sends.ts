@@ -7,7 +7,7 @@
 
 import { type Deferred, deferred } from '../../base/deferred.js'
 import { isCoordinationError } from '../../base/errors.js'
-import type { PreparedCall, PreparedSend, Term } from '../../client/internals.js'
+import { messageCount, type PreparedCall, type Term } from '../../client/internals.js'
 import type { AppendedRecord, Outcome } from '../../cluster/read/outcome.js'
 import type { RecordPosition, Sendable, SendOptions } from '../../index.js'
 import { type EntityRecords, restamped } from './entity-records.js'
@@ -30,8 +30,6 @@ export interface SendProgress {
   readonly begun: number
   readonly settled: number
 }
-
-const addMessages = (sum: number, { messages }: PreparedSend): number => sum + messages.length
 
 type Positions = readonly RecordPosition[]
 
@@ -77,7 +75,7 @@ export class Sends {
       signal.throwIfAborted()
       if (lastToken === undefined) throw new Error(`'${term.name}' sends before its member has joined`)
       const prepared = records.prepare(given, options, records.stampOf(term, lastToken))
-      traffic.count(term.name, prepared.sends.reduce(addMessages, 0), prepared.bytes)
+      traffic.count(term.name, messageCount(prepared), prepared.bytes)
       const call = { prepared, term, signal, number: this.#calls++, appended: [], doubt: undefined }
       const isInOrder = !this.#isResuming && (roleTerm === this.#roleTerm || this.#inFlight === 0)
       return roleTerm !== undefined && isInOrder ? this.#write(roleTerm, call, prepared) : this.#postpone(call)
