@@ -71,7 +71,7 @@ const namesByCall: Readonly<Record<Call, ReadonlySet<string>>> = {
   describe: new Set(['signal', 'timeoutMs', 'notes']),
   watch: new Set(['signal', 'notes']),
   prepareTopic: new Set(['signal', 'timeoutMs', 'fleet', 'notes', 'aboveTerm', 'onProgress']),
-  send: new Set(['offsets']),
+  send: new Set(['offsets', 'note']),
   transact: new Set(['timeoutMs']),
   close: new Set(['timeoutMs']),
 }
@@ -85,6 +85,7 @@ const wantedValues: Readonly<Record<string, readonly [isValid: (value: unknown) 
   missed: [isRunOrSkip, "'run' or 'skip'"],
   interrupted: [isRunOrSkip, "'run' or 'skip'"],
   waitedMs: [(value) => Number.isFinite(value) && Number(value) >= 0, 'milliseconds from 0'],
+  note: [(value) => typeof value === 'string', 'a string, such as JSON.stringify gives'],
   fleet: [isBoolean, 'true or false'],
   notes: [isBoolean, 'true or false'],
   aboveTerm: [(value) => typeof value === 'bigint' && value >= 0n, 'a term, such as 4711n'],

@@ -237,7 +237,7 @@ export class Coordinators {
     let busy = 0
     let lastErrorCode: number | undefined
     let lastFailure: unknown
-    const believedAt = this.#runtime.monotonicNow() + metadataLagMs
+    const believedAt = this.#runtime.monotonicNow() + (deadline.unknownTopicMs ?? metadataLagMs)
     for (let attempt = 0; ; attempt++) {
       let delayMs: number
       try {
@@ -267,7 +267,7 @@ export class Coordinators {
           delayMs = backoffMs(this.#runtime, attempt)
         } else if (isUnknownTopic(errorCode) && this.#runtime.monotonicNow() < believedAt) {
           // The coordinator may hear of a new topic later than the other brokers.
-          delayMs = backoffMs(this.#runtime, attempt)
+          delayMs = Math.min(backoffMs(this.#runtime, attempt), believedAt - this.#runtime.monotonicNow())
         } else {
           return { response, disposition, errorCode, answerLost, appliedBefore: mayBeApplied }
         }

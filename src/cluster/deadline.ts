@@ -15,6 +15,8 @@ export interface Deadline {
   readonly answersUntil?: number
   /** The time for a request that is answered only after its record was replicated; default: that of any other request. */
   readonly replicationTimeoutMs?: number
+  /** For how long a coordinator is asked again that does not know a topic; default `metadataLagMs`. */
+  readonly unknownTopicMs?: number
   readonly signal?: AbortSignal
 }
 

@@ -19,23 +19,42 @@ export async function partitionCountOf(
   deadline: Deadline,
   operation: 'Read' | 'Write' = 'Write',
 ): Promise<number> {
+  return await retryRequest(runtime, { operation: 'Describe', resource: `topic '${topic}'` }, deadline, () =>
+    askPartitionCount(metadata, topic, atLeast, deadline, operation),
+  )
+}
+
+/**
+ * One attempt of `partitionCountOf`.
+ *
+ * @throws `REFUSED`; a `RequestFailure` or an `OperatingFailure` where the answer is not final.
+ */
+export async function askPartitionCount(
+  metadata: Metadata,
+  topic: string,
+  atLeast: number,
+  deadline: Deadline,
+  operation: 'Read' | 'Write' = 'Write',
+): Promise<number> {
+  const count = await metadata.partitionCountOf(topic, atLeast, { expiresAt: deadline.expiresAt })
+  if (typeof count === 'number') return count
+  if (count.kind === 'absent') {
+    if (count.isCertain) throw missingTopicError(topic)
+    throw new OperatingFailure('it does not exist')
+  }
   const resource = `topic '${topic}'`
-  return await retryRequest(runtime, { operation: 'Describe', resource }, deadline, async () => {
-    const count = await metadata.partitionCountOf(topic, atLeast, { expiresAt: deadline.expiresAt })
-    if (typeof count === 'number') return count
-    if (count.kind === 'absent') {
-      if (count.isCertain) throw refusedTopic(topic, `Topic '${topic}' does not exist; make it, or fix its name`, 3)
-      throw new OperatingFailure('it does not exist')
-    }
-    const { errorCode } = count
-    if (isTopicForbidden(errorCode)) {
-      const missing = refusalError('Metadata', errorCode, { operation, resource })
-      throw refusedTopic(topic, missing.message, errorCode, missing)
-    }
-    const problem = `Metadata answered ${kafkaErrorName(errorCode)}`
-    if (dispositionOf('Metadata', errorCode) !== 'permanent') throw new OperatingFailure(problem)
-    throw refusedTopic(topic, `The broker refused to describe ${resource}: ${problem}`, errorCode)
-  })
+  const { errorCode } = count
+  if (isTopicForbidden(errorCode)) {
+    const missing = refusalError('Metadata', errorCode, { operation, resource })
+    throw refusedTopic(topic, missing.message, errorCode, missing)
+  }
+  const problem = `Metadata answered ${kafkaErrorName(errorCode)}`
+  if (dispositionOf('Metadata', errorCode) !== 'permanent') throw new OperatingFailure(problem)
+  throw refusedTopic(topic, `The broker refused to describe ${resource}: ${problem}`, errorCode)
+}
+
+export function missingTopicError(topic: string): CoordinationError {
+  return refusedTopic(topic, `Topic '${topic}' does not exist; make it, or fix its name`, 3)
 }
 
 function refusedTopic(topic: string, message: string, kafkaCode: number, cause?: Error): CoordinationError {

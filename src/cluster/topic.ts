@@ -3,7 +3,9 @@
  *
  * An existing topic is never changed: a wrong setting is refused, with the value found and the value wanted.
  */
+
 import { coordinationError } from '../base/errors.js'
+import { minOf } from '../base/extremes.js'
 import { askAnyBroker } from './any-broker.js'
 import type { ApiResponse, MetadataTopic } from './connection.js'
 import { type Deadline, requestDeadline } from './deadline.js'
@@ -89,7 +91,7 @@ export async function ensureTopic(
       warnings: [...warnings, `The settings of topic '${spec.topic}' could not be read: no DESCRIBE_CONFIGS`],
     }
   }
-  const replicas = Math.min(...found.partitions.map((partition) => partition.replicas.length))
+  const replicas = minOf(found.partitions.map((partition) => partition.replicas.length))
   refuseMisfits(spec, configs, replicas)
   const retention = Number(configs.get('delete.retention.ms') ?? Number.NaN)
   return {

@@ -379,7 +379,7 @@ export class Transaction {
       } catch (error) {
         const ofGroup = refusalsOf(error)
         if (ofGroup === undefined) throw error
-        refusals.push(...ofGroup)
+        for (const refusal of ofGroup) refusals.push(refusal)
       }
     }
     if (refusals.length > 0) throw refused(refusals)

@@ -7,6 +7,7 @@
 
 import { Deadlines } from '../base/deadlines.js'
 import { coordinationError, isCoordinationError } from '../base/errors.js'
+import { maxOf } from '../base/extremes.js'
 import { whenAborted } from '../base/linked-signal.js'
 import { type Runtime, sleep } from '../base/runtime.js'
 import { recordBytes } from '../cluster/batches.js'
@@ -269,7 +270,10 @@ export class Claims<Name, Owner> {
   /** Settles each claim after the transaction's marker is read, since only then does the view show the outcome. */
   async #settleOutcomes(written: readonly Written<Name, Owner>[], unknown: unknown): Promise<void> {
     const { log, runtime, requestTimeoutMs, markerWaitMs = requestTimeoutMs } = this.#options
-    const expiresAt = Math.max(runtime.monotonicNow() + markerWaitMs, ...written.map(({ claim }) => claim.deadline))
+    const expiresAt = maxOf(
+      written.map(({ claim }) => claim.deadline),
+      runtime.monotonicNow() + markerWaitMs,
+    )
     try {
       await log.readMarker(this.#producerId, lastOffset(written), { expiresAt })
     } catch (error) {

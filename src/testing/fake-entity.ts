@@ -5,6 +5,8 @@
  */
 import { badValueError, unknownNameError } from '../base/config-errors.js'
 import { type CoordinationError, coordinationError } from '../base/errors.js'
+import type { Sendable } from '../client/write/codec.js'
+import { checkNoNote, type SendOptions } from '../client/write/send-call.js'
 import { Handle, type OwnedEntity } from '../fleet/entities/handle.js'
 import { entityRole, parseEntityName, parseFleetName } from '../format/fleet/names.js'
 import { type FakeLeadership, fakeLeadership, type LossCode } from './fake-leadership.js'
@@ -57,7 +59,10 @@ class FakeHandle<State> extends Handle<State> {
     const tools = {
       name,
       term,
-      send: leadership.send.bind(leadership),
+      send: async (records: Sendable, options: SendOptions | undefined) => {
+        checkNoNote(options)
+        return await leadership.send(records, options)
+      },
       renew: () => leadership.renew(),
       remainingMs: () => leadership.remainingMs(),
       closed: () => undefined,

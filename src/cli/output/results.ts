@@ -4,6 +4,7 @@
  * The document of `-o json` and each line of `-o ndjson` begin with `schemaVersion`. docs/reference/command-line.md lists their fields, which follow semantic
  * versioning.
  */
+import { maxOf } from '../../base/extremes.js'
 import { usageError } from '../exit-codes.js'
 import { printable, printableJson } from './printable.js'
 import { whenOutputLost, writeOutput } from './standard-output.js'
@@ -68,7 +69,7 @@ export async function streamUntilUnread<T>(
 /** Columns as wide as their widest cell, two blanks apart. */
 export function tableText({ columns, rows }: Table): string {
   const cells = [columns, ...rows.map((row) => row.map((cell) => printable(cell)))]
-  const widths = columns.map((_, column) => Math.max(...cells.map((row) => widthOf(row[column] ?? ''))))
+  const widths = columns.map((_, column) => maxOf(cells.map((row) => widthOf(row[column] ?? ''))))
   return cells
     .map((row) =>
       row

@@ -5,11 +5,17 @@
  * leaders committed, and they can add nothing.
  */
 import { wallNow } from '../../base/runtime.js'
+import { recordBytes } from '../../cluster/batches.js'
 import type { Deadline } from '../../cluster/deadline.js'
 import type { Transaction } from '../../cluster/transaction.js'
+import type { Role } from '../../format/names.js'
 import { encodeNotesKey, type NotesKey, runSlots } from '../../format/notes/key.js'
+import { encodeNoteRow } from '../../format/notes/rows.js'
+import { notesPartitions, notesTopic } from '../../format/notes/topic.js'
+import { rolePartition } from '../../format/partition.js'
 import type { Services } from '../context/services.js'
 import type { RoleRows } from '../logs/notes-view.js'
+import type { PreparedCall } from '../write/send-call.js'
 import type { WonTerm } from './won-term.js'
 
 /** A null value removes the row. */
@@ -22,13 +28,37 @@ export interface TermNotes {
   forget(): Promise<void>
 }
 
-type Transact = <T>(fill: (transaction: Transaction, deadline: Deadline) => Promise<T>) => Promise<T>
+interface NotesWriter {
+  transact<T>(fill: (transaction: Transaction, deadline: Deadline) => Promise<T>): Promise<T>
+  /** The offset of the last record that the term has committed to the role's partition. */
+  lastOffset(): bigint | undefined
+  /** Settles with the last `send` that has a note, which may wait outside the lane. */
+  readonly lastSend: Promise<unknown> | undefined
+}
+
+export function notesPlace(coordinationTopic: string, role: Role): { topic: string; partition: number } {
+  return { topic: notesTopic(coordinationTopic), partition: rolePartition(role, notesPartitions) }
+}
+
+/** The call with the role's note among its own records. @throws `CONFIG` for a text that no note can hold. */
+export function withNote(
+  { runtime, settings }: Services,
+  { role, term }: WonTerm,
+  call: PreparedCall,
+  text: string,
+): PreparedCall {
+  const { topic, partition } = notesPlace(settings.topic, role)
+  const value = encodeNoteRow({ memberId: settings.memberId, term, text })
+  const record = { key: encodeNotesKey({ kind: 'note', role }), value, headers: [], timestamp: wallNow(runtime) }
+  const note = { topic, messages: [{ partition, record }], bytes: recordBytes(record), partitionsNamed: partition + 1 }
+  return { ...call, own: [...call.own, note], hasNote: true, bytes: call.bytes + note.bytes }
+}
 
 /** `signal` aborts when the term has ended. */
 export function termNotes(
   { notes, runtime, settings }: Services,
   { role, token }: WonTerm,
-  transact: Transact,
+  writer: NotesWriter,
   signal: AbortSignal,
 ): TermNotes {
   const soon = (): Deadline => ({
@@ -38,15 +68,20 @@ export function termNotes(
   })
   return {
     async read() {
-      await (await notes.open(role, signal)).readToEnd(soon())
+      const table = await notes.open(role, signal)
+      await table.readToEnd(soon())
+      // The commit of a `send` with a note is answered before its marker is in the log.
+      const offset = writer.lastOffset()
+      if (offset !== undefined) await table.readMarker(token.producerId, offset, soon())
       return notes.rowsOf(role)
     },
     async write(given) {
       const table = await notes.open(role, signal)
+      if (writer.lastSend !== undefined) await writer.lastSend
       const { topic, partition } = table
       const timestamp = wallNow(runtime)
       const records = given.map(([key, value]) => ({ key: encodeNotesKey(key), value, headers: [], timestamp }))
-      const offset = await transact(async (transaction, deadline) => {
+      const offset = await writer.transact(async (transaction, deadline) => {
         await transaction.send([{ topic, partition, records }], deadline)
         return transaction.lastOffset(topic, partition)
       })

@@ -13,6 +13,7 @@ import { endTimeoutMs, replicationTimeoutMs } from '../timeouts.js'
 import { refusedError } from '../write/group-commit.js'
 import { ownTopics } from '../write/own-topics.js'
 import type { LeaseClock } from './lease-clock.js'
+import { notesPlace } from './term-notes.js'
 import type { TermState } from './term-state.js'
 import type { WedgeDetector } from './wedge-detector.js'
 import type { WonTerm } from './won-term.js'
@@ -28,6 +29,8 @@ export class TermTransactions {
   /** The partition of the coordination topic that holds the lease. */
   readonly #partition: number
   readonly #ownTopics: readonly string[]
+  readonly #notes: { readonly topic: string; readonly partition: number }
+  #lastNotesOffset: bigint | undefined
 
   constructor(services: Services, won: WonTerm, clock: LeaseClock, wedge: WedgeDetector, state: TermState) {
     this.#services = services
@@ -37,6 +40,12 @@ export class TermTransactions {
     this.#state = state
     this.#partition = won.log.partitionOf(won.role)
     this.#ownTopics = ownTopics(services.settings.topic)
+    this.#notes = notesPlace(services.settings.topic, won.role)
+  }
+
+  /** The offset of the last record that this term has committed to its role's partition of the notes topic. */
+  get lastNotesOffset(): bigint | undefined {
+    return this.#lastNotesOffset
   }
 
   /** The deadline of what the term itself needs: the whole lease, whatever time a caller has. */
@@ -54,7 +63,8 @@ export class TermTransactions {
     const fill: Fill<readonly (readonly bigint[])[]> = (transaction, deadline) => {
       // The lease goes in the same Produce, which saves a round trip.
       const lease = this.#clock.isRenewalHalfDue ? [this.#leaseEntry()] : []
-      return transaction.write([...this.compressed(entries), ...lease], offsets, deadline)
+      // Group commit waits for an unknown topic outside the lane.
+      return transaction.write([...this.compressed(entries), ...lease], offsets, { ...deadline, unknownTopicMs: 0 })
     }
     return this.run(this.#clock.budgetDeadline, fill, appended)
   }
@@ -123,6 +133,7 @@ export class TermTransactions {
         await committing
       }
       outcome = 'committed'
+      this.#lastNotesOffset = transaction.lastOffset(this.#notes.topic, this.#notes.partition) ?? this.#lastNotesOffset
       const leaseSentAt = transaction.enlistedAt(settings.topic, partition)
       const leaseOffset = transaction.lastOffset(settings.topic, partition)
       if (leaseSentAt !== undefined && leaseOffset !== undefined) {

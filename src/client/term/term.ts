@@ -10,10 +10,11 @@ import { checkWork } from '../../base/option-checks.js'
 import { isCalledWithin, trackCallback } from '../../base/reentrancy.js'
 import type { RecordHeader } from '../../cluster/connection.js'
 import type { Deadline } from '../../cluster/deadline.js'
+import { metadataLagMs } from '../../cluster/metadata.js'
 import type { ProducerPair } from '../../cluster/mint.js'
-import { partitionCountOf } from '../../cluster/partition-count.js'
 import { missingPermissionIn, type Transaction } from '../../cluster/transaction.js'
 import type { MemberId, Role } from '../../format/names.js'
+import { notesTopic } from '../../format/notes/topic.js'
 import { stampHeaders } from '../../format/stamp.js'
 import type { FencingToken } from '../../format/token.js'
 import { traced } from '../../telemetry/tracing.js'
@@ -28,15 +29,17 @@ import { GroupCommit, type GroupCommitter } from '../write/group-commit.js'
 import { GuardedTransaction, type TransactionScope } from '../write/guarded-transaction.js'
 import { Lane } from '../write/lane.js'
 import { checkNotOwn, ownTopics } from '../write/own-topics.js'
+import { ParkedCalls } from '../write/parked-calls.js'
 import { type GuardedRecord, type PreparedSend, prepareSend, type RecordPosition } from '../write/records.js'
 import { type PreparedCall, prepareCall, type SendOptions } from '../write/send-call.js'
+import { TopicWaits } from '../write/topic-waits.js'
 import { tracedSend } from '../write/traced-send.js'
 import { TransactionSize } from '../write/transaction-size.js'
 import { lossError } from './fence-inquiry.js'
 import { LeaseClock } from './lease-clock.js'
 import { Renewals } from './renewals.js'
 import { seal, vacateSealed } from './resignation.js'
-import { type TermNotes, termNotes } from './term-notes.js'
+import { type TermNotes, termNotes, withNote } from './term-notes.js'
 import { TermState } from './term-state.js'
 import { TermTransactions } from './term-transactions.js'
 import { WedgeDetector } from './wedge-detector.js'
@@ -60,6 +63,8 @@ export class Term {
   readonly #state: TermState
   readonly #transactions: TermTransactions
   readonly #renewals: Renewals
+  readonly #parked = new ParkedCalls()
+  readonly #topicWaits: TopicWaits
   readonly #budget: ByteBudget
   readonly #transactionSize: TransactionSize
   /** The headers that name this term in each guarded record. */
@@ -70,6 +75,7 @@ export class Term {
   readonly #over = new AbortController()
   readonly #unlisten: readonly (() => void)[]
   readonly #onEnd: () => void
+  #lastSendWithNote: Promise<unknown> | undefined
   #isLookupInFlight = false
   #resigning: Promise<ResignOutcome> | undefined
   /** The partition, modulo the topic's count, of the next messages that have neither key nor partition. */
@@ -91,6 +97,15 @@ export class Term {
     this.#stamp = Object.freeze(settings.stampRecords ? stampHeaders(won) : [])
     this.#ownTopics = ownTopics(settings.topic)
     this.#lane = new Lane(() => this.#renewals.job())
+    this.#topicWaits = new TopicWaits({
+      metadata: services.metadata,
+      runtime,
+      requestTimeoutMs: settings.requestTimeoutMs,
+      notesTopic: notesTopic(settings.topic),
+      openNotes: () => services.notes.open(won.role, this.#over.signal),
+      signal: this.#over.signal,
+      ended: () => this.#lane.add(this.#parked.release(new GroupCommit(this.#committer(), this.#transactionSize))),
+    })
     this.#clock = new LeaseClock(runtime, won.policy, won.leaseSentAt, {
       renewalDue: () => this.#lane.wake(),
       late: (sinceConfirmedMs) =>
@@ -130,9 +145,18 @@ export class Term {
   }
 
   send<Value>(records: Sendable<Value>, options: SendOptions): Promise<readonly RecordPosition[]> {
-    return tracedSend(this.#services.diagnostics, this.#state.fields, records, (given) =>
-      this.sendPrepared(() => this.#prepareCall(given, options)),
+    let hasNote = false
+    const sent = tracedSend(this.#services.diagnostics, this.#state.fields, records, (given) =>
+      this.sendPrepared(() => {
+        const prepared = this.#prepareCall(given, options)
+        hasNote = prepared.hasNote === true
+        return prepared
+      }),
     )
+    if (!hasNote) return sent
+    this.#lastSendWithNote = sent.catch(() => undefined)
+    // A promise of its own, so that a rejection which the caller ignores is still reported as unhandled.
+    return sent.then()
   }
 
   /**
@@ -219,7 +243,16 @@ export class Term {
 
   /** The role's rows in the notes topic. */
   get notes(): TermNotes {
-    return termNotes(this.#services, this.#won, (fill) => this.runTransaction(fill), this.#over.signal)
+    return termNotes(
+      this.#services,
+      this.#won,
+      {
+        transact: (fill) => this.runTransaction(fill),
+        lastOffset: () => this.#transactions.lastNotesOffset,
+        lastSend: this.#lastSendWithNote,
+      },
+      this.#over.signal,
+    )
   }
 
   resign(): Promise<ResignOutcome> {
@@ -325,7 +358,17 @@ export class Term {
   }
 
   #prepareCall(records: Sendable, options: SendOptions): PreparedCall {
-    return prepareCall(records, options, (record) => this.#prepare(record))
+    const call = prepareCall(records, options, (record) => this.#prepare(record))
+    return options.note === undefined ? call : withNote(this.#services, this.#won, call, options.note)
+  }
+
+  /** A transaction can neither wait for a parked call, which needs the lane, nor overtake it. */
+  #prepareInTransact(records: Sendable, options: SendOptions): PreparedCall {
+    const call = this.#prepareCall(records, options)
+    if (!this.#parked.blocks(call)) return call
+    const { role } = this
+    const message = `A transaction of '${role}' was aborted: it would overtake an earlier send() that waits for its topic; await that send first`
+    throw coordinationError('TRANSACTION_ABORTED', message, { role })
   }
 
   #prepare(record: GuardedRecord): PreparedSend {
@@ -338,28 +381,42 @@ export class Term {
     return {
       commit: (entries, offsets, appended) => this.#transactions.commit(entries, offsets, appended),
       partitionCount: (topic, atLeast) => this.#partitionCount(topic, atLeast),
+      parking: this.#parked,
+      waits: this.#topicWaits,
     }
   }
 
   #partitionCount(topic: string, atLeast: number): Promise<number> {
     const { runtime, settings } = this.#services
     const expiresAt = Math.min(runtime.monotonicNow() + settings.requestTimeoutMs, this.#clock.deadline)
-    return partitionCountOf(this.#services, topic, atLeast, { expiresAt })
+    return this.#topicWaits.partitionCount(topic, atLeast, expiresAt)
   }
 
   async #runWork<T>(work: (transaction: TransactionScope) => Promise<T>, timeoutMs: number): Promise<T> {
     const { runtime, diagnostics } = this.#services
     const until = Math.min(this.#clock.budgetDeadline, runtime.monotonicNow() + timeoutMs)
     const run = this.#transactions.run(until, async (transaction, deadline) => {
-      const scope = new GuardedTransaction(this.role, transaction, deadline, {
-        trace: (records, send) => tracedSend(diagnostics, { ...this.#state.fields, isInTransact: true }, records, send),
-        prepare: (records, options) => this.#prepareCall(records, options),
-        partitionCount: (topic, atLeast) => this.#partitionCount(topic, atLeast),
-        fallback: () => this.#nextFallback++,
-        compressed: (entries) => this.#transactions.compressed(entries),
-        explain: (error) => this.#transactions.explain(error),
-      })
-      const halfway = runtime.setTimer((until - runtime.monotonicNow()) / 2, () =>
+      // A wait for a topic takes half of the time that is left, so that a missing one is reported before the time is up.
+      const halfOfRestMs = (): number => (until - runtime.monotonicNow()) / 2
+      const unknownTopicMs = Math.min(metadataLagMs, halfOfRestMs())
+      const scope = new GuardedTransaction(
+        this.role,
+        transaction,
+        { ...deadline, unknownTopicMs },
+        {
+          trace: (records, send) =>
+            tracedSend(diagnostics, { ...this.#state.fields, isInTransact: true }, records, send),
+          prepare: (records, options) => this.#prepareInTransact(records, options),
+          partitionCount: (topic, atLeast) =>
+            this.#topicWaits.within(topic, runtime.monotonicNow() + halfOfRestMs(), () =>
+              this.#partitionCount(topic, atLeast),
+            ),
+          fallback: () => this.#nextFallback++,
+          compressed: (entries) => this.#transactions.compressed(entries),
+          explain: (error) => this.#transactions.explain(error),
+        },
+      )
+      const halfway = runtime.setTimer(halfOfRestMs(), () =>
         diagnostics.warn(this.#state.fields, 'a transact() callback has used half of its time'),
       )
       try {
@@ -445,6 +502,8 @@ export class Term {
     // `resign` sets `#resigning` in this tick, which stops the intake of writes. Only then is the rest waited for.
     await Promise.resolve()
     if (this.ended !== undefined) return 'already-ended'
+    // A parked call may wait for longer than the lease, so renewals go on until all calls have settled.
+    await this.#budget.drained()
     this.#clock.stopRenewals()
     const outcome = await this.#sealAndVacate()
     if (outcome === 'resigned') this.#onEnd()
@@ -453,7 +512,6 @@ export class Term {
   }
 
   async #sealAndVacate(): Promise<ResignOutcome> {
-    await this.#budget.drained()
     await this.#lane.drained()
     if (this.ended !== undefined) return 'already-ended'
     const deadline = this.#transactions.wholeLease

@@ -3,6 +3,7 @@
  *
  * Pure: facts in, findings out. `log-findings.ts` judges the records of the coordination topic.
  */
+import { minOf } from '../../base/extremes.js'
 import type {
   AclBinding,
   ActiveProducer,
@@ -394,7 +395,7 @@ function judgeReplication(
   const report = (severity: VerifySeverity, found: string, wanted: string, remedy: string): void => {
     findings.push({ code, severity, found, wanted, remedy, topic: name })
   }
-  const replicas = Math.min(...partitions.map((partition) => partition.replicas.length))
+  const replicas = minOf(partitions.map((partition) => partition.replicas.length))
   const minimum = settings.kind === 'answered' ? numberOf(settings.value, 'min.insync.replicas') : undefined
   if (replicas < 3) {
     const consequence = replicas === 1 ? 'every stop of its broker stops the roles' : 'a stop of one broker risks them'

@@ -3,6 +3,7 @@
  *
  * It asks nothing. It compares wall clocks, with minutes of tolerance, so nothing about a term may rest on it.
  */
+import { maxOf } from '../../base/extremes.js'
 import type { SettledRecord } from '../../cluster/read/markers.js'
 import type { PartitionScan } from '../../cluster/read/scan.js'
 import type { LeaseEntry } from '../../election/lease-entry.js'
@@ -95,7 +96,10 @@ export class LogReading {
 
   findings(scans: readonly PartitionScan[], context: LogContext): readonly Judgement[] {
     const states = [...this.#states.values()].map((state) => this.#described(state, context.lookups.get(state.role)))
-    const now = Math.max(context.now, ...scans.map(({ newestAppendTime }) => Number(newestAppendTime ?? 0n)))
+    const now = maxOf(
+      scans.map(({ newestAppendTime }) => Number(newestAppendTime ?? 0n)),
+      context.now,
+    )
     return [
       ...scans.flatMap((scan) => judgeScan(scan, context)),
       ...[...this.#counted.values()].map((counted) => this.#judge(counted, context.topic)),

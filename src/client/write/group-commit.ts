@@ -2,9 +2,10 @@
  * Group commit: calls of `send` that wait while a transaction is in flight share the next one, in call order.
  *
  * A call of which the broker refuses a record or an offset is rejected as a whole, and the others run again in their order. Any other failure
- * rejects all calls of the transaction.
+ * rejects all calls of the transaction. A call whose topic may have been made just now is parked.
  */
 import { coordinationError } from '../../base/errors.js'
+import { isUnknownTopic } from '../../cluster/error-table.js'
 import {
   type GroupOffsets,
   missingPermissionOf,
@@ -13,7 +14,8 @@ import {
   TransactionFailure,
 } from '../../cluster/transaction.js'
 import type { Job } from './lane.js'
-import { reportAppended, type SharedCalls, shareTransaction, type WaitingCall } from './send-call.js'
+import { type Parking, reportAppended, type SharedCalls, shareTransaction, type WaitingCall } from './send-call.js'
+import type { TopicWaits } from './topic-waits.js'
 import type { TransactionSize } from './transaction-size.js'
 
 export interface GroupCommitter {
@@ -23,7 +25,10 @@ export interface GroupCommitter {
     offsets: readonly GroupOffsets[],
     appended: (offsets: readonly (readonly bigint[])[]) => void,
   ): Promise<unknown>
+  /** @throws a `TopicWait` where the count is not known yet. */
   partitionCount(topic: string, atLeast: number): Promise<number>
+  readonly parking: Parking
+  readonly waits: Pick<TopicWaits, 'afterRefusal'>
 }
 
 /** Calls that wait. Each run commits the first of them in one transaction, as many as its size allows. */
@@ -70,7 +75,11 @@ export class GroupCommit implements Job {
 
   /** Runs one transaction and settles its calls. Returns those that have to run again, in groups and in order. */
   async #runGroup(group: readonly WaitingCall[]): Promise<readonly WaitingCall[][]> {
-    const shared = await shareTransaction(group, (topic, atLeast) => this.#committer.partitionCount(topic, atLeast))
+    const shared = await shareTransaction(
+      group,
+      (topic, atLeast) => this.#committer.partitionCount(topic, atLeast),
+      this.#committer.parking,
+    )
     const { calls, layout, offsets } = shared
     if (calls.length === 0) return []
     try {
@@ -86,16 +95,27 @@ export class GroupCommit implements Job {
     } catch (error) {
       if (error instanceof TransactionFailure && error.reason.kind === 'refused') {
         const { refusals } = error.reason
-        const again = sortOut(shared, refusals)
-        // No call is at fault, for example because the lease in the same transaction was refused: to run again would not help.
-        if (again.length !== 1 || again[0]?.length !== calls.length) return again
+        const again = sortOut(shared, refusals, (call, refusal) => this.#postponed(call, refusal))
+        if (calls.some((call, index) => again[0]?.[index] !== call)) return again
+        // No call is at fault, for example because the lease in the same transaction was refused: to run again now would not help.
         const [refusal] = refusals
-        for (const call of calls) call.reject(refusal === undefined ? error : refusedError(refusal))
-        return []
+        const later = calls.flatMap((call) => {
+          const postponed = refusal && this.#postponed(call, refusal)
+          if (postponed === undefined) call.reject(refusal === undefined ? error : refusedError(refusal))
+          return postponed ?? []
+        })
+        return [later]
       }
       for (const call of calls) call.reject(error)
       return []
     }
+  }
+
+  /** The call with a wait, if it was refused for a topic that the coordinator may not have heard of yet. */
+  #postponed(call: WaitingCall, refusal: Refusal): WaitingCall | undefined {
+    if (!isUnknownTopic(refusal.kafkaCode)) return undefined
+    const next = this.#committer.waits.afterRefusal(refusal.topic, call.refused?.since)
+    return next && { ...call, wait: next.wait, refused: { since: next.since, error: refusedError(refusal) } }
   }
 }
 
@@ -103,14 +123,20 @@ export class GroupCommit implements Job {
  * Rejects the calls at fault and returns the others, grouped for further transactions. Where the broker did not say which of what was written
  * to a partition it refuses, each call that wrote there gets a transaction of its own.
  */
-function sortOut(shared: SharedCalls, refusals: readonly Refusal[]): readonly WaitingCall[][] {
+function sortOut(
+  shared: SharedCalls,
+  refusals: readonly Refusal[],
+  postponed: (call: WaitingCall, refusal: Refusal) => WaitingCall | undefined,
+): readonly WaitingCall[][] {
   const groups: WaitingCall[][] = []
   let lastIsShared = false
   shared.calls.forEach((call, index) => {
     const fault = faultOf(shared, index, refusals)
-    if (fault === undefined) {
-      if (lastIsShared) groups.at(-1)?.push(call)
-      else groups.push([call])
+    // A postponed call keeps its place, so that only later calls are parked behind it.
+    const later = fault && postponed(call, fault.refusal)
+    if (fault === undefined || later !== undefined) {
+      if (lastIsShared) groups.at(-1)?.push(later ?? call)
+      else groups.push([later ?? call])
       lastIsShared = true
     } else if (fault.isCertain || shared.calls.length === 1) {
       call.reject(refusedError(fault.refusal))

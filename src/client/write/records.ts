@@ -20,8 +20,8 @@ export interface GuardedMessage {
   /** Default: chosen by the key as Java's clients do (murmur2); messages without a key all go to one partition, another one for each call. */
   readonly partition?: number | undefined
   readonly headers?: { readonly [name: string]: HeaderValue | readonly HeaderValue[] | undefined } | undefined
-  /** Milliseconds since 1970, as text; default now. */
-  readonly timestamp?: string | undefined
+  /** Milliseconds since 1970; default now. A negative one, which is how Kafka says "none", is now too. */
+  readonly timestamp?: string | number | undefined
 }
 
 export type HeaderValue = string | Uint8Array | null
@@ -64,6 +64,17 @@ export interface PreparedSend {
 
 const topicName = /^[a-zA-Z0-9._-]{1,249}$/
 const messageFields: ReadonlySet<string> = new Set(['key', 'value', 'partition', 'headers', 'timestamp'])
+/** What `read` and the consumers of kafkajs add to a message. `send` ignores these, so that it takes a message as it was read. */
+const consumedFields: ReadonlySet<string> = new Set([
+  'offset',
+  'attributes',
+  'size',
+  'crc',
+  'magicByte',
+  'batchContext',
+  'isControlRecord',
+  'leaderEpoch',
+])
 const recordFields: ReadonlySet<string> = new Set(['topic', 'messages', 'codec'])
 const largestInt64 = 2n ** 63n - 1n
 const namesOfFirst = namesOf(0)
@@ -91,7 +102,7 @@ export function prepareSend(record: GuardedRecord, stamp: readonly RecordHeader[
   let partitionsNamed = 0
   const prepared = messages.map((message: GuardedMessage, index) => {
     const names = index === 0 ? namesOfFirst : namesOf(index)
-    checkFields(names.message, message, messageFields)
+    checkFields(names.message, message, messageFields, consumedFields)
     const { partition } = message
     if (partition !== undefined && !isPartition(partition)) {
       throw badValueError(`${names.message}.partition`, partition, 'a whole number from 0')
@@ -100,8 +111,11 @@ export function prepareSend(record: GuardedRecord, stamp: readonly RecordHeader[
       key: bytesOf(names.key, message.key ?? null),
       value: bytesOf(names.value, message.value),
       headers:
-        message.headers === undefined ? stamp : [...headersOf(`${names.message}.headers`, message.headers), ...stamp],
-      timestamp: message.timestamp === undefined ? now : timestampOf(`${names.message}.timestamp`, message.timestamp),
+        message.headers === undefined
+          ? stamp
+          : [...headersOf(`${names.message}.headers`, message.headers, stamp), ...stamp],
+      timestamp:
+        message.timestamp === undefined ? now : timestampOf(`${names.message}.timestamp`, message.timestamp, now),
     }
     bytes += recordBytes(produced)
     partitionsNamed = Math.max(partitionsNamed, (partition ?? -1) + 1)
@@ -161,15 +175,21 @@ export function plainHeaders(headers: NamedHeaders): NamedHeaders {
   return Object.fromEntries(headers as NamedHeaders & Iterable<[string, HeaderValue]>)
 }
 
-function headersOf(where: string, headers: NamedHeaders): readonly RecordHeader[] {
+/** Leaves out the headers that `stamp` replaces: a message that is passed on has the stamp of its last writer. */
+function headersOf(where: string, headers: NamedHeaders, stamp: readonly RecordHeader[]): readonly RecordHeader[] {
   if (typeof headers !== 'object' || headers === null || Array.isArray(headers)) {
     throw badValueError(where, headers, 'an object of names and values')
   }
   return Object.entries(plainHeaders(headers)).flatMap(([name, value]): RecordHeader[] => {
-    if (value === undefined) return []
-    const values: readonly HeaderValue[] = isList(value) ? value : [value]
+    if (value === undefined || stamp.some(([stamped]) => stamped === name)) return []
+    const values: readonly HeaderValue[] = isList(value) ? withoutInherited(name, value) : [value]
     return values.map((one) => [name, bytesOf(`${where}.${name}`, one)])
   })
+}
+
+/** kafkajs reads a header named `constructor` or `__proto__` as a list that begins with what every object inherits. */
+function withoutInherited(name: string, values: readonly HeaderValue[]): readonly HeaderValue[] {
+  return name in Object.prototype && values[0] === Reflect.get({}, name) ? values.slice(1) : values
 }
 
 function isList(value: HeaderValue | readonly HeaderValue[]): value is readonly HeaderValue[] {
@@ -182,9 +202,10 @@ function bytesOf(where: string, value: unknown): Uint8Array | null {
   throw badValueError(where, value, 'text, bytes or null')
 }
 
-function timestampOf(where: string, value: unknown): bigint {
-  if (typeof value !== 'string') throw badValueError(where, value, 'milliseconds since 1970 as text')
-  return int64Of(where, value)
+function timestampOf(where: string, value: unknown, now: bigint): bigint {
+  const text = Number.isSafeInteger(value) ? String(value) : value
+  if (typeof text !== 'string') throw badValueError(where, value, 'whole milliseconds since 1970, as text or a number')
+  return /^-\d+$/.test(text) ? now : int64Of(where, text)
 }
 
 function int64Of(where: string, value: unknown): bigint {
@@ -193,9 +214,9 @@ function int64Of(where: string, value: unknown): bigint {
   throw badValueError(where, value, 'a whole number from 0 to 2^63-1 as text or bigint')
 }
 
-function checkFields(where: string, value: unknown, known: ReadonlySet<string>): void {
+function checkFields(where: string, value: unknown, known: ReadonlySet<string>, ignored?: ReadonlySet<string>): void {
   if (typeof value !== 'object' || value === null) throw badValueError(where, value, 'an object')
   for (const field of Object.keys(value)) {
-    if (!known.has(field)) throw unknownNameError(field, where, known)
+    if (!known.has(field) && ignored?.has(field) !== true) throw unknownNameError(field, where, known)
   }
 }

@@ -17,12 +17,15 @@ import {
   prepareOffsets,
   type RecordPosition,
 } from './records.js'
+import { TopicWait } from './topic-waits.js'
 import { TrackedOffsets } from './tracked-offsets.js'
 
 /** Options of `send`. */
 export interface SendOptions {
   /** Consumer offsets that are committed in the same transaction. The broker checks the token, not the group's generation (KIP-447). */
   readonly offsets?: GuardedOffsets | undefined
+  /** The role's note, as `Leadership.note` stores it, committed in the same transaction. Entities and shards refuse it. */
+  readonly note?: string | undefined
 }
 
 /** A call, checked and copied, before its partitions are known. */
@@ -31,7 +34,8 @@ export interface PreparedCall {
   /** Records for topics of the library, which commit with the call. They have no stamp, and the caller gets no position of them. */
   readonly own: readonly PreparedSend[]
   readonly offsets: GroupOffsets | undefined
-  /** About the size on the wire, without `own`. */
+  readonly hasNote?: boolean
+  /** About the size on the wire of what the caller gave. */
   readonly bytes: number
 }
 
@@ -42,8 +46,19 @@ export interface WaitingCall {
   readonly fallback: number
   /** Called with the positions of the messages before the commit of their transaction is answered, which it may never be. */
   readonly appended?: ((positions: readonly RecordPosition[]) => void) | undefined
+  /** The call may not run before this wait is over. */
+  readonly wait?: TopicWait
+  /** Set once a coordinator has not known a topic of the call: since when, and what the caller gets if that is true. */
+  readonly refused?: { readonly since: number; readonly error: Error }
   resolve(positions: readonly RecordPosition[]): void
   reject(error: unknown): void
+}
+
+/** Where calls wait that may not run yet. */
+export interface Parking {
+  /** Parks or rejects a call that may not run now. False if it may. */
+  takes(call: WaitingCall): boolean
+  park(call: WaitingCall): void
 }
 
 /** Calls that share a transaction. */
@@ -76,10 +91,21 @@ export function prepareCall(
   return { sends, own: tracked?.positions ?? noSends, offsets, bytes }
 }
 
-/** Lays out the calls whose partitions exist, and rejects the others. Each topic is asked for once, also where the answer is an error. */
+/** @throws `CONFIG` if the options of an entity's `send` have a note. */
+export function checkNoNote(options: SendOptions | undefined): void {
+  if (options?.note === undefined) return
+  const message = 'send() of an entity or a shard takes no note; only a leadership does. Write the state as a record'
+  throw coordinationError('CONFIG', message, { option: 'note' })
+}
+
+/**
+ * Lays out the calls whose partitions exist, and rejects the others. Each topic is asked for once, also where the answer is an error.
+ * `parking` is offered each call in order, and keeps those that may not run yet.
+ */
 export async function shareTransaction(
   waiting: readonly WaitingCall[],
   partitionCount: (topic: string, atLeast: number) => Promise<number>,
+  parking?: Parking,
 ): Promise<SharedCalls> {
   const named = new Map<string, number>()
   for (const { prepared } of waiting) {
@@ -99,12 +125,14 @@ export async function shareTransaction(
     if (count?.status !== 'fulfilled') throw count?.reason
     return count.value
   }
-  const calls = waiting.filter(({ prepared, reject }) => {
+  const calls = waiting.filter((call) => {
+    if (parking?.takes(call) === true) return false
     try {
-      for (const send of allSends(prepared)) checkPartitions(send, countOf(send.topic))
+      for (const send of allSends(call.prepared)) checkPartitions(send, countOf(send.topic))
       return true
     } catch (error) {
-      reject(error)
+      if (error instanceof TopicWait && parking !== undefined) parking.park({ ...call, wait: error })
+      else call.reject(error)
       return false
     }
   })

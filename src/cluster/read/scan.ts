@@ -99,7 +99,7 @@ class Log {
         this.#undecodable.push({ offset: batch.baseOffset, reason: batch.undecodable })
       }
       if (batch.logAppendTime && batch.control === undefined) this.#noteAppendTime(batch.baseOffset, batch.maxTimestamp)
-      settled.push(...settleBatch(this.#open, batch, now))
+      for (const record of settleBatch(this.#open, batch, now)) settled.push(record)
       this.position = batch.lastOffset + 1n
     }
     return settled

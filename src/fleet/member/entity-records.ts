@@ -1,7 +1,15 @@
 /** Checks and copies the records of a `send`, so that the caller may reuse them, and adds the fencing headers. */
 
 import type { Timer } from '../../base/runtime.js'
-import { checkNotOwn, ownTopics, type PreparedCall, prepareCall, prepareSend, type Services } from '../../client/internals.js'
+import {
+  checkNoNote,
+  checkNotOwn,
+  ownTopics,
+  type PreparedCall,
+  prepareCall,
+  prepareSend,
+  type Services,
+} from '../../client/internals.js'
 import type { RecordHeader } from '../../cluster/connection.js'
 import { entityRole, type FleetName } from '../../format/fleet/names.js'
 import { fleetTopic } from '../../format/fleet/topic.js'
@@ -35,6 +43,7 @@ export class EntityRecords {
   }
 
   prepare(records: Sendable, options: SendOptions, stamp: Stamp): PreparedCall {
+    checkNoNote(options)
     return prepareCall(records, options, (record) => {
       const prepared = prepareSend(record, stamp, this.#services.runtime)
       if (!this.#checkedTopics.has(prepared.topic)) this.#checkTopic(prepared.topic)

@@ -3,7 +3,9 @@
  * fleet's log, which frees its entities. Every member watches the others' leases. The members try to evict one after
  * another, in an order that all compute alike, until one has succeeded.
  */
+
 import { isCoordinationError } from '../../base/errors.js'
+import { maxOf } from '../../base/extremes.js'
 import type { Timer } from '../../base/runtime.js'
 import {
   type CoordinationLog,
@@ -74,7 +76,10 @@ export class Evictions {
     const owners = [...this.#absences].filter(
       ([peer, { session }]) => this.isExpired(peer) && log.view.owned.has(session),
     )
-    return Math.max(0, ...owners.map(([, { since }]) => services.runtime.monotonicNow() - since))
+    return maxOf(
+      owners.map(([, { since }]) => services.runtime.monotonicNow() - since),
+      0,
+    )
   }
 
   /** Cancels the evictions that have not fenced their member yet, and waits for the others to complete. */

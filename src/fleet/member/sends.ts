@@ -23,7 +23,7 @@ export interface SendsOptions {
 }
 
 /**
- * How many `send` calls have begun and settled so far. Calls settle in order. So if `settled` is still below the
+ * How many `send` calls have begun and settled so far. If `settled` is still below the
  * `begun` of an earlier sample, some call has been waiting since that sample.
  */
 export interface SendProgress {

@@ -3,6 +3,7 @@
 import { describe, expect, test } from 'vitest'
 import { coordinationError } from '../../../src/base/errors.js'
 import { GroupCommit } from '../../../src/client/write/group-commit.js'
+import { ParkedCalls } from '../../../src/client/write/parked-calls.js'
 import type { GuardedOffsets, GuardedRecord } from '../../../src/client/write/records.js'
 import { prepareSend } from '../../../src/client/write/records.js'
 import { prepareCall } from '../../../src/client/write/send-call.js'
@@ -83,6 +84,8 @@ function begin(...script: Commit[]) {
         if (topic === 'gone') throw coordinationError('REFUSED', 'gone', { topic, partition: -1, kafkaCode: 3 })
         return 4
       },
+      parking: new ParkedCalls(),
+      waits: { afterRefusal: () => undefined },
     },
     new TransactionSize(runtime, 10_000),
   )

@@ -67,9 +67,8 @@ describe('a record', () => {
     ['headers as a list of pairs', { topic: 't', messages: [{ value: 'x', headers: [['a', 'b']] }] }],
     ['a header that is a number', { topic: 't', messages: [{ value: 'x', headers: { a: 1 } }] }],
     ['a header whose second value is a number', { topic: 't', messages: [{ value: 'x', headers: { a: ['b', 1] } }] }],
-    ['a timestamp that is a number', { topic: 't', messages: [{ value: 'x', timestamp: 1 }] }],
+    ['a timestamp with a fraction', { topic: 't', messages: [{ value: 'x', timestamp: 1.5 }] }],
     ['a timestamp that is no number', { topic: 't', messages: [{ value: 'x', timestamp: 'now' }] }],
-    ['a timestamp below 0', { topic: 't', messages: [{ value: 'x', timestamp: '-1' }] }],
     ['a timestamp beyond int64', { topic: 't', messages: [{ value: 'x', timestamp: '9223372036854775808' }] }],
   ])('with %s is CONFIG', (_name, record) => {
     expect(() => prepare(record)).toThrow(expect.objectContaining({ code: 'CONFIG' }))
