@@ -96,7 +96,7 @@ export interface DiagnosticMessages {
     /** `committed`, `aborted` or `unknown`. */
     readonly outcome: string
     readonly records: number
-    /** `records` without the lease. */
+    /** `records` without the library's own: leases, notes, positions and the rows of a fleet. */
     readonly guardedRecords: number
     readonly durationMs: number
   }
