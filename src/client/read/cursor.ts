@@ -4,6 +4,8 @@
  * The user commits offsets by passing them to `send`. The loop also commits by itself, but only while no delivered
  * message is uncommitted. If a send fails, the loop must stop: committing a later offset would skip its messages.
  */
+import { Feed, type ReadRecord } from '../../cluster/read/feed.js'
+import type { GuardedOffsets } from '../write/records.js'
 
 export class Cursor {
   readonly feed: Feed

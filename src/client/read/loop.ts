@@ -3,8 +3,21 @@
  *
  * Partitions are opened and read independently, so one that is slow or has no leader holds up no other.
  */
-import { nameOf, offsetAt, oneRequest } from '../../cluster/read/source.js'
-import { offsetsOf } from './cursor.js'
+
+import { deferred } from '../../base/deferred.js'
+import { coordinationError, isCoordinationError } from '../../base/errors.js'
+import { linkedSignal, whenAborted, withSignal } from '../../base/linked-signal.js'
+import { sleep } from '../../base/runtime.js'
+import { partitionCountOf } from '../../cluster/partition-count.js'
+import { Feed, type ReadRecord } from '../../cluster/read/feed.js'
+import { Group } from '../../cluster/read/group.js'
+import type { LogChange } from '../../cluster/read/log-change.js'
+import { nameOf, offsetAt, oneRequest, type ReadPosition, type Source } from '../../cluster/read/source.js'
+import { Cursor, offsetsOf } from './cursor.js'
+import type { ReadPlan, Start } from './options.js'
+import type { ReadOwner } from './owner.js'
+import { type Reading, sharedReading } from './reading.js'
+import { chosenStart, noOffsetError, storedStart } from './start.js'
 
 export interface Taken {
   readonly feed: Feed

@@ -1,5 +1,6 @@
 /** The messages and batches that users get, in kafkajs's shape. */
-import type { DecodedBatch } from '../../cluster/connection.js'
+import type { ReadRecord } from '../../cluster/read/feed.js'
+import type { GuardedOffsets } from '../write/records.js'
 
 /** Committed messages of one partition, in their order. There is at least one. */
 export interface ReadBatch {

@@ -1,5 +1,11 @@
 /** What a read loop needs of whoever runs it: a client, a leader or a shard. */
 
+import type { NoteStall } from '../../cluster/read/source.js'
+import type { Services } from '../context/services.js'
+import type { GuardedOffsets } from '../write/records.js'
+import { Commits } from './commits.js'
+import { Stalls, type Subject } from './stalls.js'
+
 export interface ReadOwner {
   readonly services: Services
   /** Names the owner in the log. */

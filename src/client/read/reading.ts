@@ -1,5 +1,13 @@
 /** What all read loops of a client share. Every 10 s it checks if their groups got consumers or their topics changed. */
+
+import type { Timer } from '../../base/runtime.js'
+import { Fetcher } from '../../cluster/read/fetcher.js'
+import { Group } from '../../cluster/read/group.js'
+import { OldTransactions } from '../../cluster/read/old-transactions.js'
 import { oneRequest } from '../../cluster/read/source.js'
+import type { TransactionDependencies } from '../../cluster/transaction.js'
+import type { Services } from '../context/services.js'
+import { PositionLookups } from './positions.js'
 
 /** A running loop. */
 export interface WatchedLoop {

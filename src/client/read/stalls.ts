@@ -1,6 +1,7 @@
 /** Reports a reader that has been stalled for 5 s: in the log, and for shards also by an event and in `health`. */
 import type { Runtime, Timer } from '../../base/runtime.js'
-import type { DiagnosticMessages, Diagnostics } from '../../telemetry/diagnostics.js'
+import { type NoteStall, patienceMs, type StallCause } from '../../cluster/read/source.js'
+import type { Diagnostics } from '../../telemetry/diagnostics.js'
 
 /** Names a reader in the log. */
 export interface Subject {
@@ -38,9 +39,10 @@ export class Stalls {
   track(shard: string | undefined, topic: string): NoteStall {
     let current: Stall | undefined
     const emit = ({ reason }: StallCause, state: 'began' | 'ended'): void => {
-const { fleet } = this.#subject
-if (fleet !== undefined && shard !== undefined) this.#diagnostics.emit('shard-waiting', { fleet, shard, topic, reason, state })
-}
+      const { fleet } = this.#subject
+      if (fleet !== undefined && shard !== undefined)
+        this.#diagnostics.emit('shard-waiting', { fleet, shard, topic, reason, state })
+    }
     return (cause) => {
       if (cause?.text === current?.cause.text) return
       current?.timer.cancel()

@@ -7,11 +7,16 @@ import type { MemberId, Role } from '../../format/names.js'
 import { encodeNoteRow } from '../../format/notes/rows.js'
 import type { FencingToken } from '../../format/token.js'
 import type { RoleNote } from '../logs/notes-view.js'
+import { batchesOf } from '../read/batches.js'
+import type { GroupBatch, ReadBatch } from '../read/messages.js'
+import { type GroupReadOptions, type ReadOptions, readPlanOf, type TableOptions } from '../read/options.js'
+import { tableOf } from '../read/table.js'
 import type { Sendable } from '../write/codec.js'
 import type { TransactionScope } from '../write/guarded-transaction.js'
 import type { RecordPosition } from '../write/records.js'
 import type { SendOptions } from '../write/send-call.js'
 import type { ResignOutcome, Term } from './term.js'
+import { type TermReader, termReader } from './term-reader.js'
 
 const terms = new WeakMap<object, Term>()
 
@@ -107,7 +112,7 @@ export class Leadership implements AsyncDisposable {
   read(topics: string | readonly string[], options?: ReadOptions): AsyncIterableIterator<ReadBatch>
   read(topics: string | readonly string[], options: Partial<GroupReadOptions> = {}): AsyncIterableIterator<ReadBatch> {
     this.#reader ??= termReader(this.#term)
-    return batchesOf(this.#reader, planOf('leadership.read', topics, options))
+    return batchesOf(this.#reader, readPlanOf('leadership.read', topics, options))
   }
 
   /**
@@ -117,7 +122,7 @@ export class Leadership implements AsyncDisposable {
    */
   async table(topic: string, options: TableOptions = {}): Promise<Map<string, Buffer>> {
     this.#reader ??= termReader(this.#term)
-    return await tableOf(this.#reader, planOf('table', topic, options))
+    return await tableOf(this.#reader, readPlanOf('table', topic, options))
   }
 
   /**

@@ -11,7 +11,9 @@ import type { Services } from '../context/services.js'
 import { leaseRecord } from '../logs/coordination-records.js'
 import { endTimeoutMs, replicationTimeoutMs } from '../timeouts.js'
 import { refusedError } from '../write/group-commit.js'
+import { ownTopics } from '../write/own-topics.js'
 import type { LeaseClock } from './lease-clock.js'
+import { notesPlace } from './term-notes.js'
 import type { TermState } from './term-state.js'
 import type { WedgeDetector } from './wedge-detector.js'
 import type { WonTerm } from './won-term.js'
@@ -26,6 +28,9 @@ export class TermTransactions {
   readonly #state: TermState
   /** The partition of the coordination topic that holds the lease. */
   readonly #partition: number
+  readonly #ownTopics: readonly string[]
+  readonly #notes: { readonly topic: string; readonly partition: number }
+  #lastNotesOffset: bigint | undefined
 
   constructor(services: Services, won: WonTerm, clock: LeaseClock, wedge: WedgeDetector, state: TermState) {
     this.#services = services
@@ -34,6 +39,13 @@ export class TermTransactions {
     this.#wedge = wedge
     this.#state = state
     this.#partition = won.log.partitionOf(won.role)
+    this.#ownTopics = ownTopics(services.settings.topic)
+    this.#notes = notesPlace(services.settings.topic, won.role)
+  }
+
+  /** The offset of the last record that this term has committed to its role's partition of the notes topic. */
+  get lastNotesOffset(): bigint | undefined {
+    return this.#lastNotesOffset
   }
 
   /** The deadline of what the term itself needs: the whole lease, whatever time a caller has. */
@@ -51,15 +63,17 @@ export class TermTransactions {
     const fill: Fill<readonly (readonly bigint[])[]> = (transaction, deadline) => {
       // The lease goes in the same Produce, which saves a round trip.
       const lease = this.#clock.isRenewalHalfDue ? [this.#leaseEntry()] : []
-      return transaction.write([...this.compressed(entries), ...lease], offsets, deadline)
+      // Group commit waits for an unknown topic outside the lane.
+      return transaction.write([...this.compressed(entries), ...lease], offsets, { ...deadline, unknownTopicMs: 0 })
     }
     return this.run(this.#clock.budgetDeadline, fill, appended)
   }
 
-  /** Guarded records as the client's option has them. Coordination records are never compressed, so that members of any language can read them. */
+  /** Guarded records as the client's option has them. The library's own records are never compressed, so that members of any language can read them. */
   compressed(entries: readonly PartitionRecords[]): readonly PartitionRecords[] {
     const { compression } = this.#services.settings
-    return compression === undefined ? entries : entries.map((entry) => ({ ...entry, compression }))
+    if (compression === undefined) return entries
+    return entries.map((entry) => (this.#ownTopics.includes(entry.topic) ? entry : { ...entry, compression }))
   }
 
   /**
@@ -119,6 +133,7 @@ export class TermTransactions {
         await committing
       }
       outcome = 'committed'
+      this.#lastNotesOffset = transaction.lastOffset(this.#notes.topic, this.#notes.partition) ?? this.#lastNotesOffset
       const leaseSentAt = transaction.enlistedAt(settings.topic, partition)
       const leaseOffset = transaction.lastOffset(settings.topic, partition)
       if (leaseSentAt !== undefined && leaseOffset !== undefined) {
@@ -133,7 +148,7 @@ export class TermTransactions {
       if (error instanceof TransactionFailure && error.reason.kind === 'commit-unknown') outcome = 'unknown'
       throw await this.#abort(transaction, error)
     } finally {
-      const leases = transaction.lastOffset(settings.topic, partition) === undefined ? 0 : 1
+      const own = this.#ownTopics.reduce((sum, topic) => sum + transaction.recordsIn(topic), 0)
       diagnostics.emit('transaction', {
         role,
         member,
@@ -141,7 +156,7 @@ export class TermTransactions {
         term,
         outcome,
         records: transaction.recordCount,
-        guardedRecords: transaction.recordCount - leases,
+        guardedRecords: transaction.recordCount - own,
         durationMs: runtime.monotonicNow() - startedAt,
       })
       // A tainted epoch begins no further transaction (I9). The caller gets the true outcome of this one.

@@ -38,7 +38,8 @@ export function listOffset(
     const answer = await dependencies.connection.request(node, 'work', request, options)
     const found = answer.partitions.find((candidate) => candidate.partition === partition)
     if (found !== undefined) checkCode(dependencies, place, 'ListOffsets', found.errorCode)
-    if (found === undefined || (found.offset < 0n && typeof at === 'string')) throw new OperatingFailure('ListOffsets answered no offset')
+    if (found === undefined || (found.offset < 0n && typeof at === 'string'))
+      throw new OperatingFailure('ListOffsets answered no offset')
     return found.offset
   })
 }

@@ -1,6 +1,18 @@
 /** Fetches each partition from its current leader into a feed (buffer). Resets offsets that have left the log. */
-import { BrokerPoll } from './broker-poll.js'
+
+import { sleep } from '../../base/runtime.js'
+import type { CommittedPartition, Node } from '../connection.js'
+import { dispositionOf } from '../error-table.js'
+import { checkAnswer, checkRetriable } from '../failures.js'
+import type { ClusterAccess } from '../metadata.js'
+import { backoffMs } from '../retry.js'
+import { readSettings } from '../topic.js'
 import { fetchAt, readingOf } from './at-leader.js'
+import { BrokerPoll } from './broker-poll.js'
+import { Feed } from './feed.js'
+import { changeOf, isOtherTopic, type LogChange } from './log-change.js'
+import { OldTransactions } from './old-transactions.js'
+import { ReadBudget } from './read-budget.js'
 import { leaderOf, nameOf, offsetAt, oneRequest, type StallCause, topicIdOf, unavailable } from './source.js'
 
 /** Called when a feed's offset is reset. `text` names the partition, the old offset and the reason. */

@@ -4,14 +4,14 @@
  * Kafka accepts these commits even while an ordinary consumer of the group reads the same partition, so both would
  * process the same messages. To prevent that, reading begins only when the group has no consumers.
  */
-import { coordinationError } from '../../base/errors.js'
+import { coordinationError, isCoordinationError } from '../../base/errors.js'
 import { sleep } from '../../base/runtime.js'
-import type { TransactionDependencies } from '../../client/internals.js'
 import type { ApiRequest, ApiResponse } from '../connection.js'
 import { isUndecidedOffset } from '../error-table.js'
-import { checkAnswer } from '../failures.js'
-import { readingOf } from './at-leader.js'
+import { checkAnswer, OperatingFailure } from '../failures.js'
 import { backoffMs } from '../retry.js'
+import type { TransactionDependencies } from '../transaction.js'
+import { readingOf } from './at-leader.js'
 import type { OldTransactions } from './old-transactions.js'
 import { nameOf, oneRequest, persist, type Source } from './source.js'
 
@@ -124,7 +124,10 @@ export class Group {
   }
 }
 
-function offsetIn({ hasConsumers, offsets }: GroupState, source: Source): StoredOffset | 'consumers' | 'undecided-offset' {
+function offsetIn(
+  { hasConsumers, offsets }: GroupState,
+  source: Source,
+): StoredOffset | 'consumers' | 'undecided-offset' {
   if (hasConsumers) return 'consumers'
   const partitions = offsets.find(({ topic }) => topic === source.topic)?.partitions
   const stored = partitions?.find(({ partition }) => partition === source.partition)

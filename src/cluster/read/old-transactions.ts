@@ -1,9 +1,9 @@
 /** Names the open transactions that stall a reader, as far as this client has permission to describe them. */
-import type { TransactionDependencies } from '../../client/internals.js'
+
 import type { TransactionDescription } from '../connection.js'
 import { type Asked, Survey } from '../survey.js'
-import { oneRequest } from './source.js'
-import { patienceMs } from '../../client/read/stalls.js'
+import type { TransactionDependencies } from '../transaction.js'
+import { oneRequest, patienceMs } from './source.js'
 
 export class OldTransactions {
   readonly #cluster: TransactionDependencies

@@ -1,8 +1,15 @@
 /** Checks and copies the records of a `send`, so that the caller may reuse them, and adds the fencing headers. */
 
-import { coordinationError } from '../../base/errors.js'
 import type { Timer } from '../../base/runtime.js'
-import { type PreparedCall, prepareCall, prepareSend, type Services } from '../../client/internals.js'
+import {
+  checkNoNote,
+  checkNotOwn,
+  ownTopics,
+  type PreparedCall,
+  prepareCall,
+  prepareSend,
+  type Services,
+} from '../../client/internals.js'
 import type { RecordHeader } from '../../cluster/connection.js'
 import { entityRole, type FleetName } from '../../format/fleet/names.js'
 import { fleetTopic } from '../../format/fleet/topic.js'
@@ -36,6 +43,7 @@ export class EntityRecords {
   }
 
   prepare(records: Sendable, options: SendOptions, stamp: Stamp): PreparedCall {
+    checkNoNote(options)
     return prepareCall(records, options, (record) => {
       const prepared = prepareSend(record, stamp, this.#services.runtime)
       if (!this.#checkedTopics.has(prepared.topic)) this.#checkTopic(prepared.topic)
@@ -81,11 +89,7 @@ export class EntityRecords {
   }
 
   #checkTopic(topic: string): void {
-    const { settings } = this.#services
-    if (topic === settings.topic || topic === fleetTopic(settings.topic)) {
-      const message = `topic '${topic}' is a coordination topic; guarded records go elsewhere`
-      throw coordinationError('CONFIG', message, { option: 'topic' })
-    }
+    checkNotOwn(topic, ownTopics(this.#services.settings.topic))
     this.#checkedTopics.add(topic)
     void this.#warnOfOneReplica(topic)
   }

@@ -1,5 +1,8 @@
 /** What the read loops of all shards of a member share: their warnings, and the problems that `health` reports. */
 
+import { coordinationError } from '../../base/errors.js'
+import { type Services, Stalls, warnOnce } from '../../client/internals.js'
+
 export class ShardReading {
   readonly services: Services
   readonly fleet: string
