@@ -109,6 +109,8 @@ export class Loop {
     for (;;) {
       this.#signal.throwIfAborted()
       await withSignal(this.#owner.sendsSettled(), this.#signal)
+      // The signal may have aborted since, and its wake-up would be missed.
+      this.#signal.throwIfAborted()
       for (const cursor of this.#changed) this.#throwIfSendFailed(cursor)
       const [partition] = this.#ready
       // While batches keep coming, only quiet partitions need a commit of their own.
