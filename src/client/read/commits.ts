@@ -7,7 +7,7 @@ import type { Services } from '../context/services.js'
 import { type GuardedOffsets, prepareOffsets } from '../write/records.js'
 import type { SendOptions } from '../write/send-call.js'
 import { TrackedOffsets } from '../write/tracked-offsets.js'
-import { Cursor } from './cursor.js'
+import type { Cursor } from './cursor.js'
 import { positionRecords } from './positions.js'
 import { topicMark } from './start.js'
 

@@ -4,7 +4,7 @@
  * The user commits offsets by passing them to `send`. The loop also commits by itself, but only while no delivered
  * message is uncommitted. If a send fails, the loop must stop: committing a later offset would skip its messages.
  */
-import { Feed, type ReadRecord } from '../../cluster/read/feed.js'
+import type { Feed, ReadRecord } from '../../cluster/read/feed.js'
 import type { GuardedOffsets } from '../write/records.js'
 
 export class Cursor {
@@ -17,8 +17,7 @@ export class Cursor {
   /** The offset that the user must commit to cover all delivered messages. Undefined once it is committed. */
   #owed: bigint | undefined
   #failedSend: { readonly offset: bigint; readonly error: unknown } | undefined
-  /** Due from the start, so that a group that was filled by other consumers gets its positions. */
-  #isCommitDue = true
+  #isCommitDue = false
 
   constructor(feed: Feed, groupId: string, positionsTopic: string | undefined, onChange: () => void) {
     this.feed = feed

@@ -10,14 +10,14 @@ import { linkedSignal, whenAborted, withSignal } from '../../base/linked-signal.
 import { sleep } from '../../base/runtime.js'
 import { partitionCountOf } from '../../cluster/partition-count.js'
 import { Feed, type ReadRecord } from '../../cluster/read/feed.js'
-import { Group } from '../../cluster/read/group.js'
+import type { Group } from '../../cluster/read/group.js'
 import type { LogChange } from '../../cluster/read/log-change.js'
 import { nameOf, offsetAt, oneRequest, type ReadPosition, type Source } from '../../cluster/read/source.js'
 import { Cursor, offsetsOf } from './cursor.js'
 import type { ReadPlan, Start } from './options.js'
 import type { ReadOwner } from './owner.js'
 import { type Reading, sharedReading } from './reading.js'
-import { chosenStart, noOffsetError, storedStart } from './start.js'
+import { chosenStart, noOffsetError, type StoredStart, storedStart } from './start.js'
 
 export interface Taken {
   readonly feed: Feed
@@ -80,7 +80,7 @@ export class Loop {
       this.#wake()
     })
     // Ends and `latest` count from the call, although the user may begin to iterate later.
-    if (plan.isFinite || plan.startOf('', 0) === 'latest') this.#chosen = handled(this.#choose())
+    if (plan.stopsAtEnd || plan.startOf('', 0) === 'latest') this.#chosen = handled(this.#choose())
   }
 
   /** Ends the loop, which throws `reason`. */
@@ -127,13 +127,14 @@ export class Loop {
     const { feed, cursor } = partition
     if (partition.mustCommitStart === true && cursor !== undefined) await this.#commit([cursor])
     partition.mustCommitStart = false
+    const { position } = feed
     const records = feed.isReady ? await feed.take(this.#plan.maxMessages) : []
     this.#signal.throwIfAborted()
     this.#ready.delete(partition)
     if (feed.isReady) this.#ready.add(partition)
     if (feed.isDone) this.#unfinished.delete(feed.source)
     if (cursor !== undefined) {
-      cursor.noteTaken(records)
+      if (feed.position !== position) cursor.noteTaken(records)
       this.#changed.add(cursor)
     }
     return { feed, records }
@@ -187,7 +188,7 @@ export class Loop {
     const source: Source = { topic, partition, signal, noteStall: (cause) => note(signal.aborted ? undefined : cause) }
     // The end includes open transactions. Stopping at the first open one could miss records that a predecessor
     // committed after that transaction began.
-    const end = this.#plan.isFinite ? handled(offsetAt(cluster, source, 'latest')) : undefined
+    const end = this.#plan.stopsAtEnd ? handled(offsetAt(cluster, source, 'latest')) : undefined
     const latest = start === 'latest' ? handled(chosenStart(cluster, source, start)) : undefined
     return { source, start, latest, end }
   }
@@ -202,7 +203,7 @@ export class Loop {
     const { transactions: cluster } = services
     const group = this.#group
     let positionsTopic: string | undefined
-    let stored: ReadPosition | undefined
+    let stored: StoredStart | undefined
     if (group !== undefined) {
       this.#atEnd(group.reserve(source))
       positionsTopic = await writer?.positionsTopic()
@@ -229,6 +230,8 @@ export class Loop {
       partition.cursor = cursor
       this.#cursors.push(cursor)
       writer?.commits.add(cursor)
+      // An offset that other consumers left may expire before the next message comes, so it gets its position now.
+      if (stored?.isOurs !== true) cursor.refresh()
     }
     // A position at or behind the end needs no fetch, unless it belongs to a log that is gone.
     if (feed.isDone) await fetcher.checkPosition(feed, undefined, this.onJump)
@@ -239,14 +242,14 @@ export class Loop {
   /** Opens partitions that were added. A reading up to the ends keeps to those of its call. */
   #noteTopic(topic: string, partitions: number | undefined): void {
     if (this.#signal.aborted) return
-    const { isFinite } = this.#plan
+    const { stopsAtEnd } = this.#plan
     if (partitions === undefined) {
       const message = `Topic '${topic}' was deleted before it was read to its end`
-      if (isFinite) this.end(coordinationError('REFUSED', message, { topic, partition: -1, kafkaCode: 3 }))
+      if (stopsAtEnd) this.end(coordinationError('REFUSED', message, { topic, partition: -1, kafkaCode: 3 }))
       return
     }
     this.#owner.counted?.(topic, partitions, false)
-    if (isFinite || this.#plan.partitions !== undefined) return
+    if (stopsAtEnd || this.#plan.partitions !== undefined) return
     for (let partition = this.#counts.get(topic) ?? 0; partition < partitions; partition++) {
       this.#counts.set(topic, partition + 1)
       this.#open(this.#chosenOf(topic, partition, 'earliest'))

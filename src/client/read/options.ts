@@ -26,6 +26,7 @@ export interface ReadOptions extends TableOptions {
    * Where to begin; default `earliest`. A `Date`, or milliseconds since 1970, begins at the first message of that time or
    * later. Partitions that a list leaves out, and those that are added later, begin at their oldest message.
    */
+  // biome-ignore lint/style/noRestrictedGlobals: only the type is used, and no clock is read.
   readonly from?: 'earliest' | 'latest' | Date | number | readonly StartOffset[] | undefined
   /** `end` stops at the ends that the partitions have when `read` is called. Default: the loop waits for more. */
   readonly until?: 'end' | undefined
@@ -49,7 +50,7 @@ export interface ReadPlan {
   readonly partitions: readonly number[] | undefined
   readonly groupId: string | undefined
   readonly startOf: (topic: string, partition: number) => Start
-  readonly isFinite: boolean
+  readonly stopsAtEnd: boolean
   readonly maxMessages: number
   readonly signal: AbortSignal | undefined
 }
@@ -87,7 +88,7 @@ export function readPlanOf(
     partitions: partitions && [...new Set(partitions)],
     groupId,
     startOf: startsOf(from, topics),
-    isFinite: until === 'end' || call === 'table',
+    stopsAtEnd: until === 'end' || call === 'table',
     maxMessages: integerOption('maxMessages', options.maxMessages, maxInt32, 1, maxInt32),
     signal,
   }

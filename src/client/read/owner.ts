@@ -3,7 +3,7 @@
 import type { NoteStall } from '../../cluster/read/source.js'
 import type { Services } from '../context/services.js'
 import type { GuardedOffsets } from '../write/records.js'
-import { Commits } from './commits.js'
+import type { Commits } from './commits.js'
 import { Stalls, type Subject } from './stalls.js'
 
 export interface ReadOwner {

@@ -2,7 +2,7 @@
 
 import { coordinationError } from '../../base/errors.js'
 import type { ClusterAccess } from '../../cluster/metadata.js'
-import { Group } from '../../cluster/read/group.js'
+import type { Group } from '../../cluster/read/group.js'
 import { isOtherTopic } from '../../cluster/read/log-change.js'
 import { nameOf, offsetAt, persist, type ReadPosition, type Source, topicIdOf } from '../../cluster/read/source.js'
 import type { Start } from './options.js'
@@ -26,19 +26,24 @@ export interface StartContext {
   warn(text: string): void
 }
 
+export interface StoredStart extends ReadPosition {
+  /** One of our readers committed the offset, and so has stored its position too. */
+  readonly isOurs?: boolean
+}
+
 /** Undefined if the group has neither an offset nor a position. Waits while consumers of the group run. */
 export async function storedStart(
   { cluster, reading, warn }: StartContext,
   source: Source,
   group: Group,
   positionsTopic: string | undefined,
-): Promise<ReadPosition | undefined> {
+): Promise<StoredStart | undefined> {
   const { offset, leaderEpoch = -1, metadata } = await group.stableOffset(source)
   const topicId = topicIdOf(cluster, source.topic)
   if (offset >= 0n) {
     const [word, clusterId, marked] = metadata?.split(' ') ?? []
-    const isMarked = word === 'mandate' && clusterId === cluster.metadata.clusterId
-    return { offset, leaderEpoch, topicId: isMarked ? marked : topicId }
+    const isOurs = word === 'mandate' && clusterId === cluster.metadata.clusterId
+    return { offset, leaderEpoch, topicId: isOurs ? marked : topicId, isOurs }
   }
   if (offset === resetToEarliest) return await chosenStart(cluster, source, 'earliest')
   if (positionsTopic === undefined) return undefined

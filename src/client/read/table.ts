@@ -1,7 +1,7 @@
 /** `table`: folds the committed records of a topic into the newest value of each key. */
 
 import { coordinationError } from '../../base/errors.js'
-import { Feed, type ReadRecord } from '../../cluster/read/feed.js'
+import type { Feed, ReadRecord } from '../../cluster/read/feed.js'
 import { nameOf } from '../../cluster/read/source.js'
 import { Loop } from './loop.js'
 import type { ReadPlan } from './options.js'
