@@ -1,6 +1,6 @@
 /** `Math.max` and `Math.min` for lists of any length: a spread of over about 100,000 arguments overflows the stack. */
 
-export function maxOf(values: readonly number[], atLeast = Number.NEGATIVE_INFINITY): number {
+export function maxOf(values: readonly number[], atLeast: number = Number.NEGATIVE_INFINITY): number {
   return values.reduce((max, value) => Math.max(max, value), atLeast)
 }
 

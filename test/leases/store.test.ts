@@ -1,5 +1,6 @@
 /** The lease store beyond the contract: signals, transactions, faults, the age of old rows, sweeping and closing. */
 import { describe, expect, test } from 'vitest'
+import { termOf } from '../../src/client/internals.js'
 import { decodeStoreKey, encodeStoreKey } from '../../src/format/fleet/store-key.js'
 import { rolePartition } from '../../src/format/partition.js'
 import { LeaseStore } from '../../src/leases/index.js'
@@ -307,7 +308,10 @@ describe('the log', () => {
         records: [key(0), null].map((one) => ({ key: one, value: null, headers: [], timestamp: 0n })),
       })
       const later = await client.acquire('later-version')
-      await later.send({ topic, messages: [{ partition: place, key: key(1), value: Buffer.of(0, 1) }] })
+      const records = [{ key: key(1), value: Buffer.of(0, 1), headers: [], timestamp: 0n }]
+      await termOf(later).runTransaction((transaction, deadline) =>
+        transaction.send([{ topic, partition: place, records }], deadline),
+      )
       await world.pass(100)
       expect(await store.acquire('g', 1, 'a', ttl)).toBeUndefined()
       expect(await store.owners('g')).toMatchObject([{ partition: 0 }])

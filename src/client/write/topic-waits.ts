@@ -94,7 +94,7 @@ export class TopicWaits {
    */
   afterRefusal(
     topic: string,
-    since = this.#options.runtime.monotonicNow(),
+    since: number = this.#options.runtime.monotonicNow(),
   ): { wait: TopicWait; since: number } | undefined {
     const { runtime, metadata, requestTimeoutMs, signal } = this.#options
     const now = runtime.monotonicNow()
