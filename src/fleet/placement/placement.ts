@@ -4,7 +4,6 @@
  * Processes need not agree on the choice, because only one claim in the log can win. A disagreement costs only an extra
  * forward of the request, or a failed claim.
  */
-import { minOf } from '../../base/extremes.js'
 import { utilisationOf } from '../../format/fleet/load.js'
 import type { MemberRow } from '../../format/fleet/member.js'
 import type { EntityName } from '../../format/fleet/names.js'
@@ -103,7 +102,7 @@ function eligibleIn(view: FleetView, context: PlacementContext): readonly Candid
   if (unsaturated.length > 0) return unsaturated
   const withRoom = joined.filter(({ member }) => !isAtCeiling(loadOf(view, member)))
   const utilisation = ({ member }: Candidate): number => utilisationOf(loadOf(view, member))
-  const min = minOf(withRoom.map(utilisation))
+  const min = withRoom.reduce((least, one) => Math.min(least, utilisation(one)), Number.POSITIVE_INFINITY)
   return withRoom.filter((one) => utilisation(one) < min + minLoadGap)
 }
 

@@ -95,14 +95,13 @@ describe('a record', () => {
     expect(Object.keys(record)).toEqual(['topic', 'messages'])
   })
 
-  test('has its headers in order, several of one name, those undefined left out, and the stamp last', () => {
+  test('has its headers in order, several of one name, those undefined left out, and one stamp last', () => {
     const headers = { b: ['1', null], a: '2', none: undefined, 'mandate-role': 'forged' }
     const [message] = prepare({ topic: 't', messages: [{ value: null, headers }] }).messages
     expect(message?.record.headers.map(([name, value]) => [name, value && Buffer.from(value).toString()])).toEqual([
       ['b', '1'],
       ['b', null],
       ['a', '2'],
-      ['mandate-role', 'forged'],
       ['mandate-role', 'orders'],
     ])
   })
