@@ -15,6 +15,7 @@ import { decodeKey } from '../../src/format/key.js'
 import { decodeLease } from '../../src/format/lease.js'
 import { decodeNotesKey } from '../../src/format/notes/key.js'
 import { decodeDueRow, decodeNoteRow, decodeRunRow } from '../../src/format/notes/rows.js'
+import { decodePositionKey, decodePositionRow } from '../../src/format/position.js'
 import { decodeRegistration } from '../../src/format/registration.js'
 import { StaleTermGuard } from '../../src/index.js'
 import { projectPath } from '../support/project-root.js'
@@ -25,12 +26,13 @@ import { repeated } from './fuzz.js'
 const published = (path: string): string => readFileSync(projectPath('golden-vectors', path), 'utf8')
 const lines = ['v0', 'fleet-v0'].flatMap((folder) => published(`${folder}/vectors.tsv`).split('\n'))
 const notes: readonly { thing: string; hex: string }[] = JSON.parse(published('notes-v0/vectors.json')).valid
+const positions: Record<'keys' | 'values', { hex: string }[]> = JSON.parse(published('positions-v0/vectors.json'))
 
 /** A line has its bytes in the column before the checksum. */
 const vectors = (start: string): readonly Buffer[] =>
   lines.filter((line) => line.startsWith(start)).map((line) => Buffer.from(line.split('\t').at(-2) ?? '', 'hex'))
-const noteVectors = (wanted: string): readonly Buffer[] =>
-  notes.filter(({ thing }) => thing === wanted).map(({ hex }) => Buffer.from(hex, 'hex'))
+const noteVectors = (wanted: string): readonly Buffer[] => notes.filter(({ thing }) => thing === wanted).map(bytesOf)
+const bytesOf = ({ hex }: { hex: string }): Buffer => Buffer.from(hex, 'hex')
 
 function format(decode: (bytes: Uint8Array) => unknown, samples: readonly Buffer[]): Decoder {
   return { name: decode.name, decode, samples, isOwnError: (error) => isCoordinationError(error, 'FORMAT') }
@@ -65,6 +67,8 @@ export const decoders: readonly Decoder[] = [
   format(decodeNoteRow, noteVectors('note')),
   format(decodeDueRow, noteVectors('due')),
   format(decodeRunRow, noteVectors('run')),
+  format(decodePositionKey, positions.keys.map(bytesOf)),
+  format(decodePositionRow, positions.values.map(bytesOf)),
   { name: 'incarnation', decode: decodeIncarnation, samples: vectors('headers/incarnation-plain\t') },
   ...Object.entries(stamp).map(
     ([name, value]): Decoder => ({

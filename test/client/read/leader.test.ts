@@ -136,7 +136,9 @@ test('a leader that may not use the notes topic warns, and reads by the group al
 test('a table inside transact is refused, because it would wait for that transaction', async () => {
   createTopics(1)
   const { leadership } = await leader()
-  expect(await failure(leadership.transact(() => leadership.table('in')))).toMatchObject({ message: expect.stringContaining('inside') })
+  expect(await failure(leadership.transact(() => leadership.table('in')))).toMatchObject({
+    message: expect.stringContaining('inside'),
+  })
 })
 
 test('a fake leadership reads what the test appends, while no time passes', async () => {
@@ -144,7 +146,7 @@ test('a fake leadership reads what the test appends, while no time passes', asyn
   const append = (key: string, partition: number) =>
     leadership.append({ topic: 'in', messages: [{ key, value: key, partition }] })
   append('a', 0)
-  for await (const { messages, offsets } of leadership.read('in', group)) {
+  for await (const { messages, offsets } of leadership.read('in', { ...group, from: 'earliest' })) {
     await leadership.send({ topic: 'out', messages }, { offsets, note: 'copied' })
     if (String(messages[0]?.key) === 'b') break
     append('b', 1)

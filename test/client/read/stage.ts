@@ -3,20 +3,28 @@ import { CoordinationClient, type Leadership, type ReadBatch } from '../../../sr
 import { clock, cluster } from '../../fleet/memory-stage.js'
 import { warningsTo } from '../../fleet/shards/stage.js'
 
-export function connect(memberId = 'a') {
+interface Reader {
+  readonly client: CoordinationClient
+  readonly warnings: string[]
+}
+
+export function connect(memberId = 'a'): Reader {
   const warnings: string[] = []
   const client = new CoordinationClient({ kafka: cluster, runtime: clock, memberId, logger: warningsTo(warnings) })
   return { client, warnings }
 }
 
-export async function leader(memberId = 'a') {
+export async function leader(memberId = 'a'): Promise<Reader & { leadership: Leadership }> {
   const { client, warnings } = connect(memberId)
-  const leadership: Leadership = await clock.settle(client.acquire('copier'))
+  const leadership = await clock.settle(client.acquire('copier'))
   return { client, warnings, leadership }
 }
 
 /** Runs a loop in the background. `ended` resolves with what it threw, if anything. */
-export function follow<Batch extends ReadBatch>(loop: AsyncIterable<Batch>, each?: (batch: Batch) => unknown) {
+export function follow<Batch extends ReadBatch>(
+  loop: AsyncIterable<Batch>,
+  each?: (batch: Batch) => unknown,
+): { values: string[]; ended: Promise<unknown> } {
   const values: string[] = []
   const run = async () => {
     for await (const batch of loop) {
@@ -28,7 +36,10 @@ export function follow<Batch extends ReadBatch>(loop: AsyncIterable<Batch>, each
 }
 
 /** The values of a loop that ends by itself. */
-export async function valuesOf<Batch extends ReadBatch>(loop: AsyncIterable<Batch>, each?: (batch: Batch) => unknown) {
+export async function valuesOf<Batch extends ReadBatch>(
+  loop: AsyncIterable<Batch>,
+  each?: (batch: Batch) => unknown,
+): Promise<string[]> {
   const { values, ended } = follow(loop, each)
   const error = await clock.settle(ended)
   if (error !== undefined) throw error
