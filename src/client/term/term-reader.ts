@@ -3,7 +3,7 @@
 import { Commits } from '../read/commits.js'
 import { plainOwner, type ReadOwner } from '../read/owner.js'
 import { notesTopicForPositions } from '../read/positions.js'
-import { Term } from './term.js'
+import type { Term } from './term.js'
 
 export type TermReader = ReadOwner & Required<Pick<ReadOwner, 'writer'>>
 

@@ -12,7 +12,7 @@ import { checkAnswer } from '../failures.js'
 import type { ClusterAccess } from '../metadata.js'
 import type { Feed } from './feed.js'
 import { isOtherTopic } from './log-change.js'
-import { ReadBudget } from './read-budget.js'
+import type { ReadBudget } from './read-budget.js'
 import { oneRequest, topicIdOf } from './source.js'
 
 /** `isIdle`: the whole answer had no batch, so this partition's emptiness is not due to the size limits. */

@@ -4,7 +4,7 @@ import { coordinationError, isCoordinationError } from '../../base/errors.js'
 import { whenAborted } from '../../base/linked-signal.js'
 import type { CommittedPartition, DecodedBatch, EncodedBatch, FetchedRecord } from '../connection.js'
 import { committedBatches } from './committed.js'
-import { ReadBudget } from './read-budget.js'
+import type { ReadBudget } from './read-budget.js'
 import { nameOf, type ReadPosition, type Source } from './source.js'
 
 export type ReadRecord = FetchedRecord & { readonly timestamp: bigint }

@@ -6,7 +6,7 @@ import { fleetTopic } from '../../format/fleet/topic.js'
 import type { GroupBatch, GroupReadOptions, ReadBatch, RecordPosition } from '../../index.js'
 import type { Ownership } from '../entities/handle.js'
 import type { Traffic } from '../member/traffic.js'
-import { ShardReading } from './shard-reading.js'
+import type { ShardReading } from './shard-reading.js'
 
 /** Messages of the shard's partition of one topic, in their order. There is at least one. */
 export interface Batch extends Pick<GroupBatch, 'topic' | 'messages' | 'offsets'> {}
