@@ -5,6 +5,7 @@ import { latencyMeasures } from './latency.js'
 import { leaseMeasures } from './leases.js'
 import type { Measure } from './measure.js'
 import { observingMeasures } from './observing.js'
+import { readBacklog } from './read-backlog.js'
 import { rivalMeasures } from './rivals/measures.js'
 import { withRivals } from './rivals/rows.js'
 import { routingMeasures } from './routing.js'
@@ -18,6 +19,7 @@ export const measures: readonly Measure[] = [
   ...scaleMeasures,
   ...entityMeasures,
   ...leaseMeasures,
+  readBacklog,
   shardThroughput,
   shardPause,
   ...compressionMeasures,

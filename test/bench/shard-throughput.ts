@@ -7,11 +7,12 @@ import type { EachBatchPayload, RetryOptions } from 'kafkajs'
 import { deferred } from '../../src/base/deferred.js'
 import type { Shard } from '../../src/fleet/index.js'
 import { aborted } from '../support/aborted.js'
+import { startJava } from '../support/java.js'
 import { deleteTopics, makeTopics } from '../support/topics.js'
 import type { Bench, Measure, Subject } from './measure.js'
 import { loadFleet, loadLibrary } from './measure.js'
 import { placeOn } from './place.js'
-import { kafkaOf, missingJava, quickRetries, startJava } from './writes.js'
+import { kafkaOf, missingJava, quickRetries } from './writes.js'
 
 interface Setup extends Bench {
   readonly input: string
@@ -156,7 +157,7 @@ async function kafkajs({ brokers, input, output, transactionalId }: Setup, retry
 }
 
 async function java(setup: Setup): Promise<Copier> {
-  const child = await startJava('TransactionalCopier', {
+  const child = await startJava('bench/TransactionalCopier', {
     ...setup,
     bootstrap: setup.brokers.join(),
     inputRecords,

@@ -5,10 +5,8 @@
  */
 import { randomBytes } from 'node:crypto'
 import { Kafka, logLevel, type RetryOptions } from 'kafkajs'
-import { defaultKafkaVersion, kafkaArtifacts } from '../brokers/artifacts.js'
 import { brokersAvailability } from '../brokers/requirements.js'
-import { Child } from '../support/child.js'
-import { projectPath } from '../support/project-root.js'
+import { startJava } from '../support/java.js'
 import { BareMember } from './floor.js'
 import { type Bench, loadLibrary, type Measure, type OpenSubject, type Subject } from './measure.js'
 import { placeOn } from './place.js'
@@ -132,14 +130,6 @@ export function missingJava(): string | undefined {
   return availability.available ? undefined : availability.missing
 }
 
-/** Runs a Java program of this folder, with Kafka's clients on its classpath. */
-export async function startJava(name: string, setup: object): Promise<Child> {
-  const { java, classpath } = await kafkaArtifacts(defaultKafkaVersion)
-  const program = projectPath('test', 'bench', `${name}.java`)
-  const silent = '-Dorg.slf4j.simpleLogger.defaultLogLevel=warn'
-  return Child.run(name, java, [silent, '-cp', classpath, program, JSON.stringify(setup)])
-}
-
 function javaClient(load: Load): Subject {
   return {
     name: `Java client${transactionsOf(load)}`,
@@ -147,7 +137,7 @@ function javaClient(load: Load): Subject {
     async open({ brokers }) {
       const { topic, transactionalId } = await placeOn(brokers)
       const setup = { bootstrap: brokers.join(), topic, transactionalId, ...load, batchBytes }
-      const child = await startJava('TransactionalWriter', setup)
+      const child = await startJava('bench/TransactionalWriter', setup)
       const write: Writer = async (ms) => {
         const { value } = await child.ask({ ms })
         if (Array.isArray(value)) return value

@@ -1,0 +1,39 @@
+import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.ObjectMapper;
+import java.io.BufferedReader;
+import java.io.InputStreamReader;
+import java.time.Duration;
+import java.util.List;
+import java.util.Map;
+import org.apache.kafka.clients.consumer.KafkaConsumer;
+import org.apache.kafka.common.TopicPartition;
+import org.apache.kafka.common.serialization.ByteArrayDeserializer;
+
+/** Kafka's own Java consumer as a subject of read-backlog.ts: one pass over the topic for each JSON line. */
+public final class BacklogReader {
+  public static void main(String[] arguments) throws Exception {
+    ObjectMapper json = new ObjectMapper();
+    JsonNode setup = json.readTree(arguments[0]);
+    List<TopicPartition> input = List.of(new TopicPartition(setup.get("topic").asText(), 0));
+    Map<String, Object> config = Map.of("bootstrap.servers", setup.get("bootstrap").asText(), "isolation.level", "read_committed");
+    BufferedReader commands = new BufferedReader(new InputStreamReader(System.in));
+    for (String line; (line = commands.readLine()) != null; ) {
+      Map<String, Object> pass;
+      try (var consumer = new KafkaConsumer<>(config, new ByteArrayDeserializer(), new ByteArrayDeserializer())) {
+        consumer.assign(input);
+        consumer.seekToBeginning(input);
+        long bytes = 0;
+        long startedAt = 0;
+        for (int left = setup.get("records").asInt(); left > 0; ) {
+          for (var record : consumer.poll(Duration.ofSeconds(1))) {
+            if (bytes == 0) startedAt = System.nanoTime();
+            bytes += record.value().length;
+            left--;
+          }
+        }
+        pass = Map.of("bytes", bytes, "ms", (System.nanoTime() - startedAt) / 1e6);
+      }
+      System.out.println(json.writeValueAsString(Map.of("event", "answer", "id", json.readTree(line).get("id").asInt(), "value", pass)));
+    }
+  }
+}

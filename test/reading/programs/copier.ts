@@ -1,0 +1,28 @@
+/** A member of `killed-leader.live.test.ts`: while it leads, it copies a topic and reports each commit. */
+import { Kafka, logLevel } from 'kafkajs'
+import { CoordinationClient } from '../../../src/index.js'
+
+export interface CopierSetup {
+  readonly brokers: readonly string[]
+  /** Also its client id. */
+  readonly memberId: string
+  /** Also the role. */
+  readonly groupId: string
+  readonly input: string
+  readonly output: string
+}
+
+const { brokers, memberId, groupId, input, output }: CopierSetup = JSON.parse(process.argv[2] ?? '')
+const kafka = new Kafka({ brokers: [...brokers], clientId: memberId, logLevel: logLevel.NOTHING })
+const client = new CoordinationClient({ kafka, memberId, leaseMs: 2_000 })
+
+process.stdin.on('end', () => process.exit()).resume()
+await client.lead(groupId, async (leadership) => {
+  for await (const { partition, messages, offsets } of leadership.read(input, { groupId })) {
+    await leadership.send(
+      { topic: output, messages: messages.map((message) => ({ ...message, partition })) },
+      { offsets },
+    )
+    console.log(JSON.stringify({ event: 'copied' }))
+  }
+})

@@ -1,0 +1,79 @@
+/** Reads a backlog for `memory.live.test.ts`, and reports the memory that this took. It needs `--expose-gc`. */
+import { setTimeout as delay, setImmediate as nextTurn } from 'node:timers/promises'
+import { Kafka, logLevel } from 'kafkajs'
+import { deferred } from '../../../src/base/deferred.js'
+import { Fleet } from '../../../src/fleet/index.js'
+import { CoordinationClient } from '../../../src/index.js'
+
+export interface MemorySetup {
+  readonly brokers: readonly string[]
+  readonly scene: 'loop' | 'slow loop' | 'table' | 'shards'
+  readonly topic: string
+  readonly partitions: number
+  /** In each partition. */
+  readonly records: number
+}
+
+/** Heap and buffers in MB after a garbage collection, above what the process had before it read. */
+export interface MemoryUse {
+  readonly peakMb: number
+  readonly keptMb: number
+  /** Messages, or keys of the table. */
+  readonly count: number
+}
+
+const { brokers, scene, topic, partitions, records }: MemorySetup = JSON.parse(process.argv[2] ?? '')
+const kafka = new Kafka({ brokers: [...brokers], logLevel: logLevel.NOTHING, connectionTimeout: 20_000 })
+const client = new CoordinationClient({ kafka, leaseMs: 120_000, requestTimeoutMs: 30_000 })
+const total = partitions * records
+
+function liveMb(): number {
+  if (gc === undefined) throw new Error('Start this program with --expose-gc')
+  // The second collection waits for the buffers that the first one frees in the background.
+  gc()
+  gc()
+  const { heapUsed, arrayBuffers } = process.memoryUsage()
+  return (heapUsed + arrayBuffers) / 1e6
+}
+
+const beforeMb = liveMb()
+let peakMb = 0
+let count = 0
+let table = new Map<string, Buffer>()
+
+/** Measures at each twentieth of the backlog. Tells whether it did. */
+function counted(messages: number): boolean {
+  const twentieths = (): number => Math.floor((20 * count) / total)
+  const before = twentieths()
+  count += messages
+  if (twentieths() === before) return false
+  peakMb = Math.max(peakMb, liveMb() - beforeMb)
+  return true
+}
+
+if (scene === 'table') {
+  table = await client.table(topic)
+} else if (scene === 'shards') {
+  const caughtUp = deferred<void>()
+  let committed = 0
+  new Fleet({ client, name: topic })
+    .lead('set', partitions, async (shard) => {
+      for await (const { messages, offsets } of shard.read(topic, { groupId: topic })) {
+        counted(messages.length)
+        await shard.send([], { offsets })
+        committed += messages.length
+        if (committed >= total) caughtUp.resolve()
+      }
+    })
+    .catch(caughtUp.reject)
+  await caughtUp.promise
+} else {
+  for await (const { messages } of client.read(topic, { until: 'end' })) {
+    // A reader without a bound would use the pause to fetch the rest.
+    if (counted(messages.length) && scene === 'slow loop') await delay(250)
+  }
+}
+await nextTurn()
+const use: MemoryUse = { peakMb, keptMb: liveMb() - beforeMb, count: count + table.size }
+console.log(JSON.stringify({ event: 'measured', use }))
+await client.close()
