@@ -65,6 +65,8 @@ export async function generateLogs(brokers: readonly string[], folder: string, s
     const partitions = stored
       .filter(({ start }) => start > 0)
       .map(({ partition, start }) => ({ partition, offset: `${start}` }))
+    // kafkajs deletes records only of a topic whose metadata it has loaded.
+    await admin.fetchTopicOffsets('kept')
     await admin.deleteTopicRecords({ topic: 'kept', partitions })
   } finally {
     await admin.disconnect()
