@@ -18,12 +18,12 @@ export interface Node {
  * Each broker has one connection per channel, opened at first use:
  * - `poll` carries the long-poll Fetch of the coordination topic and nothing else,
  * - `fleet NAME` carries that of a fleet, because a broker answers the requests of a connection one after the other,
- * - `read NAME` carries the Fetch for the shards of a fleet,
+ * - `read` carries the Fetch for users' topics,
  * - `notes` carries the long-poll Fetch of the notes topic,
  * - `mint` carries lookups, mints and seals, one request at a time (I10),
  * - `work` carries all other requests.
  */
-export type Channel = 'poll' | `fleet ${string}` | `read ${string}` | 'notes' | 'work' | 'mint'
+export type Channel = 'poll' | `fleet ${string}` | 'read' | 'notes' | 'work' | 'mint'
 
 /** A record header: its key and its value. */
 export type RecordHeader = readonly [key: string, value: Uint8Array | null]
@@ -83,12 +83,23 @@ export interface FetchedBatch {
 export interface EncodedBatch
   extends Pick<FetchedBatch, 'lastOffset' | 'partitionLeaderEpoch' | 'producerId' | 'transactional' | 'control'> {
   readonly bytes: number
-  /** @throws `UNSUPPORTED` where the package of a codec is missing; any other error for bytes that cannot be read. */
+  /**
+   * Checks the checksum and decompresses.
+   * @throws `UNSUPPORTED` where the package of a codec is missing; any other error for bytes that cannot be read.
+   */
   decode(): Promise<DecodedBatch>
 }
 
+export interface DecodedRecord extends FetchedRecord {
+  readonly timestamp: bigint
+}
+
 export interface DecodedBatch {
-  readonly records: readonly (FetchedRecord & { readonly timestamp: bigint })[]
+  /**
+   * A single pass that decodes one record at a time, so that a thousand readers do not each hold a decoded batch.
+   * Leaving a `for` loop does not end it. From a malformed record on, every `next()` throws.
+   */
+  readonly records: IterableIterator<DecodedRecord>
   readonly bytes: number
 }
 
@@ -337,8 +348,14 @@ export interface ApiTable {
       }[]
     }
   }
+  /** A group with `group.protocol=consumer` has the state `Dead` here, like a group that does not exist. */
   DescribeGroups: {
     request: { readonly api: 'DescribeGroups'; readonly groupId: string }
+    response: ApiTable['ConsumerGroupDescribe']['response'] & { readonly state: string }
+  }
+  /** A group with `group.protocol=consumer` (KIP-848). Optional: a broker without it fails it as `unsupported`. */
+  ConsumerGroupDescribe: {
+    request: { readonly api: 'ConsumerGroupDescribe'; readonly groupId: string }
     response: { readonly errorCode: number; readonly members: readonly { readonly memberId: string }[] }
   }
   /** Isolation 0: `latest` is the high watermark. */
