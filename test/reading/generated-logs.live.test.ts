@@ -101,8 +101,11 @@ describeWithDisk(`200 logs of seed ${seed}`, quickCleaner, (cluster, folder) => 
 
   /** Record by record, because the difference of two whole topics is unreadable. */
   function expectSame(found: readonly PlainRecord[], wanted: readonly PlainRecord[]): void {
-    for (let index = 0; index < Math.max(found.length, wanted.length); index++)
-      expect(found[index]).toEqual(wanted[index])
+    for (const [index, record] of wanted.entries()) {
+      // `read` leaves out a header without a value, as its type says.
+      expect(found[index]).toEqual({ ...record, headers: record.headers.filter(([, value]) => value !== null) })
+    }
+    expect(found.slice(wanted.length)).toEqual([])
   }
 
   test('have every feature that they are meant to have', () => {

@@ -28,7 +28,7 @@ async function offsetOf({ admin, groupId, input }: LiveStage): Promise<string | 
 const warningsLike = (stage: LiveStage, pattern: RegExp): readonly string[] =>
   stage.warnings.filter((one) => pattern.test(one))
 
-const replay = /replay/i
+const replay = /has lost offsets.*--reset-offsets/
 
 describeWithKafka('a shard', { nodes: 1, transactionVersion: 2 }, (cluster) => {
   test('goes on where it was after its group was deleted, and obeys a later reset', async () => {
@@ -64,7 +64,7 @@ describeWithKafka('a shard', { nodes: 1, transactionVersion: 2 }, (cluster) => {
           await shard.send({ topic: stage.output, messages }, { offsets })
         }
       })
-      await stage.warned(/consumer/)
+      await stage.warned(/consumers of the group .* run/)
       await stage.write(numbers(5, 5))
       await consumed('9')
       expect(batches).toBe(0)
@@ -116,7 +116,7 @@ describeWithKafka('a shard', { nodes: 1, transactionVersion: 2 }, (cluster) => {
     }
     await eventually(async () => (await stage.copied()).includes('1499'))
     expect((await stage.copied()).filter((value) => Number(value) >= 1_000)).toEqual(numbers(500, 1_000))
-    expect(warningsLike(stage, /made again|recreated|new topic/), stage.warnings.join('\n')).not.toEqual([])
+    expect(warningsLike(stage, /the topic was made again/), stage.warnings.join('\n')).not.toEqual([])
   })
 })
 
@@ -164,6 +164,6 @@ describeWithDisk('a shard that was down', shortRetention, (cluster, folder) => {
     expect(await stage.admin.fetchTopicOffsets(stage.input)).toMatchObject([{ high: '130' }])
 
     expect(await copyAll(stage, 130)).toEqual([...numbers(110), ...numbers(70, 1_000)])
-    expect(warningsLike(stage, /\bcut\b|truncated/), stage.warnings.join('\n')).toHaveLength(1)
+    expect(warningsLike(stage, /a new leader lacks records.*goes on at 60/), stage.warnings.join('\n')).toHaveLength(1)
   })
 })
