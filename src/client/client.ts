@@ -44,6 +44,11 @@ import {
   listOfRoles,
   type Question,
 } from './options.js'
+import { batchesOf } from './read/batches.js'
+import type { ReadBatch } from './read/messages.js'
+import { type ReadOptions, readPlanOf, type TableOptions } from './read/options.js'
+import { plainOwner } from './read/owner.js'
+import { tableOf } from './read/table.js'
 import { type ClientOptions, settingsOf } from './settings.js'
 import { type Leadership, termOf } from './term/leadership.js'
 import type { VerifyFinding } from './verify/finding.js'
@@ -296,7 +301,7 @@ export class CoordinationClient implements AsyncDisposable {
    */
   read(topics: string | readonly string[], options: ReadOptions = {}): AsyncIterableIterator<ReadBatch> {
     this.#throwIfClosed()
-    return batchesOf(plainOwner(this.#services, {}, this.#closing.signal), planOf('client.read', topics, options))
+    return batchesOf(plainOwner(this.#services, {}, this.#closing.signal), readPlanOf('client.read', topics, options))
   }
 
   /**
@@ -307,7 +312,7 @@ export class CoordinationClient implements AsyncDisposable {
    */
   async table(topic: string, options: TableOptions = {}): Promise<Map<string, Buffer>> {
     this.#throwIfClosed()
-    return await tableOf(plainOwner(this.#services, {}, this.#closing.signal), planOf('table', topic, options))
+    return await tableOf(plainOwner(this.#services, {}, this.#closing.signal), readPlanOf('table', topic, options))
   }
 
   /**

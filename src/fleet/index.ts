@@ -1,4 +1,6 @@
 /** The exports of `mandate/fleet`. */
+
+export type { ConsumedMessage } from '../index.js'
 export type { PlannedMove } from './balance/dry-run.js'
 export type { OpenOptions } from './entities/entities.js'
 export type { OwnedEntity, Ownership } from './entities/handle.js'
@@ -10,6 +12,5 @@ export type { EntityStatus, MemberStatus } from './observe/status.js'
 export type { FleetOptions } from './options.js'
 export type { FleetHealth } from './participation.js'
 export type { Placement } from './placement/placement.js'
-export type { ConsumedMessage } from '../index.js'
 export type { ForwardOptions } from './routing/forward.js'
 export type { Batch, Shard, ShardReadOptions } from './shards/shard.js'

@@ -5,7 +5,23 @@
  * Key: `version i16 = 0 | kind i16 = 9 | group string | topic string | partition i32`.
  * Value: `version i16 = 0 | offset i64 | leader_epoch i32 | topic_id string | tagged fields`.
  */
-import { byteReader, byteWriter, expectEnd, formatError, readInt16, readInt32, readInt64, readUtf8, utf8, writeInt16, writeInt32, writeInt64, writeString, writeBytes, type ByteReader } from './bytes.js'
+import {
+  type ByteReader,
+  byteReader,
+  byteWriter,
+  expectEnd,
+  formatError,
+  readInt16,
+  readInt32,
+  readInt64,
+  readUtf8,
+  utf8,
+  writeBytes,
+  writeInt16,
+  writeInt32,
+  writeInt64,
+  writeString,
+} from './bytes.js'
 import { atLeast, encodeTaggedFields, readTaggedFields } from './fleet/tagged-fields.js'
 import { formatVersion, readVersion } from './version.js'
 

@@ -1,5 +1,9 @@
 /** `read`: the batches of a loop, as users get them. */
 import { offsetsOf } from './cursor.js'
+import { Loop, type Taken } from './loop.js'
+import { type GroupBatch, messageOf, type ReadBatch } from './messages.js'
+import type { ReadPlan } from './options.js'
+import type { ReadOwner } from './owner.js'
 
 /** With a group in the plan, each batch is a `GroupBatch`. */
 export function batchesOf(owner: ReadOwner, plan: ReadPlan): AsyncIterableIterator<ReadBatch> {

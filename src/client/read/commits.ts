@@ -1,5 +1,15 @@
 /** Follows the sends of one leader or shard that carry offsets: adds to them what its loops know, and reports the outcome. */
-import { prepareOffsets } from '../write/records.js'
+
+import type { TopicPartition } from '../../cluster/read/at-leader.js'
+import type { ReadPosition } from '../../cluster/read/source.js'
+import type { GroupOffsets } from '../../cluster/transaction.js'
+import type { Services } from '../context/services.js'
+import { type GuardedOffsets, prepareOffsets } from '../write/records.js'
+import type { SendOptions } from '../write/send-call.js'
+import { TrackedOffsets } from '../write/tracked-offsets.js'
+import { Cursor } from './cursor.js'
+import { positionRecords } from './positions.js'
+import { topicMark } from './start.js'
 
 export class Commits {
   readonly #services: Services
@@ -32,7 +42,9 @@ export class Commits {
    * Runs a call that commits or fails as a whole. It must pass the options of each of its sends through `track`. No loop
    * gives a further batch until the call has settled.
    */
-  during<T>(call: (track: <Options extends SendOptions | undefined>(options: Options) => Options) => Promise<T>): Promise<T> {
+  during<T>(
+    call: (track: <Options extends SendOptions | undefined>(options: Options) => Options) => Promise<T>,
+  ): Promise<T> {
     const carried: (readonly [Cursor, bigint])[] = []
     const result = call((options) => {
       const offsets = options?.offsets && this.#track(options.offsets, carried)
@@ -78,7 +90,8 @@ export class Commits {
       }),
     }))
     if (positions.length === 0) return undefined
-    const copies = positionsTopic === undefined ? [] : [positionRecords(runtime, positionsTopic, consumerGroupId, positions)]
+    const copies =
+      positionsTopic === undefined ? [] : [positionRecords(runtime, positionsTopic, consumerGroupId, positions)]
     return new TrackedOffsets({ consumerGroupId, topics }, copies)
   }
 }

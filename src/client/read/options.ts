@@ -1,5 +1,8 @@
 /** The options of `read` and `table`, and their checks. */
+
+import { badValueError } from '../../base/config-errors.js'
 import { checkNames, checkSignal, integerOption } from '../../base/option-checks.js'
+import { maxInt16, maxInt32 } from '../../format/bytes.js'
 import { checkTopicName } from '../write/records.js'
 
 /** Options of `table`. */
@@ -61,7 +64,7 @@ const namesByCall = {
 }
 
 /** @throws `CONFIG` */
-export function planOf(
+export function readPlanOf(
   call: 'table' | 'client.read' | 'leadership.read' | 'shard.read',
   given: string | readonly string[],
   options: Partial<GroupReadOptions> = {},
@@ -96,7 +99,11 @@ function isIndex(value: unknown): boolean {
 
 function checkGroupId(groupId: unknown): void {
   if (typeof groupId === 'string' && groupId !== '' && Buffer.byteLength(groupId) <= maxInt16) return
-  throw badValueError('groupId', groupId, `the name of the consumer group that keeps the offsets, 1 to ${maxInt16} bytes`)
+  throw badValueError(
+    'groupId',
+    groupId,
+    `the name of the consumer group that keeps the offsets, 1 to ${maxInt16} bytes`,
+  )
 }
 
 function startsOf(from: GroupReadOptions['from'], topics: readonly string[]): ReadPlan['startOf'] {
@@ -110,7 +117,11 @@ function startsOf(from: GroupReadOptions['from'], topics: readonly string[]): Re
   }
   const ms = typeof from === 'object' && from !== null && 'getTime' in from ? from.getTime() : from
   if (typeof ms === 'number' && isIndex(Math.floor(ms))) return () => ({ time: BigInt(Math.ceil(ms)) })
-  throw badValueError('from', from, "'earliest', 'latest', a Date, milliseconds since 1970, or a list of { partition, offset }")
+  throw badValueError(
+    'from',
+    from,
+    "'earliest', 'latest', a Date, milliseconds since 1970, or a list of { partition, offset }",
+  )
 }
 
 function startOffsetOf(start: StartOffset, name: string, topics: readonly string[]): readonly [string, bigint] {

@@ -4,9 +4,27 @@
  * Kafka deletes a group's offsets after `offsets.retention.minutes`. For a group that once had consumers it counts that
  * time from when they left, whatever is committed later. A reader would then begin at the oldest message again.
  */
-import { decoded } from '../../table/rows.js'
-import { nameOf, oneRequest } from '../../cluster/read/source.js'
+
+import { coordinationError, isCoordinationError, isPermanent } from '../../base/errors.js'
+import { type Runtime, wallNow } from '../../base/runtime.js'
+import { bytesOf } from '../../cluster/batches.js'
+import { OperatingFailure } from '../../cluster/failures.js'
+import type { ClusterAccess } from '../../cluster/metadata.js'
+import type { TopicPartition } from '../../cluster/read/at-leader.js'
+import type { SettledRecord } from '../../cluster/read/markers.js'
+import { scanPartition } from '../../cluster/read/scan.js'
+import { nameOf, type ReadPosition } from '../../cluster/read/source.js'
+import { untilAborted } from '../../cluster/retry.js'
+import { operations, type Survey } from '../../cluster/survey.js'
+import { ensureTopic } from '../../cluster/topic.js'
 import { utf8 } from '../../format/bytes.js'
+import { notesPartitions } from '../../format/notes/topic.js'
+import { keyPartition } from '../../format/partition.js'
+import { decodePositionKey, decodePositionRow, encodePositionKey, encodePositionRow } from '../../format/position.js'
+import { decoded, emptyRows, takeRow } from '../../table/rows.js'
+import type { Services } from '../context/services.js'
+import { notesTopicSpec } from '../logs/topic-specs.js'
+import type { PreparedSend } from '../write/records.js'
 
 type Positions = ReadonlyMap<string, ReadPosition>
 

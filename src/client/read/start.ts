@@ -1,5 +1,12 @@
 /** Finds where a loop begins in one partition: at the group's offset, else at its stored position, else as `from` says. */
-import { nameOf, offsetAt, persist, topicIdOf } from '../../cluster/read/source.js'
+
+import { coordinationError } from '../../base/errors.js'
+import type { ClusterAccess } from '../../cluster/metadata.js'
+import { Group } from '../../cluster/read/group.js'
+import { isOtherTopic } from '../../cluster/read/log-change.js'
+import { nameOf, offsetAt, persist, type ReadPosition, type Source, topicIdOf } from '../../cluster/read/source.js'
+import type { Start } from './options.js'
+import type { Reading } from './reading.js'
 
 /** kafkajs's `resetOffsets` stores this for "earliest". Its -1 for "latest" looks like no offset at all. */
 const resetToEarliest = -2n
@@ -54,7 +61,11 @@ export async function chosenStart(
   return { offset, leaderEpoch: -1, topicId: topicIdOf(cluster, source.topic) }
 }
 
-async function offsetOf(cluster: ClusterAccess, source: Source, start: Exclude<Start, 'none' | undefined>): Promise<bigint> {
+async function offsetOf(
+  cluster: ClusterAccess,
+  source: Source,
+  start: Exclude<Start, 'none' | undefined>,
+): Promise<bigint> {
   if (typeof start === 'string') return await offsetAt(cluster, source, start)
   if ('offset' in start) return start.offset
   // The end is asked for first, so that a message that arrives between the two requests is not skipped.

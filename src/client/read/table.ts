@@ -1,5 +1,11 @@
 /** `table`: folds the committed records of a topic into the newest value of each key. */
+
+import { coordinationError } from '../../base/errors.js'
+import { Feed, type ReadRecord } from '../../cluster/read/feed.js'
 import { nameOf } from '../../cluster/read/source.js'
+import { Loop } from './loop.js'
+import type { ReadPlan } from './options.js'
+import type { ReadOwner } from './owner.js'
 
 interface Row {
   /** Holds the value from its start. A later value that fits is copied into it, so updates allocate nothing. */
@@ -23,7 +29,8 @@ const noBytes = Buffer.alloc(0)
 export async function tableOf(owner: ReadOwner, plan: ReadPlan): Promise<Map<string, Buffer>> {
   const loop = new Loop(owner, plan)
   loop.onJump = (text, { kind }) => {
-    if (kind === 'replaced') loop.end(coordinationError('TRANSPORT', `The table cannot be read: ${text}`, { retriable: true }))
+    if (kind === 'replaced')
+      loop.end(coordinationError('TRANSPORT', `The table cannot be read: ${text}`, { retriable: true }))
   }
   const partitions = new Map<Feed, PartitionRows>()
   // A tombstone must hide the value of its key in another partition, where the key lay before partitions were added.
@@ -53,7 +60,8 @@ function put(rows: Map<string, Row>, { key, value, timestamp }: ReadRecord, keep
     if (keepsDeleted) rows.set(name, { bytes: noBytes, length: -1, timestamp })
     return
   }
-  if (row === undefined || value.length > row.bytes.length) row = { bytes: Buffer.allocUnsafe(value.length), length: 0, timestamp }
+  if (row === undefined || value.length > row.bytes.length)
+    row = { bytes: Buffer.allocUnsafe(value.length), length: 0, timestamp }
   row.bytes.set(value)
   row.length = value.length
   row.timestamp = timestamp

@@ -1,5 +1,10 @@
 /** A leader as the owner of read loops. */
 
+import { Commits } from '../read/commits.js'
+import { plainOwner, type ReadOwner } from '../read/owner.js'
+import { notesTopicForPositions } from '../read/positions.js'
+import { Term } from './term.js'
+
 export type TermReader = ReadOwner & Required<Pick<ReadOwner, 'writer'>>
 
 export function termReader(term: Term): TermReader {

@@ -17,18 +17,25 @@ import {
   prepareOffsets,
   type RecordPosition,
 } from './records.js'
+import { TopicWait } from './topic-waits.js'
+import { TrackedOffsets } from './tracked-offsets.js'
 
 /** Options of `send`. */
 export interface SendOptions {
   /** Consumer offsets that are committed in the same transaction. The broker checks the token, not the group's generation (KIP-447). */
   readonly offsets?: GuardedOffsets | undefined
+  /** The role's note, as `Leadership.note` stores it, committed in the same transaction. Entities and shards refuse it. */
+  readonly note?: string | undefined
 }
 
 /** A call, checked and copied, before its partitions are known. */
 export interface PreparedCall {
   readonly sends: readonly PreparedSend[]
+  /** Records for topics of the library, which commit with the call. They have no stamp, and the caller gets no position of them. */
+  readonly own: readonly PreparedSend[]
   readonly offsets: GroupOffsets | undefined
-  /** About the size on the wire. */
+  readonly hasNote?: boolean
+  /** About the size on the wire of what the caller gave. */
   readonly bytes: number
 }
 
@@ -39,8 +46,19 @@ export interface WaitingCall {
   readonly fallback: number
   /** Called with the positions of the messages before the commit of their transaction is answered, which it may never be. */
   readonly appended?: ((positions: readonly RecordPosition[]) => void) | undefined
+  /** The call may not run before this wait is over. */
+  readonly wait?: TopicWait
+  /** Set once a coordinator has not known a topic of the call: since when, and what the caller gets if that is true. */
+  readonly refused?: { readonly since: number; readonly error: Error }
   resolve(positions: readonly RecordPosition[]): void
   reject(error: unknown): void
+}
+
+/** Where calls wait that may not run yet. */
+export interface Parking {
+  /** Parks or rejects a call that may not run now. False if it may. */
+  takes(call: WaitingCall): boolean
+  park(call: WaitingCall): void
 }
 
 /** Calls that share a transaction. */
@@ -49,6 +67,8 @@ export interface SharedCalls {
   readonly layout: Layout
   readonly offsets: readonly GroupOffsets[]
 }
+
+const noSends: readonly PreparedSend[] = []
 
 /**
  * `prepare` makes the sends of one record.
@@ -64,20 +84,32 @@ export function prepareCall(
   const sends = isList(records)
     ? records.map((record, index) => inList(index, () => prepare(encoded(record))))
     : [prepare(encoded(records))]
-  const given = options.offsets === undefined ? undefined : prepareOffsets(options.offsets)
+  const tracked = options.offsets instanceof TrackedOffsets ? options.offsets : undefined
+  const given = tracked ?? (options.offsets === undefined ? undefined : prepareOffsets(options.offsets))
   const offsets = given?.topics.length === 0 ? undefined : given
   const bytes = sends.reduce((sum, send) => sum + send.bytes, offsets === undefined ? 0 : offsetBytes(offsets))
-  return { sends, offsets, bytes }
+  return { sends, own: tracked?.positions ?? noSends, offsets, bytes }
 }
 
-/** Lays out the calls whose partitions exist, and rejects the others. Each topic is asked for once, also where the answer is an error. */
+/** @throws `CONFIG` if the options of an entity's `send` have a note. */
+export function checkNoNote(options: SendOptions | undefined): void {
+  if (options?.note === undefined) return
+  const message = 'send() of an entity or a shard takes no note; only a leadership does. Write the state as a record'
+  throw coordinationError('CONFIG', message, { option: 'note' })
+}
+
+/**
+ * Lays out the calls whose partitions exist, and rejects the others. Each topic is asked for once, also where the answer is an error.
+ * `parking` is offered each call in order, and keeps those that may not run yet.
+ */
 export async function shareTransaction(
   waiting: readonly WaitingCall[],
   partitionCount: (topic: string, atLeast: number) => Promise<number>,
+  parking?: Parking,
 ): Promise<SharedCalls> {
   const named = new Map<string, number>()
   for (const { prepared } of waiting) {
-    for (const { topic, partitionsNamed } of prepared.sends) {
+    for (const { topic, partitionsNamed } of allSends(prepared)) {
       if (partitionsNamed > (named.get(topic) ?? -1)) named.set(topic, partitionsNamed)
     }
   }
@@ -93,25 +125,28 @@ export async function shareTransaction(
     if (count?.status !== 'fulfilled') throw count?.reason
     return count.value
   }
-  const calls = waiting.filter(({ prepared, reject }) => {
+  const calls = waiting.filter((call) => {
+    if (parking?.takes(call) === true) return false
     try {
-      for (const send of prepared.sends) checkPartitions(send, countOf(send.topic))
+      for (const send of allSends(call.prepared)) checkPartitions(send, countOf(send.topic))
       return true
     } catch (error) {
-      reject(error)
+      if (error instanceof TopicWait && parking !== undefined) parking.park({ ...call, wait: error })
+      else call.reject(error)
       return false
     }
   })
   const offsets: GroupOffsets[] = []
   for (const { prepared } of calls) if (prepared.offsets !== undefined) offsets.push(prepared.offsets)
-  const placeable = calls.map(({ prepared: { sends }, fallback }) => ({ sends, fallback }))
+  const placeable = calls.map(({ prepared, fallback }) => ({ sends: allSends(prepared), fallback }))
   return { calls, layout: layOut(placeable, countOf), offsets: mergeOffsets(offsets) }
 }
 
 /** Finds the positions of each call from the offsets by entry and record, and calls its `appended`. Returns how to resolve the calls with them. */
 export function reportAppended({ calls, layout }: SharedCalls, offsets: readonly (readonly bigint[])[]): () => void {
-  const reported = calls.map(({ appended, resolve }, call) => {
-    const positions = positionsOf(layout, call, offsets)
+  const reported = calls.map(({ prepared, appended, resolve }, call) => {
+    const all = positionsOf(layout, call, offsets)
+    const positions = prepared.own.length === 0 ? all : all.slice(0, messageCount(prepared))
     appended?.(positions)
     return { resolve, positions }
   })
@@ -122,6 +157,15 @@ export function reportAppended({ calls, layout }: SharedCalls, offsets: readonly
 
 export function resolveAll(shared: SharedCalls, offsets: readonly (readonly bigint[])[]): void {
   reportAppended(shared, offsets)()
+}
+
+/** How many messages the caller gave. */
+export function messageCount({ sends }: PreparedCall): number {
+  return sends.reduce((sum, { messages }) => sum + messages.length, 0)
+}
+
+function allSends({ sends, own }: PreparedCall): readonly PreparedSend[] {
+  return own.length === 0 ? sends : [...sends, ...own]
 }
 
 function isList(records: Sendable): records is readonly AnyRecord[] {

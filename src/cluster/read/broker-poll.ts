@@ -6,12 +6,14 @@
  */
 import { type Deferred, deferred } from '../../base/deferred.js'
 import { withSignal } from '../../base/linked-signal.js'
-import type { Services } from '../../client/internals.js'
-import type { ApiRequest, Channel, CommittedPartition, Node } from '../connection.js'
+import type { ApiRequest, CommittedPartition, Node } from '../connection.js'
 import { dispositionOf } from '../error-table.js'
 import { checkAnswer } from '../failures.js'
+import type { ClusterAccess } from '../metadata.js'
 import type { Feed } from './feed.js'
-import { oneRequest } from './source.js'
+import { isOtherTopic } from './log-change.js'
+import { ReadBudget } from './read-budget.js'
+import { oneRequest, topicIdOf } from './source.js'
 
 /** `isIdle`: the whole answer had no batch, so this partition's emptiness is not due to the size limits. */
 type Answered = (partition: CommittedPartition, isIdle: boolean) => void
@@ -157,7 +159,9 @@ export class BrokerPoll {
   async #refreshTopicIds(wanted: Iterable<Polled>, now: number): Promise<void> {
     const unseen = [...wanted].filter(({ seenAt }) => now - seenAt > 2 * longestWaitMs)
     const topics = new Set(unseen.map(({ feed }) => feed.source.topic))
-    await Promise.all([...topics].map((topic) => this.#cluster.metadata.fetchMetadata(topic, oneRequest(this.#cluster))))
+    await Promise.all(
+      [...topics].map((topic) => this.#cluster.metadata.fetchMetadata(topic, oneRequest(this.#cluster))),
+    )
   }
 
   #deliver(polled: Polled, answer: CommittedPartition, isIdle: boolean): void {
@@ -190,7 +194,7 @@ function topicsOf(wanted: Iterable<Polled>): ApiRequest<'FetchCommitted'>['topic
   for (const { feed, leaderEpoch } of wanted) {
     const { topic, partition } = feed.source
     if (topics.at(-1)?.topic !== topic) topics.push({ topic, partitions: [] })
-const { offset, leaderEpoch: lastFetchedEpoch } = feed.fetchFrom
+    const { offset, leaderEpoch: lastFetchedEpoch } = feed.fetchFrom
     topics.at(-1)?.partitions.push({ partition, currentLeaderEpoch: leaderEpoch, offset, lastFetchedEpoch })
   }
   return topics

@@ -1,5 +1,10 @@
 /** Buffers one partition's fetched batches for its reader. A record is decoded only when it is taken. */
+
+import { coordinationError, isCoordinationError } from '../../base/errors.js'
+import { whenAborted } from '../../base/linked-signal.js'
+import type { CommittedPartition, DecodedBatch, EncodedBatch, FetchedRecord } from '../connection.js'
 import { committedBatches } from './committed.js'
+import { ReadBudget } from './read-budget.js'
 import { nameOf, type ReadPosition, type Source } from './source.js'
 
 export type ReadRecord = FetchedRecord & { readonly timestamp: bigint }
@@ -152,7 +157,12 @@ export class Feed {
   }
 
   /** Moves records of the batch into `records` while there is room. Returns whether the batch is used up. */
-  #takeFrom(batch: DecodedBatch, to: ReadPosition, records: ReadRecord[], room: { records: number; bytes: number }): boolean {
+  #takeFrom(
+    batch: DecodedBatch,
+    to: ReadPosition,
+    records: ReadRecord[],
+    room: { records: number; bytes: number },
+  ): boolean {
     const from = this.#position.offset
     let last: ReadRecord | undefined
     try {

@@ -1,4 +1,9 @@
 /** A partition of a user's topic that is being read, and lookups about it that retry until Kafka answers. */
+
+import { withSignal } from '../../base/linked-signal.js'
+import { checkRetriable, OperatingFailure } from '../failures.js'
+import type { ClusterAccess, PartitionLeader } from '../metadata.js'
+import { retry, untilAborted } from '../retry.js'
 import { listOffset, readingOf, type TopicPartition } from './at-leader.js'
 
 export interface Source extends TopicPartition {

@@ -1,12 +1,12 @@
 /** The `shard` object that the user's `work` gets. Each call gets a new one, so an ended call can no longer write. */
-import { badValueError } from '../../base/config-errors.js'
 import { isCoordinationError } from '../../base/errors.js'
 import { linkedSignal } from '../../base/linked-signal.js'
-import { checkNames } from '../../base/option-checks.js'
-import { checkTopicName, prepareOffsets } from '../../client/internals.js'
-import { maxInt16 } from '../../format/bytes.js'
+import { batchesOf, Commits, type ReadOwner, readPlanOf, tableOf } from '../../client/internals.js'
+import { fleetTopic } from '../../format/fleet/topic.js'
+import type { GroupBatch, GroupReadOptions, ReadBatch, RecordPosition } from '../../index.js'
 import type { Ownership } from '../entities/handle.js'
 import type { Traffic } from '../member/traffic.js'
+import { ShardReading } from './shard-reading.js'
 
 /** Messages of the shard's partition of one topic, in their order. There is at least one. */
 export interface Batch extends Pick<GroupBatch, 'topic' | 'messages' | 'offsets'> {}
@@ -123,7 +123,7 @@ export function openShard(term: ShardTerm): OpenShard {
       // also ended at once, a `work` that calls `read` in an endless loop would spin and never return.
       if (hasLoopEndedForMove) throw moving.reason
       try {
-        const plan = { ...planOf('shard.read', topics, options), partitions: [number] }
+        const plan = { ...readPlanOf('shard.read', topics, options), partitions: [number] }
         for await (const batch of batchesOf(owner, plan)) {
           const { topic, messages, offsets } = batch as GroupBatch
           term.traffic.count(name, messages.length, bytesIn(batch))
@@ -136,7 +136,7 @@ export function openShard(term: ShardTerm): OpenShard {
     },
     async table(topic) {
       try {
-        const table = await tableOf(owner, { ...planOf('table', topic), partitions: [number] })
+        const table = await tableOf(owner, { ...readPlanOf('table', topic), partitions: [number] })
         tables.add(topic)
         return table
       } catch (error) {

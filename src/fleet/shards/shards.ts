@@ -17,6 +17,7 @@ import { ServedEntities } from '../entities/served-entities.js'
 import type { TermControl } from '../entities/served-entity.js'
 import type { Member } from '../member/member.js'
 import { parseShardName } from './plan.js'
+import { ShardReading } from './shard-reading.js'
 import { coldStartMs, type SetDefinition, ShardSet } from './shard-set.js'
 import { Worker } from './worker.js'
 

@@ -27,9 +27,9 @@ export class Worker {
       term.misused(error)
       this.#moving.abort(error)
     }
-const progressed = (): void => {
-this.#failuresWithoutCommit = 0
-}
+    const progressed = (): void => {
+      this.#failuresWithoutCommit = 0
+    }
     this.#term = { ...term, misused, progressed, moving: this.#moving.signal }
     this.settled = this.#run(work)
   }
