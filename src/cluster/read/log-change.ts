@@ -29,6 +29,7 @@ export function changeOf({ offset, topicId }: ReadPosition, log: LogFacts): LogC
     return { kind: 'removed', to: start, why: `${start - offset} records were removed before they were read` }
   }
   if (cutAt !== undefined && cutAt < offset) {
+    // biome-ignore lint/complexity/useMathMinMax: these are bigints.
     return { kind: 'replaced', to: cutAt < start ? start : cutAt, why: 'a new leader lacks records that were read' }
   }
   if (offset > end) return { kind: 'replaced', to: start, why: 'the topic was made again, or has lost its end' }
