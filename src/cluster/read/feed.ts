@@ -33,6 +33,8 @@ export class Feed {
   #position: ReadPosition
   /** The last position in each earlier leader epoch, oldest first. */
   #epochEnds: ReadPosition[] = []
+  /** The position before the latest jump. */
+  #jumpedFrom: ReadPosition | undefined
   #fetchFrom: ReadPosition
   #end: bigint | undefined
   #jumps = 0
@@ -88,7 +90,10 @@ export class Feed {
 
   /** An offset that the reader has passed, with what is known of its place. */
   positionAt(offset: bigint): ReadPosition {
-    const known = this.#epochEnds.find((end) => offset <= end.offset) ?? this.#position
+    // An offset that was passed only before a jump back must not be taken for one of the new log.
+    const isOfOldLog = offset > this.#position.offset && offset <= (this.#jumpedFrom?.offset ?? -1n)
+    const known =
+      (isOfOldLog ? this.#jumpedFrom : this.#epochEnds.find((end) => offset <= end.offset)) ?? this.#position
     return { offset, leaderEpoch: offset <= known.offset ? known.leaderEpoch : -1, topicId: known.topicId }
   }
 
@@ -187,6 +192,7 @@ export class Feed {
     if (isJump === true) {
       this.#jumps += 1
       this.#epochEnds = []
+      this.#jumpedFrom = this.#position
       this.#position = to
     } else if (this.#end === undefined || to.offset <= this.#end) this.#advance(to)
     // The epoch of a batch behind the end says nothing about the record before the end.
