@@ -5,9 +5,20 @@ import { type GroupBatch, messageOf, type ReadBatch } from './messages.js'
 import type { ReadPlan } from './options.js'
 import type { ReadOwner } from './owner.js'
 
+/** Ends a loop that the user has left. It never reaches the user. */
+const left = new Error('The loop was left')
+
 /** With a group in the plan, each batch is a `GroupBatch`. */
 export function batchesOf(owner: ReadOwner, plan: ReadPlan): AsyncIterableIterator<ReadBatch> {
-  return iterate(new Loop(owner, plan), plan)
+  const loop = new Loop(owner, plan)
+  const batches = iterate(loop, plan)
+  const leave = batches.return.bind(batches)
+  // A generator's own `return` skips `finally` before the first `next`, and queues behind a `next` that waits.
+  batches.return = (value) => {
+    loop.end(left)
+    return leave(value)
+  }
+  return batches
 }
 
 async function* iterate(loop: Loop, { groupId }: ReadPlan): AsyncGenerator<ReadBatch> {
@@ -21,6 +32,8 @@ async function* iterate(loop: Loop, { groupId }: ReadPlan): AsyncGenerator<ReadB
   try {
     await loop.open()
     while (await fetchNext()) if (held.length > 0) yield held.pop() as ReadBatch
+  } catch (error) {
+    if (error !== left) throw error
   } finally {
     loop.end()
   }
