@@ -108,7 +108,8 @@ export class Loop {
   async next(): Promise<Taken | undefined> {
     for (;;) {
       this.#signal.throwIfAborted()
-      await withSignal(this.#owner.sendsSettled(), this.#signal)
+      // Without a group no send can move the loop, and a transaction that awaits the loop would wait for itself.
+      if (this.#group !== undefined) await withSignal(this.#owner.sendsSettled(), this.#signal)
       // The signal may have aborted since, and its wake-up would be missed.
       this.#signal.throwIfAborted()
       for (const cursor of this.#changed) this.#throwIfSendFailed(cursor)

@@ -15,7 +15,7 @@ import { isOtherTopic } from './log-change.js'
 import type { ReadBudget } from './read-budget.js'
 import { oneRequest, topicIdOf } from './source.js'
 
-/** `isIdle`: the whole answer had no batch, so this partition's emptiness is not due to the size limits. */
+/** `isIdle`: the answer has no batch up to and including this partition, so its emptiness is not due to the size limits. */
 type Answered = (partition: CommittedPartition, isIdle: boolean) => void
 
 interface Polled {
@@ -138,9 +138,11 @@ export class BrokerPoll {
       checkAnswer('Fetch', errorCode, { operation: 'Read', resource: `broker ${this.#node.id}` })
       const answeredAt = runtime.monotonicNow()
       await this.#refreshTopicIds(wanted.values(), answeredAt)
-      const isIdle = topics.every(({ partitions }) => partitions.every(({ batches }) => batches.length === 0))
+      // Busy feeds move to the end of the request, so they cannot keep a quiet one from ever being idle.
+      let isIdle = true
       for (const { topic, partitions } of topics) {
         for (const answer of partitions) {
+          isIdle &&= answer.batches.length === 0
           const polled = wanted.get(keyOf(topic, answer.partition))
           if (polled === undefined || !this.#polled.has(polled)) continue
           polled.seenAt = answeredAt

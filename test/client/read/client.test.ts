@@ -68,8 +68,8 @@ describe('on one broker', () => {
   test('a reading ends where compaction has removed the last records', async () => {
     createTopics(1)
     write(0, ['kept'])
-    await (await openTransaction('other', { partition: 0, values: ['aborted'] }))(false)
-    cluster.clean('in', 0)
+    // Compaction drops a record without a key at once, whereas a marker would stay for a day.
+    cluster.append('in', 0, { records: [recordOf('dropped', null)] })
     cluster.clean('in', 0)
     expect(await read()).toEqual(['kept'])
   })
