@@ -51,9 +51,11 @@ describeWithKafka('the memory of reading', { nodes: 1, transactionVersion: 2 }, 
   })
 
   test('of 100 shards is small once they have caught up', async () => {
-    const { shards } = await measure({ partitions: 100, records: 5_000, bytes: 100 }, ['shards'], 128)
-    // Their 500,000 messages take 200 MB as objects.
-    expect(shards.keptMb).toBeLessThan(25)
+    const shape = { partitions: 100, records: 5_000, bytes: 100 }
+    const uses = await measure(shape, ['shards', 'shards that keep no batch'], 128)
+    // The last batches of all loops together have at most 100,000 messages, of 500 bytes each as objects.
+    expect(uses.shards.keptMb).toBeLessThan(60)
+    expect(uses['shards that keep no batch'].keptMb).toBeLessThan(25)
   })
 
   testWhere(isLongForm, 'of 1,000 shards that are behind fits a heap of 512 MB', async () => {

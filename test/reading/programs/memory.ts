@@ -2,12 +2,12 @@
 import { setTimeout as delay, setImmediate as nextTurn } from 'node:timers/promises'
 import { Kafka, logLevel } from 'kafkajs'
 import { deferred } from '../../../src/base/deferred.js'
-import { Fleet } from '../../../src/fleet/index.js'
+import { type Batch, Fleet, type Shard } from '../../../src/fleet/index.js'
 import { CoordinationClient } from '../../../src/index.js'
 
 export interface MemorySetup {
   readonly brokers: readonly string[]
-  readonly scene: 'loop' | 'slow loop' | 'table' | 'shards'
+  readonly scene: 'loop' | 'slow loop' | 'table' | 'shards' | 'shards that keep no batch'
   readonly topic: string
   readonly partitions: number
   /** In each partition. */
@@ -53,19 +53,25 @@ function counted(messages: number): boolean {
 
 if (scene === 'table') {
   table = await client.table(topic)
-} else if (scene === 'shards') {
+} else if (scene.startsWith('shards')) {
   const caughtUp = deferred<void>()
   let committed = 0
-  new Fleet({ client, name: topic })
-    .lead('set', partitions, async (shard) => {
-      for await (const { messages, offsets } of shard.read(topic, { groupId: topic })) {
-        counted(messages.length)
-        await shard.send([], { offsets })
-        committed += messages.length
-        if (committed >= total) caughtUp.resolve()
-      }
-    })
-    .catch(caughtUp.reject)
+  const commit = async (shard: Shard, { messages, offsets }: Batch): Promise<void> => {
+    counted(messages.length)
+    await shard.send([], { offsets })
+    committed += messages.length
+    if (committed >= total) caughtUp.resolve()
+  }
+  const work = async (shard: Shard): Promise<void> => {
+    const batches = shard.read(topic, { groupId: `${topic}-${process.pid}` })
+    // V8 keeps the variable of a `for await` while the loop waits, and with it the last batch.
+    if (scene === 'shards') for await (const batch of batches) await commit(shard, batch)
+    else {
+      const iterator = batches[Symbol.asyncIterator]()
+      for (;;) await iterator.next().then(({ value }) => commit(shard, value))
+    }
+  }
+  new Fleet({ client, name: `${topic}-${process.pid}` }).lead('set', partitions, work).catch(caughtUp.reject)
   await caughtUp.promise
 } else {
   for await (const { messages } of client.read(topic, { until: 'end' })) {
