@@ -124,10 +124,21 @@ export function openShard(term: ShardTerm): OpenShard {
       if (hasLoopEndedForMove) throw moving.reason
       try {
         const plan = { ...readPlanOf('shard.read', topics, options), partitions: [number] }
-        for await (const batch of batchesOf(owner, plan)) {
-          const { topic, messages, offsets } = batch as GroupBatch
+        const batches = batchesOf(owner, plan)
+        // As in `batchesOf`: the variable of a `for await` would keep the last batch while the loop waits.
+        const held: Batch[] = []
+        const hold = ({ done, value }: IteratorResult<unknown>): boolean => {
+          if (done === true) return false
+          const batch = value as GroupBatch
+          const { topic, messages, offsets } = batch
           term.traffic.count(name, messages.length, bytesIn(batch))
-          yield { topic, messages, offsets }
+          held.push({ topic, messages, offsets })
+          return true
+        }
+        try {
+          while (await batches.next().then(hold)) yield held.pop() as Batch
+        } finally {
+          await batches.return?.()
         }
       } catch (error) {
         if (!moving.aborted || error !== moving.reason) failed(error)
