@@ -15,7 +15,12 @@ public final class BacklogWriter {
     String topic = setup.get("topic").asText();
     int records = setup.get("records").asInt();
     int keys = setup.path("keys").asInt();
-    Map<String, Object> config = Map.of("bootstrap.servers", setup.get("bootstrap").asText(), "batch.size", 65_536, "linger.ms", 50);
+    // A broker refuses writes while it makes a partition's log. With more requests in flight a later batch would then get in first.
+    Map<String, Object> config = Map.of(
+        "bootstrap.servers", setup.get("bootstrap").asText(),
+        "batch.size", 65_536,
+        "linger.ms", 50,
+        "max.in.flight.requests.per.connection", 1);
     Random random = new Random(1);
     AtomicReference<Exception> failure = new AtomicReference<>();
     try (var producer = new KafkaProducer<>(config, new StringSerializer(), new ByteArraySerializer())) {
