@@ -7,19 +7,24 @@ import { setTimeout as delay } from 'node:timers/promises'
 /** Stands for the work between a request and its write, such as a call to another service. */
 const workMs = 20
 
-export async function openLedger(kafka, topic) {
+export function openLedger(client, topic) {
   const lastInTopic = new Map()
   const barriers = new EventEmitter().setMaxListeners(0)
-  const consumer = kafka.consumer({ groupId: `${topic}-${randomUUID()}`, maxWaitTimeInMs: 100 })
-  await consumer.connect()
-  await consumer.subscribe({ topic, fromBeginning: true })
-  await consumer.run({
-    autoCommit: false,
-    eachMessage: async ({ message }) => {
-      const { tenant, order, barrier } = JSON.parse(message.value)
-      if (barrier === undefined) lastInTopic.set(tenant, Math.max(order, lastInTopic.get(tenant) ?? 0))
-      else barriers.emit(barrier)
-    },
+  const closing = new AbortController()
+
+  // `read` gives committed records only. An aborted order must not count as booked.
+  async function follow() {
+    for await (const { messages } of client.read(topic, { signal: closing.signal })) {
+      for (const { value } of messages) {
+        const { tenant, order, barrier } = JSON.parse(value)
+        if (barrier === undefined) lastInTopic.set(tenant, Math.max(order, lastInTopic.get(tenant) ?? 0))
+        else barriers.emit(barrier)
+      }
+    }
+  }
+  // Any other error ends the process, because a pod that cannot read cannot take over a tenant.
+  follow().catch((error) => {
+    if (!closing.signal.aborted) throw error
   })
 
   /** `note` is the last number, if the last owner could pass it on. */
@@ -57,5 +62,5 @@ export async function openLedger(kafka, topic) {
     }
   }
 
-  return { account, close: () => consumer.disconnect() }
+  return { account, close: () => closing.abort() }
 }

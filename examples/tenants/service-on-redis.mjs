@@ -4,12 +4,15 @@ import { randomUUID } from 'node:crypto'
 import { fastify } from 'fastify'
 import { Redis } from 'ioredis'
 import { Kafka, logLevel } from 'kafkajs'
+import { CoordinationClient } from 'mandate'
 import { Mutex } from 'redis-semaphore'
 import { openLedger } from './ledger.mjs'
 
 const { KAFKA_BROKERS, REDIS, SERVICE, POD_IP, PORT, LEASE_MS = 30_000 } = process.env
 const kafka = new Kafka({ brokers: KAFKA_BROKERS.split(','), logLevel: logLevel.NOTHING })
-const ledger = await openLedger(kafka, SERVICE)
+// This client only reads the topic. It leads nothing and fences nothing.
+const reader = new CoordinationClient({ kafka, createTopic: false })
+const ledger = openLedger(reader, SERVICE)
 // A repeated Produce could double an order, and that would not be the lock's fault.
 const producer = kafka.producer({ retry: { retries: 0 } })
 await producer.connect()
@@ -53,7 +56,8 @@ async function stop() {
   // The locks are released only when no request runs any more.
   await app.close()
   await Promise.all([...held.values()].map(async (own) => (await own)?.lock.release()))
-  await Promise.all([redis.quit(), producer.disconnect(), ledger.close()])
+  ledger.close()
+  await Promise.all([redis.quit(), producer.disconnect(), reader.close()])
 }
 process.once('SIGTERM', () => void stop())
 await app.listen({ host: POD_IP, port: Number(PORT) })

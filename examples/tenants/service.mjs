@@ -7,8 +7,8 @@ import { openLedger } from './ledger.mjs'
 
 const { KAFKA_BROKERS, SERVICE, POD_NAME, POD_IP, PORT, VERSION, LEASE_MS = 30_000 } = process.env
 const kafka = new Kafka({ brokers: KAFKA_BROKERS.split(','), logLevel: logLevel.NOTHING })
-const ledger = await openLedger(kafka, SERVICE)
 const client = new CoordinationClient({ kafka, memberId: POD_NAME, leaseMs: Number(LEASE_MS) })
+const ledger = openLedger(client, SERVICE)
 
 const fleet = new Fleet({
   client,
@@ -39,7 +39,8 @@ async function stop() {
   // Requests still come while the tenants move, so the server closes second.
   await fleet.leave()
   await app.close()
-  await Promise.all([client.close(), ledger.close()])
+  ledger.close()
+  await client.close()
 }
 process.once('SIGTERM', () => void stop())
 await app.listen({ host: POD_IP, port: Number(PORT) })

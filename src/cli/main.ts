@@ -18,6 +18,7 @@ const subcommands: Subcommands = {
   forget: async (...typed) => (await import('./subcommands/forget.js')).forget(...typed),
   describe: async (...typed) => (await import('./subcommands/describe.js')).describe(...typed),
   watch: async (...typed) => (await import('./subcommands/watch.js')).watch(...typed),
+  read: async (...typed) => (await import('./subcommands/read.js')).read(...typed),
   checkToken: async (...typed) => (await import('./subcommands/check-token.js')).checkToken(...typed),
   depose: async (...typed) => (await import('./subcommands/depose.js')).depose(...typed),
   showFleet: async (...typed) => (await import('./subcommands/fleet.js')).showFleet(...typed),

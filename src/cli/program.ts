@@ -5,7 +5,7 @@
  */
 import { Command, CommanderError } from 'commander'
 import { type ExitStatus, exitCodes } from './exit-codes.js'
-import { addFlags, type FlagTable, type FlagWithDefault, given, text, wholeNumber } from './flags.js'
+import { addFlags, type FlagTable, type FlagWithDefault, given, startOfReading, text, wholeNumber } from './flags.js'
 import { printableLines } from './output/printable.js'
 import { writeError } from './output/standard-error.js'
 import { writeOutput } from './output/standard-output.js'
@@ -20,6 +20,7 @@ import type { DoctorFlags } from './subcommands/doctor.js'
 import type { FleetShowFlags } from './subcommands/fleet.js'
 import type { DrainFlags, MoveFlags } from './subcommands/fleet-requests.js'
 import type { InitFlags } from './subcommands/init.js'
+import type { ReadFlags } from './subcommands/read.js'
 import type { RunFlags } from './subcommands/run.js'
 import type { VectorsFlags } from './subcommands/vectors.js'
 import type { WatchFlags } from './subcommands/watch.js'
@@ -30,6 +31,7 @@ export interface Subcommands {
   forget(role: string, flags: ClusterFlags): Promise<number>
   describe(roles: readonly string[], flags: DescribeFlags): Promise<number>
   watch(roles: readonly string[], flags: WatchFlags): Promise<number>
+  read(topic: string, flags: ReadFlags): Promise<number>
   checkToken(role: string, token: string, flags: CheckTokenFlags): Promise<number>
   depose(role: string, flags: DeposeFlags): Promise<number>
   showFleet(fleet: string, entity: string | undefined, flags: FleetShowFlags): Promise<number>
@@ -78,6 +80,15 @@ const describeFlags: FlagTable<DescribeFlags> = {
   ...clusterFlags,
   output,
   timeoutMs: timeoutMs(15_000),
+}
+
+const readFlags: FlagTable<ReadFlags> = {
+  from: { ...startOfReading('earliest, latest, a time such as 2026-01-31T08:00Z, or ms since 1970'), byDefault: 'earliest' },
+  follow: given('wait for further records, and do not stop at the end'),
+  partition: wholeNumber('<number>', 'read only this partition (default: all)'),
+  limit: wholeNumber('<count>', 'stop after so many records'),
+  ...clusterFlags,
+  output: { ...output, help: 'table or ndjson (default: table on a terminal)' },
 }
 
 const fleetFlags: FlagTable<FleetShowFlags> = { ...clusterFlags, output, timeoutMs: timeoutMs(15_000) }
@@ -208,6 +219,15 @@ export function programOf(
     flags: { ...clusterFlags, output },
     example: 'mandate watch orders -o ndjson',
     act: (roles, flags) => subcommands.watch(roles, flags),
+  })
+
+  add<ReadFlags>(program, 'read', {
+    summary: 'print the committed records of a topic',
+    description: 'Prints the committed records of a topic, with the role and term that wrote them. Joins no group.',
+    operands: { '<topic>': 'the topic to read' },
+    flags: readFlags,
+    example: 'mandate read commands --from latest --follow',
+    act: ([topic = ''], flags) => subcommands.read(topic, flags),
   })
 
   add<CheckTokenFlags>(program, 'check-token', {

@@ -1,9 +1,8 @@
 /**
  * A consumer's guard against what an older term sent: it remembers the greatest term it has seen of each role.
  *
- * Needed where the broker does not filter stamped records: stock kafkajs consumers let aborted records through, and a
- * device behind a consumer may get an old command late. It compares terms, never tokens, which have no order, and it
- * reads only headers. It does no I/O and has no clock.
+ * It belongs where an effect outside Kafka happens, which may get an old command late. It compares terms, never tokens,
+ * which have no order, and it reads only headers. It does no I/O and has no clock.
  */
 import { badValueError } from '../base/config-errors.js'
 import { utf8, utf8Text } from '../format/bytes.js'
@@ -26,7 +25,7 @@ export type ConsumedHeaders =
 
 /**
  * What becomes of a record: `admitted` = of the greatest term seen of its role, or a greater one; `stale` = of an older term,
- * to be dropped; `unstamped` = no stamp, or none that can be read, so nothing is known: the caller's policy decides.
+ * committed or not; `unstamped` = no stamp, or none that can be read, so nothing is known: the caller's policy decides.
  */
 export type Admission = 'admitted' | 'stale' | 'unstamped'
 
@@ -34,7 +33,11 @@ export type Admission = 'admitted' | 'stale' | 'unstamped'
 export type SavedTerms = Readonly<Record<string, string>>
 
 /**
- * Drops what an older term of a role sent.
+ * Keeps an older term of a role from undoing the effects of a newer one outside Kafka.
+ *
+ * It does not filter aborted records: one of the greatest term seen is `admitted`. And `stale` includes committed
+ * records that arrive after a newer term's, as from another partition. To process every committed record and no other,
+ * use `client.read` without a guard.
  *
  * One guard per place at which records have their effect (a device, a table), fed in the order of arrival. An empty guard admits the
  * first record of a role whatever its term, so a target that outlives the process saves its guard before each effect.
@@ -45,11 +48,11 @@ export type SavedTerms = Readonly<Record<string, string>>
  *
  * @example
  * const guard = new StaleTermGuard()
- * await consumer.run({
- *   eachMessage: async ({ message }) => {
- *     if (guard.admit(message.headers) === 'admitted') await act(message.value)
- *   },
- * })
+ * for await (const { messages } of client.read('commands')) {
+ *   for (const { headers, value } of messages) {
+ *     if (guard.admit(headers) === 'admitted') await moveValve(value)
+ *   }
+ * }
  */
 export class StaleTermGuard {
   readonly #greatestTerms: Map<string, bigint> = new Map()

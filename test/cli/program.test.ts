@@ -19,6 +19,7 @@ async function typed(words: readonly string[]): Promise<{ readonly code: unknown
     forget: subcommand('forget'),
     describe: subcommand('describe'),
     watch: subcommand('watch'),
+    read: subcommand('read'),
     checkToken: subcommand('checkToken'),
     depose: subcommand('depose'),
     showFleet: subcommand('showFleet'),

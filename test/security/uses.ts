@@ -55,6 +55,13 @@ export const uses: Readonly<Record<string, Use>> = {
     await leadership.send(record, { offsets })
   },
 
+  async reader(client, { names }) {
+    expect((await client.table(names.input)).size).toBe(1)
+    const read: unknown[] = []
+    for await (const { messages } of client.read(names.input, { until: 'end' })) read.push(messages)
+    expect(read).not.toEqual([])
+  },
+
   async job(client, { names }) {
     await firstRun<Leadership>(
       (work, options) => client.schedule(names.role, '* * * * * *', work, options),

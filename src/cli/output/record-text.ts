@@ -1,0 +1,51 @@
+/** A record of a user's topic as a line for people, and as JSON from which its bytes can be restored. */
+import { isUtf8 } from 'node:buffer'
+import { readStamp, type Stamp } from '../../format/stamp.js'
+import type { ConsumedMessage } from '../../index.js'
+import { printable } from './printable.js'
+
+export interface TopicRecord {
+  readonly topic: string
+  readonly partition: number
+  readonly message: ConsumedMessage
+}
+
+export function recordJson({ topic, partition, message }: TopicRecord): object {
+  const stamp = stampOf(message)
+  return {
+    topic,
+    partition,
+    offset: message.offset,
+    timestamp: Number(message.timestamp),
+    role: stamp?.role ?? null,
+    term: stamp?.term ?? null,
+    ...bytesJson('key', message.key),
+    ...bytesJson('value', message.value),
+  }
+}
+
+export function recordLine({ partition, message }: TopicRecord): string {
+  const stamp = stampOf(message)
+  const writer = stamp === undefined ? 'unstamped' : `${printable(stamp.role)} term ${stamp.term}`
+  return [`${partition}:${message.offset}`, writer, bytesText(message.key), bytesText(message.value)].join('\t')
+}
+
+function stampOf({ headers }: ConsumedMessage): Stamp | undefined {
+  return readStamp(
+    Object.entries(headers).flatMap(([name, values = []]) => [values].flat().map((value) => [name, value] as const)),
+  )
+}
+
+function bytesJson(field: 'key' | 'value', bytes: Buffer | null): object {
+  if (bytes === null || isUtf8(bytes)) return { [field]: bytes?.toString() ?? null }
+  return { [`${field}Base64`]: bytes.toString('base64') }
+}
+
+/** `printable` doubles each backslash, so no text looks like `\N` or `\xff`. */
+function bytesText(bytes: Buffer | null): string {
+  if (bytes === null) return '\\N'
+  if (isUtf8(bytes)) return printable(bytes.toString())
+  return bytes
+    .toString('latin1')
+    .replace(/[^ -~]|\\/g, (byte) => `\\x${byte.charCodeAt(0).toString(16).padStart(2, '0')}`)
+}
