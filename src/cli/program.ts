@@ -83,7 +83,10 @@ const describeFlags: FlagTable<DescribeFlags> = {
 }
 
 const readFlags: FlagTable<ReadFlags> = {
-  from: { ...startOfReading('earliest, latest, a time such as 2026-01-31T08:00Z, or ms since 1970'), byDefault: 'earliest' },
+  from: {
+    ...startOfReading('earliest, latest, a time such as 2026-01-31T08:00Z, or ms since 1970'),
+    byDefault: 'earliest',
+  },
   follow: given('wait for further records, and do not stop at the end'),
   partition: wholeNumber('<number>', 'read only this partition (default: all)'),
   limit: wholeNumber('<count>', 'stop after so many records'),
