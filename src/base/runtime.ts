@@ -59,6 +59,11 @@ export function dateOf(msSince1970: number): Date {
   return new Date(msSince1970)
 }
 
+/** A time of ISO 8601 in ms since 1970, or NaN. It reads no clock. */
+export function parseTime(text: string): number {
+  return Date.parse(text)
+}
+
 export function instantOf(runtime: Runtime): Instant {
   return { monotonic: runtime.monotonicNow(), wall: runtime.wallNow() }
 }

@@ -5,6 +5,7 @@
  * `graceMs` is `--grace-ms`. A missing, unknown or wrongly typed entry does not compile.
  */
 import { type Command, InvalidArgumentError } from 'commander'
+import { dateOf, parseTime } from '../base/runtime.js'
 
 export interface Flag<Value> {
   /** How the help writes the value, such as `<ms>`; undefined for a flag that stands alone. */
@@ -66,9 +67,9 @@ export function startOfReading(help: string): Flag<'earliest' | 'latest' | numbe
     if (value === 'earliest' || value === 'latest') return value
     if (/^\d{1,15}$/.test(value)) return Number(value)
     const [, day = ''] = /^(\d{4}-\d\d-\d\d)(?:T[\d:.]+(?:Z|[+-]\d\d:\d\d))?$/.exec(value) ?? []
-    const ms = Date.parse(value)
+    const ms = parseTime(value)
     // `Date` takes 30 February for a day in March.
-    if (ms >= 0 && new Date(day).getUTCDate() === Number(day.slice(-2))) return ms
+    if (ms >= 0 && dateOf(parseTime(day)).getUTCDate() === Number(day.slice(-2))) return ms
     throw new InvalidArgumentError('Wanted earliest, latest, ms since 1970, or a time such as 2026-01-31T08:00Z.')
   }
   return { placeholder: '<start>', help, parse }
