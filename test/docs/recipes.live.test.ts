@@ -60,7 +60,9 @@ describeWithKafka('the recipes of the manual', { nodes: 1, transactionVersion: 2
     isDone: (values: readonly { readonly partition: number; readonly value: string }[]) => boolean,
   ): Promise<string> {
     const stage = await stageWith(['orders', output])
-    const producer = kafka().producer({ createPartitioner: Partitioners.DefaultPartitioner })
+    // kafkajs repeats a whole send if one partition is not ready, which would double the input.
+    await eventually(() => readCommittedLog(cluster().bootstrap, stage.name('orders')))
+    const producer = kafka().producer({ createPartitioner: Partitioners.DefaultPartitioner, retry: { retries: 0 } })
     await producer.connect()
     onTestFinished(() => producer.disconnect())
     const feed = async (wave: number): Promise<void> => {
