@@ -73,7 +73,7 @@ describeWithOwnKafka('the command line on a cluster with log-in', withRights, (c
   test.each(['debug', 'warn'])(
     'ends with 7 for credentials that are refused, and tells no secret at level %s',
     async (level) => {
-      for (const words of [['roles'], ['doctor'], ['run', 'orders', '--', 'true']]) {
+      for (const words of [['roles'], ['read', 'orders'], ['doctor'], ['run', 'orders', '--', 'true']]) {
         const [subcommand = '', ...rest] = words
         const environment = variables('operator', password)
         const { code, stdout, stderr } = await mandate([subcommand, '--log-level', level, ...rest], { environment })
@@ -91,6 +91,8 @@ describeWithOwnKafka('the command line on a cluster with log-in', withRights, (c
     expect(described.stderr).toContain('__coordination_state')
     const run = await mandate(['run', 'orders', '--', 'true'], { environment })
     expect(run.code).toBe(7)
+    const read = await mandate(['read', 'orders'], { environment })
+    expect(read).toMatchObject({ code: 7, stderr: expect.stringContaining("Read on topic 'orders'") })
     const examined = await mandate(['doctor', '-o', 'ndjson'], { environment })
     expect(examined.code).toBe(11)
     expect(examined.stdout).toContain('"code":"permission-missing"')
