@@ -44,6 +44,11 @@ import {
   listOfRoles,
   type Question,
 } from './options.js'
+import { batchesOf } from './read/batches.js'
+import type { ReadBatch } from './read/messages.js'
+import { type ReadOptions, readPlanOf, type TableOptions } from './read/options.js'
+import { plainOwner } from './read/owner.js'
+import { tableOf } from './read/table.js'
 import { type ClientOptions, settingsOf } from './settings.js'
 import { type Leadership, termOf } from './term/leadership.js'
 import type { VerifyFinding } from './verify/finding.js'
@@ -285,6 +290,29 @@ export class CoordinationClient implements AsyncDisposable {
     checkCallOptions('watch', options)
     const watched = roles === undefined ? undefined : new Set(listOfRoles(roles).map(parseRole))
     return new Watch(this.#services, watched, [options.signal, this.#closing.signal], options.notes)
+  }
+
+  /**
+   * Reads the committed messages of topics, in batches. It needs no role and no consumer group. Breaking out of the loop
+   * frees everything.
+   *
+   * @throws `CONFIG`, `CLOSED` at once. The iteration rejects with the signal's reason; `REFUSED` for a missing topic;
+   * `UNAUTHORIZED`; `UNSUPPORTED` for a missing codec; `FORMAT` for a damaged batch; `TRANSPORT` if no broker answers at first.
+   */
+  read(topics: string | readonly string[], options: ReadOptions = {}): AsyncIterableIterator<ReadBatch> {
+    this.#throwIfClosed()
+    return batchesOf(plainOwner(this.#services, {}, this.#closing.signal), readPlanOf('client.read', topics, options))
+  }
+
+  /**
+   * The newest committed value of each key of a topic, without deleted keys. It reads the whole topic, so that should be
+   * compacted. It waits for transactions that are open at the call.
+   *
+   * @throws as `read`; `FORMAT` for a key that is not UTF-8.
+   */
+  async table(topic: string, options: TableOptions = {}): Promise<Map<string, Buffer>> {
+    this.#throwIfClosed()
+    return await tableOf(plainOwner(this.#services, {}, this.#closing.signal), readPlanOf('table', topic, options))
   }
 
   /**

@@ -6,14 +6,14 @@ import { compressSync } from 'snappy'
 import type { ApiName } from '../../src/cluster/connection.js'
 import { decompress, longestDecompressed } from '../../src/kafka/bytes/decompression.js'
 import { MalformedError } from '../../src/kafka/bytes/reader.js'
-import { decodeBatches, encodedBatches, headerLength, sealBatch } from '../../src/kafka/bytes/record-batch.js'
+import { decodeBatches, headerLength, sealBatch } from '../../src/kafka/bytes/record-batch.js'
 import type { Codec } from '../../src/kafka/protocol/codec.js'
 import { codecs } from '../../src/kafka/protocol/codecs.js'
 import { decodePayload } from '../../src/kafka/protocol/frame.js'
 import { decodeProduced } from '../../src/testing/dev-broker/produced-batch.js'
 import { projectPath } from '../support/project-root.js'
 import { WireWriter } from '../support/wire.js'
-import { batchOf, codecNames, packed, zstdFrame } from './batches.js'
+import { batchOf, codecNames, packed, usersRecords, zstdFrame } from './batches.js'
 import type { Decoder } from './fuzz.js'
 
 const lines = readFileSync(projectPath('test/hostile-bytes/recorded.tsv'), 'utf8')
@@ -58,6 +58,21 @@ function oneAcl(): Buffer {
   return writer.tags().tags().tags().toBuffer()
 }
 
+/** kafkajs, which made the recorded groups, does not speak the new group protocol. */
+function oneConsumer(): Buffer {
+  const writer = new WireWriter().tags().int32(0).unsignedVarint(2).int16(0).compactString(null)
+  writer.compactString('readers').compactString('Stable').int32(1).int32(1).compactString('uniform')
+  writer.unsignedVarint(2).compactString('member').compactString(null).compactString(null).int32(1)
+  writer.compactString('client').compactString('host').unsignedVarint(2).compactString('orders').compactString(null)
+  writer.unsignedVarint(2).bytes(Buffer.alloc(16, 9)).compactString('orders').unsignedVarint(2).int32(0).tags().tags()
+  return writer.unsignedVarint(1).tags().tags().int32(0).tags().tags().toBuffer()
+}
+
+function answersTo(api: ApiName): readonly Buffer[] {
+  if (api === 'ConsumerGroupDescribe') return [oneConsumer()]
+  return api === 'DescribeAcls' ? [...recorded(api), oneAcl()] : recorded(api)
+}
+
 // zstddec reserves its room at the first use, which must not count against one input.
 await decompress(4, zstdFrame(Buffer.of(1)))
 
@@ -65,7 +80,7 @@ export const decoders: readonly Decoder[] = [
   ...Object.values(codecs).map(
     (codec): Decoder => ({
       name: `answer to ${codec.name}`,
-      samples: [...recorded(codec.name), ...(codec.name === 'DescribeAcls' ? [oneAcl()] : [])],
+      samples: answersTo(codec.name),
       decode: (bytes) => decodePayload(codec as Codec<ApiName>, bytes),
       isOwnError,
       ...(codec.name === 'ListTransactions' && { shapes: { transactions } }),
@@ -75,7 +90,7 @@ export const decoders: readonly Decoder[] = [
     (codec): Decoder => ({
       name: `user's batch, ${codec}`,
       samples: [...recorded(codec), packed(records(400), codec, packers[codec])],
-      decode: (bytes) => Promise.all(encodedBatches(bytes).map((batch) => batch.decode())),
+      decode: usersRecords,
       isOwnError,
       seal,
       // snappy announces how much room it needs, and a few bytes of zstd can fill the limit.
