@@ -11,7 +11,7 @@ import { expect, onTestFinished } from 'vitest'
 import { defaultKafkaVersion, kafkaArtifacts } from '../brokers/artifacts.js'
 import { freshName } from '../brokers/suites.js'
 import { eventually } from '../support/eventually.js'
-import { type ProxiedRequest, startFrameProxy } from '../support/frame-proxy.js'
+import { type ProxiedRequest, type Rule, startFrameProxy } from '../support/frame-proxy.js'
 import { Program } from '../support/program.js'
 import { projectPath } from '../support/project-root.js'
 import { readCommittedLog } from '../support/raw-log.js'
@@ -45,7 +45,8 @@ const preamble = (coordination: string, memberId: string): string => `
 import { Kafka, logLevel } from 'kafkajs'
 import { CoordinationClient } from 'mandate'
 const kafka = new Kafka({ brokers: process.env.KAFKA_BROKERS.split(','), logLevel: logLevel.NOTHING })
-const client = new CoordinationClient({ kafka, topic: '${coordination}', memberId: '${memberId}' })
+const logger = { debug() {}, info() {}, warn: console.error, error: console.error }
+const client = new CoordinationClient({ kafka, logger, topic: '${coordination}', memberId: '${memberId}' })
 `
 
 export class RecipeStage {
@@ -108,9 +109,14 @@ export class RecipeStage {
     )
     const second = proxy.rule({ api: 'EndTxn', when: followsOutput, times: always }, { do: 'hold' })
     const program = this.start(code, names, proxy.bootstrap)
-    await whileRunning(program, first.hit())
+    const reached = (rule: Rule): Promise<void> =>
+      whileRunning(
+        program,
+        eventually(() => expect(rule.treated.length, program.output).toBeGreaterThan(0)),
+      )
+    await reached(first)
     await feed?.()
-    await whileRunning(program, second.hit())
+    await reached(second)
     await program.end()
     await eventually(async () => {
       const log = await readCommittedLog(this.#bootstrap, this.name(output))
