@@ -22,10 +22,14 @@ export function openLedger(client, topic) {
       }
     }
   }
-  // Any other error ends the process, because a pod that cannot read cannot take over a tenant.
-  follow().catch((error) => {
-    if (!closing.signal.aborted) throw error
-  })
+  // Reading again from the start is harmless. Other errors end the process: a pod that cannot read cannot take a tenant.
+  const keepFollowing = () =>
+    follow().catch((error) => {
+      if (closing.signal.aborted) return
+      if (error.code !== 'TRANSPORT') throw error
+      void delay(1000).then(keepFollowing)
+    })
+  void keepFollowing()
 
   /** `note` is the last number, if the last owner could pass it on. */
   function account(tenant, send, note) {

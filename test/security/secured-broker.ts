@@ -86,7 +86,7 @@ export async function startSecuredBroker(kind: KafkaKind): Promise<SecuredBroker
     async allow(user, grants) {
       const toUser = { principal: `User:${user}`, host: '*', permissionType: AclPermissionTypes.ALLOW }
       const acl = grants.map((grant) => ({ ...grant, ...toUser }))
-      await admin.createAcls({ acl })
+      if (acl.length > 0) await admin.createAcls({ acl })
       // The controller answers before it has told the broker.
       for (const entry of acl) while ((await admin.describeAcls(entry)).resources.length === 0);
     },
