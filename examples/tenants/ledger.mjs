@@ -7,20 +7,29 @@ import { setTimeout as delay } from 'node:timers/promises'
 /** Stands for the work between a request and its write, such as a call to another service. */
 const workMs = 20
 
-export async function openLedger(kafka, topic) {
+export function openLedger(client, topic) {
   const lastInTopic = new Map()
   const barriers = new EventEmitter().setMaxListeners(0)
-  const consumer = kafka.consumer({ groupId: `${topic}-${randomUUID()}`, maxWaitTimeInMs: 100 })
-  await consumer.connect()
-  await consumer.subscribe({ topic, fromBeginning: true })
-  await consumer.run({
-    autoCommit: false,
-    eachMessage: async ({ message }) => {
-      const { tenant, order, barrier } = JSON.parse(message.value)
-      if (barrier === undefined) lastInTopic.set(tenant, Math.max(order, lastInTopic.get(tenant) ?? 0))
-      else barriers.emit(barrier)
-    },
-  })
+  const closing = new AbortController()
+
+  // `read` gives committed records only. An aborted order must not count as booked.
+  async function follow() {
+    for await (const { messages } of client.read(topic, { signal: closing.signal })) {
+      for (const { value } of messages) {
+        const { tenant, order, barrier } = JSON.parse(value)
+        if (barrier === undefined) lastInTopic.set(tenant, Math.max(order, lastInTopic.get(tenant) ?? 0))
+        else barriers.emit(barrier)
+      }
+    }
+  }
+  // Reading again from the start is harmless. Other errors end the process: a pod that cannot read cannot take a tenant.
+  const keepFollowing = () =>
+    follow().catch((error) => {
+      if (closing.signal.aborted) return
+      if (error.code !== 'TRANSPORT') throw error
+      void delay(1000).then(keepFollowing)
+    })
+  void keepFollowing()
 
   /** `note` is the last number, if the last owner could pass it on. */
   function account(tenant, send, note) {
@@ -57,5 +66,5 @@ export async function openLedger(kafka, topic) {
     }
   }
 
-  return { account, close: () => consumer.disconnect() }
+  return { account, close: () => closing.abort() }
 }
