@@ -2,6 +2,7 @@
 
 import { badValueError } from '../../base/config-errors.js'
 import { checkNames, checkSignal, integerOption } from '../../base/option-checks.js'
+import type { ReadPosition } from '../../cluster/read/source.js'
 import { maxInt16, maxInt32 } from '../../format/bytes.js'
 import { checkTopicName } from '../write/records.js'
 
@@ -42,7 +43,13 @@ export interface GroupReadOptions extends Omit<ReadOptions, 'from'> {
 }
 
 /** Where a partition without a stored offset begins. Undefined: at its oldest message, because the caller chose nothing. */
-export type Start = 'earliest' | 'latest' | 'none' | { readonly time: bigint } | { readonly offset: bigint } | undefined
+export type Start =
+  | 'earliest'
+  | 'latest'
+  | 'none'
+  | { readonly time: bigint }
+  | (Pick<ReadPosition, 'offset'> & Partial<ReadPosition>)
+  | undefined
 
 /** The arguments of a reading, checked and copied. */
 export interface ReadPlan {

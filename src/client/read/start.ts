@@ -63,7 +63,8 @@ export async function chosenStart(
   start: Exclude<Start, 'none'>,
 ): Promise<ReadPosition> {
   const offset = await offsetOf(cluster, source, start ?? 'earliest')
-  return { offset, leaderEpoch: -1, topicId: topicIdOf(cluster, source.topic) }
+  const known = typeof start === 'object' && 'offset' in start ? start : undefined
+  return { offset, leaderEpoch: -1, topicId: topicIdOf(cluster, source.topic), ...known }
 }
 
 async function offsetOf(

@@ -145,6 +145,19 @@ describe('on one broker', () => {
     expect(() => connect().client.read('in', options as ReadOptions)).toThrow(name)
   })
 
+  test('a table keeps a key that is written again and compacted while it is read', async () => {
+    createTopics(1)
+    write(0, ['a'])
+    write(0, ['b'])
+    const slow = cluster.rule({ api: 'Fetch' }, { do: 'delay', ms: 2_000 })
+    const table = connect().client.table('in')
+    await clock.settle(slow.hit())
+    write(0, ['a'])
+    await clock.advance(10)
+    cluster.clean('in', 0)
+    expect([...(await clock.settle(table)).keys()]).toEqual(['b', 'a'])
+  })
+
   test('a table has the newest value of each key, also of one that has moved to another partition', async () => {
     createTopics(2)
     const at = (timestamp: bigint, key: string | null, value: string | null) => ({ ...recordOf(value, key), timestamp })
