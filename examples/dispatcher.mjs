@@ -7,7 +7,7 @@ import { CoordinationClient } from 'mandate'
 
 const brokers = (process.env.KAFKA_BROKERS ?? 'localhost:9092').split(',')
 const client = new CoordinationClient({ kafka: new Kafka({ brokers }) })
-process.once('SIGINT', () => client.close())
+process.once('SIGINT', () => void client.close())
 
 const dispatch = async (leadership) => {
   const done = new Set((await leadership.table('dispatched')).keys()) // All that earlier terms committed.

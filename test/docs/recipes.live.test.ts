@@ -178,7 +178,8 @@ describeWithKafka('the recipes of the manual', { nodes: 1, transactionVersion: 2
 
   test('give each message one result, and read exactly what is committed', async () => {
     const installer = new CoordinationClient({ kafka: kafka(), topic: coordination })
-    await installer.prepareTopic({ fleet: true, notes: true }).finally(() => installer.close())
+    await installer.prepareTopic({ fleet: true, notes: true })
+    await installer.close()
     const trials = await Promise.all([
       readers(),
       cursor(),
