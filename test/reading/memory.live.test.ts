@@ -23,7 +23,8 @@ describeWithKafka('the memory of reading', { nodes: 1, transactionVersion: 2 }, 
           arguments: [JSON.stringify(setup)],
           nodeArguments: ['--expose-gc', `--max-old-space-size=${heapLimitMb}`],
         })
-        const use = (await child.next('measured').finally(() => child.kill())).use as MemoryUse
+        const use = (await child.next('measured').finally(() => void child.kill())).use as MemoryUse
+        await child.ended
         tell(`${scene}, ${JSON.stringify(shape)}: peak ${use.peakMb.toFixed(1)} MB, kept ${use.keptMb.toFixed(1)} MB`)
         expect(use.count).toBe(shape.keys ?? shape.partitions * shape.records)
         uses[scene] = use

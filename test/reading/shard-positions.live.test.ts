@@ -160,7 +160,8 @@ describeWithDisk('a shard that was down', shortRetention, (cluster, folder) => {
     // The stage's idempotent producer would go on with a sequence number that was cut off.
     const producer = stage.kafka.producer()
     await producer.connect()
-    await stage.write(numbers(70, 1_000), producer).finally(() => producer.disconnect())
+    await stage.write(numbers(70, 1_000), producer)
+    await producer.disconnect()
     expect(await stage.admin.fetchTopicOffsets(stage.input)).toMatchObject([{ high: '130' }])
 
     expect(await copyAll(stage, 130)).toEqual([...numbers(110), ...numbers(70, 1_000)])
