@@ -21,7 +21,7 @@ export type {
   LeadOptions,
   LeaseOptions,
 } from './client/options.js'
-export type { ConsumedMessage, GroupBatch, ReadBatch } from './client/read/messages.js'
+export type { ConsumedMessage, GroupBatch, ReadBatch, ReadMessage } from './client/read/messages.js'
 export type { GroupReadOptions, ReadOptions, StartOffset, TableOptions } from './client/read/options.js'
 export type { ClientOptions } from './client/settings.js'
 export type { Admission, ConsumedHeaders, SavedTerms } from './client/stale-term-guard.js'

@@ -101,10 +101,7 @@ describeWithDisk(`200 logs of seed ${seed}`, quickCleaner, (cluster, folder) => 
 
   /** Record by record, because the difference of two whole topics is unreadable. */
   function expectSame(found: readonly PlainRecord[], wanted: readonly PlainRecord[]): void {
-    for (const [index, record] of wanted.entries()) {
-      // `read` leaves out a header without a value, as its type says.
-      expect(found[index]).toEqual({ ...record, headers: record.headers.filter(([, value]) => value !== null) })
-    }
+    for (const [index, record] of wanted.entries()) expect(found[index]).toEqual(record)
     expect(found.slice(wanted.length)).toEqual([])
   }
 

@@ -25,7 +25,9 @@ describeWithKafka('the memory of reading', { nodes: 1, transactionVersion: 2 }, 
         })
         const use = (await child.next('measured').finally(() => void child.kill())).use as MemoryUse
         await child.ended
-        tell(`${scene}, ${JSON.stringify(shape)}: peak ${use.peakMb.toFixed(1)} MB, kept ${use.keptMb.toFixed(1)} MB`)
+        tell(
+          `${scene}, ${JSON.stringify(shape)}: peak ${use.peakMb.toFixed(1)} MB, kept ${use.keptMb.toFixed(1)} MB, ${use.buffersMb.toFixed(1)} of them in buffers`,
+        )
         expect(use.count).toBe(shape.keys ?? shape.partitions * shape.records)
         uses[scene] = use
       }
@@ -49,6 +51,7 @@ describeWithKafka('the memory of reading', { nodes: 1, transactionVersion: 2 }, 
     const { table } = await measure(shape, ['table'])
     // 2 MB of values, and up to 400 bytes for each key, its entry and its Buffer object. The log has 40 MB or more.
     expect(table.keptMb).toBeLessThan(10)
+    expect(table.buffersMb).toBeLessThan(3)
   })
 
   test('of 100 shards is small once they have caught up', async () => {

@@ -1,13 +1,13 @@
 /** A record of a user's topic as a line for people, and as JSON from which its bytes can be restored. */
 import { isUtf8 } from 'node:buffer'
 import { readStamp, type Stamp } from '../../format/stamp.js'
-import type { ConsumedMessage } from '../../index.js'
+import type { ReadMessage } from '../../index.js'
 import { printable } from './printable.js'
 
 export interface TopicRecord {
   readonly topic: string
   readonly partition: number
-  readonly message: ConsumedMessage
+  readonly message: ReadMessage
 }
 
 export function recordJson({ topic, partition, message }: TopicRecord): object {
@@ -30,7 +30,7 @@ export function recordLine({ partition, message }: TopicRecord): string {
   return [`${partition}:${message.offset}`, writer, bytesText(message.key), bytesText(message.value)].join('\t')
 }
 
-function stampOf({ headers }: ConsumedMessage): Stamp | undefined {
+function stampOf({ headers }: ReadMessage): Stamp | undefined {
   return readStamp(
     Object.entries(headers).flatMap(([name, values = []]) => [values].flat().map((value) => [name, value] as const)),
   )

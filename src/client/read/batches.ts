@@ -21,12 +21,12 @@ export function batchesOf(owner: ReadOwner, plan: ReadPlan): AsyncIterableIterat
   return batches
 }
 
-async function* iterate(loop: Loop, { groupId }: ReadPlan): AsyncGenerator<ReadBatch> {
+async function* iterate(loop: Loop, plan: ReadPlan): AsyncGenerator<ReadBatch> {
   // A function of its own, because a variable of the generator would keep the last batch while the loop waits.
   const held: ReadBatch[] = []
   const fetchNext = async (): Promise<boolean> => {
     const taken = await loop.next()
-    if (taken !== undefined && taken.records.length > 0) held.push(batchOf(taken, groupId))
+    if (taken !== undefined && taken.records.length > 0) held.push(batchOf(taken, plan))
     return taken !== undefined
   }
   try {
@@ -39,8 +39,9 @@ async function* iterate(loop: Loop, { groupId }: ReadPlan): AsyncGenerator<ReadB
   }
 }
 
-function batchOf({ feed, records }: Taken, groupId: string | undefined): ReadBatch | GroupBatch {
+function batchOf({ feed, records }: Taken, { groupId, keepsNullHeaders }: ReadPlan): ReadBatch | GroupBatch {
   const { topic, partition } = feed.source
-  const batch = { topic, partition, messages: records.map(messageOf), nextOffset: feed.position.offset.toString() }
+  const messages = records.map((record) => messageOf(record, keepsNullHeaders))
+  const batch = { topic, partition, messages, nextOffset: feed.position.offset.toString() }
   return groupId === undefined ? batch : { ...batch, offsets: offsetsOf(groupId, [feed]) }
 }

@@ -159,6 +159,13 @@ export class Loop {
     await withSignal(this.#owner.sendsSettled(), this.#signal)
     const { topics, partitions, startOf } = this.#plan
     await Promise.all(topics.map((topic) => this.#count(topic)))
+    // Ignoring a mistyped partition would read the one that was meant from its oldest message.
+    for (const { topic, partition } of this.#plan.listed) {
+      const names = topic === undefined ? topics : [topic]
+      if (names.some((name) => partition < (this.#counts.get(name) ?? 0))) continue
+      const message = `from names the partition ${partition}, which '${names.join("' and '")}' lacks; the first is 0`
+      throw coordinationError('CONFIG', message, { option: 'from' })
+    }
     return topics.flatMap((topic) =>
       (partitions ?? [...Array(this.#counts.get(topic)).keys()]).map((partition) =>
         this.#chosenOf(topic, partition, startOf(topic, partition)),

@@ -6,7 +6,7 @@ import type { GuardedOffsets } from '../write/records.js'
 export interface ReadBatch {
   readonly topic: string
   readonly partition: number
-  readonly messages: readonly ConsumedMessage[]
+  readonly messages: readonly ReadMessage[]
   /** Where reading goes on after this batch. Give it to `from` to resume there. */
   readonly nextOffset: string
 }
@@ -28,11 +28,17 @@ export interface ConsumedMessage {
   readonly attributes: number
 }
 
-export function messageOf({ key, value, headers, offset, timestamp }: ReadRecord): ConsumedMessage {
+/** A message that a client or a leader has read. It keeps a header without a value, so that a copy loses nothing. */
+export interface ReadMessage extends Omit<ConsumedMessage, 'headers'> {
+  /** A repeated header has an array of values. */
+  readonly headers: { [name: string]: Buffer | null | (Buffer | null)[] | undefined }
+}
+
+export function messageOf({ key, value, headers, offset, timestamp }: ReadRecord, keepsNull: boolean): ReadMessage {
   return {
     key: key && bufferOf(key),
     value: value && bufferOf(value),
-    headers: headers.length === 0 ? {} : headersOf(headers),
+    headers: headers.length === 0 ? {} : headersOf(headers, keepsNull),
     offset: offset.toString(),
     timestamp: timestamp.toString(),
     attributes: 0,
@@ -40,13 +46,14 @@ export function messageOf({ key, value, headers, offset, timestamp }: ReadRecord
 }
 
 // Uses a `Map`, because on a plain object the header names `constructor` and `__proto__` would hit inherited values.
-function headersOf(headers: ReadRecord['headers']): ConsumedMessage['headers'] {
-  const named = new Map<string, Buffer | Buffer[]>()
-  for (const [name, value] of headers) {
-    if (value === null) continue
+function headersOf(headers: ReadRecord['headers'], keepsNull: boolean): ReadMessage['headers'] {
+  const named = new Map<string, Buffer | null | (Buffer | null)[]>()
+  for (const [name, bytes] of headers) {
+    if (bytes === null && !keepsNull) continue
+    const value = bytes && bufferOf(bytes)
     const earlier = named.get(name)
-    if (Array.isArray(earlier)) earlier.push(bufferOf(value))
-    else named.set(name, earlier === undefined ? bufferOf(value) : [earlier, bufferOf(value)])
+    if (Array.isArray(earlier)) earlier.push(value)
+    else named.set(name, earlier === undefined ? value : [earlier, value])
   }
   return Object.fromEntries(named)
 }

@@ -1,6 +1,7 @@
 /** The options of `read` and `table`, and their checks. */
 
 import { badValueError } from '../../base/config-errors.js'
+import { coordinationError } from '../../base/errors.js'
 import { checkNames, checkSignal, integerOption } from '../../base/option-checks.js'
 import type { ReadPosition } from '../../cluster/read/source.js'
 import { maxInt16, maxInt32 } from '../../format/bytes.js'
@@ -57,8 +58,12 @@ export interface ReadPlan {
   readonly partitions: readonly number[] | undefined
   readonly groupId: string | undefined
   readonly startOf: (topic: string, partition: number) => Start
+  /** The partitions for which `from` has an offset. */
+  readonly listed: readonly Omit<StartOffset, 'offset'>[]
   readonly stopsAtEnd: boolean
   readonly maxMessages: number
+  /** False for shards, whose messages promise that each header has a value. */
+  readonly keepsNullHeaders: boolean
   readonly signal: AbortSignal | undefined
 }
 
@@ -82,6 +87,11 @@ export function readPlanOf(
     throw badValueError('topics', given, 'the name of a topic, or a list of names')
   }
   for (const topic of topics) checkTopicName(topic)
+  if (call === 'client.read' && (options?.groupId !== undefined || options?.from === 'none')) {
+    const message =
+      "client.read has no consumer group; for a groupId or from: 'none', use leadership.read or shard.read"
+    throw coordinationError('CONFIG', message, { option: options.groupId === undefined ? 'from' : 'groupId' })
+  }
   checkNames(call, options, namesByCall[call])
   const { groupId, from, until, partitions, signal } = options
   checkSignal(signal)
@@ -95,8 +105,10 @@ export function readPlanOf(
     partitions: partitions && [...new Set(partitions)],
     groupId,
     startOf: startsOf(from, topics),
+    listed: Array.isArray(from) ? from.map(({ topic, partition }: StartOffset) => ({ topic, partition })) : [],
     stopsAtEnd: until === 'end' || call === 'table',
     maxMessages: integerOption('maxMessages', options.maxMessages, maxInt32, 1, maxInt32),
+    keepsNullHeaders: call !== 'shard.read',
     signal,
   }
 }

@@ -3,13 +3,15 @@ import { isCoordinationError } from '../../base/errors.js'
 import { linkedSignal } from '../../base/linked-signal.js'
 import { batchesOf, Commits, type ReadOwner, readPlanOf, tableOf } from '../../client/internals.js'
 import { fleetTopic } from '../../format/fleet/topic.js'
-import type { GroupBatch, GroupReadOptions, ReadBatch, RecordPosition } from '../../index.js'
+import type { ConsumedMessage, GroupBatch, GroupReadOptions, RecordPosition } from '../../index.js'
 import type { Ownership } from '../entities/handle.js'
 import type { Traffic } from '../member/traffic.js'
 import type { ShardReading } from './shard-reading.js'
 
 /** Messages of the shard's partition of one topic, in their order. There is at least one. */
-export interface Batch extends Pick<GroupBatch, 'topic' | 'messages' | 'offsets'> {}
+export interface Batch extends Pick<GroupBatch, 'topic' | 'offsets'> {
+  readonly messages: readonly ConsumedMessage[]
+}
 
 /** Options of `shard.read`. */
 export interface ShardReadOptions extends Pick<GroupReadOptions, 'groupId' | 'from' | 'maxMessages'> {}
@@ -129,7 +131,7 @@ export function openShard(term: ShardTerm): OpenShard {
         const held: Batch[] = []
         const hold = ({ done, value }: IteratorResult<unknown>): boolean => {
           if (done === true) return false
-          const batch = value as GroupBatch
+          const batch = value as Batch
           const { topic, messages, offsets } = batch
           term.traffic.count(name, messages.length, bytesIn(batch))
           held.push({ topic, messages, offsets })
@@ -166,6 +168,6 @@ export function openShard(term: ShardTerm): OpenShard {
   }
 }
 
-function bytesIn({ messages }: ReadBatch): number {
+function bytesIn({ messages }: Batch): number {
   return messages.reduce((sum, { key, value }) => sum + (key?.length ?? 0) + (value?.length ?? 0), 0)
 }

@@ -127,6 +127,7 @@ describe('on one broker', () => {
     const named = (text: string) => expect.stringContaining(text)
     expect(await failure(client.table('absent'))).toMatchObject({ code: 'REFUSED', message: named("'absent'") })
     expect(await failure(client.table('in', { partitions: [1] }))).toMatchObject({ message: named('no partition 1') })
+    await expect(read({ from: [{ partition: 1, offset: 0 }] })).rejects.toThrow('from names the partition 1')
     cluster.rule({ api: 'Fetch', times: 1e6 }, { do: 'answer', errorCode: 29 })
     write(0, ['one'])
     expect(await failure(client.table('in'))).toMatchObject({ code: 'UNAUTHORIZED', message: named("'in'") })

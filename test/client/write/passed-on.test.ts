@@ -6,6 +6,7 @@ import { fakeLeadership } from '../../../src/testing/index.js'
 import { seededRandom } from '../../../src/testing/seeded-random.js'
 import { clock, cluster, stageEachTest } from '../../fleet/memory-stage.js'
 import { createTopics, group, lead, until } from '../../fleet/shards/stage.js'
+import { leader, valuesOf } from '../read/stage.js'
 
 stageEachTest()
 
@@ -26,9 +27,9 @@ function recordsOf(seed: number): ProducedRecord[] {
 
 const hex = (bytes: Uint8Array | null) => bytes && Buffer.from(bytes).toString('hex')
 
-/** What is passed on of a record. A reader groups headers by name, and leaves out those without a value. */
-function contentOf({ key, value, headers }: ProducedRecord) {
-  const kept = headers.filter(([name, content]) => content !== null && !stampNames.includes(name))
+/** What is passed on of a record. A reader groups headers by name, and a shard leaves out those without a value. */
+function contentOf({ key, value, headers }: ProducedRecord, keepsNull = false) {
+  const kept = headers.filter(([name, content]) => (keepsNull || content !== null) && !stampNames.includes(name))
   kept.sort(([a], [b]) => names.indexOf(a) - names.indexOf(b))
   return [hex(key), hex(value), kept.map(([name, content]) => [name, hex(content)])]
 }
@@ -48,13 +49,23 @@ test.each([1, 2, 3, 4, 5, 6, 7, 8, 9])('messages arrive as they were read, with 
   })
   await until(() => cluster.committed('out').length === given.length)
   const sent = cluster.batches('out', 0).flatMap(({ control, records }) => (control === undefined ? records : []))
-  expect(sent.map(contentOf)).toEqual(given.map(contentOf))
+  expect(sent.map((one) => contentOf(one, true))).toEqual(given.map((one) => contentOf(one)))
   sent.forEach(({ headers, timestamp }, index) => {
     expect(headers.map(([name]) => name).filter((name) => stampNames.includes(name))).toEqual(stampNames)
     const before = given[index]?.timestamp ?? 0n
     if (before < 0n) expect(timestamp).toBeGreaterThanOrEqual(startedAt)
     else expect(timestamp).toBe(before)
   })
+})
+
+test.each([10, 11, 12])("a leader's copy keeps headers without a value too: seed %i", async (seed) => {
+  createTopics(1)
+  const given = recordsOf(seed)
+  cluster.append('in', 0, { records: given })
+  const { leadership } = await leader()
+  await valuesOf(leadership.read('in', { until: 'end' }), ({ messages }) => leadership.send({ topic: 'out', messages }))
+  const sent = cluster.batches('out', 0).flatMap(({ control, records }) => (control === undefined ? records : []))
+  expect(sent.map((one) => contentOf(one, true))).toEqual(given.map((one) => contentOf(one, true)))
 })
 
 test("a message of kafkajs's consumer is taken, with the inherited values that it puts into headers", async () => {

@@ -18,6 +18,8 @@ export interface MemorySetup {
 export interface MemoryUse {
   readonly peakMb: number
   readonly keptMb: number
+  /** The part of `keptMb` that is the bytes of buffers. */
+  readonly buffersMb: number
   /** Messages, or keys of the table. */
   readonly count: number
 }
@@ -37,6 +39,7 @@ function liveMb(): number {
 }
 
 const beforeMb = liveMb()
+const buffersBefore = process.memoryUsage().arrayBuffers
 let peakMb = 0
 let count = 0
 let table = new Map<string, Buffer>()
@@ -80,6 +83,8 @@ if (scene === 'table') {
   }
 }
 await nextTurn()
-const use: MemoryUse = { peakMb, keptMb: liveMb() - beforeMb, count: count + table.size }
+const keptMb = liveMb() - beforeMb
+const buffersMb = (process.memoryUsage().arrayBuffers - buffersBefore) / 1e6
+const use: MemoryUse = { peakMb, keptMb, buffersMb, count: count + table.size }
 console.log(JSON.stringify({ event: 'measured', use }))
 await client.close()
