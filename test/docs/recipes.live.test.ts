@@ -125,6 +125,30 @@ describeWithKafka('the recipes of the manual', { nodes: 1, transactionVersion: 2
     }
   }
 
+  /** Each process runs the block twice, and the first one is killed in its second turn. */
+  async function severalTopics(): Promise<Trial> {
+    const topics = ['commands', 'audit', 'measurements']
+    const stage = await stageWith(topics)
+    const block = recipeOf('roles.md', '## Write records')
+    const code = `const leadership = await client.acquire('controller')\nfor (const turn of [1, 2]) {\n${block}}\n`
+    const names = [...topics, 'controller']
+    await stage.crash(code, names, 'commands')
+    const program = stage.start(code, names)
+    expect(await program.ended, program.output).toBe(0)
+    const admin = kafka().admin()
+    onTestFinished(() => admin.disconnect())
+    const [stored] = await admin.fetchOffsets({
+      groupId: stage.name('controller'),
+      topics: [stage.name('measurements')],
+    })
+    expect(stored?.partitions.find(({ partition }) => partition === 0)?.offset).toBe('1042')
+    const wanted = sorted(range(3).flatMap(() => ['open', 'pump-3 opened']))
+    return {
+      topics: [stage.name('commands'), stage.name('audit')],
+      judge: (records) => expect.soft(sorted(records.map(({ value }) => value)), 'several topics').toEqual(wanted),
+    }
+  }
+
   /** These recipes write nothing, so it is the writer of their input that crashes. */
   async function readers(): Promise<Trial> {
     const stage = await stageWith(['commands', 'framed'])
@@ -183,6 +207,7 @@ describeWithKafka('the recipes of the manual', { nodes: 1, transactionVersion: 2
     const trials = await Promise.all([
       readers(),
       cursor(),
+      severalTopics(),
       copies(dispatcher, ['dispatcher'], 'dispatched'),
       copies(recipeOf('jobs.md', '## Read in a job'), ['archiver'], 'archive'),
       copies(recipeOf('shards.md'), ['billing'], 'invoices', 'invoice for '),
