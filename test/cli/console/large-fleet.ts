@@ -1,6 +1,7 @@
 /** The log of a fleet with 100 members and 100,000 entities. The members only lead their roles: as `Fleet`s each would keep all rows in memory. */
 
 import { systemRuntime } from '../../../src/base/runtime.js'
+import { termOf } from '../../../src/client/internals.js'
 import type { ProducedRecord } from '../../../src/cluster/connection.js'
 import { rowWriter } from '../../../src/fleet/member/rows.js'
 import type { EntityReason } from '../../../src/format/fleet/entity.js'
@@ -53,8 +54,10 @@ export class LargeFleet {
 
   async #write(records: readonly ProducedRecord[]): Promise<void> {
     const partition = rolePartition(fleet, fleetPartitions)
-    const messages = records.map(({ key, value }) => ({ key, value, partition }))
-    await this.#writer?.send({ topic: '__coordination_fleet', messages })
+    if (this.#writer === undefined) throw new Error('The fleet has not been filled')
+    await termOf(this.#writer).runTransaction((transaction, deadline) =>
+      transaction.send([{ topic: '__coordination_fleet', partition, records }], deadline),
+    )
   }
 }
 
