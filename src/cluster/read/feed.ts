@@ -76,7 +76,7 @@ export class Feed {
 
   /** Whether nothing should be fetched now. */
   get isFull(): boolean {
-    return 2 * this.#bytes >= this.#budget.bytes || this.#isBehindEnd(this.#fetchFrom.offset)
+    return this.#bytes >= this.#budget.aheadBytes || this.#isBehindEnd(this.#fetchFrom.offset)
   }
 
   /** Whether `take` will move the position, or throw. */
