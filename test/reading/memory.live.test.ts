@@ -51,7 +51,8 @@ describeWithKafka('the memory of reading', { nodes: 1, transactionVersion: 2 }, 
     const { table } = await measure(shape, ['table'])
     // 2 MB of values, and up to 400 bytes for each key, its entry and its Buffer object. The log has 40 MB or more.
     expect(table.keptMb).toBeLessThan(10)
-    expect(table.buffersMb).toBeLessThan(3)
+    // The values, and an answer to Fetch that the connection may still hold.
+    expect(table.buffersMb).toBeLessThan(4)
   })
 
   test('of 100 shards is small once they have caught up', async () => {
