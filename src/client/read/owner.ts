@@ -1,4 +1,4 @@
-/** What a read loop needs of whoever runs it: a client, a leader or a shard. */
+/** The owner of a read loop (a client, a leader or a shard) gives it a signal, a log and a way to commit. */
 
 import type { NoteStall } from '../../cluster/read/source.js'
 import type { Services } from '../context/services.js'

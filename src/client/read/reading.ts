@@ -1,4 +1,4 @@
-/** What all read loops of a client share. Every 10 s it checks if their groups got consumers or their topics changed. */
+/** The fetcher and groups that a client's read loops share, and a check every 10 s for new consumers and changed topics. */
 
 import type { Timer } from '../../base/runtime.js'
 import { Fetcher } from '../../cluster/read/fetcher.js'
