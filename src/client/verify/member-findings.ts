@@ -1,10 +1,11 @@
 /** Judges the addresses that members of fleets have published. Pure: `verify.ts` reads the topic. */
-import { isCoordinationError } from '../../base/errors.js'
+
 import type { SettledRecord } from '../../cluster/read/markers.js'
 import { decodeFleetKey } from '../../format/fleet/key.js'
 import { decodeMemberRow } from '../../format/fleet/member.js'
 import { isTombstone } from '../../format/tombstone.js'
 import type { Judgement } from './finding.js'
+import { takeReadableRows } from './readable-rows.js'
 
 /** Host names as `URL` normalises them. */
 const loopback = /^(127(\.\d+){3}|\[::1\]|\[::ffff:7f[\da-f]{2}:[\da-f]+\]|(.+\.)?localhost\.?)$/
@@ -15,13 +16,7 @@ export class MemberAddresses {
 
   /** All rows of a member are written under one transactional id, so they settle in the order of their offsets. */
   take(records: readonly SettledRecord[]): void {
-    for (const record of records) {
-      try {
-        if (record.transactional) this.#take(record)
-      } catch (error) {
-        if (!isCoordinationError(error, 'FORMAT')) throw error
-      }
-    }
+    takeReadableRows(records, (record) => this.#take(record))
   }
 
   findings(topic: string): readonly Judgement[] {

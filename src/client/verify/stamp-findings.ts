@@ -1,11 +1,12 @@
 /** Finds roles whose records have the same stamp as those of an entity. Pure: `verify.ts` reads the topics. */
-import { isCoordinationError } from '../../base/errors.js'
+
 import type { SettledRecord } from '../../cluster/read/markers.js'
 import { decodeFleetKey } from '../../format/fleet/key.js'
 import { entityRole, memberRole } from '../../format/fleet/names.js'
 import type { Role } from '../../format/names.js'
 import { isTombstone } from '../../format/tombstone.js'
 import type { Judgement } from './finding.js'
+import { takeReadableRows } from './readable-rows.js'
 
 export class StampClashes {
   readonly #roles: ReadonlySet<string>
@@ -20,13 +21,7 @@ export class StampClashes {
 
   /** Takes the next records of the fleet topic. */
   take(records: readonly SettledRecord[]): void {
-    for (const record of records) {
-      try {
-        if (record.transactional) this.#take(record)
-      } catch (error) {
-        if (!isCoordinationError(error, 'FORMAT')) throw error
-      }
-    }
+    takeReadableRows(records, (record) => this.#take(record))
   }
 
   findings(): readonly Judgement[] {
