@@ -36,20 +36,27 @@ export function checkList<Item>(
   if (index >= 0) throw badValueError(`${name}[${index}]`, list[index], `an item of ${wanted}`)
 }
 
-export function checkHeartbeat(address: string, ttlMs: number, groups: readonly string[]): void {
+/** Returns the groups as a list. */
+export function checkHeartbeat(address: string, ttlMs: number, given: Iterable<string>): string[] {
   if (typeof address !== 'string') throw badValueError('address', address, 'a text, such as http://10.0.0.7:3000')
   checkInteger('ttlMs', ttlMs, 1)
+  const groups = listOf('groups', given, 'names of groups')
   checkList('groups', groups, 'a list of the names of groups', (group) => typeof group === 'string')
-  encodeNodeRow({ address, ttlMs, groups: [...groups], writtenAt: 0n })
+  encodeNodeRow({ address, ttlMs, groups, writtenAt: 0n })
+  return groups
 }
 
 export function distinctPartitions(partitions: Iterable<number>): readonly number[] {
-  const refusal = (): Error => badValueError('partitions', partitions, `a list of at most ${maxPartitions} partitions`)
-  if (typeof partitions?.[Symbol.iterator] !== 'function') throw refusal()
-  const all: number[] = []
-  for (const partition of partitions) {
-    checkInteger('partition', partition, 0)
-    if (all.push(partition) > maxPartitions) throw refusal()
-  }
+  const all = listOf('partitions', partitions, 'partitions')
+  for (const partition of all) checkInteger('partition', partition, 0)
   return [...new Set(all)].sort((a, b) => a - b)
+}
+
+/** Takes any iterable, such as a `Set` or the keys of a `Map`. A text is refused, because its items would be letters. */
+function listOf<Item>(name: string, items: Iterable<Item>, wanted: string): Item[] {
+  const refusal = (): Error => badValueError(name, items, `a list of at most ${maxPartitions} ${wanted}`)
+  if (typeof items !== 'object' || typeof items?.[Symbol.iterator] !== 'function') throw refusal()
+  const list: Item[] = []
+  for (const item of items) if (list.push(item) > maxPartitions) throw refusal()
+  return list
 }

@@ -123,11 +123,10 @@ export class LeaseStore implements AsyncDisposable {
     node: string,
     address: string,
     ttlMs: number,
-    groups: readonly string[] = [],
+    groups: Iterable<string> = [],
   ): Promise<ServiceMember> {
     checkIdentifiers({ service, node })
-    checkHeartbeat(address, ttlMs, groups)
-    const member = { node, address, groups: [...groups] }
+    const member = { node, address, groups: checkHeartbeat(address, ttlMs, groups) }
     const value = (): Uint8Array =>
       encodeNodeRow({ ...member, ttlMs, writtenAt: wallNow(this.#client.services.runtime) })
     await this.#call('heartbeat', service, (table, deadline) =>
