@@ -163,6 +163,18 @@ describe('the settings', () => {
     expect(warnings).toEqual(['The password in KAFKA_SASL_PASSWORD begins or ends with a blank, which is sent too'])
   })
 
+  test.each([
+    ['username', 'sasl.username=\nsasl.password=x'],
+    ['password', 'sasl.username=a\nsasl.password= '],
+    [
+      'username',
+      'sasl.jaas.config=org.apache.kafka.common.security.plain.PlainLoginModule required username="" password="x";',
+    ],
+  ])('warn of an empty %s', (name, lines) => {
+    const { warnings } = settingsOf(`bootstrap.servers=a:1\nsasl.mechanism=PLAIN\n${lines}\n`)
+    expect(warnings).toEqual([expect.stringMatching(`^The ${name} in sasl\\..* is empty`)])
+  })
+
   test('take properties with blanks behind them, in UTF-8, UTF-16 or Latin-1, as Java does', () => {
     const file = `bootstrap.servers=a:1 \r\nsasl.mechanism=PLAIN\t\r\nsasl.username=größe \r\nsasl.password=${secret} \r\n`
     for (const encoding of ['utf8', 'utf16le', 'latin1'] as const) {

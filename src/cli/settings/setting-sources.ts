@@ -144,10 +144,13 @@ export function gatherSettings(
   return { settings, warnings: [...slipsIn(environment), ...blanksIn(settings)] }
 }
 
-/** A blank at the end of a password may belong to it, so it is kept. It is more often a mistake, which the broker only calls a wrong password. */
+/** A blank at the end of a password may belong to it, so it is kept. Like an empty value it is mostly a mistake, which the broker only calls a wrong password. */
 function blanksIn(settings: Settings): readonly string[] {
   return (['username', 'password'] as const).flatMap((name) => {
-    const { value, source } = settings.get(name) ?? { value: '', source: '' }
+    const setting = settings.get(name)
+    if (setting === undefined) return []
+    const { value, source } = setting
+    if (value === '') return [`The ${name} in ${source} is empty; if a template fills it in, check its variable`]
     return value === value.trim() ? [] : [`The ${name} in ${source} begins or ends with a blank, which is sent too`]
   })
 }
