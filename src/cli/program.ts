@@ -18,7 +18,7 @@ import type { DescribeFlags } from './subcommands/describe.js'
 import type { DevBrokerFlags } from './subcommands/dev-broker.js'
 import type { DoctorFlags } from './subcommands/doctor.js'
 import type { FleetShowFlags } from './subcommands/fleet.js'
-import type { DrainFlags, MoveFlags } from './subcommands/fleet-requests.js'
+import type { DrainFlags, MoveFlags, RequestFlags } from './subcommands/fleet-requests.js'
 import type { InitFlags } from './subcommands/init.js'
 import type { ReadFlags } from './subcommands/read.js'
 import type { RunFlags } from './subcommands/run.js'
@@ -39,7 +39,7 @@ export interface Subcommands {
   planFleet(fleet: string, flags: FleetShowFlags): Promise<number>
   drainMember(fleet: string, member: string, flags: DrainFlags): Promise<number>
   moveEntity(fleet: string, entity: string, to: string | undefined, flags: MoveFlags): Promise<number>
-  setWeight(fleet: string, member: string, weight: string, flags: FleetShowFlags): Promise<number>
+  setWeight(fleet: string, member: string, weight: string, flags: RequestFlags): Promise<number>
   init(flags: InitFlags): Promise<number>
   doctor(flags: DoctorFlags): Promise<number>
   openConsole(flags: ConsoleFlags): Promise<ExitStatus>
@@ -310,11 +310,11 @@ export function programOf(
     example: 'mandate fleet move tenants acme pod-3',
     act: ([name = '', entity = '', to], flags) => subcommands.moveEntity(name, entity, to, flags),
   })
-  add<FleetShowFlags>(fleet, 'weight', {
+  add<RequestFlags>(fleet, 'weight', {
     summary: "change a member's part of the work",
     description: 'Asks a member to use another weight until it restarts.',
     operands: { '<fleet>': 'the name of the fleet', '<member>': "the member's id", '<weight>': '0.001 to 1000000' },
-    flags: fleetFlags,
+    flags: { waitMs: waitUntilDone, ...fleetFlags },
     example: 'mandate fleet weight tenants pod-2 0.5',
     act: ([name = '', member = '', weight = ''], flags) => subcommands.setWeight(name, member, weight, flags),
   })

@@ -1,9 +1,9 @@
 /** `run --cron` and `run --once-per`: turns the ends of a command into the outcomes of runs. */
-import { linkedSignal, whenAborted } from '../../base/linked-signal.js'
-import { dateOf } from '../../base/runtime.js'
+import { linkedSignal, whenAborted, withSignal } from '../../base/linked-signal.js'
+import { dateOf, systemRuntime } from '../../base/runtime.js'
 import { parseCron, termOf } from '../../client/internals.js'
 import type { CoordinationClient, DueRun, Leadership, OncePerOptions } from '../../index.js'
-import { type ExitStatus, exitCodes, usageError } from '../exit-codes.js'
+import { CommandError, type ExitStatus, exitCodes, usageError } from '../exit-codes.js'
 import type { JobFlags } from './job-flags.js'
 import type { Ending } from './lease-guard.js'
 
@@ -60,18 +60,28 @@ export async function runOnSchedule(job: Job, role: string, cron: string, flags:
   throw endRequested.reason
 }
 
+/** @throws a `CommandError` with 6 if the command has not begun within `withinMs`, because the notes topic does not answer. */
 export async function runUnlessDone(
   job: Job,
   leadership: Leadership,
   periodMs: number,
-  options: Omit<OncePerOptions, 'signal'>,
+  { withinMs, ...options }: Omit<OncePerOptions, 'signal'> & { readonly withinMs: number | undefined },
 ): Promise<CommandEnd> {
   const cutOff = new AbortController()
   const { signal, unlink } = linkedSignal([job.endRequested, cutOff.signal])
   const failure = new Error('The command failed, or was cut off')
   let end: CommandEnd = { status: exitCodes.alreadyRun, ending: undefined }
+  const late = new AbortController()
+  const giveUp = (): void => {
+    const message = `Nobody can say whether the job of ${JSON.stringify(leadership.role)} has run in this period: the notes topic did not answer within --wait-ms. mandate doctor checks the cluster`
+    cutOff.abort(new CommandError(exitCodes.unreachable, message))
+    late.abort(cutOff.signal.reason)
+  }
+  const timer = withinMs === undefined ? undefined : systemRuntime.setTimer(withinMs, giveUp)
   const work = async (_: Leadership, run: DueRun): Promise<void> => {
+    timer?.cancel()
     try {
+      late.signal.throwIfAborted()
       end = await execute(job, leadership, run)
       if (end.ending !== undefined) throw failure
     } catch (error) {
@@ -82,10 +92,11 @@ export async function runUnlessDone(
     if (end.status !== exitCodes.ok) throw failure
   }
   try {
-    await job.client.runOncePer(leadership, periodMs, work, { ...options, signal })
+    await withSignal(job.client.runOncePer(leadership, periodMs, work, { ...options, signal }), late.signal)
   } catch (error) {
     if (error !== failure) throw error
   } finally {
+    timer?.cancel()
     unlink()
   }
   return end

@@ -7,7 +7,7 @@ import { printable } from '../output/printable.js'
 import { openOutput } from '../output/results.js'
 import { type FleetShowFlags, withFleet } from './fleet.js'
 
-interface RequestFlags extends FleetShowFlags {
+export interface RequestFlags extends FleetShowFlags {
   readonly waitMs?: number
 }
 
@@ -81,13 +81,19 @@ export async function moveEntity(
   })
 }
 
-export async function setWeight(name: string, member: string, typed: string, flags: FleetShowFlags): Promise<number> {
+export async function setWeight(name: string, member: string, typed: string, flags: RequestFlags): Promise<number> {
   if (!/^\d*\.?\d+$/.test(typed))
     throw usageError(`the weight is ${JSON.stringify(typed)}, wanted a number such as 2 or 0.5`)
   const weight = Number(typed)
   return await submit(name, flags, async (fleet) => {
-    await fleet.setWeight(member, weight, { timeoutMs: flags.timeoutMs })
+    const { timeoutMs } = flags
+    await fleet.setWeight(member, weight, { timeoutMs })
     return {
+      pending: async () =>
+        pendingWeight(
+          (await fleet.members({ timeoutMs })).find(({ memberId }) => memberId === member),
+          weight,
+        ),
       fields: { request: 'weight', member, weight },
       text: `${member} was asked to use the weight ${weight} until it restarts.`,
     }
@@ -111,6 +117,13 @@ function pendingDrain(status: MemberStatus | undefined, { cancel, forGood }: Dra
   const isDone = cancel ? state === 'live' : state === 'gone' || (!forGood && state === 'draining' && owned === 0)
   const reason = `it is ${state} and owns ${owned}${blocked === undefined ? '' : `; ${blocked}`}`
   return isDone ? undefined : { reason, isFinal: state === 'gone' }
+}
+
+function pendingWeight(status: MemberStatus | undefined, weight: number): Pending | undefined {
+  if (status === undefined || status.state === 'gone') return { reason: 'it is no member any more', isFinal: true }
+  // The stored weight is rounded to thousandths.
+  if (Math.round(status.weight * 1_000) === Math.round(weight * 1_000)) return undefined
+  return { reason: `it is ${status.state} and has the weight ${status.weight}`, isFinal: false }
 }
 
 async function submit(name: string, flags: RequestFlags, write: (fleet: Fleet) => Promise<Written>): Promise<number> {

@@ -27,7 +27,7 @@ export interface RunFlags extends ClusterFlags, JobFlags {
   readonly restart?: boolean
 }
 
-/** A wait for the role is not cut below this because Kafka came late. */
+/** A wait for the role or its notes is not cut below this because the steps before it were slow. */
 const shortestWaitMs = 5_000
 /** Longest wait before the role is contended for again after a loss, in ms. */
 const pauseAfterLossMs = 1_000
@@ -85,13 +85,12 @@ export async function run(role: string, words: readonly string[], flags: RunFlag
           let end: CommandEnd
           try {
             endRequested.throwIfAborted()
+            const waitedMs = systemRuntime.monotonicNow() - beganAt
+            const withinMs = waitMs === undefined ? undefined : Math.max(shortestWaitMs, waitMs - waitedMs)
             end =
               oncePer === undefined
                 ? await execute(leadership, {})
-                : await runUnlessDone(job, leadership, oncePer, {
-                    waitedMs: systemRuntime.monotonicNow() - beganAt,
-                    interrupted,
-                  })
+                : await runUnlessDone(job, leadership, oncePer, { waitedMs, interrupted, withinMs })
           } finally {
             await resign(leadership)
           }
