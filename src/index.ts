@@ -39,6 +39,7 @@ export type {
   RecordPosition,
 } from './client/write/records.js'
 export type { SendOptions } from './client/write/send-call.js'
+export type { Decoders } from './cluster/connection.js'
 export type { Authority } from './election/authority.js'
 export type { PastTerm, TermEnding } from './election/history.js'
 export type { LeasePolicy } from './election/policy.js'

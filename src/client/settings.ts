@@ -4,7 +4,7 @@ import { badValueError } from '../base/config-errors.js'
 import { coordinationError } from '../base/errors.js'
 import { booleanOption, checkNames, integerOption } from '../base/option-checks.js'
 import { type Runtime, systemRuntime } from '../base/runtime.js'
-import type { Compression } from '../cluster/connection.js'
+import type { Compression, Decoders } from '../cluster/connection.js'
 import { type LeasePolicy, leasePolicy } from '../election/policy.js'
 import { type MemberId, parseMemberId } from '../format/names.js'
 import type { Logger } from '../telemetry/diagnostics.js'
@@ -44,6 +44,8 @@ export interface ClientOptions extends LeaseOptions {
    * uncompressed, and so are all records of the coordination topic.
    */
   readonly compression?: 'gzip' | 'zstd' | undefined
+  /** Functions that decompress the topics that are read. For bundles, which cannot load `snappy`, `lz4-napi` or `zstddec`. */
+  readonly decoders?: Decoders | undefined
   /** Where to log; default nowhere. */
   readonly logger?: Logger | undefined
 }
@@ -64,6 +66,7 @@ export interface Settings {
   readonly maxQueuedBytes: number
   readonly stampRecords: boolean
   readonly compression: Compression | undefined
+  readonly decoders: Decoders
   readonly logger: Logger | undefined
 }
 
@@ -83,6 +86,7 @@ const optionNames: ReadonlySet<string> = new Set([
   'maxQueuedBytes',
   'stampRecords',
   'compression',
+  'decoders',
   'logger',
 ])
 
@@ -128,6 +132,7 @@ export function settingsOf(options: ClientOptions): Settings {
     ),
     stampRecords: booleanOption('stampRecords', options.stampRecords, true),
     compression: compressionOf(options.compression),
+    decoders: decodersOf(options.decoders),
     logger: loggerOf(options.logger),
   }
 }
@@ -135,6 +140,21 @@ export function settingsOf(options: ClientOptions): Settings {
 function compressionOf(value: unknown): Compression | undefined {
   if (value === undefined || value === 'gzip' || value === 'zstd') return value
   throw badValueError('compression', value, "'gzip' or 'zstd'")
+}
+
+function decodersOf(decoders: Decoders = {}): Decoders {
+  if (typeof decoders !== 'object' || decoders === null)
+    throw badValueError('decoders', decoders, '{ snappy, lz4, zstd }')
+  checkNames('decoders', decoders, new Set(['snappy', 'lz4', 'zstd']))
+  for (const [codec, decoder] of Object.entries(decoders)) {
+    if (decoder !== undefined && typeof decoder !== 'function')
+      throw badValueError(
+        `decoders.${codec}`,
+        decoder,
+        'a function that takes compressed bytes and returns them decompressed',
+      )
+  }
+  return { ...decoders }
 }
 
 function loggerOf(logger: Logger | undefined): Logger | undefined {

@@ -87,7 +87,19 @@ export interface EncodedBatch
    * Checks the checksum and decompresses.
    * @throws `UNSUPPORTED` where the package of a codec is missing; any other error for bytes that cannot be read.
    */
-  decode(): Promise<DecodedBatch>
+  decode(decoders?: Decoders): Promise<DecodedBatch>
+}
+
+type Decoder = (compressed: Buffer) => Uint8Array | Promise<Uint8Array>
+
+/** Functions that decompress a user's topic, in place of the packages that a bundle cannot load. */
+export interface Decoders {
+  /** Gets one raw block of snappy. */
+  readonly snappy?: Decoder | undefined
+  /** Gets frames of lz4. */
+  readonly lz4?: Decoder | undefined
+  /** Gets frames of zstd. The function must limit the size of its result itself. */
+  readonly zstd?: Decoder | undefined
 }
 
 export interface DecodedRecord extends FetchedRecord {

@@ -134,6 +134,7 @@ const optionDefaults: { [Option in keyof Required<ClientOptions>]: unknown } = {
   maxQueuedBytes: settings.maxQueuedBytes,
   stampRecords: settings.stampRecords,
   compression: settings.compression,
+  decoders: undefined,
   logger: settings.logger,
 }
 

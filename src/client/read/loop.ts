@@ -227,7 +227,8 @@ export class Loop {
       }
     }
     const { fetcher } = this.#reading
-    const feed = new Feed(source, position, await end, fetcher.budget, () => this.#markReady(partition))
+    const { decoders } = this.#owner.services.settings
+    const feed = new Feed(source, position, await end, fetcher.budget, () => this.#markReady(partition), decoders)
     const partition: OpenPartition = { feed, mustCommitStart: stored === undefined && start === 'latest' }
     source.noteStall(undefined)
     if (group !== undefined) {

@@ -2,7 +2,7 @@
 
 import { coordinationError, isCoordinationError } from '../../base/errors.js'
 import { whenAborted } from '../../base/linked-signal.js'
-import type { CommittedPartition, DecodedBatch, EncodedBatch, FetchedRecord } from '../connection.js'
+import type { CommittedPartition, DecodedBatch, Decoders, EncodedBatch, FetchedRecord } from '../connection.js'
 import { committedBatches } from './committed.js'
 import type { ReadBudget } from './read-budget.js'
 import { nameOf, type ReadPosition, type Source } from './source.js'
@@ -27,6 +27,7 @@ export class Feed {
   /** Called after `take` if the buffer has room for another fetch. */
   onRoom: () => void = () => undefined
   readonly #budget: ReadBudget
+  readonly #decoders: Decoders
   readonly #onReady: () => void
   #steps: Step[] = []
   #bytes = 0
@@ -41,7 +42,14 @@ export class Feed {
   #failure: { readonly error: unknown } | undefined
 
   /** With an `end`, the feed gives only the records before that offset. It is freed when the source's signal aborts. */
-  constructor(source: Source, start: ReadPosition, end: bigint | undefined, budget: ReadBudget, onReady: () => void) {
+  constructor(
+    source: Source,
+    start: ReadPosition,
+    end: bigint | undefined,
+    budget: ReadBudget,
+    onReady: () => void,
+    decoders: Decoders = {},
+  ) {
     source.signal.throwIfAborted()
     this.source = source
     this.#position = start
@@ -49,6 +57,7 @@ export class Feed {
     this.#end = end
     this.#budget = budget
     this.#onReady = onReady
+    this.#decoders = decoders
     const leave = budget.join()
     whenAborted(source.signal, () => {
       this.#steps = []
@@ -144,7 +153,7 @@ export class Feed {
       if (step.batch !== undefined) {
         if (records.length >= room.records || room.bytes <= 0) break
         try {
-          step.decoding ??= step.batch.decode()
+          step.decoding ??= step.batch.decode(this.#decoders)
           if (!this.#takeFrom(await step.decoding, step.to, records, room)) break
         } catch (error) {
           // An iterator that has thrown is at its end, so the next `take` would otherwise skip the rest of the batch.
@@ -222,7 +231,7 @@ export class Feed {
     for (const step of this.#steps.slice(0, maxStepsAhead)) {
       if (bytes >= this.#budget.bytes) return
       if (step.batch === undefined) continue
-      step.decoding ??= step.batch.decode()
+      step.decoding ??= step.batch.decode(this.#decoders)
       bytes += (await step.decoding).bytes
     }
   }

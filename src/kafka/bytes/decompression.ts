@@ -1,10 +1,13 @@
 /**
  * Decompresses the records of users' batches, in each of Kafka's codecs.
  *
- * Node.js has gzip, and zstd from 22.15 and 23.8 on. The other codecs come from packages that the user installs. Each is loaded at its first batch.
+ * Node.js has gzip, and zstd from 22.15 and 23.8 on. The other codecs come from the user's `decoders`, or from
+ * packages that the user installs. Each package is loaded at its first batch.
  */
+import { types } from 'node:util'
 import zlib from 'node:zlib'
 import { coordinationError, isCoordinationError } from '../../base/errors.js'
+import type { Decoders } from '../../cluster/connection.js'
 import { lz4Bound } from './lz4-bound.js'
 import { MalformedError, Reader } from './reader.js'
 
@@ -55,30 +58,45 @@ const xerialHeaderLength = 16
 const maxXerialBlocks = 16_384
 
 /** By their number in the attributes of a batch. */
-const codecs: readonly ((bytes: Buffer) => Buffer | Promise<Buffer>)[] = [(bytes) => bytes, gzip, snappy, lz4, zstd]
+const codecs: readonly ((bytes: Buffer, decoders: Decoders) => Promise<Uint8Array>)[] = [
+  async (bytes) => bytes,
+  gzip,
+  snappy,
+  lz4,
+  zstd,
+]
 
 /** @throws `UNSUPPORTED`, naming the missing package; `MalformedError` for bytes that cannot be decompressed. */
-export async function decompress(codec: number, bytes: Buffer): Promise<Buffer> {
+export async function decompress(codec: number, bytes: Buffer, decoders: Decoders = {}): Promise<Buffer> {
   const decoder = codecs[codec]
   if (decoder === undefined) throw new MalformedError(`codec ${codec} is unknown`)
   try {
-    return await decoder(bytes)
+    const plain = bytesOnly(await decoder(bytes, decoders))
+    checkLength(plain.length)
+    return Buffer.from(plain.buffer, plain.byteOffset, plain.length)
   } catch (cause) {
     if (cause instanceof MalformedError || isCoordinationError(cause)) throw cause
     throw new MalformedError(`it cannot be decompressed: ${cause instanceof Error ? cause.message : cause}`, { cause })
   }
 }
 
+/** Anything else would be blamed on the batch, and a reader might skip that. */
+function bytesOnly(result: unknown): Uint8Array {
+  if (types.isUint8Array(result)) return result
+  const message = `a function of the option decoders returned ${typeof result}; return a Buffer or a Uint8Array`
+  throw coordinationError('UNSUPPORTED', message, { wanted: 'decoders' })
+}
+
 async function gzip(bytes: Buffer): Promise<Buffer> {
   return await byZlib(zlib.gunzip, bytes)
 }
 
-async function snappy(bytes: Buffer): Promise<Buffer> {
-  const { uncompress } = await load('snappy', 'snappy')
+async function snappy(bytes: Buffer, decoders: Decoders): Promise<Uint8Array> {
+  const uncompress = decoders.snappy ?? (await load('snappy', 'snappy')).uncompress
   const blocks = xerialMagic.equals(bytes.subarray(0, xerialMagic.length)) ? xerialBlocks(bytes) : [bytes]
   // Each block begins with its decompressed length.
   checkLength(blocks.reduce((sum, block) => sum + new Reader(block).unsignedVarint(), 0))
-  return Buffer.concat(await Promise.all(blocks.map((block) => uncompress(block))))
+  return Buffer.concat(await Promise.all(blocks.map(async (block) => bytesOnly(await uncompress(block)))))
 }
 
 function xerialBlocks(bytes: Buffer): readonly Buffer[] {
@@ -92,21 +110,23 @@ function xerialBlocks(bytes: Buffer): readonly Buffer[] {
   return blocks
 }
 
-async function lz4(bytes: Buffer): Promise<Buffer> {
-  const { decompressFrame } = await load('lz4', 'lz4-napi')
+async function lz4(bytes: Buffer, decoders: Decoders): Promise<Uint8Array> {
+  const decompressFrame = decoders.lz4 ?? (await load('lz4', 'lz4-napi')).decompressFrame
   checkLength(lz4Bound(bytes))
   return await decompressFrame(bytes)
 }
 
-async function zstd(bytes: Buffer): Promise<Buffer> {
+async function zstd(bytes: Buffer, decoders: Decoders): Promise<Uint8Array> {
+  if (decoders.zstd !== undefined) return await decoders.zstd(bytes)
   const { zstdDecompress } = zlib as { readonly zstdDecompress?: typeof zlib.gunzip }
   if (zstdDecompress !== undefined) return await byZlib(zstdDecompress, bytes)
   const decoder = new (await load('zstd', 'zstddec')).ZSTDDecoder()
   await decoder.init()
-  const { buffer, byteOffset, length } = decoder.decode(bytes, longestDecompressed)
+  const plain = decoder.decode(bytes, longestDecompressed)
   // The package answers every failure with no bytes.
-  if (length === 0) throw new MalformedError(`it is damaged, or decompresses to more than ${longestDecompressed} bytes`)
-  return Buffer.from(buffer, byteOffset, length)
+  if (plain.length === 0)
+    throw new MalformedError(`it is damaged, or decompresses to more than ${longestDecompressed} bytes`)
+  return plain
 }
 
 function byZlib(decompress: typeof zlib.gunzip, bytes: Buffer): Promise<Buffer> {
@@ -137,7 +157,7 @@ async function load<Name extends keyof Packages>(codec: string, name: Name): Pro
     loaded[name] = found
     return found
   } catch (cause) {
-    const message = `it is compressed with ${codec}, which takes the package '${name}'; run: npm install ${name}`
+    const message = `it is compressed with ${codec}, which takes the package '${name}'; run: npm install ${name}. In a bundle, give the client a function as decoders.${codec}`
     throw coordinationError('UNSUPPORTED', message, { wanted: name }, { cause })
   }
 }

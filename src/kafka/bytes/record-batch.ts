@@ -12,6 +12,7 @@ import { gunzipSync } from 'node:zlib'
 import type {
   DecodedBatch,
   DecodedRecord,
+  Decoders,
   EncodedBatch,
   FetchedBatch,
   FetchedRecord,
@@ -214,7 +215,7 @@ function encodedBatch(
   decompressed: Decompressed,
 ): EncodedBatch {
   const own = Buffer.from(bytes.subarray(at, end))
-  const decode = (): Promise<DecodedBatch> => decodeBatchRecords(own)
+  const decode = (decoders?: Decoders): Promise<DecodedBatch> => decodeBatchRecords(own, decoders)
   const hasHeader = own.length >= headerLength && own.readInt8(magicAt) === currentMagic
   if (!hasHeader || (own.readInt16BE(attributesAt) & controlBit) !== 0) {
     return { ...decodeBatch(bytes, view, at, end, decompressed), bytes: own.length, decode }
@@ -230,7 +231,7 @@ function encodedBatch(
   }
 }
 
-async function decodeBatchRecords(batch: Buffer): Promise<DecodedBatch> {
+async function decodeBatchRecords(batch: Buffer, decoders: Decoders | undefined): Promise<DecodedBatch> {
   const magic = batch.readInt8(magicAt)
   if (magic !== currentMagic) throw new MalformedError(`it has message format ${magic}; only format 2 is read`)
   if (batch.readUInt32BE(crcAt) !== crc32c(batch.subarray(checkedFrom)))
@@ -239,7 +240,11 @@ async function decodeBatchRecords(batch: Buffer): Promise<DecodedBatch> {
   if (count === 0) return { records: [].values(), bytes: 0 }
   const countEntries = entryCounter(batch.length)
   countEntries(count)
-  const decompressed = await decompress(batch.readInt16BE(attributesAt) & compressionMask, batch.subarray(headerLength))
+  const decompressed = await decompress(
+    batch.readInt16BE(attributesAt) & compressionMask,
+    batch.subarray(headerLength),
+    decoders,
+  )
   return { records: new RecordIterator(batch, decompressed, count, countEntries), bytes: decompressed.length }
 }
 

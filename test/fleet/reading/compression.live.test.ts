@@ -2,9 +2,12 @@
 import { setFlagsFromString } from 'node:v8'
 import { runInNewContext } from 'node:vm'
 import kafkajs from 'kafkajs'
-import { compress } from 'snappy'
+import { decompressFrame } from 'lz4-napi'
+import { compress, uncompress } from 'snappy'
 import { expect, test, vi } from 'vitest'
+import { ZSTDDecoder } from 'zstddec'
 import type { ConsumedMessage } from '../../../src/fleet/index.js'
+import { CoordinationClient } from '../../../src/index.js'
 import { describeWithKafka } from '../../brokers/suites.js'
 import { aborted } from '../../support/aborted.js'
 import { eventually } from '../../support/eventually.js'
@@ -35,6 +38,23 @@ describeWithKafka('a shard', { nodes: 1, transactionVersion: 2 }, (cluster) => {
     vi.doUnmock('snappy')
     await eventually(async () => (await stage.copied()).length > 5)
     expect(await stage.copied()).toEqual(numbers(6))
+  })
+
+  test.each(['snappy', 'lz4', 'zstd'] as const)('decompresses %s with the function that it is given', async (codec) => {
+    await using stage = await LiveStage.open(cluster().bootstrap, 1, [{ name: 'compression.type', value: codec }])
+    await stage.producer.send({ topic: stage.input, messages: numbers(300).map((value) => ({ value })) })
+    const zstd = new ZSTDDecoder()
+    await zstd.init()
+    const decoder = vi.fn(
+      { snappy: uncompress, lz4: decompressFrame, zstd: (bytes: Buffer) => zstd.decode(bytes, 1_000_000) }[codec],
+    )
+    const kafka = new kafkajs.Kafka({ brokers: [...cluster().bootstrap], logLevel: kafkajs.logLevel.NOTHING })
+    await using client = new CoordinationClient({ kafka, decoders: { [codec]: decoder } })
+    const values: string[] = []
+    for await (const { messages } of client.read(stage.input, { until: 'end' }))
+      values.push(...messages.map(({ value }) => String(value)))
+    expect(values).toEqual(numbers(300))
+    expect(decoder).toHaveBeenCalled()
   })
 
   test.concurrent.each(['uncompressed', 'gzip', 'snappy', 'lz4', 'zstd'])(
