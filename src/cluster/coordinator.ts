@@ -84,6 +84,10 @@ export class Coordinators {
     return this.#lastRefusal !== undefined && this.#lastRefusal.at >= instant ? this.#lastRefusal.error : undefined
   }
 
+  known(key: CoordinatorKey): Node | undefined {
+    return this.#known.get(nameOf(key))
+  }
+
   /** The coordinator of `key`: known, or looked up until the deadline. */
   async find(key: CoordinatorKey, attempted: Attempted, deadline: Deadline): Promise<Node> {
     const known = this.#known.get(nameOf(key))

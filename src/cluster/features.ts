@@ -3,26 +3,28 @@
  *
  * It must not cache: a cluster is upgraded while clients run.
  */
-import type { Runtime } from '../base/runtime.js'
 import { askAnyBroker } from './any-broker.js'
-import type { ClusterConnection } from './connection.js'
 import { type Deadline, requestDeadline } from './deadline.js'
+import type { ClusterAccess } from './metadata.js'
 import { retryRequest } from './retry.js'
+import { SharedRequests } from './shared-requests.js'
 
 /**
- * The cluster's finalized `transaction.version`; 0 if it has none (before Kafka 4.0). Retried until the deadline.
- *
- * @throws as `retryRequest`.
+ * Makes a function that asks for the cluster's finalized `transaction.version`: 0 if it has none (before Kafka 4.0).
+ * The function retries until the deadline, and throws as `retryRequest`.
  */
-export async function transactionVersionOf(
-  connection: ClusterConnection,
-  runtime: Runtime,
-  requestTimeoutMs: number,
-  deadline: Deadline,
-): Promise<number> {
-  const answer = await retryRequest(runtime, { operation: 'Describe', resource: 'the cluster' }, deadline, () => {
+export function transactionVersionAsker({
+  connection,
+  runtime,
+  requestTimeoutMs,
+}: Omit<ClusterAccess, 'metadata'>): (deadline: Deadline) => Promise<number> {
+  const requests = new SharedRequests(runtime, (_, deadline) => {
     const expiresAt = requestDeadline(runtime, requestTimeoutMs, deadline)
     return askAnyBroker(connection, runtime, { api: 'ApiVersions' }, { expiresAt })
   })
-  return answer.features.get('transaction.version') ?? 0
+  const attempted = { operation: 'Describe', resource: 'the cluster' }
+  return async (deadline) => {
+    const { features } = await retryRequest(runtime, attempted, deadline, () => requests.ask(deadline))
+    return features.get('transaction.version') ?? 0
+  }
 }

@@ -1,6 +1,6 @@
 /** What the cluster is set to: asked of another broker of the list where one does not answer, and not for ever. */
 import { describe, expect, test } from 'vitest'
-import { transactionVersionOf } from '../../src/cluster/features.js'
+import { transactionVersionAsker } from '../../src/cluster/features.js'
 import { lost, unreachable } from '../support/scripted-connection.js'
 import { requestTimeoutMs, watched, world } from './support.js'
 
@@ -19,14 +19,16 @@ describe("the cluster's transaction.version", () => {
     const { connection, runtime } = world()
     connection.next('ApiVersions', version(said))
     const deadline = { expiresAt: runtime.monotonicNow() + 1_000 }
-    expect(await transactionVersionOf(connection, runtime, requestTimeoutMs, deadline)).toBe(expected)
+    expect(await transactionVersionAsker({ connection, runtime, requestTimeoutMs })(deadline)).toBe(expected)
   })
 
   test('is asked for again where a broker of the list is away', async () => {
     const { connection, runtime } = world()
     connection.next('ApiVersions', unreachable, lost, version(2))
     const asked = watched(
-      transactionVersionOf(connection, runtime, requestTimeoutMs, { expiresAt: runtime.monotonicNow() + 10_000 }),
+      transactionVersionAsker({ connection, runtime, requestTimeoutMs })({
+        expiresAt: runtime.monotonicNow() + 10_000,
+      }),
     )
     await runtime.advance(2_000)
     expect(asked.now().value).toBe(2)
@@ -37,7 +39,7 @@ describe("the cluster's transaction.version", () => {
     const { connection, runtime } = world()
     connection.always('ApiVersions', unreachable)
     const asked = watched(
-      transactionVersionOf(connection, runtime, requestTimeoutMs, { expiresAt: runtime.monotonicNow() + 1_000 }),
+      transactionVersionAsker({ connection, runtime, requestTimeoutMs })({ expiresAt: runtime.monotonicNow() + 1_000 }),
     )
     await runtime.advance(1_001)
     expect(asked.now().error).toMatchObject({ code: 'TRANSPORT', cause: { kind: 'unreachable' } })

@@ -24,8 +24,9 @@ import { nextIncarnation } from '../context/role-memory.js'
 import type { ClientServices } from '../context/services.js'
 import type { CoordinationLog } from '../logs/coordination-log.js'
 import { registrationRecord, registrationTombstone } from '../logs/coordination-records.js'
+import { stuckError } from '../stuck-transaction.js'
 import type { WonTerm } from '../term/won-term.js'
-import { supersededError, wedgedAfterMs, wedgedError } from '../term-errors.js'
+import { supersededError } from '../term-errors.js'
 import { Challenge, type ChallengeOutcome, failedOrThrow, type Reading } from './challenge.js'
 
 /** The longest time that `acquire` or `close` waits for the tombstone of a registration. */
@@ -309,16 +310,16 @@ export class Campaign {
       this.#busyLookups = 0
       this.#warnedOfWedge = false
     }
-    const isWedged = now - this.#busySince > wedgedAfterMs
+    const error = stuckError(this.#services, this.#role, lookup, this.#busySince)
+    if (error !== undefined && onePass) throw error
+    const isWedged = error?.code === 'WEDGED'
     if (isWedged) {
-      const error = wedgedError(this.#role, lookup)
-      if (onePass) throw error
       // The campaign goes on, because a broker's return ends most wedges. The log gets one warning for each wedge.
       if (!this.#warnedOfWedge) this.#services.diagnostics.warn({ role: this.#role, err: error }, error.message)
       this.#warnedOfWedge = true
-      this.#health.failed(error)
       this.#say('wedged', error.message)
     }
+    if (error !== undefined) this.#health.failed(error)
     const delayMs = isWedged ? 1_000 : concurrentTransactionsDelayMs(this.#busyLookups++)
     await pause(runtime, delayMs, { expiresAt: Number.POSITIVE_INFINITY, signal: this.#signal })
   }

@@ -7,10 +7,12 @@ import type { Runtime } from '../../base/runtime.js'
 import type { Channel, ClusterConnection } from '../../cluster/connection.js'
 import { Coordinators } from '../../cluster/coordinator.js'
 import type { Deadline } from '../../cluster/deadline.js'
-import { transactionVersionOf } from '../../cluster/features.js'
+import { SharedLookups } from '../../cluster/describe-transactions.js'
+import { transactionVersionAsker } from '../../cluster/features.js'
 import { Metadata } from '../../cluster/metadata.js'
 import { Minting } from '../../cluster/mint.js'
 import { Follower, longPollMs } from '../../cluster/read/follower.js'
+import { SilentBrokers } from '../../cluster/silent-brokers.js'
 import { ensureTopic, type TopicSpec } from '../../cluster/topic.js'
 import type { TransactionDependencies } from '../../cluster/transaction.js'
 import { LazyTopic } from '../../table/lazy-topic.js'
@@ -34,6 +36,8 @@ export interface Services {
   readonly metadata: Metadata
   readonly coordinators: Coordinators
   readonly minting: Minting
+  readonly lookups: SharedLookups
+  readonly silentBrokers: SilentBrokers
   readonly transactions: TransactionDependencies
   readonly notes: NotesLog
   /** The log of the coordination topic, found, made and checked at first use. */
@@ -69,6 +73,7 @@ export function openServices(settings: Settings, cluster: ClusterConnection, dia
   })
   const metadata = new Metadata(connection, runtime)
   const coordinators = new Coordinators(connection, runtime, requestTimeoutMs)
+  const minting = new Minting({ connection, coordinators, runtime })
   const followers = new Set<Follower>()
   let isClosed = false
 
@@ -103,7 +108,9 @@ export function openServices(settings: Settings, cluster: ClusterConnection, dia
     failures,
     metadata,
     coordinators,
-    minting: new Minting({ connection, coordinators, runtime }),
+    minting,
+    lookups: new SharedLookups({ connection, coordinators, runtime }, minting),
+    silentBrokers: new SilentBrokers({ connection, metadata, runtime, requestTimeoutMs }),
     clockJumps: new ClockJumpDetector(runtime),
     health: new HealthRegistry(runtime, longPollMs + requestTimeoutMs),
     transactions: { connection, metadata, runtime, requestTimeoutMs, coordinators },
@@ -111,7 +118,7 @@ export function openServices(settings: Settings, cluster: ClusterConnection, dia
     notes: new NotesLog({ settings, metadata, diagnostics, follow }),
     log: ({ signal }) => log.create(signal),
     follow,
-    transactionVersion: (deadline) => transactionVersionOf(connection, runtime, requestTimeoutMs, deadline),
+    transactionVersion: transactionVersionAsker({ connection, runtime, requestTimeoutMs }),
     close() {
       isClosed = true
       for (const follower of followers) follower.close()

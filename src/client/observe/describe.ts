@@ -163,7 +163,7 @@ async function observeOnce(services: Services, role: Role, deadline: Deadline): 
     log.readToEnd(role, deadline),
     services.transactionVersion(deadline),
   ])
-  const lookup = await services.minting.describeTransaction(role, deadline)
+  const lookup = await services.lookups.lookUp(role, deadline)
   log.applyLookup(role, lookup)
   const state = log.stateOf(role)
   // Not `vacant` before it is certain that the role lies in no other partition.

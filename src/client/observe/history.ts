@@ -17,12 +17,12 @@ const maxTerms = 1_000
 
 /** The terms of the role that its partition still has records of, oldest first, the newest thousand. */
 export async function historyOf(services: Services, role: Role, deadline: Deadline): Promise<readonly PastTerm[]> {
-  const { minting, settings, transactions } = services
+  const { lookups, settings, transactions } = services
   try {
     const log = await services.log(deadline)
     await log.readToEnd(role, deadline)
     // The lookup names the role's producer id. Leases under an id that nobody has named do not count (I7).
-    log.applyLookup(role, await minting.describeTransaction(role, deadline))
+    log.applyLookup(role, await lookups.lookUp(role, deadline))
     const history = new TermHistory(role, log.stateOf(role)?.named ?? [], maxTerms)
     const { problem } = await scanPartition(
       transactions,

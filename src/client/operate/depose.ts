@@ -18,7 +18,7 @@ import type { FencingToken } from '../../format/token.js'
 import type { Services } from '../context/services.js'
 import type { CoordinationLog } from '../logs/coordination-log.js'
 import { observeRole } from '../observe/describe.js'
-import { wedgedAfterMs, wedgedError } from '../term-errors.js'
+import { stuckError } from '../stuck-transaction.js'
 import { replicationTimeoutMs } from '../timeouts.js'
 import { vacate } from '../vacate.js'
 
@@ -66,11 +66,11 @@ export async function mintUntilAnswered(
       busySince = undefined
       delayMs = backoffMs(runtime, failures++)
     } else {
-      const now = runtime.monotonicNow()
-      busySince ??= now
-      if (now - busySince > wedgedAfterMs) throw wedgedError(role, lookup)
+      busySince ??= runtime.monotonicNow()
+      const stuck = stuckError(services, role, lookup, busySince)
+      if (stuck?.code === 'WEDGED') throw stuck
       if (isPast(runtime, deadline)) {
-        throw new LookupFailure(`The last transaction of '${role}' is being finished`, undefined)
+        throw stuck ?? new LookupFailure(`The last transaction of '${role}' is being finished`, undefined)
       }
       delayMs = concurrentTransactionsDelayMs(busy++)
     }

@@ -5,6 +5,7 @@
  * the high watermark of a Fetch, which may go back after a leader move (I12). Offsets, and so terms, are comparable only while the topic
  * stays the same: the follower stops when the topic was made again, gained partitions or lost records.
  */
+
 import { type CoordinationError, coordinationError } from '../../base/errors.js'
 import { type Instant, instantOf, longestSince, sleep } from '../../base/runtime.js'
 import { type ApiResponse, type Channel, type Node, RequestFailure } from '../connection.js'
@@ -13,6 +14,7 @@ import { dispositionOf, refusalError } from '../error-table.js'
 import { checkRetriable, OperatingFailure } from '../failures.js'
 import type { ClusterAccess, PartitionLeader } from '../metadata.js'
 import { backoffMs } from '../retry.js'
+import { SharedRequests } from '../shared-requests.js'
 import { listOffset, readingOf } from './at-leader.js'
 import { type OpenBatch, type OpenTransactions, oldestOpenOffset, type SettledRecord, settleBatch } from './markers.js'
 import { type TopicChange, TopicIdentityCheck, type TopicIdentityOptions } from './topic-identity.js'
@@ -74,7 +76,16 @@ interface Followed {
   lastError: string | undefined
   attempts: number
   assigning: boolean
-  waiters: EndWaiter[]
+  readonly waiters: Set<EndWaiter>
+  readonly ends: SharedRequests<AskedEnd>
+}
+
+interface AskedEnd {
+  /** Undefined after a failure. */
+  readonly end: bigint | undefined
+  readonly askedAt: number
+  /** The position at that instant. */
+  readonly readBefore: bigint | undefined
 }
 
 interface Target {
@@ -155,7 +166,8 @@ export class Follower {
       lastError: undefined,
       attempts: 0,
       assigning: false,
-      waiters: [],
+      waiters: new Set(),
+      ends: new SharedRequests(this.#options.runtime, (_, deadline) => this.#askEnd(followed, deadline)),
     }
     this.#followed.set(partition, followed)
     reader.started()
@@ -198,11 +210,9 @@ export class Follower {
     for (let attempt = 0; ; attempt++) {
       deadline.signal?.throwIfAborted()
       this.#closed.signal.throwIfAborted()
-      const askedAt = runtime.monotonicNow()
-      const readBefore = followed.position
-      // The records that the log has by now arrive while its end is asked for.
-      this.#endRest(followed)
-      const end = await this.#offsetOf(followed, 'latest', deadline)
+      const { end, askedAt, readBefore } = await followed.ends.ask(deadline).catch((error: unknown) => {
+        throw error instanceof OperatingFailure ? this.#unreached(followed, undefined) : error
+      })
       // An end below what was read comes from a log that was cut back, or from a broker that no longer leads the partition.
       if (end !== undefined && (readBefore === undefined || end >= readBefore)) {
         this.#closed.signal.throwIfAborted()
@@ -341,6 +351,14 @@ export class Follower {
     }
   }
 
+  async #askEnd(followed: Followed, deadline: Deadline): Promise<AskedEnd> {
+    const askedAt = this.#options.runtime.monotonicNow()
+    const readBefore = followed.position
+    // The records that the log has by now arrive while its end is asked for.
+    this.#endRest(followed)
+    return { end: await this.#offsetOf(followed, 'latest', deadline), askedAt, readBefore }
+  }
+
   /** Asks the leader for an offset once. Undefined after a failure; the next call looks the leader up again. */
   async #offsetOf(followed: Followed, at: 'earliest' | 'latest', deadline: Deadline): Promise<bigint | undefined> {
     try {
@@ -371,12 +389,12 @@ export class Follower {
     if (end !== undefined && hasReached(followed, end.end, producerId)) return end
     const wait = waitWithin<EndReached>(this.#options.runtime, deadline, () => this.#unreached(followed, end))
     const waiter: EndWaiter = { end, producerId, wait }
-    followed.waiters.push(waiter)
+    followed.waiters.add(waiter)
     this.#endRest(followed)
     try {
       return await wait.ended
     } finally {
-      followed.waiters = followed.waiters.filter((other) => other !== waiter)
+      followed.waiters.delete(waiter)
     }
   }
 
@@ -434,7 +452,7 @@ export class Follower {
     const isAwaited = [...this.#followed.values()].some(
       ({ leader, reader, reading, waiters }) =>
         leader?.node.id === poll.node.id &&
-        (reading !== undefined || waiters.length > 0 || reader.isPatient?.() !== true),
+        (reading !== undefined || waiters.size > 0 || reader.isPatient?.() !== true),
     )
     if (isAwaited || this.#closed.signal.aborted) return
     await new Promise<void>((resolve) => {

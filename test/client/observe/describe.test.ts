@@ -63,8 +63,8 @@ async function observing(
     runtime,
     log: async () => log,
     transactionVersion: async () => 2,
-    minting: {
-      describeTransaction: async () => ({
+    lookups: {
+      lookUp: async () => ({
         found: true,
         state: now().lookup,
         producerId: 7n,

@@ -1,0 +1,61 @@
+/** Questions that are asked at the same time share requests, and still get answers that are newer than their call. */
+import { expect, onTestFinished, test } from 'vitest'
+import { CoordinationClient } from '../../../src/index.js'
+import { ManualClock, MemoryCluster } from '../../../src/testing/index.js'
+
+function world() {
+  const clock = new ManualClock()
+  const cluster = new MemoryCluster({ runtime: clock, brokers: 3 })
+  const connect = (memberId: string) => {
+    const client = new CoordinationClient({ kafka: cluster, runtime: clock, memberId })
+    onTestFinished(() => clock.settle(client.close()))
+    return client
+  }
+  return { clock, cluster, connect }
+}
+
+test.each([
+  [{}, 2_000],
+  [{ notes: true }, 4_000],
+])('5,000 calls of describe with %j, 500 at a time, take fewer than %i requests', async (options, requests) => {
+  const { clock, cluster, connect } = world()
+  const client = connect('observer')
+  await clock.settle(client.prepareTopic({ notes: true }))
+  await clock.settle(client.roles())
+  const { treated } = cluster.rule({ times: Number.POSITIVE_INFINITY }, { do: 'delayAnswer', ms: 1 })
+  let asked = 0
+  const caller = async () => {
+    while (asked < 5_000) await client.describe(`role-${asked++}`, options)
+  }
+  await clock.settle(Promise.all(Array.from({ length: 500 }, caller)))
+  expect(treated.length).toBeLessThan(requests)
+})
+
+test('a call does not take the answer of a request that was sent before it', async () => {
+  const { clock, cluster, connect } = world()
+  const [observer, leader] = [connect('observer'), connect('leader')]
+  await clock.settle(observer.describe('orders'))
+  const slow = cluster.rule({ api: 'ListOffsets', times: 2 }, { do: 'delayAnswer', ms: 2_000 })
+  const early = Promise.all([1, 2, 3].map(() => observer.describe('orders')))
+  await clock.settle(slow.hit())
+  slow.remove()
+  await clock.settle(leader.acquire('orders'))
+  expect(await clock.settle(observer.describe('orders'))).toMatchObject({ holder: 'leader' })
+  await clock.settle(early)
+})
+
+test('a caller that gives up takes no answer from those who share its request', async () => {
+  const { clock, cluster, connect } = world()
+  const client = connect('observer')
+  await clock.settle(client.roles())
+  cluster.rule({ times: Number.POSITIVE_INFINITY }, { do: 'delayAnswer', ms: 50 })
+  const calls = Array.from({ length: 40 }, (_, index) =>
+    client.describe('orders', index % 2 === 0 ? { timeoutMs: 1 + 2 * index } : {}).then(
+      ({ state }) => state,
+      ({ code }) => code,
+    ),
+  )
+  expect(await clock.settle(Promise.all(calls))).toEqual(
+    calls.map((_, index) => (index % 2 === 0 ? 'TRANSPORT' : 'vacant')),
+  )
+})
