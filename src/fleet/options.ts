@@ -135,10 +135,22 @@ export function askOptionsIn(
   return { signal: options.signal, timeoutMs: options.timeoutMs }
 }
 
+function remedyFor(address: string): string {
+  const [, scheme, host = ''] = /^(?:([a-z][a-z\d+.-]*):\/\/)?(?:.*@)?([^/]*)/i.exec(address) ?? []
+  if (scheme !== undefined && !/^https?$/i.test(scheme)) {
+    return `; write ${/^(ws|grpc)s$/i.test(scheme) ? 'https' : 'http'}:// for ${scheme}://, because members call each other over HTTP`
+  }
+  if (host.includes('%') && host.includes('::'))
+    return '; a URL cannot hold the zone of an IPv6 address, so take one without %'
+  if (!host.startsWith('[') && /:.*:/.test(host))
+    return '; put an IPv6 address in brackets, as in http://[fd00::7]:3000'
+  return scheme === undefined ? '; begin it with http:// or https://' : ''
+}
+
 function checkAddress(address: unknown): void {
   const wanted = 'the address at which other processes reach this one, such as http://10.0.0.7:3000'
   const origin = typeof address === 'string' ? originOf(address) : undefined
-  if (origin === undefined) throw badValueError('address', address, wanted)
+  if (origin === undefined) throw badValueError('address', address, wanted + remedyFor(String(address)))
   const { hostname, href, username, password } = new URL(String(address))
   if (wildcards.has(hostname)) throw badValueError('address', address, `${wanted}; nobody can call a wildcard`)
   if (hostname === 'undefined') throw badValueError('address', address, `${wanted}; the host's variable is not set`)

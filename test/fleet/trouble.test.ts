@@ -30,6 +30,20 @@ describe('an option that cannot be used is refused before any request, and named
     },
   )
 
+  test.each([
+    ['http://fd00::7:3000', 'in brackets'],
+    ['https://2001:db8:0:0:0:0:0:7', 'in brackets'],
+    ['fd00::7', 'in brackets'],
+    ['http://::ffff:10.0.0.7:3000', 'in brackets'],
+    ['http://[fe80::7%eth0]:3000', 'without %'],
+    ['ws://10.0.0.7:3000', 'write http:// for ws://'],
+    ['wss://10.0.0.7:3000', 'write https:// for wss://'],
+    ['10.0.0.7:3000', 'begin it with http://'],
+    ['[fd00::7]:3000', 'begin it with http://'],
+  ])('the address %j, with a remedy', (address, remedy) => {
+    expect(make({ address })).toThrow(remedy)
+  })
+
   test('names that are too long together', async () => {
     const name = 'f'.repeat(200)
     expect(make({ name }, 'm'.repeat(49))).toThrow(/member id .* 48 bytes .* 249 together/)
