@@ -3,6 +3,7 @@ import { badValueError } from '../../base/config-errors.js'
 import { type CoordinationError, coordinationError } from '../../base/errors.js'
 import { linkedSignal } from '../../base/linked-signal.js'
 import type { EntityName } from '../../format/fleet/names.js'
+import { WatchingDispatcher } from './dispatcher.js'
 import type { Hop, Router } from './router.js'
 import { noTrail, routeField, unreachableField } from './trail.js'
 
@@ -35,8 +36,10 @@ async function send(entity: EntityName, hop: Hop, path: string, init: RequestIni
   headers.set(routeField, hop.route)
   if (hop.unreachable !== '') headers.set(unreachableField, hop.unreachable)
   const { signal, unlink } = linkedSignal([init.signal ?? undefined, hop.silence])
+  const dispatcher = new WatchingDispatcher(init.dispatcher)
   try {
-    const answer = await fetch(origin + path, { ...init, headers, redirect, signal })
+    const request = Object.assign({ ...init, headers, redirect, signal }, { dispatcher })
+    const answer = dispatcher.restored(await fetch(origin + path, request))
     if (answer.body === null) unlink()
     else bodies.register(answer.body, unlink)
     return answer
@@ -45,9 +48,12 @@ async function send(entity: EntityName, hop: Hop, path: string, init: RequestIni
     init.signal?.throwIfAborted()
     const cause = error === hop.silence?.reason ? error : networkFailureIn(error)
     if (!(cause instanceof Error)) throw error
-    // Only a failure to connect proves that the owner never saw the request. With `redirect: 'follow'` even that is no
-    // proof: the owner may have handled the request and redirected it to a host that cannot be reached.
-    if (!isConnectFailure(cause) || redirect === 'follow') {
+    // Where `fetch` ignores the dispatcher, only a failure to connect proves that the owner never saw the request. With
+    // `redirect: 'follow'` even that is no proof: the owner may have redirected it to a host that cannot be reached.
+    const { progress } = dispatcher
+    const isUnsent =
+      progress === 'unused' ? isConnectFailure(cause) && redirect !== 'follow' : progress === 'connecting'
+    if (!isUnsent) {
       const message = `The request for '${entity}' to ${origin} broke off: ${cause.message}. Its outcome is unknown, so it was not sent again`
       throw coordinationError('TRANSPORT', message, { retriable: false }, { cause })
     }
@@ -59,15 +65,19 @@ async function send(entity: EntityName, hop: Hop, path: string, init: RequestIni
   }
 }
 
+const badArguments = new Set(['InvalidArgumentError', 'NotSupportedError', 'RequestContentLengthMismatchError'])
+
 /** Returns the network error behind a rejection of `fetch`, or undefined if `fetch` rejected for a bad argument. */
 function networkFailureIn(error: unknown): Error | undefined {
   const cause = error instanceof Error ? error.cause : undefined
   if (!(cause instanceof Error)) return undefined
-  return ['InvalidArgumentError', 'NotSupportedError'].includes(cause.name) ? undefined : cause
+  return badArguments.has(cause.name) ? undefined : cause
 }
 
 function isConnectFailure(error: NodeJS.ErrnoException): boolean {
   if (error instanceof AggregateError) return error.errors.every(isConnectFailure)
+  // `fetch` refuses the ports of some other protocols, such as 6000, without connecting.
+  if (error.message === 'bad port') return true
   return error.syscall === 'connect' || error.syscall === 'getaddrinfo' || error.code === 'UND_ERR_CONNECT_TIMEOUT'
 }
 

@@ -2,7 +2,7 @@
 import { getEventListeners } from 'node:events'
 import { setFlagsFromString } from 'node:v8'
 import { runInNewContext } from 'node:vm'
-import { expect, test, vi } from 'vitest'
+import { expect, onTestFinished, test, vi } from 'vitest'
 import { clock, stageEachTest } from '../memory-stage.js'
 import { driven, gateway, leaseMs, member, nextRequest, ownerAndOther, stopListening, tenants } from './http-stage.js'
 
@@ -36,10 +36,45 @@ test('does not repeat a request that broke off', async () => {
   expect(owner.seen).toHaveLength(1)
 })
 
+test.each([{ method: 'POST', body: 'x' }, { method: 'POST' }, { method: 'GET' }])(
+  'sends %j once if the answer is 421',
+  async (init) => {
+    const { owner, fleet } = await stage()
+    owner.serve = (_, response) => response.writeHead(421, { 'set-cookie': ['a=1', 'b=2'] }).end('not here')
+    const answer = await driven(fleet.fetch('acme', '/acme', init))
+    expect(answer).toMatchObject({ status: 421, statusText: 'Misdirected Request', url: `${owner.address}/acme` })
+    expect([answer.clone().status, answer.headers.getSetCookie()]).toEqual([421, ['a=1', 'b=2']])
+    expect([await answer.text(), owner.seen.length]).toEqual(['not here', 1])
+  },
+)
+
+test("outlasts the global fetch's time limits, and keeps those of a given dispatcher", async () => {
+  const { owner, fleet } = await stage()
+  await driven(fleet.fetch('acme', '/acme'))
+  const keys = [2, 1].map((generation) => Symbol.for(`undici.globalDispatcher.${generation}`))
+  const key = keys.find((candidate) => candidate in globalThis) ?? ''
+  const usual = Reflect.get(globalThis, key)
+  // One millisecond stands for the default of 300 s.
+  const dispatcher = new usual.constructor({ headersTimeout: 1, bodyTimeout: 1 })
+  for (const name of keys.filter((candidate) => Reflect.get(globalThis, candidate) === usual)) {
+    Reflect.set(globalThis, name, dispatcher)
+    onTestFinished(() => void Reflect.set(globalThis, name, usual))
+  }
+  const slow = fleet.fetch('acme', '/acme')
+  const { response } = await driven(nextRequest(owner))
+  await expect(driven(fleet.fetch('acme', '/acme', { dispatcher }))).rejects.toThrow('Headers Timeout')
+  response.write('la')
+  const body = (await slow).text()
+  await expect(driven(fetch(`${owner.address}/acme`))).rejects.toMatchObject({ cause: { name: 'HeadersTimeoutError' } })
+  response.end('te')
+  expect(await body).toBe('late')
+})
+
 test('fails as retriable while the owner takes no connection, and gives vacant entities to others', async () => {
   const { owner, fleet } = await stage()
   stopListening(owner.server)
   await expect(driven(fleet.fetch('acme', '/acme'))).rejects.toMatchObject(notSent)
+  await expect(driven(fleet.fetch('acme', '/acme', { redirect: 'follow' }))).rejects.toMatchObject(notSent)
   const stream = { method: 'POST', body: new Blob(['x']).stream(), duplex: 'half' } as const
   await expect(driven(fleet.fetch('acme', '/acme', stream))).rejects.toThrow('a stream is not sent twice')
   const bodies = tenants.map(async (name) =>
