@@ -28,14 +28,14 @@ import {
 } from './options.js'
 import { type FleetHealth, Participation } from './participation.js'
 import { fetchFromOwner } from './routing/fetch.js'
-import { type Forwarder, type ForwardOptions, forward } from './routing/forward.js'
+import { type Forwarder, forward } from './routing/forward.js'
+import type { ForwardOptions } from './routing/forward-options.js'
 import { Router } from './routing/router.js'
 import type { Shard } from './shards/shard.js'
 import { defineSet } from './shards/shard-set.js'
 
 const signalAlone = new Set(['signal'])
 const openOptions = new Set(['signal', 'exclusive'])
-const forwardOptions = new Set(['redirect'])
 
 /** Entities spread over many processes. Each has one owner at a time; the broker refuses a former owner's writes. */
 export class Fleet<State = undefined> implements AsyncDisposable {
@@ -57,6 +57,8 @@ export class Fleet<State = undefined> implements AsyncDisposable {
     this.#forwarder = {
       fleet,
       router: new Router(this.#client, this.#source, placement),
+      leaseMs: this.#client.services.settings.policy.leaseMs,
+      warnOfDroppedChanges: (message) => this.#client.services.diagnostics.alert({ fleet }, message),
       hold: (entity) => this.#participation.hold(entity),
     }
   }
@@ -69,6 +71,7 @@ export class Fleet<State = undefined> implements AsyncDisposable {
    */
   async join(options: { readonly signal?: AbortSignal | undefined } = {}): Promise<void> {
     checkOptions('join', options, signalAlone)
+    this.#forwarder.warnOfDroppedChanges = undefined
     await this.#participation.join(options.signal)
   }
 
@@ -96,7 +99,6 @@ export class Fleet<State = undefined> implements AsyncDisposable {
     response: ServerResponse,
     options: ForwardOptions = {},
   ): Promise<boolean> {
-    checkOptions('forward', options, forwardOptions)
     return await forward(this.#forwarder, entity, { request, response }, options)
   }
 

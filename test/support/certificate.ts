@@ -6,10 +6,10 @@ export interface Certificate {
   readonly cert: string
 }
 
-/** A certificate that signed itself, for 127.0.0.1 alone. */
-export function selfSignedCertificate(name: string): Certificate {
+/** A certificate that signed itself, by default for 127.0.0.1 alone. */
+export function selfSignedCertificate(name: string, altName = 'IP:127.0.0.1'): Certificate {
   const request = ['req', '-x509', '-newkey', 'rsa:2048', '-nodes', '-days', '2', '-keyout', '-', '-out', '-']
-  const made = execFileSync('openssl', [...request, '-subj', `/CN=${name}`, '-addext', 'subjectAltName=IP:127.0.0.1'], {
+  const made = execFileSync('openssl', [...request, '-subj', `/CN=${name}`, '-addext', `subjectAltName=${altName}`], {
     encoding: 'utf8',
     stdio: ['ignore', 'pipe', 'pipe'],
   })

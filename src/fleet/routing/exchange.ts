@@ -28,7 +28,8 @@ export function whenOver({ request, response }: Exchange, callback: () => void):
 
 const closings = new WeakMap<Socket, AbortSignal>()
 
-function closingOf(socket: Socket): AbortSignal {
+/** Aborts when the socket closes, with one listener however many requests wait. The socket must still be open. */
+export function closingOf(socket: Socket): AbortSignal {
   const known = closings.get(socket)
   if (known !== undefined) return known
   const closing = new AbortController()

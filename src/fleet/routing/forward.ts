@@ -2,20 +2,20 @@
 import { badValueError } from '../../base/config-errors.js'
 import { coordinationError, isCoordinationError } from '../../base/errors.js'
 import { type EntityName, type FleetName, parseEntityName } from '../../format/fleet/names.js'
+import { extendKeepAlive } from './connections.js'
 import { type Exchange, isOver, reply, sentUrl, whenOver } from './exchange.js'
-import { hasBody } from './headers.js'
+import { type ForwardOptions, forwardSettingsOf } from './forward-options.js'
+import { changedHeaders, hasBody } from './headers.js'
 import { relay } from './relay.js'
 import type { Hop, Router } from './router.js'
 import { routeField, trailOf, withRoute } from './trail.js'
 
-export interface ForwardOptions {
-  /** Redirect (307) to the owner instead of proxying. Use it only if clients can reach every member. Default false. */
-  readonly redirect?: boolean | undefined
-}
-
 export interface Forwarder {
   readonly fleet: FleetName
   readonly router: Router
+  readonly leaseMs: number
+  /** Set until the warning was given, or `join` was called: a member's middleware runs on the owner too. */
+  warnOfDroppedChanges: ((message: string) => void) | undefined
   /** Opens the entity, claiming it if unowned, and keeps it here until `close`. Undefined if not a fleet member. */
   hold(entity: EntityName): Promise<{ close(): Promise<void> } | undefined>
 }
@@ -40,13 +40,15 @@ export async function forward(
   forwarder: Forwarder,
   name: string,
   exchange: Exchange,
-  { redirect = false }: ForwardOptions,
+  options: ForwardOptions,
 ): Promise<boolean> {
+  const { redirect, given } = forwardSettingsOf(options)
   checkCall(name, exchange)
   const entity = entityOrRefusal(forwarder.fleet, name, exchange)
   if (entity === undefined) return true
   const url = sentUrl(exchange.request)
   const { headers } = exchange.request
+  if (headers[routeField] !== undefined) extendKeepAlive(exchange, forwarder.leaseMs)
   // A request with the route header was passed on by another process. It is proxied even with `redirect`, because the
   // redirect would go back to the original client, which may be unable to reach the members directly.
   const mayRedirect = redirect && url.startsWith('/') && headers[routeField] === undefined
@@ -55,7 +57,8 @@ export async function forward(
       here: () => letIn(forwarder, entity, exchange),
       there: async (hop) => {
         if (mayRedirect) redirectTo(hop, url, exchange)
-        return isOver(exchange) || (await relay(exchange, hop)) ? 'answered' : undefined
+        else if (given === undefined) checkForChanges(forwarder, exchange)
+        return isOver(exchange) || (await relay(exchange, hop, given)) ? 'answered' : undefined
       },
     })
     if (delivery.kind === 'delivered') return delivery.result === 'answered'
@@ -81,6 +84,18 @@ async function letIn(forwarder: Forwarder, entity: EntityName, exchange: Exchang
     if (isCoordinationError(error) && passingCodes.has(error.code)) return undefined
     throw error
   }
+}
+
+function checkForChanges(forwarder: Forwarder, { request }: Exchange): void {
+  const warn = forwarder.warnOfDroppedChanges
+  if (warn === undefined) return
+  const names = changedHeaders(request)
+  if (names.length === 0) return
+  forwarder.warnOfDroppedChanges = undefined
+  const remedy = 'To send the changes, give forward the option { headers: request.headers }'
+  warn(
+    `Middleware has changed ${names.join(', ')} in request.headers, but the owner gets what the caller sent. ${remedy}`,
+  )
 }
 
 function redirectTo(hop: Hop, url: string, exchange: Exchange): void {

@@ -1,62 +1,104 @@
 /** Copies the headers of a forwarded request and its response, except hop-by-hop ones (RFC 9110, section 7.6.1). */
-import type { IncomingMessage } from 'node:http'
+import type { IncomingMessage, OutgoingHttpHeaders } from 'node:http'
 import type { Hop } from './router.js'
 import { routeField, unreachableField } from './trail.js'
 
-const hopByHop = ['connection', 'keep-alive', 'proxy-connection', 'te', 'trailer', 'upgrade']
-// Request headers that are not copied to the owner. Node has already answered `expect` with 100 Continue, and
-// `requestHeaders` writes new values for the last three.
-const notInRequests = new Set([...hopByHop, 'expect', 'x-forwarded-for', routeField, unreachableField])
-const notInAnswers = new Set([...hopByHop, 'transfer-encoding'])
-// A proxy normally drops every header that the `Connection` header names, but these two are always kept. Without
-// `transfer-encoding`, the owner would not know that a body follows, and would parse the body as a further request.
-const essential = new Set(['host', 'transfer-encoding'])
+/** Headers by their name in lower case, each with the spelling of its first line. */
+export type Fields = Map<string, { readonly name: string; readonly values: string[] }>
 
-export function hasBody({ headers }: IncomingMessage): boolean {
-  return headers['transfer-encoding'] !== undefined || Number(headers['content-length'] ?? 0) > 0
+const hopByHop = ['connection', 'keep-alive', 'proxy-connection', 'te', 'upgrade']
+// These describe the body's bytes, which pass unchanged, so neither middleware nor the `Connection` header may alter
+// them. Without them the owner would parse the body as a further request. `content-length` goes last: once Node has
+// seen it, Node turns a `Content-Disposition` into Latin-1 bytes and reads those as UTF-8, which corrupts file names.
+const framing = ['trailer', 'transfer-encoding', 'content-length']
+const notCopied = [...hopByHop, ...framing]
+// `relay` sets `expect`, and `requestHeaders` writes the last three anew.
+const notInRequests = [...notCopied, 'proxy-authorization', 'expect', 'x-forwarded-for', routeField, unreachableField]
+
+export function hasBody(request: IncomingMessage): boolean {
+  const sent = fieldsOf(request.rawHeaders)
+  return sent.has('transfer-encoding') || Number(sent.get('content-length')?.values[0] ?? 0) > 0
 }
 
-/** The headers to forward, as a flat list of names and values like `rawHeaders`. */
-export function requestHeaders(request: IncomingMessage, { url, route, unreachable }: Hop): string[] {
-  const { headers, method, socket } = request
-  const list = [routeField, route]
-  forEachEndToEnd(request, notInRequests, (name, value) => list.push(name, value))
-  if (unreachable !== '') list.push(unreachableField, unreachable)
-  if (headers.host === undefined) list.push('host', url.host)
-  // Given no length, Node sends a POST or PUT without a body as an empty chunked body. Some servers then reject the
-  // request for lacking a content type. A length of 0 prevents the chunking.
-  const isUnframed = !hasBody(request) && headers['content-length'] === undefined
-  if (isUnframed && method !== 'GET' && method !== 'HEAD') list.push('content-length', '0')
-  const earlier = headers['x-forwarded-for']
-  const caller = socket.remoteAddress ?? 'unknown'
-  list.push('x-forwarded-for', earlier === undefined ? caller : `${earlier}, ${caller}`)
-  return list
+/** The headers for the owner: `given` if there are any, or else those that the caller sent. */
+export function requestHeaders(request: IncomingMessage, given: Fields | undefined, hop: Hop): OutgoingHttpHeaders {
+  const sent = fieldsOf(request.rawHeaders)
+  // The caller's `Connection` header does not apply to `given`, or a caller could remove what a gateway has added.
+  const fields = without(given ?? sent, given === undefined ? [...notInRequests, ...listedIn(sent)] : notInRequests)
+  const set = (name: string, ...values: string[]): void => void fields.set(name, { name, values })
+  const { name = 'host', values: [host = hop.url.host] = [] } = (given ?? sent).get('host') ?? {}
+  fields.set('host', { name, values: [host] })
+  const proxies = given === undefined ? request.headers['x-forwarded-for'] : given.get('x-forwarded-for')?.values
+  set('x-forwarded-for', [proxies ?? [], request.socket.remoteAddress ?? 'unknown'].flat().join(', '))
+  set('via', [...(fields.get('via')?.values ?? []), `${request.httpVersion} mandate`].join(', '))
+  set(routeField, hop.route)
+  if (hop.unreachable !== '') set(unreachableField, hop.unreachable)
+  copy(sent, fields, sent.has('transfer-encoding') ? framing : ['content-length'])
+  return objectOf(fields)
 }
 
-/** The owner's response headers, as an object: `writeHead` then overwrites same-named ones set by local middleware. */
-export function answerHeaders(answer: IncomingMessage): Record<string, string | string[]> {
-  const headers: Record<string, string | string[]> = Object.create(null)
-  forEachEndToEnd(answer, notInAnswers, (name, value) => {
-    const key = name.toLowerCase()
-    const earlier = headers[key]
-    headers[key] = earlier === undefined ? value : [earlier, value].flat()
-  })
-  return headers
+/** The owner's response headers. Node refuses `Trailer` in a response that is not chunked. */
+export function answerHeaders(answer: IncomingMessage, isChunked: boolean): OutgoingHttpHeaders {
+  const sent = fieldsOf(answer.rawHeaders)
+  const fields = without(sent, [...notCopied, ...listedIn(sent)])
+  copy(sent, fields, isChunked ? ['trailer', 'content-length'] : ['content-length'])
+  return objectOf(fields)
 }
 
-function forEachEndToEnd(
-  { rawHeaders, headers }: IncomingMessage,
-  leftOut: ReadonlySet<string>,
-  take: (name: string, value: string) => void,
-): void {
-  const listed = new Set(headers.connection?.split(',').map((name) => name.trim().toLowerCase()))
-  for (let index = 0; index < rawHeaders.length; index += 2) {
-    const name = rawHeaders[index] ?? ''
-    const key = name.toLowerCase()
-    if (key === 'content-length') continue
-    if (!leftOut.has(key) && (!listed.has(key) || essential.has(key))) take(name, rawHeaders[index + 1] ?? '')
+/** The names that middleware has set, changed or deleted in `request.headers`, and that the owner gets unchanged. */
+export function changedHeaders({ headers, rawHeaders }: IncomingMessage): string[] {
+  const sent = fieldsOf(rawHeaders)
+  const isChanged = (key: string): boolean => {
+    const now = Object.hasOwn(headers, key) ? headers[key] : undefined
+    const values = sent.get(key)?.values
+    if (now === undefined || values === undefined) return now !== values
+    // Depending on the name, Node keeps the first of repeated lines, joins them, or makes a list.
+    return ![values[0], values.join(', '), values.join('; ')].includes([now].flat().join(', '))
   }
-  // `content-length` goes last. Once Node has seen it, Node turns a `Content-Disposition` value into Latin-1 bytes and
-  // reads those back as UTF-8, which corrupts file names that are not ASCII.
-  if (headers['content-length'] !== undefined) take('content-length', headers['content-length'])
+  // Node cannot put `__proto__` into `request.headers`.
+  const keys = new Set([...sent.keys(), ...Object.keys(headers)])
+  return [...keys].filter((key) => key !== '__proto__' && !notInRequests.includes(key) && isChanged(key))
+}
+
+/** Names and values from a flat list such as `rawHeaders`. */
+export function pairsOf(raw: readonly string[]): [string, string][] {
+  return Array.from({ length: raw.length / 2 }, (_, index) => [raw[2 * index] ?? '', raw[2 * index + 1] ?? ''])
+}
+
+function fieldsOf(raw: readonly string[]): Fields {
+  const fields: Fields = new Map()
+  for (const [name, value] of pairsOf(raw)) {
+    const key = name.toLowerCase()
+    const field = fields.get(key)
+    if (field === undefined) fields.set(key, { name, values: [value] })
+    else field.values.push(value)
+  }
+  return fields
+}
+
+function listedIn(fields: Fields): string[] {
+  return fields.get('connection')?.values.flatMap((value) => value.toLowerCase().split(/\s*,\s*/)) ?? []
+}
+
+function without(fields: Fields, keys: readonly string[]): Fields {
+  const rest = new Map(fields)
+  for (const key of keys) rest.delete(key)
+  return rest
+}
+
+function copy(from: Fields, to: Fields, keys: readonly string[]): void {
+  for (const key of keys) {
+    const field = from.get(key)
+    if (field !== undefined) to.set(key, field)
+  }
+}
+
+// Node also takes a flat list, but instrumentation such as OpenTelemetry's copies the headers with `Object.assign`.
+// That turns a list into headers named 0, 1, 2, and loses `__proto__` unless it is spelled otherwise.
+function objectOf(fields: Fields): OutgoingHttpHeaders {
+  const headers: OutgoingHttpHeaders = {}
+  for (const { name, values } of fields.values()) {
+    headers[name === '__proto__' ? '__Proto__' : name] = values.length === 1 ? values[0] : [...values]
+  }
+  return headers
 }

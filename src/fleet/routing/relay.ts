@@ -4,50 +4,35 @@
  * The body is neither read nor sent before the connection is established. So if connecting fails, the request can still
  * go to another member. Any later failure is final, because the member may have begun to handle the request.
  */
-import type { ClientRequest, IncomingMessage, OutgoingMessage } from 'node:http'
-import http from 'node:http'
-import https from 'node:https'
+import type { ClientRequest, IncomingMessage, OutgoingMessage, ServerResponse } from 'node:http'
 import { whenAborted } from '../../base/linked-signal.js'
-import { type Exchange, isOver, reply, sentUrl, whenOver } from './exchange.js'
-import { answerHeaders, hasBody, requestHeaders } from './headers.js'
+import { writeAnswerHead } from './answer-head.js'
+import { requestTo } from './connections.js'
+import { closingOf, type Exchange, isOver, reply, sentUrl, whenOver } from './exchange.js'
+import { type Fields, hasBody, pairsOf, requestHeaders } from './headers.js'
 import type { Hop } from './router.js'
 
-// `timeout` limits how long connecting may take, and how long a pooled connection may stay idle. Node's servers close
-// an idle connection after 5 s. A request sent at that moment would fail with an unknown outcome and could not be
-// retried, so this side closes first. Idle pooled sockets do not keep the process alive.
-const pooling = { keepAlive: true, timeout: 2_000 }
-const plain = { request: http.request, agent: new http.Agent(pooling), connected: 'connect' }
-const secure = { request: https.request, agent: new https.Agent(pooling), connected: 'secureConnect' }
-/** The limit on the owner's response headers: as much as browsers accept. Node's default is only 16 KiB. */
-const maxAnswerHeaderBytes = 256 * 1024
-
 /** True once the client got a response or disconnected. False if connecting failed: try another member then. */
-export function relay(exchange: Exchange, hop: Hop): Promise<boolean> {
-  const { request } = exchange
-  const { protocol, hostname, port } = hop.url
-  const transport = protocol === 'https:' ? secure : plain
-  const upstream = transport.request({
-    agent: transport.agent,
-    host: hostname.startsWith('[') ? hostname.slice(1, -1) : hostname,
-    port,
-    method: request.method,
-    path: sentUrl(request),
-    maxHeaderSize: maxAnswerHeaderBytes,
-    headers: requestHeaders(request, hop),
-  })
+export function relay(exchange: Exchange, hop: Hop, given: Fields | undefined): Promise<boolean> {
+  const { request, response } = exchange
   return new Promise((resolve) => {
     let phase: 'connecting' | 'sent' | 'answered' = 'connecting'
-    const giveUp = (): void => (phase === 'connecting' ? void upstream.destroy() : replyBroken(exchange))
-    const unlink = hop.silence && whenAborted(hop.silence, giveUp)
-    const send = (): void => {
+    let answer: IncomingMessage | undefined
+    const options = { method: request.method, path: sentUrl(request), headers: requestHeaders(request, given, hop) }
+    const upstream = requestTo(hop.url, options, () => {
       phase = 'sent'
-      if (hasBody(request)) stream(request, upstream)
-      else upstream.end()
+      send(request, upstream)
+    })
+    const giveUp = (): void => {
+      if (phase !== 'connecting') replyBroken(exchange)
+      upstream.destroy()
     }
-    upstream.on('socket', (socket) => (upstream.reusedSocket ? send() : socket.once(transport.connected, send)))
+    const unlink = hop.silence && whenAborted(hop.silence, giveUp)
     upstream.on('timeout', () => phase === 'connecting' && upstream.destroy(new Error('connecting timed out')))
-    upstream.on('response', (answer) => {
+    upstream.on('continue', () => passContinue(response))
+    upstream.on('response', (incoming) => {
       phase = 'answered'
+      answer = incoming
       passBack(answer, exchange)
     })
     upstream.on('error', (error) => phase === 'connecting' && !isOver(exchange) && hop.warnUnreachable(error))
@@ -57,41 +42,68 @@ export function relay(exchange: Exchange, hop: Hop): Promise<boolean> {
       else if (phase === 'sent') replyBroken(exchange)
     })
     whenOver(exchange, () => {
-      release(request, upstream)
+      // An owner that has answered and keeps the connection may still be reading the body, as after a 202.
+      const mayRead = answer?.readableEnded && upstream.shouldKeepAlive && !upstream.destroyed
+      if (mayRead && !request.readableEnded && !request.socket.destroyed) {
+        const cutOff = (): unknown => request.complete || upstream.destroy()
+        upstream.once('close', whenAborted(closingOf(request.socket), cutOff))
+      } else {
+        // This cancels an unfinished request. A finished one has returned its connection to the pool, and that stays.
+        upstream.destroy()
+      }
       resolve(true)
     })
   })
 }
 
+function send(request: IncomingMessage, upstream: ClientRequest): void {
+  // Only the caller's own headers frame the body. Node would add a length or chunks to a POST without a body.
+  upstream.useChunkedEncodingByDefault = false
+  // Given to `http.request`, this header would make Node send the request before the connection is established.
+  if (request.headers.expect !== undefined && request.httpVersion === '1.1') {
+    upstream.setHeader('expect', request.headers.expect)
+  }
+  if (!hasBody(request)) return void upstream.end()
+  passHeadAndTrailers(request, upstream)
+  // `pipe` would stall after an early answer, because a request emits no `drain` once its response is complete.
+  const write = (chunk: Buffer): void => {
+    const hasRoom: boolean = upstream.write(chunk, () => hasRoom || request.resume())
+    if (!hasRoom) request.pause()
+  }
+  request.on('data', write).once('end', () => upstream.end())
+  request.resume()
+  // An unread body would block the client's next request.
+  upstream.once('close', () => request.off('data', write).resume())
+}
+
+// Node sends 100 Continue by itself unless the server has a `checkContinue` listener. No public field tells whether it
+// did, and a second one would make some clients send the body twice.
+function passContinue(response: ServerResponse & { readonly _sent100?: boolean }): void {
+  if (!response._sent100 && !response.headersSent) response.writeContinue()
+}
+
 function passBack(answer: IncomingMessage, exchange: Exchange): void {
-  const { response } = exchange
   answer.on('error', () => replyBroken(exchange))
   try {
-    response.writeHead(answer.statusCode ?? 502, answerHeaders(answer))
-    stream(answer, response)
+    writeAnswerHead(answer, exchange)
+    passHeadAndTrailers(answer, exchange.response)
+    answer.pipe(exchange.response)
   } catch {
     // `writeHead` throws if other code has already responded, or if the owner's status or headers are invalid.
     replyBroken(exchange)
   }
 }
 
-function stream(from: IncomingMessage, to: OutgoingMessage): void {
-  if (from.headers['content-length'] === undefined) {
+function passHeadAndTrailers(from: IncomingMessage, to: OutgoingMessage): void {
+  // The head goes out with the first chunk if that is here already. Otherwise the chunk may come much later.
+  process.nextTick(() => {
+    if (from.readableDidRead || from.readableLength > 0 || from.complete || to.writableEnded || to.destroyed) return
     // Node decoded these headers as Latin-1, but `flushHeaders` would encode them as UTF-8 and so change every byte
     // above 127. An empty Latin-1 write sends the headers first, with their original bytes.
-    if (from.rawHeaders.some((text) => /[\x80-\xff]/.test(text))) to.write('', 'latin1')
-    // Send the headers now, because the first chunk of a stream may come much later.
+    if (/[\x80-\xff]/.test(`${from.statusMessage}${from.rawHeaders}`)) to.write('', 'latin1')
     to.flushHeaders()
-    from.once('end', () => to.addTrailers(from.trailers))
-  }
-  from.pipe(to)
-}
-
-/** Ends the request to the owner. Discards any unread request body, which would block the client's next request. */
-function release(request: IncomingMessage, upstream: ClientRequest): void {
-  // This cancels an unfinished request. A finished one has returned its connection to the pool, and that stays open.
-  upstream.destroy()
-  if (!request.readableEnded) request.unpipe(upstream).resume()
+  })
+  from.once('end', () => to.addTrailers(pairsOf(from.rawTrailers)))
 }
 
 function replyBroken(exchange: Exchange): void {

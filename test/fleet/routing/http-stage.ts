@@ -6,7 +6,7 @@ import type { AddressInfo } from 'node:net'
 import { text } from 'node:stream/consumers'
 import { setTimeout as delay } from 'node:timers/promises'
 import { onTestFinished } from 'vitest'
-import type { FleetOptions } from '../../../src/fleet/index.js'
+import type { FleetOptions, ForwardOptions } from '../../../src/fleet/index.js'
 import { Fleet } from '../../../src/fleet/index.js'
 import { CoordinationClient } from '../../../src/index.js'
 import type { MemoryLink } from '../../../src/testing/index.js'
@@ -28,15 +28,18 @@ export interface Pod {
   serve: (request: IncomingMessage, response: ServerResponse) => unknown
 }
 
-type PodOptions = Partial<FleetOptions<undefined>> & { readonly redirect?: boolean }
+type PodOptions = Partial<FleetOptions<undefined>> & {
+  readonly redirect?: boolean
+  readonly headersOf?: (request: IncomingMessage) => ForwardOptions['headers']
+}
 
 /** A process that has not joined. The first part of a request's path is its entity. */
-export async function gateway(memberId: string, { redirect, ...options }: PodOptions = {}): Promise<Pod> {
+export async function gateway(memberId: string, { redirect, headersOf, ...options }: PodOptions = {}): Promise<Pod> {
   const entityOf = ({ url = '' }: IncomingMessage): string => decodeURIComponent(url.split(/[/?]/)[1] ?? '')
   const server = createServer((incoming, response) => {
     pod.seen.push(incoming)
     fleet
-      .forward(entityOf(incoming), incoming, response, { redirect })
+      .forward(entityOf(incoming), incoming, response, { redirect, headers: headersOf?.(incoming) })
       .then((isAnswered) => isAnswered || pod.serve(incoming, response))
       .catch((error: unknown) => response.writeHead(500).end(String(error)))
   })

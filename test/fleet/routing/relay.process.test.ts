@@ -111,6 +111,40 @@ test('an answer that comes before the end of the body reaches the caller', async
   await once(outgoing.end(Buffer.alloc(8_000_000)), 'finish')
 })
 
+test('an owner that has answered still gets the rest of the body, or hears that the caller has gone', async () => {
+  const { owner, other } = await ownerAndOther()
+  for (const goes of [false, true]) {
+    const outgoing = request(`${other.address}/acme`, { method: 'POST' })
+    outgoing.write('first')
+    const { incoming, response } = await driven(nextRequest(owner))
+    const body = text(incoming)
+    response.writeHead(202).end()
+    await text((await once(outgoing, 'response'))[0])
+    if (goes) {
+      outgoing.destroy()
+      await new Promise((resolve) => incoming.socket.once('close', resolve))
+    } else {
+      outgoing.end(Buffer.alloc(8_000_000))
+      expect(await body).toHaveLength(8_000_005)
+    }
+    expect(incoming.complete).toBe(!goes)
+  }
+})
+
+test("credentials for a proxy end at the pod, and the pod adds itself to the caller's Via", async () => {
+  const { owner, other } = await ownerAndOther()
+  await driven(call(`${other.address}/acme`, { headers: { 'proxy-authorization': 'Basic eDp5', via: '1.1 edge' } }))
+  expect(owner.seen[0]?.headers.via).toBe('1.1 edge, 1.1 mandate')
+  expect(owner.seen[0]?.headers).not.toHaveProperty('proxy-authorization')
+})
+
+test.each(['HEAD /acme HTTP/1.1', 'GET /acme HTTP/1.0'])('%s gets an answer that announces trailers', async (line) => {
+  const { owner, other } = await ownerAndOther()
+  owner.serve = (_, response) => response.writeHead(200, { trailer: 'sum', 'transfer-encoding': 'chunked' }).end()
+  const caller = sendRaw(other.address, `${line}\r\nhost: a\r\nconnection: close\r\n\r\n`)
+  expect(await driven(text(caller))).toMatch(/^HTTP\/1.1 200 /)
+})
+
 test.each(['GET', 'POST'])('a %s that the owner broke off is answered with 502, and not sent again', async (method) => {
   const { owner, other } = await ownerAndOther()
   await driven(call(`${other.address}/acme`))

@@ -1,0 +1,57 @@
+/** The options of `Fleet.forward`, and their check. */
+import { type IncomingHttpHeaders, type OutgoingHttpHeaders, validateHeaderName, validateHeaderValue } from 'node:http'
+import { coordinationError } from '../../base/errors.js'
+import { checkNames } from '../../base/option-checks.js'
+import { checkOptions } from '../options.js'
+import type { Fields } from './headers.js'
+
+export interface ForwardOptions {
+  /** Redirect (307) to the owner instead of proxying. Use it only if clients can reach every member. Default false. */
+  readonly redirect?: boolean | undefined
+  /**
+   * The headers for the owner, in place of those that the caller sent. Pass `request.headers` to include the changes of
+   * middleware that does not run on the owner. The headers that frame the body are always the caller's.
+   */
+  readonly headers?: IncomingHttpHeaders | OutgoingHttpHeaders | undefined
+}
+
+const known = new Set(['redirect', 'headers'])
+
+/** @throws `CONFIG` */
+export function forwardSettingsOf(options: ForwardOptions): { redirect: boolean; given: Fields | undefined } {
+  checkNames('forward', options, known)
+  const { redirect = false, headers } = options
+  checkOptions('forward', { redirect }, known)
+  return { redirect, given: headers === undefined ? undefined : givenFields(headers) }
+}
+
+// The errors do not show values, because headers hold credentials.
+function givenFields(headers: unknown): Fields {
+  if (typeof headers !== 'object' || headers === null || Symbol.iterator in headers) {
+    const message = 'headers is not a plain object, wanted names with their values, such as request.headers'
+    throw coordinationError('CONFIG', message, { option: 'headers' })
+  }
+  const fields: Fields = new Map()
+  for (const [name, value] of Object.entries(headers)) {
+    const values: unknown[] = value === undefined ? [] : [value].flat()
+    if (!values.every((line) => isValid(name, line))) {
+      const wanted = 'a name without spaces, and a number or Latin-1 text without line breaks; encode other text'
+      throw coordinationError('CONFIG', `headers has a bad ${JSON.stringify(name)}, wanted ${wanted}`, {
+        option: 'headers',
+      })
+    }
+    if (values.length === 0) fields.delete(name.toLowerCase())
+    else fields.set(name.toLowerCase(), { name, values: values.map(String) })
+  }
+  return fields
+}
+
+function isValid(name: string, value: unknown): boolean {
+  try {
+    validateHeaderName(name)
+    validateHeaderValue(name, String(value))
+    return typeof value === 'string' || typeof value === 'number'
+  } catch {
+    return false
+  }
+}

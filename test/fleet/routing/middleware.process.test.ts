@@ -1,0 +1,78 @@
+/** Middleware that runs before `forward` on one pod only. */
+import type { IncomingMessage } from 'node:http'
+import { expect, test } from 'vitest'
+import { stageEachTest } from '../memory-stage.js'
+import { call, driven, gateway, ownerAndOther, type Pod } from './http-stage.js'
+
+stageEachTest()
+
+const headers = { authorization: 'Bearer x', 'x-role': 'admin' }
+
+function authenticating(pod: Pod): Pod {
+  pod.server.prependListener('request', (request: IncomingMessage) => {
+    delete request.headers.authorization
+    Object.assign(request.headers, { 'x-role': 'guest', 'x-request-id': '7' })
+  })
+  return pod
+}
+
+test("by default the owner gets the caller's headers, and a gateway warns once of what it drops", async () => {
+  const { owner, other } = await ownerAndOther()
+  const gate = authenticating(await gateway('gate'))
+  for (const { address } of [gate, gate, authenticating(other)]) await driven(call(`${address}/acme`, { headers }))
+  expect(owner.seen).toMatchObject(Array(3).fill({ headers }))
+  expect(gate.warnings).toEqual([
+    expect.stringMatching(/authorization, x-role, x-request-id.*headers: request.headers/),
+  ])
+  expect(other.warnings).toEqual([])
+})
+
+test('a gateway does not take repeated or odd headers for a change', async () => {
+  await ownerAndOther()
+  const gate = await gateway('gate')
+  const names = ['Cookie', 'Set-Cookie', 'Authorization', 'X-A', '__proto__', 'constructor', 'Host']
+  const raw = names.flatMap((name) => [name, 'a, b', name, '', name, 'c'])
+  expect((await driven(call(`${gate.address}/acme`, { headers: raw as never }))).body).toBe('owner:acme:')
+  expect(gate.warnings).toEqual([])
+})
+
+test("`headers` replaces the caller's, but not those that frame the body", async () => {
+  const { owner } = await ownerAndOther()
+  const headersOf = (request: IncomingMessage) => ({ ...request.headers, 'Content-Length': 1, Cookie: undefined })
+  const gate = authenticating(await gateway('gate', { headersOf }))
+  const sent = { ...headers, cookie: 'a=1', connection: 'x-role', 'content-length': 5 }
+  const { body } = await driven(call(`${gate.address}/acme`, { method: 'DELETE', headers: sent }, 'hello'))
+  expect(body).toBe('owner:acme:hello')
+  const seen = owner.seen[0]?.headers
+  expect(seen).toMatchObject({ 'x-role': 'guest', 'x-request-id': '7' })
+  expect([seen?.authorization, seen?.cookie, gate.warnings]).toEqual([undefined, undefined, []])
+})
+
+test.each([true, null, ['a', 'b'], new Headers(), { 'a b': 'c' }, { a: 'secret\n' }, { a: '角' }, { a: {} }])(
+  'bad `headers` are refused, by the owner too, without their values (%#)',
+  async (bad) => {
+    const { owner } = await ownerAndOther({ headersOf: () => bad as never })
+    const { status, body } = await driven(call(`${owner.address}/acme`))
+    expect([status, body]).toEqual([500, expect.stringMatching(/headers .* wanted/)])
+    expect(body).not.toContain('secret')
+  },
+)
+
+test("cookies and Vary of both pods reach the caller, and of two cookies with one name the owner's", async () => {
+  const { owner, other } = await ownerAndOther()
+  other.server.prependListener('request', (_, response) => {
+    response.setHeader('set-cookie', ['visitor=1', 'b=gateway']).setHeader('vary', 'Origin, cookie')
+    const writeHead = response.writeHead.bind(response)
+    const withHook = (status: number, reason: string, given: Record<string, string>): unknown => {
+      for (const [name, value] of Object.entries(given)) response.setHeader(name, value)
+      response.appendHeader('set-cookie', ['a=late', 'session=late'])
+      return writeHead(status, reason)
+    }
+    Object.assign(response, { writeHead: withHook })
+  })
+  owner.serve = (_, response) => response.writeHead(200, { 'Set-Cookie': ['a=1', 'b=2'], vary: 'Cookie' }).end()
+  expect((await driven(call(`${other.address}/acme`))).headers).toMatchObject({
+    'set-cookie': ['visitor=1', 'session=late', 'a=1', 'b=2'],
+    vary: 'Cookie, Origin',
+  })
+})
