@@ -33,6 +33,8 @@ export function relay(exchange: Exchange, hop: Hop, given: Fields | undefined): 
     upstream.on('response', (incoming) => {
       phase = 'answered'
       answer = incoming
+      // Node would close the connection after an answer to HEAD without a length, as if its body ended only then.
+      if (request.method === 'HEAD' && answer.headers.connection === 'keep-alive') upstream.shouldKeepAlive = true
       passBack(answer, exchange)
     })
     upstream.on('error', (error) => phase === 'connecting' && !isOver(exchange) && hop.warnUnreachable(error))

@@ -131,6 +131,12 @@ test('an owner that has answered still gets the rest of the body, or hears that 
   }
 })
 
+test('an answer to HEAD without a length leaves the connection to the owner open', async () => {
+  const { owner, other } = await ownerAndOther()
+  for (const method of ['HEAD', 'GET']) await driven(call(`${other.address}/acme`, { method }))
+  expect(owner.seen[1]?.socket).toBe(owner.seen[0]?.socket)
+})
+
 test("credentials for a proxy end at the pod, and the pod adds itself to the caller's Via", async () => {
   const { owner, other } = await ownerAndOther()
   await driven(call(`${other.address}/acme`, { headers: { 'proxy-authorization': 'Basic eDp5', via: '1.1 edge' } }))
