@@ -138,7 +138,8 @@ export function askOptionsIn(
 function remedyFor(address: string): string {
   const [, scheme, host = ''] = /^(?:([a-z][a-z\d+.-]*):\/\/)?(?:.*@)?([^/]*)/i.exec(address) ?? []
   if (scheme !== undefined && !/^https?$/i.test(scheme)) {
-    return `; write ${/^(ws|grpc)s$/i.test(scheme) ? 'https' : 'http'}:// for ${scheme}://, because members call each other over HTTP`
+    const right = /^(ws|grpc)s$/i.test(scheme) ? 'https' : 'http'
+    return `; write ${right}:// for ${scheme}://, because members call each other over HTTP`
   }
   if (host.includes('%') && host.includes('::'))
     return '; a URL cannot hold the zone of an IPv6 address, so take one without %'

@@ -1,8 +1,8 @@
 /** The options of `Fleet.forward`, and their check. */
 import { type IncomingHttpHeaders, type OutgoingHttpHeaders, validateHeaderName, validateHeaderValue } from 'node:http'
+import { badValueError } from '../../base/config-errors.js'
 import { coordinationError } from '../../base/errors.js'
 import { checkNames } from '../../base/option-checks.js'
-import { checkOptions } from '../options.js'
 import type { Fields } from './headers.js'
 
 export interface ForwardOptions {
@@ -21,7 +21,7 @@ const known = new Set(['redirect', 'headers'])
 export function forwardSettingsOf(options: ForwardOptions): { redirect: boolean; given: Fields | undefined } {
   checkNames('forward', options, known)
   const { redirect = false, headers } = options
-  checkOptions('forward', { redirect }, known)
+  if (typeof redirect !== 'boolean') throw badValueError('redirect', redirect, 'true or false')
   return { redirect, given: headers === undefined ? undefined : givenFields(headers) }
 }
 
