@@ -179,7 +179,7 @@ export class CoordinationClient implements AsyncDisposable {
     options: ScheduleOptions = {},
   ): Promise<void> {
     this.#throwIfClosed()
-    const scheduled = await scheduledWork(this.#services, cron, work, options)
+    const scheduled = await scheduledWork(this.#services, parseRole(role), cron, work, options)
     const alone = (leadership: Leadership): Promise<never> => aloneIn(termOf(leadership), () => scheduled(leadership))
     await this.#leads.run(parseRole(role), alone, { ...leaseOptionsOf(options), signal: options.signal })
   }

@@ -5,7 +5,7 @@
  */
 export { type LeadTools, leadForEver } from './campaign/lead.js'
 export type { Services } from './context/services.js'
-export { parseCron } from './jobs/cron.js'
+export { parseCron, previewOf } from './jobs/cron.js'
 export { type ClientInternals, type FleetStats, internalsOf } from './lent.js'
 export type { CoordinationLog } from './logs/coordination-log.js'
 export { fleetTopicSpec } from './logs/topic-specs.js'

@@ -64,8 +64,8 @@ type Call =
 const namesByCall: Readonly<Record<Call, ReadonlySet<string>>> = {
   'acquire and tryAcquire': new Set(['signal', ...leaseNames]),
   lead: new Set(['signal', ...leaseNames, 'onError']),
-  schedule: new Set(['signal', ...leaseNames, 'timeZone', 'missed', 'interrupted']),
-  runOncePer: new Set(['signal', 'waitedMs', 'interrupted']),
+  schedule: new Set(['signal', ...leaseNames, 'timeZone', 'missed', 'interrupted', 'clockSetBack']),
+  runOncePer: new Set(['signal', 'waitedMs', 'interrupted', 'clockSetBack']),
   forget: new Set(['signal']),
   'roles, history, runs, depose, checkToken and verify': new Set(['signal', 'timeoutMs']),
   describe: new Set(['signal', 'timeoutMs', 'notes']),
@@ -84,6 +84,7 @@ const wantedValues: Readonly<Record<string, readonly [isValid: (value: unknown) 
   onError: [(value) => value === 'reject' || value === 'retry', "'reject' or 'retry'"],
   missed: [isRunOrSkip, "'run' or 'skip'"],
   interrupted: [isRunOrSkip, "'run' or 'skip'"],
+  clockSetBack: [(value) => value === 'wait' || value === 'run', "'wait' or 'run'"],
   waitedMs: [(value) => Number.isFinite(value) && Number(value) >= 0, 'milliseconds from 0'],
   note: [(value) => typeof value === 'string', 'a string, such as JSON.stringify gives'],
   fleet: [isBoolean, 'true or false'],

@@ -78,6 +78,13 @@ export interface DiagnosticMessages {
     readonly reason: 'open-transaction' | 'undecided-offset' | 'consumers' | 'unavailable'
     readonly state: 'began' | 'ended'
   }
+  /** `schedule` was called. `next` has the next three due times by this machine's clock, in ISO 8601 with the zone's offset. */
+  scheduled: {
+    readonly role: string
+    readonly cron: string
+    readonly timeZone: string
+    readonly next: readonly string[]
+  }
   /** A run has begun, has ended or was left out. The fields are those of `PastRun`. */
   run: {
     readonly role: string
@@ -119,6 +126,7 @@ const levels: { readonly [Name in DiagnosticName]: keyof Logger } = {
   'foreign-record': 'warn',
   'unreadable-record': 'warn',
   'shard-waiting': 'debug',
+  scheduled: 'info',
   run: 'info',
   reread: 'debug',
   transaction: 'debug',

@@ -8,6 +8,7 @@ export interface JobFlags {
   /** In ms. */
   readonly oncePer?: number
   readonly interrupted?: 'run' | 'skip'
+  readonly clockSetBack?: 'wait' | 'run'
 }
 
 export const jobFlags: FlagTable<JobFlags> = {
@@ -16,4 +17,5 @@ export const jobFlags: FlagTable<JobFlags> = {
   missed: oneOf(['run', 'skip'], 'whether one run makes up for missed due times (default: run)'),
   oncePer: duration('end with 12 if the command has run in this period, such as 90s, 15m, 1h or 7d'),
   interrupted: oneOf(['run', 'skip'], 'whether a run that was cut off is repeated (default: run)'),
+  clockSetBack: oneOf(['wait', 'run'], "what to do if the broker's clock is behind the last run (default: wait)"),
 }

@@ -1,9 +1,10 @@
 /** `run --cron` and `run --once-per`: turns the ends of a command into the outcomes of runs. */
 import { linkedSignal, whenAborted } from '../../base/linked-signal.js'
-import { dateOf } from '../../base/runtime.js'
-import { parseCron, termOf } from '../../client/internals.js'
+import { dateOf, systemRuntime } from '../../base/runtime.js'
+import { parseCron, previewOf, termOf } from '../../client/internals.js'
 import type { CoordinationClient, DueRun, Leadership, OncePerOptions } from '../../index.js'
 import { type ExitStatus, exitCodes, usageError } from '../exit-codes.js'
+import { printMessage } from '../output/print-message.js'
 import type { JobFlags } from './job-flags.js'
 import type { Ending } from './lease-guard.js'
 
@@ -22,7 +23,7 @@ export interface Job {
 
 /** @throws an error of usage, before any broker is asked. */
 export async function checkJobFlags(flags: JobFlags & { readonly waitMs?: number }): Promise<void> {
-  const { cron, timeZone, missed, oncePer, interrupted, waitMs } = flags
+  const { cron, timeZone, missed, oncePer, interrupted, clockSetBack, waitMs } = flags
   if (cron !== undefined) {
     if ((oncePer ?? waitMs) !== undefined)
       throw usageError('--cron runs until it is ended; leave out --once-per and --wait-ms')
@@ -30,12 +31,16 @@ export async function checkJobFlags(flags: JobFlags & { readonly waitMs?: number
   } else if ((timeZone ?? missed) !== undefined) throw usageError('--time-zone and --missed need --cron')
   else if (interrupted !== undefined && oncePer === undefined)
     throw usageError('--interrupted needs --cron or --once-per')
+  else if (clockSetBack !== undefined && oncePer === undefined)
+    throw usageError('--clock-set-back needs --cron or --once-per')
 }
 
 /** Runs the command at each due time. @throws the reason of `endRequested`. */
 export async function runOnSchedule(job: Job, role: string, cron: string, flags: JobFlags): Promise<never> {
   const { client, endRequested } = job
-  const { timeZone, missed, interrupted } = flags
+  const { timeZone, missed, interrupted, clockSetBack } = flags
+  const next = previewOf(await parseCron(cron, timeZone), systemRuntime.wallNow(), timeZone)
+  printMessage(`${JSON.stringify(role)} is next due at ${next.join(', ')}`)
   const stop = new AbortController()
   let isRunning = false
   // A command that runs gets the signal itself. An aborted leadership would send it a second one.
@@ -56,7 +61,7 @@ export async function runOnSchedule(job: Job, role: string, cron: string, flags:
   }
   endRequested.throwIfAborted()
   const unlink = whenAborted(endRequested, stopIfAsked)
-  await client.schedule(role, cron, work, { timeZone, missed, interrupted, signal: stop.signal }).finally(unlink)
+  await client.schedule(role, cron, work, { timeZone, missed, interrupted, clockSetBack, signal: stop.signal }).finally(unlink)
   throw endRequested.reason
 }
 

@@ -91,6 +91,7 @@ export async function run(role: string, words: readonly string[], flags: RunFlag
                 : await runUnlessDone(job, leadership, oncePer, {
                     waitedMs: systemRuntime.monotonicNow() - beganAt,
                     interrupted,
+                    clockSetBack: flags.clockSetBack,
                   })
           } finally {
             await resign(leadership)

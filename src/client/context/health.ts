@@ -110,6 +110,7 @@ export class HealthRegistry {
   readonly #entries = new Map<Role, Entry>()
   /** How many calls of `lead` there are for a role. */
   readonly #leads = new Map<Role, number>()
+  readonly #schedules = new Map<Role, () => string | undefined>()
 
   constructor(runtime: Runtime, longestSilenceMs: number) {
     this.#runtime = runtime
@@ -188,6 +189,14 @@ export class HealthRegistry {
     }
   }
 
+  /** `problem` tells why the role's job does not run. It is asked until the returned function is called. */
+  watchSchedule(role: Role, problem: () => string | undefined): () => void {
+    this.#schedules.set(role, problem)
+    return () => {
+      if (this.#schedules.get(role) === problem) this.#schedules.delete(role)
+    }
+  }
+
   /** The health of every role that the client leads or campaigns for, or stopped campaigning for. */
   health(isOpen: boolean): ClientHealth {
     const roles = [...this.#entries].map(([role, entry]) => this.#healthOf(role, entry))
@@ -215,7 +224,7 @@ export class HealthRegistry {
             : undefined
       return this.#report(
         { role, activity: 'leading', ...holder, token, term, remainingMs, confirmedMsAgo, ...failure },
-        problem,
+        problem ?? this.#schedules.get(role)?.(),
       )
     }
     if (entry.activity === 'standing-by') {

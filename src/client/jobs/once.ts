@@ -4,6 +4,7 @@ import { checkWork } from '../../base/option-checks.js'
 import type { Services } from '../context/services.js'
 import { checkCallOptions } from '../options.js'
 import { type Leadership, termOf } from '../term/leadership.js'
+import { clockProblem } from './clock-set-back.js'
 import { Journal } from './journal.js'
 import type { DueRun } from './runs.js'
 
@@ -13,6 +14,8 @@ export interface OncePerOptions {
   readonly waitedMs?: number | undefined
   /** A crash may cut off a run. With `run`, the next start in the period runs it again. Default `run`. */
   readonly interrupted?: 'run' | 'skip' | undefined
+  /** The broker's clock may be set back behind the last run. With `wait`, runs stop until it has passed that run. With `run`, they go on. Default `wait`. */
+  readonly clockSetBack?: 'wait' | 'run' | undefined
   /** Ends the wait for the notes topic. A work that throws after the abort counts as cut off, and not as failed. */
   readonly signal?: AbortSignal | undefined
 }
@@ -31,15 +34,18 @@ export async function runOncePer(
   job: (leadership: Leadership, run: DueRun) => Promise<void>,
   options: OncePerOptions,
 ): Promise<boolean> {
-  const { runtime } = services
+  const { runtime, diagnostics } = services
   checkWork(job)
   checkCallOptions('runOncePer', options)
-  const { waitedMs = 0, interrupted = 'run', signal } = options
+  const { waitedMs = 0, interrupted = 'run', clockSetBack = 'wait', signal } = options
   if (!(Number.isFinite(periodMs) && periodMs > 0))
     throw badValueError('periodMs', periodMs, 'a number of milliseconds above 0')
   const startedAt = runtime.monotonicNow() - waitedMs
   const journal = await Journal.open(services, termOf(leadership), { signal })
-  const { last } = journal
+  const { role } = leadership
+  const problem = clockProblem(role, journal, clockSetBack)
+  if (problem !== undefined) diagnostics.alert({ role }, problem)
+  const last = problem !== undefined && clockSetBack === 'run' ? undefined : journal.last
   let run: DueRun = { dueAt: journal.now() - Math.floor(runtime.monotonicNow() - startedAt), attempt: 1 }
   if (last !== undefined && last.outcome !== 'skipped' && run.dueAt - last.dueAt < periodShare * periodMs) {
     if (last.outcome !== 'interrupted' || interrupted === 'skip') return false

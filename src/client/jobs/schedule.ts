@@ -1,14 +1,18 @@
 /** The work that `schedule` gives to `lead`: waits for each due time, and runs the job between two records of the journal. */
 import { checkWork } from '../../base/option-checks.js'
 import { dateOf, sleep } from '../../base/runtime.js'
+import type { Role } from '../../format/names.js'
 import type { RunRow } from '../../format/notes/rows.js'
-import type { Services } from '../context/services.js'
+import type { ClientServices } from '../context/services.js'
 import { type AcquireOptions, checkCallOptions } from '../options.js'
 import { type Leadership, termOf } from '../term/leadership.js'
-import { parseCron } from './cron.js'
+import { clockProblem } from './clock-set-back.js'
+import { parseCron, previewOf } from './cron.js'
+import { dialectHint } from './dialects.js'
 import { Journal } from './journal.js'
 import { firstDueAt, planFrom } from './plan.js'
 import type { DueRun } from './runs.js'
+import { TimeZone } from './time-zone.js'
 
 /** Options of `schedule`. */
 export interface ScheduleOptions extends AcquireOptions {
@@ -18,6 +22,8 @@ export interface ScheduleOptions extends AcquireOptions {
   readonly missed?: 'run' | 'skip' | undefined
   /** A crash may cut off a run. With `run`, the next leader runs it again. With `skip`, it is left out. Default `run`. */
   readonly interrupted?: 'run' | 'skip' | undefined
+  /** The broker's clock may be set back behind the last run. With `wait`, runs stop until it has passed that run. With `run`, they go on. Default `wait`. */
+  readonly clockSetBack?: 'wait' | 'run' | undefined
 }
 
 /** The broker's clock is read again after this time, because the monotonic clock drifts, and stands still while the machine is suspended. */
@@ -25,22 +31,28 @@ const longestWaitMs = 600_000
 
 /** @throws `CONFIG` for a bad argument. */
 export async function scheduledWork(
-  services: Services,
+  services: ClientServices,
+  role: Role,
   cron: string,
   job: (leadership: Leadership, run: DueRun) => Promise<void>,
   options: ScheduleOptions,
 ): Promise<(leadership: Leadership) => Promise<never>> {
   checkWork(job)
   checkCallOptions('schedule', options)
-  const { missed = 'run', interrupted = 'run' } = options
-  const nextDue = await parseCron(cron, options.timeZone)
-  const { runtime, diagnostics } = services
+  const { missed = 'run', interrupted = 'run', clockSetBack = 'wait', timeZone = 'UTC' } = options
+  const nextDue = await parseCron(cron, timeZone)
+  const { runtime, diagnostics, health } = services
+  const hint = dialectHint(cron)
+  if (hint !== undefined) diagnostics.alert({ role }, `The schedule '${cron}' is read with the seconds first, but ${hint}`)
+  const { warning } = new TimeZone(timeZone)
+  if (warning !== undefined) diagnostics.alert({ role }, warning)
+  diagnostics.emit('scheduled', { role, cron, timeZone, next: previewOf(nextDue, runtime.wallNow(), timeZone) })
   /** The term may end while this row is written. If this process leads next, the run is then not repeated. */
   let lastEnd: RunRow | undefined
 
   /** Runs the job of a row that is recorded as running. Returns when the job ended. */
   async function run(leadership: Leadership, journal: Journal, row: RunRow): Promise<number> {
-    const { role, signal } = leadership
+    const { signal } = leadership
     let outcome: RunRow['outcome'] = 'done'
     try {
       // A job that sees the signal may return at once, and would count as done. With `skip` this call is its only chance.
@@ -60,13 +72,22 @@ export async function scheduledWork(
     return journal.now() - (runtime.monotonicNow() - ended)
   }
 
-  return async (leadership) => {
+  let wasSetBack = false
+  /** The due time to wait for by the broker's clock as it is now. Warns once each time that the clock was set back. */
+  function openDueAt(journal: Journal): number {
+    const problem = clockProblem(role, journal, clockSetBack)
+    if (problem !== undefined && !wasSetBack) diagnostics.alert({ role }, problem)
+    wasSetBack = problem !== undefined
+    const last = wasSetBack && clockSetBack === 'run' ? undefined : journal.last
+    return firstDueAt(nextDue, journal.now(), journal.due, last)
+  }
+
+  async function runAll(leadership: Leadership, journal: Journal): Promise<never> {
     const { signal } = leadership
-    const journal = await Journal.open(services, termOf(leadership), { unrecorded: lastEnd })
-    const { last, due } = journal
-    const leadsSince = journal.now()
+    const { last } = journal
+    let leadsSince = journal.now()
     let idleSince = leadsSince
-    let dueAt = firstDueAt(nextDue, leadsSince, due, last)
+    let dueAt = openDueAt(journal)
     signal.throwIfAborted()
     if (last?.outcome === 'interrupted' && interrupted === 'run') {
       const again = journal.newRow('running', { dueAt: last.dueAt, attempt: last.attempt + 1 })
@@ -77,6 +98,15 @@ export async function scheduledWork(
       signal.throwIfAborted()
       const now = journal.now()
       if (now < dueAt) {
+        // These three may stem from a time at which the broker's clock was ahead.
+        leadsSince = Math.min(leadsSince, now)
+        idleSince = Math.min(idleSince, now)
+        const open = openDueAt(journal)
+        if (open < dueAt) {
+          dueAt = open
+          await journal.record([], dueAt)
+          continue
+        }
         await sleep(runtime, Math.min(dueAt - now, longestWaitMs), signal)
         if (dueAt - now > longestWaitMs) await journal.record([])
         continue
@@ -91,5 +121,11 @@ export async function scheduledWork(
       )
       if (running !== undefined) idleSince = await run(leadership, journal, running)
     }
+  }
+
+  return async (leadership) => {
+    const journal = await Journal.open(services, termOf(leadership), { unrecorded: lastEnd })
+    const problem = () => (clockSetBack === 'wait' ? clockProblem(role, journal, clockSetBack) : undefined)
+    return await runAll(leadership, journal).finally(health.watchSchedule(role, problem))
   }
 }
