@@ -9,6 +9,8 @@ import type { Leadership } from './term/leadership.js'
 export interface FleetStats {
   readonly fleet: string
   readonly entities: number
+  /** Entities and shards of members whose lease has expired. */
+  readonly orphans: number
   readonly unservedMs: number
   /** These are absent until the process has joined. */
   readonly load?: number

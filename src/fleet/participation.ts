@@ -74,6 +74,7 @@ export class Participation<State> {
     return {
       fleet: this.#settings.fleet,
       entities,
+      orphans: member?.orphans ?? 0,
       unservedMs: this.health().unservedMs,
       ...this.#membership?.balancer.stats,
     }

@@ -7,8 +7,9 @@ import { internalsOf } from '../client/internals.js'
 import type { CoordinationClient } from '../index.js'
 import { type GaugeSource, registerGauges } from './gauges.js'
 import { type AnyRegistry, type Instruments, registerInstruments } from './instruments.js'
-import { observerFor, zeroRole } from './observer.js'
+import { observerFor } from './observer.js'
 import { type KnownLabels, roleLabeller } from './role-labels.js'
+import { zeroFleet, zeroRole } from './zeros.js'
 
 /** Options of `collectMetrics`. */
 export interface MetricsOptions {
@@ -43,7 +44,11 @@ export function collectMetrics(options: MetricsOptions): void {
   const labelOf = roleLabeller(services, shared, roleLabel)
   shared.sources.set(client, {
     roles: () => client.health().roles.map((health) => [labelOf(health.role), health]),
-    fleets: () => fleets().map((stats) => [stats.fleet, stats]),
+    fleets: () =>
+      fleets().map((stats) => {
+        zeroFleet(shared.instruments, stats.fleet)
+        return [stats.fleet, stats]
+      }),
   })
   services.diagnostics.observers.add(observerFor(shared.instruments, labelOf, services.runtime))
   whenAborted(closing, () => shared.sources.delete(client))

@@ -54,6 +54,12 @@ const ofFleets: readonly Definition<FleetStats>[] = [
     read: ({ entities }) => entities,
   },
   {
+    name: 'mandate_fleet_orphaned_entities',
+    help: 'Entities and shards of the whole fleet that belong to a member whose lease has expired.',
+    aggregator: 'max',
+    read: ({ orphans }) => orphans,
+  },
+  {
     name: 'mandate_fleet_oldest_unserved_seconds',
     help: 'The longest time for which an entity has waited for this process, or for the eviction of its owner.',
     aggregator: 'max',

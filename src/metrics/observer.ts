@@ -1,5 +1,5 @@
 /** Turns the events and operations of one client into counts and times. */
-import { type ErrorCode, isCoordinationError } from '../base/errors.js'
+import { isCoordinationError } from '../base/errors.js'
 import type { Runtime } from '../base/runtime.js'
 import type { Observer } from '../telemetry/diagnostics.js'
 import { traceOutcome } from '../telemetry/trace-outcome.js'
@@ -9,22 +9,6 @@ import type { Instruments } from './instruments.js'
 type Settled = PromiseSettledResult<unknown>
 type Recorders = {
   readonly [Name in TraceName]?: (fields: TraceFields[Name], settled: Settled, seconds: number) => void
-}
-
-const usualLosses: readonly ErrorCode[] = ['FENCED', 'LEASE_EXPIRED', 'TERM_ENDED', 'SUPERSEDED']
-const rareRuns = [
-  ...['failed', 'interrupted'].map((outcome) => ({ outcome, reason: 'none' })),
-  ...['no-leader', 'overlap', 'late'].map((reason) => ({ outcome: 'skipped', reason })),
-]
-
-/** Starts the series of rare events at zero: `increase` misses the event with which a series begins. */
-export function zeroRole(instruments: Instruments, role: string): void {
-  instruments.acquisitions.inc({ role, outcome: 'won' }, 0)
-  for (const code of usualLosses) instruments.losses.inc({ role, reason: code.toLowerCase() }, 0)
-  for (const outcome of ['committed', 'commit_unknown']) instruments.writes.inc({ role, outcome }, 0)
-  instruments.lateRenewals.inc({ role }, 0)
-  instruments.handoverSeconds.zero({ role })
-  instruments.failoverSeconds.zero({ role })
 }
 
 export function observerFor(instruments: Instruments, labelOf: (role: string) => string, runtime: Runtime): Observer {
@@ -67,7 +51,6 @@ export function observerFor(instruments: Instruments, labelOf: (role: string) =>
       'renewal-late': ({ role }) => instruments.lateRenewals.inc({ role: labelOf(role) }),
       lost: ({ role, code }) => instruments.losses.inc({ role: labelOf(role), reason: code.toLowerCase() }),
       run({ role, outcome, reason = 'none' }) {
-        for (const rare of rareRuns) instruments.runs.inc({ role: labelOf(role), ...rare }, 0)
         if (outcome !== 'running') instruments.runs.inc({ role: labelOf(role), outcome, reason })
       },
       'shard-waiting'({ fleet, shard, topic, reason, state }) {

@@ -1,6 +1,7 @@
 /** The page of a real prom-client registry, for whole clients on the cluster in memory. */
 import { Gauge, type OpenMetricsContentType, Registry, register } from 'prom-client'
 import { beforeEach, describe, expect, test } from 'vitest'
+import { parseCron } from '../../src/client/jobs/cron.js'
 import { type ClientOptions, CoordinationClient } from '../../src/index.js'
 import { collectMetrics, type MetricsOptions } from '../../src/metrics/index.js'
 import { clock, cluster, failure, join, open, record, stageEachTest } from '../fleet/memory-stage.js'
@@ -96,6 +97,54 @@ describe('a role', () => {
       'mandate_transaction_records_sum{role="r"}': 4,
     })
   })
+})
+
+test('a standby shows each series at 0 that it raises as a leader, so that `increase` sees the first event', async () => {
+  const schedule = (client: CoordinationClient) =>
+    void client.schedule('job', '* * * * * *', async () => undefined, { missed: 'skip' })
+  await parseCron('@daily')
+  const link = cluster.link()
+  const first = member('a', { registry: new Registry() }, link)
+  schedule(first)
+  await clock.advance(2_000)
+  schedule(member('b'))
+  const pod = await join('pod-7', { start: ({ name }) => (name === 'bad' ? JSON.parse('') : { owner: '' }) })
+  collectMetrics({ client: pod.client, registry })
+  const before = await scrape(registry)
+  link.cut()
+  await failure(pod.fleet.open('bad'))
+  await failure((await open(pod)).send({ topic: 'missing', messages: [{ value: '1' }] }))
+  await clock.advance(15_000)
+  await clock.settle(pod.fleet.leave())
+  const raised = Object.entries(await scrape(registry)).flatMap(([series, value]) =>
+    series.includes('_total{') && value !== before[series] ? [series] : [],
+  )
+  expect(raised).toEqual(
+    expect.arrayContaining([
+      'mandate_runs_total{role="job",outcome="skipped",reason="no-leader"}',
+      'mandate_guarded_writes_total{role="tenants/*",outcome="refused"}',
+      'mandate_entity_steps_total{fleet="tenants",step="start",outcome="error"}',
+      'mandate_entity_steps_total{fleet="tenants",step="release",outcome="vacated"}',
+    ]),
+  )
+  expect(raised.filter((series) => before[series] !== 0)).toEqual([])
+})
+
+test('a fleet counts the entities of a dead member until it is evicted', async () => {
+  const [link, ownLink] = [cluster.link(), cluster.link()]
+  const dying = await join('pod-1', { placement: 'here' }, link)
+  for (const name of ['a', 'b', 'c']) await open(dying, name)
+  collectMetrics({ client: (await join('pod-2', {}, ownLink)).client, registry })
+  const orphans = async () => (await scrape(registry))['mandate_fleet_orphaned_entities{fleet="tenants"}']
+  await clock.advance(2_000)
+  expect(await orphans()).toBe(0)
+  link.cut()
+  ownLink.silence()
+  await clock.advance(45_000)
+  expect(await orphans()).toBe(3)
+  ownLink.heal()
+  await clock.advance(90_000)
+  expect(await orphans()).toBe(0)
 })
 
 test('a fleet shows its load, and that it is saturated and stranded', async () => {

@@ -70,6 +70,13 @@ export class Evictions {
     return absence.since <= services.runtime.monotonicNow()
   }
 
+  /** How many entities and shards belong to other members whose lease has expired. */
+  get orphans(): number {
+    const { owned } = this.#options.log.view
+    const expired = [...this.#absences].filter(([peer]) => this.isExpired(peer))
+    return expired.reduce((sum, [, { session }]) => sum + (owned.get(session) ?? 0), 0)
+  }
+
   /** The longest time that another member has kept entities after its lease expired, in ms. */
   get orphanedMs(): number {
     const { services, log } = this.#options

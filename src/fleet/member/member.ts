@@ -219,6 +219,12 @@ export class Member implements Membership {
     return this.#sends.progress
   }
 
+  /** How many entities and shards belong to members, this one included, whose lease has expired. */
+  get orphans(): number {
+    const lost = this.session === undefined && !this.#isOver ? this.#session : undefined
+    return this.#evictions.orphans + (lost === undefined ? 0 : (this.log.view.owned.get(lost) ?? 0))
+  }
+
   /** The longest time that any member, this one included, has kept entities after its lease expired, in ms. */
   get orphanedMs(): number {
     const hasOrphans =
