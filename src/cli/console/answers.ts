@@ -92,7 +92,8 @@ export function answerTo(
     const gone = new AbortController()
     response.once('close', () => gone.abort())
     try {
-      if (fleets.known(name) === undefined) await observer.refreshed()
+      // The list of roles shows which fleets exist, and which members are late.
+      await observer.refreshed()
       const fleet = fleets.known(name)
       if (fleet === undefined) return refuse(response, 404, `the console knows no fleet ${JSON.stringify(name)}`)
       send(response, 200, json, textOf({ fleet: name, ...(await ask(fleet, query, gone.signal)) }))

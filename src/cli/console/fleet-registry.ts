@@ -4,8 +4,9 @@
  * A role `FLEET/MEMBER` that `MEMBER` holds points to a fleet. Any program may name its roles so, and only the fleet's log proves it.
  */
 import type { LeadershipStatus } from '../../election/status.js'
-import type { Fleet, MemberStatus } from '../../fleet/index.js'
+import type { Fleet } from '../../fleet/index.js'
 import type { AskOptions } from '../../index.js'
+import { type HeardMember, heardMember } from './silence.js'
 
 export type ObservedFleet = Pick<Fleet, 'members' | 'entities' | 'describe' | 'history'>
 
@@ -15,7 +16,7 @@ export type FleetOf = (name: string) => ObservedFleet
 /** The place of a role in a fleet. The role of a member that has left, or is just joining, has no `member`. */
 export interface FleetPlace {
   readonly fleet: string
-  readonly member?: MemberStatus
+  readonly member?: HeardMember
 }
 
 /** Each name that was asked for keeps a connection to a broker. */
@@ -26,7 +27,8 @@ export class FleetRegistry {
   readonly #changed: (role: string) => void
   readonly #asked = new Set<string>()
   /** By fleet and role. A fleet is here from its first member on. */
-  readonly #fleets = new Map<string, ReadonlyMap<string, MemberStatus>>()
+  readonly #fleets = new Map<string, ReadonlyMap<string, HeardMember>>()
+  #listed: ReadonlyMap<string, LeadershipStatus> = new Map()
 
   constructor(fleetOf: FleetOf | undefined, changed: (role: string) => void) {
     this.#fleetOf = fleetOf
@@ -35,7 +37,10 @@ export class FleetRegistry {
 
   /** Never throws. The members of a fleet whose log cannot be read are shown as the roles that they lead. */
   async refresh(roles: readonly LeadershipStatus[], options: AskOptions): Promise<void> {
-    const placeText = (status: LeadershipStatus): string => JSON.stringify(this.placeOf(status))
+    // `silentMs` changes with time alone, and the page counts it on.
+    const placeText = (status: LeadershipStatus): string =>
+      JSON.stringify(this.placeOf(status), (key, value) => (key === 'silentMs' ? undefined : value))
+    this.#listed = new Map(roles.map((status) => [status.role, status]))
     const before = roles.map(placeText)
     for (const status of roles) {
       if (isHeldByNamesake(status) && this.#asked.size < maxFleets) this.#asked.add(prefixOf(status))
@@ -46,7 +51,14 @@ export class FleetRegistry {
 
   /** Only a fleet that roles have pointed to, so that requests with made-up names open no connections. */
   known(fleet: string): ObservedFleet | undefined {
-    return this.#asked.has(fleet) ? this.#fleetOf?.(fleet) : undefined
+    const observed = this.#asked.has(fleet) ? this.#fleetOf?.(fleet) : undefined
+    if (observed === undefined) return undefined
+    return {
+      members: (options) => this.#members(fleet, options),
+      entities: (options) => observed.entities(options),
+      describe: (entity, options) => observed.describe(entity, options),
+      history: (entity, options) => observed.history(entity, options),
+    }
   }
 
   placeOf(status: LeadershipStatus): FleetPlace | undefined {
@@ -59,9 +71,14 @@ export class FleetRegistry {
     return isGivenUp || isHeldByNamesake(status) ? { fleet } : undefined
   }
 
+  async #members(fleet: string, options: AskOptions | undefined): Promise<readonly HeardMember[]> {
+    const members = (await this.#fleetOf?.(fleet).members(options)) ?? []
+    return members.map((member) => heardMember(member, this.#listed.get(`${fleet}/${member.memberId}`)))
+  }
+
   async #read(fleet: string, options: AskOptions): Promise<void> {
     try {
-      const members = (await this.#fleetOf?.(fleet).members(options)) ?? []
+      const members = await this.#members(fleet, options)
       if (members.length === 0 && !this.#fleets.has(fleet)) return
       this.#fleets.set(fleet, new Map(members.map((member) => [`${fleet}/${member.memberId}`, member])))
     } catch {

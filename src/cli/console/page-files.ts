@@ -19,6 +19,7 @@ const names: Readonly<Record<string, string>> = {
   'fleet-tables.js': javascript,
   'fleets.js': javascript,
   'main.js': javascript,
+  'members.js': javascript,
   'model.js': javascript,
   'overview.js': javascript,
   'role-page.js': javascript,

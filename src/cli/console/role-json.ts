@@ -1,13 +1,19 @@
 /**
  * Writes a role for the console's JSON: the fields of its status as the command line prints them, `changedAt`, `findings`, and its place in a fleet.
  */
+import { findingsOf } from './findings.js'
 import type { FleetRegistry } from './fleet-registry.js'
 import type { RoleView } from './role-registry.js'
+import { isLongExpired } from './silence.js'
 
 /** The JSON fields of a role at monotonic instant `now`. A role that was forgotten has its name and `isGone`. */
 export function roleJson(role: string, view: RoleView | undefined, fleets: FleetRegistry, now: number): object {
   if (view === undefined) return { role, isGone: true }
-  const { status, putAt, changedAt, findings, isOutdated } = view
+  const { status, putAt, changedAt, isOutdated } = view
+  const isExpired = isLongExpired(status)
+  const findings = isExpired
+    ? findingsOf({ ...status, state: 'expired' }, { wasAsked: false, unchangedMs: 0 })
+    : view.findings
   const { lease, ...fields } = status.toJSON()
   const { expiresInMs, ...times } = lease ?? {}
   const left =
@@ -15,10 +21,13 @@ export function roleJson(role: string, view: RoleView | undefined, fleets: Fleet
   const place = fleets.placeOf(status)
   return {
     ...fields,
+    ...(isExpired ? { state: 'expired' } : {}),
     ...(lease === undefined ? {} : { lease: { ...times, ...left } }),
     ...(changedAt === undefined ? {} : { changedAt }),
     ...place,
-    ...(isOutdated && place?.member !== undefined ? { member: { ...place.member, state: 'unproven' } } : {}),
+    ...(isOutdated && place?.member !== undefined
+      ? { member: { ...place.member, state: 'unproven', isLate: false } }
+      : {}),
     // Nobody waits for the role of a member: the other members take its entities.
     findings: place === undefined ? findings : findings.filter(({ code }) => code !== 'no-standby'),
     // The holder stays: it is the last one that was known.

@@ -9,6 +9,7 @@ import type { LeadershipStatus } from '../../election/status.js'
 import type { MemberId } from '../../format/names.js'
 import type { FencingToken } from '../../format/token.js'
 import { findingsOf, type RoleFinding } from './findings.js'
+import { isLongExpired } from './silence.js'
 
 export interface RoleView {
   readonly status: LeadershipStatus
@@ -146,7 +147,8 @@ function showsTheSame(a: RoleView, b: RoleView): boolean {
 
 function shown({ status, changedAt, findings, isOutdated }: RoleView): string {
   const { observedAt: _, lease, ...rest } = status.toJSON()
-  return JSON.stringify([rest, lease?.deadline, lease?.expiresInMs === undefined, changedAt, findings, isOutdated])
+  const age = [lease?.expiresInMs === undefined, isLongExpired(status)]
+  return JSON.stringify([rest, lease?.deadline, age, changedAt, findings, isOutdated])
 }
 
 /** How long the status keeps others from the role: 0 without a lease, a whole lease if its age is not known. */

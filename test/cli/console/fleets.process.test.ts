@@ -1,5 +1,6 @@
 /** The console shows the members of fleets under their fleet: real fleets on the cluster in memory, and the page in Chromium. */
 import { expect, onTestFinished, test } from 'vitest'
+import { systemRuntime } from '../../../src/base/runtime.js'
 import { startConsole } from '../../../src/cli/console/server.js'
 import { Fleet } from '../../../src/fleet/index.js'
 import { CoordinationClient } from '../../../src/index.js'
@@ -44,6 +45,54 @@ describeWithChromium('the console', () => {
     await leaves.leave()
     await page.until(`${texts('.fleet th a')}.length === 2 && ${texts('#rows a')}.length === 2`)
     expect(await page.evaluate(texts('#rows a'))).toEqual(['jobs/worker', 'tenants/nightly'])
+    expect(page.complaints).toEqual([])
+  })
+
+  test('shows problems first and fleets folded, also when it has just started', async () => {
+    const kafka = new MemoryCluster()
+    const leaseMs = 600_000
+    /** The records of this client look as if they had been written `agoMs` ago. */
+    function clientOf(memberId: string, agoMs = 0): CoordinationClient {
+      const runtime = { ...systemRuntime, wallNow: () => Date.now() - agoMs }
+      const client = new CoordinationClient({ kafka, memberId, leaseMs, runtime })
+      onTestFinished(() => client.close({ timeoutMs: 0 }))
+      return client
+    }
+    const dead = clientOf('dead', leaseMs + 900_000)
+    for (let index = 10; index < 25; index++) await new Fleet({ client: dead, name: `old-${index}` }).join()
+    await dead.acquire('nightly')
+    await new Fleet({ client: clientOf('a'), name: 'devices' }).join()
+    await new Fleet({ client: clientOf('a2'), name: 'tenants' }).join()
+    await new Fleet({ client: clientOf('b', 0.6 * leaseMs), name: 'tenants' }).join()
+    const client = clientOf('console')
+    const stop = new AbortController()
+    onTestFinished(() => stop.abort())
+    const fleetOf = (name: string) => new Fleet({ client, name })
+    const { url } = await startConsole({ client, fleetOf, host: '127.0.0.1', port: 0, signal: stop.signal })
+    const chromium = await Chromium.start()
+    onTestFinished(() => chromium.close())
+    const page = await chromium.open(url)
+    const picture = async (name: string): Promise<void> => {
+      if (process.env.SCREENSHOTS) await page.screenshot(`${process.env.SCREENSHOTS}/${name}.png`)
+    }
+    await page.until(`${texts('.fleet')}.length === 17 && ${texts('#rows a')}.length === 1`)
+    await picture('overview')
+    expect(await page.evaluate(texts('#overview .banner'))).toEqual([
+      'Fleets without a living member: old-10, old-11, old-12, old-13, old-14 and 10 more',
+      'Fleets with a late member: tenants',
+      'Lease expired, nobody took over: nightly',
+    ])
+    expect(await page.evaluate(`${texts('summary strong')}.slice(-3)`)).toEqual(['old-24', 'tenants', 'devices'])
+    expect(await page.evaluate(texts('.fleet[open]'))).toEqual([])
+    expect(await page.evaluate("document.getElementById('rows').getBoundingClientRect().top")).toBeLessThan(500)
+    await page.evaluate("document.querySelector('#fleet-findings a[href$=tenants]').click()")
+    await page.until(`${texts('#fleet-table .state')}.join() === 'late,live'`)
+    await picture('late')
+    expect(await page.evaluate(`${texts('#fleet-table [data-label="Last heard"]')}[0]`)).toMatch(
+      /^[6-9] min \d+ s ago$/,
+    )
+    const colours = "[...document.querySelectorAll('#fleet-table .state')].map((one) => getComputedStyle(one).color)"
+    expect(await page.evaluate(`new Set(${colours}).size`)).toBe(2)
     expect(page.complaints).toEqual([])
   })
 })

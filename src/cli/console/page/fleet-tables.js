@@ -1,5 +1,5 @@
 /** Turns the JSON of a fleet into the content of its page. It asks for nothing and changes no element that is shown. */
-import { sumsOf } from './fleets.js'
+import { isAlive, lastHeard, rankOf, stateOf, sumsOf } from './members.js'
 import { make } from './overview.js'
 import { clock, linkToFleet, shownName, stateMeanings } from './text.js'
 
@@ -36,12 +36,13 @@ export function membersContent({ fleet, order }, members) {
   return {
     troubles,
     summary: members.length === 0 ? 'The fleet has no member.' : sumsOf(members),
-    columns: ['Member', 'State', 'Load', 'Owns', 'Weight', 'Address', 'Version', 'Location'],
+    columns: ['Member', 'State', 'Last heard', 'Load', 'Owns', 'Weight', 'Address', 'Version', 'Location'],
     rows: [...members]
       .sort((a, b) => (order === 'load' ? b.load - a.load : 0) || rankOf(a) - rankOf(b))
       .map((member) => [
         link(member.memberId, { fleet, owner: member.memberId }),
         badge(stateOf(member)),
+        lastHeard(member),
         isAlive(member) ? gauge(member.load) : undefined,
         member.owned.toLocaleString(),
         String(member.weight),
@@ -109,23 +110,6 @@ function barringOf(fleet, { memberId: owner, state, isBarred }) {
   return isBarred && state !== 'gone'
     ? [banner('warning', link(owner, { fleet, owner }), ' is being drained for good.')]
     : []
-}
-
-/** The last report of a dead member is not shown as today's. @param {Member} member */
-function isAlive({ state }) {
-  return state === 'live' || state === 'draining'
-}
-
-/** @param {Member} member */
-function stateOf(member) {
-  if (!isAlive(member)) return member.state
-  if (member.blocked !== undefined) return 'blocked'
-  return member.isStranded ? 'stranded' : member.state
-}
-
-/** Members that need attention come first, and barred ids last. @param {Member} member */
-function rankOf(member) {
-  return ['live', 'gone'].indexOf(stateOf(member))
 }
 
 /** @param {string} fleet @param {Term} term */

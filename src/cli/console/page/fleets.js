@@ -1,16 +1,28 @@
-/** The fleets, each with a table of its members that can be folded away. Elements are made once, so an update takes no focus. */
-import { byId, cell, make, setText } from './overview.js'
-import { tablePart } from './table.js'
-import { clock, linkTo, linkToFleet, shownName } from './text.js'
+/** The fleets, each folded over a table of its members, and banners for their problems. Elements are made once, so an update takes no focus. */
+import { lastHeard, rankOf, stateOf, sumsOf } from './members.js'
+import { banner, byId, cell, make, setText } from './overview.js'
+import { setChildren, tablePart } from './table.js'
+import { linkTo, linkToFleet, shownName } from './text.js'
 
 /** @typedef {import('./model.js').Model} Model */
 /** @typedef {import('./model.js').Member} Member */
-/** @typedef {{ readonly element: HTMLDetailsElement, readonly sums: HTMLElement, readonly body: HTMLElement }} Group */
-/** @typedef {{ readonly element: HTMLTableRowElement, readonly fleet: string, readonly member: Member }} Row */
+/** @typedef {{ readonly element: HTMLDetailsElement, readonly sums: HTMLElement, readonly body: HTMLElement, rank: number }} Group */
+/** @typedef {{ readonly element: HTMLTableRowElement, readonly fleet: string, readonly member: Member, readonly rank: number }} Row */
+/** @typedef {{ readonly title: string, readonly severity: string, applies(states: readonly string[]): boolean }} Problem */
 
-const columns = ['State', 'Owns', 'Weight', 'Address', 'Version', 'Location', 'Last heard']
-/** A fleet with more members is folded at first. */
-const maxUnfolded = 12
+const columns = ['State', 'Last heard', 'Owns', 'Weight', 'Address', 'Version', 'Location']
+/** Worst first. A fleet is named under the first that applies. @type {readonly Problem[]} */
+const problems = [
+  {
+    title: 'Fleets without a living member',
+    severity: 'error',
+    applies: (states) => states.includes('expired') && states.every((state) => state === 'expired' || state === 'gone'),
+  },
+  { title: 'Fleets with a dead member', severity: 'error', applies: (states) => states.includes('expired') },
+  { title: 'Fleets with a stranded member', severity: 'error', applies: (states) => states.includes('stranded') },
+  { title: 'Fleets with a late member', severity: 'warning', applies: (states) => states.includes('late') },
+  { title: 'Fleets with a blocked drain', severity: 'warning', applies: (states) => states.includes('blocked') },
+]
 
 export class Fleets {
   /** @type {Model} */
@@ -23,6 +35,7 @@ export class Fleets {
   /** @param {Model} model */
   constructor(model) {
     this.#model = model
+    setInterval(() => this.#tick(), 1_000)
   }
 
   /** @param {readonly string[]} roles */
@@ -31,11 +44,24 @@ export class Fleets {
     for (const fleet of fleets) this.#updateGroup(fleet)
     arrange(byId('fleet-list'), [...this.#groups])
     byId('fleets').hidden = this.#groups.size === 0
+    byId('to-fleets').hidden = this.#groups.size === 0
+    setText(byId('to-fleets'), `${this.#groups.size} ${this.#groups.size === 1 ? 'fleet' : 'fleets'} below`)
+    const banners = problems.flatMap(({ title, severity }, rank) => {
+      const names = [...this.#groups].flatMap(([fleet, group]) => (group.rank === rank ? [fleet] : []))
+      return names.length === 0 ? [] : [banner(title, severity, names.sort(), (fleet) => linkToFleet({ fleet }))]
+    })
+    setChildren(byId('fleet-findings'), banners)
+  }
+
+  #tick() {
+    if (document.hidden || byId('overview').hidden) return
+    for (const [role, { fleet }] of this.#rows) if (this.#groups.get(fleet)?.element.open) this.#updateRow(role)
   }
 
   /** Returns the fleet that has changed by it. @param {string} role */
   #updateRow(role) {
-    const { fleet, member } = this.#model.roles.get(role)?.status ?? {}
+    const { status, receivedAt = 0 } = this.#model.roles.get(role) ?? {}
+    const { fleet, member } = status ?? {}
     const known = this.#rows.get(role)
     if (fleet === undefined || member === undefined) {
       known?.element.remove()
@@ -43,9 +69,10 @@ export class Fleets {
       return known?.fleet
     }
     const element = known?.element ?? makeRow(role, member)
-    this.#rows.set(role, { element, fleet, member })
-    const { state, owned, weight, address, version, location, heardAt } = member
-    const texts = [state, owned.toLocaleString(), weight, address, version, location, heardAt && clock(heardAt)]
+    this.#rows.set(role, { element, fleet, member, rank: rankOf(member) })
+    const { owned, weight, address, version, location } = member
+    const [state, heard] = [stateOf(member), lastHeard(member, performance.now() - receivedAt)]
+    const texts = [state, heard, owned.toLocaleString(), weight, address, version, location]
     element.querySelectorAll('span').forEach((span, index) => {
       setText(span, shownName(String(texts[index] ?? '–')))
     })
@@ -56,49 +83,44 @@ export class Fleets {
   /** @param {string} fleet */
   #updateGroup(fleet) {
     const rows = [...this.#rows].filter(([, row]) => row.fleet === fleet)
-    const group = this.#groups.get(fleet) ?? makeGroup(fleet, rows.length <= maxUnfolded)
+    const group = this.#groups.get(fleet) ?? makeGroup(fleet)
     if (rows.length === 0) {
       group.element.remove()
       this.#groups.delete(fleet)
       return
     }
     this.#groups.set(fleet, group)
-    setText(group.sums, sumsOf(rows.map(([, { member }]) => member)))
+    const members = rows.map(([, { member }]) => member)
+    const problem = problems.find(({ applies }) => applies(members.map(stateOf)))
+    group.rank = problem === undefined ? problems.length : problems.indexOf(problem)
+    group.element.dataset.severity = problem?.severity ?? ''
+    setText(group.sums, sumsOf(members))
     arrange(group.body, rows)
   }
 }
 
-/** @param {readonly Member[]} members */
-export function sumsOf(members) {
-  const states = [...new Set(members.map(({ state }) => state))].sort()
-  const counts = states.map((state) => `${members.filter((member) => member.state === state).length} ${state}`)
-  const owned = members.reduce((sum, member) => sum + member.owned, 0)
-  return `Members: ${counts.join(', ')}. Entities and shards: ${owned.toLocaleString()}.`
-}
-
-/** Puts elements in the order of their names, and moves none that is in place. @param {Element} parent @param {[string, { element: Element }][]} named */
+/** Puts elements in the order of their ranks and names, and moves none that is in place. @param {Element} parent @param {[string, { element: Element, rank: number }][]} named */
 function arrange(parent, named) {
   let next = parent.firstElementChild
-  for (const [, { element }] of named.sort(([a], [b]) => (a < b ? -1 : 1))) {
+  for (const [, { element }] of named.sort(([a, one], [b, other]) => one.rank - other.rank || (a < b ? -1 : 1))) {
     if (element === next) next = element.nextElementSibling
     else parent.insertBefore(element, next)
   }
 }
 
-/** @param {string} fleet @param {boolean} isOpen @returns {Group} */
-function makeGroup(fleet, isOpen) {
+/** @param {string} fleet @returns {Group} */
+function makeGroup(fleet) {
   const [element, summary, sums] = [make('details', '', 'fleet'), make('summary'), make('span')]
   summary.append(make('strong', shownName(fleet)), ' ', sums)
   const head = tablePart('tr', 'row', ...['Member', ...columns].map((name) => tablePart('th', 'columnheader', name)))
   const body = tablePart('tbody', 'rowgroup')
   const table = tablePart('table', 'table', tablePart('thead', 'rowgroup', head), body)
   table.setAttribute('aria-label', `Members of ${shownName(fleet)}`)
-  element.open = isOpen
   const [line, link] = [make('p'), make('a', `Load, drains and entities of ${shownName(fleet)}`)]
   link.href = linkToFleet({ fleet })
   line.append(link)
   element.append(summary, line, table)
-  return { element, sums, body }
+  return { element, sums, body, rank: problems.length }
 }
 
 /** @param {string} role @param {Member} member */

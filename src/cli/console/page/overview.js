@@ -197,7 +197,10 @@ export class Overview {
     const shown = JSON.stringify(found.map(([code, roles]) => [code, roles.size, ...[...roles].slice(0, 99)]))
     if (shown === this.#bannersShown) return
     this.#bannersShown = shown
-    byId('findings').replaceChildren(...found.map(([code, roles]) => banner(code, [...roles].sort())))
+    const banners = found.map(([code, roles]) =>
+      banner(findingTitles[code] ?? code, severityOf.get(code) ?? 'info', [...roles].sort(), linkTo),
+    )
+    byId('findings').replaceChildren(...banners)
   }
 
   /** @param {readonly IntersectionObserverEntry[]} entries */
@@ -220,18 +223,18 @@ function rankOf(code) {
   return severities.indexOf(severityOf.get(code) ?? '')
 }
 
-/** @param {string} code @param {readonly string[]} roles */
-function banner(code, roles) {
+/** @param {string} title @param {string} severity @param {readonly string[]} names @param {(name: string) => string} linkOf */
+export function banner(title, severity, names, linkOf) {
   const element = make('p', '', 'banner')
-  element.dataset.severity = severityOf.get(code) ?? 'info'
-  element.append(make('strong', `${findingTitles[code] ?? code}: `))
-  roles.slice(0, maxNamesInBanner).forEach((role, index) => {
+  element.dataset.severity = severity
+  element.append(make('strong', `${title}: `))
+  names.slice(0, maxNamesInBanner).forEach((name, index) => {
     if (index > 0) element.append(', ')
-    const link = make('a', shownName(role))
-    link.href = linkTo(role)
+    const link = make('a', shownName(name))
+    link.href = linkOf(name)
     element.append(link)
   })
-  const more = roles.length - maxNamesInBanner
+  const more = names.length - maxNamesInBanner
   if (more > 0) element.append(` and ${more} more`)
   return element
 }

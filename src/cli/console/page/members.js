@@ -1,0 +1,35 @@
+/** How the overview and the page of a fleet name, order and count members. It changes no element of the page. */
+import { duration } from './text.js'
+
+/** @typedef {import('./model.js').Member} Member */
+
+/** The last report of a dead member is not shown as today's. @param {Member} member */
+export function isAlive({ state }) {
+  return state === 'live' || state === 'draining'
+}
+
+/** @param {Member} member */
+export function stateOf(member) {
+  if (!isAlive(member)) return member.state
+  if (member.isLate) return 'late'
+  if (member.blocked !== undefined) return 'blocked'
+  return member.isStranded ? 'stranded' : member.state
+}
+
+/** Members that need attention come first, and barred ids last. @param {Member} member */
+export function rankOf(member) {
+  return ['live', 'gone'].indexOf(stateOf(member))
+}
+
+/** @param {Member} member @param {number} [ageMs] The age of `member` itself. */
+export function lastHeard({ silentMs }, ageMs = 0) {
+  return silentMs === undefined ? undefined : `${duration(silentMs + ageMs)} ago`
+}
+
+/** @param {readonly Member[]} members */
+export function sumsOf(members) {
+  const states = members.map(stateOf)
+  const counts = [...new Set(states)].sort().map((state) => `${states.filter((one) => one === state).length} ${state}`)
+  const owned = members.reduce((sum, member) => sum + member.owned, 0)
+  return `Members: ${counts.join(', ')}. Entities and shards: ${owned.toLocaleString()}.`
+}

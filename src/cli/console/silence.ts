@@ -1,0 +1,33 @@
+/** Judges how long ago a lease was renewed. It only informs people, so it may go by wall clocks where nothing else is known. */
+import type { LeadershipStatus } from '../../election/status.js'
+import type { MemberStatus } from '../../fleet/index.js'
+
+export interface HeardMember extends MemberStatus {
+  /** Ms since its last renewal; absent without a lease. */
+  readonly silentMs?: number
+  /** It counts as alive, but has not renewed for half its lease. */
+  readonly isLate: boolean
+}
+
+/** The holder's clock may be this far behind the console's. */
+const clockToleranceMs = 60_000
+
+/** Whether a lease from before the console's start has expired by more than clocks usually differ. */
+export function isLongExpired({ state, lease, observedAt }: LeadershipStatus): boolean {
+  return state === 'unproven' && lease !== undefined && observedAt - Number(lease.deadline) > clockToleranceMs
+}
+
+/** `role` is the last listed status of the member's role. */
+export function heardMember(member: MemberStatus, role: LeadershipStatus | undefined): HeardMember {
+  if (role?.lease === undefined || member.heardAt === undefined) return { ...member, isLate: false }
+  const { grantedAt, deadline, expiresInMs } = role.lease
+  // It has renewed since the list.
+  if (member.heardAt !== Number(grantedAt)) return { ...member, silentMs: 0, isLate: false }
+  const leaseMs = Number(deadline - grantedAt)
+  const byWallClocks = Math.max(0, Math.floor(role.observedAt - member.heardAt))
+  const measured = expiresInMs === undefined ? byWallClocks : leaseMs - expiresInMs
+  // The console's own measure ends with the lease.
+  const silentMs = expiresInMs === 0 ? Math.max(measured, byWallClocks) : measured
+  const state = member.state === 'unproven' && isLongExpired(role) ? 'expired' : member.state
+  return { ...member, state, silentMs, isLate: (state === 'live' || state === 'draining') && silentMs > leaseMs / 2 }
+}

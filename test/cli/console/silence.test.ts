@@ -1,0 +1,52 @@
+/** What the console says of a member that was killed, on virtual time. */
+import { expect, onTestFinished, test } from 'vitest'
+import { FleetRegistry } from '../../../src/cli/console/fleet-registry.js'
+import { Fleet } from '../../../src/fleet/index.js'
+import { Stage } from '../../known-failures/stage.js'
+
+async function start(wallOffsetMs = 0) {
+  const stage = new Stage()
+  onTestFinished(() => stage.close())
+  const pod = stage.member('pod', { wallOffsetMs })
+  await stage.settle(new Fleet({ client: pod.client, name: 'f' }).join())
+  const { client } = stage.member('console')
+  const fleet = new Fleet({ client, name: 'f' })
+  const changed: string[] = []
+  const registry = new FleetRegistry(
+    () => fleet,
+    (role) => changed.push(role),
+  )
+  /** Lists every 2 s, as the console does while a page is open. */
+  async function watch(ms: number) {
+    for (let left = ms; ; left -= 2_000) {
+      const roles = await stage.settle(client.roles())
+      await stage.settle(registry.refresh(roles, {}))
+      if (left <= 0) return roles[0] && registry.placeOf(roles[0])?.member
+      await stage.clock.advance(2_000)
+    }
+  }
+  return { stage, pod, changed, watch }
+}
+
+test.each([0, -600_000, 600_000])('it is late after half a lease, with its clock off by %i ms', async (offsetMs) => {
+  const { stage, pod, changed, watch } = await start(offsetMs)
+  expect(await watch(22_000)).toMatchObject({ state: 'live', isLate: false })
+  stage.kill(pod)
+  changed.length = 0
+  const member = await watch(18_000)
+  expect(member).toMatchObject({ state: 'live', isLate: true })
+  expect(member?.silentMs).toBeGreaterThanOrEqual(18_000)
+  expect(changed).toEqual(['f/pod'])
+  expect(await watch(14_000)).toMatchObject({ state: 'expired', isLate: false })
+})
+
+test.each([
+  [17_000, 'live', true],
+  [45_000, 'unproven', false],
+  [900_000, 'expired', false],
+])('a console that starts %i ms later calls it %s', async (ms, state, isLate) => {
+  const { stage, pod, watch } = await start()
+  stage.kill(pod)
+  await stage.clock.advance(ms)
+  expect(await watch(0)).toMatchObject({ state, isLate, silentMs: expect.closeTo(ms, -4) })
+})
