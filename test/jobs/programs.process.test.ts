@@ -37,11 +37,22 @@ test.each([
   [['--cron', '@daily', '--once-per', '1h'], 'leave out --once-per'],
   [['--once-per', '60'], 'such as 90m'],
   [['--missed', 'skip'], 'need --cron'],
+  [['--clock-set-back', 'run'], 'needs --cron or --once-per'],
+  [['--cron', 'CRON_TZ=Asia/Tokyo 0 3 * * *'], '--time-zone'],
 ])('run %j is refused before a broker is needed', async (flags, message) => {
   expect(await mandate(['run', 'job', ...flags, '--', 'true'])).toMatchObject({
     code: 2,
     stderr: expect.stringContaining(message),
   })
+})
+
+test('run --cron prints the next three due times, and warns of a doubtful expression and zone', async () => {
+  await using broker = await startDevBroker()
+  const flags = ['--brokers', broker.bootstrap.join(), '--cron', '0/2 * * * ? *', '--time-zone', 'BST']
+  const { stderr } = await mandate(['run', 'job', ...flags, '--', 'sh', '-c', 'kill $PPID'])
+  expect(stderr).toMatch(/"job" is next due at (\S+\+06:00(, |\n)){3}/)
+  expect(stderr).toContain("you probably mean '0/2 * * * *'")
+  expect(stderr).toContain('Asia/Dhaka')
 })
 
 test('a command that cannot be started leaves its period to the next start', async () => {

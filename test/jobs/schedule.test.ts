@@ -382,6 +382,7 @@ test.each([
   ['timeZone', eachMinute, { timeZone: 'Berlin' }],
   ['timezone', eachMinute, { timezone: 'UTC' }],
   ['missed', eachMinute, { missed: 'all' }],
+  ['clockSetBack', eachMinute, { clockSetBack: 'skip' }],
 ])('a bad %s is refused at once: %s %j', async (option, cron, options) => {
   const scheduled = stage.member('a').client.schedule('job', cron, async () => undefined, options as ScheduleOptions)
   await expect(scheduled).rejects.toMatchObject({ code: 'CONFIG', option })

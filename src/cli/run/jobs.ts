@@ -61,7 +61,9 @@ export async function runOnSchedule(job: Job, role: string, cron: string, flags:
   }
   endRequested.throwIfAborted()
   const unlink = whenAborted(endRequested, stopIfAsked)
-  await client.schedule(role, cron, work, { timeZone, missed, interrupted, clockSetBack, signal: stop.signal }).finally(unlink)
+  await client
+    .schedule(role, cron, work, { timeZone, missed, interrupted, clockSetBack, signal: stop.signal })
+    .finally(unlink)
   throw endRequested.reason
 }
 

@@ -43,7 +43,8 @@ export async function scheduledWork(
   const nextDue = await parseCron(cron, timeZone)
   const { runtime, diagnostics, health } = services
   const hint = dialectHint(cron)
-  if (hint !== undefined) diagnostics.alert({ role }, `The schedule '${cron}' is read with the seconds first, but ${hint}`)
+  if (hint !== undefined)
+    diagnostics.alert({ role }, `The schedule '${cron}' is read with the seconds first, but ${hint}`)
   const { warning } = new TimeZone(timeZone)
   if (warning !== undefined) diagnostics.alert({ role }, warning)
   diagnostics.emit('scheduled', { role, cron, timeZone, next: previewOf(nextDue, runtime.wallNow(), timeZone) })

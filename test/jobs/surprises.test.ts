@@ -1,0 +1,146 @@
+/** What a job's author is told when it would run at other times than meant: dialects, zones, and a clock that was ahead. */
+import { afterEach, beforeAll, beforeEach, describe, expect, test } from 'vitest'
+import { parseCron } from '../../src/client/jobs/cron.js'
+import { TimeZone } from '../../src/client/jobs/time-zone.js'
+import type { ScheduleOptions } from '../../src/index.js'
+import { Stage } from '../known-failures/stage.js'
+
+const minute = 60_000
+const day = 1_440 * minute
+let stage: Stage
+let warnings: string[]
+let infos: object[]
+let ran: string[]
+
+function member(id: string) {
+  const warn = (_: object, message: string) => warnings.push(message)
+  const logger = { debug() {}, error() {}, warn, info: (fields: object) => infos.push(fields) }
+  return stage.member(id, { logger, leaseMs: 900_000 }).client
+}
+
+async function start(cron: string, options: ScheduleOptions = {}, id = 'a') {
+  const client = member(id)
+  const job = async (_: unknown, { dueAt }: { dueAt: number }) =>
+    void ran.push(new Date(dueAt).toISOString().slice(8, 16))
+  void client.schedule('job', cron, job, options)
+  await stage.clock.advance(5_000)
+  return client
+}
+
+beforeAll(async () => void (await parseCron('@daily')))
+beforeEach(() => {
+  stage = new Stage()
+  stage.clock.stepWall(Date.parse('2027-03-26T10:15Z') - stage.clock.wallNow())
+  warnings = []
+  infos = []
+  ran = []
+})
+afterEach(() => stage.close())
+
+test.each([
+  ['0 9 1 * */1', 'UTC', 12],
+  ['0 0 1-7 * */7', 'UTC', 12],
+  ['0 0 0 1-7 * +MON', 'UTC', 12],
+  ['0 2-14/12 * * *', 'Europe/Berlin', 730],
+  ['0 0 2/12 * * ?', 'Europe/Berlin', 730],
+  ['30 23 * * *', 'America/Nuuk', 365],
+  ['@daily', 'America/Havana', 365],
+  ['@hourly', 'Europe/Berlin', 8_760],
+])('%s in %s is due %i times in 2027', async (cron, zone, wanted) => {
+  const nextDue = await parseCron(cron, zone)
+  let count = 0
+  for (let at = nextDue(Date.UTC(2027, 0) - 1); at < Date.UTC(2028, 0); at = nextDue(at)) count++
+  expect(count).toBe(wanted)
+})
+
+test('the next three due times are logged, and a sound schedule gives no warning', async () => {
+  await start('0 30 2 ? * *', { timeZone: 'Europe/Berlin' })
+  const next = ['2027-03-27T02:30:00+01:00', '2027-03-28T03:00:00+02:00', '2027-03-29T02:30:00+02:00']
+  expect(infos).toContainEqual(expect.objectContaining({ event: 'scheduled', role: 'job', next }))
+  expect(warnings).toEqual([])
+})
+
+test.each([
+  ['0 12 * * ? *', '0 12 * * *'],
+  ['0/15 * * * ? *', '0/15 * * * *'],
+  ['0 8 ? * 2-6 *', '0 8 * * MON-FRI'],
+])("AWS's %s is scheduled with a warning", async (cron, meant) => {
+  expect((await start(cron)).health().roles).toMatchObject([{ activity: 'leading' }])
+  expect(warnings).toEqual([expect.stringContaining(`you probably mean '${meant}'`)])
+})
+
+test.each([
+  ['0 18 ? * MON-FRI *', '0 18 * * MON-FRI'],
+  ['cron(15 10 ? * 6L 2027)', '15 10 * * FRIL'],
+  ['0 15 10 ? * 3#2 *', '0 15 10 * * TUE#2'],
+  ['CRON_TZ=Asia/Tokyo 0 3 * * *', "0 3 * * *', and give 'Asia/Tokyo' as timeZone"],
+  ['TZ=UTC @daily', "@daily', and give 'UTC' as timeZone"],
+])('%s is refused with an expression that works', async (cron, meant) => {
+  await expect(parseCron(cron)).rejects.toMatchObject({ code: 'CONFIG', message: expect.stringContaining(`'${meant}`) })
+  await expect(parseCron(meant.replace(/'.*/, ''))).resolves.toBeTypeOf('function')
+})
+
+test("a zone that is not IANA's is taken with a warning", async () => {
+  await start('@daily', { timeZone: 'BST' })
+  expect(warnings).toEqual([expect.stringMatching(/'BST'.*Asia\/Dhaka/)])
+  const warns = (name: string): boolean => new TimeZone(name).warning !== undefined
+  const others = ['IST', 'pst', 'AST', 'SystemV/EST5']
+  const iana = ['UTC', 'CET', 'GB', 'Asia/Kolkata', 'Europe/Kyiv', 'US/Eastern', ...Intl.supportedValuesOf('timeZone')]
+  expect([...others, ...iana].filter(warns)).toEqual(others)
+})
+
+describe("after the broker's clock was a day ahead", () => {
+  /** An idle leader reads the clock every ten minutes. */
+  async function stepAheadAndBack(): Promise<void> {
+    await stage.clock.advance(9 * minute)
+    stage.clock.stepWall(day)
+    await stage.clock.advance(2 * minute)
+    stage.clock.stepWall(-day)
+    await stage.clock.advance(20 * minute)
+  }
+  const bothTimes = /shows 2027-03-26T10:.* for 2027-03-27T10:00:00/
+
+  test('the job waits, with one warning and a problem in health, until the clock has passed the run', async () => {
+    const client = await start('0 * * * *')
+    await stepAheadAndBack()
+    expect(client.health()).toMatchObject({ isHealthy: false, roles: [{ problem: expect.stringMatching(bothTimes) }] })
+    await stage.clock.advance(30 * minute)
+    expect(warnings.filter((text) => bothTimes.test(text))).toEqual([expect.stringContaining("clockSetBack: 'run'")])
+    stage.clock.stepWall(day - 30 * minute)
+    await stage.clock.advance(20 * minute)
+    expect([ran, client.health().isHealthy]).toEqual([['27T10:00', '27T11:00'], true])
+  })
+
+  test.each(['the same', 'a new'])("clockSetBack: 'run' lets %s leader go on", async (who) => {
+    let client = await start('0 * * * *', who === 'a new' ? {} : { clockSetBack: 'run' })
+    await stepAheadAndBack()
+    if (who === 'a new') {
+      await stage.settle(client.close())
+      client = await start('0 * * * *', { clockSetBack: 'run' }, 'b')
+    }
+    expect(client.health().isHealthy).toBe(true)
+    await stage.clock.advance(80 * minute)
+    expect(ran).toEqual(['27T10:00', '26T11:00', '26T12:00'])
+    expect(warnings).toContainEqual(expect.stringContaining('may run a second time'))
+  })
+
+  test('a leader that began meanwhile and ran nothing goes on by itself', async () => {
+    stage.clock.stepWall(day)
+    const client = await start('0 * * * *', { missed: 'skip' })
+    stage.clock.stepWall(-day)
+    await stage.clock.advance(50 * minute)
+    expect([ran, client.health().isHealthy]).toEqual([['26T11:00'], true])
+  })
+
+  test('runOncePer warns, and takes the same way out', async () => {
+    const client = member('a')
+    const leadership = await stage.settle(client.acquire('job'))
+    const once = (options = {}) => stage.settle(client.runOncePer(leadership, minute, async () => undefined, options))
+    stage.clock.stepWall(day)
+    await once()
+    stage.clock.stepWall(-day)
+    expect(await once()).toBe(false)
+    expect(warnings).toContainEqual(expect.stringMatching(/shows 2027-03-26T10:15.* for 2027-03-27T10:15/))
+    expect([await once({ clockSetBack: 'run' }), await once({ clockSetBack: 'run' })]).toEqual([true, false])
+  })
+})
