@@ -257,6 +257,18 @@ test.each([true, false])('at a shutdown a job is repeated only if it throws: %s'
 })
 
 test.each([
+  [undefined, [1, 2]],
+  [20_000, [1]],
+])('a job that returns 15 s after close with timeoutMs %s has the attempts %j', async (timeoutMs, wanted) => {
+  const { client } = start('a', '0 10 * * *', { job: () => sleep(stage.clock, 16_000) })
+  await until('10-02T10:00:01')
+  start('b', '0 10 * * *')
+  await stage.settle(client.close({ timeoutMs }))
+  await until('10-02T10:01')
+  expect(ran.map(({ attempt }) => attempt)).toEqual(wanted)
+})
+
+test.each([
   ['run', 'b'],
   ['skip', 'a'],
 ] as const)(

@@ -45,12 +45,16 @@ test.each([
   ['0 0 2/12 * * ?', 'Europe/Berlin', 730],
   ['30 23 * * *', 'America/Nuuk', 365],
   ['@daily', 'America/Havana', 365],
-  ['@hourly', 'Europe/Berlin', 8_760],
 ])('%s in %s is due %i times in 2027', async (cron, zone, wanted) => {
   const nextDue = await parseCron(cron, zone)
   let count = 0
   for (let at = nextDue(Date.UTC(2027, 0) - 1); at < Date.UTC(2028, 0); at = nextDue(at)) count++
   expect(count).toBe(wanted)
+})
+
+test('@hourly keeps its pace in the hour that comes twice', async () => {
+  const nextDue = await parseCron('@hourly', 'Europe/Berlin')
+  expect(nextDue(Date.parse('2027-10-31T00:00Z'))).toBe(Date.parse('2027-10-31T01:00Z'))
 })
 
 test('the next three due times are logged, and a sound schedule gives no warning', async () => {

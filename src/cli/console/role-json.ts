@@ -4,7 +4,7 @@
 import { findingsOf } from './findings.js'
 import type { FleetRegistry } from './fleet-registry.js'
 import type { RoleView } from './role-registry.js'
-import { isLongExpired } from './silence.js'
+import { heardMember, isLongExpired } from './silence.js'
 
 /** The JSON fields of a role at monotonic instant `now`. A role that was forgotten has its name and `isGone`. */
 export function roleJson(role: string, view: RoleView | undefined, fleets: FleetRegistry, now: number): object {
@@ -19,15 +19,16 @@ export function roleJson(role: string, view: RoleView | undefined, fleets: Fleet
   const left =
     expiresInMs === undefined || isOutdated ? {} : { expiresInMs: Math.max(0, Math.round(expiresInMs - (now - putAt))) }
   const place = fleets.placeOf(status)
+  // Without a viewer nothing is listed, so the member's own `silentMs` may be hours old.
+  const silentMs = place?.member && heardMember(place.member, status).silentMs
+  const member = { ...place?.member, ...(silentMs !== undefined && { silentMs: Math.round(silentMs + now - putAt) }) }
   return {
     ...fields,
-    ...(isExpired ? { state: 'expired' } : {}),
     ...(lease === undefined ? {} : { lease: { ...times, ...left } }),
+    ...(isExpired ? { state: 'expired', lease: { ...times, expiresInMs: 0 } } : {}),
     ...(changedAt === undefined ? {} : { changedAt }),
     ...place,
-    ...(isOutdated && place?.member !== undefined
-      ? { member: { ...place.member, state: 'unproven', isLate: false } }
-      : {}),
+    ...(place?.member && { member: isOutdated ? { ...member, state: 'unproven', isLate: false } : member }),
     // Nobody waits for the role of a member: the other members take its entities.
     findings: place === undefined ? findings : findings.filter(({ code }) => code !== 'no-standby'),
     // The holder stays: it is the last one that was known.

@@ -88,9 +88,7 @@ describeWithChromium('the console', () => {
     await page.evaluate("document.querySelector('#fleet-findings a[href$=tenants]').click()")
     await page.until(`${texts('#fleet-table .state')}.join() === 'late,live'`)
     await picture('late')
-    expect(await page.evaluate(`${texts('#fleet-table [data-label="Last heard"]')}[0]`)).toMatch(
-      /^[6-9] min \d+ s ago$/,
-    )
+    expect(await page.evaluate(`${texts('#fleet-table [data-label="Last heard"]')}[0]`)).toMatch(/^[6-9] min ago$/)
     const colours = "[...document.querySelectorAll('#fleet-table .state')].map((one) => getComputedStyle(one).color)"
     expect(await page.evaluate(`new Set(${colours}).size`)).toBe(2)
     expect(page.complaints).toEqual([])

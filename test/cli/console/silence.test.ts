@@ -1,6 +1,7 @@
 /** What the console says of a member that was killed, on virtual time. */
 import { expect, onTestFinished, test } from 'vitest'
 import { FleetRegistry } from '../../../src/cli/console/fleet-registry.js'
+import { roleJson } from '../../../src/cli/console/role-json.js'
 import { Fleet } from '../../../src/fleet/index.js'
 import { Stage } from '../../known-failures/stage.js'
 
@@ -25,7 +26,7 @@ async function start(wallOffsetMs = 0) {
       await stage.clock.advance(2_000)
     }
   }
-  return { stage, pod, changed, watch }
+  return { stage, pod, client, registry, changed, watch }
 }
 
 test.each([0, -600_000, 600_000])('it is late after half a lease, with its clock off by %i ms', async (offsetMs) => {
@@ -49,4 +50,18 @@ test.each([
   stage.kill(pod)
   await stage.clock.advance(ms)
   expect(await watch(0)).toMatchObject({ state, isLate, silentMs: expect.closeTo(ms, -4) })
+})
+
+test('the time since it was heard goes on while nothing is listed', async () => {
+  const { stage, pod, client, registry, watch } = await start()
+  stage.kill(pod)
+  await stage.clock.advance(900_000)
+  await watch(0)
+  const status = await stage.settle(client.describe('f/pod'))
+  const view = { status, putAt: 0, changedAt: undefined, findings: [], isOutdated: false }
+  expect(roleJson('f/pod', view, registry, 3_600_000)).toMatchObject({
+    state: 'expired',
+    lease: { expiresInMs: 0 },
+    member: { state: 'expired', silentMs: expect.closeTo(4_500_000, -4) },
+  })
 })

@@ -1,5 +1,5 @@
 /** How the overview and the page of a fleet name, order and count members. It changes no element of the page. */
-import { duration } from './text.js'
+import { ago } from './text.js'
 
 /** @typedef {import('./model.js').Member} Member */
 
@@ -23,7 +23,7 @@ export function rankOf(member) {
 
 /** @param {Member} member @param {number} [ageMs] The age of `member` itself. */
 export function lastHeard({ silentMs }, ageMs = 0) {
-  return silentMs === undefined ? undefined : `${duration(silentMs + ageMs)} ago`
+  return silentMs === undefined ? undefined : ago(silentMs + ageMs)
 }
 
 /** @param {readonly Member[]} members */
