@@ -86,6 +86,7 @@ const channelFields: { [Name in DiagnosticName]: Fields<DiagnosticMessages[Name]
     lastDueAt: true,
     reason: true,
   },
+  scheduled: { role: true, cron: true, timeZone: true, next: true },
   reread: { topic: true, fleet: true, partition: true, state: true },
 }
 

@@ -51,10 +51,11 @@ describeWithChromium('the console', () => {
   test('shows problems first and fleets folded, also when it has just started', async () => {
     const kafka = new MemoryCluster()
     const leaseMs = 600_000
-    /** The records of this client look as if they had been written `agoMs` ago. */
+    const doomed = kafka.link()
+    /** The records of this client look as if they had been written `agoMs` ago. If that is above 0, it dies with `doomed`. */
     function clientOf(memberId: string, agoMs = 0): CoordinationClient {
       const runtime = { ...systemRuntime, wallNow: () => Date.now() - agoMs }
-      const client = new CoordinationClient({ kafka, memberId, leaseMs, runtime })
+      const client = new CoordinationClient({ kafka: agoMs > 0 ? doomed : kafka, memberId, leaseMs, runtime })
       onTestFinished(() => client.close({ timeoutMs: 0 }))
       return client
     }
@@ -64,6 +65,7 @@ describeWithChromium('the console', () => {
     await new Fleet({ client: clientOf('a'), name: 'devices' }).join()
     await new Fleet({ client: clientOf('a2'), name: 'tenants' }).join()
     await new Fleet({ client: clientOf('b', 0.6 * leaseMs), name: 'tenants' }).join()
+    doomed.cut()
     const client = clientOf('console')
     const stop = new AbortController()
     onTestFinished(() => stop.abort())
