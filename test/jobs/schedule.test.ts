@@ -257,6 +257,18 @@ test.each([true, false])('at a shutdown a job is repeated only if it throws: %s'
 })
 
 test.each([
+  [undefined, [1, 2]],
+  [20_000, [1]],
+])('a job that returns 15 s after close with timeoutMs %s has the attempts %j', async (timeoutMs, wanted) => {
+  const { client } = start('a', '0 10 * * *', { job: () => sleep(stage.clock, 16_000) })
+  await until('10-02T10:00:01')
+  start('b', '0 10 * * *')
+  await stage.settle(client.close({ timeoutMs }))
+  await until('10-02T10:01')
+  expect(ran.map(({ attempt }) => attempt)).toEqual(wanted)
+})
+
+test.each([
   ['run', 'b'],
   ['skip', 'a'],
 ] as const)(
@@ -382,6 +394,7 @@ test.each([
   ['timeZone', eachMinute, { timeZone: 'Berlin' }],
   ['timezone', eachMinute, { timezone: 'UTC' }],
   ['missed', eachMinute, { missed: 'all' }],
+  ['clockSetBack', eachMinute, { clockSetBack: 'skip' }],
 ])('a bad %s is refused at once: %s %j', async (option, cron, options) => {
   const scheduled = stage.member('a').client.schedule('job', cron, async () => undefined, options as ScheduleOptions)
   await expect(scheduled).rejects.toMatchObject({ code: 'CONFIG', option })

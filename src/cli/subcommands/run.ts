@@ -46,7 +46,7 @@ export async function run(role: string, words: readonly string[], flags: RunFlag
   if (name === undefined) throw usageError('run needs a command behind --, as in: mandate run orders -- node worker.js')
   checkCommand(name)
   await checkJobFlags(flags)
-  const { memberId, leaseMs, cron, oncePer, interrupted = 'run' } = flags
+  const { memberId, leaseMs, cron, oncePer, clockSetBack, interrupted = 'run' } = flags
   const lease: LeaseOptions = leaseMs === undefined ? {} : { leaseMs }
   const policy = leasePolicy(lease)
   const graceMs = graceOf(flags.graceMs, policy)
@@ -90,7 +90,7 @@ export async function run(role: string, words: readonly string[], flags: RunFlag
             end =
               oncePer === undefined
                 ? await execute(leadership, {})
-                : await runUnlessDone(job, leadership, oncePer, { waitedMs, interrupted, withinMs })
+                : await runUnlessDone(job, leadership, oncePer, { waitedMs, interrupted, clockSetBack, withinMs })
           } finally {
             await resign(leadership)
           }
