@@ -65,6 +65,8 @@ export interface ErrorDetails {
     readonly schemaId?: number
     /** The field, such as `customer.address.zip`. */
     readonly path?: string
+    /** The record is good, and the reader's schema or options cannot take it: do not skip the record. */
+    readonly incompatible?: boolean
     readonly topic?: string
     readonly partition?: number
     readonly offset?: string

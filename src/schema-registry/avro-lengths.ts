@@ -3,17 +3,7 @@
  *
  * avsc believes the count of an array or a map, and looks for the end of the bytes only afterwards. So one damaged byte could exhaust the heap.
  */
-
-/** The public fields of avsc's types that describe how a value is laid out. */
-export interface AvroLayout {
-  readonly typeName: string
-  readonly underlyingType?: AvroLayout
-  readonly fields?: readonly { readonly type: AvroLayout }[]
-  readonly types?: readonly AvroLayout[]
-  readonly itemsType?: AvroLayout
-  readonly valuesType?: AvroLayout
-  readonly size?: number
-}
+import type { AvroType } from './avsc.js'
 
 interface Cursor {
   readonly bytes: Uint8Array
@@ -26,11 +16,11 @@ const spareElements = 65_536
 const fixedSizes: Readonly<Record<string, number>> = { null: 0, boolean: 1, float: 4, double: 8 }
 
 /** Throws for a length that the bytes cannot hold. `type` is the writer's. */
-export function checkLengths(type: AvroLayout, bytes: Uint8Array): void {
+export function checkLengths(type: AvroType, bytes: Uint8Array): void {
   skipValue({ bytes, offset: 0, elementsLeft: bytes.length + spareElements }, type)
 }
 
-function skipValue(cursor: Cursor, type: AvroLayout | undefined): void {
+function skipValue(cursor: Cursor, type: AvroType | undefined): void {
   if (type === undefined) throw new Error(`the union before byte ${cursor.offset} has no such branch`)
   const size = type.size ?? fixedSizes[type.typeName]
   if (type.underlyingType) skipValue(cursor, type.underlyingType)
@@ -42,7 +32,7 @@ function skipValue(cursor: Cursor, type: AvroLayout | undefined): void {
   else readLong(cursor)
 }
 
-function skipBlocks(cursor: Cursor, { typeName, itemsType, valuesType }: AvroLayout): void {
+function skipBlocks(cursor: Cursor, { typeName, itemsType, valuesType }: AvroType): void {
   for (let count = readLong(cursor); count !== 0; count = readLong(cursor)) {
     const size = count < 0 ? readLong(cursor) : undefined
     const start = cursor.offset

@@ -1,61 +1,140 @@
-/**
- * The only file that imports `@kafkajs/confluent-schema-registry`. The package knows the routes, follows references and compiles schemas.
- *
- * `requests.ts` makes the requests: the package's own have no deadline, report network failures as status 400, and
- * share retry options across the process. Each lookup gets a new instance, because the package's cache has no limit.
- */
-import { SchemaRegistry as Client } from '@kafkajs/confluent-schema-registry'
+/** Fetches a schema with its references, and compiles it. */
 import { coordinationError, isCoordinationError } from '../base/errors.js'
 import type { Deadline } from '../cluster/deadline.js'
-import { jsonOptions, withDefaultId } from './json-options.js'
+import { compileAvro } from './avro-compile.js'
+import { avroSchema } from './avro-schema.js'
+import { avscOfPackage } from './engines.js'
+import { compileJson } from './json-compile.js'
+import { jsonSchema } from './json-schema.js'
 import type { CodecOptions, RegistrySettings } from './options.js'
-import { requestSchema } from './requests.js'
-import { avroSchema, type CompiledAvro, type CompiledSchema, jsonSchema, type Schema } from './schemas.js'
+import { requestSchema, type SchemaAnswer } from './requests.js'
+import { type Rules, rulesOf } from './rules.js'
+import type { Schema, WarnOnce } from './schemas.js'
 
-/** @throws `REGISTRY`, `UNSUPPORTED`; the signal's reason. */
-export function lookUpId(settings: RegistrySettings, subject: string, options: CodecOptions): Promise<number> {
-  const { version, signal } = options
-  const client = clientOf(settings, signal)
-  return version === undefined ? client.getLatestSchemaId(subject) : client.getRegistryId(subject, version)
+export interface RegisteredSchema {
+  readonly schema: Schema
+  readonly rules: Rules
 }
 
-/** @throws `REGISTRY`, `UNSUPPORTED` */
-export async function lookUpSchema(settings: RegistrySettings, id: number): Promise<Schema> {
+/** A subject outside the default context. */
+export interface Scope {
+  /** Such as `:.prod:`. */
+  readonly context: string
+  readonly subject: string
+}
+
+interface Reference {
+  readonly name: string
+  readonly text: string
+}
+
+/** @throws `REGISTRY`, `UNSUPPORTED`; the signal's reason. */
+export async function lookUpVersion(
+  settings: RegistrySettings,
+  subject: string,
+  { version, signal }: CodecOptions,
+): Promise<{ readonly schemaId: number; readonly scope: Scope | undefined }> {
+  const answer = await request(settings, versionPath(subject, version ?? 'latest'), deadlineOf(settings, signal))
+  // For a subject without a context, the registry may answer with one of another context.
+  return { schemaId: Number(answer.id), scope: scopeOf(answer.subject) ?? scopeOf(subject) }
+}
+
+/** All requests share one deadline. @throws `REGISTRY`, `UNSUPPORTED` */
+export async function lookUpSchema(
+  settings: RegistrySettings,
+  id: Schema['id'],
+  scope: Scope | undefined,
+): Promise<RegisteredSchema> {
+  const deadline = deadlineOf(settings)
+  const query = scope ? `?subject=${encodeURIComponent(scope.subject)}` : ''
+  const path = typeof id === 'number' ? `/schemas/ids/${id}${query}` : `/schemas/guids/${id}`
+  const name = `Schema ${id} of ${settings.url}${scope ? ` in the context ${scope.context}` : ''}`
   try {
-    const compiled = (await clientOf(settings).getSchema(id)) as CompiledSchema | CompiledAvro
-    return 'createResolver' in compiled ? avroSchema(id, compiled) : jsonSchema(id, compiled)
+    const answer = await request(settings, path, deadline)
+    const references = await referencesOf(settings, answer, scopeOf(answer.subject) ?? scope, deadline)
+    const warn = warningsOf(settings, name, id)
+    const schema = await compile(settings, id, answer, references, warn)
+    return { schema, rules: rulesOf(name, answer, [answer.schema, ...references.map(({ text }) => text)], warn) }
   } catch (cause) {
     if (isCoordinationError(cause)) throw cause
-    const message = `Schema ${id} of ${settings.url} cannot be compiled (${String(cause)}); see the options avro and json`
+    const message = `${name} cannot be compiled (${String(cause)}); see the options avro and json`
     throw coordinationError('UNSUPPORTED', message, { wanted: 'a schema that avsc or Ajv compiles' }, { cause })
   }
 }
 
-/** All requests of the client share one deadline. */
-function clientOf(settings: RegistrySettings, signal?: AbortSignal): Client {
-  const { url: host, avro, json, runtime, timeoutMs } = settings
-  const deadline: Deadline = { expiresAt: runtime.monotonicNow() + timeoutMs, ...(signal !== undefined && { signal }) }
-  const respond = async (url: string, referenceName: unknown): Promise<never> => {
-    const answer = await requestSchema(settings, url, deadline)
-    checkType(url, answer.schemaType ?? 'AVRO')
-    const isJsonReference = answer.schemaType === 'JSON' && typeof referenceName === 'string'
-    const schema = isJsonReference ? withDefaultId(answer.schema, referenceName) : answer.schema
-    // The package reads nothing else of a response, and does not export its class.
-    return { data: () => ({ ...answer, schema }) } as never
+async function compile(
+  settings: RegistrySettings,
+  id: Schema['id'],
+  answer: SchemaAnswer,
+  references: readonly Reference[],
+  warn: WarnOnce,
+): Promise<Schema> {
+  const root: unknown = JSON.parse(answer.schema)
+  const named = new Map<string, unknown>(references.map(({ name, text }) => [name, JSON.parse(text)]))
+  if (answer.schemaType === 'JSON') {
+    return jsonSchema(id, await compileJson(root, named, settings.json), warn, settings.jsonBigInts)
   }
-  return new Client(
-    {
-      host,
-      middlewares: [() => ({ response: (_next, _renew, request) => respond(request.url(), request.params().name) })],
-    },
-    // avsc adds each named type to `registry`, and would refuse the next version of the same name.
-    { AVRO: { ...avro, registry: { ...avro?.registry } }, JSON: jsonOptions(json) },
-  )
+  // One subject may define several types, and be referred to by each of their names.
+  const distinct = [...new Set(references.map(({ text }) => text))].map((text): unknown => JSON.parse(text))
+  return avroSchema(id, compileAvro(await avscOfPackage(), root, distinct, settings.avro), warn, settings.avroBytes)
+}
+
+/** Each reference comes after those that it needs. */
+async function referencesOf(
+  settings: RegistrySettings,
+  answer: SchemaAnswer,
+  scope: Scope | undefined,
+  deadline: Deadline,
+  visited = new Set<string>(),
+): Promise<readonly Reference[]> {
+  let found: readonly Reference[] = []
+  for (const { name, subject, version } of (answer.references ?? []) as Record<string, string>[]) {
+    const qualified = scope && !subject?.startsWith(':.') ? scope.context + subject : String(subject)
+    // A schema still needs a reference that was soft-deleted.
+    const path = `${versionPath(qualified, String(version))}?deleted=true`
+    if (visited.has(`${name} ${path}`)) continue
+    visited.add(`${name} ${path}`)
+    const referred = await request(settings, path, deadline)
+    const needed = await referencesOf(settings, referred, scopeOf(qualified), deadline, visited)
+    found = [...found, ...needed, { name: String(name), text: referred.schema }]
+  }
+  return found
 }
 
 /** For Protobuf the package leaves out the message indexes of Confluent's format, so other clients could not read the records. */
-function checkType(url: string, type: string): void {
-  if (type === 'AVRO' || type === 'JSON') return
+async function request(settings: RegistrySettings, path: string, deadline: Deadline): Promise<SchemaAnswer> {
+  const url = settings.url + path
+  const answer = await requestSchema(settings, url, deadline)
+  const type = answer.schemaType ?? 'AVRO'
+  if (type === 'AVRO' || type === 'JSON') return answer
   const message = `The schema at ${url} is of type ${type}; use Avro or JSON Schema, or give send a codec of your own`
   throw coordinationError('UNSUPPORTED', message, { wanted: 'Avro or JSON Schema' })
+}
+
+function versionPath(subject: string, version: number | string): string {
+  return `/subjects/${encodeURIComponent(subject)}/versions/${encodeURIComponent(version)}`
+}
+
+function scopeOf(subject: unknown): Scope | undefined {
+  const [context] = (typeof subject === 'string' && /^:\.[^:]+:/.exec(subject)) || []
+  return context === undefined ? undefined : { context, subject: String(subject) }
+}
+
+function deadlineOf({ runtime, timeoutMs }: RegistrySettings, signal?: AbortSignal): Deadline {
+  return { expiresAt: runtime.monotonicNow() + timeoutMs, ...(signal !== undefined && { signal }) }
+}
+
+function warningsOf({ logger }: RegistrySettings, name: string, schemaId: Schema['id']): WarnOnce {
+  const given = new Set<string>()
+  return (key, problem, fields) => {
+    if (given.has(key)) return
+    given.add(key)
+    const message = `${name}: ${problem}`
+    try {
+      if (logger) return logger.warn({ schemaId, ...fields }, message)
+    } catch {
+      // A logger that throws must not make a good record look bad.
+    }
+    process.emitWarning(message, { type: 'MandateWarning' })
+  }
 }

@@ -1,10 +1,11 @@
 /** The options of a registry and of its codecs, and their checks. No message shows a credential. */
-import type { Agent } from 'node:http'
+import { type Agent, validateHeaderName, validateHeaderValue } from 'node:http'
 import { unescape as percentDecoded } from 'node:querystring'
 import { badValueError } from '../base/config-errors.js'
 import { coordinationError } from '../base/errors.js'
 import { checkNames, checkSignal, checkTimeout } from '../base/option-checks.js'
 import { type Runtime, systemRuntime } from '../base/runtime.js'
+import type { Logger } from '../telemetry/diagnostics.js'
 
 export interface SchemaRegistryOptions {
   /** Where the registry serves Confluent's API, such as `http://registry:8081`. */
@@ -14,14 +15,22 @@ export interface SchemaRegistryOptions {
     | { readonly username: string; readonly password: string }
     | (() => string | Promise<string>)
     | undefined
+  /** Further headers of each request, such as `target-sr-cluster`. */
+  readonly headers?: Readonly<Record<string, string>> | undefined
   /** For a private certificate authority, a client certificate or a proxy. */
   readonly agent?: Agent | undefined
   /** How long one look-up may take with all its retries; default 5000. */
   readonly timeoutMs?: number | undefined
   /** Options of avsc's `Type.forSchema`, such as `logicalTypes`. */
   readonly avro?: object | undefined
+  /** Whether a value of the schema `"bytes"` has Avro's length before it. Default: told from each value. */
+  readonly avroBytes?: 'raw' | 'prefixed' | undefined
   /** Options of Ajv, such as `formats`; or `{ ajvInstance }`. */
   readonly json?: object | undefined
+  /** Whether a JSON integer beyond 2^53 is a bigint. Default: it is rounded, with a warning. */
+  readonly jsonBigInts?: boolean | undefined
+  /** Gets the warnings. Default: `process.emitWarning`. */
+  readonly logger?: Pick<Logger, 'warn'> | undefined
   /** Clocks, timers and randomness, for tests. */
   readonly runtime?: Runtime | undefined
 }
@@ -29,21 +38,37 @@ export interface SchemaRegistryOptions {
 export interface CodecOptions {
   /** Default: the latest version of the subject at the time of the call. */
   readonly version?: number | undefined
+  /** What `encode` does with a field that the Avro schema lacks; default `'drop'`. */
+  readonly unknownFields?: 'drop' | 'refuse' | undefined
   readonly signal?: AbortSignal | undefined
 }
 
-export interface RegistrySettings extends Pick<SchemaRegistryOptions, 'agent' | 'json'> {
+export interface RegistrySettings
+  extends Pick<SchemaRegistryOptions, 'agent' | 'avro' | 'avroBytes' | 'json' | 'jsonBigInts' | 'logger'> {
   /** Without credentials and without a final slash. */
   readonly url: string
   /** The value of the header `Authorization`. */
   authorization(): Promise<string | undefined>
   readonly timeoutMs: number
-  readonly avro: { readonly registry?: object } | undefined
+  /** With names in lower case. */
+  readonly headers: Readonly<Record<string, string>>
   readonly runtime: Runtime
 }
 
-const optionNames: ReadonlySet<string> = new Set(['url', 'auth', 'agent', 'timeoutMs', 'avro', 'json', 'runtime'])
-const codecOptionNames: ReadonlySet<string> = new Set(['version', 'signal'])
+const optionNames: ReadonlySet<string> = new Set([
+  'url',
+  'auth',
+  'headers',
+  'agent',
+  'timeoutMs',
+  'avro',
+  'avroBytes',
+  'json',
+  'jsonBigInts',
+  'logger',
+  'runtime',
+])
+const codecOptionNames: ReadonlySet<string> = new Set(['version', 'unknownFields', 'signal'])
 
 /** @throws `CONFIG` */
 export function registrySettingsOf(options: SchemaRegistryOptions): RegistrySettings {
@@ -54,8 +79,15 @@ export function registrySettingsOf(options: SchemaRegistryOptions): RegistrySett
   for (const [name, value] of Object.entries({ agent, avro, json })) {
     if (value !== undefined && typeof value !== 'object') throw badValueError(name, value, 'an object')
   }
+  const { avroBytes, jsonBigInts, logger } = options
+  checkChoice('avroBytes', avroBytes, ['raw', 'prefixed'])
+  checkChoice('jsonBigInts', jsonBigInts, [true, false])
+  if (logger !== undefined && typeof logger?.warn !== 'function') {
+    throw badValueError('logger', logger, 'an object with the method warn, such as a pino logger')
+  }
   const base = url.origin + url.pathname.replace(/\/$/, '')
-  return { url: base, authorization: authorizationOf(auth), agent, timeoutMs, avro, json, runtime }
+  const access = { url: base, authorization: authorizationOf(auth), headers: headersOf(options.headers), agent }
+  return { ...access, timeoutMs, avro, avroBytes, json, jsonBigInts, logger, runtime }
 }
 
 /** @throws `CONFIG` */
@@ -66,9 +98,39 @@ export function checkCodecArguments(subject: string, options: CodecOptions): voi
   checkNames('codec', options, codecOptionNames)
   const { version, signal } = options
   checkSignal(signal)
+  checkChoice('unknownFields', options.unknownFields, ['drop', 'refuse'])
   if (version !== undefined && !(Number.isSafeInteger(version) && version >= 1)) {
     throw badValueError('version', version, 'a whole number from 1, or nothing for the latest')
   }
+}
+
+function checkChoice(name: string, value: unknown, choices: readonly (string | boolean)[]): void {
+  if (value === undefined || choices.some((choice) => choice === value)) return
+  throw badValueError(name, value, choices.map((each) => (typeof each === 'string' ? `'${each}'` : each)).join(' or '))
+}
+
+function headersOf(given: SchemaRegistryOptions['headers'] = {}): RegistrySettings['headers'] {
+  const refusal = (problem: string): Error => {
+    const message = `${problem}; give names and text, as in { headers: { 'target-sr-cluster': 'lsrc-1' } }`
+    return coordinationError('CONFIG', message, { option: 'headers' })
+  }
+  // A Map or a Headers has no entries of its own, and would send nothing.
+  if (typeof given !== 'object' || given === null || Symbol.iterator in given)
+    throw refusal('headers is no plain object')
+  const entries = Object.entries(given).map(([name, value], index) => {
+    try {
+      validateHeaderName(name)
+    } catch {
+      throw refusal(`The name of header ${index + 1} in headers is not one of HTTP`)
+    }
+    try {
+      validateHeaderValue(name, value)
+      return [name.toLowerCase(), value.trim()]
+    } catch {
+      throw refusal(`The value of ${name} in headers is not one line of text`)
+    }
+  })
+  return Object.fromEntries(entries)
 }
 
 function urlOf(text: unknown): URL {

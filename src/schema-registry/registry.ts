@@ -9,7 +9,7 @@ import { withSignal } from '../base/linked-signal.js'
 import { isCalledWithinAny } from '../base/reentrancy.js'
 import { Term } from '../client/internals.js'
 import type { Codec } from '../index.js'
-import { lookUpId, lookUpSchema } from './lookups.js'
+import { lookUpSchema, lookUpVersion, type RegisteredSchema, type Scope } from './lookups.js'
 import {
   type CodecOptions,
   checkCodecArguments,
@@ -25,7 +25,7 @@ import { decodeValue, encodeValue, type RecordSource, unframe } from './values.j
 export interface RegistryCodec<Value> extends Codec<Value> {
   readonly subject: string
   readonly schemaId: number
-  /** @throws `SCHEMA` with the path of the field that does not fit. */
+  /** @throws `SCHEMA` with the path of the field that does not fit; `UNSUPPORTED` if a rule wants encryption. */
   encode(value: Value): Buffer
   /** As `SchemaRegistry.decode`, but gives a value of this version, whichever compatible version wrote the bytes. */
   decode(bytes: Uint8Array | null | undefined, source?: RecordSource): Promise<Value | null>
@@ -42,7 +42,7 @@ const maxSchemas = 1_000
  */
 export class SchemaRegistry {
   readonly #settings: RegistrySettings
-  readonly #schemas = new SchemaCache(maxSchemas, (id) => lookUpSchema(this.#settings, id))
+  readonly #schemas = new SchemaCache<RegisteredSchema>(maxSchemas)
 
   /** @throws `CONFIG` */
   constructor(options: SchemaRegistryOptions) {
@@ -57,32 +57,48 @@ export class SchemaRegistry {
   async codec<Value = unknown>(subject: string, options: CodecOptions = {}): Promise<RegistryCodec<Value>> {
     checkCodecArguments(subject, options)
     refuseInTransaction('codec')
-    const schemaId = await lookUpId(this.#settings, subject, options)
-    const schema = await withSignal(this.#schemas.get(schemaId), options.signal)
+    const { schemaId, scope } = await lookUpVersion(this.#settings, subject, options)
+    const registered = await withSignal(this.#schema(schemaId, scope), options.signal)
+    const refusesUnknownFields = options.unknownFields === 'refuse'
     return {
       subject,
       schemaId,
-      encode: (value) => encodeValue(subject, schema, value),
-      decode: (bytes, source) => this.#decode(bytes, source, schema) as Promise<Value | null>,
+      encode: (value) => {
+        registered.rules.checkWrite()
+        return encodeValue(subject, registered.schema, value, refusesUnknownFields)
+      },
+      decode: (bytes, source) => this.#decode(bytes, source, registered, scope) as Promise<Value | null>,
     }
   }
 
   /**
    * Reads a key or a value by the schema that wrote it, which is fetched at its first record. Null stays null.
    *
-   * @throws `SCHEMA` where the record is at fault; `REGISTRY` or `UNSUPPORTED` where its schema is not to be had; `CONFIG`.
+   * @throws `SCHEMA` where the record is at fault, or with `incompatible` the reader;
+   * `REGISTRY` or `UNSUPPORTED` where its schema is not to be had; `CONFIG`.
    */
   decode(bytes: Uint8Array | null | undefined, source?: RecordSource): Promise<unknown> {
     return this.#decode(bytes, source)
   }
 
-  async #decode(bytes: Uint8Array | null | undefined, source?: RecordSource, reader?: Schema): Promise<unknown> {
+  async #decode(
+    bytes: Uint8Array | null | undefined,
+    source?: RecordSource,
+    reader?: RegisteredSchema,
+    scope?: Scope,
+  ): Promise<unknown> {
     refuseInTransaction('decode')
     if (bytes === null || bytes === undefined) return null
     const framed = unframe(bytes, source)
     const { schemaId } = framed
-    const writer = reader?.id === schemaId ? reader : await this.#schemas.get(schemaId)
-    return decodeValue(framed, writer, reader ?? writer)
+    const writer = reader?.schema.id === schemaId ? reader : await this.#schema(schemaId, scope)
+    writer.rules.checkRead()
+    return decodeValue(framed, writer.schema, (reader ?? writer).schema)
+  }
+
+  /** Each context of a registry counts its own ids. */
+  #schema(id: Schema['id'], scope: Scope | undefined): Promise<RegisteredSchema> {
+    return this.#schemas.get(`${scope?.context ?? ''}${id}`, () => lookUpSchema(this.#settings, id, scope))
   }
 }
 

@@ -10,6 +10,8 @@ export interface SchemaAnswer {
   readonly schema: string
   /** Absent for Avro. */
   readonly schemaType?: string
+  /** The other fields are as the registry gave them, unchecked. */
+  readonly [field: string]: unknown
 }
 
 const maxAnswerBytes = 16 * 2 ** 20
@@ -46,6 +48,7 @@ async function requestOnce(settings: RegistrySettings, url: string, signal: Abor
   const authorization = await settings.authorization()
   const headers = {
     accept: 'application/vnd.schemaregistry.v1+json, application/json',
+    ...settings.headers,
     ...(authorization !== undefined && { authorization }),
   }
   const get = url.startsWith('https:') ? httpsGet : httpGet

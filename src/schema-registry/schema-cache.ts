@@ -1,37 +1,34 @@
-/** The schemas that were used last, by id. An id never changes its schema, so no entry expires. */
-import type { Schema } from './schemas.js'
+/** The schemas that were used last, by a key that never changes its schema, so no entry expires. */
 
-export class SchemaCache {
+export class SchemaCache<Schema> {
   readonly #max: number
-  readonly #lookUp: (id: number) => Promise<Schema>
   /** The least recently used first. */
-  readonly #known = new Map<number, Schema>()
+  readonly #known = new Map<string, Schema>()
   /** Apart from the known ones, so that unknown ids push no schema out while the registry is away. */
-  readonly #lookups = new Map<number, Promise<Schema>>()
+  readonly #lookups = new Map<string, Promise<Schema>>()
 
-  constructor(max: number, lookUp: (id: number) => Promise<Schema>) {
+  constructor(max: number) {
     this.#max = max
-    this.#lookUp = lookUp
   }
 
-  /** Callers that wait for the same id share one look-up. A failure is not remembered. */
-  get(id: number): Promise<Schema> {
-    const known = this.#known.get(id)
-    if (known !== undefined) return Promise.resolve(this.#remember(known))
+  /** Callers that wait for the same key share one look-up. A failure is not remembered. */
+  get(key: string, lookUp: () => Promise<Schema>): Promise<Schema> {
+    const known = this.#known.get(key)
+    if (known !== undefined) return Promise.resolve(this.#remember(key, known))
     const lookup =
-      this.#lookups.get(id) ??
-      this.#lookUp(id)
-        .then((schema) => this.#remember(schema))
-        .finally(() => this.#lookups.delete(id))
-    this.#lookups.set(id, lookup)
+      this.#lookups.get(key) ??
+      lookUp()
+        .then((schema) => this.#remember(key, schema))
+        .finally(() => this.#lookups.delete(key))
+    this.#lookups.set(key, lookup)
     return lookup
   }
 
-  #remember(schema: Schema): Schema {
-    this.#known.delete(schema.id)
-    this.#known.set(schema.id, schema)
+  #remember(key: string, schema: Schema): Schema {
+    this.#known.delete(key)
+    this.#known.set(key, schema)
     if (this.#known.size > this.#max) {
-      const [oldest = schema.id] = this.#known.keys()
+      const [oldest = key] = this.#known.keys()
       this.#known.delete(oldest)
     }
     return schema

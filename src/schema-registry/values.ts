@@ -1,17 +1,21 @@
-/** Values in Confluent's wire format: a zero byte, the schema id in four bytes, then the body. Pure. */
+/** Values in Confluent's wire format: a zero byte, the schema id in four bytes, then the body. A header may hold the id. */
 import { badValueError } from '../base/config-errors.js'
 import { type CoordinationError, coordinationError, type ErrorDetails } from '../base/errors.js'
 import { Misfit, type Schema } from './schemas.js'
 
-/** Where bytes were read, for errors. */
+/** Where bytes were read, for errors and for a schema id in a header. */
 export interface RecordSource {
   readonly topic: string
   readonly partition: number
   readonly offset: string | bigint | number
+  /** The record's headers. `__value_schema_id` or `__key_schema_id` names the schema, where a producer has set it. */
+  readonly headers?: Readonly<Record<string, unknown>> | undefined
+  /** Whether the bytes are the record's key; default false. */
+  readonly isKey?: boolean | undefined
 }
 
 export interface Framed {
-  readonly schemaId: number
+  readonly schemaId: Schema['id']
   readonly body: Buffer
   readonly source: RecordSource | undefined
 }
@@ -19,38 +23,66 @@ export interface Framed {
 const headerBytes = 5
 
 /** @throws `SCHEMA` */
-export function encodeValue(subject: string, schema: Schema, value: unknown): Buffer {
+export function encodeValue(subject: string, schema: Schema, value: unknown, refusesUnknownFields = false): Buffer {
+  const schemaId = Number(schema.id)
   try {
-    const body = schema.write(value)
+    const body = schema.write(value, refusesUnknownFields)
     const bytes = Buffer.allocUnsafe(headerBytes + body.length)
     bytes.writeUInt8(0)
-    bytes.writeInt32BE(schema.id, 1)
+    bytes.writeInt32BE(schemaId, 1)
     bytes.set(body, headerBytes)
     return bytes
   } catch (error) {
-    const details = { subject, schemaId: schema.id }
-    throw schemaError(`A value does not fit schema ${schema.id} of '${subject}'`, details, error)
+    throw schemaError(`A value does not fit schema ${schemaId} of '${subject}'`, { subject, schemaId }, error)
   }
 }
 
 /** @throws `SCHEMA` for bytes of another format; `CONFIG` for anything but bytes. */
 export function unframe(given: Uint8Array, source: RecordSource | undefined): Framed {
   if (!ArrayBuffer.isView(given)) throw badValueError('bytes', given, 'the value or the key of a record, as bytes')
-  const bytes = Buffer.from(given.buffer, given.byteOffset, given.byteLength)
-  const schemaId = bytes.length >= headerBytes && bytes[0] === 0 ? bytes.readInt32BE(1) : 0
-  if (schemaId > 0) return { schemaId, body: bytes.subarray(headerBytes), source }
-  const message = `${recordName(source)} does not begin with a zero byte and a schema id: no registry client wrote it`
-  throw coordinationError('SCHEMA', message, sourceDetails(source))
+  const bytes = bufferOf(given)
+  const name = source?.isKey ? '__key_schema_id' : '__value_schema_id'
+  const header = [source?.headers?.[name]].flat().at(-1)
+  const refusal = (problem: string): CoordinationError =>
+    coordinationError('SCHEMA', `${recordName(source)} ${problem}`, sourceDetails(source))
+  if (ArrayBuffer.isView(header)) {
+    const schemaId = idAtStart(bufferOf(header)) ?? guidOf(bufferOf(header))
+    if (schemaId === undefined) throw refusal(`has no schema id in its header ${name}`)
+    return { schemaId, body: bytes, source }
+  }
+  const schemaId = idAtStart(bytes)
+  if (schemaId !== undefined) return { schemaId, body: bytes.subarray(headerBytes), source }
+  const reason = source?.headers
+    ? 'no registry client wrote it'
+    : `if its header ${name} has one, give decode the headers`
+  throw refusal(`does not begin with a zero byte and a schema id: ${reason}`)
+}
+
+function bufferOf({ buffer, byteOffset, byteLength }: ArrayBufferView): Buffer {
+  return Buffer.from(buffer, byteOffset, byteLength)
+}
+
+function idAtStart(bytes: Buffer): number | undefined {
+  const id = bytes.length >= headerBytes && bytes[0] === 0 ? bytes.readInt32BE(1) : 0
+  return id > 0 ? id : undefined
+}
+
+/** The byte 1, then a UUID. */
+function guidOf(header: Buffer): string | undefined {
+  if (header.length < 17 || header[0] !== 1) return undefined
+  return header.toString('hex', 1, 17).replace(/^(.{8})(.{4})(.{4})(.{4})/, '$1-$2-$3-$4-')
 }
 
 /** @throws `SCHEMA` */
 export function decodeValue({ schemaId, body, source }: Framed, writer: Schema, reader: Schema): unknown {
   try {
-    if ('avro' in writer !== 'avro' in reader) throw new Error('one is Avro and the other is JSON Schema')
+    if ('avro' in writer !== 'avro' in reader) {
+      throw new Misfit([], `is ${writer.avro ? 'Avro, wanted JSON' : 'JSON, wanted Avro'}`, true)
+    }
     return reader.read(body, writer)
   } catch (error) {
     const problem = `${recordName(source)} names schema ${schemaId} and cannot be read by schema ${reader.id}`
-    throw schemaError(problem, { ...sourceDetails(source), schemaId }, error)
+    throw schemaError(problem, { ...sourceDetails(source), ...(typeof schemaId === 'number' && { schemaId }) }, error)
   }
 }
 
@@ -64,6 +96,9 @@ function sourceDetails(source: RecordSource | undefined): ErrorDetails['SCHEMA']
 
 function schemaError(problem: string, details: ErrorDetails['SCHEMA'], cause: unknown): CoordinationError {
   const message = `${problem}: ${cause instanceof Error ? cause.message : String(cause)}`
-  if (cause instanceof Misfit) return coordinationError('SCHEMA', message, { ...details, path: cause.path })
-  return coordinationError('SCHEMA', message, details, { cause })
+  if (!(cause instanceof Misfit)) return coordinationError('SCHEMA', message, details, { cause })
+  const { path, incompatible } = cause
+  if (!incompatible) return coordinationError('SCHEMA', message, { ...details, path })
+  const advice = 'The record is not to blame: change the reader, and do not skip the record'
+  return coordinationError('SCHEMA', `${message}. ${advice}`, { ...details, path, incompatible })
 }

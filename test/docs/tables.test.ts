@@ -35,7 +35,7 @@ const errorFields: { [Code in ErrorCode]: Fields<ErrorDetails[Code]> } = {
   REFUSED: { topic: true, partition: true, kafkaCode: true },
   DECOMMISSIONED: { fleet: true, member: true },
   NOT_OWNER: { fleet: true, entity: true, owner: true, address: true, retryAfterMs: true, reason: true },
-  SCHEMA: { subject: true, schemaId: true, path: true, topic: true, partition: true, offset: true },
+  SCHEMA: { subject: true, schemaId: true, path: true, incompatible: true, topic: true, partition: true, offset: true },
   REGISTRY: { url: true, retriable: true, status: true },
   FORMAT: { part: true, offset: true },
   CONFIG: { option: true },

@@ -1,4 +1,4 @@
-/** A registry for one test that answers the two look-ups of Confluent's API, or fails as the test wants. */
+/** A registry for one test that answers the look-ups of Confluent's API, or fails as the test wants. */
 import { once } from 'node:events'
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http'
 import type { AddressInfo } from 'node:net'
@@ -8,12 +8,20 @@ import { ManualClock } from '../../src/testing/clock.js'
 
 export type Fault = (response: ServerResponse) => unknown
 
+interface Answer {
+  readonly id: number
+  readonly guid?: string
+  readonly deleted?: boolean
+}
+
+const contextOf = (subject: string | null): string => /^:[^:]+:/.exec(subject ?? '')?.[0] ?? ''
+
 export class StubRegistry {
   readonly requests: IncomingMessage[] = []
   /** Answers in place of the registry while it is set. */
   fault: Fault | undefined
   url = ''
-  readonly #schemas: { readonly subject: string; readonly answer: object }[] = []
+  readonly #schemas: { readonly subject: string; readonly answer: Answer }[] = []
   readonly #server = createServer((request, response) => {
     this.requests.push(request)
     // A kept socket could time out just as it is used again, and a client whose clock stands still never retries.
@@ -35,17 +43,28 @@ export class StubRegistry {
     return new SchemaRegistry({ url: this.url, runtime: new ManualClock(), ...options })
   }
 
-  /** Ids count from 1. */
-  register(subject: string, schema: unknown, schemaType?: string, references?: readonly object[]): void {
-    const answer = { id: this.#schemas.length + 1, schema: JSON.stringify(schema), schemaType, references }
+  /** Ids count from 1 in each context. `more` are further fields of the answer. */
+  register(subject: string, schema: unknown, schemaType?: string, references?: readonly object[], more: object = {}): void {
+    const id = this.#inContextOf(subject).length + 1
+    const answer = { id, schema: JSON.stringify(schema), schemaType, references, ...more }
     this.#schemas.push({ subject, answer })
   }
 
+  #inContextOf(given: string | null): readonly { readonly answer: Answer }[] {
+    return this.#schemas.filter(({ subject }) => contextOf(subject) === contextOf(given))
+  }
+
   #answer({ url = '' }: IncomingMessage, response: ServerResponse): void {
-    const [, route, name, id, version] = new URL(url, this.url).pathname.split('/').map(decodeURIComponent)
+    const { pathname, searchParams } = new URL(url, this.url)
+    const [, route, name, id, version] = pathname.split('/').map(decodeURIComponent)
     const versions = this.#schemas.filter(({ subject }) => subject === name)
     const index = version === 'latest' ? -1 : Number(version) - 1
-    const found = route === 'schemas' ? this.#schemas[Number(id) - 1] : versions.at(index)
+    const ofSubject = versions.at(index)?.answer.deleted && searchParams.get('deleted') !== 'true' ? undefined : versions.at(index)
+    const ofId =
+      name === 'guids'
+        ? this.#schemas.find(({ answer }) => answer.guid === id)
+        : this.#inContextOf(searchParams.get('subject'))[Number(id) - 1]
+    const found = route === 'schemas' ? ofId : ofSubject
     response.writeHead(found === undefined ? 404 : 200).end(JSON.stringify(found?.answer ?? { message: 'Not found' }))
   }
 }

@@ -1,0 +1,231 @@
+/**
+ * Reads what one Avro schema wrote as a value of another, by the rules of Java's Avro 1.12.
+ *
+ * avsc's own resolver refuses a pair of schemas if any value could fail. This one fails only at such a value. The
+ * reader's avsc types still build each value, so it has the same shape as one that needs no resolution.
+ */
+import { AvroAliases } from './avro-aliases.js'
+import { exactLong } from './avro-longs.js'
+import { type AvroType, avroKind, isWrapped, storedType, type Tap } from './avsc.js'
+import { Misfit } from './schemas.js'
+
+type Read = (tap: Tap) => unknown
+
+interface Plan {
+  read: Read
+  /** The types themselves do not fit. */
+  readonly fails?: boolean
+  /** The types of one of a record's own fields do not fit. */
+  hasFailingField?: boolean
+}
+
+const promotions: Readonly<Record<string, readonly string[]>> = {
+  int: ['long', 'float', 'double'],
+  long: ['float', 'double'],
+  float: ['double'],
+  string: ['bytes'],
+  bytes: ['string'],
+}
+
+/** The result believes the lengths in its input, so `checkLengths` comes first. */
+export function resolution(writer: AvroType, reader: AvroType): Read {
+  return new Planner(reader).plan(writer, reader).read
+}
+
+class Planner {
+  readonly #aliases: AvroAliases
+  /** By the fields of writer and reader, which a variant of a type shares with the type. */
+  readonly #records = new Map<unknown, Map<unknown, Plan>>()
+
+  constructor(reader: AvroType) {
+    this.#aliases = new AvroAliases(reader)
+  }
+
+  plan(writer: AvroType, reader: AvroType): Plan {
+    const written = storedType(writer)
+    if (written.types) return this.#fromUnion(written, written.types, reader)
+    if (reader.underlyingType) return conversion(writer, reader) ?? this.#intoLogical(writer, reader)
+    if (reader.types) return this.#intoBranch(writer, reader, this.#branchFor(writer, reader.types))
+    if (avroKind(written) !== avroKind(reader)) return promotion(written, reader)
+    if (reader.fields) return this.#record(written, reader)
+    if (written.itemsType && reader.itemsType) return array(this.plan(written.itemsType, reader.itemsType))
+    if (written.valuesType && reader.valuesType) return map(this.plan(written.valuesType, reader.valuesType))
+    if (!this.#aliases.haveSameShortName(written, reader) || written.size !== reader.size) {
+      return mismatch(written, reader)
+    }
+    return reader.symbols ? enumeration(written, reader) : { read: (tap) => reader._read(tap) }
+  }
+
+  #fromUnion(writer: AvroType, branches: readonly AvroType[], reader: AvroType): Plan {
+    const counterparts = this.#aliases.areAlike(writer, reader) ? reader.types : undefined
+    const planned = branches.map((branch, index) => ({
+      branch,
+      plan: counterparts ? this.#intoBranch(branch, reader, counterparts[index]) : this.plan(branch, reader),
+    }))
+    // A reader that takes nothing but null would set every record with content aside.
+    const takesSome = planned.some(({ branch, plan }) => !plan.fails && avroKind(branch) !== 'null')
+    const plans = planned.map(({ branch, plan }) => (plan.fails && takesSome ? mismatch(branch, reader, false) : plan))
+    return { read: (tap) => plans[tap.readLong()]?.read(tap) }
+  }
+
+  #intoLogical(writer: AvroType, reader: AvroType): Plan {
+    const stored = this.plan(writer, reader.underlyingType ?? reader)
+    return { ...stored, read: (tap) => reader._fromValue(stored.read(tap)) }
+  }
+
+  #intoBranch(writer: AvroType, union: AvroType, branch: AvroType | undefined): Plan {
+    if (branch === undefined) return mismatch(writer, union)
+    const plan = this.plan(writer, branch)
+    return { read: isWrapped(union) ? (tap) => branch.wrap(plan.read(tap)) : (tap) => plan.read(tap) }
+  }
+
+  /** The same type wins, then a record whose fields fit, then a promotion, then a conversion of the user's. */
+  #branchFor(writer: AvroType, branches: readonly AvroType[]): AvroType | undefined {
+    const kind = avroKind(writer)
+    const ofKind = branches.filter((branch) => avroKind(branch) === kind)
+    const same = ofKind.find((branch) => (storedType(branch).name ?? '') === this.#aliases.nameOf(writer))
+    if (same) return same
+    const fitting = (kind === 'record' ? ofKind : []).filter((branch) => {
+      const { fails, hasFailingField } = this.plan(writer, branch)
+      return !fails && !hasFailingField
+    })
+    return (
+      fitting.filter((branch) => this.#aliases.haveSameShortName(writer, branch)).at(-1) ??
+      fitting[0] ??
+      branches.find((branch) => promotions[kind]?.includes(avroKind(branch))) ??
+      branches.find((branch) => branch.underlyingType && conversion(writer, branch)?.fails === false)
+    )
+  }
+
+  /** Java does not compare the names of two records. */
+  #record(writer: AvroType, reader: AvroType): Plan {
+    const byReader = this.#records.get(writer.fields) ?? new Map<unknown, Plan>()
+    this.#records.set(writer.fields, byReader)
+    const known = byReader.get(reader.fields)
+    if (known) return known
+    const names = this.#aliases.fieldNamesOf(writer)
+    const steps = (writer.fields ?? []).map(({ name, type }) => ({ name, type, targets: [] as Target[] }))
+    const sources = []
+    for (const [index, field] of (reader.fields ?? []).entries()) {
+      const matches = steps.filter((_, at) => names[at] === field.name)
+      if (matches.length > 1) return failure([field.name], 'was written under two of its names')
+      const hasDefault = field.defaultValue() !== undefined
+      // Another field may have this one's name as an alias. Both then get the value, as they do from avsc.
+      const step = matches[0] ?? (hasDefault ? undefined : steps.find(({ name }) => name === field.name))
+      if (step) sources.push({ step, index, field })
+      else if (!hasDefault) return failure([field.name], 'was not written, and has no default')
+    }
+    const plan: Plan = { read: (tap) => new reader.recordConstructor(...fieldValues(tap, steps)) }
+    // Known before its fields are planned, because a field may be of this type.
+    byReader.set(reader.fields, plan)
+    for (const { step, index, field } of sources) {
+      const { read, fails } = this.plan(step.type, field.type)
+      step.targets.push({ index, name: field.name, read })
+      if (fails) plan.hasFailingField = true
+    }
+    return plan
+  }
+}
+
+/** A field of the reader. */
+interface Target {
+  readonly index: number
+  readonly name: string
+  readonly read: Read
+}
+
+/** The record's constructor puts defaults into the gaps. */
+function fieldValues(tap: Tap, steps: readonly { type: AvroType; targets: readonly Target[] }[]): unknown[] {
+  const values: unknown[] = []
+  for (const { type, targets } of steps) {
+    const start = tap.pos
+    if (targets.length === 0) type._skip(tap)
+    for (const { index, name, read } of targets) {
+      tap.pos = start
+      values[index] = within(name, read, tap)
+    }
+  }
+  return values
+}
+
+function array({ read }: Plan): Plan {
+  return { read: (tap) => elements(tap, (index) => within(index, read, tap)) }
+}
+
+function map({ read }: Plan): Plan {
+  const entry = (tap: Tap, key: string): [string, unknown] => [key, within(key, read, tap)]
+  return { read: (tap) => Object.fromEntries(elements(tap, () => entry(tap, tap.readString()))) }
+}
+
+function elements<Element>(tap: Tap, next: (index: number) => Element): Element[] {
+  const all: Element[] = []
+  for (let count = tap.readLong(); count !== 0; count = tap.readLong()) {
+    // A negative count is followed by the size of the block.
+    if (count < 0) tap.readLong()
+    for (let left = Math.abs(count); left > 0; left--) all.push(next(all.length))
+  }
+  return all
+}
+
+function within(step: string | number, read: Read, tap: Tap): unknown {
+  try {
+    return read(tap)
+  } catch (error) {
+    throw error instanceof Misfit
+      ? new Misfit([String(step), ...error.steps], error.problem, error.incompatible)
+      : error
+  }
+}
+
+function enumeration(writer: AvroType, reader: AvroType): Plan {
+  const known = new Set<unknown>(reader.symbols)
+  const isDisjoint = !writer.symbols?.some((symbol) => known.has(symbol))
+  return {
+    read(tap) {
+      const symbol = writer._read(tap)
+      if (known.has(symbol)) return symbol
+      if (reader.default !== undefined) return reader.default
+      throw new Misfit([], `is a symbol that ${reader.name} lacks, and that enum has no default`, isDisjoint)
+    },
+  }
+}
+
+function promotion(writer: AvroType, reader: AvroType): Plan {
+  const [from, to] = [avroKind(writer), avroKind(reader)]
+  if (!promotions[from]?.includes(to)) return mismatch(writer, reader)
+  if (from === 'float') return { read: (tap) => writer._read(tap) }
+  if (to === 'float') return { read: (tap) => Math.fround(Number(exactLong(tap))) }
+  if (to === 'double') return { read: (tap) => Number(exactLong(tap)) }
+  return { read: (tap) => reader._read(tap) }
+}
+
+/** What the `_resolve` of a logical type says. Its refusal of another logical type, such as another scale, holds. */
+function conversion(writer: AvroType, reader: AvroType): Plan | undefined {
+  let convert: ((value: unknown) => unknown) | undefined
+  try {
+    convert = reader._resolve(writer, { registry: {} })
+  } catch {
+    // avsc's own `_resolve` throws.
+    return undefined
+  }
+  if (convert) return { read: (tap) => convert(writer._read(tap)), fails: false }
+  return writer.underlyingType && mismatch(writer, reader)
+}
+
+function mismatch(writer: AvroType, reader: AvroType, incompatible = true): Plan {
+  return failure([], `was written as ${labelOf(writer)}, wanted ${labelOf(reader)}`, incompatible)
+}
+
+function labelOf({ name, size, typeName, types }: AvroType): string {
+  if (size !== undefined) return `${name} of ${size} bytes`
+  return types?.map(labelOf).join(' or ') ?? name ?? typeName.replace('abstract:', '')
+}
+
+function failure(steps: readonly string[], problem: string, incompatible = true): Plan {
+  return {
+    fails: true,
+    read() {
+      throw new Misfit(steps, problem, incompatible)
+    },
+  }
+}

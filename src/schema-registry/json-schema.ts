@@ -1,0 +1,65 @@
+/** Writes and reads the values of one JSON Schema. */
+import type { AjvError, Validate } from './json-compile.js'
+import { replaceLargeIntegers, stringifyWithBigInts } from './json-integers.js'
+import { kindOf, Misfit, type Schema, type WarnOnce } from './schemas.js'
+
+export function jsonSchema(id: Schema['id'], validate: Validate, warn: WarnOnce, hasBigInts = false): Schema {
+  const checked = (text: string, isReaderToBlame: () => boolean): unknown => {
+    const value = parseJson(text)
+    if (validate(value)) return value
+    const [steps, problem] = complaintOf(validate.errors?.[0])
+    throw new Misfit(steps, problem, isReaderToBlame())
+  }
+  const rounded = (digits: string, steps: readonly string[]): number => {
+    if (String(Number(digits)) !== digits) {
+      const path = steps.join('.')
+      warn('integer', `${path || 'the value'} is an integer beyond 2^53 and was rounded; set jsonBigInts`, { path })
+    }
+    return Number(digits)
+  }
+  const schema: Schema = {
+    id,
+    write(value) {
+      const text = hasBigInts ? stringifyWithBigInts(value) : JSON.stringify(value)
+      if (text === undefined) throw new Misfit([], `is ${kindOf(value)}, wanted JSON`)
+      // The text is checked, as readers will do: a Date has become a string in it, and NaN has become null.
+      checked(text, () => false)
+      return Buffer.from(text)
+    },
+    read(bytes, writer) {
+      const text = bytes.toString()
+      const value = checked(text, () => writer !== schema && fits(writer, bytes))
+      return replaceLargeIntegers(text, value, hasBigInts ? BigInt : rounded)
+    },
+  }
+  return schema
+}
+
+function fits(schema: Schema, bytes: Buffer): boolean {
+  try {
+    schema.read(bytes, schema)
+    return true
+  } catch {
+    return false
+  }
+}
+
+/** The error of `JSON.parse` quotes the text. */
+function parseJson(text: string): unknown {
+  try {
+    return JSON.parse(text)
+  } catch {
+    throw new Misfit([], 'is no JSON')
+  }
+}
+
+/** For a missing or an unknown field, Ajv's pointer names the object around it. */
+function complaintOf(error: AjvError | undefined): [steps: readonly string[], problem: string] {
+  const pointer = error?.instancePath ?? error?.dataPath ?? ''
+  const [, ...steps] = pointer.split('/').map((step) => step.replaceAll('~1', '/').replaceAll('~0', '~'))
+  const { missingProperty, additionalProperty, unevaluatedProperty } = error?.params ?? {}
+  const unknown = additionalProperty ?? unevaluatedProperty
+  if (typeof missingProperty === 'string') return [[...steps, missingProperty], 'is missing']
+  if (typeof unknown === 'string') return [[...steps, unknown], 'is no field of the schema']
+  return [steps, error?.message ?? 'does not fit']
+}
