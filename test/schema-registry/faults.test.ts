@@ -156,6 +156,14 @@ test.each([
   ['timeoutMs', 0],
   ['avro', 'bigint'],
   ['retry', {}],
+  ['headers', 'secret'],
+  ['headers', new Map([['a', 'secret']])],
+  ['headers', { a: 'secret\nsecret' }],
+  ['headers', { 'key: secret': '' }],
+  ['headers', { a: undefined }],
+  ['avroBytes', true],
+  ['jsonBigInts', 'yes'],
+  ['logger', {}],
 ])('the option %s is refused as %o', (option, value) => {
   const message = expect.not.stringContaining('secret')
   expect(() => stub.client({ [option]: value })).toThrow(expect.objectContaining({ code: 'CONFIG', option, message }))
@@ -164,6 +172,8 @@ test.each([
 test('a bad subject or version is refused', async () => {
   await expect(stub.client().codec('')).rejects.toMatchObject({ option: 'subject' })
   await expect(stub.client().codec('orders', { version: 0 })).rejects.toMatchObject({ option: 'version' })
+  const unknownFields = 'reject' as never
+  await expect(stub.client().codec('orders', { unknownFields })).rejects.toMatchObject({ option: 'unknownFields' })
 })
 
 test.each(['a/secret', '/secret', '#secret', '1?secret'])(

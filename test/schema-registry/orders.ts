@@ -26,3 +26,10 @@ export const jsonOrder: object = jsonObject({
   id: { type: 'number' },
   customer: jsonObject({ address: jsonObject({ zip: { type: 'string' } }) }),
 })
+
+/** A body in Confluent's wire format. */
+export function framed(schemaId: number, body: string | Uint8Array): Buffer {
+  const head = Buffer.alloc(5)
+  head.writeInt32BE(schemaId, 1)
+  return Buffer.concat([head, Buffer.from(body)])
+}

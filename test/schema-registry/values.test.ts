@@ -1,9 +1,9 @@
 /** Encoding and decoding while the registry works. */
 import { createRequire } from 'node:module'
 import { inspect } from 'node:util'
-import avsc from 'avsc'
 import { beforeEach, describe, expect, test } from 'vitest'
 import { fakeLeadership } from '../../src/testing/index.js'
+import { long } from './bigint.js'
 import { avroOrder, avroOrderWithNote, avroRecord, jsonObject, jsonOrder, order } from './orders.js'
 import { StubRegistry } from './stub.js'
 
@@ -69,14 +69,6 @@ test('a codec refuses the records of an unrelated schema', async () => {
 test('a long above 2^53 is refused, and exact with a long type for bigint', async () => {
   stub.register('orders', avroOrder)
   stub.register('orders', avroOrderWithNote)
-  const long = avsc.types.LongType.__with({
-    fromBuffer: (bytes: Buffer) => bytes.readBigInt64LE(),
-    toBuffer: (value: bigint) => Buffer.from(BigInt64Array.of(value).buffer),
-    isValid: (value: unknown) => typeof value === 'bigint' && BigInt.asIntN(64, value) === value,
-    fromJSON: BigInt,
-    toJSON: Number,
-    compare: (a: bigint, b: bigint) => Math.sign(Number(a - b)),
-  })
   const exact = stub.client({ avro: { registry: { long } } })
   const large = { ...order(0), id: 2n ** 62n + 1n }
   const bytes = (await exact.codec('orders', { version: 1 })).encode(large)

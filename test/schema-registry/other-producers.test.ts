@@ -1,0 +1,349 @@
+/** Records and schemas of other clients, and data that would be wrong without an error. */
+import avsc from 'avsc'
+import { beforeEach, describe, expect, test, vi } from 'vitest'
+import type { RegistryCodec, SchemaRegistryOptions } from '../../src/schema-registry/index.js'
+import { everyLongAsBigInt, long } from './bigint.js'
+import { avroRecord, framed, jsonObject } from './orders.js'
+import { StubRegistry } from './stub.js'
+
+let stub: StubRegistry
+const warn = vi.fn<(fields: object, message: string) => void>()
+const client = (options: Partial<SchemaRegistryOptions> = {}) => stub.client({ logger: { warn }, ...options })
+beforeEach(async () => {
+  stub = await StubRegistry.start()
+  warn.mockClear()
+})
+
+function codecOf(schema: unknown, options = {}, type?: string): Promise<RegistryCodec<unknown>> {
+  stub.register('s', schema, type)
+  return client(options).codec('s')
+}
+
+async function evolved(writer: unknown, reader: unknown, value: unknown, options = {}): Promise<unknown> {
+  const bytes = (await codecOf(writer, options)).encode(value)
+  return (await codecOf(reader, options)).decode(bytes)
+}
+
+const withA = (type: unknown, ...more: object[]): object => avroRecord('O', { a: type }, ...more)
+const added = { name: 'b', type: 'int', default: 0 }
+const enumOf = (...symbols: string[]): object => ({ type: 'enum', name: 'E', symbols })
+
+describe('Avro', () => {
+  test.each([
+    [withA(['null', 'string']), withA('string'), { a: 'A' }],
+    [withA(['null', 'string', 'int']), withA(['null', 'string']), { a: 'A' }],
+    [avroRecord('a.O', { a: 'int' }), avroRecord('b.O', { a: 'int' }), { a: 1 }],
+    [withA(enumOf('A', 'B')), withA(enumOf('A')), { a: 'A' }],
+  ])('%j is read as %j', async (writer, reader, value) => {
+    expect(await evolved(writer, reader, value)).toEqual(value)
+  })
+
+  test.each([
+    [withA(['null', 'string']), withA('string'), { a: null }, 'a', undefined],
+    [withA(['string', 'int']), withA(['null', 'string']), { a: 1 }, 'a', undefined],
+    [withA(enumOf('A', 'B')), withA(enumOf('A')), { a: 'B' }, 'a', undefined],
+    [withA(enumOf('B')), withA(enumOf('A')), { a: 'B' }, 'a', true],
+    [withA('string'), withA('int'), { a: 'A' }, 'a', true],
+    [withA(['null', 'string']), withA(['null', 'int']), { a: 'A' }, 'a', true],
+    [withA('int'), withA('int', { name: 'b', type: 'int' }), { a: 1 }, 'b', true],
+    [withA({ type: 'array', items: 'long' }), withA({ type: 'array', items: 'int' }), { a: [1] }, 'a.0', true],
+  ])('%j as %j refuses %j at %s; incompatible is %s', async (writer, reader, value, path, incompatible) => {
+    const error = Object(await evolved(writer, reader, value).catch((thrown: unknown) => thrown))
+    expect([error.code, error.path, error.incompatible]).toEqual(['SCHEMA', path, incompatible])
+  })
+
+  test('a damaged record is to blame even where the schemas do not fit', async () => {
+    stub.register('s', withA('string'))
+    const failure = (await codecOf(withA('int'))).decode(framed(1, '\x08a'))
+    await expect(failure).rejects.toMatchObject({ code: 'SCHEMA' })
+    await expect(failure).rejects.not.toHaveProperty('incompatible')
+  })
+
+  describe('a logical type', () => {
+    class Moment extends avsc.types.LogicalType {
+      override _fromValue = (value: number | string): Date => new Date(value)
+      override _toValue = (date: unknown): number | undefined => (date instanceof Date ? date.getTime() : undefined)
+    }
+    class TextMoment extends Moment {
+      override _resolve = (writer: avsc.Type): unknown => (writer.typeName === 'string' ? this._fromValue : undefined)
+    }
+    const moment = { type: 'long', logicalType: 'moment' }
+    const date = new Date(5)
+
+    test.each([{}, { registry: { long } }])('needs no _resolve', async (more) => {
+      const avro = { ...more, logicalTypes: { moment: Moment } }
+      const reader = withA(['null', moment], { name: 'b', type: moment, default: 7 })
+      expect(await evolved(withA(moment), reader, { a: date }, { avro })).toEqual({ a: date, b: new Date(7) })
+    })
+
+    test('converts and refuses by its own _resolve', async () => {
+      const avro = { logicalTypes: { moment: TextMoment, other: Moment } }
+      expect(await evolved('string', ['null', moment], date.toISOString(), { avro })).toEqual(date)
+      expect(await evolved('int', moment, 5, { avro })).toEqual(date)
+      const other = { type: 'long', logicalType: 'other' }
+      await expect(evolved(other, moment, date, { avro })).rejects.toMatchObject({ incompatible: true })
+    })
+  })
+
+  describe('a long with attributes', () => {
+    const annotated = { type: 'long', 'connect.name': 'x' }
+    const large = 1700000000123456789n
+
+    test('is a bigint with the recipe', async () => {
+      const codec = await codecOf(withA(annotated), { avro: everyLongAsBigInt() })
+      for (const a of [large, 5n]) expect(await codec.decode(codec.encode({ a }))).toEqual({ a })
+    })
+
+    test.each([
+      [annotated, [5, large]],
+      [['null', annotated], [5, large]],
+      [['int', annotated], [{ long: 5 }, { long: large }]],
+    ])('stays a number where one holds it, with only registry.long: %j', async (type, values) => {
+      const codec = await codecOf(withA(type), { avro: { registry: { long } } })
+      for (const a of values) expect(await codec.decode(codec.encode({ a }))).toEqual({ a })
+    })
+
+    test('stops a reader that has no long type for it', async () => {
+      const bytes = (await codecOf(withA(annotated), { avro: everyLongAsBigInt() })).encode({ a: large })
+      const refusal = { code: 'SCHEMA', incompatible: true, message: expect.stringContaining('option avro') }
+      await expect(client().decode(bytes)).rejects.toMatchObject(refusal)
+    })
+  })
+
+  test.each([-(2 ** 52) - 1, 2 ** 53 - 1, 1 - 2 ** 53])('the long %d keeps its sign', async (value) => {
+    const codec = await codecOf('long')
+    const bytes = framed(1, long.toBuffer(BigInt(value)))
+    expect([codec.encode(value), await codec.decode(bytes)]).toEqual([bytes, value])
+  })
+
+  test.each([
+    [['string', 'null'], null, null],
+    [['null', 'int', 'string'], 'x', 'x'],
+    [['int', 'double'], 1.5, { double: 1.5 }],
+    [{ type: 'array', items: ['int', 'null'] }, [1, null], [1, null]],
+    ['double', 'NaN', Number.NaN],
+  ])('%j has the default %j in reading and in writing', async (type, json, b) => {
+    const reader = withA('int', { name: 'b', type, default: json })
+    expect(await evolved(withA('int'), reader, { a: 1 })).toEqual({ a: 1, b })
+    expect(await evolved(reader, reader, { a: 1 })).toEqual({ a: 1, b })
+  })
+
+  test.each([
+    ['string', null, 'x'],
+    ['long', 2 ** 63, 1],
+  ])('%s with the unusable default %j has none', async (type, json, b) => {
+    const codec = await codecOf(withA('int', { name: 'b', type, default: json }))
+    expect(await codec.decode(codec.encode({ a: 1, b }))).toEqual({ a: 1, b })
+    expect(() => codec.encode({ a: 1 })).toThrow('b is missing')
+  })
+
+  test('names that avsc refuses are kept, also in references and errors', async () => {
+    stub.register('part', avroRecord('my-db.Part', { 'zip-code': 'int' }))
+    const schema = { ...withA(['my-db.Part', avroRecord('Other', {})]), namespace: 'my-db.public.t' }
+    stub.register('s', schema, undefined, [{ name: 'my-db.Part', subject: 'part', version: 1 }])
+    const codec = await client().codec('s')
+    const value = { a: { 'my-db.Part': { 'zip-code': 1 } } }
+    expect(await codec.decode(codec.encode(value))).toEqual(value)
+    expect(() => codec.encode({ a: { 'my-db.Part': {} } })).toThrow('a.my-db.Part.zip-code is missing')
+  })
+
+  test('the refusal of a union of records that is not wrapped shows the wrapping', async () => {
+    const codec = await codecOf(withA(['null', avroRecord('p.Cat', { x: 'int' }), avroRecord('p.Dog', {})]))
+    expect(() => codec.encode({ a: { x: 1 } })).toThrow("as in { 'p.Cat': value } or { 'p.Dog': value }")
+    expect(codec.encode({ a: { 'p.Cat': { x: 1 } } })).toEqual(framed(1, '\x02\x02'))
+  })
+
+  test.each([
+    [undefined, 'abc', 'abc'],
+    [undefined, '', ''],
+    [undefined, '\x04ab', '\x06\x04ab'],
+    ['raw', '\x04ab', '\x04ab'],
+    ['prefixed', 'abc', '\x06abc'],
+  ])('"bytes" with avroBytes %s stores %j as %j', async (avroBytes, value, body) => {
+    const codec = await codecOf('bytes', { avroBytes })
+    expect(codec.encode(Buffer.from(value))).toEqual(framed(1, body))
+    expect(await codec.decode(framed(1, body))).toEqual(Buffer.from(value))
+    expect(warn).toHaveBeenCalledTimes(avroBytes ? 0 : 1)
+  })
+
+  test('"bytes" with a length, as version 0.2.0 wrote it, is read', async () => {
+    const value = Buffer.alloc(200, 7)
+    expect(await (await codecOf('bytes')).decode(framed(1, avsc.Type.forSchema('bytes').toBuffer(value)))).toEqual(value)
+  })
+
+  describe('an unknown field', () => {
+    const address = avroRecord('Address', {}, { name: 'zipcode', type: ['null', 'string'], default: null })
+    const places: [unknown, (value: object) => unknown, string][] = [
+      [address, (value) => value, 'a'],
+      [['null', { type: 'array', items: address }], (value) => [{}, value], 'a.1'],
+      [{ type: 'map', values: [address, avroRecord('X', {})] }, (value) => ({ k: { Address: value } }), 'a.k.Address'],
+    ]
+
+    test.each(places)('warns once if it resembles a missing one, in %j', async (type, place, path) => {
+      const codec = await codecOf(withA(type))
+      for (const value of [{ other: 1 }, { zipcode: '1', zipCode: '1' }]) codec.encode({ a: place(value) })
+      expect(warn).not.toHaveBeenCalled()
+      for (const key of ['zipCode', 'zip_code', 'zip-code']) codec.encode({ a: place({ [key]: '1' }) })
+      expect(warn.mock.calls).toEqual([[{ schemaId: 1, path: `${path}.zipCode` }, expect.stringMatching(/mean zipcode/)]])
+    })
+
+    test.each(places)('is refused on request, in %j', async (type, place, path) => {
+      stub.register('s', withA(type))
+      const codec = await client().codec('s', { unknownFields: 'refuse' })
+      codec.encode({ a: place({ zipcode: '1', other: undefined }) })
+      for (const key of ['other', 'constructor']) {
+        const refusal = { code: 'SCHEMA', subject: 's', path: `${path}.${key}` }
+        expect(() => codec.encode({ a: place({ [key]: 1 }) })).toThrow(expect.objectContaining(refusal))
+      }
+    })
+  })
+})
+
+describe('JSON', () => {
+  const draft = (name: string): string => `https://json-schema.org/${name}/schema`
+
+  test.each([
+    [{ $schema: draft('draft-04'), id: 'http://example.com/a', type: 'number' }, 1, 'a'],
+    [{ pattern: '^\\d\\-\\d$' }, '1-2', '12'],
+    [{ pattern: '^(?>a++)\\-$' }, 'aa-', '-'],
+    [{ multipleOf: 0.01 }, 19.99, 19.995],
+    [{ $schema: draft('draft/2020-12'), prefixItems: [{ type: 'number' }], items: false }, [1], [1, 2]],
+    [{ prefixItems: [{ type: 'number' }], items: false }, [1], ['a']],
+    [{ $schema: draft('draft/2020-12'), definitions: { n: { type: 'null' } }, items: { $ref: '#/$defs/n' } }, [], [1]],
+  ])('%j takes %j and refuses %j', async (schema, good, bad) => {
+    const codec = await codecOf(schema, {}, 'JSON')
+    expect(await codec.decode(codec.encode(good))).toEqual(good)
+    expect(() => codec.encode(bad)).toThrow(expect.objectContaining({ code: 'SCHEMA' }))
+  })
+
+  test('a reference is found by its name, whatever the ids are', async () => {
+    stub.register('zip', { $id: 'http://other.example/z', definitions: { z: { type: 'string' } } }, 'JSON')
+    const schema = { $id: 'http://example.com/a.json', ...jsonObject({ zip: { $ref: 'zip.json#/definitions/z' } }) }
+    stub.register('s', schema, 'JSON', [{ name: 'zip.json', subject: 'zip', version: 1 }])
+    const codec = await client().codec('s')
+    expect(() => codec.encode({ zip: 4109 })).toThrow(/zip \w+ be string/)
+  })
+
+  test('an error names an unknown field', async () => {
+    const codec = await codecOf(jsonObject({ a: { additionalProperties: false } }), {}, 'JSON')
+    expect(() => codec.encode({ a: { zipCode: 1 } })).toThrow(expect.objectContaining({ path: 'a.zipCode' }))
+  })
+
+  test('a record that fits its own schema is not to blame', async () => {
+    stub.register('s', { type: 'string' }, 'JSON')
+    const codec = await codecOf({ type: 'number' }, {}, 'JSON')
+    await expect(codec.decode(framed(1, '"a"'))).rejects.toMatchObject({ code: 'SCHEMA', incompatible: true })
+    await expect(codec.decode(framed(1, 'true'))).rejects.not.toHaveProperty('incompatible')
+    await expect((await codecOf('int')).decode(framed(1, '"a"'))).rejects.toMatchObject({ incompatible: true })
+  })
+
+  const text = '{"s":"\\" 9007199254740993 bigint0:1","a":[1,0.12345678901234568,{"id":-9007199254740993}]}'
+
+  test('an integer beyond 2^53 is rounded with one warning', async () => {
+    const codec = await codecOf({}, {}, 'JSON')
+    for (const body of ['1e300', text, text]) expect(await codec.decode(framed(1, body))).toEqual(JSON.parse(body))
+    expect(warn.mock.calls).toEqual([[{ schemaId: 1, path: 'a.2.id' }, expect.stringContaining('jsonBigInts')]])
+  })
+
+  test('with jsonBigInts it is a bigint in both directions', async () => {
+    const codec = await codecOf({}, { jsonBigInts: true }, 'JSON')
+    const value = await codec.decode(framed(1, text))
+    expect(value).toEqual({ ...JSON.parse(text), a: [1, 0.12345678901234568, { id: -9007199254740993n }] })
+    expect(codec.encode(value)).toEqual(framed(1, text))
+    const whole = await codecOf({ type: 'integer', minimum: 0 }, { jsonBigInts: true }, 'JSON')
+    expect(await whole.decode(whole.encode(2n ** 64n))).toBe(2n ** 64n)
+    expect(() => whole.encode(-1n)).toThrow('>= 0')
+    expect(warn).not.toHaveBeenCalled()
+  })
+})
+
+describe('the registry', () => {
+  test('gives a reference that was soft-deleted', async () => {
+    stub.register('part', avroRecord('Part', { x: 'int' }), undefined, undefined, { deleted: true })
+    stub.register('s', withA('Part'), undefined, [{ name: 'Part', subject: 'part', version: 1 }])
+    expect(await client().decode(framed(2, '\x02'))).toEqual({ a: { x: 1 } })
+    await expect(client().codec('part', { version: 1 })).rejects.toMatchObject({ status: 404 })
+  })
+
+  test('counts ids and finds references in each context', async () => {
+    const references = [{ name: 'Pay', subject: 'pay-value', version: 1 }]
+    for (const [context, fields] of [
+      ['', { from: 'string', to: 'string' }],
+      [':.prod:', { to: 'string', from: 'string' }],
+    ] as const) {
+      stub.register(`${context}pay-value`, avroRecord('Pay', fields))
+      stub.register(`${context}s`, withA('Pay'), undefined, references)
+      stub.register(`${context}s`, withA('Pay', added), undefined, references)
+    }
+    const registry = client()
+    for (const [context, pay] of [
+      ['', { from: 'a', to: 'b' }],
+      [':.prod:', { to: 'a', from: 'b' }],
+    ] as const) {
+      expect((await registry.codec(`${context}pay-value`)).encode(pay)).toEqual(framed(1, '\x02a\x02b'))
+      expect(await (await registry.codec(`${context}s`)).decode(framed(2, '\x02a\x02b'))).toEqual({ a: pay, b: 0 })
+    }
+  })
+
+  test('is asked for the id or the GUID in a header', async () => {
+    const guid = '00112233-4455-6677-8899-aabbccddeeff'
+    stub.register('value', withA('int'), undefined, undefined, { guid })
+    stub.register('key', 'string')
+    stub.register('value', withA('int', added))
+    const byGuid = Buffer.from(`01${guid.replaceAll('-', '')}`, 'hex')
+    const registry = client()
+    const codec = await registry.codec('value')
+    const at = { topic: 't', partition: 0, offset: 0 }
+    for (const header of [framed(1, ''), byGuid, [framed(2, ''), byGuid]]) {
+      const source = { ...at, headers: { __value_schema_id: header, __key_schema_id: framed(2, '') } }
+      expect(await codec.decode(Buffer.of(2), source)).toEqual({ a: 1, b: 0 })
+      expect(await registry.decode(Buffer.from('\x02k'), { ...source, isKey: true })).toBe('k')
+    }
+    expect(await registry.decode(framed(1, '\x02'), { ...at, headers: { __value_schema_id: null } })).toEqual({ a: 1 })
+    await expect(codec.decode(Buffer.of(2), at)).rejects.toThrow('give decode the headers')
+    const damaged = { ...at, headers: { __value_schema_id: Buffer.of(1, 2) } }
+    await expect(codec.decode(Buffer.of(2), damaged)).rejects.toMatchObject({ code: 'SCHEMA', topic: 't' })
+  })
+
+  test('gets further headers with each request', async () => {
+    const headers = { 'target-sr-cluster': 'lsrc-1', 'Confluent-Identity-Pool-Id': 'pool-1' }
+    await codecOf('int', { headers, auth: () => 'token' })
+    const sent = { 'target-sr-cluster': 'lsrc-1', 'confluent-identity-pool-id': 'pool-1', authorization: 'Bearer token' }
+    expect(stub.requests.map((request) => request.headers)).toMatchObject([sent, sent])
+  })
+})
+
+describe('a rule', () => {
+  const encrypt = { name: 'secret', kind: 'TRANSFORM', type: 'ENCRYPT', mode: 'WRITEREAD', tags: ['PII'] }
+  const record = framed(1, '\x02x')
+  function codecWith(ruleSet: object, metadata?: object): Promise<RegistryCodec<unknown>> {
+    const schema = avroRecord('O', {}, { name: 'a', type: 'string', 'confluent:tags': ['PII'] })
+    stub.register('s', schema, undefined, undefined, { ruleSet, metadata })
+    return client().codec('s')
+  }
+
+  test.each([
+    [encrypt, undefined],
+    [{ ...encrypt, tags: ['PCI'] }, { tags: { 'O.a': ['PCI'] } }],
+  ])('that encrypts a field stops writing and not reading: %j', async (rule, metadata) => {
+    const codec = await codecWith({ domainRules: [rule] }, metadata)
+    expect(() => codec.encode({ a: 'x' })).toThrow(expect.objectContaining({ code: 'UNSUPPORTED' }))
+    expect(await codec.decode(record)).toEqual({ a: 'x' })
+  })
+
+  test('that encrypts the payload stops both', async () => {
+    const codec = await codecWith({ encodingRules: [{ ...encrypt, type: 'ENCRYPT_PAYLOAD', tags: undefined }] })
+    expect(() => codec.encode({ a: 'x' })).toThrow('would write plain text')
+    await expect(codec.decode(record)).rejects.toMatchObject({ code: 'UNSUPPORTED' })
+  })
+
+  test.each([
+    [{ disabled: true }, 0],
+    [{ tags: ['UNUSED'] }, 0],
+    [{ type: 'CEL_FIELD' }, 1],
+  ])('with %j lets values be written, with %i warnings', async (change, warnings) => {
+    const codec = await codecWith({ domainRules: [{ ...encrypt, ...change }] })
+    expect([codec.encode({ a: 'x' }), codec.encode({ a: 'x' })]).toEqual([record, record])
+    expect(warn).toHaveBeenCalledTimes(warnings)
+  })
+})
