@@ -18,7 +18,8 @@ function defaultOf(type: AvroType, json: unknown): unknown {
   const { underlyingType, types, fields, itemsType, valuesType } = type
   if (underlyingType) return type._fromValue(defaultOf(underlyingType, json))
   if (types) {
-    for (const branch of types.filter((each) => jsonKinds[avroKind(each)] === typeof json)) {
+    const kind = typeof json === 'bigint' ? 'number' : typeof json
+    for (const branch of types.filter((each) => jsonKinds[avroKind(each)] === kind)) {
       const value = usableDefault(branch, json)
       if (value !== undefined) return isWrapped(type) ? branch.wrap(value) : value
     }
@@ -35,6 +36,9 @@ function defaultOf(type: AvroType, json: unknown): unknown {
     return new type.recordConstructor(...values)
   }
   if (typeof json === 'string' && type.symbols) return escapedName(json)
+  if (typeof json === 'bigint') {
+    return type.fromString(avroKind(type) === 'long' ? `"${json}"` : String(json))
+  }
   // JSON has no NaN and no infinity, so Java takes text.
   const isNumberAsText = typeof json === 'string' && /^(NaN|-?Infinity|-?\d+(\.\d+)?)$/.test(json)
   if (isNumberAsText && ['float', 'double'].includes(type.typeName)) return Number(json)

@@ -38,15 +38,15 @@ interface JsonOptions {
 /** Registries take keywords, formats and drafts that Ajv does not know, and have checked the schema already. */
 const lenient = { strict: false, validateSchema: false, logger: false } as const
 
-/** `references` are by name. The user's own Ajv has its own draft and keywords, so only patterns are rewritten for it. */
+/** `references` are by name. A user's Ajv has its own draft and keywords, so only patterns are rewritten for it. */
 export async function compileJson(
   root: unknown,
   references: ReadonlyMap<string, unknown>,
-  options: JsonOptions = {},
+  options: JsonOptions,
 ): Promise<Validate> {
-  const ajv = options?.ajvInstance ?? (await newAjv(options ?? {}))
+  const ajv = options.ajvInstance ?? (await newAjv(options))
   const prepare = (schema: unknown): unknown =>
-    withJavaScriptPatterns(options?.ajvInstance ? schema : asDraft7(schema, root))
+    withJavaScriptPatterns(options.ajvInstance ? schema : asDraft7(schema, root))
   const known = (): string[] => Object.keys({ ...ajv.refs, ...ajv.schemas })
   const before = new Set(known())
   try {

@@ -5,6 +5,7 @@ import { compileAvro } from './avro-compile.js'
 import { avroSchema } from './avro-schema.js'
 import { avscOfPackage } from './engines.js'
 import { compileJson } from './json-compile.js'
+import { replaceLargeIntegers } from './json-integers.js'
 import { jsonSchema } from './json-schema.js'
 import type { CodecOptions, RegistrySettings } from './options.js'
 import { requestSchema, type SchemaAnswer } from './requests.js'
@@ -69,14 +70,17 @@ async function compile(
   references: readonly Reference[],
   warn: WarnOnce,
 ): Promise<Schema> {
-  const root: unknown = JSON.parse(answer.schema)
-  const named = new Map<string, unknown>(references.map(({ name, text }) => [name, JSON.parse(text)]))
   if (answer.schemaType === 'JSON') {
-    return jsonSchema(id, await compileJson(root, named, settings.json), warn, settings.jsonBigInts)
+    const named = new Map<string, unknown>(references.map(({ name, text }) => [name, JSON.parse(text)]))
+    const validate = await compileJson(JSON.parse(answer.schema), named, settings.json ?? {})
+    return jsonSchema(id, validate, warn, settings.jsonBigInts)
   }
+  // The default of a long may be beyond 2^53.
+  const exact = (text: string): unknown => replaceLargeIntegers(text, JSON.parse(text), BigInt)
   // One subject may define several types, and be referred to by each of their names.
-  const distinct = [...new Set(references.map(({ text }) => text))].map((text): unknown => JSON.parse(text))
-  return avroSchema(id, compileAvro(await avscOfPackage(), root, distinct, settings.avro), warn, settings.avroBytes)
+  const distinct = [...new Set(references.map(({ text }) => text))].map(exact)
+  const compiled = compileAvro(await avscOfPackage(), exact(answer.schema), distinct, settings.avro ?? {})
+  return avroSchema(id, compiled, warn, settings.avroBytes)
 }
 
 /** Each reference comes after those that it needs. */
@@ -101,7 +105,7 @@ async function referencesOf(
   return found
 }
 
-/** For Protobuf the package leaves out the message indexes of Confluent's format, so other clients could not read the records. */
+/** The package's Protobuf leaves out the message indexes that other clients need to read a record. */
 async function request(settings: RegistrySettings, path: string, deadline: Deadline): Promise<SchemaAnswer> {
   const url = settings.url + path
   const answer = await requestSchema(settings, url, deadline)

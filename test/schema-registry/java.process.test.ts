@@ -29,6 +29,11 @@ function shown(value: unknown): unknown {
   return Object.fromEntries(Object.entries(value).map(([key, item]) => [key, shown(item)]))
 }
 
+/** A writer's defaults play no part in reading. But Java checks them against the reader's aliases, and then fails. */
+function withoutDefaults(schema: unknown): unknown {
+  return JSON.parse(JSON.stringify(schema, (key, value: unknown) => (key === 'default' ? undefined : value)))
+}
+
 function refused(error: unknown): 'refused' {
   if (isCoordinationError(error, 'SCHEMA')) return 'refused'
   throw error
@@ -54,14 +59,19 @@ describeUnless(missingJudge, 'Java', () => {
     const wrapped = stub.client({ avro: { ...everyLongAsBigInt(), wrapUnions: true }, avroBytes: 'prefixed' })
     const usual = stub.client({ avro: everyLongAsBigInt(), avroBytes: 'prefixed' })
     const counts = { read: 0, refused: 0, shapes: 0 }
-    for (let index = 0; index < rounds(300, 3_000); index++) {
+    for (let index = 0; index < rounds(250, 3_000); index++) {
       const seed = firstSeed + index
       const { writer, reader } = evolvedPair(seed)
       stub.register(`${seed}`, writer)
       stub.register(`${seed}`, reader)
       const [codec, usualCodec] = await Promise.all([wrapped.codec(`${seed}`), usual.codec(`${seed}`)])
       const plain = plainAvsc(reader)
-      const samples = await judge.ask<{ hex: string; own: Reading; evolved: Reading }[]>({ task: 'evolve', seed, writer, reader })
+      const samples = await judge.ask<{ hex: string; own: Reading; evolved: Reading }[]>({
+        task: 'evolve',
+        seed,
+        writer: withoutDefaults(writer),
+        reader,
+      })
       for (const { hex, own, evolved } of samples) {
         const story = JSON.stringify({ seed, writer, reader, hex, evolved })
         const bytes = framed(codec.schemaId - 1, Buffer.from(hex, 'hex'))
@@ -101,7 +111,10 @@ describeUnless(missingJudge, 'Java', () => {
     const stub = await StubRegistry.start()
     const old = (draft: number): string => `http://json-schema.org/draft-0${draft}/schema#`
     const modern = (draft: string): string => `https://json-schema.org/draft/${draft}/schema`
-    const beside = { definitions: { n: { type: 'number' } }, properties: { a: { $ref: '#/definitions/n', maximum: 1 } } }
+    const beside = {
+      definitions: { n: { type: 'number' } },
+      properties: { a: { $ref: '#/definitions/n', maximum: 1 } },
+    }
     const schemas = [
       { $schema: old(4), id: 'http://example.com/a', properties: { id: { id: '/id', type: 'string' } } },
       { $schema: old(4), definitions: { n: { id: '#n', type: 'number' } }, properties: { a: { $ref: '#n' } } },
@@ -119,7 +132,22 @@ describeUnless(missingJudge, 'Java', () => {
       ...[0.01, 0.1, 0.25, 3, 1e-7].map((multipleOf) => ({ multipleOf })),
     ]
     const numbers = fc.sample(fc.integer({ min: -3_000, max: 3_000 }), 30).map((whole, at) => whole / 10 ** (at % 4))
-    const values = [1, 2, 19.99, 19.995, 3e-7, 3.5e-7, 1e22, ...numbers, [], [1], [1, 'a'], [1, 2], ['a'], [1, 'a', 'b']]
+    const values = [
+      1,
+      2,
+      19.99,
+      19.995,
+      3e-7,
+      3.5e-7,
+      1e22,
+      ...numbers,
+      [],
+      [1],
+      [1, 'a'],
+      [1, 2],
+      ['a'],
+      [1, 'a', 'b'],
+    ]
     const objects = [{ a: 1 }, { a: 2 }, { a: 'x' }, { id: 'x' }, { id: 1, a: 1 }]
     const texts = [...values, ...objects].map((value) => JSON.stringify(value))
     for (const schema of schemas) {

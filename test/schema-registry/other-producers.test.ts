@@ -96,8 +96,14 @@ describe('Avro', () => {
 
     test.each([
       [annotated, [5, large]],
-      [['null', annotated], [5, large]],
-      [['int', annotated], [{ long: 5 }, { long: large }]],
+      [
+        ['null', annotated],
+        [5, large],
+      ],
+      [
+        ['int', annotated],
+        [{ long: 5 }, { long: large }],
+      ],
     ])('stays a number where one holds it, with only registry.long: %j', async (type, values) => {
       const codec = await codecOf(withA(type), { avro: { registry: { long } } })
       for (const a of values) expect(await codec.decode(codec.encode({ a }))).toEqual({ a })
@@ -137,6 +143,15 @@ describe('Avro', () => {
     expect(() => codec.encode({ a: 1 })).toThrow('b is missing')
   })
 
+  test('a default beyond 2^53 is exact', async () => {
+    const schema = JSON.stringify(withA('int', { name: 'b', type: ['long', 'null'], default: 0 }))
+    const exact = schema.replace('"default":0', '"default":9223372036854775807')
+    stub.register('s', withA('int'))
+    stub.register('s', null, undefined, undefined, { schema: exact })
+    const codec = await client({ avro: everyLongAsBigInt() }).codec('s')
+    expect(await codec.decode(framed(1, '\x02'))).toEqual({ a: 1, b: 2n ** 63n - 1n })
+  })
+
   test('names that avsc refuses are kept, also in references and errors', async () => {
     stub.register('part', avroRecord('my-db.Part', { 'zip-code': 'int' }))
     const schema = { ...withA(['my-db.Part', avroRecord('Other', {})]), namespace: 'my-db.public.t' }
@@ -168,7 +183,9 @@ describe('Avro', () => {
 
   test('"bytes" with a length, as version 0.2.0 wrote it, is read', async () => {
     const value = Buffer.alloc(200, 7)
-    expect(await (await codecOf('bytes')).decode(framed(1, avsc.Type.forSchema('bytes').toBuffer(value)))).toEqual(value)
+    expect(await (await codecOf('bytes')).decode(framed(1, avsc.Type.forSchema('bytes').toBuffer(value)))).toEqual(
+      value,
+    )
   })
 
   describe('an unknown field', () => {
@@ -184,7 +201,9 @@ describe('Avro', () => {
       for (const value of [{ other: 1 }, { zipcode: '1', zipCode: '1' }]) codec.encode({ a: place(value) })
       expect(warn).not.toHaveBeenCalled()
       for (const key of ['zipCode', 'zip_code', 'zip-code']) codec.encode({ a: place({ [key]: '1' }) })
-      expect(warn.mock.calls).toEqual([[{ schemaId: 1, path: `${path}.zipCode` }, expect.stringMatching(/mean zipcode/)]])
+      expect(warn.mock.calls).toEqual([
+        [{ schemaId: 1, path: `${path}.zipCode` }, expect.stringMatching(/mean zipcode/)],
+      ])
     })
 
     test.each(places)('is refused on request, in %j', async (type, place, path) => {
@@ -308,7 +327,11 @@ describe('the registry', () => {
   test('gets further headers with each request', async () => {
     const headers = { 'target-sr-cluster': 'lsrc-1', 'Confluent-Identity-Pool-Id': 'pool-1' }
     await codecOf('int', { headers, auth: () => 'token' })
-    const sent = { 'target-sr-cluster': 'lsrc-1', 'confluent-identity-pool-id': 'pool-1', authorization: 'Bearer token' }
+    const sent = {
+      'target-sr-cluster': 'lsrc-1',
+      'confluent-identity-pool-id': 'pool-1',
+      authorization: 'Bearer token',
+    }
     expect(stub.requests.map((request) => request.headers)).toMatchObject([sent, sent])
   })
 })

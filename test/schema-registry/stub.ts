@@ -44,7 +44,13 @@ export class StubRegistry {
   }
 
   /** Ids count from 1 in each context. `more` are further fields of the answer. */
-  register(subject: string, schema: unknown, schemaType?: string, references?: readonly object[], more: object = {}): void {
+  register(
+    subject: string,
+    schema: unknown,
+    schemaType?: string,
+    references?: readonly object[],
+    more: object = {},
+  ): void {
     const id = this.#inContextOf(subject).length + 1
     const answer = { id, schema: JSON.stringify(schema), schemaType, references, ...more }
     this.#schemas.push({ subject, answer })
@@ -59,7 +65,8 @@ export class StubRegistry {
     const [, route, name, id, version] = pathname.split('/').map(decodeURIComponent)
     const versions = this.#schemas.filter(({ subject }) => subject === name)
     const index = version === 'latest' ? -1 : Number(version) - 1
-    const ofSubject = versions.at(index)?.answer.deleted && searchParams.get('deleted') !== 'true' ? undefined : versions.at(index)
+    const ofSubject =
+      versions.at(index)?.answer.deleted && searchParams.get('deleted') !== 'true' ? undefined : versions.at(index)
     const ofId =
       name === 'guids'
         ? this.#schemas.find(({ answer }) => answer.guid === id)

@@ -83,7 +83,7 @@ class Source {
     const inner = (): Node => this.node(depth + 1, around)
     const choice = depth > 3 ? 0 : this.below(14)
     if (choice === 4) return { kind: this.pick(['array', 'map']), of: inner() }
-    if (choice === 5) return { kind: 'enum', ...this.named(), symbols: ['A', 'B', 'c-d'], hasDefault: this.chance(0.5) }
+    if (choice === 5) return { kind: 'enum', ...this.named(), symbols: ['A', 'B', 'Ç'], hasDefault: this.chance(0.5) }
     if (choice === 6) return { kind: 'fixed', ...this.named(), size: this.below(3) }
     if (choice === 7 || choice === 8) return this.record(depth, around)
     if (choice === 9) return this.union([this.primitive('null'), inner()])
@@ -134,7 +134,9 @@ class Source {
         if (node.branches.some(({ kind }) => kind === 'recursion')) return this.union(node.branches)
         if (this.chance(0.15)) return this.evolved(this.pick(node.branches))
         if (this.chance(0.3)) return { ...node, branches: node.branches.map((branch) => this.renamed(branch)) }
-        return this.union(node.branches.filter((_, at) => at === 0 || this.chance(0.85)).map((each) => this.evolved(each)))
+        return this.union(
+          node.branches.filter((_, at) => at === 0 || this.chance(0.85)).map((each) => this.evolved(each)),
+        )
       }
       case 'enum': {
         const symbols = this.shuffled([...node.symbols, 'E']).slice(this.below(3))
@@ -166,10 +168,12 @@ class Source {
     if (node.kind === 'primitive') return node.attributes ? { type: node.type, ...node.attributes } : node.type
     if (node.kind === 'recursion') return names.get(node.key)
     if (node.kind === 'union') return node.branches.map((branch) => this.json(branch, names))
-    if (!('name' in node)) return { type: node.kind, [node.kind === 'map' ? 'values' : 'items']: this.json(node.of, names) }
+    if (!('name' in node))
+      return { type: node.kind, [node.kind === 'map' ? 'values' : 'items']: this.json(node.of, names) }
     const head = { type: node.kind, name: node.name, aliases: node.aliases }
     if (node.kind === 'fixed') return { ...head, size: node.size }
-    if (node.kind === 'enum') return { ...head, symbols: node.symbols, ...(node.hasDefault && { default: node.symbols[0] }) }
+    if (node.kind === 'enum')
+      return { ...head, symbols: node.symbols, ...(node.hasDefault && { default: node.symbols[0] }) }
     const within = new Map([...names, [node.key, node.name]])
     const fields = node.fields.map(({ name, aliases, type, hasDefault }) => ({
       ...{ name, aliases, type: this.json(type, within) },
