@@ -1,33 +1,8 @@
 /** Makes Ajv compile JSON Schemas as registries store them. */
+import type { Ajv, Validate } from './ajv.js'
 import { ajvOfPackage } from './engines.js'
 import { asDraft7, withJavaScriptPatterns } from './json-drafts.js'
 import { isObject } from './schemas.js'
-
-export interface AjvError {
-  /** A JSON pointer. Ajv 7 calls it `dataPath`. */
-  readonly instancePath?: string
-  readonly dataPath?: string
-  readonly message?: string
-  readonly params: Readonly<Record<string, unknown>>
-}
-
-export interface Validate {
-  (value: unknown): boolean
-  readonly errors?: readonly AjvError[] | null
-}
-
-/** The part of Ajv 7 and 8 that this folder calls. */
-export interface Ajv {
-  /** By `$id`. */
-  readonly refs: object
-  /** By key. */
-  readonly schemas: object
-  addSchema(schema: unknown, key?: string): unknown
-  removeSchema(id: string): unknown
-  addKeyword(definition: object): unknown
-  removeKeyword(keyword: string): unknown
-  compile(schema: unknown): Validate
-}
 
 interface JsonOptions {
   readonly ajvInstance?: Ajv

@@ -1,5 +1,5 @@
 /** Writes and reads the values of one JSON Schema. */
-import type { AjvError, Validate } from './json-compile.js'
+import type { AjvError, Validate } from './ajv.js'
 import { replaceLargeIntegers, stringifyWithBigInts } from './json-integers.js'
 import { kindOf, Misfit, type Schema, type WarnOnce } from './schemas.js'
 
