@@ -1,4 +1,4 @@
-/** Rewrites JSON Schemas of drafts 04 to 2020-12 for an Ajv that knows draft-07. Confluent's default is draft-07 too. */
+/** Rewrites JSON Schemas of drafts 04 to 2020-12 for an Ajv that knows draft-07. */
 import { javaScriptPattern } from './json-patterns.js'
 import { isObject } from './schemas.js'
 
@@ -46,7 +46,7 @@ export function withJavaScriptPatterns(document: unknown): unknown {
   })
 }
 
-/** A copy in which `change` has seen each schema. A `$ref` may lead below any keyword, so unknown ones are entered too. */
+/** Calls `change` on a copy of each schema. A `$ref` may lead below any keyword, so unknown ones are entered. */
 function rewritten(schema: unknown, change: (copy: Node, original: Node) => unknown): unknown {
   if (Array.isArray(schema)) return schema.map((each) => rewritten(each, change))
   if (!isObject(schema)) return schema

@@ -1,4 +1,4 @@
-/** Values in Confluent's wire format: a zero byte, the schema id in four bytes, then the body. A header may hold the id. */
+/** Confluent's wire format: a zero byte, the schema id in four bytes, then the body. A header may hold the id. */
 import { badValueError } from '../base/config-errors.js'
 import { type CoordinationError, coordinationError, type ErrorDetails } from '../base/errors.js'
 import { Misfit, type Schema } from './schemas.js'
