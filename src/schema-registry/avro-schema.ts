@@ -76,13 +76,12 @@ function nameOf({ typeName, name, types, symbols }: AvroType): string {
 
 const guessing =
   'Confluent\'s clients write the schema "bytes" without a length, and others with one. ' +
-  "A value that begins with its own length can be misread; set the option avroBytes to 'raw' or 'prefixed'"
+  "Until you choose, values are written with a length, and one that begins with its own length can be misread; set the option avroBytes to 'raw' or 'prefixed'"
 
-/** Without the option, a value that `prefixedBytes` would shorten keeps its length, so that it is read back whole. */
+/** Without the option the length stays, because readers of released versions need it. */
 function writtenBytes(prefixed: Buffer, form: BytesForm, warn: WarnOnce): Buffer {
   if (form === undefined) warn('bytes', guessing)
-  const raw = afterLength(prefixed)
-  return form === 'prefixed' || (form === undefined && beginsWithLength(raw)) ? prefixed : raw
+  return form === 'raw' ? afterLength(prefixed) : prefixed
 }
 
 function prefixedBytes(body: Buffer, form: BytesForm, warn: WarnOnce): Buffer {

@@ -23,7 +23,7 @@ export interface SchemaRegistryOptions {
   readonly timeoutMs?: number | undefined
   /** Options of avsc's `Type.forSchema`, such as `logicalTypes`. */
   readonly avro?: object | undefined
-  /** Whether a value of the schema `"bytes"` has Avro's length before it. Default: told from each value. */
+  /** Whether a value of the schema `"bytes"` has Avro's length before it. Default: written with it, and read in both forms. */
   readonly avroBytes?: 'raw' | 'prefixed' | undefined
   /** Options of Ajv, such as `formats`; or `{ ajvInstance }`. */
   readonly json?: object | undefined

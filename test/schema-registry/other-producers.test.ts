@@ -169,8 +169,8 @@ describe('Avro', () => {
   })
 
   test.each([
-    [undefined, 'abc', 'abc'],
-    [undefined, '', ''],
+    [undefined, 'abc', '\x06abc'],
+    [undefined, '', '\x00'],
     [undefined, '\x04ab', '\x06\x04ab'],
     ['raw', '\x04ab', '\x04ab'],
     ['prefixed', 'abc', '\x06abc'],
@@ -179,6 +179,10 @@ describe('Avro', () => {
     expect(codec.encode(Buffer.from(value))).toEqual(framed(1, body))
     expect(await codec.decode(framed(1, body))).toEqual(Buffer.from(value))
     expect(warn).toHaveBeenCalledTimes(avroBytes ? 0 : 1)
+  })
+
+  test.each(['abc', ''])('"bytes" without a length, as Confluent writes %j, is read', async (value) => {
+    expect(await (await codecOf('bytes')).decode(framed(1, value))).toEqual(Buffer.from(value))
   })
 
   test('"bytes" with a length, as version 0.2.0 wrote it, is read', async () => {
