@@ -529,6 +529,8 @@ export function resetCostsAnother(timedOut: RequestTimes, inFlight: Iterable<Req
  * - Every rejection is a `RequestFailure`.
  */
 export interface ClusterConnection {
+  /** The cluster runs in this process, so a request costs next to nothing and takes no time. */
+  readonly isInProcess?: boolean | undefined
   /** `seed` = any broker of the list the user gave, the next one after each failure. Only with channel `work`. */
   request<A extends ApiName>(
     node: Node | 'seed',

@@ -16,6 +16,10 @@ export class ForwardingConnection implements ClusterConnection {
     this.#inner = inner
   }
 
+  get isInProcess(): boolean | undefined {
+    return this.#inner.isInProcess
+  }
+
   request<A extends ApiName>(
     node: Node | 'seed',
     channel: Channel,

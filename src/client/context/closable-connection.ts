@@ -16,6 +16,7 @@ export interface RequestObserver {
 export function closableConnection(cluster: ClusterConnection, observer: RequestObserver): ClusterConnection {
   let isClosed = false
   return {
+    isInProcess: cluster.isInProcess,
     request(node, channel, request, options) {
       if (isClosed) return Promise.reject(coordinationError('CLOSED', 'The client is closed; make a new one', {}))
       return cluster.request(node, channel, request, options).then(

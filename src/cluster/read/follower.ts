@@ -431,6 +431,8 @@ export class Follower {
 
   /** Rests while nobody waits for the partitions of the poll: each renewal of an own lease would take two Fetches, for its record and its marker. */
   async #rest(poll: Poll): Promise<void> {
+    // In this process a whole takeover fits into one rest, and a deposed leader would hear of it after its successor.
+    if (this.#options.connection.isInProcess === true) return
     const isAwaited = [...this.#followed.values()].some(
       ({ leader, reader, reading, waiters }) =>
         leader?.node.id === poll.node.id &&

@@ -107,6 +107,8 @@ export interface MemoryConnectionOptions {
 }
 
 export class MemoryConnection implements ClusterConnection {
+  /** False over a simulated network, whose clients are to behave as on Kafka. */
+  readonly isInProcess: boolean
   readonly #options: MemoryConnectionOptions
   readonly #channels = new Map<string, Channel>()
   readonly #unlink: () => void
@@ -115,6 +117,7 @@ export class MemoryConnection implements ClusterConnection {
 
   constructor(options: MemoryConnectionOptions) {
     this.#options = options
+    this.isInProcess = options.network instanceof MemoryLink
     this.#unlink = options.cluster.onBrokers((nodeId, isUp) => {
       if (isUp) return
       for (const channel of this.#channels.values()) if (channel.nodeId === nodeId) channel.wireLost()
