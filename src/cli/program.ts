@@ -286,8 +286,9 @@ export function programOf(
     description: 'Asks a member to hand off its entities and shards, and to take no new ones until it restarts.',
     operands: { '<fleet>': 'the name of the fleet', '<member>': "the member's id" },
     flags: {
-      cancel: given('take the drain back'),
+      cancel: given('take the drain back, or lift the bar of an id that was no member'),
       forGood: given('bar the id for ever, also that of a dead member'),
+      keepServing: given('let the member serve on until another can take its work'),
       waitMs: waitUntilDone,
       ...fleetFlags,
     },

@@ -202,14 +202,15 @@ export class CoordinationClient implements AsyncDisposable {
 
   /**
    * Removes the note and the runs of a role. Only a leader may write them, so this leads the role for a moment. Resolves
-   * with `not-free` if another member leads or goes first, and with `no-topic` if there is no notes topic.
+   * with `nothing` if the role had neither, with `not-free` if another member leads or goes first, and with `no-topic` if
+   * there is no notes topic.
    *
    * @throws as `tryAcquire` and `Leadership.note`.
    */
   async forget(
     role: string,
     options: { readonly signal?: AbortSignal | undefined } = {},
-  ): Promise<'removed' | 'not-free' | 'no-topic'> {
+  ): Promise<'removed' | 'nothing' | 'not-free' | 'no-topic'> {
     const parsed = parseRole(role)
     checkCallOptions('forget', options)
     const hasTopic = await this.#ask(options, `forget('${role}')`, (deadline) =>
@@ -219,11 +220,10 @@ export class CoordinationClient implements AsyncDisposable {
     const leadership = await this.#campaigns.tryAcquire(parsed, options)
     if (leadership === undefined) return 'not-free'
     try {
-      await termOf(leadership).notes.forget()
+      return (await termOf(leadership).notes.forget()) ? 'removed' : 'nothing'
     } finally {
       await leadership.resign()
     }
-    return 'removed'
   }
 
   /**
@@ -350,7 +350,7 @@ export class CoordinationClient implements AsyncDisposable {
   /**
    * The health of this client in each of its roles. It makes no request, so a probe may call it often. Unhealthy are: a role for which the client
    * has stopped campaigning although nobody asked for that, a standby that has failed for longer than a lease, a leader without a confirmed
-   * renewal for half a lease, and a closed client.
+   * renewal for half a lease, writes or a work that have failed for a lease, a leader's read that waits, and a closed client.
    */
   health(): ClientHealth {
     return this.#services.health.health(!this.#closing.signal.aborted)

@@ -29,9 +29,9 @@ import {
 import { type FleetHealth, Participation } from './participation.js'
 import { fetchFromOwner } from './routing/fetch.js'
 import { type Forwarder, type ForwardOptions, forward } from './routing/forward.js'
-import { Router } from './routing/router.js'
 import type { Shard } from './shards/shard.js'
 import { defineSet } from './shards/shard-set.js'
+import { WatchedRouter } from './watched-router.js'
 
 const signalAlone = new Set(['signal'])
 const openOptions = new Set(['signal', 'exclusive'])
@@ -56,7 +56,7 @@ export class Fleet<State = undefined> implements AsyncDisposable {
     this.#operator = new Operator(this.#client, this.#source)
     this.#forwarder = {
       fleet,
-      router: new Router(this.#client, this.#source, placement),
+      router: new WatchedRouter(this.#client, this.#source, placement, this.#participation.calls),
       hold: (entity) => this.#participation.hold(entity),
     }
   }
@@ -97,7 +97,9 @@ export class Fleet<State = undefined> implements AsyncDisposable {
     options: ForwardOptions = {},
   ): Promise<boolean> {
     checkOptions('forward', options, forwardOptions)
-    return await forward(this.#forwarder, entity, { request, response }, options)
+    return await this.#participation.calls.forward(entity, response, () =>
+      forward(this.#forwarder, entity, { request, response }, options),
+    )
   }
 
   /**
@@ -121,8 +123,9 @@ export class Fleet<State = undefined> implements AsyncDisposable {
    */
   async open(entity: string, options: OpenOptions = {}): Promise<OwnedEntity<State>> {
     checkOptions('open', options, openOptions)
-    const entities = await this.#participation.entities(options.signal)
-    return entities.open(entity, options)
+    return this.#participation.calls.open(entity, options.signal, async () =>
+      (await this.#participation.entities(options.signal)).open(entity, options),
+    )
   }
 
   /** Deletes an entity, such as a removed tenant, and its note. `finish` is not called. @throws what `open` throws */
@@ -221,17 +224,23 @@ export class Fleet<State = undefined> implements AsyncDisposable {
 
   /**
    * Asks a member to give everything away and to take nothing new until it restarts. With `forGood`, its id can never
-   * join again; this works even if the member is not running. Resolves when the request is written; `members` shows the
-   * progress.
+   * join again; this works even if the member is not running. With `keepServing`, the member serves on until another can
+   * take its work. Resolves when the request is written; `members` shows the progress.
    *
    * @throws `CONFIG` for an id that is no member; `DECOMMISSIONED`; as `describe`.
    */
-  async drain(member: string, options: AskOptions & { readonly forGood?: boolean | undefined } = {}): Promise<void> {
-    const ask = askOptionsIn('drain', options, { forGood: 'boolean' })
-    await this.#operator.drain(parseMemberId(member), options.forGood === true, ask)
+  async drain(
+    member: string,
+    options: AskOptions & { readonly forGood?: boolean | undefined; readonly keepServing?: boolean | undefined } = {},
+  ): Promise<void> {
+    const ask = askOptionsIn('drain', options, { forGood: 'boolean', keepServing: 'boolean' })
+    await this.#operator.drain(parseMemberId(member), options, ask)
   }
 
-  /** Cancels `drain`, unless the member is gone or has called `leave`. Nothing moves back. @throws as `drain` */
+  /**
+   * Cancels `drain`, unless the member is gone or has called `leave`. Nothing moves back. It also lifts the bar of an id
+   * that was no member when it was barred, such as a mistyped one. @throws as `drain`
+   */
   async cancelDrain(member: string, options: AskOptions = {}): Promise<void> {
     await this.#operator.cancelDrain(parseMemberId(member), askOptionsIn('cancelDrain', options))
   }

@@ -6,6 +6,7 @@ import { withinTime } from '../cluster/deadline.js'
 import { OperatingFailure } from '../cluster/failures.js'
 import type { EntityName } from '../format/fleet/names.js'
 import { Balancer } from './balance/balancer.js'
+import { CallHealth } from './call-health.js'
 import { Entities } from './entities/entities.js'
 import type { OwnedEntity } from './entities/handle.js'
 import type { TermControl } from './entities/served-entity.js'
@@ -19,14 +20,16 @@ import { Reconciler } from './operate/reconciler.js'
 import type { FleetSettings } from './options.js'
 import type { SetDefinition } from './shards/shard-set.js'
 import { Shards } from './shards/shards.js'
+import { problemOfCapacity, problemOfReading } from './view-health.js'
 
 /** The state of this process in its fleet. */
 export interface FleetHealth {
   /** For a readiness probe: this process is a member, and is neither drained nor leaving. It may own nothing yet. */
   readonly isReady: boolean
   /**
-   * For an alert: false if this member's lease has expired, if `unservedMs` exceeds `leaseMs`, or if a shard cannot
-   * read its partition properly. `problem` then gives the reason.
+   * For an alert, not for a probe: a restart mends few of the causes. False if this process has no lease or cannot read
+   * the fleet's log, if nobody takes entities or shards, if `unservedMs` exceeds `leaseMs`, if a shard cannot read, or
+   * if calls have failed for a lease. `problem` then gives the reason.
    */
   readonly isHealthy: boolean
   /**
@@ -64,6 +67,7 @@ interface Entry<State> {
 }
 
 export class Participation<State> {
+  readonly calls: CallHealth
   readonly #client: ClientInternals
   readonly #settings: FleetSettings<State>
   readonly #source: LogSource
@@ -88,6 +92,7 @@ export class Participation<State> {
   readonly #lingering = new Map<string, Promise<unknown>>()
 
   constructor(client: ClientInternals, settings: FleetSettings<State>, source: LogSource) {
+    this.calls = new CallHealth(client.services)
     this.#client = client
     this.#settings = settings
     this.#source = source
@@ -202,14 +207,20 @@ export class Participation<State> {
     const unservedMs = Math.max(waitedMs, member?.orphanedMs ?? 0)
     const lapse =
       member !== undefined && !hasSession ? 'The lease of this member has expired, so it serves nothing' : undefined
+    const log = this.#source.current
     const problem =
-      waitedMs > leaseMs
+      (waitedMs > leaseMs
         ? `'${longest?.entity}' has waited for ${Math.round(waitedMs)} ms to be served`
-        : (member?.ended?.message ??
-          lapse ??
-          workloads.find((workload) => workload.problem !== undefined)?.problem ??
-          orphansIn(this.#source.current) ??
-          (unservedMs > leaseMs ? 'A dead member owns entities, and no member has taken over' : undefined))
+        : undefined) ??
+      member?.ended?.message ??
+      lapse ??
+      (log && problemOfReading(log, leaseMs)) ??
+      workloads.find((workload) => workload.problem !== undefined)?.problem ??
+      orphansIn(log) ??
+      (unservedMs > leaseMs ? 'A dead member owns entities, and no member has taken over' : undefined) ??
+      (this.#leaving === undefined ? log && problemOfCapacity(log) : undefined) ??
+      member?.failingSends ??
+      this.calls.problem
     return { isReady, isHealthy: problem === undefined, unservedMs, ...(problem !== undefined && { problem }) }
   }
 

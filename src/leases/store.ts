@@ -1,5 +1,6 @@
 /** The public `LeaseStore`. Each call computes a new row, which `table/` writes to the log by compare-and-swap. */
 import { coordinationError } from '../base/errors.js'
+import { FailingCalls, isCallersDoing } from '../base/failing-calls.js'
 import { longestTimeoutMs, wallNow } from '../base/runtime.js'
 import { type ClientInternals, internalsOf } from '../client/internals.js'
 import type { Deadline } from '../cluster/deadline.js'
@@ -19,6 +20,12 @@ export interface LeaseStoreOptions {
   readonly client: CoordinationClient
 }
 
+export interface LeaseStoreHealth {
+  /** For an alert, not for a probe: false if calls have failed for the client's `leaseMs`, or the store is closed. */
+  readonly isHealthy: boolean
+  readonly problem?: string
+}
+
 /**
  * Stores leases on numbered partitions, and lists of live nodes, for frameworks that schedule their own tasks.
  *
@@ -33,6 +40,7 @@ export class LeaseStore implements AsyncDisposable {
   readonly #user: RowListener
   readonly #tables: Tables
   readonly #calls = new Set<Promise<unknown>>()
+  readonly #failing: FailingCalls
   readonly #closing = new AbortController()
   readonly #unregister: () => void
   #closed: Promise<void> | undefined
@@ -42,6 +50,7 @@ export class LeaseStore implements AsyncDisposable {
     checkStoreOptions(options)
     this.#client = internalsOf(options.client)
     this.#held = new HeldLeases(this.#client.services.runtime)
+    this.#failing = new FailingCalls(this.#client.services.runtime, this.#client.services.settings.policy.leaseMs)
     this.#user = {
       changed: (name, entry) => this.#held.noteRow(name, entry),
       ended: (error) => this.#held.endAll(error),
@@ -152,6 +161,12 @@ export class LeaseStore implements AsyncDisposable {
     return members.sort((a, b) => (a.node < b.node ? -1 : 1))
   }
 
+  /** Reports calls that keep failing. It sends no request. */
+  health(): LeaseStoreHealth {
+    const problem = this.#closing.signal.aborted ? 'The lease store is closed' : this.#failing.problem
+    return problem === undefined ? { isHealthy: true } : { isHealthy: false, problem }
+  }
+
   /**
    * Releases the leases and removes the nodes that this store was the last to write. The client stays open. Never
    * rejects: if Kafka does not answer within the client's `requestTimeoutMs`, they expire instead.
@@ -167,11 +182,20 @@ export class LeaseStore implements AsyncDisposable {
 
   /** Reads the log partition that stores the group or service `scope` to its end, then calls `work` with its rows. */
   async #call<T>(name: string, scope: string, work: (table: Table, deadline: Deadline) => Promise<T>): Promise<T> {
-    return await this.#client.ask({ signal: this.#closing.signal }, `${name} of '${scope}'`, (deadline) => {
-      const call = this.#tables.read(scope, deadline).then((table) => work(table, deadline))
-      this.#calls.add(call)
-      return call.finally(() => this.#calls.delete(call))
-    })
+    const what = `${name} of '${scope}'`
+    const beganAt = this.#client.services.runtime.monotonicNow()
+    try {
+      const result = await this.#client.ask({ signal: this.#closing.signal }, what, (deadline) => {
+        const call = this.#tables.read(scope, deadline).then((table) => work(table, deadline))
+        this.#calls.add(call)
+        return call.finally(() => this.#calls.delete(call))
+      })
+      this.#failing.succeeded(() => `calls of ${what}`)
+      return result
+    } catch (error) {
+      if (!isCallersDoing(error)) this.#failing.failed(`calls of ${what}`, error, beganAt)
+      throw error
+    }
   }
 
   // Writes the lease for `owner`. Only with `mayTake` may it take a free partition. Returns undefined if nothing was

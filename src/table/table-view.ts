@@ -85,6 +85,11 @@ export class TableView<View, Key> {
     return this.#shown
   }
 
+  /** The `TOPIC` error, once the topic was deleted or recreated. */
+  get ended(): CoordinationError | undefined {
+    return this.#ended
+  }
+
   /** @throws `TOPIC` once the topic was deleted or recreated, because the view is no longer updated then. */
   throwIfEnded(): void {
     if (this.#ended !== undefined) throw this.#ended

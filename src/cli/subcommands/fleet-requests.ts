@@ -14,6 +14,7 @@ interface RequestFlags extends FleetShowFlags {
 export interface DrainFlags extends RequestFlags {
   readonly cancel?: boolean
   readonly forGood?: boolean
+  readonly keepServing?: boolean
 }
 
 export interface MoveFlags extends RequestFlags {
@@ -41,19 +42,24 @@ const drainWords = {
 }
 
 export async function drainMember(name: string, member: string, flags: DrainFlags): Promise<number> {
-  const { cancel, forGood, timeoutMs } = flags
+  const { cancel, forGood, keepServing, timeoutMs } = flags
   if (cancel && forGood)
     throw usageError('--cancel and --for-good exclude each other; --cancel takes back both kinds of drain')
+  if (cancel && keepServing) throw usageError('--cancel and --keep-serving exclude each other; give one of them')
   const request = cancel ? 'cancel' : forGood ? 'decommission' : 'drain'
   return await submit(name, flags, async (fleet) => {
     const before = await fleet.members({ timeoutMs })
-    await (cancel ? fleet.cancelDrain(member, { timeoutMs }) : fleet.drain(member, { forGood, timeoutMs }))
-    if (!cancel) warnOfDrain(name, member, before)
+    if (!cancel) warnOfDrain(name, member, before, flags)
+    await (cancel ? fleet.cancelDrain(member, { timeoutMs }) : fleet.drain(member, { forGood, keepServing, timeoutMs }))
+    const fields = { request, member }
+    if (cancel && before.some(({ memberId, state }) => memberId === member && state === 'gone')) {
+      return { fields, text: `The bar of ${member} is lifted.` }
+    }
     const pending = async (): Promise<Pending | undefined> => {
       const status = (await fleet.members({ timeoutMs })).find(({ memberId }) => memberId === member)
       return pendingDrain(status, flags)
     }
-    return { fields: { request, member }, text: `${member} ${drainWords[request]}.`, pending }
+    return { fields, text: `${member} ${drainWords[request]}.`, pending }
   })
 }
 
@@ -94,21 +100,31 @@ export async function setWeight(name: string, member: string, typed: string, fla
   })
 }
 
-function warnOfDrain(fleet: string, member: string, members: readonly MemberStatus[]): void {
+function warnOfDrain(fleet: string, member: string, members: readonly MemberStatus[], flags: DrainFlags): void {
   const [id, name] = [JSON.stringify(member), JSON.stringify(fleet)]
-  if (!members.some(({ memberId }) => memberId === member)) {
+  // A live member with `blocked` waits for a successor itself.
+  const isSuccessor = ({ memberId, state, isBarred, blocked }: MemberStatus): boolean =>
+    memberId !== member && state === 'live' && isBarred === undefined && blocked === undefined
+  if (!members.some(({ memberId, state }) => memberId === member && state !== 'gone')) {
+    // Without --for-good the request is refused.
+    if (!flags.forGood) return
     printMessage(
-      `${id} is no member of the fleet ${name}, so no process is drained. If one should be, check both names`,
+      `${id} is no member of the fleet ${name}, so no process is drained. If one should be, check both names; --cancel lifts the bar of a mistyped id`,
     )
-  } else if (!members.some(({ memberId, state }) => memberId !== member && state === 'live')) {
-    printMessage(`The fleet ${name} has no other live member, so nobody takes over from ${id}`)
+  } else if (!members.some(isSuccessor)) {
+    const outcome = flags.keepServing
+      ? `${id} serves on until one has joined`
+      : `nobody takes over from ${id}, and its calls will fail. --cancel takes the drain back; --keep-serving waits for another member`
+    printMessage(`The fleet ${name} has no other live member, so ${outcome}`)
   }
 }
 
 function pendingDrain(status: MemberStatus | undefined, { cancel, forGood }: DrainFlags): Pending | undefined {
   if (status === undefined) return cancel ? { reason: 'it is no member any more', isFinal: true } : undefined
   const { state, owned, blocked } = status
-  const isDone = cancel ? state === 'live' : state === 'gone' || (!forGood && state === 'draining' && owned === 0)
+  const isDone = cancel
+    ? state === 'live' && blocked === undefined
+    : state === 'gone' || (!forGood && state === 'draining' && owned === 0)
   const reason = `it is ${state} and owns ${owned}${blocked === undefined ? '' : `; ${blocked}`}`
   return isDone ? undefined : { reason, isFinal: state === 'gone' }
 }

@@ -22,6 +22,7 @@ export async function forget(role: string, flags: ClusterFlags): Promise<number>
     })
     const name = JSON.stringify(role)
     if (outcome === 'removed') printMessage(`The note and the runs of ${name} are removed`)
+    else if (outcome === 'nothing') printMessage(`There was nothing to remove: ${name} has no note and no runs`)
     else printMessage(`There is no notes topic, so ${name} has no note and no runs`)
     return exitCodes.ok
   })

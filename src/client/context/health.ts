@@ -4,6 +4,7 @@
  *
  * It must not decide anything: no term ends and no campaign stops because of what is kept here.
  */
+import { FailingCalls } from '../../base/failing-calls.js'
 import type { Runtime } from '../../base/runtime.js'
 import type { LeasePolicy } from '../../election/policy.js'
 import { type WithJson, withJson } from '../../format/json.js'
@@ -59,6 +60,8 @@ export interface TermHealth {
   readonly confirmedMsAgo: number
   /** Why its last transaction failed, and when; undefined after a renewal that succeeded. */
   readonly lastFailure: { readonly error: unknown; readonly msAgo: number } | undefined
+  /** Writes that have failed for a lease, or a read that has waited long. */
+  readonly problem?: string | undefined
 }
 
 /** What a standby has heard of its role. */
@@ -110,6 +113,9 @@ export class HealthRegistry {
   readonly #entries = new Map<Role, Entry>()
   /** How many calls of `lead` there are for a role. */
   readonly #leads = new Map<Role, number>()
+  /** These outlive a term, because a failure often ends it and comes back in the next. */
+  readonly #failingWrites = new Map<Role, FailingCalls>()
+  readonly #failingWorks = new Map<Role, FailingCalls>()
 
   constructor(runtime: Runtime, longestSilenceMs: number) {
     this.#runtime = runtime
@@ -154,14 +160,21 @@ export class HealthRegistry {
       },
       gone: () => {
         if (this.#entries.get(role) === entry) this.#entries.delete(role)
+        this.#dropFailuresIfUnused(role)
       },
     }
+  }
+
+  /** The record of the role's failing writes, for all its terms. */
+  writesOf(role: Role, leaseMs: number): FailingCalls {
+    return this.#recordIn(this.#failingWrites, role, leaseMs)
   }
 
   lead(role: Role): LeadHealth {
     this.#leads.set(role, (this.#leads.get(role) ?? 0) + 1)
     return {
       workThrew: (error, leaseMs) => {
+        this.#recordIn(this.#failingWorks, role, leaseMs).failed('attempts of its work', error)
         // Another call may have begun to campaign for the role.
         if (this.#entries.has(role)) return
         const now = this.#runtime.monotonicNow()
@@ -184,6 +197,7 @@ export class HealthRegistry {
         }
         this.#leads.delete(role)
         if (wasAsked && this.#entries.get(role)?.activity === 'stopped') this.#entries.delete(role)
+        this.#dropFailuresIfUnused(role)
       },
     }
   }
@@ -194,13 +208,25 @@ export class HealthRegistry {
     return withJson<ClientHealthFields>({ isHealthy: isOpen && roles.every(({ isHealthy }) => isHealthy), roles })
   }
 
+  #recordIn(records: Map<Role, FailingCalls>, role: Role, leaseMs: number): FailingCalls {
+    const record = records.get(role) ?? new FailingCalls(this.#runtime, leaseMs)
+    records.set(role, record)
+    return record
+  }
+
+  #dropFailuresIfUnused(role: Role): void {
+    if (this.#entries.has(role) || this.#leads.has(role)) return
+    this.#failingWrites.delete(role)
+    this.#failingWorks.delete(role)
+  }
+
   #healthOf(role: Role, entry: Entry): RoleHealth {
     const now = this.#runtime.monotonicNow()
     const error = entry.lastError
     const lastError =
       error === undefined ? {} : { lastError: { ...wordsOf(error.error), msAgo: Math.floor(now - error.at) } }
     if (entry.activity === 'leading' && entry.term !== undefined) {
-      const { memberId, token, term, remainingMs, confirmedMsAgo, lastFailure } = entry.term()
+      const { memberId, token, term, remainingMs, confirmedMsAgo, lastFailure, problem: ofTerm } = entry.term()
       const holder = remainingMs === 0 ? {} : { holder: memberId }
       const failure =
         lastFailure === undefined
@@ -212,7 +238,7 @@ export class HealthRegistry {
           ? 'its lease is not certain any more'
           : isLate
             ? `no renewal was confirmed for ${Math.round(confirmedMsAgo)} ms, more than half its lease`
-            : undefined
+            : ofTerm
       return this.#report(
         { role, activity: 'leading', ...holder, token, term, remainingMs, confirmedMsAgo, ...failure },
         problem,
@@ -248,7 +274,9 @@ export class HealthRegistry {
     return undefined
   }
 
-  #report(fields: Omit<RoleHealthFields, 'isHealthy' | 'problem'>, problem: string | undefined): RoleHealth {
+  #report(fields: Omit<RoleHealthFields, 'isHealthy' | 'problem'>, found: string | undefined): RoleHealth {
+    const problem =
+      found ?? this.#failingWrites.get(fields.role)?.problem ?? this.#failingWorks.get(fields.role)?.problem
     const judged = problem === undefined ? { isHealthy: true } : { isHealthy: false, problem }
     return withJson<RoleHealthFields>({ ...inWholeMs(fields), ...judged })
   }

@@ -41,8 +41,12 @@ export function warnOnce({ diagnostics }: Services, subject: Subject): (text: st
 }
 
 /** The owner of a client's own loops, and the base of a leader's. */
-export function plainOwner(services: Services, subject: Subject, signal: AbortSignal): ReadOwner {
-  const stalls = new Stalls(subject, services.runtime, services.diagnostics)
+export function plainOwner(
+  services: Services,
+  subject: Subject,
+  signal: AbortSignal,
+  stalls: Stalls = new Stalls(subject, services.runtime, services.diagnostics),
+): ReadOwner {
   return {
     services,
     subject,

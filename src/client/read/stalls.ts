@@ -1,4 +1,4 @@
-/** Reports a reader that has been stalled for 5 s: in the log, and for shards also by an event and in `health`. */
+/** Reports a reader that has been stalled for 5 s: in the log, in `health`, and for shards by an event. */
 import type { Runtime, Timer } from '../../base/runtime.js'
 import { type NoteStall, patienceMs, type StallCause } from '../../cluster/read/source.js'
 import type { Diagnostics } from '../../telemetry/diagnostics.js'

@@ -25,7 +25,8 @@ export interface TermNotes {
   read(): Promise<RoleRows>
   /** Commits the records in one transaction, and reads them back: a commit is answered before readers can see it. */
   write(records: readonly NotesRecord[]): Promise<RoleRows>
-  forget(): Promise<void>
+  /** Resolves with whether the role had a row. */
+  forget(): Promise<boolean>
 }
 
 interface NotesWriter {
@@ -91,7 +92,10 @@ export function termNotes(
     async forget() {
       const runs = Array.from({ length: runSlots }, (_, slot): NotesKey => ({ kind: 'run', role, slot }))
       const keys: readonly NotesKey[] = [{ kind: 'note', role }, { kind: 'due', role }, ...runs]
+      const rows = await this.read()
+      // Rows that cannot be decoded are not in `rows`, and must go too.
       await this.write(keys.map((key) => [key, null]))
+      return [rows.note, rows.due, ...rows.runs].some((row) => row !== undefined)
     },
   }
 }

@@ -12,7 +12,7 @@ export function termReader(term: Term): TermReader {
   const commits = new Commits(services)
   let positionsTopic: Promise<string | undefined> | undefined
   return {
-    ...plainOwner(services, { role }, term.signal),
+    ...plainOwner(services, { role }, term.signal, term.stalls),
     async sendsSettled() {
       // Inside `transact` a loop would wait for the transaction that waits for it.
       term.throwIfClosed('read')

@@ -5,7 +5,8 @@
  * `term-transactions.ts` runs them, `renewals.ts` renews the lease, and `term-state.ts` knows whether the term goes on.
  */
 import { withCallerLines } from '../../base/caller-lines.js'
-import { type CoordinationError, coordinationError } from '../../base/errors.js'
+import { type CoordinationError, coordinationError, isCoordinationError } from '../../base/errors.js'
+import { type FailingCalls, isCallersDoing } from '../../base/failing-calls.js'
 import { checkWork } from '../../base/option-checks.js'
 import { isCalledWithin, trackCallback } from '../../base/reentrancy.js'
 import type { RecordHeader } from '../../cluster/connection.js'
@@ -22,6 +23,7 @@ import type { TermHealth } from '../context/health.js'
 import { rememberEndedToken } from '../context/role-memory.js'
 import type { ClientServices, Services } from '../context/services.js'
 import { checkCallOptions } from '../options.js'
+import { Stalls } from '../read/stalls.js'
 import { resignedError } from '../term-errors.js'
 import { ByteBudget } from '../write/byte-budget.js'
 import type { Sendable } from '../write/codec.js'
@@ -54,6 +56,8 @@ export class Term {
   readonly token: FencingToken
   /** The ordered fencing number. */
   readonly number: bigint
+  /** The waits of the term's read loops. */
+  readonly stalls: Stalls
 
   readonly #services: ClientServices
   readonly #won: WonTerm
@@ -66,6 +70,7 @@ export class Term {
   readonly #parked = new ParkedCalls()
   readonly #topicWaits: TopicWaits
   readonly #budget: ByteBudget
+  readonly #writes: FailingCalls
   readonly #transactionSize: TransactionSize
   /** The headers that name this term in each guarded record. */
   readonly #stamp: readonly RecordHeader[]
@@ -91,6 +96,8 @@ export class Term {
     this.#services = services
     this.#won = won
     this.#onEnd = onEnd
+    this.stalls = new Stalls({ role: won.role }, runtime, services.diagnostics)
+    this.#writes = services.health.writesOf(won.role, won.policy.leaseMs)
     this.#nextFallback = Math.floor(runtime.random() * 2 ** 16)
     this.#budget = new ByteBudget(settings.maxQueuedBytes)
     this.#transactionSize = new TransactionSize(runtime, won.policy.renewIntervalMs)
@@ -173,18 +180,22 @@ export class Term {
   ): Promise<readonly RecordPosition[]> {
     this.throwIfClosed('send')
     const prepared = prepare()
+    const beganAt = this.#services.runtime.monotonicNow()
     // An await costs as much as the rest of a small call.
     if (!this.#budget.tryTake(prepared.bytes)) await this.#budget.take(prepared.bytes, this.#over.signal)
     try {
       // `resign` may have been called meanwhile. It waits for the bytes that were taken, so this send still goes out.
       if (this.ended !== undefined) throw this.ended
-      return await new Promise((resolve, reject) => {
+      const positions = await new Promise<readonly RecordPosition[]>((resolve, reject) => {
         const { last } = this.#lane
         const group = last instanceof GroupCommit ? last : new GroupCommit(this.#committer(), this.#transactionSize)
         group.add({ prepared, fallback: this.#nextFallback++, appended, resolve, reject })
         if (group !== last) this.#lane.add(group)
       })
+      this.#writes.succeeded(() => sendsLike(prepared))
+      return positions
     } catch (error) {
+      this.#writes.failed(sendsLike(prepared), error, beganAt)
       throw withCallerLines(error, this.ended)
     } finally {
       this.#budget.give(prepared.bytes)
@@ -217,8 +228,9 @@ export class Term {
         throw error
       }
     }
+    const beganAt = this.#services.runtime.monotonicNow()
     try {
-      return await new Promise<T>((resolve, reject) => {
+      const result = await new Promise<T>((resolve, reject) => {
         this.#lane.add({
           run: () =>
             this.#runWork(runAndNote, timeoutMs ?? Number.POSITIVE_INFINITY)
@@ -227,7 +239,11 @@ export class Term {
           refuse: reject,
         })
       })
+      this.#writes.succeeded(() => 'transactions')
+      return result
     } catch (error) {
+      // A callback may throw in order to abort.
+      if (isCoordinationError(error) && !isCallersDoing(error)) this.#writes.failed('transactions', error, beganAt)
       throw error === thrown ? error : withCallerLines(error, this.ended)
     }
   }
@@ -321,6 +337,7 @@ export class Term {
       remainingMs: isUp ? remainingMs : 0,
       confirmedMsAgo,
       lastFailure: lastFailure === undefined ? undefined : { error: lastFailure.error, msAgo: now - lastFailure.at },
+      problem: this.#writes.problem ?? this.stalls.problem,
     }
   }
 
@@ -540,4 +557,9 @@ export class Term {
     })
     return 'resigned'
   }
+}
+
+function sendsLike({ sends }: PreparedCall): string {
+  const topics = [...new Set(sends.map(({ topic }) => `'${topic}'`))]
+  return topics.length === 0 ? 'sends without records' : `sends to ${topics.join(' and ')}`
 }

@@ -1,8 +1,9 @@
 /** Reads a fleet's log from Kafka, and applies each committed record to an in-memory `FleetView`. */
 
+import type { Runtime } from '../../base/runtime.js'
 import { fleetTopicSpec, type Services } from '../../client/internals.js'
 import type { Deadline } from '../../cluster/deadline.js'
-import type { Follower } from '../../cluster/read/follower.js'
+import { type EndReached, type Follower, longPollMs } from '../../cluster/read/follower.js'
 import type { FleetKey } from '../../format/fleet/key.js'
 import type { EntityName, FleetName } from '../../format/fleet/names.js'
 import { fleetPartitions } from '../../format/fleet/topic.js'
@@ -40,7 +41,7 @@ export async function openFleetLog(
 ): Promise<FleetLog> {
   const { settings, diagnostics } = services
   const follower = await services.follow(fleetTopicSpec(settings, create), `fleet ${fleet}`, deadline)
-  const log = new FleetLog(follower, fleet, diagnostics)
+  const log = new FleetLog(follower, fleet, diagnostics, services.runtime)
   try {
     await log.readToEnd(deadline)
     return log
@@ -50,15 +51,42 @@ export async function openFleetLog(
   }
 }
 
+/** An answer of Kafka that is this late counts as missing. */
+const lateMs = 500
+
 export class FleetLog extends TableView<FleetFold, FleetKey> {
   readonly #follower: Follower
+  readonly #runtime: Runtime
+  /** When the oldest unanswered read to the end began, in monotonic ms. */
+  #askedAt: number | undefined
 
-  constructor(follower: Follower, fleet: FleetName, diagnostics: Diagnostics) {
+  constructor(follower: Follower, fleet: FleetName, diagnostics: Diagnostics, runtime: Runtime) {
     super(
       { follower, partition: rolePartition(fleet, fleetPartitions), diagnostics, fleet },
       { empty: () => emptyFleetFold(fleet), take: takeRecord, settled: forgetTombstones },
     )
     this.#follower = follower
+    this.#runtime = runtime
+  }
+
+  /** The age of the view in ms if an answer of Kafka is overdue, to a long poll or to `readToEnd`. Otherwise 0. */
+  get staleMs(): number {
+    const now = this.#runtime.monotonicNow()
+    const heardAt = this.#follower.lastAnswerAt(this.partition) ?? now
+    const dueAt = Math.min(heardAt + longPollMs, this.#unansweredSince ?? now)
+    return now - dueAt > lateMs ? now - heardAt : 0
+  }
+
+  get #unansweredSince(): number | undefined {
+    const heardAt = this.#follower.lastAnswerAt(this.partition) ?? Number.NEGATIVE_INFINITY
+    return this.#askedAt !== undefined && this.#askedAt >= heardAt ? this.#askedAt : undefined
+  }
+
+  override async readToEnd(deadline: Deadline): Promise<EndReached> {
+    this.#askedAt = this.#unansweredSince ?? this.#runtime.monotonicNow()
+    const reached = await super.readToEnd(deadline)
+    this.#askedAt = undefined
+    return reached
   }
 
   get position(): LogPosition {

@@ -20,6 +20,20 @@ export function isToDrain(view: FleetView, member: MemberId): boolean {
   )
 }
 
+/** Whether the newest of the member's drain and decommission lets it serve until another member can take its work. */
+export function mayKeepServing(view: FleetView, member: MemberId): boolean {
+  const drain = view.requests.drain.newest.get(member)
+  const bar = view.requests.decommission.newest.get(member)
+  const isBarNewer = bar !== undefined && bar.offset > (drain?.offset ?? -1n)
+  return (isBarNewer ? bar.row : (inForce(drain, sessionOf(view, member)) ?? bar?.row))?.keepsServing === true
+}
+
+/** Whether the id was no member when it was barred, and has no row. Only the request bars it then. */
+export function isBarLiftable({ members, requests }: FleetView, member: MemberId): boolean {
+  const bar = requests.decommission.newest.get(member)?.row
+  return bar !== undefined && bar.subject === undefined && !members.newest.has(member)
+}
+
 /** Whether the member id is decommissioned: no process may join with it, and one that is using it gets drained. */
 export function isBarred({ members, requests }: FleetView, member: MemberId): boolean {
   return members.newest.get(member)?.row?.isGone === true || requests.decommission.newest.get(member)?.row !== undefined

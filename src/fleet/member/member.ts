@@ -24,7 +24,7 @@ import { Claims, Withdrawn } from '../../table/claims.js'
 import type { Observed } from '../../telemetry/tracing.js'
 import type { FleetLog } from '../log/fleet-log.js'
 import { type EntityOwner, sessionOf } from '../log/fleet-view.js'
-import { isBarred } from '../log/requests.js'
+import { isBarLiftable, isBarred } from '../log/requests.js'
 import { EntityChanges } from './entity-changes.js'
 import { EntityRecords } from './entity-records.js'
 import { Evictions } from './evictions.js'
@@ -219,6 +219,11 @@ export class Member implements Membership {
     return this.#sends.progress
   }
 
+  /** Names sends of entities and shards that have failed for a lease. */
+  get failingSends(): string | undefined {
+    return this.#terms.current?.health.problem
+  }
+
   /** The longest time that any member, this one included, has kept entities after its lease expired, in ms. */
   get orphanedMs(): number {
     const hasOrphans =
@@ -312,7 +317,9 @@ export class Member implements Membership {
       this.#lose(this.#overError())
       this.#session = undefined
       if (isBarred(this.log.view, this.member)) {
-        await this.#commit(roleTerm, { records: () => this.#lastRows() })
+        // A `gone` row is final. A process that comes upon the bar of a mistyped id must leave that bar liftable.
+        const isFinal = this.#row.wasSent || !isBarLiftable(this.log.view, this.member)
+        if (isFinal) await this.#commit(roleTerm, { records: () => this.#lastRows() })
         throw decommissionedError(this.fleet, this.member)
       }
       this.#session = await this.#row.write(roleTerm)

@@ -5,19 +5,27 @@ import { type EntityName, isShard } from '../../format/fleet/names.js'
 import type { RequestRow } from '../../format/fleet/request.js'
 import type { MemberId } from '../../format/names.js'
 import { type FleetView, ownerOf, sessionOf } from '../log/fleet-view.js'
-import { isGone, isToDrain, requestedMove } from '../log/requests.js'
+import { isBarLiftable, isGone, isToDrain, requestedMove } from '../log/requests.js'
 import { decommissionedError } from '../member/member.js'
 
 /** A request to append. Without `row` it is a tombstone, which cancels the earlier request. */
 export type Request = RequestKey & { readonly row?: RequestRow }
 export type MoveOptions = Pick<RequestRow, 'to' | 'isForced'>
 
-export function admitDrain(view: FleetView, member: MemberId, isForGood: boolean): readonly Request[] {
-  if (!isForGood) return [{ kind: 'drain', member, row: { subject: runningSession(view, member) } }]
-  return isGone(view, member) ? [] : [{ kind: 'decommission', member, row: {} }]
+export interface DrainOptions {
+  readonly forGood?: boolean | undefined
+  readonly keepServing?: boolean | undefined
+}
+
+export function admitDrain(view: FleetView, member: MemberId, options: DrainOptions): readonly Request[] {
+  const { forGood = false, keepServing: keepsServing } = options
+  if (!forGood) return [{ kind: 'drain', member, row: { subject: runningSession(view, member), keepsServing } }]
+  const row = { subject: sessionOf(view, member), keepsServing }
+  return isGone(view, member) ? [] : [{ kind: 'decommission', member, row }]
 }
 
 export function admitCancel(view: FleetView, member: MemberId): readonly Request[] {
+  if (isBarLiftable(view, member)) return [{ kind: 'decommission', member }]
   runningSession(view, member)
   return [
     { kind: 'drain', member },

@@ -17,10 +17,12 @@ import {
   admitDrain,
   admitMove,
   admitWeight,
+  type DrainOptions,
   type MoveOptions,
   type Request,
   throwIfGone,
 } from './admission.js'
+import { workWithoutSuccessor } from './successors.js'
 
 export class Operator {
   readonly #client: ClientInternals
@@ -31,9 +33,17 @@ export class Operator {
     this.#source = source
   }
 
-  async drain(member: MemberId, isForGood: boolean, options: AskOptions): Promise<void> {
+  async drain(member: MemberId, drain: DrainOptions, options: AskOptions): Promise<void> {
     await this.#client.ask(options, `drain('${member}')`, (deadline) =>
-      this.#submit((view) => admitDrain(view, member, isForGood), deadline),
+      this.#submit((view) => {
+        const requests = admitDrain(view, member, drain)
+        const work = drain.keepServing === true ? undefined : workWithoutSuccessor(view, member)
+        if (work !== undefined) {
+          const message = `No other member can take ${work}, so nobody takes over from '${member}'. With keepServing it would serve on until one can`
+          this.#client.services.diagnostics.warn({ fleet: view.fleet, member }, message)
+        }
+        return requests
+      }, deadline),
     )
   }
 

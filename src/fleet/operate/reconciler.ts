@@ -11,9 +11,10 @@ import type { MemberId } from '../../format/names.js'
 import { IdleList } from '../entities/idle-list.js'
 import type { HandoffOptions, Move } from '../entities/served-entities.js'
 import type { TermControl } from '../entities/served-entity.js'
-import { isBarred, isToDrain, requestedMove, requestedWeight } from '../log/requests.js'
+import { isBarred, isToDrain, mayKeepServing, requestedMove, requestedWeight } from '../log/requests.js'
 import type { Member } from '../member/member.js'
 import { areOthersSaturated, longestStall } from './blocked.js'
+import { workWithoutSuccessor } from './successors.js'
 
 export interface ReconcilerOptions {
   readonly member: Member
@@ -80,9 +81,10 @@ export class Reconciler {
     const { member } = this.#options
     if (member.session === undefined) return
     const { view } = member.log
-    const isDraining = this.#isLeaving || isToDrain(view, member.member)
+    const kept = this.#keptWork()
+    const isDraining = this.#isLeaving || (isToDrain(view, member.member) && kept === undefined)
     const weight = requestedWeight(view, member.member) ?? this.#options.weight
-    const blocked = isDraining ? this.#blocked() : undefined
+    const blocked = isDraining ? this.#blocked() : kept && `no other member can take ${kept}; start one`
     const { facts } = member
     // Publish `isDraining` before the handoffs below begin. Otherwise other members could send the entities back here.
     if (isDraining !== facts.isDraining || weight !== facts.weight || blocked !== facts.blocked) {
@@ -91,7 +93,7 @@ export class Reconciler {
     const hasMoves = this.#beginMoves()
     if (this.#mayDrain()) this.#drain()
     if (this.#mayRetire()) void this.#retire()
-    if (isDraining || hasMoves) this.#roundLater()
+    if (isDraining || kept !== undefined || hasMoves) this.#roundLater()
   }
 
   #roundLater(): void {
@@ -99,6 +101,15 @@ export class Reconciler {
       this.#nextRound = undefined
       this.#round()
     })
+  }
+
+  // Names the work for which a drain with `keepServing` waits. The member is not marked as draining meanwhile, so it
+  // stays ready and members of every version send it new entities. A drain that has ended is never undone.
+  #keptWork(): string | undefined {
+    const { log, member, session, facts } = this.#options.member
+    if (this.#isLeaving || session === undefined || !mayKeepServing(log.view, member)) return undefined
+    if (facts.isDraining && !log.view.owned.has(session)) return undefined
+    return workWithoutSuccessor(log.view, member, (other) => this.#options.member.isExpired(other))
   }
 
   #blocked(): string | undefined {
@@ -114,7 +125,8 @@ export class Reconciler {
 
   #mayDrain(): boolean {
     const { member } = this.#options
-    return !this.#isLeaving && isToDrain(member.log.view, member.member) && !areOthersSaturated(member)
+    const isAsked = !this.#isLeaving && isToDrain(member.log.view, member.member)
+    return isAsked && member.facts.isDraining && !areOthersSaturated(member)
   }
 
   #drain(): void {
@@ -161,8 +173,8 @@ export class Reconciler {
   }
 
   #mayRetire(): boolean {
-    const { log, member, session } = this.#options.member
-    if (this.#isLeaving || session === undefined || !isBarred(log.view, member)) return false
+    const { log, member, session, facts } = this.#options.member
+    if (this.#isLeaving || session === undefined || !facts.isDraining || !isBarred(log.view, member)) return false
     return !log.view.owned.has(session) && this.#options.terms().every(({ isLost }) => isLost)
   }
 

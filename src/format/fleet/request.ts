@@ -19,24 +19,35 @@ import {
 } from './tagged-fields.js'
 
 export interface RequestRow {
-  /** The member's session, or the term out of which an entity is to move. A decommission has none. */
+  /** The member's session, or the term out of which an entity is to move. A decommission holds without one too. */
   readonly subject?: bigint | undefined
   readonly weight?: number | undefined
   /** The member that is to get the entity. */
   readonly to?: MemberId | undefined
   /** The entity moves even without a clean end. */
   readonly isForced?: boolean | undefined
+  /** The member drains only once another can take its work. */
+  readonly keepsServing?: boolean | undefined
 }
 
 const noSubject = -1n
-const tags = ['weight', 'to', 'forced'] as const
+// The golden vectors use tag 3 as one that no reader knows.
+const tags = ['weight', 'to', 'forced', undefined, 'keep_serving'] as const
 
 /** The bytes of a request. Throws `CONFIG` for a field that does not fit. */
-export function encodeRequestRow({ subject, weight, to, isForced = false }: RequestRow): Uint8Array {
+export function encodeRequestRow({
+  subject,
+  weight,
+  to,
+  isForced = false,
+  keepsServing = false,
+}: RequestRow): Uint8Array {
   const fields = encodeTaggedFields([
     weight === undefined ? undefined : weightField(weight),
     to === undefined ? undefined : memberBytes(to),
     flagField(isForced),
+    undefined,
+    flagField(keepsServing),
   ])
   const writer = byteWriter(10 + fields.byteLength)
   writeInt16(writer, formatVersion)
@@ -57,5 +68,6 @@ export function decodeRequestRow(bytes: Uint8Array): RequestRow {
     weight: contentOf(fields, 'weight', readWeight),
     to: stringOf(fields, 'to', readMember),
     isForced: flagOf(fields, 'forced'),
+    ...(flagOf(fields, 'keep_serving') && { keepsServing: true }),
   }
 }

@@ -95,7 +95,10 @@ export type FieldReader<T> = (reader: ByteReader, name: string) => T
 export type TaggedFields<Name extends string> = ReadonlyMap<Name, ByteReader>
 
 /** Reads the list; each known tag has its name at its place in `names`. Throws `FORMAT`, for the list itself with the part `tags`. */
-export function readTaggedFields<Name extends string>(reader: ByteReader, names: readonly Name[]): TaggedFields<Name> {
+export function readTaggedFields<Name extends string>(
+  reader: ByteReader,
+  names: readonly (Name | undefined)[],
+): TaggedFields<Name> {
   const start = reader.offset
   const count = readInt16(reader, 'tags')
   if (count < 0) throw formatError(reader, 'tags', start, `negative count ${count}`)

@@ -1,0 +1,83 @@
+/**
+ * Remembers calls that keep failing, so that `health` reports what their callers see, whatever the cause. Each subject,
+ * such as an entity or a topic, has its own run of failures, because successes of other callers would hide it.
+ */
+import { isCoordinationError } from './errors.js'
+import type { Runtime } from './runtime.js'
+
+interface Run {
+  /** When the first failed call began, in monotonic ms. */
+  readonly since: number
+  readonly lastAt: number
+  readonly count: number
+  readonly why: string
+}
+
+/** Subjects may come from HTTP clients. Further ones count only among all calls. */
+const maxSubjects = 1_000
+/** Twice the longest pause between two attempts of the library's own loops. */
+const shortestMemoryMs = 10_000
+
+export class FailingCalls {
+  readonly #runtime: Runtime
+  readonly #leaseMs: number
+  readonly #memoryMs: number
+  /** In the order of their last failures. */
+  readonly #runs = new Map<string, Run>()
+  /** Covers a caller that never names a subject twice. */
+  #all: Run | undefined
+
+  constructor(runtime: Runtime, leaseMs: number) {
+    this.#runtime = runtime
+    this.#leaseMs = leaseMs
+    this.#memoryMs = Math.max(leaseMs, shortestMemoryMs)
+  }
+
+  /** Names calls that have failed for a lease without a success. A run ends a lease after its last failure. */
+  get problem(): string | undefined {
+    const now = this.#runtime.monotonicNow()
+    const runs = this.#all === undefined ? this.#runs : [...this.#runs, ['calls', this.#all] as const]
+    for (const [subject, { since, lastAt, count, why }] of runs) {
+      const isLong = count > 1 && now - since >= this.#leaseMs && lastAt - since >= this.#leaseMs / 2
+      if (isLong && now - lastAt <= this.#memoryMs) {
+        return `All ${subject} have failed for ${Math.round(now - since)} ms: ${why}`
+      }
+    }
+    return undefined
+  }
+
+  /** `subject` is a plural, such as `sends to 'orders'`. It is a function, so that calm calls build no text. */
+  succeeded(subject: () => string): void {
+    this.#all = undefined
+    if (this.#runs.size === 0) return
+    this.#runs.delete(subject())
+    this.#dropOld()
+  }
+
+  failed(subject: string, cause: unknown, beganAt: number = this.#runtime.monotonicNow()): void {
+    this.#dropOld()
+    const lastAt = this.#runtime.monotonicNow()
+    const why = cause instanceof Error ? cause.message : typeof cause === 'string' ? cause : 'no Error was thrown'
+    const longer = (run?: Run): Run => ({ since: run?.since ?? beganAt, count: (run?.count ?? 0) + 1, lastAt, why })
+    const run = this.#runs.get(subject)
+    this.#runs.delete(subject)
+    if (this.#runs.size < maxSubjects) this.#runs.set(subject, longer(run))
+    this.#all = longer(this.#all)
+  }
+
+  // A run is kept for longer than it is reported, because the next call may itself take a lease to fail.
+  #dropOld(): void {
+    const oldest = this.#runtime.monotonicNow() - 2 * this.#memoryMs
+    if (this.#all !== undefined && this.#all.lastAt < oldest) this.#all = undefined
+    for (const [subject, { lastAt }] of this.#runs) {
+      if (lastAt >= oldest) return
+      this.#runs.delete(subject)
+    }
+  }
+}
+
+/** Whether a call failed through its caller: a bad argument, a closed object, or an abort other than by a timeout. */
+export function isCallersDoing(error: unknown, signal?: AbortSignal): boolean {
+  if (isCoordinationError(error, 'CONFIG') || isCoordinationError(error, 'CLOSED')) return true
+  return signal?.aborted === true && error === signal.reason && Object(error).name !== 'TimeoutError'
+}

@@ -1,0 +1,75 @@
+/** Notes how this process's calls for entities end, for `health`. */
+import type { ServerResponse } from 'node:http'
+import { isCoordinationError } from '../base/errors.js'
+import { FailingCalls, isCallersDoing } from '../base/failing-calls.js'
+import type { Runtime } from '../base/runtime.js'
+import type { Services } from '../client/internals.js'
+import type { Delivery } from './routing/router.js'
+
+export class CallHealth {
+  readonly #runtime: Runtime
+  // Each kind of call has its own record. A request that the router has delivered may still end with 502.
+  readonly #opens: FailingCalls
+  readonly #deliveries: FailingCalls
+  readonly #answers: FailingCalls
+
+  constructor({ runtime, settings }: Services) {
+    this.#runtime = runtime
+    this.#opens = new FailingCalls(runtime, settings.policy.leaseMs)
+    this.#deliveries = new FailingCalls(runtime, settings.policy.leaseMs)
+    this.#answers = new FailingCalls(runtime, settings.policy.leaseMs)
+  }
+
+  get problem(): string | undefined {
+    return this.#opens.problem ?? this.#deliveries.problem ?? this.#answers.problem
+  }
+
+  /** An `open` that names another member as the owner has done its job. */
+  async open<T>(entity: string, signal: AbortSignal | undefined, open: () => Promise<T>): Promise<T> {
+    const beganAt = this.#runtime.monotonicNow()
+    const subject = (): string => `calls of open('${entity}')`
+    try {
+      const handle = await open()
+      this.#opens.succeeded(subject)
+      return handle
+    } catch (error) {
+      if (isCoordinationError(error, 'NOT_OWNER') && error.reason === 'served') this.#opens.succeeded(subject)
+      else if (!isCallersDoing(error, signal)) this.#opens.failed(subject(), error, beganAt)
+      throw error
+    }
+  }
+
+  async deliver<T>(
+    entity: string,
+    signal: AbortSignal | undefined,
+    deliver: () => Promise<Delivery<T>>,
+  ): Promise<Delivery<T>> {
+    const beganAt = this.#runtime.monotonicNow()
+    const subject = (): string => requestsFor(entity)
+    try {
+      const delivery = await deliver()
+      if (delivery.kind === 'delivered') this.#deliveries.succeeded(subject)
+      else this.#deliveries.failed(subject(), delivery.why, beganAt)
+      return delivery
+    } catch (error) {
+      if (!isCallersDoing(error, signal)) this.#deliveries.failed(subject(), error, beganAt)
+      throw error
+    }
+  }
+
+  async forward(entity: string, response: ServerResponse, forward: () => Promise<boolean>): Promise<boolean> {
+    const beganAt = this.#runtime.monotonicNow()
+    const isAnswered = await forward()
+    const subject = (): string => requestsFor(entity)
+    if (isAnswered && response.statusCode === 502) {
+      this.#answers.failed(subject(), 'the owner broke off, or answered with 502', beganAt)
+    } else if (isAnswered && !response.headersSent) {
+      this.#answers.failed(subject(), 'the owner had not answered when the caller gave up', beganAt)
+    } else this.#answers.succeeded(subject)
+    return isAnswered
+  }
+}
+
+function requestsFor(entity: string): string {
+  return `requests for '${entity}'`
+}

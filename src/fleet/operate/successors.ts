@@ -1,0 +1,50 @@
+/** Tells from the fleet's log whether a member's work can go to others, and whether anybody takes work at all. */
+import type { MemberRow } from '../../format/fleet/member.js'
+import type { MemberId } from '../../format/names.js'
+import { type FleetView, sessionOf } from '../log/fleet-view.js'
+import { isToDrain } from '../log/requests.js'
+
+/**
+ * Names the work of `member` that no other member could take: its entities, or one of its sets of shards. `isOut`
+ * excludes members for reasons that the log does not show.
+ */
+export function workWithoutSuccessor(
+  view: FleetView,
+  member: MemberId,
+  isOut: (other: MemberId) => boolean = () => false,
+): string | undefined {
+  const own = view.members.newest.get(member)?.row
+  if (own === undefined) return undefined
+  const others = runningIn(view).filter(
+    ([other, row]) => other !== member && !row.isDraining && !isToDrain(view, other) && !isOut(other),
+  )
+  return uncovered(
+    [own],
+    others.map(([, row]) => row),
+    (row, set, shards) => row.shardSets.get(set) === shards,
+  )
+}
+
+/** Names the work whose members are all draining, so that nobody takes it. */
+export function drainedWork(view: FleetView): string | undefined {
+  const rows = runningIn(view).map(([, row]) => row)
+  const taking = rows.filter(({ isDraining }) => !isDraining)
+  return uncovered(rows, taking, (row, set) => row.shardSets.has(set))
+}
+
+function uncovered(
+  giving: readonly MemberRow[],
+  taking: readonly MemberRow[],
+  takes: (row: MemberRow, set: string, shards: number) => boolean,
+): string | undefined {
+  if (giving.some(({ isJoined }) => isJoined) && !taking.some(({ isJoined }) => isJoined)) return 'the entities'
+  const sets = new Map(giving.flatMap(({ shardSets }) => [...shardSets]))
+  const [set] = [...sets].find(([name, shards]) => !taking.some((row) => takes(row, name, shards))) ?? []
+  return set === undefined ? undefined : `the shards of '${set}'`
+}
+
+function runningIn(view: FleetView): readonly (readonly [MemberId, MemberRow])[] {
+  return [...view.members.newest].flatMap(([member, { row }]) =>
+    row === undefined || sessionOf(view, member) === undefined ? [] : [[member, row] as const],
+  )
+}

@@ -1,0 +1,28 @@
+/** The problems that any process sees in the fleet's log, whether it is a member or only routes. */
+import { longPollMs } from '../cluster/read/follower.js'
+import type { FleetLog } from './log/fleet-log.js'
+import { loadOf } from './log/fleet-view.js'
+import { drainedWork } from './operate/successors.js'
+import { joinedIn } from './placement/placement.js'
+import { isAtCeiling } from './placement/saturation.js'
+
+/** The view cannot be trusted. An idle partition answers only once in a long poll, however short the lease is. */
+export function problemOfReading(log: FleetLog, leaseMs: number): string | undefined {
+  const { ended, staleMs } = log
+  return ended?.message ?? (staleMs > Math.max(leaseMs, 2 * longPollMs) ? staleView(staleMs) : undefined)
+}
+
+/** No member takes work that has no owner. */
+export function problemOfCapacity({ view }: FleetLog): string | undefined {
+  const work = drainedWork(view)
+  if (work !== undefined) {
+    return `Nobody serves ${work}: every member that could is draining or leaving; start a member, or cancel a drain`
+  }
+  const joined = joinedIn(view, { isOut: () => false })
+  const isFull = joined.every(({ member, row }) => row.isSaturated && isAtCeiling(loadOf(view, member)))
+  return joined.length > 0 && isFull ? 'Nobody takes new entities: every member is full; add members' : undefined
+}
+
+export function staleView(ageMs: number): string {
+  return `This process's view of the fleet is ${Math.round(ageMs)} ms old, because it cannot read from Kafka`
+}
