@@ -39,17 +39,21 @@ export class CallHealth {
     }
   }
 
+  /** `deliver` calls `unreachable` for each address that did not take the request. HTTP clients are not told those. */
   async deliver<T>(
     entity: string,
     signal: AbortSignal | undefined,
-    deliver: () => Promise<Delivery<T>>,
+    deliver: (unreachable: (origin: string) => void) => Promise<Delivery<T>>,
   ): Promise<Delivery<T>> {
     const beganAt = this.#runtime.monotonicNow()
     const subject = (): string => requestsFor(entity)
+    let addresses = ''
     try {
-      const delivery = await deliver()
+      const delivery = await deliver((origin) => {
+        addresses += `; ${origin} cannot be reached`
+      })
       if (delivery.kind === 'delivered') this.#deliveries.succeeded(subject)
-      else this.#deliveries.failed(subject(), delivery.why, beganAt)
+      else this.#deliveries.failed(subject(), delivery.why + addresses, beganAt)
       return delivery
     } catch (error) {
       if (!isCallersDoing(error, signal)) this.#deliveries.failed(subject(), error, beganAt)

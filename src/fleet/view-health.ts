@@ -2,6 +2,7 @@
 import { longPollMs } from '../cluster/read/follower.js'
 import type { FleetLog } from './log/fleet-log.js'
 import { loadOf } from './log/fleet-view.js'
+import { isSeenExpired } from './observe/peers.js'
 import { drainedWork } from './operate/successors.js'
 import { joinedIn } from './placement/placement.js'
 import { isAtCeiling } from './placement/saturation.js'
@@ -13,14 +14,18 @@ export function problemOfReading(log: FleetLog, leaseMs: number): string | undef
 }
 
 /** No member takes work that has no owner. */
-export function problemOfCapacity({ view }: FleetLog): string | undefined {
+export function problemOfCapacity(log: FleetLog): string | undefined {
+  const { view } = log
   const work = drainedWork(view)
   if (work !== undefined) {
     return `Nobody serves ${work}: every member that could is draining or leaving; start a member, or cancel a drain`
   }
   const joined = joinedIn(view, { isOut: () => false })
-  const isFull = joined.every(({ member, row }) => row.isSaturated && isAtCeiling(loadOf(view, member)))
-  return joined.length > 0 && isFull ? 'Nobody takes new entities: every member is full; add members' : undefined
+  if (joined.length === 0) return undefined
+  const alive = joined.filter(({ member }) => !isSeenExpired(log, member))
+  if (alive.length === 0) return 'Nobody serves the entities: the lease of every member that could has expired'
+  const isFull = alive.every(({ member, row }) => row.isSaturated && isAtCeiling(loadOf(view, member)))
+  return isFull ? 'Nobody takes new entities: every member is full; add members' : undefined
 }
 
 export function staleView(ageMs: number): string {

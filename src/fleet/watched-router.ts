@@ -25,8 +25,13 @@ export class WatchedRouter extends Router {
     carrier: Carrier<T>,
     signal?: AbortSignal,
   ): Promise<Delivery<T>> {
-    return this.#calls.deliver(entity, signal, async () => {
-      const delivery = await super.deliver(entity, trail, carrier, signal)
+    return this.#calls.deliver(entity, signal, async (unreachable) => {
+      const there: Carrier<T>['there'] = async (hop) => {
+        const result = await carrier.there(hop)
+        if (result === undefined) unreachable(hop.url.origin)
+        return result
+      }
+      const delivery = await super.deliver(entity, trail, { ...carrier, there }, signal)
       if (delivery.kind === 'delivered') return delivery
       const staleMs = this.#source.current?.staleMs ?? 0
       return staleMs === 0 ? delivery : unserved(`${delivery.why}. ${staleView(staleMs)}`)

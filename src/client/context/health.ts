@@ -4,6 +4,7 @@
  *
  * It must not decide anything: no term ends and no campaign stops because of what is kept here.
  */
+import { isCoordinationError } from '../../base/errors.js'
 import { FailingCalls } from '../../base/failing-calls.js'
 import type { Runtime } from '../../base/runtime.js'
 import type { LeasePolicy } from '../../election/policy.js'
@@ -92,6 +93,8 @@ interface Entry {
   activity: 'leading' | 'standing-by' | 'stopped'
   changedAt: number
   failingSince: number | undefined
+  /** The last term's lease expired, and no step has succeeded since. The trouble has then lasted for a lease already. */
+  isCutOff?: boolean | undefined
   lastError: { readonly error: unknown; readonly at: number } | undefined
   term: (() => TermHealth) | undefined
 }
@@ -132,6 +135,7 @@ export class HealthRegistry {
       activity: 'standing-by',
       changedAt: now,
       failingSince: undefined,
+      isCutOff: this.#entries.get(role)?.isCutOff,
       lastError: this.#entries.get(role)?.lastError,
       term: undefined,
     }
@@ -140,6 +144,7 @@ export class HealthRegistry {
       entry.activity = activity
       entry.changedAt = this.#runtime.monotonicNow()
       entry.failingSince = undefined
+      entry.isCutOff = false
     }
     return {
       failed: (error) => {
@@ -149,6 +154,7 @@ export class HealthRegistry {
       },
       succeeded: () => {
         entry.failingSince = undefined
+        entry.isCutOff = false
       },
       led: (term) => {
         change('leading')
@@ -156,6 +162,7 @@ export class HealthRegistry {
       },
       stopped: (error) => {
         change('stopped')
+        entry.isCutOff = isCoordinationError(error, 'LEASE_EXPIRED')
         entry.lastError = { error, at: entry.changedAt }
       },
       gone: () => {
@@ -259,11 +266,12 @@ export class HealthRegistry {
       return this.#report({ role, activity: 'stopped', ...lastError }, 'nothing campaigns for the role any more')
     }
     const isSlow = forMs > Math.max(entry.leaseMs, longestPauseMs)
-    const problem = isSlow ? `its term ended ${Math.round(forMs)} ms ago and its work has not settled` : undefined
+    const problem = isSlow ? `its term ended ${Math.round(forMs)} ms ago and its work has not settled` : cutOff(entry)
     return this.#report({ role, activity: 'between-terms', ...lastError }, problem)
   }
 
-  #problemOfStandby({ leaseMs, failingSince, heard, beganAt }: Entry, now: number): string | undefined {
+  #problemOfStandby(entry: Entry, now: number): string | undefined {
+    const { leaseMs, failingSince, heard, beganAt } = entry
     if (failingSince !== undefined && now - failingSince > leaseMs) {
       return `it has failed for ${Math.round(now - failingSince)} ms without a step that succeeded`
     }
@@ -271,7 +279,7 @@ export class HealthRegistry {
     if (silentMs > leaseMs + this.#longestSilenceMs) {
       return `the role's partition has not answered for ${Math.round(silentMs)} ms`
     }
-    return undefined
+    return cutOff(entry)
   }
 
   #report(fields: Omit<RoleHealthFields, 'isHealthy' | 'problem'>, found: string | undefined): RoleHealth {
@@ -280,6 +288,10 @@ export class HealthRegistry {
     const judged = problem === undefined ? { isHealthy: true } : { isHealthy: false, problem }
     return withJson<RoleHealthFields>({ ...inWholeMs(fields), ...judged })
   }
+}
+
+function cutOff({ isCutOff }: Entry): string | undefined {
+  return isCutOff === true ? 'its lease expired without a renewal, and no step has succeeded since' : undefined
 }
 
 /** Clocks count parts of a microsecond, which nobody wants to read. Down, so that no time is left where none is. */

@@ -228,9 +228,8 @@ export class Term {
         throw error
       }
     }
-    const beganAt = this.#services.runtime.monotonicNow()
     try {
-      const result = await new Promise<T>((resolve, reject) => {
+      const transaction = new Promise<T>((resolve, reject) => {
         this.#lane.add({
           run: () =>
             this.#runWork(runAndNote, timeoutMs ?? Number.POSITIVE_INFINITY)
@@ -239,11 +238,8 @@ export class Term {
           refuse: reject,
         })
       })
-      this.#writes.succeeded(() => 'transactions')
-      return result
+      return await this.#noted('transactions', transaction)
     } catch (error) {
-      // A callback may throw in order to abort.
-      if (isCoordinationError(error) && !isCallersDoing(error)) this.#writes.failed('transactions', error, beganAt)
       throw error === thrown ? error : withCallerLines(error, this.ended)
     }
   }
@@ -296,16 +292,32 @@ export class Term {
    */
   async runTransaction<T>(fill: (transaction: Transaction, deadline: Deadline) => Promise<T>): Promise<T> {
     this.throwIfClosed('runTransaction')
-    return await new Promise<T>((resolve, reject) => {
-      const run = (): Promise<void> =>
-        this.#transactions
-          .run(this.#clock.budgetDeadline, fill)
-          .catch(async (error: unknown) => {
-            throw missingPermissionIn(error) ?? (await this.#transactions.explain(error))
-          })
-          .then(resolve, reject)
-      this.#lane.add({ run, refuse: reject })
-    })
+    return await this.#noted(
+      "writes to the library's topics",
+      new Promise<T>((resolve, reject) => {
+        const run = (): Promise<void> =>
+          this.#transactions
+            .run(this.#clock.budgetDeadline, fill)
+            .catch(async (error: unknown) => {
+              throw missingPermissionIn(error) ?? (await this.#transactions.explain(error))
+            })
+            .then(resolve, reject)
+        this.#lane.add({ run, refuse: reject })
+      }),
+    )
+  }
+
+  /** Notes the end of a transaction for `health`. A callback's own error is no failure: it may throw to abort. */
+  async #noted<T>(subject: string, transaction: Promise<T>): Promise<T> {
+    const beganAt = this.#services.runtime.monotonicNow()
+    try {
+      const result = await transaction
+      this.#writes.succeeded(() => subject)
+      return result
+    } catch (error) {
+      if (isCoordinationError(error) && !isCallersDoing(error)) this.#writes.failed(subject, error, beganAt)
+      throw error
+    }
   }
 
   /** Aborts `signal` while the term goes on, because the caller of `lead` wants the work to stop. */

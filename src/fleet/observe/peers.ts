@@ -39,6 +39,11 @@ export function orphansIn(log: FleetLog | undefined): string | undefined {
   return log === undefined ? undefined : peersByLog.get(log)?.orphans()
 }
 
+/** Whether this process follows the members' leases, and has seen this one's expire. */
+export function isSeenExpired(log: FleetLog, member: MemberId): boolean {
+  return peersByLog.get(log)?.stateOf(member) === 'expired'
+}
+
 export class Peers {
   readonly #client: ClientInternals
   readonly #log: FleetLog
