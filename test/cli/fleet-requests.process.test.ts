@@ -21,7 +21,7 @@ async function stage() {
   }
   const fleet = (subcommand: string, ...words: string[]) =>
     mandate(['fleet', subcommand, 'tenants', ...words, '-b', broker.bootstrap.join(), '-o', 'table'])
-  return { join, fleet }
+  return { join, fleet, kafka, brokers: broker.bootstrap.join() }
 }
 
 test('drain warns of an id that is no member and of the last member, and show tells a drain for good', async () => {
@@ -30,6 +30,46 @@ test('drain warns of an id that is no member and of the last member, and show te
   expect((await fleet('drain', 'onw', '--for-good')).stderr).toContain('"onw" is no member')
   expect((await fleet('drain', 'one', '--for-good')).stderr).toContain('nobody takes over')
   expect((await fleet('show')).stdout).toContain('one is being drained for good')
+})
+
+test('drain warns of the last member even if the request is never written', async () => {
+  const { join, fleet, kafka } = await stage()
+  const one = await join('one')
+  kafka.rule(
+    { when: ({ request }) => request.api === 'Produce' && request.transactionalId === null, times: Infinity },
+    { do: 'answer', errorCode: 29 },
+  )
+  const { code, stderr } = await fleet('drain', 'one')
+  expect(stderr).toContain('no other live member, so nobody takes over')
+  expect([code === 0, one.health().isReady]).toEqual([false, true])
+})
+
+test('drain --keep-serving is not done until another member has joined', async () => {
+  const { join, fleet } = await stage()
+  await (await (await join('one')).open('acme')).close()
+  const { code, stdout, stderr } = await fleet('drain', 'one', '--keep-serving', '--wait-ms', '500')
+  expect([code, stdout]).toEqual([4, expect.stringContaining('it is live and owns 1')])
+  expect(stderr).toContain('serves on until')
+  await join('two')
+  expect((await fleet('drain', 'one', '--keep-serving', '--wait-ms', '60000')).code).toBe(0)
+})
+
+test('drain --cancel lifts the bar of a mistyped id', async () => {
+  const { join, fleet } = await stage()
+  await join('one')
+  expect((await fleet('drain', 'onw', '--for-good')).code).toBe(0)
+  const { code, stdout } = await fleet('drain', 'onw', '--cancel', '--wait-ms', '60000')
+  expect([code, stdout]).toEqual([0, expect.stringContaining('The bar of onw is lifted. Done.')])
+  await join('onw')
+})
+
+test('forget says that a role which never was had nothing', async () => {
+  const { kafka, brokers } = await stage()
+  const client = new CoordinationClient({ kafka })
+  await client.lead('report', (leadership) => leadership.note('page 3'))
+  await client.close()
+  const { code, stderr } = await mandate(['forget', 'reprot', '-b', brokers])
+  expect([code, stderr]).toEqual([0, expect.stringContaining('There was nothing to remove')])
 })
 
 test('plan warns of a fleet without members', async () => {

@@ -116,7 +116,7 @@ function ofAllMembers(name: string, says: RegExp, begin: (world: World, member: 
 /** A member is full when its load is 1 and its sends back up. */
 const full: Trouble = {
   name: 'all members are full',
-  says: /full|failed/,
+  says: /every member is full/,
   begin(world) {
     world.isLoaded = true
     const rule = world.cluster.rule(

@@ -369,6 +369,7 @@ test('forget removes the note and the runs of a free role, and leaves it free', 
   await stage.settle(leadership.resign())
   expect(await stage.settle(other.forget('job'))).toBe('removed')
   expect(await runs()).toEqual([])
+  for (const role of ['job', 'never-was']) expect(await stage.settle(other.forget(role))).toBe('nothing')
   const { state, note } = await stage.settle(client.describe('job', { notes: true }))
   expect({ state, note }).toEqual({ state: 'vacant', note: undefined })
 })

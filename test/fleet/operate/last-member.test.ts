@@ -1,0 +1,112 @@
+/** Drains that nobody could take over from, and bars of ids that are no members. On the cluster in memory. */
+import { describe, expect, test } from 'vitest'
+import { Fleet } from '../../../src/fleet/index.js'
+import { decodeRequestRow, encodeRequestRow } from '../../../src/format/fleet/request.js'
+import { CoordinationClient } from '../../../src/index.js'
+import { clock, cluster, failure, join, open, stageEachTest, use } from '../memory-stage.js'
+import { carryOut, membersOf, operatorOf, standingRequests } from './operator.js'
+
+stageEachTest()
+
+function leadShards(memberId: string, fleet?: Pick<Fleet, 'lead'>): Set<string> {
+  const running = new Set<string>()
+  const client = new CoordinationClient({ kafka: cluster, runtime: clock, memberId })
+  void (fleet ?? new Fleet({ client, name: 'tenants' })).lead('counts', 2, async ({ name, signal }) => {
+    running.add(name)
+    await new Promise((resolve) => signal.addEventListener('abort', resolve))
+    running.delete(name)
+  })
+  return running
+}
+
+describe('a drain of the last member', () => {
+  test('is warned of, and every process that follows the fleet says that nobody serves', async () => {
+    const [one, operator] = [await join('one'), operatorOf()]
+    await membersOf(operator)
+    await carryOut(one.fleet.drain('one'))
+    expect(one.warnings).toEqual([expect.stringContaining("nobody takes over from 'one'")])
+    for (const fleet of [one.fleet, operator]) expect(fleet.health().problem).toMatch('Nobody serves the entities')
+    await join('two')
+    await clock.advance(100)
+    for (const fleet of [one.fleet, operator]) expect(fleet.health().isHealthy).toBe(true)
+  })
+
+  test('of a set of shards shows in the health of a member without that set', async () => {
+    leadShards('one')
+    const two = await join('two')
+    await clock.advance(3_000)
+    await carryOut(two.fleet.drain('one'))
+    expect(two.warnings).toEqual([expect.stringContaining("the shards of 'counts'")])
+    expect(two.fleet.health()).toMatchObject({ isReady: true, problem: expect.stringMatching("shards of 'counts'") })
+  })
+})
+
+describe('a drain with keepServing', () => {
+  test.each([false, true])('serves on until another member has joined (for good: %s)', async (forGood) => {
+    const [one, operator] = [await join('one'), operatorOf()]
+    await carryOut(operator.drain('one', { forGood, keepServing: true }), 3_000)
+    const handles = await use(one, 3)
+    await clock.advance(40_000)
+    expect(handles.filter(({ signal }) => signal.aborted)).toEqual([])
+    expect(one.fleet.health()).toMatchObject({ isReady: true, isHealthy: true })
+    expect(await membersOf(operator)).toMatchObject([
+      { state: 'live', owned: 3, blocked: 'no other member can take the entities; start one' },
+    ])
+    const two = await join('two')
+    await clock.advance(3_000)
+    expect(two.starts.map(({ last }) => last?.isClean)).toEqual([true, true, true])
+    await carryOut(two.fleet.leave(), 3_000)
+    const [status] = await membersOf(operator)
+    expect([status?.state, status?.blocked]).toEqual([forGood ? 'gone' : 'draining', undefined])
+  })
+
+  test('keeps its shards until another member leads their set', async () => {
+    const one = await join('one')
+    const running = leadShards('unused', one.fleet)
+    const two = await join('two')
+    await clock.advance(3_000)
+    await carryOut(two.fleet.drain('one', { keepServing: true }), 5_000)
+    expect(running.size).toBe(2)
+    const taken = leadShards('unused', two.fleet)
+    await clock.advance(5_000)
+    expect([running.size, taken.size]).toEqual([0, 2])
+  })
+
+  test('of all members at once leaves the entities served', async () => {
+    const [one, two, operator] = [await join('one'), await join('two'), operatorOf()]
+    await (await open(one)).close()
+    await carryOut(Promise.all(['one', 'two'].map((id) => operator.drain(id, { keepServing: true }))), 5_000)
+    expect((await clock.settle(operator.describe('acme'))).owner).toBeDefined()
+    expect([one, two].some(({ fleet }) => fleet.health().isReady)).toBe(true)
+  })
+
+  test('gives way to a cancellation, and to a later drain without it', async () => {
+    const [one, operator] = [await join('one'), operatorOf()]
+    await carryOut(operator.drain('one', { keepServing: true }))
+    await carryOut(operator.cancelDrain('one'))
+    expect((await membersOf(operator))[0]?.blocked).toBeUndefined()
+    await carryOut(operator.drain('one', { forGood: true, keepServing: true }))
+    expect(one.fleet.health().isReady).toBe(true)
+    await carryOut(operator.drain('one'), 2_000)
+    expect(await membersOf(operator)).toMatchObject([{ state: 'gone' }])
+  })
+
+  test('is written as the empty field of tag 4, which older readers skip', () => {
+    const bytes = encodeRequestRow({ subject: 7n, keepsServing: true })
+    expect(Buffer.from(bytes).toString('hex')).toBe('00000000000000000007000100040000')
+    expect(decodeRequestRow(bytes).keepsServing).toBe(true)
+  })
+})
+
+test.each([false, true])('the bar of a mistyped id can be lifted (a process has tried it: %s)', async (wasTried) => {
+  await join('one')
+  const operator = operatorOf()
+  await carryOut(operator.drain('onw', { forGood: true }))
+  if (wasTried) await expect(join('onw')).rejects.toMatchObject({ code: 'DECOMMISSIONED' })
+  expect(await membersOf(operator)).toMatchObject([{ state: 'live' }, { memberId: 'onw', state: 'gone' }])
+  await carryOut(operator.cancelDrain('onw'))
+  expect(await membersOf(operator)).toHaveLength(1)
+  expect(standingRequests()).toEqual([])
+  expect(await failure(operator.cancelDrain('onw'))).toMatchObject({ code: 'CONFIG' })
+  expect((await join('onw')).fleet.health().isReady).toBe(true)
+})
