@@ -22,12 +22,15 @@ export class FailingCalls {
   readonly #runtime: Runtime
   readonly #leaseMs: number
   readonly #memoryMs: number
+  readonly #fewestFailures: number
   /** In the order of their last failures. */
   readonly #runs = new Map<string, Run>()
   /** Covers a caller that never names a subject twice. */
   #all: Run | undefined
 
-  constructor(runtime: Runtime, leaseMs: number) {
+  /** By default a run needs two failures, because one long call, such as a user's long poll, may break at any time. */
+  constructor(runtime: Runtime, leaseMs: number, fewestFailures = 2) {
+    this.#fewestFailures = fewestFailures
     this.#runtime = runtime
     this.#leaseMs = leaseMs
     this.#memoryMs = Math.max(leaseMs, shortestMemoryMs)
@@ -38,7 +41,8 @@ export class FailingCalls {
     const now = this.#runtime.monotonicNow()
     const runs = this.#all === undefined ? this.#runs : [...this.#runs, ['calls', this.#all] as const]
     for (const [subject, { since, lastAt, count, why }] of runs) {
-      const isLong = count > 1 && now - since >= this.#leaseMs && lastAt - since >= this.#leaseMs / 2
+      const isLong =
+        count >= this.#fewestFailures && now - since >= this.#leaseMs && lastAt - since >= this.#leaseMs / 2
       if (isLong && now - lastAt <= this.#memoryMs) {
         return `All ${subject} have failed for ${Math.round(now - since)} ms: ${why}`
       }

@@ -202,8 +202,8 @@ export class CoordinationClient implements AsyncDisposable {
 
   /**
    * Removes the note and the runs of a role. Only a leader may write them, so this leads the role for a moment. Resolves
-   * with `nothing` if the role had neither, with `not-free` if another member leads or goes first, and with `no-topic` if
-   * there is no notes topic.
+   * with `nothing` if the role had neither, with `not-free` if another member leads or goes first, and with
+   * `no-topic` if there is no notes topic.
    *
    * @throws as `tryAcquire` and `Leadership.note`.
    */
@@ -350,7 +350,8 @@ export class CoordinationClient implements AsyncDisposable {
   /**
    * The health of this client in each of its roles. It makes no request, so a probe may call it often. Unhealthy are: a role for which the client
    * has stopped campaigning although nobody asked for that, a standby that has failed for longer than a lease, a leader without a confirmed
-   * renewal for half a lease, writes or a work that have failed for a lease, a leader's read that waits, and a closed client.
+   * renewal for half a lease, writes or a work that have failed for a lease, a leader's read that waits, and a closed
+   * client.
    */
   health(): ClientHealth {
     return this.#services.health.health(!this.#closing.signal.aborted)

@@ -224,8 +224,8 @@ export class Fleet<State = undefined> implements AsyncDisposable {
 
   /**
    * Asks a member to give everything away and to take nothing new until it restarts. With `forGood`, its id can never
-   * join again; this works even if the member is not running. With `keepServing`, the member serves on until another can
-   * take its work. Resolves when the request is written; `members` shows the progress.
+   * join again; this works even if the member is not running. With `keepServing`, the member serves on until another
+   * can take its work. Resolves when the request is written; `members` shows the progress.
    *
    * @throws `CONFIG` for an id that is no member; `DECOMMISSIONED`; as `describe`.
    */
@@ -238,8 +238,8 @@ export class Fleet<State = undefined> implements AsyncDisposable {
   }
 
   /**
-   * Cancels `drain`, unless the member is gone or has called `leave`. Nothing moves back. It also lifts the bar of an id
-   * that was no member when it was barred, such as a mistyped one. @throws as `drain`
+   * Cancels `drain`, unless the member is gone or has called `leave`. Nothing moves back. It also lifts the bar of an
+   * id that was no member when it was barred, such as a mistyped one. @throws as `drain`
    */
   async cancelDrain(member: string, options: AskOptions = {}): Promise<void> {
     await this.#operator.cancelDrain(parseMemberId(member), askOptionsIn('cancelDrain', options))

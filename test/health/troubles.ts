@@ -113,10 +113,9 @@ function ofAllMembers(name: string, says: RegExp, begin: (world: World, member: 
   }
 }
 
-/** A member is full when its load is 1 and its sends back up. */
-const full: Trouble = {
-  name: 'all members are full',
-  says: /every member is full/,
+const overload: Trouble = {
+  name: 'all members are overloaded, and sends time out',
+  says: /sends to 'orders' have failed/,
   begin(world) {
     world.isLoaded = true
     const rule = world.cluster.rule(
@@ -179,5 +178,5 @@ export const troubles: readonly Trouble[] = [
     world.operator.drain(world.ids[id], { forGood: true }).catch(ignore)
   }),
   ofAllMembers('killed', /Dead members|lease of every member/, (world, id) => world.kill(id)),
-  full,
+  overload,
 ]

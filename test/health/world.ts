@@ -1,6 +1,6 @@
 /**
- * A service on the cluster in memory: a gateway, two fleet members, a leader, a job and a lease store, each in a process
- * of its own. Its callers use only the public API. HTTP is replaced by a stand-in for the global `fetch`.
+ * A service on the cluster in memory: a gateway, two fleet members, a leader, a job and a lease store, each in its
+ * own process. Its callers use only the public API. HTTP is replaced by a stand-in for the global `fetch`.
  */
 import { vi } from 'vitest'
 import { sleep } from '../../src/base/runtime.js'
@@ -11,7 +11,7 @@ import { ManualClock, MemoryCluster } from '../../src/testing/index.js'
 import type { MemoryLink } from '../../src/testing/memory/connection.js'
 
 export const memberIds = ['one', 'two'] as const
-export const processNames = ['gateway', ...memberIds, 'leader', 'job', 'store'] as const
+export const processNames = ['gateway', 'one', 'two', 'leader', 'job', 'store'] as const
 export type ProcessName = (typeof processNames)[number]
 
 export interface Process {
@@ -182,7 +182,7 @@ export class World {
   async #write(name: ProcessName, entity: string, signal: AbortSignal | undefined, hops = 0): Promise<void> {
     try {
       const handle = await this.process(name).fleet.open(entity, { signal })
-      await handle.send({ topic: 'orders', messages: [{ value: entity }] }).finally(() => handle.close())
+      await handle.send({ topic: 'orders', messages: [{ value: entity }] }).finally(() => void handle.close())
     } catch (error) {
       const owner = memberIds.find((id) => this.ids[id] === Object(error).owner)
       if (owner === undefined || hops > 1) throw error

@@ -93,7 +93,7 @@ interface Entry {
   activity: 'leading' | 'standing-by' | 'stopped'
   changedAt: number
   failingSince: number | undefined
-  /** The last term's lease expired, and no step has succeeded since. The trouble has then lasted for a lease already. */
+  /** The last term's lease expired, and no step has succeeded since. So the trouble has lasted for a lease. */
   isCutOff?: boolean | undefined
   lastError: { readonly error: unknown; readonly at: number } | undefined
   term: (() => TermHealth) | undefined
@@ -216,7 +216,8 @@ export class HealthRegistry {
   }
 
   #recordIn(records: Map<Role, FailingCalls>, role: Role, leaseMs: number): FailingCalls {
-    const record = records.get(role) ?? new FailingCalls(this.#runtime, leaseMs)
+    // A write may take most of a lease to fail, so a second failure would come too late.
+    const record = records.get(role) ?? new FailingCalls(this.#runtime, leaseMs, 1)
     records.set(role, record)
     return record
   }

@@ -3,7 +3,7 @@ import { describe, expect, test } from 'vitest'
 import { Fleet } from '../../../src/fleet/index.js'
 import { decodeRequestRow, encodeRequestRow } from '../../../src/format/fleet/request.js'
 import { CoordinationClient } from '../../../src/index.js'
-import { clock, cluster, failure, join, open, stageEachTest, use } from '../memory-stage.js'
+import { clock, cluster, failure, join, open, pause, record, stageEachTest, use } from '../memory-stage.js'
 import { carryOut, membersOf, operatorOf, standingRequests } from './operator.js'
 
 stageEachTest()
@@ -109,4 +109,24 @@ test.each([false, true])('the bar of a mistyped id can be lifted (a process has 
   expect(standingRequests()).toEqual([])
   expect(await failure(operator.cancelDrain('onw'))).toMatchObject({ code: 'CONFIG' })
   expect((await join('onw')).fleet.health().isReady).toBe(true)
+})
+
+test('health says when the last member is too full to take an entity', async () => {
+  let load = 1
+  const one = await join('one', { load: () => load })
+  const handle = await open(one)
+  await clock.advance(70_000)
+  expect(one.fleet.health().isHealthy).toBe(true)
+  const slow = cluster.rule({ api: 'Produce', times: Number.POSITIVE_INFINITY }, { do: 'delay', ms: 4_000 })
+  const sendOn = async (): Promise<void> => {
+    while (load === 1) await handle.send(record('late'))
+  }
+  const sending = [sendOn(), pause(2_000).then(sendOn)]
+  await clock.advanceUntil(() => one.fleet.health().problem?.includes('every member is full') === true, 60_000)
+  expect(await failure(one.fleet.open('new'))).toMatchObject({ reason: 'full' })
+  load = 0
+  slow.remove()
+  await clock.settle(Promise.all(sending))
+  await clock.advance(10_000)
+  expect(one.fleet.health().isHealthy).toBe(true)
 })
