@@ -4,6 +4,8 @@
  *
  * It must not decide anything: no term ends and no campaign stops because of what is kept here.
  */
+import { isCoordinationError } from '../../base/errors.js'
+import { FailingCalls } from '../../base/failing-calls.js'
 import type { Runtime } from '../../base/runtime.js'
 import type { LeasePolicy } from '../../election/policy.js'
 import { type WithJson, withJson } from '../../format/json.js'
@@ -59,6 +61,8 @@ export interface TermHealth {
   readonly confirmedMsAgo: number
   /** Why its last transaction failed, and when; undefined after a renewal that succeeded. */
   readonly lastFailure: { readonly error: unknown; readonly msAgo: number } | undefined
+  /** Writes that have failed for a lease, or a read that has waited long. */
+  readonly problem?: string | undefined
 }
 
 /** What a standby has heard of its role. */
@@ -89,6 +93,8 @@ interface Entry {
   activity: 'leading' | 'standing-by' | 'stopped'
   changedAt: number
   failingSince: number | undefined
+  /** The last term's lease expired, and no step has succeeded since. So the trouble has lasted for a lease. */
+  isCutOff?: boolean | undefined
   lastError: { readonly error: unknown; readonly at: number } | undefined
   term: (() => TermHealth) | undefined
 }
@@ -111,6 +117,9 @@ export class HealthRegistry {
   /** How many calls of `lead` there are for a role. */
   readonly #leads = new Map<Role, number>()
   readonly #schedules = new Map<Role, () => string | undefined>()
+  /** These outlive a term, because a failure often ends it and comes back in the next. */
+  readonly #failingWrites = new Map<Role, FailingCalls>()
+  readonly #failingWorks = new Map<Role, FailingCalls>()
 
   constructor(runtime: Runtime, longestSilenceMs: number) {
     this.#runtime = runtime
@@ -127,6 +136,7 @@ export class HealthRegistry {
       activity: 'standing-by',
       changedAt: now,
       failingSince: undefined,
+      isCutOff: this.#entries.get(role)?.isCutOff,
       lastError: this.#entries.get(role)?.lastError,
       term: undefined,
     }
@@ -135,6 +145,7 @@ export class HealthRegistry {
       entry.activity = activity
       entry.changedAt = this.#runtime.monotonicNow()
       entry.failingSince = undefined
+      entry.isCutOff = false
     }
     return {
       failed: (error) => {
@@ -144,6 +155,7 @@ export class HealthRegistry {
       },
       succeeded: () => {
         entry.failingSince = undefined
+        entry.isCutOff = false
       },
       led: (term) => {
         change('leading')
@@ -151,18 +163,26 @@ export class HealthRegistry {
       },
       stopped: (error) => {
         change('stopped')
+        entry.isCutOff = isCoordinationError(error, 'LEASE_EXPIRED')
         entry.lastError = { error, at: entry.changedAt }
       },
       gone: () => {
         if (this.#entries.get(role) === entry) this.#entries.delete(role)
+        this.#dropFailuresIfUnused(role)
       },
     }
+  }
+
+  /** The record of the role's failing writes, for all its terms. */
+  writesOf(role: Role, leaseMs: number): FailingCalls {
+    return this.#recordIn(this.#failingWrites, role, leaseMs)
   }
 
   lead(role: Role): LeadHealth {
     this.#leads.set(role, (this.#leads.get(role) ?? 0) + 1)
     return {
       workThrew: (error, leaseMs) => {
+        this.#recordIn(this.#failingWorks, role, leaseMs).failed('attempts of its work', error)
         // Another call may have begun to campaign for the role.
         if (this.#entries.has(role)) return
         const now = this.#runtime.monotonicNow()
@@ -185,6 +205,7 @@ export class HealthRegistry {
         }
         this.#leads.delete(role)
         if (wasAsked && this.#entries.get(role)?.activity === 'stopped') this.#entries.delete(role)
+        this.#dropFailuresIfUnused(role)
       },
     }
   }
@@ -203,13 +224,26 @@ export class HealthRegistry {
     return withJson<ClientHealthFields>({ isHealthy: isOpen && roles.every(({ isHealthy }) => isHealthy), roles })
   }
 
+  #recordIn(records: Map<Role, FailingCalls>, role: Role, leaseMs: number): FailingCalls {
+    // A write may take most of a lease to fail, so a second failure would come too late.
+    const record = records.get(role) ?? new FailingCalls(this.#runtime, leaseMs, 1)
+    records.set(role, record)
+    return record
+  }
+
+  #dropFailuresIfUnused(role: Role): void {
+    if (this.#entries.has(role) || this.#leads.has(role)) return
+    this.#failingWrites.delete(role)
+    this.#failingWorks.delete(role)
+  }
+
   #healthOf(role: Role, entry: Entry): RoleHealth {
     const now = this.#runtime.monotonicNow()
     const error = entry.lastError
     const lastError =
       error === undefined ? {} : { lastError: { ...wordsOf(error.error), msAgo: Math.floor(now - error.at) } }
     if (entry.activity === 'leading' && entry.term !== undefined) {
-      const { memberId, token, term, remainingMs, confirmedMsAgo, lastFailure } = entry.term()
+      const { memberId, token, term, remainingMs, confirmedMsAgo, lastFailure, problem: ofTerm } = entry.term()
       const holder = remainingMs === 0 ? {} : { holder: memberId }
       const failure =
         lastFailure === undefined
@@ -221,7 +255,7 @@ export class HealthRegistry {
           ? 'its lease is not certain any more'
           : isLate
             ? `no renewal was confirmed for ${Math.round(confirmedMsAgo)} ms, more than half its lease`
-            : undefined
+            : ofTerm
       return this.#report(
         { role, activity: 'leading', ...holder, token, term, remainingMs, confirmedMsAgo, ...failure },
         problem ?? this.#schedules.get(role)?.(),
@@ -242,11 +276,12 @@ export class HealthRegistry {
       return this.#report({ role, activity: 'stopped', ...lastError }, 'nothing campaigns for the role any more')
     }
     const isSlow = forMs > Math.max(entry.leaseMs, longestPauseMs)
-    const problem = isSlow ? `its term ended ${Math.round(forMs)} ms ago and its work has not settled` : undefined
+    const problem = isSlow ? `its term ended ${Math.round(forMs)} ms ago and its work has not settled` : cutOff(entry)
     return this.#report({ role, activity: 'between-terms', ...lastError }, problem)
   }
 
-  #problemOfStandby({ leaseMs, failingSince, heard, beganAt }: Entry, now: number): string | undefined {
+  #problemOfStandby(entry: Entry, now: number): string | undefined {
+    const { leaseMs, failingSince, heard, beganAt } = entry
     if (failingSince !== undefined && now - failingSince > leaseMs) {
       return `it has failed for ${Math.round(now - failingSince)} ms without a step that succeeded`
     }
@@ -254,13 +289,19 @@ export class HealthRegistry {
     if (silentMs > leaseMs + this.#longestSilenceMs) {
       return `the role's partition has not answered for ${Math.round(silentMs)} ms`
     }
-    return undefined
+    return cutOff(entry)
   }
 
-  #report(fields: Omit<RoleHealthFields, 'isHealthy' | 'problem'>, problem: string | undefined): RoleHealth {
+  #report(fields: Omit<RoleHealthFields, 'isHealthy' | 'problem'>, found: string | undefined): RoleHealth {
+    const problem =
+      found ?? this.#failingWrites.get(fields.role)?.problem ?? this.#failingWorks.get(fields.role)?.problem
     const judged = problem === undefined ? { isHealthy: true } : { isHealthy: false, problem }
     return withJson<RoleHealthFields>({ ...inWholeMs(fields), ...judged })
   }
+}
+
+function cutOff({ isCutOff }: Entry): string | undefined {
+  return isCutOff === true ? 'its lease expired without a renewal, and no step has succeeded since' : undefined
 }
 
 /** Clocks count parts of a microsecond, which nobody wants to read. Down, so that no time is left where none is. */
