@@ -30,9 +30,9 @@ import { type FleetHealth, Participation } from './participation.js'
 import { fetchFromOwner } from './routing/fetch.js'
 import { type Forwarder, forward } from './routing/forward.js'
 import type { ForwardOptions } from './routing/forward-options.js'
+import { Router } from './routing/router.js'
 import type { Shard } from './shards/shard.js'
 import { defineSet } from './shards/shard-set.js'
-import { WatchedRouter } from './watched-router.js'
 
 const signalAlone = new Set(['signal'])
 const openOptions = new Set(['signal', 'exclusive'])
@@ -56,7 +56,7 @@ export class Fleet<State = undefined> implements AsyncDisposable {
     this.#operator = new Operator(this.#client, this.#source)
     this.#forwarder = {
       fleet,
-      router: new WatchedRouter(this.#client, this.#source, placement, this.#participation.calls),
+      router: new Router(this.#client, this.#source, placement, this.#participation.calls),
       leaseMs: this.#client.services.settings.policy.leaseMs,
       warnOfDroppedChanges: (message) => this.#client.services.diagnostics.alert({ fleet }, message),
       hold: (entity) => this.#participation.hold(entity),

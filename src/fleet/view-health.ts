@@ -1,6 +1,6 @@
 /** The problems that any process sees in the fleet's log, whether it is a member or only routes. */
 import { longPollMs } from '../cluster/read/follower.js'
-import type { FleetLog } from './log/fleet-log.js'
+import { type FleetLog, staleView } from './log/fleet-log.js'
 import { loadOf } from './log/fleet-view.js'
 import { isSeenExpired } from './observe/peers.js'
 import { drainedWork } from './operate/successors.js'
@@ -26,8 +26,4 @@ export function problemOfCapacity(log: FleetLog): string | undefined {
   if (alive.length === 0) return 'Nobody serves the entities: the lease of every member that could has expired'
   const isFull = alive.every(({ member, row }) => row.isSaturated && isAtCeiling(loadOf(view, member)))
   return isFull ? 'Nobody takes new entities: every member is full; add members' : undefined
-}
-
-export function staleView(ageMs: number): string {
-  return `This process's view of the fleet is ${Math.round(ageMs)} ms old, because it cannot read from Kafka`
 }

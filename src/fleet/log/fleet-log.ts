@@ -110,3 +110,7 @@ export class FleetLog extends TableView<FleetFold, FleetKey> {
     this.#follower.close()
   }
 }
+
+export function staleView(ageMs: number): string {
+  return `This process's view of the fleet is ${Math.round(ageMs)} ms old, because it cannot read from Kafka`
+}

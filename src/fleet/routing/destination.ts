@@ -75,3 +75,5 @@ function urlOf(view: FleetView, member: MemberId): URL | undefined {
   }
   return urls.get(row)
 }
+
+export type Delivery<T> = { readonly kind: 'delivered'; readonly result: T } | Unserved

@@ -8,12 +8,13 @@ import { withinTime } from '../../cluster/deadline.js'
 import { OperatingFailure } from '../../cluster/failures.js'
 import type { EntityName } from '../../format/fleet/names.js'
 import type { MemberId } from '../../format/names.js'
-import type { FleetLog } from '../log/fleet-log.js'
+import { type FleetLog, staleView } from '../log/fleet-log.js'
 import type { LogSource } from '../log/log-source.js'
 import { peersOf } from '../observe/peers.js'
 import type { Placement } from '../placement/placement.js'
 import { RecentPlacements } from '../placement/recent-placements.js'
-import { destinationOf, type Unserved, unserved } from './destination.js'
+import type { CallHealth } from './call-health.js'
+import { type Delivery, destinationOf, type Unserved, unserved } from './destination.js'
 import { maxHops, routeText, type Trail } from './trail.js'
 
 export interface Hop {
@@ -37,8 +38,6 @@ export interface Carrier<T> {
   readonly there: (hop: Hop) => Promise<T | undefined>
 }
 
-export type Delivery<T> = { readonly kind: 'delivered'; readonly result: T } | Unserved
-
 const maxAttempts = 5
 const warnEveryMs = 10_000
 /** How long a request waits for the log to be read to its end. After that it is routed by what has been read so far. */
@@ -48,22 +47,37 @@ export class Router {
   readonly #client: ClientInternals
   readonly #source: LogSource
   readonly #policy: Placement
+  readonly #calls: CallHealth
   readonly #placements = new RecentPlacements()
   #warnedAt = Number.NEGATIVE_INFINITY
-  #lastRead: Promise<unknown> = Promise.resolve()
-  #nextRead: Promise<unknown> | undefined
 
-  constructor(client: ClientInternals, source: LogSource, policy: Placement) {
+  constructor(client: ClientInternals, source: LogSource, policy: Placement, calls: CallHealth) {
     this.#client = client
     this.#source = source
     this.#policy = policy
+    this.#calls = calls
   }
 
   /**
    * Chooses members for the request until `carrier` delivers it to one. If none takes it, the result says why.
    * @throws what `carrier` throws; the signal's reason; `CLOSED`, `TOPIC`, `UNAUTHORIZED`, `UNSUPPORTED`.
    */
-  async deliver<T>(entity: EntityName, trail: Trail, carrier: Carrier<T>, signal?: AbortSignal): Promise<Delivery<T>> {
+  deliver<T>(entity: EntityName, trail: Trail, carrier: Carrier<T>, signal?: AbortSignal): Promise<Delivery<T>> {
+    return this.#calls.deliver(entity, signal, async (noteUnreachable) => {
+      const delivery = await this.#route(entity, trail, carrier, signal, noteUnreachable)
+      if (delivery.kind === 'delivered') return delivery
+      const staleMs = this.#source.current?.staleMs ?? 0
+      return staleMs === 0 ? delivery : unserved(`${delivery.why}. ${staleView(staleMs)}`)
+    })
+  }
+
+  async #route<T>(
+    entity: EntityName,
+    trail: Trail,
+    carrier: Carrier<T>,
+    signal: AbortSignal | undefined,
+    noteUnreachable: (origin: string) => void,
+  ): Promise<Delivery<T>> {
     const { runtime, settings } = this.#client.services
     const self = settings.memberId
     this.#client.closing.throwIfAborted()
@@ -106,6 +120,7 @@ export class Router {
         })
         if (result !== undefined) return { kind: 'delivered', result }
         unreachable.unshift(url.origin)
+        noteUnreachable(url.origin)
         // The unreachable owner may have just left, so read the newest rows before choosing again.
         if (log.ownerOf(entity)?.member === member) await this.#catchUp(log, signal)
       }
@@ -133,16 +148,13 @@ export class Router {
   }
 
   // Reads the fleet's log to its current end, to learn the newest owners. The log position in a request's route header
-  // is not used as the goal, because a client can forge one that the log never reaches. Concurrent callers share a
-  // read, so a flood of HTTP requests keeps only one broker request in flight.
+  // is not used as the goal, because a client can forge one that the log never reaches.
   async #catchUp(log: FleetLog, signal: AbortSignal | undefined): Promise<void> {
     const { runtime } = this.#client.services
-    this.#nextRead ??= this.#lastRead.then(() => {
-      const deadline = { expiresAt: runtime.monotonicNow() + catchUpMs, answersUntil: Number.POSITIVE_INFINITY }
-      this.#nextRead = undefined
-      this.#lastRead = withinTime(runtime, log.readToEnd(deadline), deadline).catch(() => undefined)
-      return this.#lastRead
-    })
-    await withSignal(this.#nextRead, signal)
+    const deadline = { expiresAt: runtime.monotonicNow() + catchUpMs, answersUntil: Number.POSITIVE_INFINITY }
+    await withSignal(
+      withinTime(runtime, log.readToEnd(deadline), deadline).catch(() => undefined),
+      signal,
+    )
   }
 }

@@ -1,10 +1,10 @@
 /** Notes how this process's calls for entities end, for `health`. */
 import type { ServerResponse } from 'node:http'
-import { isCoordinationError } from '../base/errors.js'
-import { FailingCalls, isCallersDoing } from '../base/failing-calls.js'
-import type { Runtime } from '../base/runtime.js'
-import type { Services } from '../client/internals.js'
-import type { Delivery } from './routing/router.js'
+import { isCoordinationError } from '../../base/errors.js'
+import { FailingCalls, isCallersDoing } from '../../base/failing-calls.js'
+import type { Runtime } from '../../base/runtime.js'
+import type { Services } from '../../client/internals.js'
+import type { Delivery } from './destination.js'
 
 export class CallHealth {
   readonly #runtime: Runtime
