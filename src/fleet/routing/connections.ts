@@ -25,7 +25,8 @@ export function requestTo(url: URL, options: RequestOptions, onConnected: () => 
   // `request` is looked up for each call, because instrumentation may replace it after this module was loaded.
   const request = module.request({ ...options, ...target })
   return request.on('socket', (socket) => {
-    if (request.reusedSocket) return onConnected()
+    // Interceptors such as msw and nock put in an agent of their own, which connects only once it has the request.
+    if (request.reusedSocket || Reflect.get(request, 'agent') !== agent) return onConnected()
     // Node decodes headers as Latin-1, but sends those of a request with `Expect` in the socket's default encoding.
     socket.setDefaultEncoding('latin1')
     readBeforeFailing(socket)

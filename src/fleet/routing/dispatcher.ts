@@ -16,8 +16,7 @@ const misdirected = 421
 const disguise = 400
 
 export class WatchingDispatcher implements Dispatcher {
-  /** `unused` if `fetch` has refused the request, or is not Node's own. */
-  progress: 'unused' | 'connecting' | 'sent' = 'unused'
+  #progress: 'unused' | 'connecting' | 'sent' = 'unused'
   #isDisguised = false
   readonly #given: Dispatcher | undefined
 
@@ -30,12 +29,22 @@ export class WatchingDispatcher implements Dispatcher {
     return (this.#given ?? globalDispatcher(1))?.isMockActive
   }
 
+  /** False in a sandbox such as Jest's, which has `fetch` but not its global dispatcher. */
+  get isUsable(): boolean {
+    return (this.#given ?? globalDispatcher(1) ?? globalDispatcher(2)) !== undefined
+  }
+
+  /** Whether the request has certainly not left. A mock plays an owner's failure without connecting. */
+  get isConnecting(): boolean {
+    return this.#progress === 'connecting' && this.isMockActive !== true
+  }
+
   dispatch(options: object, handler: Handler): boolean {
-    if (this.progress === 'unused') this.progress = 'connecting'
+    if (this.#progress === 'unused') this.#progress = 'connecting'
     // undici has two generations of handlers, with other names and a global dispatcher for each.
     const isSecond = handler.onRequestStart !== undefined
     before(handler, isSecond ? 'onRequestStart' : 'onConnect', () => {
-      this.progress = 'sent'
+      this.#progress = 'sent'
     })
     before(handler, isSecond ? 'onResponseStart' : 'onHeaders', (args) => {
       const statusAt = isSecond ? 1 : 0

@@ -36,9 +36,10 @@ async function send(entity: EntityName, hop: Hop, path: string, init: RequestIni
   headers.set(routeField, hop.route)
   if (hop.unreachable !== '') headers.set(unreachableField, hop.unreachable)
   const { signal, unlink } = linkedSignal([init.signal ?? undefined, hop.silence])
+  // `new Headers` has loaded undici by now, and with it the global dispatcher.
   const dispatcher = new WatchingDispatcher(init.dispatcher)
   try {
-    const request = Object.assign({ ...init, headers, redirect, signal }, { dispatcher })
+    const request = Object.assign({ ...init, headers, redirect, signal }, dispatcher.isUsable ? { dispatcher } : {})
     const answer = dispatcher.restored(await fetch(origin + path, request))
     if (answer.body === null) unlink()
     else bodies.register(answer.body, unlink)
@@ -48,11 +49,9 @@ async function send(entity: EntityName, hop: Hop, path: string, init: RequestIni
     init.signal?.throwIfAborted()
     const cause = error === hop.silence?.reason ? error : networkFailureIn(error)
     if (!(cause instanceof Error)) throw error
-    // Where `fetch` ignores the dispatcher, only a failure to connect proves that the owner never saw the request. With
-    // `redirect: 'follow'` even that is no proof: the owner may have redirected it to a host that cannot be reached.
-    const { progress } = dispatcher
-    const isUnsent =
-      progress === 'unused' ? isConnectFailure(cause) && redirect !== 'follow' : progress === 'connecting'
+    // The dispatcher may be unused, or be told of a connection too early, as by undici's `RetryAgent`. Then only a
+    // failure to connect proves that the owner never saw the request, unless the owner may have redirected it.
+    const isUnsent = dispatcher.isConnecting || (isConnectFailure(cause) && redirect !== 'follow')
     if (!isUnsent) {
       const message = `The request for '${entity}' to ${origin} broke off: ${cause.message}. Its outcome is unknown, so it was not sent again`
       throw coordinationError('TRANSPORT', message, { retriable: false }, { cause })

@@ -68,8 +68,10 @@ function send(request: IncomingMessage, upstream: ClientRequest): void {
   if (!hasBody(request)) return void upstream.end()
   passHeadAndTrailers(request, upstream)
   // `pipe` would stall after an early answer, because a request emits no `drain` once its response is complete.
-  const write = (chunk: Buffer): void => {
-    const hasRoom: boolean = upstream.write(chunk, () => hasRoom || request.resume())
+  const write = (chunk: Buffer | string): void => {
+    // Chunks are text after `request.setEncoding`.
+    const bytes = typeof chunk === 'string' ? Buffer.from(chunk, request.readableEncoding ?? 'utf8') : chunk
+    const hasRoom: boolean = upstream.write(bytes, () => hasRoom || request.resume())
     if (!hasRoom) request.pause()
   }
   request.on('data', write).once('end', () => upstream.end())

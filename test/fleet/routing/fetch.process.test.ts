@@ -70,6 +70,31 @@ test("outlasts the global fetch's time limits, and keeps those of a given dispat
   expect(await body).toBe('late')
 })
 
+test("works in a sandbox that hides the global dispatcher, as Jest's does", async () => {
+  const { fleet } = await stage()
+  const { get } = Reflect
+  const isHidden = (key: PropertyKey): boolean => String(key).includes('undici.globalDispatcher')
+  const spy = vi.spyOn(Reflect, 'get').mockImplementation((...args) => (isHidden(args[1]) ? undefined : get(...args)))
+  onTestFinished(() => spy.mockRestore())
+  expect(await (await driven(fleet.fetch('acme', '/acme'))).text()).toBe('owner:acme:')
+})
+
+test.each([
+  { what: "undici's RetryAgent", connects: true, syscall: 'connect', isMockActive: false, wanted: notSent },
+  { what: "undici's MockAgent", connects: false, syscall: 'read', isMockActive: true, wanted: unknown },
+])('judges a failure by its cause behind a dispatcher like $what', async ({ connects, syscall, wanted, ...rest }) => {
+  const { fleet } = await stage()
+  function dispatch(_: object, handler: Record<string, ((...args: unknown[]) => void) | undefined>): boolean {
+    const error = Object.assign(new Error('failed'), { syscall })
+    if (connects) (handler.onRequestStart ?? handler.onConnect)?.(() => undefined)
+    if (handler.onResponseError === undefined) handler.onError?.(error)
+    else handler.onResponseError(undefined, error)
+    return true
+  }
+  const dispatcher = { dispatch, isMockActive: rest.isMockActive } as never
+  await expect(driven(fleet.fetch('acme', '/acme', { dispatcher }))).rejects.toMatchObject(wanted)
+})
+
 test('fails as retriable while the owner takes no connection, and gives vacant entities to others', async () => {
   const { owner, fleet } = await stage()
   stopListening(owner.server)

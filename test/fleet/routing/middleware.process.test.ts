@@ -1,6 +1,8 @@
 /** Middleware that runs before `forward` on one pod only. */
-import type { IncomingMessage } from 'node:http'
-import { expect, test } from 'vitest'
+import http, { type IncomingMessage, type RequestOptions } from 'node:http'
+import { connect } from 'node:net'
+import { duplexPair } from 'node:stream'
+import { expect, onTestFinished, test, vi } from 'vitest'
 import { stageEachTest } from '../memory-stage.js'
 import { call, driven, gateway, ownerAndOther, type Pod } from './http-stage.js'
 
@@ -75,4 +77,26 @@ test("cookies and Vary of both pods reach the caller, and of two cookies with on
     'set-cookie': ['visitor=1', 'session=late', 'a=1', 'b=2'],
     vary: 'Cookie, Origin',
   })
+})
+
+test.each(['utf8', 'latin1', 'hex'] as const)('a body keeps its bytes after setEncoding(%s)', async (encoding) => {
+  const { other } = await ownerAndOther()
+  other.server.prependListener('request', (request: IncomingMessage) => request.setEncoding(encoding))
+  expect((await driven(call(`${other.address}/acme`, { method: 'POST' }, 'é€'))).body).toBe('owner:acme:é€')
+})
+
+test('forwards through an interceptor that connects only once it has the request, as msw and nock do', async () => {
+  const { other } = await ownerAndOther()
+  const agent = Object.assign(new http.Agent(), {
+    createConnection({ host, port }: { host: string; port: number }) {
+      const [near, far] = duplexPair()
+      far.once('readable', () => far.pipe(connect(port, host)).pipe(far))
+      return near
+    },
+  })
+  const intercept = (options: unknown) => new http.ClientRequest({ ...(options as RequestOptions), agent })
+  const spy = vi.spyOn(http, 'request').mockImplementation(intercept)
+  onTestFinished(() => spy.mockRestore())
+  const answer = await driven(fetch(`${other.address}/acme`, { method: 'POST', body: 'x' }))
+  expect([await answer.text(), spy.mock.calls.length]).toEqual(['owner:acme:x', 1])
 })
