@@ -8,7 +8,7 @@ const pure = 'base/errors.ts format/**'
 const seam = 'cluster/connection.ts'
 const waits = 'cluster/deadline.ts cluster/retry.ts'
 const belowClient = 'base/ telemetry/ format/** election/ cluster/** table/'
-const inClient = `${belowClient} client/{settings,options,timeouts,term-errors,vacate}.ts client/logs/ client/context/`
+const inClient = `${belowClient} client/{settings,options,timeouts,term-errors,stuck-transaction,vacate}.ts client/logs/ client/context/`
 const clientDoors = 'index.ts client/internals.ts'
 const sendsRequests = `${belowClient} ${clientDoors}`
 const sendsNoRequest = `base/ telemetry/ format/** ${waits} ${clientDoors}`
@@ -30,7 +30,7 @@ const layers = {
   'cluster/': 'base/',
   'cluster/read/': 'base/ cluster/',
   'table/': 'base/ telemetry/ format/ cluster/**',
-  'kafka/bytes/': `${seam} base/errors.ts npm:crc-32 node:zlib`,
+  'kafka/bytes/': `${seam} base/errors.ts npm:crc-32 node:{util,zlib}`,
   'kafka/protocol/': `${seam} kafka/bytes/ version.ts`,
   'kafka/': `${seam} cluster/error-table.ts base/ kafka/** npm:kafkajs node:{net,tls}`,
   'client/': inClient,
