@@ -33,7 +33,6 @@ export interface AvroType {
   readonly size?: number
   readonly symbols?: readonly string[]
   readonly default?: string
-  field(name: string): AvroField | undefined
   isValid(value: unknown, options?: { errorHook(path: string[], found: unknown, wanted: AvroType): void }): boolean
   toBuffer(value: unknown): Buffer
   fromBuffer(bytes: Buffer, resolver?: { _readerType: AvroType; _read(tap: Tap): unknown }): unknown

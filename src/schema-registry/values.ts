@@ -42,7 +42,8 @@ export function unframe(given: Uint8Array, source: RecordSource | undefined): Fr
   if (!ArrayBuffer.isView(given)) throw badValueError('bytes', given, 'the value or the key of a record, as bytes')
   const bytes = bufferOf(given)
   const name = source?.isKey ? '__key_schema_id' : '__value_schema_id'
-  const header = [source?.headers?.[name]].flat().at(-1)
+  const values = source?.headers?.[name]
+  const header: unknown = Array.isArray(values) ? values.at(-1) : values
   const refusal = (problem: string): CoordinationError =>
     coordinationError('SCHEMA', `${recordName(source)} ${problem}`, sourceDetails(source))
   if (ArrayBuffer.isView(header)) {
