@@ -1,4 +1,5 @@
 /** Makes avsc compile Avro schemas as registries store them. The user's options, and so the shapes of values, hold. */
+import { readMap } from './avro-blocks.js'
 import { usableDefault } from './avro-defaults.js'
 import { numberLong } from './avro-longs.js'
 import { AvroNames } from './avro-names.js'
@@ -11,6 +12,9 @@ export interface CompiledAvro {
 }
 
 type Definition = Record<string, unknown>
+
+const namedKinds = new Set<unknown>(['record', 'error', 'enum', 'fixed'])
+const unnamedKinds = new Set(['null', 'boolean', 'int', 'long', 'float', 'double', 'bytes', 'string', 'array', 'map'])
 
 /** `references` come after the references that they need. */
 export function compileAvro(
@@ -66,8 +70,19 @@ class TypeHook {
     // A logical type asks again with the same schema, for its underlying type.
     if (isLogical(schema, options) && !this.#logical.has(schema)) return void this.#logical.add(schema)
     if (schema.type === 'long') return this.#besideNumbers.has(schema) ? this.#longBesideNumbers : this.#long
-    if (!['record', 'error', 'enum', 'fixed'].includes(String(schema.type))) return undefined
-    return this.#avsc.forSchema(this.#prepare(schema), options)
+    if (schema.type === 'map') return this.#map(schema, options)
+    if (namedKinds.has(schema.type)) return this.#avsc.forSchema(this.#prepare(schema), options)
+    // Java also takes `{ "type": "Name" }` for a type that has been defined.
+    const isName = typeof schema.type === 'string' && !unnamedKinds.has(schema.type)
+    return isName ? this.#avsc.forSchema(schema.type, options) : undefined
+  }
+
+  #map(schema: Definition, options: AvroOptions): AvroType {
+    const copy = { ...schema }
+    this.#prepared.add(copy)
+    const map = this.#avsc.forSchema(copy, options)
+    const { valuesType } = map
+    return valuesType ? variantOf(map, { _read: (tap) => readMap(tap, () => valuesType._read(tap)) }) : map
   }
 
   #named(name: string, options: AvroOptions): AvroType | undefined {

@@ -8,8 +8,9 @@ import { isObject } from './schemas.js'
 
 type Spelling = (name: string) => string
 
+/** avsc takes the name `__proto__`, but its code would set the prototype of the record. */
 export function escapedName(name: string): string {
-  return name.replace(/^\d|\W/g, (character) => `_x${character.charCodeAt(0).toString(16)}_`)
+  return name.replace(/^\d|^_(?=_proto__$)|\W/g, (character) => `_x${character.charCodeAt(0).toString(16)}_`)
 }
 
 /** The escaped names of one schema. */

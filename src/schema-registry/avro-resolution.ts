@@ -5,6 +5,7 @@
  * reader's avsc types still build each value, so it has the same shape as one that needs no resolution.
  */
 import { AvroAliases } from './avro-aliases.js'
+import { readArray, readMap } from './avro-blocks.js'
 import { exactLong } from './avro-longs.js'
 import { type AvroType, avroKind, isWrapped, storedType, type Tap } from './avsc.js'
 import { Misfit } from './schemas.js'
@@ -149,22 +150,11 @@ function fieldValues(tap: Tap, steps: readonly { type: AvroType; targets: readon
 }
 
 function array({ read }: Plan): Plan {
-  return { read: (tap) => elements(tap, (index) => within(index, read, tap)) }
+  return { read: (tap) => readArray(tap, (index) => within(index, read, tap)) }
 }
 
 function map({ read }: Plan): Plan {
-  const entry = (tap: Tap, key: string): [string, unknown] => [key, within(key, read, tap)]
-  return { read: (tap) => Object.fromEntries(elements(tap, () => entry(tap, tap.readString()))) }
-}
-
-function elements<Element>(tap: Tap, next: (index: number) => Element): Element[] {
-  const all: Element[] = []
-  for (let count = tap.readLong(); count !== 0; count = tap.readLong()) {
-    // A negative count is followed by the size of the block.
-    if (count < 0) tap.readLong()
-    for (let left = Math.abs(count); left > 0; left--) all.push(next(all.length))
-  }
-  return all
+  return { read: (tap) => readMap(tap, (key) => within(key, read, tap)) }
 }
 
 function within(step: string | number, read: Read, tap: Tap): unknown {
