@@ -13,15 +13,33 @@ interface JsonOptions {
 /** Registries take keywords, formats and drafts that Ajv does not know, and have checked the schema already. */
 const lenient = { strict: false, validateSchema: false, logger: false } as const
 
+export interface CompiledJson {
+  readonly read: Validate
+  readonly write: Validate
+}
+
 /** `references` are by name. A user's Ajv has its own draft and keywords, so only patterns are rewritten for it. */
 export async function compileJson(
   root: unknown,
   references: ReadonlyMap<string, unknown>,
   options: JsonOptions,
-): Promise<Validate> {
+): Promise<CompiledJson> {
   const ajv = options.ajvInstance ?? (await newAjv(options))
-  const prepare = (schema: unknown): unknown =>
-    withJavaScriptPatterns(options.ajvInstance ? schema : asDraft7(schema, root))
+  const compileFor = (use: keyof CompiledJson): Validate =>
+    compileWith(ajv, root, references, (schema) =>
+      withJavaScriptPatterns(options.ajvInstance ? schema : asDraft7(schema, root, use)),
+    )
+  const read = compileFor('read')
+  const isOneCheck = options.ajvInstance !== undefined || Object(root).$schema !== undefined
+  return { read, write: isOneCheck ? read : compileFor('write') }
+}
+
+function compileWith(
+  ajv: Ajv,
+  root: unknown,
+  references: ReadonlyMap<string, unknown>,
+  prepare: (schema: unknown) => unknown,
+): Validate {
   const known = (): string[] => Object.keys({ ...ajv.refs, ...ajv.schemas })
   const before = new Set(known())
   try {

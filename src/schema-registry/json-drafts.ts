@@ -13,8 +13,13 @@ const assertions = new Set(
   additionalProperties dependencies minProperties maxProperties allOf anyOf oneOf not if`.split(/\s+/),
 )
 
-/** A reference without `$schema` has the draft of `root`. */
-export function asDraft7(document: unknown, root: unknown): unknown {
+/**
+ * A reference without `$schema` has the draft of `root`.
+ *
+ * Confluent's readers take a schema without any for draft-07. Its generator, such as pydantic, may mean a later draft, so
+ * values that are written must also satisfy the keywords beside a `$ref`.
+ */
+export function asDraft7(document: unknown, root: unknown, use: 'read' | 'write'): unknown {
   const declared = String(Object(document).$schema ?? Object(root).$schema ?? '')
   const isModern = /2019-09|2020-12/.test(declared)
   const targets: string[] = []
@@ -24,16 +29,17 @@ export function asDraft7(document: unknown, root: unknown): unknown {
   const steps = new Set(targets.flatMap((target) => target.split('/')))
   return rewritten(document, (node, original) => {
     const isId = declared.includes('draft-04') && typeof node.id === 'string' && (usesIds || original === document)
-    if (isId) node.$id ??= node.id
+    // Jackson writes `id` and refers to it, without naming a draft.
+    if (isId || (declared === '' && targets.some((target) => target === node.id))) node.$id ??= node.id
     if (!isObject(node.id)) delete node.id
     fromDraft4(node)
-    if (node.type === undefined) delete node.nullable
     if (declared.includes('2020-12') || (declared === '' && node.items === false)) fromTuple(node)
     if (isModern) fromDraft2019(node, Object(document))
-    else if (typeof node.$ref === 'string') {
+    else if (typeof node.$ref === 'string' && (declared !== '' || use === 'read')) {
       // Before 2019-09 the keywords beside `$ref` do not count. One that a pointer leads through has to stay.
       for (const key of Object.keys(node)) if (assertions.has(key) && !steps.has(key)) delete node[key]
     }
+    if (node.type === undefined) delete node.nullable
   })
 }
 

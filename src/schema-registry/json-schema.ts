@@ -1,10 +1,11 @@
 /** Writes and reads the values of one JSON Schema. */
 import type { AjvError, Validate } from './ajv.js'
+import type { CompiledJson } from './json-compile.js'
 import { replaceLargeIntegers, stringifyWithBigInts } from './json-integers.js'
 import { kindOf, Misfit, type Schema, type WarnOnce } from './schemas.js'
 
-export function jsonSchema(id: Schema['id'], validate: Validate, warn: WarnOnce, hasBigInts = false): Schema {
-  const checked = (text: string, isReaderToBlame: () => boolean): unknown => {
+export function jsonSchema(id: Schema['id'], compiled: CompiledJson, warn: WarnOnce, hasBigInts = false): Schema {
+  const checked = (validate: Validate, text: string, isReaderToBlame: () => boolean): unknown => {
     const value = parseJson(text)
     if (validate(value)) return value
     const [steps, problem] = complaintOf(validate.errors?.[0])
@@ -23,12 +24,12 @@ export function jsonSchema(id: Schema['id'], validate: Validate, warn: WarnOnce,
       const text = hasBigInts ? stringifyWithBigInts(value) : JSON.stringify(value)
       if (text === undefined) throw new Misfit([], `is ${kindOf(value)}, wanted JSON`)
       // The text is checked, as readers will do: a Date has become a string in it, and NaN has become null.
-      checked(text, () => false)
+      checked(compiled.write, text, () => false)
       return Buffer.from(text)
     },
     read(bytes, writer) {
       const text = bytes.toString()
-      const value = checked(text, () => writer !== schema && fits(writer, bytes))
+      const value = checked(compiled.read, text, () => writer !== schema && fits(writer, bytes))
       return replaceLargeIntegers(text, value, hasBigInts ? BigInt : rounded)
     },
   }

@@ -72,8 +72,8 @@ async function compile(
 ): Promise<Schema> {
   if (answer.schemaType === 'JSON') {
     const named = new Map<string, unknown>(references.map(({ name, text }) => [name, JSON.parse(text)]))
-    const validate = await compileJson(JSON.parse(answer.schema), named, settings.json ?? {})
-    return jsonSchema(id, validate, warn, settings.jsonBigInts)
+    const compiled = await compileJson(JSON.parse(answer.schema), named, settings.json ?? {})
+    return jsonSchema(id, compiled, warn, settings.jsonBigInts)
   }
   // The default of a long may be beyond 2^53.
   const exact = (text: string): unknown => replaceLargeIntegers(text, JSON.parse(text), BigInt)

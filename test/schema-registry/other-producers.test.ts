@@ -162,6 +162,29 @@ describe('Avro', () => {
     expect(() => codec.encode({ a: { 'my-db.Part': {} } })).toThrow('a.my-db.Part.zip-code is missing')
   })
 
+  test.each([
+    ['field', avroRecord('P', { ['__proto__']: avroRecord('I', { x: 'int' }) })],
+    ['map key', { type: 'map', values: avroRecord('I', { x: 'int' }) }],
+  ])('the %s __proto__ is data', async (_, type) => {
+    const text = '{"a":{"__proto__":{"x":1}}}'
+    expect(JSON.stringify(await evolved(withA(type), withA(type, added), JSON.parse(text)))).toContain(
+      text.slice(0, -1),
+    )
+    const codec = await codecOf(withA(type))
+    expect(JSON.stringify(await codec.decode(codec.encode(JSON.parse(text))))).toBe(text)
+  })
+
+  test('a map may hold its own record, have a default, and be a branch', async () => {
+    const map = { type: 'map', values: 'O' }
+    const codec = await codecOf(withA(['null', map], { name: 'b', type: map, default: {} }))
+    expect(await codec.decode(codec.encode({ a: { k: { a: null } } }))).toEqual({ a: { k: { a: null, b: {} } }, b: {} })
+  })
+
+  test('a defined type may be named within an object', async () => {
+    const codec = await codecOf(avroRecord('O', { a: enumOf('A', 'B'), b: { type: 'E' } }))
+    expect(codec.encode({ a: 'A', b: 'B' })).toEqual(framed(1, '\x00\x02'))
+  })
+
   test('the refusal of a union of records that is not wrapped shows the wrapping', async () => {
     const codec = await codecOf(withA(['null', avroRecord('p.Cat', { x: 'int' }), avroRecord('p.Dog', {})]))
     expect(() => codec.encode({ a: { x: 1 } })).toThrow("as in { 'p.Cat': value } or { 'p.Dog': value }")
@@ -230,6 +253,8 @@ describe('JSON', () => {
     [{ pattern: '^\\d\\-\\d$' }, '1-2', '12'],
     [{ pattern: '^(?>a++)\\-$' }, 'aa-', '-'],
     [{ multipleOf: 0.01 }, 19.99, 19.995],
+    [{ properties: { a: { id: 'urn:jsonschema:A', type: 'null' }, b: { $ref: 'urn:jsonschema:A' } } }, {}, { b: 1 }],
+    [{ $schema: draft('draft-07'), items: { $ref: '#', type: 'array', nullable: true }, type: 'array' }, [[]], [1]],
     [{ $schema: draft('draft/2020-12'), prefixItems: [{ type: 'number' }], items: false }, [1], [1, 2]],
     [{ prefixItems: [{ type: 'number' }], items: false }, [1], ['a']],
     [{ $schema: draft('draft/2020-12'), definitions: { n: { type: 'null' } }, items: { $ref: '#/$defs/n' } }, [], [1]],
@@ -237,6 +262,13 @@ describe('JSON', () => {
     const codec = await codecOf(schema, {}, 'JSON')
     expect(await codec.decode(codec.encode(good))).toEqual(good)
     expect(() => codec.encode(bad)).toThrow(expect.objectContaining({ code: 'SCHEMA' }))
+  })
+
+  test('without $schema, a keyword beside $ref binds writers and not readers', async () => {
+    const schema = { $defs: { n: { type: 'integer' } }, ...jsonObject({ a: { $ref: '#/$defs/n', maximum: 5 } }) }
+    const codec = await codecOf(schema, {}, 'JSON')
+    expect(() => codec.encode({ a: 9 })).toThrow(expect.objectContaining({ code: 'SCHEMA', path: 'a' }))
+    expect(await codec.decode(framed(1, '{"a":9}'))).toEqual({ a: 9 })
   })
 
   test('a reference is found by its name, whatever the ids are', async () => {
