@@ -23,11 +23,7 @@ const fields = {
   id: 'long',
 }
 const avro = orderSchema(1, fields)
-const json = jsonSchema(
-  3,
-  () => true,
-  () => undefined,
-)
+const json = jsonSchema(3, { read: () => true, write: () => true }, () => undefined)
 
 const order = (lines: number, earlier: object | null = null): object => ({
   lines: Array(lines).fill({ article: 'größe', price: 9.5, tax: 0.25 }),
