@@ -6,6 +6,7 @@
  */
 import { randomBytes } from 'node:crypto'
 import { hostname } from 'node:os'
+import { performance as nodePerformance } from 'node:perf_hooks'
 import { usableCores } from './cores.js'
 import { whenAborted } from './linked-signal.js'
 
@@ -89,7 +90,10 @@ export const systemRuntime: Runtime = {
   processName: () => `${hostname()}-${process.pid}-${randomBytes(4).toString('hex')}`,
   usage: () => {
     const { user, system } = process.cpuUsage()
-    return { busyMs: performance.eventLoopUtilization().active, cpuMs: (user + system) / 1_000, cores: usableCores() }
+    const cpuMs = (user + system) / 1_000
+    // Bun's global `performance` lacks this method. The clock stays the global one, which fake timers replace. Where
+    // the loop is not measured, the method is missing or gives 0, and the CPU time is the best guess.
+    return { busyMs: nodePerformance.eventLoopUtilization?.().active || cpuMs, cpuMs, cores: usableCores() }
   },
 }
 

@@ -16,7 +16,7 @@ const inCli = `base/ telemetry/ format/ election/ ${clientDoors} cli/** fleet/in
 const nodeOfCli = 'node:{buffer,child_process,fs,http,module,net,os,path,readline,tls,tty}'
 
 const layers = {
-  'base/': 'node:{async_hooks,fs,os}',
+  'base/': 'node:{async_hooks,fs,os,perf_hooks}',
   'base/errors.ts': '',
   'base/runtime.ts': 'base/ node:{crypto,os,perf_hooks,timers}',
   'version.ts': 'base/errors.ts',
