@@ -97,6 +97,7 @@ export class Fleet<State = undefined> implements AsyncDisposable {
     options: ForwardOptions = {},
   ): Promise<boolean> {
     checkOptions('forward', options, forwardOptions)
+    this.#participation.workFor(entity, request?.socket ?? undefined)
     return await forward(this.#forwarder, entity, { request, response }, options)
   }
 
@@ -121,6 +122,7 @@ export class Fleet<State = undefined> implements AsyncDisposable {
    */
   async open(entity: string, options: OpenOptions = {}): Promise<OwnedEntity<State>> {
     checkOptions('open', options, openOptions)
+    this.#participation.workFor(entity)
     const entities = await this.#participation.entities(options.signal)
     return entities.open(entity, options)
   }

@@ -4,6 +4,7 @@ import { checkNames, checkSignal } from '../base/option-checks.js'
 import { internalsOf } from '../client/internals.js'
 import { type FleetName, memberRole, parseFleetName } from '../format/fleet/names.js'
 import type { AskOptions, CoordinationClient } from '../index.js'
+import type { Capacity } from './balance/meter.js'
 import type { OwnedEntity, Ownership } from './entities/handle.js'
 import type { LastTerm } from './entities/last-term.js'
 import type { EntityHooks } from './entities/served-entity.js'
@@ -48,6 +49,15 @@ export interface FleetOptions<State> {
    * While the result stays above 0.85, the member counts as overloaded, and entities go to other members if possible.
    */
   readonly load?: (() => number) | undefined
+  /**
+   * Returns what an entity costs now, in any unit, such as the bytes that it holds or its recent time in worker threads.
+   * A busy member divides its load by these numbers. Without it, the member times the entities' callbacks.
+   */
+  readonly cost?: ((state: State, name: string) => number) | undefined
+  /** The member is full when `send`, `shard.read` and the requests given to `forward` carry this much. Default none. */
+  readonly maxBytesPerSecond?: number | undefined
+  /** The member is full with this many open handles, and `open` then rejects with `NOT_OWNER`. Default none. */
+  readonly maxHandles?: number | undefined
 }
 
 const names: ReadonlySet<string> = new Set([
@@ -62,6 +72,9 @@ const names: ReadonlySet<string> = new Set([
   'version',
   'placement',
   'load',
+  'cost',
+  'maxBytesPerSecond',
+  'maxHandles',
 ] satisfies readonly (keyof FleetOptions<unknown>)[])
 
 export interface FleetSettings<State> {
@@ -69,7 +82,9 @@ export interface FleetSettings<State> {
   readonly hooks: EntityHooks<State>
   readonly idleMs: number
   readonly placement: Placement
-  readonly load: () => number
+  readonly hasStart: boolean
+  readonly capacity: Capacity
+  readonly cost: FleetOptions<State>['cost']
   readonly facts: MemberFacts
 }
 
@@ -78,14 +93,18 @@ const wildcards: ReadonlySet<string> = new Set(['0.0.0.0', '[::]', '*'])
 export function fleetSettingsOf<State>(options: FleetOptions<State>): FleetSettings<State> {
   checkNames('Fleet', options, names)
   const { client, name, address, start, finish, idleMs = 30_000, weight = 1, location, version, placement } = options
+  const { load, cost, maxBytesPerSecond = Number.POSITIVE_INFINITY, maxHandles = Number.POSITIVE_INFINITY } = options
   const fleet = parseFleetName(name)
   memberRole(fleet, internalsOf(client).services.settings.memberId)
   if (address !== undefined) checkAddress(address)
-  for (const [option, value] of Object.entries({ start, finish, load: options.load })) {
+  for (const [option, value] of Object.entries({ start, finish, load, cost })) {
     if (value !== undefined && typeof value !== 'function') throw badValueError(option, value, 'a function')
   }
   if (!(typeof idleMs === 'number' && idleMs >= 0)) throw badValueError('idleMs', idleMs, 'milliseconds from 0')
   checkWeight(weight)
+  for (const [option, value] of Object.entries({ maxBytesPerSecond, maxHandles })) {
+    if (!(typeof value === 'number' && value >= 1)) throw badValueError(option, value, 'a number from 1')
+  }
   for (const [option, value] of Object.entries({ location, version })) {
     if (value !== undefined && (typeof value !== 'string' || value === '' || Buffer.byteLength(value) > 512)) {
       throw badValueError(option, value, 'a text of 1 to 512 bytes')
@@ -100,7 +119,9 @@ export function fleetSettingsOf<State>(options: FleetOptions<State>): FleetSetti
     hooks: { start: start ?? (() => undefined as State), finish: finish ?? (() => undefined) },
     idleMs,
     placement: placement ?? 'load',
-    load: options.load ?? (() => 0),
+    hasStart: start !== undefined,
+    capacity: { load: load ?? (() => 0), maxBytesPerSecond, maxHandles },
+    cost,
     facts: { ...flags, address, location, weight, programVersion: version },
   }
 }

@@ -1,4 +1,5 @@
 /** This process's membership in a fleet. It begins with `join` or `lead`, ends with `leave`, and may begin again. */
+import type { Socket } from 'node:net'
 import { coordinationError, isCoordinationError } from '../base/errors.js'
 import { withSignal } from '../base/linked-signal.js'
 import type { ClientInternals, FleetStats } from '../client/internals.js'
@@ -51,7 +52,7 @@ export interface Workload {
 export interface ActiveMembership<State> {
   readonly member: Member
   readonly entities: Entities<State>
-  readonly balancer: Balancer
+  readonly balancer: Balancer<State>
   readonly reconciler: Reconciler
   readonly workloads: Set<Workload>
 }
@@ -113,6 +114,14 @@ export class Participation<State> {
       if (!(error instanceof OperatingFailure)) throw error
       throw coordinationError('TRANSPORT', `${noMember} yet: join() still waits; try again`, { retriable: true })
     }
+  }
+
+  /** Counts the caller's time, and the bytes of its HTTP connection, as the entity's. Call it before any `await`. */
+  workFor(entity: string, connection?: Socket): void {
+    const traffic = this.#leaving === undefined ? this.#membership?.member.traffic : undefined
+    traffic?.workFor(entity)
+    if (connection === undefined || this.#membership?.member.ended !== undefined) return
+    if (Number.isFinite(this.#settings.capacity.maxBytesPerSecond)) traffic?.follow(entity, connection)
   }
 
   /** Opens an entity for a routed HTTP request, and claims it if it has no owner. Undefined if not a fleet member. */
@@ -222,23 +231,27 @@ export class Participation<State> {
   async #beginMembership(isJoined: boolean, signal: AbortSignal): Promise<ActiveMembership<State>> {
     const { services } = this.#client
     const { runtime, diagnostics, settings } = services
-    const { fleet, facts, hooks, idleMs, placement } = this.#settings
+    const { fleet, facts, hooks, idleMs, placement, hasStart, capacity, cost } = this.#settings
     // If an earlier `leave` timed out, the old membership may still be ending. Wait for that before starting a new one.
     await this.#lastMember?.leave(signal)
     await checkPermissions(services, fleet, { expiresAt: runtime.monotonicNow() + settings.requestTimeoutMs, signal })
     const log = await this.#source.create(signal)
     const member = new Member(this.#client, log, fleet, { ...facts, isJoined })
     this.#lastMember = member
+    const isStartTimed = hasStart && cost === undefined && runtime.usage !== undefined
+    const start: typeof hooks.start = (entity, last) =>
+      member.traffic.starting(entity.name, () => hooks.start(entity, last))
     const entities = new Entities<State>({
       membership: member,
       runtime,
-      hooks,
+      hooks: isStartTimed ? { ...hooks, start } : hooks,
       idleMs,
+      maxHandles: capacity.maxHandles,
       lingering: this.#lingering,
       placement,
       warn: (entity, error, message) => diagnostics.warn({ fleet, entity, err: error }, message),
     })
-    const balancer = new Balancer({ services, member, entities, load: this.#settings.load })
+    const balancer = new Balancer({ services, member, entities, capacity, cost })
     const workloads = new Set<Workload>([entities])
     const terms = (): readonly TermControl[] => [...workloads].flatMap((workload) => [...(workload.terms?.() ?? [])])
     const reconciler = new Reconciler({ member, runtime, weight: facts.weight, entities, terms })

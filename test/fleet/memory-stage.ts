@@ -30,9 +30,7 @@ export interface Process {
   readonly warnings: string[]
 }
 
-type Hooks = Partial<
-  Pick<FleetOptions<{ readonly owner: string }>, 'start' | 'finish' | 'idleMs' | 'placement' | 'load'>
->
+type Hooks = Partial<Omit<FleetOptions<{ readonly owner: string }>, 'client' | 'name' | 'address'>>
 
 export async function join(
   memberId: string,

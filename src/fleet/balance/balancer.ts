@@ -1,4 +1,5 @@
 /** Every 5 s, measures and publishes this member's load, and hands off the entities that `planner.ts` selects. */
+import { badValueError } from '../../base/config-errors.js'
 import { type Timer, wallNow } from '../../base/runtime.js'
 import type { Services } from '../../client/internals.js'
 import { type LoadRow, utilisationOf } from '../../format/fleet/load.js'
@@ -6,17 +7,19 @@ import type { EntityName } from '../../format/fleet/names.js'
 import type { Entities } from '../entities/entities.js'
 import { requestedMove } from '../log/requests.js'
 import type { Member } from '../member/member.js'
-import { type EntityLoad, hottestOf, type LoadMove, restMs } from '../placement/moves.js'
+import { type EntityLoad, hottestOf, type LoadMove, loadElsewhere, noReturnMs, restMs } from '../placement/moves.js'
 import { emptyPlan, nextPlan, type Plan } from '../placement/planner.js'
 import { saturationAfter, tickMs, unsaturated } from '../placement/saturation.js'
 import { motives, surveyOf } from '../placement/survey.js'
-import { entityLoads, type Measurement, Meter } from './meter.js'
+import { entityLoads } from './entity-loads.js'
+import { type Capacity, type Measurement, Meter } from './meter.js'
 
-export interface BalancerOptions {
+export interface BalancerOptions<State> {
   readonly services: Services
   readonly member: Member
-  readonly entities: Pick<Entities<unknown>, 'serving' | 'handOff'>
-  readonly load: () => number
+  readonly entities: Pick<Entities<State>, 'serving' | 'handOff'>
+  readonly capacity: Capacity
+  readonly cost: ((state: State, name: string) => number) | undefined
 }
 
 const graceMs = 5_000
@@ -24,9 +27,11 @@ const graceMs = 5_000
 // idle fleet therefore writes no load rows to the log.
 const minLoad = 0.05
 const minBytes = 64 * 1_024
+// Entities move for load only after several ticks above 0.5, so timing their callbacks can wait until this load.
+const timedAbove = 0.4
 
-export class Balancer {
-  readonly #options: BalancerOptions
+export class Balancer<State> {
+  readonly #options: BalancerOptions<State>
   readonly #meter: Meter
   // The entities that this member tried to hand off in the last 10 minutes, and when. A failed handoff leaves no trace
   // in the log, so without this map the planner could pick the same entity again at once.
@@ -37,15 +42,17 @@ export class Balancer {
   #saturation = unsaturated
   /** When a measurement last found this member saturated (overloaded), in ms on the monotonic clock. */
   #saturatedAt = Number.NEGATIVE_INFINITY
+  #gaveAt = Number.NEGATIVE_INFINITY
   #plan: Plan = emptyPlan
   #hottest: LoadRow['hottest'] = []
   #isPublishing = false
+  #hasCostFailed = false
 
-  constructor(options: BalancerOptions) {
-    const { services, member, load } = options
+  constructor(options: BalancerOptions<State>) {
+    const { services, member, capacity } = options
     const failed = (error: unknown): void => this.#warn({ err: error }, '`load` gave no number, so it counts as 0')
     this.#options = options
-    this.#meter = new Meter({ runtime: services.runtime, member, load, failed })
+    this.#meter = new Meter({ runtime: services.runtime, member, capacity, failed })
     this.#tickLater()
   }
 
@@ -60,6 +67,7 @@ export class Balancer {
   stop(): void {
     this.#timer?.cancel()
     this.#timer = undefined
+    this.#options.member.traffic.timeLoop(false)
   }
 
   #tickLater(): void {
@@ -67,17 +75,19 @@ export class Balancer {
   }
 
   async #tick(): Promise<void> {
-    const { services, member } = this.#options
+    const { services, member, cost } = this.#options
     const { session, ended } = member
     if (session === undefined) this.#plan = emptyPlan
     if (ended !== undefined) {
       this.#load = 0
       this.#saturation = unsaturated
+      member.traffic.timeLoop(false)
       return
     }
     this.#tickLater()
     const measured = this.#meter.measure()
     this.#load = utilisationOf(measured)
+    member.traffic.timeLoop(cost === undefined && Math.max(measured.activity, measured.axes.cpu) > timedAbove)
     this.#saturation = saturationAfter(this.#saturation, this.#load)
     if (this.#saturation.isSaturated) this.#saturatedAt = services.runtime.monotonicNow()
     if (session === undefined || this.#isPublishing) return
@@ -135,7 +145,10 @@ export class Balancer {
       loads !== undefined || motives.some((motive) => streaks[motive] > 0 && survey.sides[motive].targets.length > 0)
     const leaving = new Set(moves.map(({ entity }) => entity))
     const staying = mayGive ? ownEntities().filter(({ entity }) => !leaving.has(entity)) : []
-    this.#hottest = hottestOf(staying, survey.wallNow)
+    this.#hottest = hottestOf(staying, survey.wallNow).map((one) => ({
+      ...one,
+      load: loadElsewhere(one, survey.wallNow),
+    }))
     if (stranded !== undefined && !wasStranded) {
       const message = `This member is saturated, and no other can take any of its entities. Add members; if that does not help, '${stranded}' is too hot for any`
       this.#warn({ entity: stranded }, message)
@@ -144,6 +157,7 @@ export class Balancer {
   }
 
   async #handOff(moves: readonly LoadMove[], now: bigint): Promise<void> {
+    this.#gaveAt = this.#options.services.runtime.monotonicNow()
     for (const move of moves) {
       this.#given.set(move.entity, { since: now, reason: 'load' })
       this.#running.add(move)
@@ -163,12 +177,38 @@ export class Balancer {
   }
 
   #entityLoads(measured: Measurement): readonly EntityLoad[] {
-    const { member, entities } = this.#options
-    const served = entities.serving().flatMap(({ name: entity, isInUse }) => {
+    const { services, member, entities } = this.#options
+    const serving = entities.serving()
+    const costs = this.#costsOf(serving)
+    const served = serving.flatMap(({ name: entity, isInUse, handles }, index) => {
       const row = this.#given.get(entity) ?? member.log.view.entities.newest.get(entity)?.row
-      return row === undefined ? [] : { entity, row, isInUse }
+      return row === undefined ? [] : { entity, row, isInUse, handles, cost: costs?.[index] }
     })
-    return entityLoads(measured, served).filter(({ entity }) => requestedMove(member.log.view, entity) === undefined)
+    // An entity that is too hot for any member must not follow those that were moved out of its way, only because this
+    // member's host has become busy since.
+    const coreShare = services.runtime.monotonicNow() - this.#gaveAt < noReturnMs ? 1 : measured.coreShare
+    return entityLoads({ ...measured, coreShare }, served).filter(
+      ({ entity }) => requestedMove(member.log.view, entity) === undefined,
+    )
+  }
+
+  #costsOf(serving: ReturnType<Entities<State>['serving']>): readonly number[] | undefined {
+    const { cost } = this.#options
+    if (cost === undefined) return undefined
+    try {
+      const costs = serving.map(({ name, started }) => {
+        const value: unknown = started === undefined ? 0 : cost(started.state, name)
+        if (value instanceof Promise) value.catch(() => undefined)
+        if (typeof value === 'number' && Number.isFinite(value) && value >= 0) return value
+        throw badValueError(`cost() of '${name}'`, value, 'a number from 0')
+      })
+      this.#hasCostFailed = false
+      return costs
+    } catch (error) {
+      if (!this.#hasCostFailed) this.#warn({ err: error }, '`cost` gave no number, so calls are counted instead')
+      this.#hasCostFailed = true
+      return undefined
+    }
   }
 
   #warn(fields: object, message: string): void {

@@ -1,28 +1,51 @@
-/** Measures this process's load (0 to 1) since the last measurement, and estimates how much each entity caused. */
+/** Measures this process's load (0 to 1) since the last measurement. */
 import { badValueError } from '../../base/config-errors.js'
 import type { Runtime } from '../../base/runtime.js'
-import { type Axes, utilisationOf } from '../../format/fleet/load.js'
+import type { Axes } from '../../format/fleet/load.js'
 import type { Member } from '../member/member.js'
 import type { Tally } from '../member/traffic.js'
-import type { EntityLoad } from '../placement/moves.js'
 import { longestSendMs } from '../placement/saturation.js'
+
+/** The user's measures of load. A limit that is not set is infinite. */
+export interface Capacity {
+  readonly load: () => number
+  readonly maxBytesPerSecond: number
+  readonly maxHandles: number
+}
 
 export interface MeterOptions {
   readonly runtime: Pick<Runtime, 'monotonicNow' | 'usage'>
   readonly member: Pick<Member, 'traffic' | 'sendProgress'>
-  readonly load: () => number
+  readonly capacity: Capacity
   /** Called when the user's `load` function throws or returns no number. Consecutive failures cause only one call. */
   failed(error: unknown): void
 }
 
+const resources = ['custom', 'processor', 'sends', 'bytes', 'handles'] as const
+
 export interface Measurement {
+  /** `custom` is the greatest of the user's measures, so that members of every version see them in the load row. */
   readonly axes: Axes
+  readonly scarcest: (typeof resources)[number]
+  /** The time of the event loop or of all threads, whichever is more. */
+  readonly processorMs: number
+  /** The part of a core, or of its CPU limit, that the process got while it wanted to run. Below 1 on a busy host. */
+  readonly coreShare: number
+  /** The part of the time in which the loop was not idle, even if the process was stopped. */
+  readonly activity: number
+  readonly handles: number
   readonly seconds: number
   readonly total: Readonly<Tally>
   readonly tallies: ReadonlyMap<string, Readonly<Tally>>
 }
 
-const nothing: Readonly<Tally> = { calls: 0, records: 0, bytes: 0 }
+type ProcessorUse = Pick<Axes, 'event_loop' | 'cpu'> & Pick<Measurement, 'processorMs' | 'coreShare' | 'activity'>
+
+const unmeasured: ProcessorUse = { event_loop: 0, cpu: 0, processorMs: 0, coreShare: 1, activity: 0 }
+export const nothing: Readonly<Tally> = { calls: 0, records: 0, bytes: 0, httpBytes: 0, loopMs: 0 }
+
+/** A process that got less than this part of a core while its loop counted as busy was stopped, not starved. */
+const stoppedBelow = 1 / 32
 
 export class Meter {
   readonly #options: MeterOptions
@@ -40,30 +63,51 @@ export class Meter {
   }
 
   measure(): Measurement {
-    const { runtime, member } = this.#options
+    const { runtime, member, capacity } = this.#options
     const now = runtime.monotonicNow()
     const ms = now - this.#measuredAt
     this.#measuredAt = now
     const tallies = member.traffic.take()
     const total = { ...nothing }
-    for (const { calls, records, bytes } of tallies.values()) {
+    for (const { calls, records, bytes, httpBytes, loopMs } of tallies.values()) {
       total.calls += calls
       total.records += records
       total.bytes += bytes
+      total.httpBytes += httpBytes
+      total.loopMs += loopMs
     }
-    const axes = { ...this.#processor(ms), sends: this.#sends(now), custom: this.#custom() }
-    return { axes, seconds: ms / 1_000, total, tallies }
+    const seconds = ms / 1_000
+    const { handles } = member.traffic
+    const { event_loop, cpu, ...times } = this.#processor(ms, total.loopMs)
+    const uses = {
+      custom: this.#custom(),
+      processor: Math.max(event_loop, cpu),
+      sends: this.#sends(now),
+      bytes: clamped((total.bytes + total.httpBytes) / seconds / capacity.maxBytesPerSecond),
+      handles: clamped(handles / capacity.maxHandles),
+    }
+    const scarcest = resources.reduce((most, resource) => (uses[resource] > uses[most] ? resource : most))
+    const axes = { event_loop, cpu, sends: uses.sends, custom: Math.max(uses.custom, uses.bytes, uses.handles) }
+    return { axes, scarcest, ...times, handles, seconds, total, tallies }
   }
 
-  #processor(ms: number): Pick<Axes, 'event_loop' | 'cpu'> {
+  #processor(ms: number, loopMs: number): ProcessorUse {
     const [before, usage] = [this.#usage, this.#options.runtime.usage?.()]
     this.#usage = usage
-    if (before === undefined || usage === undefined) return { event_loop: 0, cpu: 0 }
+    if (before === undefined || usage === undefined) return unmeasured
     const cpuMs = usage.cpuMs - before.cpuMs
-    // Node counts the event loop as busy even while the process is paused or waits for a core. That would look like
-    // load, so the busy time is capped at the CPU time that the process really used.
-    const busyMs = Math.min(usage.busyMs - before.busyMs, cpuMs)
-    return { event_loop: clamped(busyMs / ms), cpu: clamped(cpuMs / usage.cores / ms) }
+    const activeMs = usage.busyMs - before.busyMs
+    // Waiting for a core is load, because calls wait too. But Node also counts an idle loop as busy while the process
+    // is stopped. Then only the time is believed that was computed, or spent in the entities' callbacks.
+    const wasStopped = cpuMs <= activeMs * stoppedBelow
+    const busyMs = wasStopped ? Math.min(activeMs, Math.max(cpuMs, loopMs)) : activeMs
+    return {
+      event_loop: clamped(busyMs / ms),
+      cpu: clamped(cpuMs / usage.cores / ms),
+      processorMs: Math.max(busyMs, cpuMs),
+      coreShare: busyMs > 0 ? clamped(cpuMs / busyMs / Math.min(usage.cores, 1)) : 1,
+      activity: clamped(activeMs / ms),
+    }
   }
 
   #sends(now: number): number {
@@ -74,7 +118,8 @@ export class Meter {
   }
 
   #custom(): number {
-    const { load, failed } = this.#options
+    const { capacity, failed } = this.#options
+    const { load } = capacity
     try {
       const value: unknown = load()
       if (value instanceof Promise) value.catch(() => undefined)
@@ -87,38 +132,6 @@ export class Meter {
       return 0
     }
   }
-}
-
-/**
- * Estimates how much of the member's load each entity causes, and returns the entities with the highest load first.
- *
- * The load is split in proportion to each entity's calls + records + KiB sent. An entity that is in use gets one extra
- * call per second. If the member's load is the value of the user's `load` option, half of it is split equally instead,
- * because that value may measure memory, which idle entities occupy too.
- */
-export function entityLoads(
-  { axes, seconds, total, tallies }: Measurement,
-  entities: readonly (Pick<EntityLoad, 'entity' | 'row'> & { readonly isInUse: boolean })[],
-): readonly EntityLoad[] {
-  const load = utilisationOf({ axes })
-  const allWork = workOf(total) + seconds * entities.filter(({ isInUse }) => isInUse).length
-  const evenPart = load === axes.custom ? 0.5 : 0
-  return entities
-    .map(({ entity, row, isInUse }) => {
-      const tally = tallies.get(entity) ?? nothing
-      const byWork = allWork === 0 ? 1 / entities.length : (workOf(tally) + (isInUse ? seconds : 0)) / allWork
-      return {
-        entity,
-        row,
-        load: load * (evenPart / entities.length + (1 - evenPart) * byWork),
-        bytes: tally.bytes / seconds,
-      }
-    })
-    .sort((a, b) => b.load - a.load)
-}
-
-function workOf({ calls, records, bytes }: Readonly<Tally>): number {
-  return calls + records + bytes / 1_024
 }
 
 function clamped(use: number): number {

@@ -25,6 +25,7 @@ export interface OpenOptions {
 export interface EntitiesOptions<State> extends EntityContext<State> {
   readonly placement: Placement
   readonly idleMs: number
+  readonly maxHandles?: number
   /** By entity, a `start` or `finish` still running after a leave or forced move. The next `start` waits for it. */
   readonly lingering: Map<string, Promise<unknown>>
 }
@@ -68,7 +69,7 @@ export class Entities<State> {
     return this.#terms.longestWait
   }
 
-  serving(): readonly Pick<ServedEntity<State>, 'name' | 'isInUse'>[] {
+  serving(): readonly Pick<ServedEntity<State>, 'name' | 'isInUse' | 'handles' | 'started'>[] {
     return [...this.#terms.values()].filter(({ phase }) => phase === 'serving')
   }
 
@@ -149,7 +150,7 @@ export class Entities<State> {
     const calledAt = runtime.monotonicNow()
     for (;;) {
       signal?.throwIfAborted()
-      const served = this.#termFor(entity, kind === 'hold')
+      const served = this.#termFor(entity, kind)
       const handle = served.open(kind)
       if (handle !== undefined) return handle
       const moveMs = signal === undefined ? movingMs : Number.POSITIVE_INFINITY
@@ -159,23 +160,33 @@ export class Entities<State> {
   }
 
   /** Returns the entity's `ServedEntity`, claiming the entity if needed. @throws `NOT_OWNER` if it belongs elsewhere */
-  #termFor(entity: EntityName, isPlacedHere: boolean): ServedEntity<State> {
-    const { membership } = this.#options
+  #termFor(entity: EntityName, kind: HandleKind): ServedEntity<State> {
+    const { membership, maxHandles = Number.POSITIVE_INFINITY } = this.#options
     const { ended } = membership
     if (ended !== undefined && ended.code !== 'DECOMMISSIONED' && !this.#terms.isLeaving) throw ended
     const served = this.#terms.get(entity)
-    if (served?.isLost === false || membership.termOf(entity) !== undefined) return this.#terms.serve(entity)
+    const isFull = membership.traffic.handles >= maxHandles && served?.hasPlaceFor(kind) !== true
+    const serve = (): ServedEntity<State> => {
+      if (!isFull) return this.#terms.serve(entity)
+      throw this.#notOwner(
+        entity,
+        'full',
+        undefined,
+        `it has ${maxHandles} open handles; add members, or raise maxHandles`,
+      )
+    }
+    if (served?.isLost === false || membership.termOf(entity) !== undefined) return serve()
     const owner = membership.log.ownerOf(entity)
     if (owner !== undefined) throw this.#ownedElsewhere(entity, owner)
     // Prefer another member if `start` recently threw here after a handoff, or if an earlier `start` or `finish` of the
     // entity is still running here. A defined `served` is such a case: its term was lost but is not over yet.
     const isUnfit = served !== undefined || this.#turnedDown.has(entity) || this.#options.lingering.has(entity)
-    if (isPlacedHere && !isUnfit && !this.#terms.isLeaving) return this.#terms.serve(entity)
-    const placed = this.#placed(entity, isUnfit)
+    if (kind === 'hold' && !isUnfit && !isFull && !this.#terms.isLeaving) return this.#terms.serve(entity)
+    const placed = this.#placed(entity, isUnfit || isFull)
     if (placed === undefined) throw this.#notOwner(entity, 'full')
     if (placed.member !== membership.member)
       throw this.#notOwner(entity, 'served', { member: placed.member, address: placed.row.address })
-    return this.#terms.serve(entity)
+    return serve()
   }
 
   /** Picks the member for a vacant entity. With `isUnfit`, this member is picked only if no other can take it. */
@@ -212,11 +223,12 @@ export class Entities<State> {
     entity: EntityName,
     reason: Refusal,
     owner?: { readonly member: MemberId; readonly address: string | undefined },
+    why = words[reason],
   ): CoordinationError {
     const { fleet } = this.#options.membership
     const who =
       owner === undefined
-        ? words[reason]
+        ? why
         : `'${owner.member}' has it${owner.address === undefined ? '' : `, at ${owner.address}`}`
     return coordinationError('NOT_OWNER', `This process does not serve the entity '${entity}' of '${fleet}': ${who}`, {
       fleet,

@@ -8,6 +8,7 @@ import type { Deadlines } from '../../base/deadlines.js'
 import { type Deferred, deferred } from '../../base/deferred.js'
 import type { CoordinationError } from '../../base/errors.js'
 import { whenAborted } from '../../base/linked-signal.js'
+import { uncharged } from '../../base/loop-time.js'
 import { type Runtime, sleep, wallNow } from '../../base/runtime.js'
 import type { Deadline } from '../../cluster/deadline.js'
 import { backoffMs } from '../../cluster/retry.js'
@@ -150,6 +151,21 @@ export class ServedEntity<State> implements HandleTools {
     return this.#handles !== undefined || this.#waiters !== undefined
   }
 
+  /** The open handles. A routed request and its handler's own `open` count as one. */
+  get handles(): number {
+    return Math.max(this.#holds, (this.#handles?.size ?? 0) - this.#holds)
+  }
+
+  get started(): { readonly state: State } | undefined {
+    return this.#started
+  }
+
+  /** Whether such a handle belongs to a routed request that was let in, or replaces another. No limit refuses it. */
+  hasPlaceFor(kind: HandleKind): boolean {
+    const replaces = kind === 'exclusive' && this.#exclusive !== undefined && this.#handles?.has(this.#exclusive)
+    return replaces === true || (kind !== 'hold' && this.#holds > 0)
+  }
+
   /** When the current wait for the claim, `start` or `finish` began, in monotonic ms. */
   get waitingSince(): number | undefined {
     return this.#waitingSince
@@ -172,7 +188,8 @@ export class ServedEntity<State> implements HandleTools {
     const { membership, runtime } = this.#keeper
     this.#enter('claiming')
     const deadline = { expiresAt: runtime.monotonicNow() + membership.leaseMs }
-    const claiming = this.#traced('claim', () => membership.claim(this.name, deadline, reason), reason === 'placement')
+    const claim = (): ReturnType<Membership['claim']> => uncharged(() => membership.claim(this.name, deadline, reason))
+    const claiming = this.#traced('claim', claim, reason === 'placement')
     const claimed = await claiming.catch((error: unknown) => {
       if (error !== takenBack) this.#rejectWaiters(error)
     })
@@ -219,12 +236,14 @@ export class ServedEntity<State> implements HandleTools {
     const isLetIn = this.#holds > 0 && kind !== 'hold' && !this.isLost
     if (this.#started === undefined || (this.isEnding && !isLetIn)) return undefined
     const handle = new Handle(this, this.#started.state)
+    const before = this.handles
     this.#handles ??= new Map()
     this.#handles.set(handle, kind)
+    if (kind === 'hold') this.#holds += 1
+    this.#keeper.membership.traffic.handles += this.handles - before
     this.#keeper.membership.traffic.count(this.name, 0, 0)
     this.#keeper.used(this)
     if (this.#ending !== undefined) handle.askToStop(this.#ending.why)
-    if (kind === 'hold') this.#holds += 1
     if (kind === 'exclusive') {
       const earlier = this.#exclusive
       this.#exclusive = handle
@@ -273,7 +292,9 @@ export class ServedEntity<State> implements HandleTools {
   }
 
   send(records: Sendable, options: SendOptions = {}): Promise<readonly RecordPosition[]> {
-    return sendOfEntity(this.#keeper.membership, records, options, this)
+    const { membership } = this.#keeper
+    membership.traffic.workFor(this.name)
+    return uncharged(() => sendOfEntity(membership, records, options, this))
   }
 
   countSends(difference: 1 | -1): void {
@@ -290,8 +311,11 @@ export class ServedEntity<State> implements HandleTools {
   }
 
   closed(handle: Handle<unknown>): void {
+    const before = this.handles
     if (this.#handles?.get(handle) === 'hold') this.#holds -= 1
-    if (this.#handles?.delete(handle) !== true || this.#handles.size > 0) return
+    if (this.#handles?.delete(handle) !== true) return
+    this.#keeper.membership.traffic.handles += this.handles - before
+    if (this.#handles.size > 0) return
     this.#handles = undefined
     if (this.isEnding) this.#quiet?.resolve()
     else if (this.#exclusive !== undefined) this.end(unused)

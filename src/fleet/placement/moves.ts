@@ -21,13 +21,19 @@ export interface EntityLoad {
   readonly entity: EntityName
   readonly load: number
   readonly bytes: number
+  /** Below 1 if the owner's host gives it only this part of the CPU time that it may use. Default 1. */
+  readonly hostShare?: number
   readonly row: Pick<EntityRow, 'since' | 'reason' | 'lastMember'>
 }
 
 export interface LoadMove extends EntityLoad {
   readonly to: MemberId
   readonly motive: Motive
+  /** The load that the move brings `to`, if that has the same weight as the owner. */
+  readonly brings: number
 }
+
+type Arrival = Pick<LoadMove, 'load' | 'bytes' | 'brings'>
 
 /** The member that gives entities away (`own`) and the possible receivers, with loads as if planned moves were done. */
 export interface Parties {
@@ -36,12 +42,13 @@ export interface Parties {
 }
 
 export const restMs: number = 10 * 60_000
-const noReturnMs = 60 * 60_000
+export const noReturnMs: number = 60 * 60_000
 const hottestCount = 8
 const maxMoves = 200
 const reliefPerTick = 0.02
 const roomyBelow = 0.6
 const aboutHalf = 0.55
+const starvedBelow = 0.6
 
 export function movesFor(
   survey: Survey,
@@ -59,6 +66,16 @@ export function hottestOf(entities: readonly EntityLoad[], wallNow: number): rea
 }
 
 /**
+ * The load that the entity is expected to bring another member. An entity that fills most of a starved member would
+ * fit nowhere by its load there, so it counts with the CPU time that it really got. Other hosts may be just as busy,
+ * so that hope is not held for an entity that load has moved within the last hour.
+ */
+export function loadElsewhere({ load, hostShare = 1, row }: EntityLoad, wallNow: number): number {
+  const hasMoved = row.reason === 'load' && wallNow - Number(row.since) < noReturnMs
+  return load < aboutHalf || hostShare > starvedBelow || hasMoved ? load : load * hostShare
+}
+
+/**
  * Whether another member has room for one of `own`'s busiest entities. A recently moved entity counts too, although it
  * may not move yet: it will be movable within 10 minutes, so `own` is not stuck.
  */
@@ -67,8 +84,10 @@ export function canBeRelieved(
   own: Standing,
   entities: readonly EntityLoad[],
 ): boolean {
-  const canGo = (entity: EntityLoad): boolean =>
-    entity.load > 0 && sides.relief.targets.some((target) => fits('relief', entity, own, target, means))
+  const canGo = (entity: EntityLoad): boolean => {
+    const arrival = { ...entity, brings: loadElsewhere(entity, wallNow) }
+    return entity.load > 0 && sides.relief.targets.some((target) => fits('relief', arrival, own, target, means))
+  }
   return entities.slice(0, hottestCount).some(canGo) || hottestOf(entities, wallNow).some(canGo)
 }
 
@@ -83,14 +102,14 @@ export function afterMove({ own, targets }: Parties, move: LoadMove): Parties {
   }
 }
 
-function withEntity(target: Standing, entity: EntityLoad, source: Standing): Standing {
+function withEntity(target: Standing, entity: Arrival, source: Standing): Standing {
   const load = loadWith(target, entity, source)
   return { ...target, load, bytes: target.bytes + entity.bytes, entities: target.entities + 1 }
 }
 
 /** The target's load after the move, assuming that a member's capacity is proportional to its weight. */
-function loadWith(target: Standing, entity: EntityLoad, source: Standing): number {
-  return target.load + (entity.load * source.weight) / target.weight
+function loadWith(target: Standing, entity: Arrival, source: Standing): number {
+  return target.load + (entity.brings * source.weight) / target.weight
 }
 
 // Plans moves that lower the member's load, trying its busiest entities first. `spread` moves one entity; `relief` goes
@@ -139,13 +158,14 @@ function correct(
 function moveOf(survey: Survey, motive: Motive, { own, targets }: Parties, entity: EntityLoad): LoadMove | undefined {
   const { reason, since, lastMember } = entity.row
   const cameFrom = reason === 'load' && survey.wallNow - Number(since) < noReturnMs ? lastMember : undefined
-  const hasRoom = (target: Standing): boolean => fits(motive, entity, own, target, survey.means)
+  const arrival = { ...entity, brings: motive === 'relief' ? loadElsewhere(entity, survey.wallNow) : entity.load }
+  const hasRoom = (target: Standing): boolean => fits(motive, arrival, own, target, survey.means)
   const isOnward = (target: Standing): boolean => target.member !== cameFrom && hasRoom(target)
   // For an hour after a move for load, an entity does not go back to the member that it came from, so that it does not
   // bounce between the two. The exception is when its owner is saturated and no other member has room for it.
   const mayReturn = motive === 'relief' && cameFrom !== undefined && !survey.sides.relief.targets.some(isOnward)
   const target = highest(targets.filter(mayReturn ? hasRoom : isOnward), (one) => preference(motive, entity, one))
-  return target && { ...entity, to: target.member, motive }
+  return target && { ...arrival, to: target.member, motive }
 }
 
 // Scores a possible receiver; the highest score wins. `spread` uses the hash ranking that also places new entities. The
@@ -156,7 +176,7 @@ function preference(motive: Motive, { entity }: EntityLoad, target: Standing): n
 }
 
 /** Whether the target can take the entity without getting so loaded that it would hand it off again. */
-function fits(motive: Motive, entity: EntityLoad, own: Standing, target: Standing, means: Means): boolean {
+function fits(motive: Motive, entity: Arrival, own: Standing, target: Standing, means: Means): boolean {
   const load = loadWith(target, entity, own)
   if (load > (motive === 'relief' ? fullAbove : busyAbove)) return false
   if (isCorrection(motive)) {
@@ -167,9 +187,9 @@ function fits(motive: Motive, entity: EntityLoad, own: Standing, target: Standin
   if (motive !== 'relief') return false
   // The target would end up at least as loaded as `own`, which normally rules the move out. A saturated member may
   // still move the entity in two cases: the target has a greater weight and stays below `own`'s present load, or the
-  // target keeps plenty of room and the entity causes at most about half of `own`'s load.
+  // target keeps plenty of room and the entity brings it at most about half of `own`'s load.
   const isToLarger = target.weight > own.weight && load < own.load
-  return isToLarger || (load < roomyBelow && entity.load < aboutHalf * own.load)
+  return isToLarger || (load < roomyBelow && entity.brings < aboutHalf * own.load)
 }
 
 function isCorrection(motive: Motive): motive is Measure {

@@ -43,7 +43,7 @@ export function destinationOf(view: FleetView, entity: EntityName, context: Rout
   if (context.isExpired(member)) return unserved("its owner's lease has expired")
   const url = urlOf(view, member)
   if (!context.tried.includes(member)) return { kind: 'member', member, session, url }
-  if (member === context.self) return unserved('it is being started or handed over')
+  if (member === context.self) return unserved('it is being started or handed over, or its owner is full')
   return unserved(url === undefined ? 'its owner has joined without an address' : 'its owner cannot be reached')
 }
 

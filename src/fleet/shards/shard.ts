@@ -1,6 +1,7 @@
 /** The `shard` object that the user's `work` gets. Each call gets a new one, so an ended call can no longer write. */
 import { isCoordinationError } from '../../base/errors.js'
 import { linkedSignal } from '../../base/linked-signal.js'
+import { uncharged } from '../../base/loop-time.js'
 import { batchesOf, Commits, type ReadOwner, readPlanOf, tableOf } from '../../client/internals.js'
 import { fleetTopic } from '../../format/fleet/topic.js'
 import type { ConsumedMessage, GroupBatch, GroupReadOptions, RecordPosition } from '../../index.js'
@@ -137,8 +138,12 @@ export function openShard(term: ShardTerm): OpenShard {
           held.push({ topic, messages, offsets })
           return true
         }
+        const next = (): Promise<boolean> => {
+          term.traffic.workFor(name)
+          return uncharged(() => batches.next()).then(hold)
+        }
         try {
-          while (await batches.next().then(hold)) yield held.pop() as Batch
+          while (await next()) yield held.pop() as Batch
         } finally {
           await batches.return?.()
         }
