@@ -53,7 +53,7 @@ export interface ErrorDetails {
     readonly retryAfterMs: number
     /**
      * `served`: the owner has an address. `moving`: being started or handed over. `expired`: the owner's lease has
-     * expired, and the owner is not evicted yet. `full`: no member may take the entity.
+     * expired, and the owner is not evicted yet. `full`: no member may take the entity, or `maxHandles` is reached.
      */
     readonly reason: 'served' | 'moving' | 'expired' | 'full'
   }

@@ -19,7 +19,7 @@ interface Connection {
 }
 
 export class Traffic {
-  /** The open handles of all entities and shards. */
+  /** The open handles of all entities. */
   handles = 0
   #tallies = new Map<string, Tally>()
   readonly #connections = new Map<Connection, { entity: string; counted: number }>()
