@@ -1,5 +1,4 @@
 /** This process's membership in a fleet. It begins with `join` or `lead`, ends with `leave`, and may begin again. */
-import type { Socket } from 'node:net'
 import { coordinationError, isCoordinationError } from '../base/errors.js'
 import { withSignal } from '../base/linked-signal.js'
 import type { ClientInternals, FleetStats } from '../client/internals.js'
@@ -15,6 +14,7 @@ import type { LogSource } from './log/log-source.js'
 import { LeaveDeadline } from './member/leave-deadline.js'
 import { leftError, Member } from './member/member.js'
 import { checkPermissions } from './member/permissions.js'
+import type { Connection } from './member/traffic.js'
 import { orphansIn } from './observe/peers.js'
 import { Reconciler } from './operate/reconciler.js'
 import type { FleetSettings } from './options.js'
@@ -117,7 +117,7 @@ export class Participation<State> {
   }
 
   /** Counts the caller's time, and the bytes of its HTTP connection, as the entity's. Call it before any `await`. */
-  workFor(entity: string, connection?: Socket): void {
+  workFor(entity: string, connection?: Connection): void {
     const traffic = this.#leaving === undefined ? this.#membership?.member.traffic : undefined
     traffic?.workFor(entity)
     if (connection === undefined || this.#membership?.member.ended !== undefined) return

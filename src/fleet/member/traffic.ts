@@ -12,7 +12,7 @@ export interface Tally {
   loopMs: number
 }
 
-interface Connection {
+export interface Connection {
   readonly bytesRead: number
   readonly bytesWritten: number
   readonly destroyed: boolean
