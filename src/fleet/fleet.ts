@@ -99,6 +99,7 @@ export class Fleet<State = undefined> implements AsyncDisposable {
     response: ServerResponse,
     options: ForwardOptions = {},
   ): Promise<boolean> {
+    this.#participation.workFor(entity, request?.socket ?? undefined)
     return await this.#participation.calls.forward(entity, response, () =>
       forward(this.#forwarder, entity, { request, response }, options),
     )
@@ -125,6 +126,7 @@ export class Fleet<State = undefined> implements AsyncDisposable {
    */
   async open(entity: string, options: OpenOptions = {}): Promise<OwnedEntity<State>> {
     checkOptions('open', options, openOptions)
+    this.#participation.workFor(entity)
     return this.#participation.calls.open(entity, options.signal, async () =>
       (await this.#participation.entities(options.signal)).open(entity, options),
     )
