@@ -44,7 +44,7 @@ export interface Workload {
   readonly problem?: string | undefined
   terms?(): Iterable<TermControl>
   /** Gives all entities or shards away. Their users get `graceMs` to stop. Resolves early on abort; never throws. */
-  endAll(signal: AbortSignal, graceMs: number): Promise<void>
+  endAll(signal: AbortSignal, graceMs: number, last: LeaveDeadline): Promise<void>
   close(): void
 }
 
@@ -264,7 +264,7 @@ export class Participation<State> {
     // Queue the write that tells the others that this member is leaving. There is no need to await it: the writes that
     // hand off entities enter the same queue, so they cannot overtake it.
     membership.reconciler.leave()
-    await Promise.all([...membership.workloads].map((workload) => workload.endAll(deadline.forWork, deadline.graceMs)))
+    await Promise.all([...membership.workloads].map((workload) => workload.endAll(deadline.forWork, deadline.graceMs, deadline)))
     await vacate(membership, deadline.forMembership)
   }
 }

@@ -8,7 +8,7 @@ import { type Candidate, type Placement, type PlacementContext, placed } from '.
 import type { OwnedEntity } from './handle.js'
 import { IdleList } from './idle-list.js'
 import { isTurnedDown } from './last-term.js'
-import { type HandoffOptions, type Move, ServedEntities } from './served-entities.js'
+import { type HandoffOptions, type LastDeadlines, type Move, ServedEntities } from './served-entities.js'
 import type { EntityContext, HandleKind, ServedEntity, TermControl } from './served-entity.js'
 
 /** Options of `open`. */
@@ -69,7 +69,7 @@ export class Entities<State> {
   }
 
   serving(): readonly Pick<ServedEntity<State>, 'name' | 'isInUse'>[] {
-    return [...this.#terms.values()].filter(({ phase }) => phase === 'serving')
+    return [...this.#terms.existing(({ phase }) => phase === 'serving')]
   }
 
   async open(text: string, { signal, exclusive = false }: OpenOptions): Promise<OwnedEntity<State>> {
@@ -105,7 +105,7 @@ export class Entities<State> {
     } while (hasRow())
   }
 
-  handOff(moves: readonly Move[], options: HandoffOptions): Promise<void> {
+  handOff(moves: Iterable<Move>, options: HandoffOptions): Promise<void> {
     return this.#terms.handOff(moves, options)
   }
 
@@ -124,13 +124,13 @@ export class Entities<State> {
   }
 
   /** Hands off the entities in use and releases the others. Resolves when done, or when the signal aborts. */
-  async endAll(signal: AbortSignal, graceMs: number): Promise<void> {
+  async endAll(signal: AbortSignal, graceMs: number, last?: LastDeadlines): Promise<void> {
     const next = this.successors()
-    await this.#terms.leave((entity, wasInUse) => (wasInUse ? next(entity) : undefined), signal, graceMs)
+    await this.#terms.leave((entity, wasInUse) => (wasInUse ? next(entity) : undefined), signal, graceMs, undefined, last)
   }
 
   close(): void {
-    for (const { name, over } of this.#terms.values()) this.#linger(name, over)
+    for (const { name, over } of this.#terms.existing(({ isParked }) => !isParked)) this.#linger(name, over)
     this.#terms.close()
     this.#turnedDown.clear()
   }

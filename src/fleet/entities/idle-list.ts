@@ -1,5 +1,6 @@
 /** Items that expire a fixed time after they were added. They share one timer, because there may be 100,000. */
 import type { Runtime, Timer } from '../../base/runtime.js'
+import type { Gate } from './gates.js'
 
 export class IdleList<T> {
   readonly #runtime: Runtime
@@ -7,9 +8,12 @@ export class IdleList<T> {
   readonly #expire: (item: T) => void
   /** When each item expires, in monotonic ms. All items wait equally long, so the first entry expires first. */
   readonly #dueAt = new Map<T, number>()
+  readonly #gate: Gate | undefined
   #timer: Timer | undefined
 
-  constructor(runtime: Runtime, idleMs: number, expire: (item: T) => void) {
+  /** With a `gate`, items that are due together expire only as fast as it allows. */
+  constructor(runtime: Runtime, idleMs: number, expire: (item: T) => void, gate?: Gate) {
+    this.#gate = gate
     this.#runtime = runtime
     this.#idleMs = idleMs
     this.#expire = expire
@@ -19,7 +23,7 @@ export class IdleList<T> {
     if (this.#idleMs === Number.POSITIVE_INFINITY) return
     this.#dueAt.delete(item)
     this.#dueAt.set(item, this.#runtime.monotonicNow() + this.#idleMs)
-    this.#timer ??= this.#runtime.setTimer(this.#idleMs, () => this.#expireDue())
+    this.#timer ??= this.#runtime.setTimer(this.#idleMs, () => void this.#expireDue())
   }
 
   has(item: T): boolean {
@@ -36,15 +40,22 @@ export class IdleList<T> {
     this.#timer = undefined
   }
 
-  #expireDue(): void {
-    const now = this.#runtime.monotonicNow()
+  async #expireDue(): Promise<void> {
+    const timer = this.#timer
+    let now = this.#runtime.monotonicNow()
     for (const [item, dueAt] of this.#dueAt) {
       if (dueAt > now) {
-        this.#timer = this.#runtime.setTimer(dueAt - now, () => this.#expireDue())
+        this.#timer = this.#runtime.setTimer(dueAt - now, () => void this.#expireDue())
         return
       }
       this.#dueAt.delete(item)
       this.#expire(item)
+      const pause = this.#gate?.pause()
+      if (pause === undefined) continue
+      await pause
+      // The list was cleared meanwhile. Items that were added since have their own timer.
+      if (this.#timer !== timer) return
+      now = this.#runtime.monotonicNow()
     }
     this.#timer = undefined
   }

@@ -1,6 +1,7 @@
 /** Used when many entities move at once: limits concurrent `start` and `finish` calls, and batches log writes. */
 import { deferred } from '../../base/deferred.js'
 import type { Runtime, Timer } from '../../base/runtime.js'
+import type { Gate } from './gates.js'
 import { IdleList } from './idle-list.js'
 
 const sideBySide = 16
@@ -9,21 +10,25 @@ const longestTurnMs = 5_000
 // After its `finish`, an entity waits at most this long for the other entities of the handoff, so that their rows are
 // written in one transaction. The wait is short because nobody serves the entity meanwhile.
 const longestBarrierMs = 100
+const mostAtBarrier = 1_000
 
 interface Turn {
   readonly begin: () => Promise<unknown>
   next: Turn | undefined
 }
 
-/** Runs at most 16 calls at a time, first in, first out. */
+/** Runs at most 16 calls at a time, first in, first out. Each call first passes the gate. */
 export class Throttle {
   readonly #running = new Set<Turn>()
   readonly #overdue: IdleList<Turn>
+  readonly #gate: Gate
   #first: Turn | undefined
   #last: Turn | undefined
   #isCleared = false
+  #isPaused = false
 
-  constructor(runtime: Runtime) {
+  constructor(runtime: Runtime, gate: Gate) {
+    this.#gate = gate
     this.#overdue = new IdleList(runtime, longestTurnMs, (turn) => this.#end(turn))
   }
 
@@ -52,8 +57,21 @@ export class Throttle {
   }
 
   #admit(): void {
-    const turn = this.#first
-    if (turn === undefined || this.isFull) return
+    while (this.#first !== undefined && !this.isFull && !this.#isPaused) {
+      const pause = this.#gate.pause()
+      if (pause === undefined) this.#begin(this.#first)
+      else void this.#admitAfter(pause)
+    }
+  }
+
+  async #admitAfter(pause: Promise<void>): Promise<void> {
+    this.#isPaused = true
+    await pause
+    this.#isPaused = false
+    this.#admit()
+  }
+
+  #begin(turn: Turn): void {
     this.#first = turn.next
     turn.next = undefined
     if (this.#first === undefined) this.#last = undefined
@@ -75,10 +93,11 @@ export class Throttle {
   }
 }
 
-/** Releases all waiting callers together: when all have arrived, or when the first has waited for 100 ms. */
+/** Releases all waiting callers together: when all or 1,000 have arrived, or when the first has waited for 100 ms. */
 export class Barrier {
   readonly #runtime: Runtime
   #missing: number
+  #waiting = 0
   #opened = deferred<void>()
   #timer: Timer | undefined
 
@@ -90,12 +109,20 @@ export class Barrier {
   arrive(): Promise<void> {
     const { promise } = this.#opened
     this.#missing -= 1
-    if (this.#missing <= 0) this.#open()
+    this.#waiting += 1
+    if (this.#missing <= 0 || this.#waiting >= mostAtBarrier) this.#open()
     else this.#timer ??= this.#runtime.setTimer(longestBarrierMs, () => this.#open())
     return promise
   }
 
+  /** From now on nobody waits. */
+  lift(): void {
+    this.#missing = 0
+    this.#open()
+  }
+
   #open(): void {
+    this.#waiting = 0
     this.#timer?.cancel()
     this.#timer = undefined
     this.#opened.resolve()

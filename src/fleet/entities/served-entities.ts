@@ -13,11 +13,13 @@ import type { EntityReason } from '../../format/fleet/entity.js'
 import type { FleetKey } from '../../format/fleet/key.js'
 import type { EntityName } from '../../format/fleet/names.js'
 import type { MemberId } from '../../format/names.js'
+import type { FleetView } from '../log/fleet-view.js'
 import { unused } from './ending.js'
+import { costs, EndingGate, Slices } from './gates.js'
 import { IdleList } from './idle-list.js'
 import { lastTermIn } from './last-term.js'
 import { Barrier, Throttle } from './pacing.js'
-import { type EntityContext, ServedEntity, type TermKeeper } from './served-entity.js'
+import { type EntityContext, type Phase, ServedEntity, type TermKeeper } from './served-entity.js'
 
 export interface ServedEntitiesOptions<State> extends EntityContext<State> {
   readonly idleMs: number
@@ -40,6 +42,19 @@ export interface HandoffOptions {
   readonly graceMs: number
 }
 
+/** The deadlines of a leave that follow the one after which no further `finish` is called. */
+export interface LastDeadlines {
+  /** Aborts when the calls of `finish` that still run are given up. */
+  readonly forFinish: AbortSignal
+  /** Aborts when the rows of finished entities are given up. */
+  readonly forMembership: AbortSignal
+}
+
+interface Handoff<State> {
+  readonly rows: Barrier
+  readonly grace: IdleList<ServedEntity<State>>
+}
+
 // A leaving member keeps serving its entities until the log shows that it is leaving. This fraction of the grace period
 // limits that wait: 250 ms if the grace period is 5 s.
 const noticePartOfGrace = 1 / 20
@@ -54,10 +69,14 @@ export class ServedEntities<State> {
   // Changed keys of the log whose processing was postponed because too many `start` calls were running. `get` and
   // `values` process them first, so that callers never miss an entity that this member owns.
   #backlog: readonly FleetKey[] | undefined
+  // The rows that `#takeUpAll` has not looked at yet. `get` and `values` do not wait for it, for the same reason.
+  #unseen: IterableIterator<EntityName> | undefined
+  readonly #slices: Slices
+  readonly #endings: EndingGate
   readonly #idle: IdleList<ServedEntity<State>>
   readonly #starts: Throttle
   readonly #finishes: Throttle
-  readonly #graces = new Set<IdleList<ServedEntity<State>>>()
+  readonly #handoffs = new Set<Handoff<State>>()
   readonly #unlisten: readonly (() => void)[]
   #unreported = 0
   #isLeaving = false
@@ -65,24 +84,27 @@ export class ServedEntities<State> {
   constructor(options: ServedEntitiesOptions<State>) {
     const { membership, runtime, idleMs } = options
     this.#options = options
-    this.#idle = new IdleList(runtime, idleMs, (served) => served.end(unused))
-    this.#starts = new Throttle(runtime)
-    this.#finishes = new Throttle(runtime)
+    this.#slices = new Slices(runtime)
+    this.#endings = new EndingGate(this.#slices)
+    this.#idle = new IdleList(runtime, idleMs, (served) => served.end(unused), this.#endings)
+    this.#starts = new Throttle(runtime, this.#slices)
+    this.#finishes = new Throttle(runtime, this.#endings)
     this.#keeper = {
       ...options,
       deadlines: new Deadlines(runtime, (waiter) => waiter.settle({ error: waiter.late() })),
+      endings: this.#endings,
       used: (served) => this.#idle.delete(served),
       unused: (served) => this.#idle.add(served),
       over: (served) => this.#remove(served),
     }
     this.#unlisten = [
-      membership.listen({ running: () => this.#takeUpAll(), lost: (error) => this.#lose(error) }),
+      membership.listen({ running: () => void this.#takeUpAll(), lost: (error) => void this.#lose(error) }),
       membership.log.listen({
-        changed: (keys) => (keys === undefined ? this.#takeUpAll() : this.#takeUpChanged(keys)),
+        changed: (keys) => (keys === undefined ? void this.#takeUpAll() : this.#takeUpChanged(keys)),
         ended: () => undefined,
       }),
     ]
-    this.#takeUpAll()
+    void this.#takeUpAll()
   }
 
   get isLeaving(): boolean {
@@ -93,7 +115,7 @@ export class ServedEntities<State> {
   get longestWait(): { readonly entity: EntityName; readonly ms: number } | undefined {
     const now = this.#options.runtime.monotonicNow()
     let longest: { entity: EntityName; ms: number } | undefined
-    for (const { name, waitingSince = now } of this.values()) {
+    for (const { name, waitingSince = now } of this.#served.values()) {
       if (now - waitingSince > (longest?.ms ?? 0)) longest = { entity: name, ms: now - waitingSince }
     }
     return longest
@@ -101,12 +123,19 @@ export class ServedEntities<State> {
 
   get(name: EntityName): ServedEntity<State> | undefined {
     this.#takeUpBacklog()
+    if (this.#unseen !== undefined) this.#takeUp(name)
     return this.#served.get(name)
   }
 
   values(): IterableIterator<ServedEntity<State>> {
     this.#takeUpBacklog()
+    for (const name of this.#unseen ?? []) this.#takeUp(name)
     return this.#served.values()
+  }
+
+  /** The terms for which `isWanted` holds, among those that exist already. It is cheaper than `values`. */
+  *existing(isWanted: (served: ServedEntity<State>) => boolean): Generator<ServedEntity<State>> {
+    for (const served of this.#served.values()) if (isWanted(served)) yield served
   }
 
   /** Returns the entity's `ServedEntity` and starts it if needed. Without one, creates it and claims the entity. */
@@ -135,25 +164,31 @@ export class ServedEntities<State> {
    * shared transactions. An entity is served until its turn comes. An entity that is already ending keeps its
    * destination, but its handles are ended within `graceMs`. Resolves when all these terms are over; never rejects.
    */
-  async handOff(moves: readonly Move[], { reason, graceMs }: HandoffOptions): Promise<void> {
+  async handOff(moves: Iterable<Move>, { reason, graceMs }: HandoffOptions): Promise<void> {
     const { runtime } = this.#options
-    const moving = moves.flatMap(({ entity, to, isWanted }) => {
-      const served = this.get(entity)
-      return served === undefined ? [] : [{ served, to, isWanted }]
-    })
+    const turns: Record<Turn, { readonly served: ServedEntity<State>; readonly move: Move }[]> = [[], [], []]
+    for (const move of moves) {
+      const served = this.get(move.entity)
+      if (served !== undefined) turns[turnOf(served)].push({ served, move })
+      const pause = this.#slices.pause(costs.look)
+      if (pause !== undefined) await pause
+    }
+    const moving = turns[0].concat(turns[1], turns[2])
     const rows = new Barrier(runtime, moving.length)
-    const grace = new IdleList<ServedEntity<State>>(runtime, graceMs, (served) => served.endHandles())
+    const grace = new IdleList<ServedEntity<State>>(runtime, graceMs, (served) => served.endHandles(), this.#slices)
+    const handoff = { rows, grace }
     const why = `it moves away from this member (${reason})`
-    this.#graces.add(grace)
-    for (const { served, to, isWanted } of moving.sort((a, b) => turnOf(a.served) - turnOf(b.served))) {
-      if (served.phase === 'serving') await this.#finishes.run(async () => undefined)
-      if (isWanted?.() === false || served.isEnding) void rows.arrive()
-      else served.end({ why, handoff: { to, reason, rows, finishes: this.#finishes } })
+    this.#handoffs.add(handoff)
+    for (const { served, move } of moving) {
+      const pause = this.#turnFor(served)
+      if (pause !== undefined) await pause
+      if (move.isWanted?.() === false || served.isEnding) void rows.arrive()
+      else served.end({ why, handoff: { to: move.to, reason, rows, finishes: this.#finishes } })
       if (served.isEnding && served.isInUse) grace.add(served)
     }
-    await Promise.all(moving.flatMap(({ served }) => (served.isEnding ? served.over : [])))
+    for (const { served } of moving) if (served.isEnding && served.phase !== 'over') await served.over
     grace.clear()
-    this.#graces.delete(grace)
+    this.#handoffs.delete(handoff)
   }
 
   /**
@@ -163,12 +198,15 @@ export class ServedEntities<State> {
    * that mark, so stopping entities earlier would only leave them unserved. They are therefore served until the log
    * shows the mark, or a short timeout. Then `stopWork` is called, and each goes to the member that `successorOf`
    * picks.
+   *
+   * After the signal no further `finish` is called. With `last`, the notes of earlier calls are still awaited.
    */
   async leave(
     successorOf: (entity: EntityName, wasInUse: boolean) => MemberId | undefined,
     signal: AbortSignal,
     graceMs: number,
     stopWork?: () => void,
+    last?: LastDeadlines,
   ): Promise<void> {
     const { membership, runtime } = this.#options
     this.#isLeaving = true
@@ -178,19 +216,23 @@ export class ServedEntities<State> {
       // gets a successor too. If it were released instead, its caller would have to wait for a new claim.
       return { entity: name, to: () => successorOf(name, isInUse || served.isInUse) }
     }
-    const end = (terms: readonly ServedEntity<State>[]): Promise<void> =>
-      this.handOff(terms.map(moveOf), { reason: 'drain', graceMs })
+    function* movesOf(terms: Iterable<ServedEntity<State>>, isWanted: (phase: Phase) => boolean): Generator<Move> {
+      for (const served of terms) if (isWanted(served.phase)) yield moveOf(served)
+    }
+    const end = (isWanted: (phase: Phase) => boolean): Promise<void> =>
+      this.handOff(movesOf(this.values(), isWanted), { reason: 'drain', graceMs })
     // Gives away the entities that this member owns but has not started. These appear during a leave when another
     // member hands one over, or when the write of a handoff from this member fails.
-    const endDormant = (): Promise<void> => end([...this.values()].filter(({ phase }) => phase === 'dormant'))
+    const endDormant = (): Promise<void> => end((phase) => phase === 'dormant')
     const arrived = membership.handoffsArrived(signal)
-    void end([...this.values()].filter(({ phase }) => phase !== 'serving'))
+    void end((phase) => phase !== 'serving')
     const expiresAt = runtime.monotonicNow() + graceMs * noticePartOfGrace
     await withinTime(runtime, arrived, { expiresAt, signal }).catch(() => undefined)
     stopWork?.()
-    const passes = [end([...this.values()]), arrived.then(endDormant)]
+    const passes = [end(() => true), arrived.then(endDormant)]
     await withSignal(Promise.all(passes).then(endDormant), signal).catch(() => undefined)
-    const entity = this.longestWait?.entity
+    if (signal.aborted && last !== undefined) await this.#writeLastNotes(last)
+    const entity = this.longestWait?.entity ?? (signal.aborted ? this.#served.keys().next().value : undefined)
     if (entity === undefined) return
     const message = `The time to leave is up. Entities that are released without a clean end: ${this.#served.size}, such as '${entity}'`
     this.#options.warn(entity, undefined, message)
@@ -198,16 +240,32 @@ export class ServedEntities<State> {
 
   close(): void {
     for (const unlisten of this.#unlisten) unlisten()
-    for (const grace of this.#graces) grace.clear()
+    for (const { grace } of this.#handoffs) grace.clear()
+    this.#endings.setShut(false)
     this.#idle.clear()
     this.#starts.clear()
     this.#finishes.clear()
   }
 
+  #turnFor({ phase }: ServedEntity<State>): Promise<void> | undefined {
+    if (phase === 'serving') return this.#finishes.run(async () => undefined)
+    return phase === 'dormant' ? this.#endings.pause() : this.#slices.pause(costs.term)
+  }
+
+  async #writeLastNotes({ forFinish, forMembership }: LastDeadlines): Promise<void> {
+    this.#endings.setShut(true)
+    this.#idle.clear()
+    for (const { rows } of this.#handoffs) rows.lift()
+    const finishing = [...this.existing(({ hasCalledFinish, isLost }) => hasCalledFinish && !isLost)]
+    await withSignal(Promise.all(finishing.map(({ over }) => over)), forFinish).catch(() => undefined)
+    await withSignal(this.#endings.written(), forMembership).catch(() => undefined)
+  }
+
   #remove(served: ServedEntity<State>): void {
+    const { session, ended } = this.#options.membership
     this.#served.delete(served.name)
-    if (this.#options.membership.session === undefined) {
-      if (served.term >= 0n) this.#interrupted.set(served.name, served)
+    if (session === undefined) {
+      if (served.term >= 0n && ended === undefined) this.#interrupted.set(served.name, served)
     } else this.#takeUp(served.name, served)
     this.#options.ended?.(served)
   }
@@ -231,15 +289,15 @@ export class ServedEntities<State> {
     if (isHandoff || (isResumed && former.isHandedOff)) this.#starts.add(() => served.wake())
     else {
       this.#idle.add(served)
-      void this.#reportDormant(name, row?.since)
+      if (this.#unreported++ === 0) void this.#reportDormant(name, row?.since)
     }
   }
 
   // Warns that this member owns entities that it has not started. After a lost lease that is true of all its entities,
-  // so calls made in the same synchronous run are counted and produce a single warning.
+  // so the warning waits for a slice that is not used up, and counts all that were taken up until then.
   async #reportDormant(name: EntityName, since = 0n): Promise<void> {
-    if (this.#unreported++ > 0) return
     await Promise.resolve()
+    for (let pause = this.#slices.pause(0); pause !== undefined; pause = this.#slices.pause(0)) await pause
     const seconds = Math.max(0, Number((wallNow(this.#options.runtime) - since) / 1_000n))
     const example = `such as '${name}', owned for ${seconds} s`
     const message = `This member owns entities that it does not serve: ${this.#unreported}, ${example}. Each starts when it is next opened`
@@ -269,22 +327,48 @@ export class ServedEntities<State> {
     for (const key of keys) if (key.kind === 'entity') this.#takeUp(key.entity)
   }
 
-  #takeUpAll(): void {
+  async #takeUpAll(): Promise<void> {
     const { session, log } = this.#options.membership
     if (session === undefined) return
-    for (const [name, { row }] of log.view.entities.newest) if (row?.owner?.session === session) this.#takeUp(name)
+    const unseen = namesOwnedBy(log.view, session)
+    this.#unseen = unseen
+    for (const name of unseen) {
+      this.#takeUp(name)
+      const pause = this.#slices.pause(costs.term)
+      if (pause !== undefined) await pause
+      if (this.#unseen !== unseen) return
+    }
+    this.#unseen = undefined
     this.#interrupted.clear()
   }
 
-  #lose(error: CoordinationError): void {
-    for (const served of [...this.#served.values()]) served.lose(error)
+  // All handles end before anything else runs, because other members may own the entities by now.
+  async #lose(error: CoordinationError): Promise<void> {
+    const terms = [...this.#served.values()]
+    const ending = { why: error.message }
+    this.#unseen = undefined
+    for (const served of terms) served.lose(error, ending)
     this.#idle.clear()
+    // The other listeners must hear of the loss before the first term is over.
+    await Promise.resolve()
+    for (const served of terms) {
+      served.unpark()
+      const pause = this.#slices.pause(costs.term)
+      if (pause !== undefined) await pause
+    }
   }
 }
 
+function* namesOwnedBy({ entities, owned }: FleetView, session: bigint): Generator<EntityName> {
+  if (!owned.has(session)) return
+  for (const [name, { row }] of entities.newest) if (row?.owner?.session === session) yield name
+}
+
+type Turn = 0 | 1 | 2
+
 // Sort key for a handoff, lowest first. Entities that are not being served need not wait for a turn. Entities in use
 // come before idle ones, because their callers need time to close their handles.
-function turnOf({ phase, isInUse }: Pick<ServedEntity<unknown>, 'phase' | 'isInUse'>): number {
+function turnOf({ phase, isInUse }: Pick<ServedEntity<unknown>, 'phase' | 'isInUse'>): Turn {
   if (phase !== 'serving') return 0
   return isInUse ? 1 : 2
 }

@@ -16,6 +16,7 @@ import type { EntityName } from '../../format/fleet/names.js'
 import type { RecordPosition, Sendable, SendOptions } from '../../index.js'
 import type { Membership } from '../member/membership.js'
 import { type Ending, forced, lastRowOf, unused } from './ending.js'
+import type { EndingGate } from './gates.js'
 import { Handle, type HandleTools, type OwnedEntity, type Ownership } from './handle.js'
 import { cleanEnd, type LastTerm, lastTermIn } from './last-term.js'
 import type { Throttle } from './pacing.js'
@@ -44,6 +45,7 @@ export interface Waiter {
 /** A `ServedEntity` tells its collection when it stops being idle (`used`), becomes idle (`unused`) or is `over`. */
 export interface TermKeeper<State> extends EntityContext<State> {
   readonly deadlines: Deadlines<Waiter>
+  readonly endings: Pick<EndingGate, 'countUnwritten'>
   used(served: ServedEntity<State>): void
   unused(served: ServedEntity<State>): void
   over(served: ServedEntity<State>): void
@@ -84,6 +86,7 @@ export class ServedEntity<State> implements HandleTools {
   #abandon: (() => void) | undefined
   #ending: Ending | undefined
   #lost: CoordinationError | undefined
+  #isParked = false
   #waitingSince: number | undefined
   /** The handles passed to `start` and `finish`. They are not in `#handles`, so the entity can still go idle. */
   #ownership: Handle<undefined> | undefined
@@ -135,6 +138,15 @@ export class ServedEntity<State> implements HandleTools {
 
   get isLost(): boolean {
     return this.#lost !== undefined
+  }
+
+  /** Whether the term was lost while none of the user's functions ran, and only `unpark` is left to do. */
+  get isParked(): boolean {
+    return this.#isParked
+  }
+
+  get hasCalledFinish(): boolean {
+    return this.#finishing !== undefined
   }
 
   /** Whether a handoff of this term has begun, and the term was not lost since. */
@@ -212,6 +224,7 @@ export class ServedEntity<State> implements HandleTools {
       this.#waiters ??= new Set()
       this.#waiters.add(waiter)
       this.#keeper.deadlines.add(waiter)
+      this.unpark()
     })
   }
 
@@ -263,13 +276,27 @@ export class ServedEntity<State> implements HandleTools {
     this.#abandon?.()
   }
 
-  /** Called when the member loses its lease or session. Ends all handles at once, skips `finish`, and writes no row. */
-  lose(error: CoordinationError): void {
+  /**
+   * Called when the member loses its lease or session. Ends all handles at once, skips `finish`, and writes no row. The
+   * caller must call `unpark` afterwards. That costs more, so it can be spread over time.
+   */
+  lose(error: CoordinationError, ending: Ending): void {
     if (this.#lost !== undefined) return
     this.#lost = error
     this.#rejectWaiters(error)
-    this.end({ why: error.message })
+    if (this.#phase === 'dormant' || this.#phase === 'serving') {
+      this.#phase = 'ending'
+      this.#ending = ending
+      this.#isParked = true
+    } else this.end(ending)
     this.#endAllHandles(error)
+  }
+
+  unpark(): void {
+    if (!this.#isParked || this.#ending === undefined) return
+    this.#isParked = false
+    if (this.#sends === 0) this.#enter('over')
+    else void this.#windUp(this.#ending)
   }
 
   send(records: Sendable, options: SendOptions = {}): Promise<readonly RecordPosition[]> {
@@ -332,6 +359,7 @@ export class ServedEntity<State> implements HandleTools {
     await this.#until(() => this.#handles === undefined)
     if (this.#started !== undefined) await this.#finish(this.#started.state, handoff?.finishes)
     this.#ownership?.end(why)
+    this.#keeper.endings.countUnwritten(1)
     // All handles have ended. Await their sends, so that these commit before the row that ends the term.
     await this.#until(() => this.#sends === 0)
     await handoff?.rows.arrive()
@@ -340,6 +368,7 @@ export class ServedEntity<State> implements HandleTools {
     } catch (error) {
       if (!this.isLost) this.#warn(error, 'The end of a term could not be written, so the entity stays here')
     }
+    this.#keeper.endings.countUnwritten(-1)
     this.#enter('over')
   }
 
@@ -390,7 +419,9 @@ export class ServedEntity<State> implements HandleTools {
   }
 
   #endAllHandles(reason: Error | string): void {
-    for (const handle of [this.#ownership, this.#finishing, ...(this.#handles?.keys() ?? [])]) handle?.end(reason)
+    this.#ownership?.end(reason)
+    this.#finishing?.end(reason)
+    if (this.#handles !== undefined) for (const handle of [...this.#handles.keys()]) handle.end(reason)
   }
 
   async #writeLastRow(): Promise<'handed-off' | 'vacated'> {
@@ -429,7 +460,7 @@ export class ServedEntity<State> implements HandleTools {
   }
 
   #rejectWaiters(error: unknown): void {
-    for (const waiter of this.#waiters ?? []) waiter.settle({ error })
+    if (this.#waiters !== undefined) for (const waiter of this.#waiters) waiter.settle({ error })
   }
 
   #dismiss(waiter: Waiter): void {

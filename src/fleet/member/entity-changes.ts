@@ -37,6 +37,9 @@ interface Written {
   readonly records: readonly ProducedRecord[]
 }
 
+/** The rows of a transaction are built, and later read back, without a pause. */
+const maxRows = 2_500
+
 export class EntityChanges {
   readonly #options: EntityChangesOptions
   /** The pending change of each entity, kept until its promise settles. */
@@ -117,7 +120,7 @@ export class EntityChanges {
         records.push(rows.request({ kind: 'move', entity }, undefined))
       }
       for (const record of records) bytes += recordBytes(record)
-      if (bytes > maxBatchBytes) break
+      if (bytes > maxBatchBytes || written.length >= maxRows) break
       written.push({ entity, change, owner: row?.owner, records })
     }
     return written

@@ -5,12 +5,13 @@ import type { Services } from '../../client/internals.js'
 
 const defaultMs = 15_000
 const longestGraceMs = 5_000
-/** The last part of the timeout, kept for deleting the member's row. That frees its remaining entities at once. */
+/** The last part of the timeout, kept for the last notes and for deleting the member's row. */
 const longestRemovalMs = 1_000
 
 export class LeaveDeadline {
   readonly #services: Pick<Services, 'runtime' | 'diagnostics'>
   readonly #work = new AbortController()
+  readonly #finish = new AbortController()
   readonly #membership = new AbortController()
   readonly #timers: Timer[] = []
   #graceMs = longestGraceMs
@@ -26,6 +27,11 @@ export class LeaveDeadline {
   /** Aborts when `leave` should stop waiting for entities and shards. */
   get forWork(): AbortSignal {
     return this.#work.signal
+  }
+
+  /** Aborts when `leave` should also stop waiting for the calls of `finish` that have begun. */
+  get forFinish(): AbortSignal {
+    return this.#finish.signal
   }
 
   get forMembership(): AbortSignal {
@@ -44,8 +50,10 @@ export class LeaveDeadline {
       this.limitTo(defaultMs)
     } else if (timeoutMs !== Number.POSITIVE_INFINITY) {
       this.#graceMs = Math.min(this.#graceMs, timeoutMs / 3)
+      const removalMs = Math.min(longestRemovalMs, timeoutMs / 3)
       this.#timers.push(
-        runtime.setTimer(timeoutMs - Math.min(longestRemovalMs, timeoutMs / 3), () => this.#work.abort()),
+        runtime.setTimer(timeoutMs - removalMs, () => this.#work.abort()),
+        runtime.setTimer(timeoutMs - removalMs / 2, () => this.#finish.abort()),
         runtime.setTimer(timeoutMs, () => this.#membership.abort()),
       )
     }

@@ -26,7 +26,7 @@ export interface ReconcilerOptions {
   readonly entities: {
     terms(): Iterable<TermControl>
     successors(): (entity: EntityName) => MemberId | undefined
-    handOff(moves: readonly Move[], options: HandoffOptions): Promise<void>
+    handOff(moves: Iterable<Move>, options: HandoffOptions): Promise<void>
   }
   terms(): readonly TermControl[]
 }
@@ -40,8 +40,8 @@ const forceAfterMs = 5_000
 export class Reconciler {
   readonly #options: ReconcilerOptions
   readonly #unlisten: readonly (() => void)[]
-  /** Entities that wait in the queue of `handOff` for a drain. Later rounds skip them, so none is queued twice. */
-  readonly #queued = new WeakSet<TermControl>()
+  /** How many entities wait in the queue of `handOff` for a drain. No round adds to it, so none is queued twice. */
+  #queued = 0
   readonly #begunMoves = new WeakMap<TermControl, RequestRow>()
   readonly #forced: IdleList<TermControl>
   #nextRound: Timer | undefined
@@ -118,18 +118,22 @@ export class Reconciler {
   }
 
   #drain(): void {
+    if (this.#queued > 0) return
+    void this.#options.entities.handOff(this.#drainMoves(), { reason: 'drain', graceMs: drainGraceMs })
+  }
+
+  *#drainMoves(): Generator<Move> {
     const { entities } = this.#options
     const successorOf = entities.successors()
-    const terms = [...entities.terms()].filter((term) => !term.isEnding && !this.#queued.has(term))
-    const moves = terms.map((term): Move => {
-      this.#queued.add(term)
-      const isWanted = (): boolean => {
-        this.#queued.delete(term)
-        return this.#mayDrain()
-      }
-      return { entity: term.name, to: () => successorOf(term.name), isWanted }
-    })
-    if (moves.length > 0) void entities.handOff(moves, { reason: 'drain', graceMs: drainGraceMs })
+    const isWanted = (): boolean => {
+      this.#queued -= 1
+      return this.#mayDrain()
+    }
+    for (const { name, isEnding } of entities.terms()) {
+      if (isEnding) continue
+      this.#queued += 1
+      yield { entity: name, to: () => successorOf(name), isWanted }
+    }
   }
 
   /** Starts the requested moves of this member's entities. Returns whether there is any such request. */

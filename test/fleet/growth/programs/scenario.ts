@@ -1,0 +1,193 @@
+/** Runs one scenario with a given number of entities, on virtual time, and prints its `Figures` as JSON. */
+import { existsSync, readFileSync } from 'node:fs'
+import { Fleet, type FleetOptions } from '../../../../src/fleet/index.js'
+import { decodeEntityRow } from '../../../../src/format/fleet/entity.js'
+import { decodeFleetKey } from '../../../../src/format/fleet/key.js'
+import { CoordinationClient } from '../../../../src/index.js'
+import { ManualClock } from '../../../../src/testing/clock.js'
+import { MemoryCluster } from '../../../../src/testing/memory/cluster.js'
+
+export interface Figures {
+  readonly cpuMs: number
+  /** The most CPU time that one turn of the event loop took. */
+  readonly stallMs: number
+  /** The most calls of `start`, `finish` and the clock in one turn. Unlike times, it is the same on every machine. */
+  readonly callsInTurn: number
+  readonly virtualMs: number
+  readonly started: number
+  readonly finished: number
+  /** Rows of the log that hold a note. */
+  readonly notes: number
+  /** Members that are left in the log, and the entities that they own. */
+  readonly members: readonly string[]
+  readonly owned: number
+  readonly warnings: readonly string[]
+}
+
+const [scenario = '', size = ''] = process.argv.slice(2)
+const count = Number(size)
+const hour = 3_600_000
+const counted = { calls: 0, started: 0, finished: 0 }
+const warnings: string[] = []
+
+class CountingClock extends ManualClock {
+  override monotonicNow(): number {
+    counted.calls += 1
+    return super.monotonicNow()
+  }
+}
+
+const clock = new CountingClock()
+const cluster = new MemoryCluster({ runtime: clock, timings: { markerMs: 3, replicationMs: 1 } })
+
+// The collector's threads work beside the event loop, so the time of this thread is taken where the system tells it.
+const threadTimes = '/proc/thread-self/schedstat'
+const hasThreadTimes = existsSync(threadTimes)
+function cpuMs(): number {
+  if (hasThreadTimes) return Number.parseInt(readFileSync(threadTimes, 'latin1'), 10) / 1e6
+  const { user, system } = process.cpuUsage()
+  return (user + system) / 1_000
+}
+
+async function join(memberId: string, options: Partial<FleetOptions<undefined>> = {}) {
+  const link = cluster.link()
+  const ignore = (): void => undefined
+  const logger = { debug: ignore, info: ignore, error: ignore, warn: (_: object, text: string) => warnings.push(text) }
+  const client = new CoordinationClient({ kafka: link, runtime: clock, memberId, logger })
+  const start = (): undefined => {
+    counted.calls += 1
+    counted.started += 1
+  }
+  const fleet = new Fleet({ client, name: 'many', placement: 'here', idleMs: hour, start, finish, ...options })
+  await clock.settle(fleet.join())
+  return { fleet, client, link }
+}
+
+function finish(): string {
+  counted.calls += 1
+  counted.finished += 1
+  return 'saved'
+}
+
+/** Opens every entity, and closes its handle at once or when it is to move. */
+async function openAll(fleet: Fleet, isKeptOpen = false): Promise<void> {
+  for (let first = 0; first < count; first += 1_000) {
+    const names = Array.from({ length: Math.min(1_000, count - first) }, (_, index) => `entity-${first + index}`)
+    for (const handle of await clock.settle(Promise.all(names.map((name) => fleet.open(name))))) {
+      if (isKeptOpen) handle.signal.addEventListener('abort', () => void handle.close())
+      else void handle.close()
+    }
+  }
+}
+
+async function loaded(options: Partial<FleetOptions<undefined>> = {}, isKeptOpen = false) {
+  const member = await join('one', options)
+  await openAll(member.fleet, isKeptOpen)
+  return member
+}
+
+/** Each prepares its fleet, and returns what is measured. */
+const scenarios = {
+  leave: async () => {
+    const { fleet } = await loaded()
+    return () => clock.settle(fleet.leave())
+  },
+  'leave with too little time': async () => {
+    // The calls of `finish` block the event loop for 30 s in all, which is longer than the lease.
+    const { fleet } = await loaded({
+      finish: () => {
+        clock.leap(30_000 / count)
+        return finish()
+      },
+    })
+    return () => clock.settle(fleet.leave({ timeoutMs: 3_000 }))
+  },
+  'leave with open handles': async () => {
+    const { fleet } = await loaded({}, true)
+    await join('two')
+    return async () => {
+      await clock.settle(fleet.leave())
+      await clock.advance(1_000)
+    }
+  },
+  close: async () => {
+    const { client } = await loaded()
+    return () => clock.settle(client.close())
+  },
+  drain: async () => {
+    await loaded()
+    const { fleet } = await join('two')
+    return async () => {
+      await clock.settle(fleet.drain('one'))
+      await clock.advanceUntil(() => counted.started === count, hour)
+    }
+  },
+  'idle expiry': async () => {
+    await loaded({ idleMs: 20_000 })
+    await clock.advance(15_000)
+    // After a pause of the process, all are due at once.
+    return async () => {
+      clock.leap(5_000)
+      await clock.advance(20_000)
+    }
+  },
+  'lost lease': async () => {
+    const { link } = await loaded()
+    return async () => {
+      link.cut()
+      await clock.advance(30_000)
+      link.heal()
+      await clock.advance(30_000)
+    }
+  },
+  'take-over': async () => {
+    const { link } = await loaded()
+    const { fleet } = await join('two')
+    return async () => {
+      link.cut()
+      await clock.advance(30_000)
+      await openAll(fleet)
+    }
+  },
+} satisfies Record<string, () => Promise<() => Promise<unknown>>>
+
+export type Scenario = keyof typeof scenarios
+
+async function measure(run: () => Promise<unknown>) {
+  const began = { cpuMs: cpuMs(), virtualMs: clock.monotonicNow() }
+  const most = { stallMs: 0, callsInTurn: 0 }
+  let last = began.cpuMs
+  const turn = (): void => {
+    const now = cpuMs()
+    most.stallMs = Math.max(most.stallMs, now - last)
+    most.callsInTurn = Math.max(most.callsInTurn, counted.calls)
+    last = now
+    counted.calls = 0
+    next = setImmediate(turn)
+  }
+  let next = setImmediate(turn)
+  Object.assign(counted, { calls: 0, started: 0 })
+  await run()
+  clearImmediate(next)
+  turn()
+  clearImmediate(next)
+  return { ...most, cpuMs: last - began.cpuMs, virtualMs: clock.monotonicNow() - began.virtualMs }
+}
+
+const times = await measure(await scenarios[scenario as Scenario]())
+const { started, finished } = counted
+const observer = new Fleet({ client: new CoordinationClient({ kafka: cluster, runtime: clock }), name: 'many' })
+const members = await clock.settle(observer.members())
+const notes = cluster
+  .committed('__coordination_fleet')
+  .filter(({ key, value }) => key && value && decodeFleetKey(key).kind === 'entity' && decodeEntityRow(value).note)
+const figures: Figures = {
+  ...times,
+  started,
+  finished,
+  notes: notes.length,
+  members: members.map(({ memberId }) => memberId),
+  owned: members.reduce((sum, { owned }) => sum + owned, 0),
+  warnings,
+}
+process.stdout.write(`${JSON.stringify(figures)}\n`)
