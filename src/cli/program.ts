@@ -18,6 +18,7 @@ import type { DescribeFlags } from './subcommands/describe.js'
 import type { DevBrokerFlags } from './subcommands/dev-broker.js'
 import type { DoctorFlags } from './subcommands/doctor.js'
 import type { FleetShowFlags } from './subcommands/fleet.js'
+import type { LeftoversFlags, PruneFlags } from './subcommands/fleet-leftovers.js'
 import type { DrainFlags, MoveFlags } from './subcommands/fleet-requests.js'
 import type { InitFlags } from './subcommands/init.js'
 import type { ReadFlags } from './subcommands/read.js'
@@ -40,6 +41,8 @@ export interface Subcommands {
   drainMember(fleet: string, member: string, flags: DrainFlags): Promise<number>
   moveEntity(fleet: string, entity: string, to: string | undefined, flags: MoveFlags): Promise<number>
   setWeight(fleet: string, member: string, weight: string, flags: FleetShowFlags): Promise<number>
+  showLeftovers(fleet: string, flags: LeftoversFlags): Promise<number>
+  pruneFleet(fleet: string, flags: PruneFlags): Promise<number>
   init(flags: InitFlags): Promise<number>
   doctor(flags: DoctorFlags): Promise<number>
   openConsole(flags: ConsoleFlags): Promise<ExitStatus>
@@ -325,6 +328,29 @@ export function programOf(
     flags: fleetFlags,
     example: 'mandate fleet plan tenants',
     act: ([name = ''], flags) => subcommands.planFleet(name, flags),
+  })
+  const contains = text('<text>', 'only names that contain this text')
+  add<LeftoversFlags>(fleet, 'leftovers', {
+    summary: 'list what dead members and vacant entities have left',
+    description: 'Lists dead members, their registrations, vacant entities, notes and bars. It changes nothing.',
+    operands: { '<fleet>': 'the name of the fleet' },
+    flags: { contains, ...fleetFlags },
+    example: 'mandate fleet leftovers tenants',
+    act: ([name = ''], flags) => subcommands.showLeftovers(name, flags),
+  })
+  add<PruneFlags>(fleet, 'prune', {
+    summary: 'remove the leftovers',
+    description: 'Removes what `fleet leftovers` lists. Notes and bars stay unless you name them.',
+    operands: { '<fleet>': 'the name of the fleet' },
+    flags: {
+      contains,
+      notes: given('also remove the notes of vacant entities'),
+      bars: given('also let decommissioned ids join again'),
+      ...fleetFlags,
+      timeoutMs: timeoutMs(120_000),
+    },
+    example: 'mandate fleet prune tenants --notes --contains trial-',
+    act: ([name = ''], flags) => subcommands.pruneFleet(name, flags),
   })
 
   add<InitFlags>(program, 'init', {

@@ -12,12 +12,14 @@ import { type PlannedMove, plannedMoves } from './balance/dry-run.js'
 import type { OpenOptions } from './entities/entities.js'
 import type { OwnedEntity } from './entities/handle.js'
 import { type LogSource, logSourceOf } from './log/log-source.js'
+import type { Leftover } from './member/leftover-rows.js'
 import { describeEntity, describeMembers, parseObservedName } from './observe/describe.js'
 import { ownersOverTime, type PastOwner } from './observe/history.js'
 import { type EntityFilter, type EntityPage, listEntities } from './observe/list.js'
 import type { EntityStatus, MemberStatus } from './observe/status.js'
 import { EntityWatch } from './observe/watch.js'
 import { Operator } from './operate/operator.js'
+import { listLeftovers, type PruneOptions, prune } from './operate/prune.js'
 import {
   askOptionsIn,
   checkOptions,
@@ -256,6 +258,27 @@ export class Fleet<State = undefined> implements AsyncDisposable {
   async setWeight(member: string, weight: number, options: AskOptions = {}): Promise<void> {
     checkWeight(weight)
     await this.#operator.setWeight(parseMemberId(member), weight, askOptionsIn('setWeight', options))
+  }
+
+  /** Lists what dead members and vacant entities have left in Kafka, for `prune` to remove. @throws as `describe` */
+  async leftovers(options: AskOptions & Pick<PruneOptions, 'contains'> = {}): Promise<readonly Leftover[]> {
+    const ask = askOptionsIn('leftovers', options, { contains: 'string' })
+    return await this.#client.ask(ask, 'leftovers()', (deadline) =>
+      listLeftovers(this.#client, this.#source, options, deadline),
+    )
+  }
+
+  /**
+   * Removes what `leftovers` lists, and resolves with what was removed. Notes and bars stay unless you name them. It
+   * needs the permissions of a member, but no membership. It waits up to a lease to see that a member is dead.
+   * `timeoutMs` is 120000 by default. @throws as `describe`; what was removed until then stays removed
+   */
+  async prune(options: AskOptions & PruneOptions = {}): Promise<readonly Leftover[]> {
+    const types = { contains: 'string', notes: 'boolean', bars: 'boolean' } as const
+    const { signal, timeoutMs = 120_000 } = askOptionsIn('prune', options, types)
+    return await this.#client.ask({ signal, timeoutMs }, 'prune()', (deadline) =>
+      prune(this.#client, this.#source, options, deadline),
+    )
   }
 
   /** Calls `leave`. */

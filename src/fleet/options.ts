@@ -35,6 +35,11 @@ export interface FleetOptions<State> {
     | undefined
   /** An entity stays here for this time, in ms, after its last handle was closed. Default 30000. */
   readonly idleMs?: number | undefined
+  /**
+   * After this time, in ms, the fleet forgets that an entity without an owner and without a note did not end cleanly.
+   * Its next `start` gets no `last`. Use one value in all processes. Default 7 days; `Infinity` keeps everything.
+   */
+  readonly forgetAfterMs?: number | undefined
   /** This member's share of the entities, relative to other members. Weight 2 takes twice as many as 1. Default 1. */
   readonly weight?: number | undefined
   /** Where this member runs, such as a zone. Shown to operators. */
@@ -57,6 +62,7 @@ const names: ReadonlySet<string> = new Set([
   'start',
   'finish',
   'idleMs',
+  'forgetAfterMs',
   'weight',
   'location',
   'version',
@@ -68,6 +74,7 @@ export interface FleetSettings<State> {
   readonly fleet: FleetName
   readonly hooks: EntityHooks<State>
   readonly idleMs: number
+  readonly forgetAfterMs: number | undefined
   readonly placement: Placement
   readonly load: () => number
   readonly facts: MemberFacts
@@ -85,6 +92,10 @@ export function fleetSettingsOf<State>(options: FleetOptions<State>): FleetSetti
     if (value !== undefined && typeof value !== 'function') throw badValueError(option, value, 'a function')
   }
   if (!(typeof idleMs === 'number' && idleMs >= 0)) throw badValueError('idleMs', idleMs, 'milliseconds from 0')
+  const { forgetAfterMs } = options
+  if (forgetAfterMs !== undefined && !(typeof forgetAfterMs === 'number' && forgetAfterMs >= 0)) {
+    throw badValueError('forgetAfterMs', forgetAfterMs, 'milliseconds from 0')
+  }
   checkWeight(weight)
   for (const [option, value] of Object.entries({ location, version })) {
     if (value !== undefined && (typeof value !== 'string' || value === '' || Buffer.byteLength(value) > 512)) {
@@ -99,6 +110,7 @@ export function fleetSettingsOf<State>(options: FleetOptions<State>): FleetSetti
     fleet,
     hooks: { start: start ?? (() => undefined as State), finish: finish ?? (() => undefined) },
     idleMs,
+    forgetAfterMs,
     placement: placement ?? 'load',
     load: options.load ?? (() => 0),
     facts: { ...flags, address, location, weight, programVersion: version },

@@ -227,7 +227,7 @@ export class Participation<State> {
     await this.#lastMember?.leave(signal)
     await checkPermissions(services, fleet, { expiresAt: runtime.monotonicNow() + settings.requestTimeoutMs, signal })
     const log = await this.#source.create(signal)
-    const member = new Member(this.#client, log, fleet, { ...facts, isJoined })
+    const member = new Member(this.#client, log, fleet, { ...facts, isJoined }, this.#settings.forgetAfterMs)
     this.#lastMember = member
     const entities = new Entities<State>({
       membership: member,
@@ -264,7 +264,9 @@ export class Participation<State> {
     // Queue the write that tells the others that this member is leaving. There is no need to await it: the writes that
     // hand off entities enter the same queue, so they cannot overtake it.
     membership.reconciler.leave()
-    await Promise.all([...membership.workloads].map((workload) => workload.endAll(deadline.forWork, deadline.graceMs, deadline)))
+    await Promise.all(
+      [...membership.workloads].map((workload) => workload.endAll(deadline.forWork, deadline.graceMs, deadline)),
+    )
     await vacate(membership, deadline.forMembership)
   }
 }

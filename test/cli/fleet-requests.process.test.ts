@@ -32,6 +32,16 @@ test('drain warns of an id that is no member and of the last member, and show te
   expect((await fleet('show')).stdout).toContain('one is being drained for good')
 })
 
+test('leftovers lists a bar, and prune removes it only with --bars', async () => {
+  const { join, fleet } = await stage()
+  await join('one')
+  await fleet('drain', 'old', '--for-good')
+  expect((await fleet('leftovers')).stdout).toMatch(/^bar +old$/m)
+  expect((await fleet('prune')).stdout).toContain('Nothing was removed')
+  expect(await fleet('prune', '--bars')).toMatchObject({ code: 0, stdout: expect.stringMatching(/^bar +1$/m) })
+  expect((await fleet('leftovers')).stdout).toContain('no leftovers')
+})
+
 test('plan warns of a fleet without members', async () => {
   const { fleet } = await stage()
   expect((await fleet('plan')).stderr).toContain('has no member')

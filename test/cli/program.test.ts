@@ -25,6 +25,8 @@ async function typed(words: readonly string[]): Promise<{ readonly code: unknown
     showFleet: subcommand('showFleet'),
     watchFleet: subcommand('watchFleet'),
     planFleet: subcommand('planFleet'),
+    showLeftovers: subcommand('showLeftovers'),
+    pruneFleet: subcommand('pruneFleet'),
     drainMember: subcommand('drainMember'),
     moveEntity: subcommand('moveEntity'),
     setWeight: subcommand('setWeight'),

@@ -126,7 +126,13 @@ export class Entities<State> {
   /** Hands off the entities in use and releases the others. Resolves when done, or when the signal aborts. */
   async endAll(signal: AbortSignal, graceMs: number, last?: LastDeadlines): Promise<void> {
     const next = this.successors()
-    await this.#terms.leave((entity, wasInUse) => (wasInUse ? next(entity) : undefined), signal, graceMs, undefined, last)
+    await this.#terms.leave(
+      (entity, wasInUse) => (wasInUse ? next(entity) : undefined),
+      signal,
+      graceMs,
+      undefined,
+      last,
+    )
   }
 
   close(): void {

@@ -4,33 +4,22 @@
  * another, in an order that all compute alike, until one has succeeded.
  */
 
-import { isCoordinationError } from '../../base/errors.js'
 import { maxOf } from '../../base/extremes.js'
 import type { Timer } from '../../base/runtime.js'
-import {
-  type CoordinationLog,
-  mintUntilAnswered,
-  type Services,
-  type Term,
-  untilVacant,
-  vacate,
-} from '../../client/internals.js'
-import type { Deadline } from '../../cluster/deadline.js'
-import { describeTransactions } from '../../cluster/describe-transactions.js'
-import { abortHanging } from '../../cluster/hanging.js'
+import type { CoordinationLog, Services, Term } from '../../client/internals.js'
 import { expiryOf } from '../../election/lease-entry.js'
 import { needsLookup } from '../../election/role-state.js'
 import { memberRole } from '../../format/fleet/names.js'
-import { type MemberId, parseRole } from '../../format/names.js'
+import type { MemberId } from '../../format/names.js'
 import type { FleetLog } from '../log/fleet-log.js'
 import { sessionOf } from '../log/fleet-view.js'
+import { confirmNewTokens } from './dead-roles.js'
 import { evictionOrder, lastOutage } from './eviction-order.js'
-import { lastRowsOf, type RowWriter } from './rows.js'
+import { takeDown } from './take-down.js'
 
 export interface EvictionsOptions {
   readonly services: Services
   readonly log: FleetLog
-  readonly rows: RowWriter
   readonly member: MemberId
   /** Returns this member's leadership of its own role, if any. Only a member that renews its lease may evict others. */
   readonly roleTerm: () => Pick<Term, 'health' | 'renew'> | undefined
@@ -116,7 +105,7 @@ export class Evictions {
       .filter((role) => coordination.liveSince(role) === undefined)
     if (unread.length > 0) await coordination.readAllToEnd(unread, deadline)
 
-    await this.#confirmNewTokens(coordination, peers, deadline)
+    await confirmNewTokens({ services, log, coordination }, peers, deadline)
 
     const now = runtime.monotonicNow()
     let next = now + longestPauseMs
@@ -170,26 +159,6 @@ export class Evictions {
     if (at !== undefined) this.#trustedFrom = Math.max(this.#trustedFrom, at + renewIntervalMs)
   }
 
-  // A lease record counts only if it was written with the producer id of the peer's transactional id. The log does not
-  // show whose an id is, so this asks the broker (DescribeTransactions) about each id that has not been seen before.
-  async #confirmNewTokens(
-    coordination: CoordinationLog,
-    peers: readonly MemberId[],
-    deadline: Deadline,
-  ): Promise<void> {
-    const { services, log } = this.#options
-    const wanted = peers
-      .map((peer) => memberRole(log.view.fleet, peer))
-      .filter((role) => {
-        const state = coordination.stateOf(role)
-        return state !== undefined && needsLookup(state)
-      })
-    if (wanted.length === 0) return
-    for (const [role, lookup] of await describeTransactions(services, wanted, deadline)) {
-      if (!isCoordinationError(lookup)) coordination.applyLookup(parseRole(role), lookup)
-    }
-  }
-
   // Records the peer as absent if its lease has expired or it has none, and clears that record otherwise. Returns the
   // monotonic time from which the peer counts as expired, or undefined if the state of its lease is not known yet.
   #noteAbsence(coordination: CoordinationLog, peer: MemberId, now: number): number | undefined {
@@ -221,8 +190,7 @@ export class Evictions {
   }
 
   async #takeDown(coordination: CoordinationLog, peer: MemberId, session: bigint): Promise<void> {
-    const { services, log, rows } = this.#options
-    const role = memberRole(log.view.fleet, peer)
+    const { services, log } = this.#options
     const { runtime, settings } = services
     const patience = {
       expiresAt: runtime.monotonicNow() + 2 * settings.requestTimeoutMs,
@@ -232,26 +200,7 @@ export class Evictions {
       this.#noteAbsence(coordination, peer, runtime.monotonicNow())
       return sessionOf(log.view, peer) === session && this.isExpired(peer) && this.#mayJudge()
     }
-    // Read the newest records first. If the peer has renewed or rejoined, fencing it would hit a live member.
-    await Promise.all([coordination.readToEnd(role, patience), log.readToEnd(patience)])
-    if (!isDead()) return
-    const pair = await mintUntilAnswered(services, role, patience)
-    // Another process bumped the peer's epoch meanwhile: either another evicting member, or the peer, which is alive.
-    if (pair === undefined) return
-    const deadline = untilVacant(services)
-    coordination.nameProducer(role, pair.producerId)
-    await Promise.all([coordination.readToEnd(role, deadline), log.readToEnd(deadline)])
-    // Fencing has ended the peer's transaction. If the log still shows uncommitted rows of the peer, Kafka has lost
-    // their commit or abort marker. The eviction commits under the peer's producer id, which would commit those rows
-    // too. So abort them now, and evict the peer at the next check.
-    if ([...log.openRows()].some(({ producerId }) => producerId === pair.producerId)) {
-      await abortHanging(services.transactions, role, pair, [log], deadline)
-      return
-    }
-    // The peer may have renewed or rejoined while it was being fenced. So delete its rows only if it is still dead.
-    const tombstone = { topic: log.topic, partition: log.partition, records: lastRowsOf(rows, log.view, peer) }
-    const more = isDead() ? [tombstone] : []
-    await vacate(services, coordination, role, pair, { incarnation: undefined, member: peer }, deadline, more)
+    await takeDown({ services, log, coordination }, peer, isDead, patience)
   }
 
   #warn(fields: object, message: string): void {

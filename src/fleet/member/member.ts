@@ -25,6 +25,7 @@ import type { Observed } from '../../telemetry/tracing.js'
 import type { FleetLog } from '../log/fleet-log.js'
 import { type EntityOwner, sessionOf } from '../log/fleet-view.js'
 import { isBarred } from '../log/requests.js'
+import { Ageing, defaultForgetAfterMs } from './ageing.js'
 import { EntityChanges } from './entity-changes.js'
 import { EntityRecords } from './entity-records.js'
 import { Evictions } from './evictions.js'
@@ -57,6 +58,7 @@ export class Member implements Membership {
   readonly #claims: Claims<EntityName, EntityOwner>
   readonly #changes: EntityChanges
   readonly #evictions: Evictions
+  readonly #ageing: Ageing
   readonly #hanging: HangingTransactions
   readonly #listeners = new Set<MembershipListener>()
   readonly #unlisten: () => void
@@ -70,7 +72,13 @@ export class Member implements Membership {
   #isOver = false
   #lostAt = 0
 
-  constructor(client: ClientInternals, log: FleetLog, fleet: FleetName, facts: MemberFacts) {
+  constructor(
+    client: ClientInternals,
+    log: FleetLog,
+    fleet: FleetName,
+    facts: MemberFacts,
+    forgetAfterMs: number = defaultForgetAfterMs,
+  ) {
     const { runtime, settings } = client.services
     this.fleet = fleet
     this.member = settings.memberId
@@ -129,9 +137,14 @@ export class Member implements Membership {
     this.#evictions = new Evictions({
       services: client.services,
       log,
-      rows: this.#rows,
       member: this.member,
       roleTerm: () => this.#terms.current,
+    })
+    this.#ageing = new Ageing({
+      services: client.services,
+      membership: this,
+      forgetAfterMs,
+      commit: (rows) => this.#inSession((roleTerm) => this.#commit(roleTerm, rows)),
     })
     this.#unlisten = log.listen({
       hidden: (keys) => void this.#repair(keys),
@@ -356,6 +369,7 @@ export class Member implements Membership {
     this.#isOver = true
     this.#unlisten()
     this.#hanging.stop()
+    this.#ageing.stop()
     void this.#evictions.stop()
     if (isCoordinationError(reason)) this.#lastEnd = reason
     this.#lose(this.#overError())

@@ -16,7 +16,7 @@ export interface RowCommit {
   /** Builds the rows. Called when the transaction has begun. */
   records(): readonly ProducedRecord[]
   /** Called after the rows were read back from the log, before the commit. If it throws, the transaction is aborted. */
-  check?(): void
+  check?(producerId: bigint): void
 }
 
 /** Commits rows, and waits until this process has read the commit from the log. Returns the last row's offset. */
@@ -55,7 +55,7 @@ export async function transactRows(
       await log.readTo(offset, { ...deadline, expiresAt })
       isBehindHanging = hasHangingRows(log.openRows(), producerId, offsets[0] ?? -1n)
       if (isBehindHanging) throw new Withdrawn()
-      rows.check?.()
+      rows.check?.(producerId)
       return { producerId, offset }
     })
   } catch (error) {

@@ -1,0 +1,106 @@
+/**
+ * Removes leftovers that have neither a note nor a bar, once they are old. Only the live member with the lowest id does
+ * it, because finding registrations takes a read of every partition of the coordination topic.
+ */
+import { type Timer, wallNow } from '../../base/runtime.js'
+import type { Services } from '../../client/internals.js'
+import type { MemberId } from '../../format/names.js'
+import { sessionOf } from '../log/fleet-view.js'
+import { removeIfDead, unjoinedIds } from './dead-roles.js'
+import { type LeftoverRows, leftoverRows, rewriteRows } from './leftover-rows.js'
+import type { Membership } from './membership.js'
+import type { RowCommit } from './row-commit.js'
+
+export interface AgeingOptions {
+  readonly services: Services
+  readonly membership: Pick<Membership, 'fleet' | 'log' | 'member' | 'session' | 'isExpired'>
+  readonly forgetAfterMs: number
+  readonly commit: (rows: RowCommit) => Promise<unknown>
+}
+
+/** Kafka's default retention: records from which an unclean end could be recovered are gone by then too. */
+export const defaultForgetAfterMs: number = 7 * 24 * 3_600_000
+const longestIntervalMs = 600_000
+
+export class Ageing {
+  readonly #options: AgeingOptions
+  readonly #stopping = new AbortController()
+  #timer: Timer | undefined
+  /** The ids without a member's row that the last round found, and when, in monotonic ms. */
+  #unjoined = new Map<MemberId, number>()
+
+  constructor(options: AgeingOptions) {
+    this.#options = options
+    if (options.forgetAfterMs !== Number.POSITIVE_INFINITY) this.#roundLater()
+  }
+
+  stop(): void {
+    this.#stopping.abort()
+    this.#timer?.cancel()
+  }
+
+  #roundLater(): void {
+    const { services, forgetAfterMs } = this.#options
+    const intervalMs = Math.max(services.settings.policy.leaseMs, Math.min(forgetAfterMs / 4, longestIntervalMs))
+    if (!this.#stopping.signal.aborted) this.#timer = services.runtime.setTimer(intervalMs, () => void this.#round())
+  }
+
+  async #round(): Promise<void> {
+    const { services, membership } = this.#options
+    try {
+      if (this.#isFirst()) {
+        await this.#ageRows()
+        await this.#ageRegistrations()
+      }
+    } catch (error) {
+      const message = 'Old leftovers of the fleet could not be removed; trying again later'
+      if (!this.#stopping.signal.aborted) services.diagnostics.warn({ fleet: membership.fleet, err: error }, message)
+    }
+    this.#roundLater()
+  }
+
+  #isFirst(): boolean {
+    const { membership } = this.#options
+    const { log, member, session } = membership
+    const isBefore = (other: MemberId): boolean =>
+      other < member && sessionOf(log.view, other) !== undefined && !membership.isExpired(other)
+    return session !== undefined && ![...log.view.members.newest.keys()].some(isBefore)
+  }
+
+  async #ageRows(): Promise<void> {
+    const { services, membership, forgetAfterMs, commit } = this.#options
+    const { runtime } = services
+    const leftovers = await leftoverRows(membership.log, runtime)
+    const now = wallNow(runtime)
+    const due: LeftoverRows[] = []
+    for (const leftover of leftovers) {
+      const { kind, row } = leftover
+      // The row of a dead owner says when that member got the entity, not when it died. So it is first replaced by a
+      // vacant row with the present time, which gives `start` the same `last`.
+      if (row?.owner !== undefined) {
+        due.push({ ...leftover, replacement: { since: now, lastMember: row.owner.member, isClean: false } })
+      } else if (kind === 'request' || (kind === 'entity' && Number(now - (row?.since ?? now)) >= forgetAfterMs)) {
+        due.push(leftover)
+      }
+    }
+    await rewriteRows(membership.log, runtime, due, commit)
+  }
+
+  async #ageRegistrations(): Promise<void> {
+    const { services, membership } = this.#options
+    const { runtime, settings } = services
+    const deadline = () => ({
+      expiresAt: runtime.monotonicNow() + 2 * settings.requestTimeoutMs,
+      signal: this.#stopping.signal,
+    })
+    const logs = { services, log: membership.log, coordination: await services.log(deadline()) }
+    const earlier = this.#unjoined
+    const ids = await unjoinedIds(logs, deadline())
+    this.#unjoined = new Map(ids.map((id) => [id, earlier.get(id) ?? runtime.monotonicNow()]))
+    for (const id of ids) {
+      const seenAt = earlier.get(id)
+      if (seenAt === undefined || sessionOf(logs.log.view, id) !== undefined) continue
+      await removeIfDead(logs, id, seenAt, deadline())
+    }
+  }
+}

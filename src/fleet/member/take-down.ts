@@ -1,0 +1,46 @@
+/** Fences a dead member, and then deletes its lease, its registration and its rows in one transaction. */
+import { type CoordinationLog, mintUntilAnswered, type Services, untilVacant, vacate } from '../../client/internals.js'
+import type { Deadline } from '../../cluster/deadline.js'
+import { abortHanging } from '../../cluster/hanging.js'
+import { memberRole } from '../../format/fleet/names.js'
+import type { MemberId } from '../../format/names.js'
+import type { FleetLog } from '../log/fleet-log.js'
+import { lastRowsOf, rowWriter } from './rows.js'
+
+export interface FleetLogs {
+  readonly services: Services
+  readonly log: FleetLog
+  readonly coordination: CoordinationLog
+}
+
+/** `isDead` is asked before and after the fencing. Resolves with whether the member was removed. */
+export async function takeDown(
+  { services, log, coordination }: FleetLogs,
+  peer: MemberId,
+  isDead: () => boolean,
+  patience: Deadline,
+): Promise<boolean> {
+  const role = memberRole(log.view.fleet, peer)
+  const rows = rowWriter(log.view.fleet, services.runtime)
+  // Read the newest records first. If the peer has renewed or rejoined, fencing it would hit a live member.
+  await Promise.all([coordination.readToEnd(role, patience), log.readToEnd(patience)])
+  if (!isDead()) return false
+  const pair = await mintUntilAnswered(services, role, patience)
+  // Another process bumped the peer's epoch meanwhile: either another evicting member, or the peer, which is alive.
+  if (pair === undefined) return false
+  const deadline = untilVacant(services)
+  coordination.nameProducer(role, pair.producerId)
+  await Promise.all([coordination.readToEnd(role, deadline), log.readToEnd(deadline)])
+  // Fencing has ended the peer's transaction. If the log still shows uncommitted rows of the peer, Kafka has lost
+  // their commit or abort marker. The eviction commits under the peer's producer id, which would commit those rows
+  // too. So abort them now, and evict the peer at the next check.
+  if ([...log.openRows()].some(({ producerId }) => producerId === pair.producerId)) {
+    await abortHanging(services.transactions, role, pair, [log], deadline)
+    return false
+  }
+  // The peer may have renewed or rejoined while it was being fenced. So delete its rows only if it is still dead.
+  const tombstone = { topic: log.topic, partition: log.partition, records: lastRowsOf(rows, log.view, peer) }
+  const more = isDead() ? [tombstone] : []
+  await vacate(services, coordination, role, pair, { incarnation: undefined, member: peer }, deadline, more)
+  return more.length > 0
+}

@@ -1,0 +1,132 @@
+/** Implements `Fleet.leftovers` and `Fleet.prune`, for a process that need not be a member. */
+import { maxOf } from '../../base/extremes.js'
+import { sleep } from '../../base/runtime.js'
+import { type ClientInternals, statusOf, termOf } from '../../client/internals.js'
+import type { Deadline } from '../../cluster/deadline.js'
+import { encodeFleetKey } from '../../format/fleet/key.js'
+import { memberRole } from '../../format/fleet/names.js'
+import { type MemberId, parseRole } from '../../format/names.js'
+import { keyText } from '../../table/judge.js'
+import type { FleetLog } from '../log/fleet-log.js'
+import { sessionOf } from '../log/fleet-view.js'
+import type { LogSource } from '../log/log-source.js'
+import { confirmNewTokens, deadFrom, removeIfDead, unjoinedIds } from '../member/dead-roles.js'
+import { type Leftover, type LeftoverRows, leftoverRows, rewriteRows } from '../member/leftover-rows.js'
+import { commitRows } from '../member/row-commit.js'
+import type { FleetLogs } from '../member/take-down.js'
+
+/** Options of `prune`. */
+export interface PruneOptions {
+  /** Only entities and members whose names contain this text. */
+  readonly contains?: string | undefined
+  /** If true, vacant entities with a note are removed too, and their notes are lost. Default false. */
+  readonly notes?: boolean | undefined
+  /** If true, decommissioned ids are removed too, and may join again. Default false. */
+  readonly bars?: boolean | undefined
+}
+
+interface Silent extends Leftover {
+  readonly name: MemberId
+}
+
+export async function listLeftovers(
+  client: ClientInternals,
+  source: LogSource,
+  { contains = '' }: PruneOptions,
+  deadline: Deadline,
+): Promise<readonly Leftover[]> {
+  const logs = await logsOf(client, source, deadline)
+  if (logs === undefined) return []
+  const silent = await silentIn(logs, deadline)
+  const rows = await leftoverRows(logs.log, client.services.runtime, new Set(silent.map(({ name }) => name)))
+  return [...silent, ...rows].filter(({ name }) => name.includes(contains)).map(shown)
+}
+
+export async function prune(
+  client: ClientInternals,
+  source: LogSource,
+  { contains = '', notes = false, bars = false }: PruneOptions,
+  deadline: Deadline,
+): Promise<readonly Leftover[]> {
+  const logs = await logsOf(client, source, deadline)
+  if (logs === undefined) return []
+  const isWanted = ({ kind, name }: Leftover): boolean =>
+    name.includes(contains) && (kind !== 'note' || notes) && (kind !== 'bar' || bars)
+  const members = await removeDead(logs, (await silentIn(logs, deadline)).filter(isWanted), deadline)
+  await readRemovals(logs.log, members, deadline)
+  const rows = (await leftoverRows(logs.log, client.services.runtime)).filter(isWanted)
+  return [...members, ...(await removeRows(client, logs, rows, deadline))].map(shown)
+}
+
+async function logsOf(client: ClientInternals, source: LogSource, deadline: Deadline): Promise<FleetLogs | undefined> {
+  const { services } = client
+  const log = await source.find(deadline.signal)
+  return log && { services, log, coordination: await services.log(deadline) }
+}
+
+/** The members and registrations without a running lease. The wall clock decides, so this is no proof of death. */
+async function silentIn(logs: FleetLogs, deadline: Deadline): Promise<readonly Silent[]> {
+  const { services, log, coordination } = logs
+  const unjoined = await unjoinedIds(logs, deadline)
+  const members = [...log.view.members.newest.keys()].filter((id) => sessionOf(log.view, id) !== undefined)
+  await confirmNewTokens(logs, members, deadline)
+  const isSilent = (id: MemberId): boolean => {
+    const role = memberRole(log.view.fleet, id)
+    const known = { state: coordination.stateOf(role), authority: 'unknown' } as const
+    const { state, lease, observedAt } = statusOf(services, coordination, role, known)
+    return state === 'expired' || (state !== 'held' && (lease === undefined || lease.deadline <= observedAt))
+  }
+  return [...new Set([...members, ...unjoined])]
+    .filter(isSilent)
+    .sort()
+    .map((name) => ({ kind: sessionOf(log.view, name) === undefined ? 'registration' : 'member', name }))
+}
+
+/** Waits until this process has itself seen the leases expire, and removes the members that did not renew. */
+async function removeDead(logs: FleetLogs, silent: readonly Silent[], deadline: Deadline): Promise<readonly Silent[]> {
+  const { runtime } = logs.services
+  const seenAt = runtime.monotonicNow()
+  const ends = silent.map(({ name }) => deadFrom(logs, name, seenAt)).filter(Number.isFinite)
+  await sleep(runtime, maxOf(ends, seenAt) - seenAt, deadline.signal)
+  const removed: Silent[] = []
+  for (const one of silent) {
+    const remove = (): Promise<boolean> => removeIfDead(logs, one.name, seenAt, deadline)
+    // The first attempt may only abort a hanging transaction of the member.
+    if ((await remove()) || (await remove())) removed.push(one)
+  }
+  return removed
+}
+
+/** The entities of removed members are vacant only once the markers of those removals have been read. */
+async function readRemovals(log: FleetLog, removed: readonly Silent[], deadline: Deadline): Promise<void> {
+  await log.readToEnd(deadline)
+  const { fleet } = log.view
+  const keys = new Set(removed.map(({ name }) => keyText(encodeFleetKey({ kind: 'member', fleet, member: name }))))
+  const open = [...log.openRows()].filter(({ key }) => key !== null && keys.has(keyText(key)))
+  await Promise.all(open.map(({ producerId, offset }) => log.readMarker(producerId, offset, deadline)))
+}
+
+/** Rows count only in a transaction. The role `FLEET//` gives one, and the ACL of a member covers it. */
+async function removeRows(
+  client: ClientInternals,
+  { services, log }: FleetLogs,
+  leftovers: readonly LeftoverRows[],
+  { signal = client.closing }: Deadline,
+): Promise<readonly Leftover[]> {
+  if (leftovers.length === 0) return []
+  const { runtime, settings } = services
+  const place = { log, runtime, requestTimeoutMs: settings.requestTimeoutMs }
+  const leadership = await client.acquire(parseRole(`${log.view.fleet}//`), signal)
+  try {
+    return await rewriteRows(log, runtime, leftovers, (rows) => {
+      signal.throwIfAborted()
+      return commitRows(place, termOf(leadership), rows)
+    })
+  } finally {
+    await leadership.resign()
+  }
+}
+
+function shown({ kind, name }: Leftover): Leftover {
+  return { kind, name }
+}
