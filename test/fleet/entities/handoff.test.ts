@@ -25,6 +25,24 @@ import {
 
 stageEachTest()
 
+test('a leave that runs out of time writes the note of every finish that returned, and begins no other', async () => {
+  const returned: string[] = []
+  const one = await join('one', {
+    finish: async ({ name }) => {
+      await pause(300)
+      returned.push(name)
+      return 'saved'
+    },
+  })
+  for (const handle of await use(one, 200)) await handle.close()
+  await clock.settle(one.fleet.leave({ timeoutMs: 3_000 }), { withinMs: 3_000 })
+  const two = await join('two')
+  await use(two, 200)
+  expect(returned).toHaveLength(7 * 16)
+  expect(one.finishes).toEqual(returned)
+  expect(two.starts.filter(({ last }) => last?.note === 'saved').map(({ name }) => name)).toEqual(returned)
+})
+
 const saved = { memberId: 'one', isClean: true, note: 'saved' }
 const commits = (): number =>
   cluster.batches('__coordination_fleet', rolePartition(fleet, 16)).filter(({ control }) => control === 'commit').length

@@ -16,6 +16,7 @@ export interface Figures {
   readonly virtualMs: number
   readonly started: number
   readonly finished: number
+  readonly removed: number
   /** Rows of the log that hold a note. */
   readonly notes: number
   /** Members that are left in the log, and the entities that they own. */
@@ -27,7 +28,7 @@ export interface Figures {
 const [scenario = '', size = ''] = process.argv.slice(2)
 const count = Number(size)
 const hour = 3_600_000
-const counted = { calls: 0, started: 0, finished: 0 }
+const counted = { calls: 0, started: 0, finished: 0, removed: 0 }
 const warnings: string[] = []
 
 class CountingClock extends ManualClock {
@@ -61,6 +62,10 @@ async function join(memberId: string, options: Partial<FleetOptions<undefined>> 
   const fleet = new Fleet({ client, name: 'many', placement: 'here', idleMs: hour, start, finish, ...options })
   await clock.settle(fleet.join())
   return { fleet, client, link }
+}
+
+function observer(): Fleet {
+  return new Fleet({ client: new CoordinationClient({ kafka: cluster, runtime: clock }), name: 'many' })
 }
 
 function finish(): string {
@@ -149,6 +154,15 @@ const scenarios = {
       await openAll(fleet)
     }
   },
+  prune: async () => {
+    const { link } = await loaded()
+    link.cut()
+    await clock.advance(30_000)
+    const fleet = observer()
+    return async () => {
+      counted.removed = (await clock.settle(fleet.prune())).length
+    }
+  },
 } satisfies Record<string, () => Promise<() => Promise<unknown>>>
 
 export type Scenario = keyof typeof scenarios
@@ -175,9 +189,8 @@ async function measure(run: () => Promise<unknown>) {
 }
 
 const times = await measure(await scenarios[scenario as Scenario]())
-const { started, finished } = counted
-const observer = new Fleet({ client: new CoordinationClient({ kafka: cluster, runtime: clock }), name: 'many' })
-const members = await clock.settle(observer.members())
+const { started, finished, removed } = counted
+const members = await clock.settle(observer().members())
 const notes = cluster
   .committed('__coordination_fleet')
   .filter(({ key, value }) => key && value && decodeFleetKey(key).kind === 'entity' && decodeEntityRow(value).note)
@@ -185,6 +198,7 @@ const figures: Figures = {
   ...times,
   started,
   finished,
+  removed,
   notes: notes.length,
   members: members.map(({ memberId }) => memberId),
   owned: members.reduce((sum, { owned }) => sum + owned, 0),
