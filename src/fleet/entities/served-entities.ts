@@ -164,29 +164,41 @@ export class ServedEntities<State> {
    * shared transactions. An entity is served until its turn comes. An entity that is already ending keeps its
    * destination, but its handles are ended within `graceMs`. Resolves when all these terms are over; never rejects.
    */
-  async handOff(moves: Iterable<Move>, { reason, graceMs }: HandoffOptions): Promise<void> {
-    const { runtime } = this.#options
-    const turns: Record<Turn, { readonly served: ServedEntity<State>; readonly move: Move }[]> = [[], [], []]
+  async handOff(moves: Iterable<Move>, options: HandoffOptions): Promise<void> {
+    const turns: Record<Turn, ServedEntity<State>[]> = [[], [], []]
+    const moveOf = new Map<ServedEntity<State>, Move>()
     for (const move of moves) {
       const served = this.get(move.entity)
-      if (served !== undefined) turns[turnOf(served)].push({ served, move })
+      if (served !== undefined) {
+        turns[turnOf(served)].push(served)
+        moveOf.set(served, move)
+      }
       const pause = this.#slices.pause(costs.look)
       if (pause !== undefined) await pause
     }
-    const moving = turns[0].concat(turns[1], turns[2])
+    await this.#moveInOrder(turns[0].concat(turns[1], turns[2]), (served) => moveOf.get(served), options)
+  }
+
+  async #moveInOrder(
+    moving: readonly ServedEntity<State>[],
+    moveOf: (served: ServedEntity<State>, index: number) => Omit<Move, 'entity'> | undefined,
+    { reason, graceMs }: HandoffOptions,
+  ): Promise<void> {
+    const { runtime } = this.#options
     const rows = new Barrier(runtime, moving.length)
     const grace = new IdleList<ServedEntity<State>>(runtime, graceMs, (served) => served.endHandles(), this.#slices)
     const handoff = { rows, grace }
     const why = `it moves away from this member (${reason})`
     this.#handoffs.add(handoff)
-    for (const { served, move } of moving) {
+    for (const [index, served] of moving.entries()) {
+      const move = moveOf(served, index)
       const pause = this.#turnFor(served)
       if (pause !== undefined) await pause
-      if (move.isWanted?.() === false || served.isEnding) void rows.arrive()
+      if (move === undefined || move.isWanted?.() === false || served.isEnding) void rows.arrive()
       else served.end({ why, handoff: { to: move.to, reason, rows, finishes: this.#finishes } })
       if (served.isEnding && served.isInUse) grace.add(served)
     }
-    for (const { served } of moving) if (served.isEnding && served.phase !== 'over') await served.over
+    for (const served of moving) if (served.isEnding && served.phase !== 'over') await served.over
     grace.clear()
     this.#handoffs.delete(handoff)
   }
@@ -210,17 +222,19 @@ export class ServedEntities<State> {
   ): Promise<void> {
     const { membership, runtime } = this.#options
     this.#isLeaving = true
-    const moveOf = (served: ServedEntity<State>): Move => {
-      const { name, isInUse } = served
-      // `to` runs later, when the row is written, and reads `isInUse` again. An entity that was opened in between thus
-      // gets a successor too. If it were released instead, its caller would have to wait for a new claim.
-      return { entity: name, to: () => successorOf(name, isInUse || served.isInUse) }
+    // Each move is built at its turn. Building all first would use up much of the time, with 300,000 entities.
+    const end = (isWanted: (phase: Phase) => boolean): Promise<void> => {
+      const turns: Record<Turn, ServedEntity<State>[]> = [[], [], []]
+      for (const served of this.values()) if (isWanted(served.phase)) turns[turnOf(served)].push(served)
+      const [unserved, used] = [turns[0].length, turns[1].length]
+      const moveOf = (served: ServedEntity<State>, index: number): Omit<Move, 'entity'> => {
+        const wasInUse = served.isInUse || (index >= unserved && index < unserved + used)
+        // `to` runs later, when the row is written, and reads `isInUse` again. An entity that was opened in between
+        // thus gets a successor too. If it were released instead, its caller would have to wait for a new claim.
+        return { to: () => successorOf(served.name, wasInUse || served.isInUse) }
+      }
+      return this.#moveInOrder(turns[0].concat(turns[1], turns[2]), moveOf, { reason: 'drain', graceMs })
     }
-    function* movesOf(terms: Iterable<ServedEntity<State>>, isWanted: (phase: Phase) => boolean): Generator<Move> {
-      for (const served of terms) if (isWanted(served.phase)) yield moveOf(served)
-    }
-    const end = (isWanted: (phase: Phase) => boolean): Promise<void> =>
-      this.handOff(movesOf(this.values(), isWanted), { reason: 'drain', graceMs })
     // Gives away the entities that this member owns but has not started. These appear during a leave when another
     // member hands one over, or when the write of a handoff from this member fails.
     const endDormant = (): Promise<void> => end((phase) => phase === 'dormant')

@@ -7,7 +7,7 @@ import type { Services } from '../../client/internals.js'
 import type { MemberId } from '../../format/names.js'
 import { sessionOf } from '../log/fleet-view.js'
 import { removeIfDead, unjoinedIds } from './dead-roles.js'
-import { type LeftoverRows, leftoverRows, rewriteRows } from './leftover-rows.js'
+import { leftoverRows, rewriteRows } from './leftover-rows.js'
 import type { Membership } from './membership.js'
 import type { RowCommit } from './row-commit.js'
 
@@ -70,19 +70,17 @@ export class Ageing {
   async #ageRows(): Promise<void> {
     const { services, membership, forgetAfterMs, commit } = this.#options
     const { runtime } = services
-    const leftovers = await leftoverRows(membership.log, runtime)
     const now = wallNow(runtime)
-    const due: LeftoverRows[] = []
-    for (const leftover of leftovers) {
+    const due = await leftoverRows(membership.log, runtime, (leftover) => {
       const { kind, row } = leftover
       // The row of a dead owner says when that member got the entity, not when it died. So it is first replaced by a
       // vacant row with the present time, which gives `start` the same `last`.
       if (row?.owner !== undefined) {
-        due.push({ ...leftover, replacement: { since: now, lastMember: row.owner.member, isClean: false } })
-      } else if (kind === 'request' || (kind === 'entity' && Number(now - (row?.since ?? now)) >= forgetAfterMs)) {
-        due.push(leftover)
+        return { ...leftover, replacement: { since: now, lastMember: row.owner.member, isClean: false } }
       }
-    }
+      const isOld = kind === 'entity' && Number(now - (row?.since ?? now)) >= forgetAfterMs
+      return isOld || kind === 'request' ? leftover : undefined
+    })
     await rewriteRows(membership.log, runtime, due, commit)
   }
 

@@ -49,21 +49,26 @@ export interface LeftoverRows extends Leftover {
 const rowsPerTurn = 2_500
 const rowsPerTransaction = 1_000
 
-/** Lists the leftover rows. The entities of the members in `dead` are listed as if those were evicted. */
+/**
+ * Lists what `pick` returns for each leftover, with pauses for the event loop. The entities of the members in `dead` are
+ * listed as if those were evicted.
+ */
 export async function leftoverRows(
   log: FleetLog,
   runtime: Runtime,
+  pick: (leftover: LeftoverRows) => LeftoverRows | undefined,
   dead: ReadonlySet<string | undefined> = new Set(),
 ): Promise<readonly LeftoverRows[]> {
   const { view } = log
-  const leftovers = [...barsIn(view), ...requestsIn(view)]
+  const leftovers = [...barsIn(view), ...requestsIn(view)].flatMap((leftover) => pick(leftover) ?? [])
   let seen = 0
   for (const [entity, { row, offset }] of view.entities.newest) {
     const owner = ownerOf(view, entity)
     if (row !== undefined && (owner === undefined || dead.has(owner.member))) {
       // A note in a row with an owner was meant for that owner. No later `start` gets it.
       const kind = row.owner === undefined && row.note !== undefined ? 'note' : 'entity'
-      leftovers.push({ kind, name: entity, row, found: [{ key: { kind: 'entity', entity }, offset }] })
+      const picked = pick({ kind, name: entity, row, found: [{ key: { kind: 'entity', entity }, offset }] })
+      if (picked !== undefined) leftovers.push(picked)
     }
     if (++seen % rowsPerTurn === 0) await sleep(runtime, 0)
   }

@@ -38,7 +38,12 @@ export async function listLeftovers(
   const logs = await logsOf(client, source, deadline)
   if (logs === undefined) return []
   const silent = await silentIn(logs, deadline)
-  const rows = await leftoverRows(logs.log, client.services.runtime, new Set(silent.map(({ name }) => name)))
+  const rows = await leftoverRows(
+    logs.log,
+    client.services.runtime,
+    (one) => one,
+    new Set(silent.map(({ name }) => name)),
+  )
   return [...silent, ...rows].filter(({ name }) => name.includes(contains)).map(shown)
 }
 
@@ -54,7 +59,7 @@ export async function prune(
     name.includes(contains) && (kind !== 'note' || notes) && (kind !== 'bar' || bars)
   const members = await removeDead(logs, (await silentIn(logs, deadline)).filter(isWanted), deadline)
   await readRemovals(logs.log, members, deadline)
-  const rows = (await leftoverRows(logs.log, client.services.runtime)).filter(isWanted)
+  const rows = await leftoverRows(logs.log, client.services.runtime, (one) => (isWanted(one) ? one : undefined))
   return [...members, ...(await removeRows(client, logs, rows, deadline))].map(shown)
 }
 

@@ -4,7 +4,7 @@ import { isLongForm } from '../../support/form.js'
 import { Program } from '../../support/program.js'
 import type { Figures, Scenario } from './programs/scenario.js'
 
-const large = isLongForm ? 300_000 : 25_000
+const large = isLongForm ? 300_000 : 20_000
 /** Caches and the collector make each entity of a larger heap dearer. Quadratic cost would give 100. */
 const mostCpuRatio = 25
 

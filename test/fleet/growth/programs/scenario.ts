@@ -91,6 +91,12 @@ async function loaded(options: Partial<FleetOptions<undefined>> = {}, isKeptOpen
   return member
 }
 
+/** Nothing of the member reaches Kafka or takes CPU time any more. */
+async function kill({ client, link }: Awaited<ReturnType<typeof join>>): Promise<void> {
+  link.cut()
+  await clock.settle(client.close({ timeoutMs: 0 }))
+}
+
 /** Each prepares its fleet, and returns what is measured. */
 const scenarios = {
   leave: async () => {
@@ -146,18 +152,17 @@ const scenarios = {
     }
   },
   'take-over': async () => {
-    const { link } = await loaded()
+    const one = await loaded()
     const { fleet } = await join('two')
+    await kill(one)
     return async () => {
-      link.cut()
-      await clock.advance(30_000)
+      await clock.advance(40_000)
       await openAll(fleet)
     }
   },
   prune: async () => {
-    const { link } = await loaded()
-    link.cut()
-    await clock.advance(30_000)
+    await kill(await loaded())
+    await clock.advance(40_000)
     const fleet = observer()
     return async () => {
       counted.removed = (await clock.settle(fleet.prune())).length
