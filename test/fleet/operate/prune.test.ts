@@ -189,7 +189,6 @@ test('by default a row stays for seven days', async () => {
   const live = await join('a')
   const dead = await join('dead', ['x'])
   dead.link.cut()
-  await clock.advance(2 * leaseMs)
   await clock.settle(dead.client.close({ timeoutMs: 0 }))
   const after = async (days: number): Promise<readonly string[]> => {
     clock.stepWall(days * 86_400_000)
