@@ -47,6 +47,26 @@ describe.each(kindsByTurn())('$name', ({ kind }) => {
       return vi.waitFor(() => service.call('work', 'write', entity), patient)
     }
 
+    test.concurrent('a released member serves on beside a prune, and starts a pruned entity anew', async (context) => {
+      const { start } = await freshFleet(context)
+      const [live, dead, operator] = await Promise.all([start('released'), start('released'), start('current')])
+      await dead.call('fleet', 'join')
+      await writeAsOwner(dead, 'tenant')
+      const before = await dead.child.next('started')
+      await live.call('fleet', 'join')
+      await dead.child.kill()
+      const leftovers = [{ kind: 'entity', name: 'tenant' }]
+      await vi.waitFor(async () => expect(await operator.call('fleet', 'leftovers')).toEqual(leftovers), patient)
+
+      expect(await operator.call('fleet', 'prune')).toEqual(leftovers)
+
+      await writeAsOwner(live, 'tenant')
+      const after = await live.child.next('started')
+      expect(after.last).toBeUndefined()
+      expectRising([before.term, after.term])
+      await Promise.all([live.end(), operator.end()])
+    })
+
     for (const [one, other] of orders) {
       test.concurrent(`${one}, ${other}: an entity moves on request, by leave and by a crash`, async (context) => {
         const { start, written } = await freshFleet(context)

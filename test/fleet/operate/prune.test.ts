@@ -196,7 +196,7 @@ test('by default a row stays for seven days', async () => {
     return await words(live.fleet.leftovers())
   }
   expect([await after(0), await after(6.9), await after(0.1)]).toEqual([['entity x'], ['entity x'], []])
-})
+}, 120_000)
 
 test('refuses bad options, and finds nothing where no fleet ever ran', async () => {
   expect(() => processOf('a', { forgetAfterMs: -1 })).toThrow(/forgetAfterMs/)

@@ -7,6 +7,17 @@ import { CoordinationClient } from '../../../../src/index.js'
 import { ManualClock } from '../../../../src/testing/clock.js'
 import { MemoryCluster } from '../../../../src/testing/memory/cluster.js'
 
+export type Scenario =
+  | 'leave'
+  | 'leave with too little time'
+  | 'leave with open handles'
+  | 'close'
+  | 'drain'
+  | 'idle expiry'
+  | 'lost lease'
+  | 'take-over'
+  | 'prune'
+
 export interface Figures {
   readonly cpuMs: number
   /** The most CPU time that one turn of the event loop took. */
@@ -98,7 +109,7 @@ async function kill({ client, link }: Awaited<ReturnType<typeof join>>): Promise
 }
 
 /** Each prepares its fleet, and returns what is measured. */
-const scenarios = {
+const scenarios: Record<Scenario, () => Promise<() => Promise<unknown>>> = {
   leave: async () => {
     const { fleet } = await loaded()
     return () => clock.settle(fleet.leave())
@@ -168,9 +179,7 @@ const scenarios = {
       counted.removed = (await clock.settle(fleet.prune())).length
     }
   },
-} satisfies Record<string, () => Promise<() => Promise<unknown>>>
-
-export type Scenario = keyof typeof scenarios
+}
 
 async function measure(run: () => Promise<unknown>) {
   const began = { cpuMs: cpuMs(), virtualMs: clock.monotonicNow() }
