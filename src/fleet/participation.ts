@@ -48,7 +48,7 @@ export interface Workload {
   readonly problem?: string | undefined
   terms?(): Iterable<TermControl>
   /** Gives all entities or shards away. Their users get `graceMs` to stop. Resolves early on abort; never throws. */
-  endAll(signal: AbortSignal, graceMs: number): Promise<void>
+  endAll(signal: AbortSignal, graceMs: number, last: LeaveDeadline): Promise<void>
   close(): void
 }
 
@@ -248,7 +248,7 @@ export class Participation<State> {
     await this.#lastMember?.leave(signal)
     await checkPermissions(services, fleet, { expiresAt: runtime.monotonicNow() + settings.requestTimeoutMs, signal })
     const log = await this.#source.create(signal)
-    const member = new Member(this.#client, log, fleet, { ...facts, isJoined })
+    const member = new Member(this.#client, log, fleet, { ...facts, isJoined }, this.#settings.forgetAfterMs)
     this.#lastMember = member
     const isStartTimed = hasStart && cost === undefined && runtime.usage !== undefined
     const start: typeof hooks.start = (entity, last) =>
@@ -289,7 +289,9 @@ export class Participation<State> {
     // Queue the write that tells the others that this member is leaving. There is no need to await it: the writes that
     // hand off entities enter the same queue, so they cannot overtake it.
     membership.reconciler.leave()
-    await Promise.all([...membership.workloads].map((workload) => workload.endAll(deadline.forWork, deadline.graceMs)))
+    await Promise.all(
+      [...membership.workloads].map((workload) => workload.endAll(deadline.forWork, deadline.graceMs, deadline)),
+    )
     await vacate(membership, deadline.forMembership)
   }
 }
