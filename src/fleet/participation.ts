@@ -16,12 +16,12 @@ import { leftError, Member } from './member/member.js'
 import { checkPermissions } from './member/permissions.js'
 import type { Connection } from './member/traffic.js'
 import { orphansIn } from './observe/peers.js'
-import { problemOfCapacity, problemOfReading } from './view-health.js'
 import { Reconciler } from './operate/reconciler.js'
 import type { FleetSettings } from './options.js'
 import { CallHealth } from './routing/call-health.js'
 import type { SetDefinition } from './shards/shard-set.js'
 import { Shards } from './shards/shards.js'
+import { problemOfCapacity, problemOfReading } from './view-health.js'
 
 /** The state of this process in its fleet. */
 export interface FleetHealth {
