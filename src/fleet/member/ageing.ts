@@ -4,6 +4,8 @@
  */
 import { type Timer, wallNow } from '../../base/runtime.js'
 import type { Services } from '../../client/internals.js'
+import type { Deadline } from '../../cluster/deadline.js'
+import { memberRole } from '../../format/fleet/names.js'
 import type { MemberId } from '../../format/names.js'
 import { sessionOf } from '../log/fleet-view.js'
 import { removeIfDead, unjoinedIds } from './dead-roles.js'
@@ -67,18 +69,34 @@ export class Ageing {
     return session !== undefined && ![...log.view.members.newest.keys()].some(isBefore)
   }
 
+  /** The time by this process's clock and by the broker's. One wrong clock may delay a removal, but not hasten it. */
+  async #now(): Promise<{ readonly earliest: bigint; readonly latest: bigint }> {
+    const { services, membership } = this.#options
+    const coordination = await services.log(this.#deadline())
+    const lease = coordination.stateOf(memberRole(membership.fleet, membership.member))?.lease
+    const own = wallNow(services.runtime)
+    if (lease?.appendTime === undefined) return { earliest: own, latest: own }
+    const brokers = lease.appendTime + BigInt(Math.round(services.runtime.monotonicNow() - lease.receivedAt))
+    return own < brokers ? { earliest: own, latest: brokers } : { earliest: brokers, latest: own }
+  }
+
+  #deadline(): Deadline {
+    const { runtime, settings } = this.#options.services
+    return { expiresAt: runtime.monotonicNow() + 2 * settings.requestTimeoutMs, signal: this.#stopping.signal }
+  }
+
   async #ageRows(): Promise<void> {
     const { services, membership, forgetAfterMs, commit } = this.#options
     const { runtime } = services
-    const now = wallNow(runtime)
+    const { earliest, latest } = await this.#now()
     const due = await leftoverRows(membership.log, runtime, (leftover) => {
       const { kind, row } = leftover
       // The row of a dead owner says when that member got the entity, not when it died. So it is first replaced by a
       // vacant row with the present time, which gives `start` the same `last`.
       if (row?.owner !== undefined) {
-        return { ...leftover, replacement: { since: now, lastMember: row.owner.member, isClean: false } }
+        return { ...leftover, replacement: { since: latest, lastMember: row.owner.member, isClean: false } }
       }
-      const isOld = kind === 'entity' && Number(now - (row?.since ?? now)) >= forgetAfterMs
+      const isOld = kind === 'entity' && Number(earliest - (row?.since ?? earliest)) >= forgetAfterMs
       return isOld || kind === 'request' ? leftover : undefined
     })
     await rewriteRows(membership.log, runtime, due, commit)
@@ -86,19 +104,15 @@ export class Ageing {
 
   async #ageRegistrations(): Promise<void> {
     const { services, membership } = this.#options
-    const { runtime, settings } = services
-    const deadline = () => ({
-      expiresAt: runtime.monotonicNow() + 2 * settings.requestTimeoutMs,
-      signal: this.#stopping.signal,
-    })
-    const logs = { services, log: membership.log, coordination: await services.log(deadline()) }
+    const { runtime } = services
+    const logs = { services, log: membership.log, coordination: await services.log(this.#deadline()) }
     const earlier = this.#unjoined
-    const ids = await unjoinedIds(logs, deadline())
+    const ids = await unjoinedIds(logs, this.#deadline())
     this.#unjoined = new Map(ids.map((id) => [id, earlier.get(id) ?? runtime.monotonicNow()]))
     for (const id of ids) {
       const seenAt = earlier.get(id)
       if (seenAt === undefined || sessionOf(logs.log.view, id) !== undefined) continue
-      await removeIfDead(logs, id, seenAt, deadline())
+      await removeIfDead(logs, id, seenAt, this.#deadline())
     }
   }
 }

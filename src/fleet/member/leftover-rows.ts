@@ -13,7 +13,7 @@ import type { MemberId } from '../../format/names.js'
 import { Withdrawn } from '../../table/claims.js'
 import { keyText } from '../../table/judge.js'
 import type { FleetLog } from '../log/fleet-log.js'
-import { type FleetView, ownerOf, sessionOf } from '../log/fleet-view.js'
+import { type FleetView, ownerOf } from '../log/fleet-view.js'
 import { requestedMove } from '../log/requests.js'
 import type { RowCommit } from './row-commit.js'
 import { type RowWriter, rowWriter } from './rows.js'
@@ -90,7 +90,9 @@ function* barsIn(view: FleetView): Generator<LeftoverRows> {
 function* requestsIn(view: FleetView): Generator<LeftoverRows> {
   for (const kind of ['weight', 'drain'] as const) {
     for (const [member, { row, offset }] of view.requests[kind].newest) {
-      if (row === undefined || sessionOf(view, member) !== undefined) continue
+      // A member whose row this version cannot read may be alive.
+      const own = view.members.newest.get(member)
+      if (row === undefined || (own !== undefined && own.row?.isGone !== true)) continue
       yield { kind: 'request', name: member, found: [{ key: { kind, member }, offset }] }
     }
   }

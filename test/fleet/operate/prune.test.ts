@@ -14,9 +14,16 @@ const minute = 60_000
 const ignore = (): void => undefined
 const logger = { debug: ignore, info: ignore, warn: ignore, error: ignore }
 
-function processOf(memberId: string, options: Partial<FleetOptions<undefined>> = {}) {
+function clockAhead(aheadMs: () => number): typeof clock {
+  return new Proxy(clock, {
+    get: (_, name: keyof typeof clock) =>
+      name === 'wallNow' ? () => clock.wallNow() + aheadMs() : Object(clock[name]).bind?.(clock),
+  })
+}
+
+function processOf(memberId: string, options: Partial<FleetOptions<undefined>> = {}, runtime = clock) {
   const link = cluster.link()
-  const client = new CoordinationClient({ kafka: link, runtime: clock, memberId, leaseMs, logger })
+  const client = new CoordinationClient({ kafka: link, runtime, memberId, leaseMs, logger })
   const lasts = new Map<string, LastTerm | undefined>()
   const fleet = new Fleet({
     client,
@@ -101,10 +108,7 @@ test('fences a member that it removes, so a write that was on its way is not com
 
 test('spares a live member that looks dead because the clock of the operator is a day ahead', async () => {
   const live = await join('live', ['x'])
-  const runtime = new Proxy(clock, {
-    get: (_, name: keyof typeof clock) =>
-      name === 'wallNow' ? () => clock.wallNow() + 86_400_000 : Object(clock[name]).bind?.(clock),
-  })
+  const runtime = clockAhead(() => 86_400_000)
   const operator = new Fleet({ client: new CoordinationClient({ kafka: cluster, runtime }), name: 'tenants' })
   expect(await words(operator.leftovers())).toEqual(['entity x', 'member live'])
   expect(await words(operator.prune())).toEqual([])
@@ -183,6 +187,23 @@ test('members age out rows and registrations, counted from the crash, and keep n
   expect(await words(live.fleet.leftovers())).toEqual(['bar barred', 'note noted'])
   await clock.settle(live.fleet.open('late'))
   expect([live.lasts.get('early'), live.lasts.get('late')]).toEqual([{ memberId: 'dead', isClean: false }, undefined])
+})
+
+test.each([
+  ['jumps ahead', 0, 30],
+  ['was behind at the crash', -30, 0],
+])('keeps a young row although the clock of the member that ages rows %s', async (_, daysBefore, daysAfter) => {
+  let days = daysBefore
+  const runtime = clockAhead(() => days * 86_400_000)
+  const live = processOf('a', { forgetAfterMs: 4 * minute }, runtime)
+  await clock.settle(live.fleet.join())
+  const dead = await join('dead', ['x'])
+  dead.link.cut()
+  await clock.advance(1.5 * minute)
+  days = daysAfter
+  await clock.advance(2 * minute)
+  await clock.settle(live.fleet.open('x'))
+  expect(live.lasts.get('x')).toEqual({ memberId: 'dead', isClean: false })
 })
 
 test('by default a row stays for seven days', async () => {
