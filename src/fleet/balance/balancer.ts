@@ -11,7 +11,7 @@ import { type EntityLoad, hottestOf, type LoadMove, loadElsewhere, noReturnMs, r
 import { emptyPlan, nextPlan, type Plan } from '../placement/planner.js'
 import { saturationAfter, tickMs, unsaturated } from '../placement/saturation.js'
 import { motives, surveyOf } from '../placement/survey.js'
-import { entityLoads } from './entity-loads.js'
+import { candidateLoads, inTurns, type Served } from './entity-loads.js'
 import { type Capacity, type Measurement, Meter } from './meter.js'
 
 export interface BalancerOptions<State> {
@@ -87,7 +87,8 @@ export class Balancer<State> {
     this.#tickLater()
     const measured = this.#meter.measure()
     this.#load = utilisationOf(measured)
-    member.traffic.timeLoop(cost === undefined && Math.max(measured.activity, measured.axes.cpu) > timedAbove)
+    const isBusy = Math.max(measured.activity, measured.axes.cpu) > timedAbove
+    member.traffic.timeLoop(cost === undefined && isBusy && this.#hasChoice())
     this.#saturation = saturationAfter(this.#saturation, this.#load)
     if (this.#saturation.isSaturated) this.#saturatedAt = services.runtime.monotonicNow()
     if (session === undefined || this.#isPublishing) return
@@ -97,12 +98,19 @@ export class Balancer<State> {
       // Publish before balancing. If Kafka is unreachable, publishing throws and balancing is skipped. Balancing would
       // stop entities whose handoff could not be written, and then nobody would serve them.
       await Promise.all([this.#publishLoad(session, measured), this.#publishSaturation()])
-      if (mayGoOn()) this.#balance(measured)
+      if (mayGoOn()) await this.#balance(measured, mayGoOn)
     } catch (error) {
       if (mayGoOn()) this.#warn({ err: error }, "The member's load could not be published; trying again")
     } finally {
       this.#isPublishing = false
     }
+  }
+
+  /** Whether the member has an entity, and something to compare it with. Shards do not move by their own load. */
+  #hasChoice(): boolean {
+    const { log, session = -1n } = this.#options.member
+    const owned = log.view.owned.get(session) ?? 0
+    return owned > 1 && owned > (log.view.ownedShards.get(session) ?? 0)
   }
 
   async #publishLoad(session: bigint, { axes, total, seconds }: Measurement): Promise<void> {
@@ -124,27 +132,31 @@ export class Balancer<State> {
     if (row.isSaturated !== isSaturated) await member.updateRow({ isSaturated })
   }
 
-  #balance(measured: Measurement): void {
+  async #balance(measured: Measurement, mayGoOn: () => boolean): Promise<void> {
     const { services, member } = this.#options
     const now = wallNow(services.runtime)
     for (const [entity, { since }] of this.#given) if (now - since >= restMs) this.#given.delete(entity)
     const survey = surveyOf(member.log.view, Number(now), (other) => member.isExpired(other))
-    let loads: readonly EntityLoad[] | undefined
-    const ownEntities = (): readonly EntityLoad[] => {
-      loads ??= this.#entityLoads(measured)
-      return loads
-    }
-    const wasStranded = this.#plan.stranded !== undefined
-    this.#plan = nextPlan(this.#plan, survey, {
-      member: member.member,
-      entities: ownEntities,
-      isInProgress: (move) => this.#isInProgress(move),
+    const planWith = (entities: () => readonly EntityLoad[]): Plan =>
+      nextPlan(this.#plan, survey, {
+        member: member.member,
+        entities,
+        isInProgress: (move) => this.#isInProgress(move),
+      })
+    // The loads of many entities take several turns of the event loop. A trial plan shows whether they are needed.
+    let isAsked = false
+    const { streaks } = planWith(() => {
+      isAsked = true
+      return []
     })
-    const { moves, stranded, streaks } = this.#plan
-    const mayGive =
-      loads !== undefined || motives.some((motive) => streaks[motive] > 0 && survey.sides[motive].targets.length > 0)
+    const mayGive = isAsked || motives.some((motive) => streaks[motive] > 0 && survey.sides[motive].targets.length > 0)
+    const loads = mayGive ? await this.#entityLoads(measured) : []
+    if (!mayGoOn()) return
+    const wasStranded = this.#plan.stranded !== undefined
+    this.#plan = planWith(() => loads)
+    const { moves, stranded } = this.#plan
     const leaving = new Set(moves.map(({ entity }) => entity))
-    const staying = mayGive ? ownEntities().filter(({ entity }) => !leaving.has(entity)) : []
+    const staying = loads.filter(({ entity }) => !leaving.has(entity))
     this.#hottest = hottestOf(staying, survey.wallNow).map((one) => ({
       ...one,
       load: loadElsewhere(one, survey.wallNow),
@@ -176,37 +188,46 @@ export class Balancer<State> {
     return isOwned && this.#running.has(move) && this.#given.has(move.entity)
   }
 
-  #entityLoads(measured: Measurement): readonly EntityLoad[] {
-    const { services, member, entities } = this.#options
-    const serving = entities.serving()
-    const costs = this.#costsOf(serving)
-    const served = serving.flatMap(({ name: entity, isInUse, handles }, index) => {
-      const row = this.#given.get(entity) ?? member.log.view.entities.newest.get(entity)?.row
-      return row === undefined ? [] : { entity, row, isInUse, handles, cost: costs?.[index] }
-    })
+  async #entityLoads(measured: Measurement): Promise<readonly EntityLoad[]> {
+    const { services, member } = this.#options
+    const served = await this.#served()
     // An entity that is too hot for any member must not follow those that were moved out of its way, only because this
     // member's host has become busy since.
     const coreShare = services.runtime.monotonicNow() - this.#gaveAt < noReturnMs ? 1 : measured.coreShare
-    return entityLoads({ ...measured, coreShare }, served).filter(
-      ({ entity }) => requestedMove(member.log.view, entity) === undefined,
-    )
+    const mayMove = ({ entity }: EntityLoad): boolean => requestedMove(member.log.view, entity) === undefined
+    return await candidateLoads(services.runtime, { ...measured, coreShare }, served, mayMove)
+  }
+
+  async #served(): Promise<readonly Served[]> {
+    const { services, member, entities, cost } = this.#options
+    const served: { -readonly [Field in keyof Served]: Served[Field] }[] = []
+    let hasCosts = cost !== undefined
+    for await (const part of inTurns(services.runtime, entities.serving())) {
+      const serving = part.filter(({ phase }) => phase === 'serving')
+      const costs: readonly number[] | undefined = hasCosts ? this.#costsOf(serving) : undefined
+      if (hasCosts && costs === undefined) for (const one of served) one.cost = undefined
+      hasCosts = costs !== undefined
+      for (const [index, { name: entity, isInUse, handles }] of serving.entries()) {
+        const row = this.#given.get(entity) ?? member.log.view.entities.newest.get(entity)?.row
+        if (row !== undefined) served.push({ entity, row, isInUse, handles, cost: costs?.[index] })
+      }
+    }
+    this.#hasCostFailed = !hasCosts
+    return served
   }
 
   #costsOf(serving: ReturnType<Entities<State>['serving']>): readonly number[] | undefined {
     const { cost } = this.#options
     if (cost === undefined) return undefined
     try {
-      const costs = serving.map(({ name, started }) => {
+      return serving.map(({ name, started }) => {
         const value: unknown = started === undefined ? 0 : cost(started.state, name)
         if (value instanceof Promise) value.catch(() => undefined)
         if (typeof value === 'number' && Number.isFinite(value) && value >= 0) return value
         throw badValueError(`cost() of '${name}'`, value, 'a number from 0')
       })
-      this.#hasCostFailed = false
-      return costs
     } catch (error) {
       if (!this.#hasCostFailed) this.#warn({ err: error }, '`cost` gave no number, so calls are counted instead')
-      this.#hasCostFailed = true
       return undefined
     }
   }

@@ -1,7 +1,8 @@
-/** Estimates how much of a member's load each of its entities causes. All functions are pure. */
+/** Estimates how much of a member's load each of its entities causes. */
+import { type Runtime, sleep, wallNow } from '../../base/runtime.js'
 import { utilisationOf } from '../../format/fleet/load.js'
 import type { Tally } from '../member/traffic.js'
-import type { EntityLoad } from '../placement/moves.js'
+import { candidatesAmong, type EntityLoad } from '../placement/moves.js'
 import { type Measurement, nothing } from './meter.js'
 
 export interface Served extends Pick<EntityLoad, 'entity' | 'row'> {
@@ -11,11 +12,57 @@ export interface Served extends Pick<EntityLoad, 'entity' | 'row'> {
   readonly cost?: number | undefined
 }
 
+/** Sums over all entities of the member. */
+interface Totals {
+  readonly count: number
+  readonly inUse: number
+  readonly cost: number
+}
+
+const entitiesPerTurn = 5_000
+
+/** Yields the items in parts, and lets the event loop run between two parts. */
+export async function* inTurns<T>(runtime: Runtime, items: readonly T[]): AsyncGenerator<readonly T[]> {
+  for (let first = 0; first < items.length; first += entitiesPerTurn) {
+    if (first > 0) await sleep(runtime, 0)
+    yield items.slice(first, first + entitiesPerTurn)
+  }
+}
+
+/** As `entityLoads`, for any number of entities: keeps only those that `mayMove` and that a plan could choose. */
+export async function candidateLoads(
+  runtime: Runtime,
+  measured: Measurement,
+  entities: readonly Served[],
+  mayMove: (entity: EntityLoad) => boolean,
+): Promise<readonly EntityLoad[]> {
+  const totals = totalsOf(entities)
+  let kept: readonly EntityLoad[] = []
+  for await (const part of inTurns(runtime, entities)) {
+    const loads = kept.concat(entityLoads(measured, part, totals).filter(mayMove)).sort((a, b) => b.load - a.load)
+    kept = candidatesAmong(loads, Number(wallNow(runtime)))
+  }
+  return kept
+}
+
+function totalsOf(entities: readonly Served[]): Totals {
+  const totals = { count: entities.length, inUse: 0, cost: 0 }
+  for (const { isInUse, cost = 0 } of entities) {
+    if (isInUse) totals.inUse += 1
+    totals.cost += cost
+  }
+  return totals
+}
+
 /** Divides the use of the member's scarcest resource, and returns the entities with the highest load first. */
-export function entityLoads(measured: Measurement, entities: readonly Served[]): readonly EntityLoad[] {
+export function entityLoads(
+  measured: Measurement,
+  entities: readonly Served[],
+  totals: Totals = totalsOf(entities),
+): readonly EntityLoad[] {
   const { seconds, tallies, scarcest, coreShare } = measured
   const load = utilisationOf(measured)
-  const partOf = dividerFor(measured, entities)
+  const partOf = dividerFor(measured, totals)
   return entities
     .map((served) => {
       const { entity, row } = served
@@ -28,17 +75,16 @@ export function entityLoads(measured: Measurement, entities: readonly Served[]):
 
 type Divider = (served: Served, tally: Readonly<Tally>) => number
 
-function dividerFor(measured: Measurement, entities: readonly Served[]): Divider {
+function dividerFor(measured: Measurement, { count, inUse, cost: allCost }: Totals): Divider {
   const { scarcest, seconds, total, handles, processorMs } = measured
   if (scarcest === 'bytes') return (_, { bytes, httpBytes }) => (bytes + httpBytes) / (total.bytes + total.httpBytes)
   if (scarcest === 'handles') return (served) => Math.min(served.handles / handles, 1)
-  const allCost = entities.reduce((sum, { cost = 0 }) => sum + cost, 0)
   if (allCost > 0) return ({ cost = 0 }) => cost / allCost
-  const allWork = workOf(total) + seconds * entities.filter(({ isInUse }) => isInUse).length
+  const allWork = workOf(total) + seconds * inUse
   const byWork: Divider = ({ isInUse }, tally) =>
-    allWork === 0 ? 1 / entities.length : (workOf(tally) + (isInUse ? seconds : 0)) / allWork
+    allWork === 0 ? 1 / count : (workOf(tally) + (isInUse ? seconds : 0)) / allWork
   // The user's `load` may measure memory, which idle entities occupy too.
-  if (scarcest === 'custom') return (served, tally) => (1 / entities.length + byWork(served, tally)) / 2
+  if (scarcest === 'custom') return (served, tally) => (1 / count + byWork(served, tally)) / 2
   if (scarcest === 'sends' || total.loopMs === 0) return byWork
   // The time that no entity's callback took goes mostly into HTTP and Kafka, so it follows the counts.
   const allMs = Math.max(processorMs, total.loopMs)

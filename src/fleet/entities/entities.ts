@@ -69,7 +69,7 @@ export class Entities<State> {
     return this.#terms.longestWait
   }
 
-  serving(): readonly Pick<ServedEntity<State>, 'name' | 'isInUse' | 'handles' | 'started'>[] {
+  serving(): readonly Pick<ServedEntity<State>, 'name' | 'phase' | 'isInUse' | 'handles' | 'started'>[] {
     return [...this.#terms.existing(({ phase }) => phase === 'serving')]
   }
 

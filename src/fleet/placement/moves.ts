@@ -60,6 +60,17 @@ export function movesFor(
   return isCorrection(motive) ? correct(survey, motive, parties, movable) : shed(survey, motive, parties, movable)
 }
 
+/** Leaves out the entities that no plan can choose or name. Pass them busiest first; the order is kept. */
+export function candidatesAmong(entities: readonly EntityLoad[], wallNow: number): readonly EntityLoad[] {
+  const most = 2 * maxMoves
+  if (entities.length <= 3 * most) return entities
+  const movable = entities.filter((one) => !isResting(one, wallNow))
+  const senders = movable.filter(({ bytes }) => bytes > 0).sort((a, b) => b.bytes - a.bytes)
+  const ends = [entities.slice(0, hottestCount), movable.slice(0, most), movable.slice(-most), senders.slice(0, most)]
+  const kept = new Set(ends.flat())
+  return entities.filter((one) => kept.has(one))
+}
+
 /** Returns up to 8 entities with most load, skipping idle and recently moved ones. Pass `entities` busiest first. */
 export function hottestOf(entities: readonly EntityLoad[], wallNow: number): readonly EntityLoad[] {
   return entities.filter((one) => one.load > 0 && !isResting(one, wallNow)).slice(0, hottestCount)
