@@ -115,6 +115,7 @@ export const longPollMs = 5_000
 export const restMs = 20
 /** Decoded records take several times their bytes. Those of larger answers outlive the young generation, and the heap grows by hundreds of megabytes. */
 const fetchBytes = 256 * 1024
+const offsetsPerTurn = 10_000n
 
 export class Follower {
   readonly #options: FollowerOptions
@@ -434,7 +435,7 @@ export class Follower {
         poll.asked = undefined
         if (this.#closed.signal.aborted) break
         this.#take(response, asked)
-        await this.#rest(poll)
+        await this.#rest(poll, response)
       } catch (error) {
         poll.asked = undefined
         if (this.#closed.signal.aborted) break
@@ -448,9 +449,13 @@ export class Follower {
   }
 
   /** Rests while nobody waits for the partitions of the poll: each renewal of an own lease would take two Fetches, for its record and its marker. */
-  async #rest(poll: Poll): Promise<void> {
+  async #rest(poll: Poll, response: ApiResponse<'Fetch'>): Promise<void> {
     // In this process a whole takeover fits into one rest, and a deposed leader would hear of it after its successor.
-    if (this.#options.connection.isInProcess === true) return
+    if (this.#options.connection.isInProcess === true) {
+      // Such answers arrive without a turn of the event loop, so the first read of a long log would block it.
+      if (this.#isFarBehind(response)) await sleep(this.#options.runtime, 0)
+      return
+    }
     const isAwaited = [...this.#followed.values()].some(
       ({ leader, reader, reading, waiters }) =>
         leader?.node.id === poll.node.id &&
@@ -465,6 +470,13 @@ export class Follower {
       }
     })
     poll.endRest = undefined
+  }
+
+  #isFarBehind({ partitions }: ApiResponse<'Fetch'>): boolean {
+    return partitions.some(({ partition }) => {
+      const { reading, position } = this.#followed.get(partition) ?? {}
+      return reading?.end !== undefined && position !== undefined && reading.end - position > offsetsPerTurn
+    })
   }
 
   #endRest({ leader }: Followed): void {

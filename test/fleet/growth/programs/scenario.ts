@@ -163,11 +163,12 @@ const scenarios: Record<Scenario, () => Promise<() => Promise<unknown>>> = {
     }
   },
   'take-over': async () => {
-    const one = await loaded()
+    const { link } = await loaded()
     const { fleet } = await join('two')
-    await kill(one)
     return async () => {
-      await clock.advance(40_000)
+      await clock.advance(20_000)
+      link.cut()
+      await clock.advance(30_000)
       await openAll(fleet)
     }
   },
@@ -175,8 +176,6 @@ const scenarios: Record<Scenario, () => Promise<() => Promise<unknown>>> = {
     await kill(await loaded())
     await clock.advance(40_000)
     const fleet = observer()
-    // The first read of the log is not measured. It is the same for every call, and decodes a whole Fetch in one turn.
-    await clock.settle(fleet.members())
     return async () => {
       counted.removed = (await clock.settle(fleet.prune())).length
     }
