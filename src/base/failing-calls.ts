@@ -11,6 +11,8 @@ interface Run {
   readonly lastAt: number
   readonly count: number
   readonly why: string
+  /** A single refusal is never a run, even if it took long, as for a missing topic. */
+  readonly fewest: number
 }
 
 /** Subjects may come from HTTP clients. Further ones count only among all calls. */
@@ -40,9 +42,8 @@ export class FailingCalls {
   get problem(): string | undefined {
     const now = this.#runtime.monotonicNow()
     const runs = this.#all === undefined ? this.#runs : [...this.#runs, ['calls', this.#all] as const]
-    for (const [subject, { since, lastAt, count, why }] of runs) {
-      const isLong =
-        count >= this.#fewestFailures && now - since >= this.#leaseMs && lastAt - since >= this.#leaseMs / 2
+    for (const [subject, { since, lastAt, count, why, fewest }] of runs) {
+      const isLong = count >= fewest && now - since >= this.#leaseMs && lastAt - since >= this.#leaseMs / 2
       if (isLong && now - lastAt <= this.#memoryMs) {
         return `All ${subject} have failed for ${Math.round(now - since)} ms: ${why}`
       }
@@ -62,7 +63,14 @@ export class FailingCalls {
     this.#dropOld()
     const lastAt = this.#runtime.monotonicNow()
     const why = cause instanceof Error ? cause.message : typeof cause === 'string' ? cause : 'no Error was thrown'
-    const longer = (run?: Run): Run => ({ since: run?.since ?? beganAt, count: (run?.count ?? 0) + 1, lastAt, why })
+    const fewest = isCoordinationError(cause, 'REFUSED') ? 2 : this.#fewestFailures
+    const longer = (run?: Run): Run => ({
+      since: run?.since ?? beganAt,
+      count: (run?.count ?? 0) + 1,
+      lastAt,
+      why,
+      fewest,
+    })
     const run = this.#runs.get(subject)
     this.#runs.delete(subject)
     if (this.#runs.size < maxSubjects) this.#runs.set(subject, longer(run))

@@ -33,6 +33,14 @@ test("a leader's read that waits is a problem until it goes on", async () => {
   expect(problem()).toBeUndefined()
 })
 
+test('one refused send is no problem, however long it waited for its topic', async () => {
+  const leadership = await clock.settle(client.acquire('copier', { leaseMs: 3_000 }))
+  const sent = leadership.send({ topic: 'missing', messages: [{ value: 'a' }] })
+  await expect(clock.settle(sent)).rejects.toMatchObject({ code: 'REFUSED' })
+  await clock.advance(4_000)
+  expect(problem()).toBeUndefined()
+})
+
 test.each(['send', 'transact'])(
   'calls of %s that fail for one topic are a problem beside others that succeed',
   async (call) => {

@@ -63,7 +63,9 @@ test('a gateway whose connections fall silent tells the age of its view, and rec
 test('a gateway whose forwarded requests all end with 502 says so, and recovers', async () => {
   const kafka = new MemoryCluster()
   let isBroken = true
-  const owner = await listen((request, response) => (isBroken ? request.socket.destroy() : response.end()))
+  const owner = await listen((request, response) =>
+    isBroken ? request.socket.destroy() : response.writeHead(502).end(),
+  )
   await fleetOf({ kafka, memberId: 'one' }, owner.address).join()
   const gateway = fleetOf({ kafka, leaseMs: 2_000 })
   const { address } = await listen((request, response) => void gateway.forward('acme', request, response))
@@ -74,9 +76,10 @@ test('a gateway whose forwarded requests all end with 502 says so, and recovers'
   }
   await vi.waitFor(async () => {
     expect(await call()).toBe(502)
-    expect(gateway.health().problem).toMatch(/requests for 'acme' have failed .* 502/)
+    expect(gateway.health().problem).toMatch(/requests for 'acme' have failed .* broke off/)
   }, patiently)
   isBroken = false
-  expect(await call()).toBe(200)
-  await vi.waitFor(() => expect(gateway.health().isHealthy).toBe(true), patiently)
+  // The handler's own 502 is an answer.
+  expect(await call()).toBe(502)
+  expect(gateway.health().problem).toBeUndefined()
 }, 180_000)

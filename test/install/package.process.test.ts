@@ -59,8 +59,7 @@ function filesIn(root: string): readonly string[] {
 function shippedFor(path: string): readonly string[] {
   const built = path.replace(/^src/, 'dist')
   if (path.startsWith('src/cli/console/page/')) return [path, built]
-  if (/^src\/.*\.ts$/.test(path))
-    return [path, ...['js', 'js.map', 'd.ts', 'd.ts.map'].map((end) => built.replace(/ts$/, end))]
+  if (/^src\/.*\.ts$/.test(path)) return [path, ...['js', 'js.map', 'd.ts'].map((end) => built.replace(/ts$/, end))]
   const isShipped =
     /^(?:docs|examples|golden-vectors)\//.test(path) ||
     ['CHANGELOG.md', 'LICENSE', 'README.md', 'package.json'].includes(path)

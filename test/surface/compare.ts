@@ -34,7 +34,8 @@ export function broken(
   }
   const owners = placesIn(released)
   for (const [name, is] of today) {
-    const isDemanded = is.way !== 'gives' && !mayBeLeftOut(is.type)
+    // An index signature demands no entry.
+    const isDemanded = is.way !== 'gives' && !mayBeLeftOut(is.type) && !name.endsWith('[string]')
     if (!released.has(name) && isDemanded && owners.has(ownerOf(name)) && !growingLists.has(ownerOf(name))) {
       breaks.set(name, `${toText(is)}\n  is demanded, and released programs do not give it`)
     }

@@ -119,7 +119,7 @@ function warnOfDrain(fleet: string, member: string, members: readonly MemberStat
     )
   } else if (!members.some(isSuccessor)) {
     const outcome = flags.keepServing
-      ? `${id} serves on until one has joined`
+      ? `${id} serves on until one has joined, unless it runs mandate 0.2.0, which drains at once`
       : `nobody takes over from ${id}, and its calls will fail. --cancel takes the drain back; --keep-serving waits for another member`
     printMessage(`The fleet ${name} has no other live member, so ${outcome}`)
   }

@@ -5,6 +5,7 @@ import { FailingCalls, isCallersDoing } from '../../base/failing-calls.js'
 import type { Runtime } from '../../base/runtime.js'
 import type { Services } from '../../client/internals.js'
 import type { Delivery } from './destination.js'
+import { hasBrokenOff } from './exchange.js'
 
 export class CallHealth {
   readonly #runtime: Runtime
@@ -65,8 +66,8 @@ export class CallHealth {
     const beganAt = this.#runtime.monotonicNow()
     const isAnswered = await forward()
     const subject = (): string => requestsFor(entity)
-    if (isAnswered && response.statusCode === 502) {
-      this.#answers.failed(subject(), 'the owner broke off, or answered with 502', beganAt)
+    if (isAnswered && hasBrokenOff(response)) {
+      this.#answers.failed(subject(), 'the owner broke off', beganAt)
     } else if (isAnswered && !response.headersSent) {
       this.#answers.failed(subject(), 'the owner had not answered when the caller gave up', beganAt)
     } else this.#answers.succeeded(subject)

@@ -51,3 +51,15 @@ const plainText = {
   'x-content-type-options': 'nosniff',
   'cache-control': 'no-store',
 }
+
+const broken = new WeakSet<ServerResponse>()
+
+/** Whether this process has answered 502. A 502 of the owner's handler is an answer like any other. */
+export function hasBrokenOff(response: ServerResponse): boolean {
+  return broken.has(response) && response.statusCode === 502
+}
+
+export function replyBroken(exchange: Exchange): void {
+  broken.add(exchange.response)
+  reply(exchange, 502, 'The owner broke off. It is unknown whether the request took effect.')
+}

@@ -8,7 +8,7 @@ import type { ClientRequest, IncomingMessage, OutgoingMessage, ServerResponse } 
 import { whenAborted } from '../../base/linked-signal.js'
 import { writeAnswerHead } from './answer-head.js'
 import { requestTo } from './connections.js'
-import { closingOf, type Exchange, isOver, reply, sentUrl, whenOver } from './exchange.js'
+import { closingOf, type Exchange, isOver, replyBroken, sentUrl, whenOver } from './exchange.js'
 import { type Fields, hasBody, pairsOf, requestHeaders } from './headers.js'
 import type { Hop } from './router.js'
 
@@ -108,8 +108,4 @@ function passHeadAndTrailers(from: IncomingMessage, to: OutgoingMessage): void {
     to.flushHeaders()
   })
   from.once('end', () => to.addTrailers(pairsOf(from.rawTrailers)))
-}
-
-function replyBroken(exchange: Exchange): void {
-  reply(exchange, 502, 'The owner broke off. It is unknown whether the request took effect.')
 }
