@@ -265,7 +265,9 @@ export class Participation<State> {
     })
     const balancer = new Balancer({ services, member, entities, capacity, cost })
     const workloads = new Set<Workload>([entities])
-    const terms = (): readonly TermControl[] => [...workloads].flatMap((workload) => [...(workload.terms?.() ?? [])])
+    function* terms(): Generator<TermControl> {
+      for (const workload of workloads) yield* workload.terms?.() ?? []
+    }
     const reconciler = new Reconciler({ member, runtime, weight: facts.weight, entities, terms })
     const membership = { member, entities, workloads, reconciler, balancer }
     try {

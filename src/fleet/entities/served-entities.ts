@@ -15,7 +15,7 @@ import type { EntityName } from '../../format/fleet/names.js'
 import type { MemberId } from '../../format/names.js'
 import type { FleetView } from '../log/fleet-view.js'
 import { unused } from './ending.js'
-import { costs, EndingGate, Slices } from './gates.js'
+import { costPerSlice, costs, EndingGate, Slices } from './gates.js'
 import { IdleList } from './idle-list.js'
 import { lastTermIn } from './last-term.js'
 import { Barrier, Throttle } from './pacing.js'
@@ -58,6 +58,8 @@ interface Handoff<State> {
 // A leaving member keeps serving its entities until the log shows that it is leaving. This fraction of the grace period
 // limits that wait: 250 ms if the grace period is 5 s.
 const noticePartOfGrace = 1 / 20
+
+const scannedInTurn = 50_000
 
 export class ServedEntities<State> {
   readonly #options: ServedEntitiesOptions<State>
@@ -223,9 +225,13 @@ export class ServedEntities<State> {
     const { membership, runtime } = this.#options
     this.#isLeaving = true
     // Each move is built at its turn. Building all first would use up much of the time, with 300,000 entities.
-    const end = (isWanted: (phase: Phase) => boolean): Promise<void> => {
+    const end = async (isWanted: (phase: Phase) => boolean): Promise<void> => {
       const turns: Record<Turn, ServedEntity<State>[]> = [[], [], []]
-      for (const served of this.values()) if (isWanted(served.phase)) turns[turnOf(served)].push(served)
+      let seen = 0
+      for (const served of this.values()) {
+        if (isWanted(served.phase)) turns[turnOf(served)].push(served)
+        if (++seen % scannedInTurn === 0) await this.#afterScan()
+      }
       const [unserved, used] = [turns[0].length, turns[1].length]
       const moveOf = (served: ServedEntity<State>, index: number): Omit<Move, 'entity'> => {
         const wasInUse = served.isInUse || (index >= unserved && index < unserved + used)
@@ -233,7 +239,7 @@ export class ServedEntities<State> {
         // thus gets a successor too. If it were released instead, its caller would have to wait for a new claim.
         return { to: () => successorOf(served.name, wasInUse || served.isInUse) }
       }
-      return this.#moveInOrder(turns[0].concat(turns[1], turns[2]), moveOf, { reason: 'drain', graceMs })
+      await this.#moveInOrder(turns[0].concat(turns[1], turns[2]), moveOf, { reason: 'drain', graceMs })
     }
     // Gives away the entities that this member owns but has not started. These appear during a leave when another
     // member hands one over, or when the write of a handoff from this member fails.
@@ -242,14 +248,17 @@ export class ServedEntities<State> {
     void end((phase) => phase !== 'serving')
     const expiresAt = runtime.monotonicNow() + graceMs * noticePartOfGrace
     await withinTime(runtime, arrived, { expiresAt, signal }).catch(() => undefined)
+    await this.#afterScan()
     stopWork?.()
-    const passes = [end(() => true), arrived.then(endDormant)]
+    const passes = [end(() => true), arrived.then(() => this.#afterScan()).then(endDormant)]
     await withSignal(Promise.all(passes).then(endDormant), signal).catch(() => undefined)
     if (signal.aborted && last !== undefined) await this.#writeLastNotes(last)
+    await this.#afterScan()
     const entity = this.longestWait?.entity ?? (signal.aborted ? this.#served.keys().next().value : undefined)
     if (entity === undefined) return
     const message = `The time to leave is up. Entities that are released without a clean end: ${this.#served.size}, such as '${entity}'`
     this.#options.warn(entity, undefined, message)
+    await this.#afterScan()
   }
 
   close(): void {
@@ -259,6 +268,11 @@ export class ServedEntities<State> {
     this.#idle.clear()
     this.#starts.clear()
     this.#finishes.clear()
+  }
+
+  /** Two scans of very many terms must not share a turn of the event loop. */
+  #afterScan(): Promise<void> | undefined {
+    return this.#served.size > costPerSlice ? this.#slices.pause(this.#served.size * costs.look) : undefined
   }
 
   #turnFor({ phase }: ServedEntity<State>): Promise<void> | undefined {

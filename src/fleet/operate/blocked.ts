@@ -16,10 +16,14 @@ const words: { readonly [Kind in Stall]: string } = {
 }
 
 /** Describes the entity that has stalled longest, if for more than 5 s. `now` is in monotonic ms. */
-export function longestStall(terms: readonly TermControl[], now: number): string | undefined {
+export function longestStall(
+  terms: Iterable<TermControl>,
+  isOwned: (term: TermControl) => boolean,
+  now: number,
+): string | undefined {
   let longest: TermControl | undefined
   for (const term of terms) {
-    if ((term.waitingSince ?? now) < (longest?.waitingSince ?? now - blockedAfterMs)) longest = term
+    if ((term.waitingSince ?? now) < (longest?.waitingSince ?? now - blockedAfterMs) && isOwned(term)) longest = term
   }
   if (longest === undefined) return undefined
   const { name, stall } = longest

@@ -29,7 +29,7 @@ export interface ReconcilerOptions {
     successors(): (entity: EntityName) => MemberId | undefined
     handOff(moves: Iterable<Move>, options: HandoffOptions): Promise<void>
   }
-  terms(): readonly TermControl[]
+  terms(): Iterable<TermControl>
 }
 
 const roundIntervalMs = 1_000
@@ -119,8 +119,8 @@ export class Reconciler {
       return 'all other members are saturated; add members'
     }
     // An entity with `isLost` was stopped when the lease was lost. Ignore it unless this member still owns it.
-    const owned = this.#options.terms().filter(({ name, isLost }) => !isLost || member.termOf(name) !== undefined)
-    return longestStall(owned, runtime.monotonicNow())
+    const isOwned = ({ name, isLost }: TermControl): boolean => !isLost || member.termOf(name) !== undefined
+    return longestStall(this.#options.terms(), isOwned, runtime.monotonicNow())
   }
 
   #mayDrain(): boolean {
@@ -158,7 +158,7 @@ export class Reconciler {
       if (request !== undefined) requests.set(name, request)
     }
     if (requests.size === 0) return false
-    for (const term of this.#options.terms()) {
+    for (const term of [...this.#options.terms()]) {
       const request = requests.get(term.name)
       if (request !== undefined && this.#begunMoves.get(term) !== request) this.#move(term, request)
     }
@@ -179,7 +179,7 @@ export class Reconciler {
   #mayRetire(): boolean {
     const { log, member, session, facts } = this.#options.member
     if (this.#isLeaving || session === undefined || !facts.isDraining || !isBarred(log.view, member)) return false
-    return !log.view.owned.has(session) && this.#options.terms().every(({ isLost }) => isLost)
+    return !log.view.owned.has(session) && [...this.#options.terms()].every(({ isLost }) => isLost)
   }
 
   async #retire(): Promise<void> {
