@@ -365,7 +365,7 @@ export function programOf(
   add<DoctorFlags>(program, 'doctor', {
     summary: 'check the cluster',
     description:
-      'Prints which settings of the cluster are not as this program needs them, and how to fix them. Ends with 11 for errors, 10 for warnings.',
+      'Prints which settings of the cluster are not as this program needs them, and how to fix them. Ends with 11 for errors or failed proofs, 10 for warnings or untried ones.',
     flags: {
       prove: given('test fencing on a scratch role and topic, in place of the checks'),
       scratchPrefix: text('<text>', 'what the scratch names begin with, for prefixed ACLs'),

@@ -15,7 +15,8 @@ const translations: readonly (readonly [RegExp, string])[] = [
   [/^kafkaJS$/, 'give its content as kafka itself'],
   [/bootstrap|broker/i, "write brokers: ['host:9092']"],
   [/^sasl|^(username|password|mechanism)$/, 'write sasl: { mechanism, username, password }'],
-  [/^(ssl|tls|security)/, 'write ssl: true, or ssl: { ca, cert, key } with the PEM texts'],
+  [/^security/, 'write ssl for SSL, sasl for SASL, and neither for PLAINTEXT'],
+  [/^(ssl|tls)/, 'write ssl: true, or ssl: { ca, cert, key } with the PEM texts'],
   [/^client.?id$/i, 'write clientId'],
 ]
 

@@ -55,6 +55,7 @@ test.each<[object, string]>([
   [{ kafkaJS: { brokers, sasl } }, 'give its content as kafka itself'],
   [{ brokers, 'sasl.password': secret }, 'write sasl: { mechanism, username, password }'],
   [{ brokers, tls: {} }, 'write ssl: true'],
+  [{ brokers, 'security.protocol': 'plaintext' }, 'neither for PLAINTEXT'],
   [{ brokers, retry: {} }, 'leave it out, or pass a kafkajs Kafka'],
   [{ brokers, ssl: 'true' }, 'kafka.ssl is "true", wanted true, false'],
   [{ brokers, ssl: secret }, 'kafka.ssl is of type string'],
