@@ -107,7 +107,8 @@ async function mandate({ brokers, library, input, output }: Setup, stampRecords 
   return {
     async pass() {
       const [pass, count] = beginPass()
-      for await (const { messages, offsets } of shard.read(input, { groupId: randomUUID() })) {
+      const options = { groupId: randomUUID(), maxMessages: transactionRecords }
+      for await (const { messages, offsets } of shard.read(input, options)) {
         if (
           await count(messages.length, () =>
             shard.send({ topic: output, messages: messages.map(transform) }, { offsets }),
