@@ -15,3 +15,14 @@ export function withCallerLines(error: unknown, kept?: unknown): unknown {
   Error.captureStackTrace(copy, withCallerLines)
   return copy
 }
+
+/**
+ * For a call that is no async function: resolve its promise with this one, at once. V8 follows the link between the two promises to those who await
+ * the call. That link is made one microtask later.
+ */
+export async function rejectedWithCallerLines(error: unknown, kept?: unknown): Promise<never> {
+  if (!isCoordinationError(error) || error === kept) throw error
+  await Promise.resolve()
+  await Promise.resolve()
+  throw withCallerLines(error)
+}

@@ -85,7 +85,7 @@ export interface ErrorDetails {
   WEDGED: { readonly role: string; readonly partitions: readonly string[] }
   /** The cluster or kafkajs lacks something: upgrade. */
   UNSUPPORTED: { readonly wanted: string }
-  /** Anything else from a broker or the network. */
+  /** Anything else from a broker or the network, or a full backlog of `send`. */
   TRANSPORT: { readonly retriable: boolean; readonly kafkaCode?: number }
 }
 

@@ -3,7 +3,10 @@
  *
  * The package does not export this file, so users see none of it.
  */
+
+export { type EncodedStamp, encodeStamp, noStamp } from '../kafka/bytes/record-buffer.js'
 export { type LeadTools, leadForEver } from './campaign/lead.js'
+export type { Backlog } from './context/backlog.js'
 export type { Services } from './context/services.js'
 export { parseCron, previewOf } from './jobs/cron.js'
 export { type ClientInternals, type FleetStats, internalsOf } from './lent.js'
@@ -24,5 +27,15 @@ export { vacate } from './vacate.js'
 export { type ProofReport, type ProveOptions, prove, scratchNames } from './verify/prove.js'
 export { checkNotOwn, ownTopics } from './write/own-topics.js'
 export { type PreparedSend, prepareSend } from './write/records.js'
-export { checkNoNote, messageCount, type PreparedCall, prepareCall } from './write/send-call.js'
+export {
+  type Caller,
+  checkNoNote,
+  kept,
+  memoryOf,
+  messageCount,
+  noOptions,
+  type PreparedCall,
+  prepareCall,
+} from './write/send-call.js'
 export { tracedSend } from './write/traced-send.js'
+export type { Settle } from './write/user-call.js'

@@ -1,6 +1,7 @@
 /** The options of a client: their defaults, and the checks that need no cluster. */
 
 import type { ConnectionOptions } from 'node:tls'
+import { getHeapStatistics } from 'node:v8'
 import { badValueError } from '../base/config-errors.js'
 import { coordinationError } from '../base/errors.js'
 import { booleanOption, checkNames, integerOption } from '../base/option-checks.js'
@@ -70,6 +71,11 @@ export interface ClientOptions extends LeaseOptions {
   readonly requestTimeoutMs?: number | undefined
   /** How many bytes of records may wait in `send`, per leadership. Further calls wait for space. Default 32 MiB. */
   readonly maxQueuedBytes?: number | undefined
+  /**
+   * How much memory all unsettled calls of `send` of this client may take. Above it, `send` rejects with a retriable `TRANSPORT`. Default: half of
+   * the heap limit of the process.
+   */
+  readonly maxBacklogBytes?: number | undefined
   /** Whether guarded records carry role, term and token as headers. Default true. */
   readonly stampRecords?: boolean | undefined
   /**
@@ -97,6 +103,7 @@ export interface Settings {
   readonly requestTimeoutMs: number
   readonly requestTimeoutIsFixed: boolean
   readonly maxQueuedBytes: number
+  readonly maxBacklogBytes: number
   readonly stampRecords: boolean
   readonly compression: Compression | undefined
   readonly decoders: Decoders
@@ -117,6 +124,7 @@ const optionNames: ReadonlySet<string> = new Set([
   'transactionTimeoutMs',
   'requestTimeoutMs',
   'maxQueuedBytes',
+  'maxBacklogBytes',
   'stampRecords',
   'compression',
   'decoders',
@@ -161,6 +169,13 @@ export function settingsOf(options: ClientOptions): Settings {
       'maxQueuedBytes',
       options.maxQueuedBytes,
       32 * 1024 * 1024,
+      1,
+      Number.MAX_SAFE_INTEGER,
+    ),
+    maxBacklogBytes: integerOption(
+      'maxBacklogBytes',
+      options.maxBacklogBytes,
+      Math.floor(getHeapStatistics().heap_size_limit / 2),
       1,
       Number.MAX_SAFE_INTEGER,
     ),

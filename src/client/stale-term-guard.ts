@@ -6,8 +6,8 @@
  */
 import { badValueError } from '../base/config-errors.js'
 import { utf8, utf8Text } from '../format/bytes.js'
-import { decodeTerm, type Header, roleHeader, termHeader, tokenHeader } from '../format/headers.js'
-import { readStamp } from '../format/stamp.js'
+import { decodeTerm, type Header } from '../format/headers.js'
+import { readStamp, stampNames } from '../format/stamp.js'
 
 /** A value as consumers hand it out: bytes, text, or a list of byte numbers as AWS Lambda has it. */
 type ConsumedValue = Uint8Array | string | readonly number[] | null | undefined
@@ -110,8 +110,6 @@ function termOf(value: unknown): bigint | undefined {
   const isExact = typeof value === 'string' || typeof value === 'bigint' || Number.isSafeInteger(value)
   return isExact ? decodeTerm(utf8(String(value))) : undefined
 }
-
-const stampNames: ReadonlySet<string> = new Set([roleHeader, termHeader, tokenHeader])
 
 /** The headers of a stamp, in the order of the record as far as the consumer kept it. */
 function stampPairs(headers: unknown): readonly Header[] {

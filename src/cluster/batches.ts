@@ -1,5 +1,5 @@
 /** The sizes of records, their division into batches, and the sequence numbers of those. Pure. */
-import type { ProducedRecord, RecordHeader } from './connection.js'
+import type { ProducedBatch, ProducedRecord } from './connection.js'
 
 /** Sequence numbers wrap from 2^31 - 1 to 0. */
 export function nextSequence(base: number, count: number): number {
@@ -9,16 +9,20 @@ export function nextSequence(base: number, count: number): number {
 /** About what a record takes in a batch, in bytes; never less. */
 export function recordBytes({ key, value, headers }: ProducedRecord): number {
   let bytes = 32 + (key?.length ?? 0) + (value?.length ?? 0)
-  // By index, because an iterator over a frozen list is several times slower.
-  for (let index = headers.length - 1; index >= 0; index--) {
-    const header = headers[index] as RecordHeader
-    bytes += 10 + header[0].length * 3 + (header[1]?.length ?? 0)
-  }
+  for (const [name, content] of headers) bytes += 10 + name.length * 3 + (content?.length ?? 0)
   return bytes
 }
 
 export function bytesOf(records: readonly ProducedRecord[]): number {
   return records.reduce((bytes, record) => bytes + recordBytes(record), 0)
+}
+
+export function recordCountOf(batch: ProducedBatch): number {
+  return batch.encoded?.count ?? batch.records.length
+}
+
+export function batchBytesOf(batch: ProducedBatch): number {
+  return batch.encoded?.length ?? bytesOf(batch.records)
 }
 
 /** Divides records into batches of at most `limit` bytes. A record that is larger has a batch of its own. */

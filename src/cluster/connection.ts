@@ -50,6 +50,21 @@ export interface ProducedBatch {
   readonly transactional: boolean
   readonly compression?: Compression | undefined
   readonly records: readonly ProducedRecord[]
+  /** @internal Set if the records are encoded already. Then `records` reads them back, which is slow. */
+  readonly encoded?: EncodedRecords | undefined
+}
+
+/** @internal The records of a batch in wire format, behind room for its header. */
+export interface EncodedRecords {
+  readonly memory: Buffer
+  /** Where the records end. */
+  readonly length: number
+  readonly count: number
+  readonly baseTimestamp: bigint
+  readonly maxTimestamp: bigint
+  /** Set when a request with these bytes has failed. A socket may still hold them, so the memory is never used again (I9). */
+  isPinned: boolean
+  readBack(): ProducedRecord[]
 }
 
 /** One record as a Fetch brought it. */
@@ -568,7 +583,7 @@ export interface ClusterConnection {
     request: ApiRequest<A> & { readonly api: A },
     options: RequestOptions,
   ): Promise<ApiResponse<A>>
-  /** A hint that these batches will probably be produced next, so that they can be encoded while a broker works. Sends nothing. */
+  /** A hint that these batches will probably be produced next, so that they are sealed now, while a broker works. Sends nothing. */
   expect?(batches: readonly ProducedBatch[]): void
   /** Undefined if this process can read a topic with this `compression.type`. Sends nothing. */
   missingCodec?(compressionType: string): Promise<MissingCodec | undefined>

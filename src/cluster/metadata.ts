@@ -124,13 +124,18 @@ export class Metadata {
     atLeast: number,
     options: RequestOptions,
   ): Promise<number | Exclude<TopicLookup, { readonly kind: 'found' }>> {
-    const known = this.#topics.get(topic)
-    if (known !== undefined) {
-      const longestAgeMs = known.partitionCount >= atLeast ? longestCountAgeMs : shortestCountAgeMs
-      if (this.#runtime.monotonicNow() - known.askedAt < longestAgeMs) return known.partitionCount
-    }
+    const known = this.knownPartitionCount(topic, atLeast)
+    if (known !== undefined) return known
     const lookup = await this.fetchMetadata(topic, options)
     return lookup.kind === 'found' ? lookup.topic.partitions.length : lookup
+  }
+
+  /** The count, if `partitionCountOf` would not ask for it. */
+  knownPartitionCount(topic: string, atLeast: number): number | undefined {
+    const known = this.#topics.get(topic)
+    if (known === undefined) return undefined
+    const longestAgeMs = known.partitionCount >= atLeast ? longestCountAgeMs : shortestCountAgeMs
+    return this.#runtime.monotonicNow() - known.askedAt < longestAgeMs ? known.partitionCount : undefined
   }
 
   /** Asks the cluster now; callers that come while a request is in flight share it. */

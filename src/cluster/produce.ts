@@ -49,12 +49,16 @@ interface Pending {
   problem: { readonly message: string; readonly cause: unknown }
 }
 
-/** Produces every batch and returns their outcomes in the same order. Batches of one call go to distinct partitions. */
+/**
+ * Produces every batch and returns their outcomes in the same order. Batches of one call go to distinct partitions. `meanwhile` is called
+ * while the brokers work.
+ */
 export async function produceUntilAnswered(
   dependencies: ClusterAccess,
   transactionalId: string | null,
   batches: readonly PartitionBatch[],
   deadline: Deadline,
+  meanwhile?: () => void,
 ): Promise<readonly ProduceOutcome[]> {
   const { runtime, metadata } = dependencies
   const outcomes = new Map<number, ProduceOutcome>()
@@ -76,11 +80,13 @@ export async function produceUntilAnswered(
       group.pending.push(entry)
       byLeader.set(leader.node.id, group)
     }
-    await Promise.all(
+    const answered = Promise.all(
       [...byLeader.values()].map(({ leader, pending: group }) =>
         produceOnce(dependencies, transactionalId, leader, group, deadline, outcomes),
       ),
     )
+    meanwhile?.()
+    await answered
     pending = pending.filter(({ index }) => !outcomes.has(index))
     if (pending.length === 0 || deadline.signal?.aborted === true) break
     for (const { target } of pending) metadata.forget(target.topic, target.partition)
@@ -198,6 +204,7 @@ async function produceOnce(
       }
     }
   } catch (error) {
+    for (const { target } of group) if (target.batch.encoded !== undefined) target.batch.encoded.isPinned = true
     if (!(error instanceof RequestFailure)) throw error
     for (const entry of group) {
       throwIfPermanent(error, { operation: 'Write', resource: `topic '${entry.target.topic}'` })

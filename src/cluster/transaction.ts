@@ -6,8 +6,8 @@
  */
 import { type CoordinationError, isCoordinationError } from '../base/errors.js'
 import { type Instant, instantOf } from '../base/runtime.js'
-import { bytesOf, inBatches, nextSequence } from './batches.js'
-import type { ApiRequest, Compression, ProducedRecord } from './connection.js'
+import { batchBytesOf, inBatches, nextSequence, recordCountOf } from './batches.js'
+import type { ApiRequest, Compression, EncodedRecords, ProducedBatch, ProducedRecord } from './connection.js'
 import type { Answered, CoordinatorKey } from './coordinator.js'
 import type { Deadline } from './deadline.js'
 import {
@@ -29,6 +29,25 @@ export interface PartitionRecords {
   readonly partition: number
   readonly records: readonly ProducedRecord[]
   readonly compression?: Compression | undefined
+}
+
+/** The same, encoded already and divided into batches. */
+export interface PartitionBuffers extends Omit<PartitionRecords, 'records'> {
+  readonly buffers: readonly EncodedRecords[]
+}
+
+type Entry = PartitionRecords | PartitionBuffers
+
+/** Where the batches of one partition were appended. */
+export type Appended = readonly { readonly baseOffset: bigint; readonly count: number }[]
+
+/** The offset of each record. */
+export function offsetsOf(appended: Appended): readonly bigint[] {
+  const offsets: bigint[] = []
+  for (const { baseOffset, count } of appended) {
+    for (let left = count, offset = baseOffset; left > 0; left--) offsets.push(offset++)
+  }
+  return offsets
 }
 
 /** A partition that the broker refused, for records or for the offsets of a consumer group, or some of what was written for it. */
@@ -113,6 +132,10 @@ export type TransactionDependencies = MintingAccess
 /** The most that one batch may hold, below the broker's default message.max.bytes of 1,048,588. */
 const longestBatchBytes = 950_000
 
+export function maxBatchBytes({ batchLimits }: ProducerEpoch, topic: string): number {
+  return batchLimits.get(topic) ?? longestBatchBytes
+}
+
 const nameOf = (topic: string, partition: number): string => `${topic}-${partition}`
 
 export class Transaction {
@@ -164,16 +187,16 @@ export class Transaction {
   }
 
   /**
-   * Produces records and commits consumer offsets, side by side because they go to other brokers. Resolves as `send`. Rejects only when both have
+   * Produces records and commits consumer offsets, side by side because they go to other brokers. Resolves by entry. Rejects only when both have
    * settled: a request that is still in flight would outlive the transaction (I9).
    *
    * @throws TransactionFailure with the refusals of both.
    */
   async write(
-    entries: readonly PartitionRecords[],
+    entries: readonly Entry[],
     offsets: readonly GroupOffsets[],
     deadline: Deadline,
-  ): Promise<readonly (readonly bigint[])[]> {
+  ): Promise<readonly Appended[]> {
     // The coordinator adds partitions and groups one after the other.
     const planned = await this.#enlistAndPlan(entries, deadline)
     if (offsets.length === 0) return await this.#produceAll(planned, deadline)
@@ -191,12 +214,12 @@ export class Transaction {
    *
    * @throws TransactionFailure
    */
-  send(entries: readonly PartitionRecords[], deadline: Deadline): Promise<readonly (readonly bigint[])[]> {
-    return this.write(entries, [], deadline)
+  async send(entries: readonly PartitionRecords[], deadline: Deadline): Promise<readonly (readonly bigint[])[]> {
+    return (await this.write(entries, [], deadline)).map(offsetsOf)
   }
 
   /** Resolves with the batches of each entry when they may be produced (I11). They are made while the coordinator works. */
-  async #enlistAndPlan(entries: readonly PartitionRecords[], deadline: Deadline): Promise<PartitionBatch[][]> {
+  async #enlistAndPlan(entries: readonly Entry[], deadline: Deadline): Promise<PartitionBatch[][]> {
     const enlisting = this.#enlist(entries, deadline)
     const planned = entries.map((entry) => this.#plan(entry))
     if (entries.some(({ topic, partition }) => this.enlistedAt(topic, partition) === undefined)) this.#expect(planned)
@@ -210,40 +233,40 @@ export class Transaction {
   }
 
   /** Produces the batches of each entry one after the other, and those of different entries together. */
-  async #produceAll(waiting: PartitionBatch[][], deadline: Deadline): Promise<readonly (readonly bigint[])[]> {
-    const offsets: bigint[][] = waiting.map(() => [])
+  async #produceAll(waiting: PartitionBatch[][], deadline: Deadline): Promise<readonly Appended[]> {
+    const offsets: Appended[number][][] = waiting.map(() => [])
     for (;;) {
       const active = waiting.flatMap((batches, entry) => {
         const next = batches.shift()
         return next === undefined ? [] : [{ entry, target: this.#takeSequences(next) }]
       })
       if (active.length === 0) return offsets
-      this.#expect(waiting)
       const batches = active.map(({ target }) => target)
-      const outcomes = await this.#produce(batches, deadline)
+      const outcomes = await this.#produce(batches, deadline, () => this.#expect(waiting))
       const refusals: Refusal[] = []
       active.forEach(({ entry, target: { topic, partition, batch } }, index) => {
-        const { records, compression } = batch
+        const count = recordCountOf(batch)
         const outcome = outcomes[index]
         const done = offsets[entry] ?? []
         if (outcome?.kind === 'appended') {
-          for (let left = records.length, offset = outcome.baseOffset; left > 0; left--) done.push(offset++)
-          this.#recordCount += records.length
-          this.#recordsByTopic.set(topic, this.recordsIn(topic) + records.length)
-          this.#lastOffsets.set(nameOf(topic, partition), outcome.baseOffset + BigInt(records.length - 1))
-        } else if (outcome?.kind === 'refused' && mayBeSplit(outcome, records)) {
-          this.#epoch.batchLimits.set(topic, bytesOf(records) / 2)
+          done.push({ baseOffset: outcome.baseOffset, count })
+          this.#recordCount += count
+          this.#recordsByTopic.set(topic, this.recordsIn(topic) + count)
+          this.#lastOffsets.set(nameOf(topic, partition), outcome.baseOffset + BigInt(count - 1))
+        } else if (outcome?.kind === 'refused' && mayBeSplit(outcome, count)) {
+          const { records, compression } = batch
+          this.#epoch.batchLimits.set(topic, batchBytesOf(batch) / 2)
           const later = (waiting[entry] ?? []).flatMap((next) => next.batch.records)
           waiting[entry] = this.#plan({ topic, partition, compression, records: [...records, ...later] })
         } else if (outcome?.kind === 'refused') {
+          const before = done.reduce((sum, earlier) => sum + earlier.count, 0)
           refusals.push({
             topic,
             partition,
             kafkaCode: outcome.errorCode,
             message: outcome.message,
             isPartitionRefused: false,
-            recordIndexes:
-              records.length === 1 ? [done.length] : outcome.recordIndexes.map((position) => done.length + position),
+            recordIndexes: count === 1 ? [before] : outcome.recordIndexes.map((position) => before + position),
           })
         }
       })
@@ -410,7 +433,7 @@ export class Transaction {
     if (refusals.length > 0) throw refused(refusals)
   }
 
-  async #enlist(entries: readonly PartitionRecords[], deadline: Deadline): Promise<void> {
+  async #enlist(entries: readonly Entry[], deadline: Deadline): Promise<void> {
     const missing = entries.filter(({ topic, partition }) => this.enlistedAt(topic, partition) === undefined)
     if (missing.length === 0) return
     const sentAt = instantOf(this.#dependencies.runtime)
@@ -475,12 +498,14 @@ export class Transaction {
   }
 
   /** Divides records into batches, with the sequence numbers that they will probably get. A plan uses no number up. */
-  #plan({ topic, partition, records: all, compression }: PartitionRecords): PartitionBatch[] {
+  #plan(entry: Entry): PartitionBatch[] {
+    const { topic, partition, compression } = entry
     const { producerId, producerEpoch } = this.#epoch.pair
     let baseSequence = this.#epoch.sequences.get(nameOf(topic, partition)) ?? 0
-    return inBatches(all, this.#batchLimit(topic)).map((records) => {
-      const batch = { producerId, producerEpoch, baseSequence, transactional: true, compression, records }
-      baseSequence = nextSequence(baseSequence, records.length)
+    const parts = 'buffers' in entry ? entry.buffers : inBatches(entry.records, maxBatchBytes(this.#epoch, topic))
+    return parts.map((part) => {
+      const batch = batchOf({ producerId, producerEpoch, baseSequence, transactional: true, compression }, part)
+      baseSequence = nextSequence(baseSequence, recordCountOf(batch))
       return { topic, partition, batch }
     })
   }
@@ -490,16 +515,22 @@ export class Transaction {
     const { topic, partition, batch } = planned
     const name = nameOf(topic, partition)
     const baseSequence = this.#epoch.sequences.get(name) ?? 0
-    this.#epoch.sequences.set(name, nextSequence(baseSequence, batch.records.length))
+    this.#epoch.sequences.set(name, nextSequence(baseSequence, recordCountOf(batch)))
     return baseSequence === batch.baseSequence ? planned : { topic, partition, batch: { ...batch, baseSequence } }
   }
 
-  async #produce(batches: readonly PartitionBatch[], deadline: Deadline): Promise<readonly ProduceOutcome[]> {
+  async #produce(
+    batches: readonly PartitionBatch[],
+    deadline: Deadline,
+    meanwhile: () => void,
+  ): Promise<readonly ProduceOutcome[]> {
     const send = (again: readonly PartitionBatch[]): Promise<readonly ProduceOutcome[]> =>
-      produceUntilAnswered(this.#dependencies, this.#epoch.transactionalId, again, deadline).catch((error: unknown) => {
-        this.#taintByWrite('a Produce was given up')
-        throw asFailure(error)
-      })
+      produceUntilAnswered(this.#dependencies, this.#epoch.transactionalId, again, deadline, meanwhile).catch(
+        (error: unknown) => {
+          this.#taintByWrite('a Produce was given up')
+          throw asFailure(error)
+        },
+      )
     let outcomes = await send(batches)
     try {
       const doubtful = outcomes.find((outcome) => outcome.kind === 'check-fence')
@@ -556,10 +587,6 @@ export class Transaction {
     if (answered.disposition === 'fenced') throw fenced(this.#epoch)
   }
 
-  #batchLimit(topic: string): number {
-    return this.#epoch.batchLimits.get(topic) ?? longestBatchBytes
-  }
-
   #identity(): { transactionalId: string } & ProducerPair {
     const { transactionalId, pair } = this.#epoch
     return { transactionalId, producerId: pair.producerId, producerEpoch: pair.producerEpoch }
@@ -612,6 +639,20 @@ function firstError(
     }
   }
   return notAttempted
+}
+
+function batchOf(
+  head: Omit<ProducedBatch, 'records'>,
+  part: EncodedRecords | readonly ProducedRecord[],
+): ProducedBatch {
+  if (!('memory' in part)) return { ...head, records: part }
+  return {
+    ...head,
+    encoded: part,
+    get records() {
+      return part.readBack()
+    },
+  }
 }
 
 function fenced(epoch: ProducerEpoch): TransactionFailure {
@@ -670,9 +711,6 @@ function asFailure(error: unknown): Error {
 }
 
 /** After an answer that was lost, a late copy of the large batch may still be appended: its sequence numbers must carry nothing else (I9). */
-function mayBeSplit(
-  { errorCode, answerLost }: Extract<ProduceOutcome, { kind: 'refused' }>,
-  records: readonly ProducedRecord[],
-): boolean {
-  return isTooLarge(errorCode) && !answerLost && records.length > 1
+function mayBeSplit({ errorCode, answerLost }: Extract<ProduceOutcome, { kind: 'refused' }>, records: number): boolean {
+  return isTooLarge(errorCode) && !answerLost && records > 1
 }

@@ -30,8 +30,10 @@ export function withJson<T extends object>(value: T): WithJson<T> {
 
 /** The same for a new object of primitives, which is not copied but frozen itself. That takes a quarter of the time. */
 export function newWithJson<T extends object>(value: T): WithJson<T> {
-  return Object.freeze(Object.defineProperty(value, 'toJSON', { value: toJson })) as WithJson<T>
+  return Object.freeze(Object.defineProperty(value, 'toJSON', toJsonProperty)) as WithJson<T>
 }
+
+const toJsonProperty: PropertyDescriptor = { value: toJson }
 
 function frozenCopy(value: unknown): unknown {
   if (!isPlain(value)) return value

@@ -17,6 +17,8 @@ export interface Stamp {
   readonly token: FencingToken
 }
 
+export const stampNames: ReadonlySet<string> = new Set([roleHeader, termHeader, tokenHeader])
+
 /** The three headers of a stamp: `mandate-role`, `mandate-term`, `mandate-token`. */
 export function stampHeaders(stamp: Stamp): readonly (readonly [key: string, value: Uint8Array])[] {
   return [

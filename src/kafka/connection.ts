@@ -4,7 +4,7 @@
  * `channel.ts` keeps the deadlines and `link.ts` the socket. The user's `Kafka` lends its configuration and nothing else: its own
  * connections and cluster metadata are not touched.
  */
-import { nextTurn, type Runtime } from '../base/runtime.js'
+import type { Runtime } from '../base/runtime.js'
 import {
   type ApiName,
   type ApiRequest,
@@ -20,7 +20,7 @@ import {
 } from '../cluster/connection.js'
 import { compressBatches, encodeAhead } from './bytes/compression.js'
 import { missingCodec } from './bytes/decompression.js'
-import { decompressBatches, needsDecompressing, usualLengthOf } from './bytes/record-batch.js'
+import { decompressBatches, needsDecompressing } from './bytes/record-batch.js'
 import { Channel, type LogIns, type OnThrottled } from './channel.js'
 import { findCoordinatorsByKey } from './coordinators-by-key.js'
 import { kafkajsConfigOf } from './kafka-settings.js'
@@ -31,8 +31,6 @@ import type { Codec } from './protocol/codec.js'
 import { codecs } from './protocol/codecs.js'
 
 const mintIdleCloseMs = 60_000
-/** Fewer bytes are encoded in less time than a turn of the event loop takes. */
-const minBytesAhead = 8_192
 
 /**
  * Sends requests with the sockets, TLS, SASL and brokers of the option `kafka`. Opens nothing until the first request.
@@ -101,11 +99,7 @@ class KafkaConnection implements ClusterConnection {
   }
 
   expect(batches: readonly ProducedBatch[]): void {
-    if (batches.reduce((bytes, { records }) => bytes + usualLengthOf(records), 0) < minBytesAhead) return
-    // The request before theirs is written first. A batch that cannot be encoded fails again in its own request.
-    nextTurn()
-      .then(() => batches.forEach(encodeAhead))
-      .catch(() => undefined)
+    for (const batch of batches) encodeAhead(batch)
   }
 
   reset(node: Node, channel: ChannelName): void {

@@ -16,14 +16,17 @@ import { Leadership, termOf } from '../client/term/leadership.js'
 import { Term } from '../client/term/term.js'
 import type { WonTerm } from '../client/term/won-term.js'
 import { fencedError, leaseExpiredError, supersededError, termEndedError } from '../client/term-errors.js'
-import { checkPartitions, layOut } from '../client/write/layout.js'
+import { Accumulator } from '../client/write/accumulator.js'
 import { type GuardedRecord, prepareSend } from '../client/write/records.js'
+import { noOptions, prepareCall } from '../client/write/send-call.js'
+import { checkPartitions } from '../client/write/share-transaction.js'
 import { Follower } from '../cluster/read/follower.js'
 import { producerEpoch } from '../cluster/transaction.js'
 import { leasePolicy } from '../election/policy.js'
 import { type MemberId, parseRole, type Role } from '../format/names.js'
 import { notesPartitions, notesTopic } from '../format/notes/topic.js'
 import { FencingToken } from '../format/token.js'
+import { noStamp } from '../kafka/bytes/record-buffer.js'
 import { diagnosticsTo } from '../telemetry/diagnostics.js'
 import { ManualClock } from './clock.js'
 import { MemoryCluster } from './memory/cluster.js'
@@ -138,11 +141,14 @@ class FakeHandle extends Leadership {
   }
 
   append(record: GuardedRecord): void {
-    const sends = [prepareSend(record, [], termOf(this).services.runtime)]
-    const partitions = this.#connection.make(record.topic)
-    for (const send of sends) checkPartitions(send, partitions)
-    for (const { topic, partition, records } of layOut([{ sends, fallback: 0 }], () => partitions).entries) {
-      this.#cluster.append(topic, partition, { records })
+    const send = prepareSend(record, noStamp, termOf(this).services.runtime)
+    const partitionCount = this.#connection.make(record.topic)
+    checkPartitions(send, partitionCount)
+    const accumulator = new Accumulator(() => ({ partitionCount, maxBatchBytes: Number.POSITIVE_INFINITY }))
+    const caller = { resolve: () => undefined, reject: () => undefined }
+    accumulator.add({ prepared: prepareCall(record, noOptions, noStamp, () => send), fallback: 0, caller })
+    for (const { topic, partition, buffers } of accumulator.entries) {
+      this.#cluster.append(topic, partition, { records: buffers.flatMap((buffer) => buffer.readBack()) })
     }
   }
 

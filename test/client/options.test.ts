@@ -1,5 +1,6 @@
 /** The client's options: defaults, and each check, all before any I/O. */
 
+import { getHeapStatistics } from 'node:v8'
 import { describe, expect, test } from 'vitest'
 import { checkWork } from '../../src/base/option-checks.js'
 import { checkCallOptions, leaseOptionsOf } from '../../src/client/options.js'
@@ -24,6 +25,7 @@ describe('the options', () => {
       requestTimeoutMs: 5_000,
       requestTimeoutIsFixed: false,
       maxQueuedBytes: 32 * 1024 * 1024,
+      maxBacklogBytes: Math.floor(getHeapStatistics().heap_size_limit / 2),
       stampRecords: true,
       logger: undefined,
     })
@@ -42,6 +44,7 @@ describe('the options', () => {
       transactionTimeoutMs: 60_000,
       requestTimeoutMs: 700,
       maxQueuedBytes: 1,
+      maxBacklogBytes: 2,
       stampRecords: false,
     }
     const { leaseMs, renewIntervalMs, staggerMs, transactionTimeoutMs, ...others } = given
@@ -104,6 +107,7 @@ describe('the options', () => {
     ['requestTimeoutMs', { requestTimeoutMs: 0 }],
     ['requestTimeoutMs', { requestTimeoutMs: Number.POSITIVE_INFINITY }],
     ['requestTimeoutMs', { requestTimeoutMs: Number.NaN }],
+    ['maxBacklogBytes', { maxBacklogBytes: 0 }],
     ['maxQueuedBytes', { maxQueuedBytes: 0 }],
     ['maxQueuedBytes', { maxQueuedBytes: -1 }],
     ['stampRecords', { stampRecords: 1 }],

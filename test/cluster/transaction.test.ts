@@ -136,7 +136,7 @@ describe('records and offsets', () => {
     expect(connection.order[0]).toBe('AddPartitionsToTxn')
     expect(connection.order.toSorted()).toEqual(['AddOffsetsToTxn', 'AddPartitionsToTxn', 'Produce', 'TxnOffsetCommit'])
     await runtime.advance(50)
-    expect(written.now().value).toEqual([[100n, 101n]])
+    expect(written.now().value).toEqual([[{ baseOffset: 100n, count: 2 }]])
   })
 
   test('are refused together, with what the broker refused of both and of every group', async () => {

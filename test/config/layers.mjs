@@ -6,6 +6,7 @@
  */
 const pure = 'base/errors.ts format/**'
 const seam = 'cluster/connection.ts'
+const recordBuffer = 'kafka/bytes/record-buffer.ts'
 const waits = 'cluster/deadline.ts cluster/retry.ts'
 const belowClient = 'base/ telemetry/ format/** election/ cluster/** table/'
 const inClient = `${belowClient} client/{settings,options,timeouts,term-errors,stuck-transaction,vacate}.ts client/logs/ client/context/`
@@ -30,21 +31,22 @@ const layers = {
   'cluster/': 'base/',
   'cluster/read/': 'base/ cluster/',
   'table/': 'base/ telemetry/ format/ cluster/**',
-  'kafka/bytes/': `${seam} base/errors.ts npm:crc-32 node:{util,zlib}`,
+  'kafka/bytes/': `${seam} base/{buffer-pool,errors}.ts npm:crc-32 node:{util,zlib}`,
   'kafka/protocol/': `${seam} kafka/bytes/ version.ts`,
   'kafka/': `${seam} cluster/{error-table,versions}.ts base/ kafka/** npm:kafkajs node:{net,tls}`,
   'client/': inClient,
-  'client/settings.ts': `${inClient} node:tls`,
+  'client/settings.ts': `${inClient} node:{tls,v8}`,
   'client/logs/': `${belowClient} client/settings.ts`,
   'client/context/': inClient,
   'client/context/connect.ts': `${inClient} kafka/** version.ts`,
-  'client/{write,observe,verify}/': inClient,
+  'client/{observe,verify}/': inClient,
+  'client/write/': `${inClient} ${recordBuffer}`,
   'client/read/': `${inClient} client/write/{records,send-call,tracked-offsets}.ts`,
-  'client/term/': `${inClient} client/{read,write}/`,
+  'client/term/': `${inClient} client/{read,write}/ ${recordBuffer}`,
   'client/campaign/': `${inClient} client/term/{leadership,term,won-term}.ts`,
   'client/operate/': `${inClient} client/observe/describe.ts`,
   'client/jobs/': `${inClient} client/observe/describe.ts client/term/{leadership,term,term-notes}.ts npm:croner`,
-  'client/{client,internals,lent}.ts': `${belowClient} client/**`,
+  'client/{client,internals,lent}.ts': `${belowClient} client/** ${recordBuffer}`,
   'index.ts': `${belowClient} client/**`,
   'fleet/log/': sendsRequests,
   'fleet/placement/': `${pure} fleet/log/fleet-view.ts`,
@@ -64,7 +66,7 @@ const layers = {
   'testing/memory/': `${seam} base/ format/`,
   'testing/dev-broker/codecs/': `${seam} kafka/bytes/fields.ts testing/{memory,dev-broker}/`,
   'testing/dev-broker/': `${seam} base/ kafka/bytes/ testing/{memory,dev-broker/codecs}/ node:{net,zlib}`,
-  'testing/': `${belowClient} client/** fleet/entities/handle.ts testing/**`,
+  'testing/': `${belowClient} client/** fleet/entities/handle.ts testing/** ${recordBuffer}`,
   'cli/console/page/': '',
   'cli/{console,output,run,settings,vectors,subcommands}/': `${inCli} ${nodeOfCli}`,
   'cli/': `${inCli} ${nodeOfCli} npm:{commander,pino}`,

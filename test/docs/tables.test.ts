@@ -133,6 +133,7 @@ const optionDefaults: { [Option in keyof Required<ClientOptions>]: unknown } = {
   transactionTimeoutMs: settings.policy.transactionTimeoutMs,
   requestTimeoutMs: settings.requestTimeoutMs,
   maxQueuedBytes: settings.maxQueuedBytes,
+  maxBacklogBytes: undefined,
   stampRecords: settings.stampRecords,
   compression: settings.compression,
   decoders: undefined,

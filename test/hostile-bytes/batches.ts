@@ -1,12 +1,7 @@
 /** Record batches with any content, also such as no producer writes. */
 import type { DecodedRecord } from '../../src/cluster/connection.js'
-import {
-  attributesAt,
-  encodeBatch,
-  encodedBatches,
-  headerLength,
-  sealBatch,
-} from '../../src/kafka/bytes/record-batch.js'
+import { attributesAt, encodeBatch, encodedBatches, sealBatch } from '../../src/kafka/bytes/record-batch.js'
+import { headerLength } from '../../src/kafka/bytes/record-buffer.js'
 
 export const codecNames = ['uncompressed', 'gzip', 'snappy', 'lz4', 'zstd'] as const
 

@@ -2,7 +2,8 @@
 import { expect, test } from 'vitest'
 import type { DecodedBatch } from '../../src/cluster/connection.js'
 import { decompress } from '../../src/kafka/bytes/decompression.js'
-import { encodeBatch, encodedBatches, headerLength, sealBatch } from '../../src/kafka/bytes/record-batch.js'
+import { encodeBatch, encodedBatches, sealBatch } from '../../src/kafka/bytes/record-batch.js'
+import { headerLength } from '../../src/kafka/bytes/record-buffer.js'
 import { batchOf } from '../hostile-bytes/batches.js'
 
 test('a wrong checksum fails its own batch only, when that is unpacked', async () => {

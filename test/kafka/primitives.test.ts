@@ -2,7 +2,8 @@ import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { FieldReader } from '../../src/kafka/bytes/fields.js'
 import { MalformedError, Reader } from '../../src/kafka/bytes/reader.js'
-import { varintLength, varlongLength, Writer } from '../../src/kafka/bytes/writer.js'
+import { putVarint, putVarlong, varintLength } from '../../src/kafka/bytes/varint.js'
+import { Writer } from '../../src/kafka/bytes/writer.js'
 import { rounds } from '../support/form.js'
 import { WireWriter } from '../support/wire.js'
 
@@ -16,6 +17,11 @@ const ofEachLength = Array.from({ length: 64 }, (_, bit) => 2n ** BigInt(bit)).f
   ...(power < 2n ** 63n ? [power, -power - 1n] : []),
 ])
 
+function varintOf(value: number | bigint): Buffer {
+  const bytes = Buffer.alloc(10)
+  return bytes.subarray(0, typeof value === 'number' ? putVarint(bytes, 0, value) : putVarlong(bytes, 0, value))
+}
+
 describe('wire types', () => {
   test('numbers and texts come back as they were written', () => {
     fc.assert(
@@ -26,14 +32,14 @@ describe('wire types', () => {
         int64,
         fc.string({ unit: 'grapheme' }),
         (fixed, unsigned, zigzag, long, text) => {
-          const writer = new Writer(1).int32(fixed).unsignedVarint(unsigned).varint(zigzag).int64(long)
-          writer.varlong(long).compactString(text).compactNullableString(null).boolean(true)
+          const writer = new Writer(1).int32(fixed).unsignedVarint(unsigned).raw(varintOf(zigzag)).int64(long)
+          writer.raw(varintOf(long)).compactString(text).compactNullableString(null).boolean(true)
           const reader = new Reader(writer.bytes())
           expect(reader.int32()).toBe(fixed)
           expect(reader.unsignedVarint()).toBe(unsigned)
           expect(reader.varint()).toBe(zigzag)
           expect(reader.int64()).toBe(long)
-          reader.skipVarlong()
+          expect(reader.varlong()).toBe(long)
           expect(new FieldReader(reader, true).string()).toBe(text)
           expect(reader.compactNullableString()).toBeNull()
           expect(reader.boolean()).toBe(true)
@@ -53,17 +59,15 @@ describe('wire types', () => {
     [2n ** 63n - 1n, 'feffffffffffffffff01'],
     [-(2n ** 63n), 'ffffffffffffffffff01'],
   ])('varlong %s is %s', (value, bytes) => {
-    expect(new Writer().varlong(value).bytes().toString('hex')).toBe(bytes)
+    expect(varintOf(value).toString('hex')).toBe(bytes)
   })
 
   test('the length of a varint is known before it is written', () => {
     const lengths = new Set<number>()
     for (const value of ofEachLength) {
-      const { length } = new Writer().varlong(value)
-      expect([value, varlongLength(value)]).toEqual([value, length])
-      lengths.add(length)
+      lengths.add(varintOf(value).length)
       if (BigInt.asIntN(32, value) !== value) continue
-      expect([value, varintLength(Number(value))]).toEqual([value, new Writer().varint(Number(value)).length])
+      expect([value, varintLength(Number(value))]).toEqual([value, varintOf(Number(value)).length])
     }
     expect(lengths.size).toBe(10)
   })

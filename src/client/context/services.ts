@@ -20,6 +20,7 @@ import type { Diagnostics } from '../../telemetry/diagnostics.js'
 import { CoordinationLog } from '../logs/coordination-log.js'
 import { NotesLog } from '../logs/notes-log.js'
 import type { Settings } from '../settings.js'
+import { Backlog } from './backlog.js'
 import { ClockJumpDetector } from './clock-jump-detector.js'
 import { closableConnection } from './closable-connection.js'
 import { HealthRegistry } from './health.js'
@@ -39,6 +40,7 @@ export interface Services {
   readonly lookups: SharedLookups
   readonly silentBrokers: SilentBrokers
   readonly transactions: TransactionDependencies
+  readonly backlog: Backlog
   readonly notes: NotesLog
   /** The log of the coordination topic, found, made and checked at first use. */
   log(deadline: Deadline): Promise<CoordinationLog>
@@ -122,6 +124,7 @@ export function openServices(settings: Settings, cluster: ClusterConnection, dia
       minting,
       transactionTimeoutMs: settings.policy.transactionTimeoutMs,
     },
+    backlog: new Backlog(runtime, settings.maxBacklogBytes),
     memory: emptyRoleMemory(),
     notes: new NotesLog({ settings, metadata, diagnostics, follow }),
     log: ({ signal }) => log.create(signal),

@@ -7,7 +7,6 @@
 
 import { coordinationError, isCoordinationError, isPermanent } from '../../base/errors.js'
 import { type Runtime, wallNow } from '../../base/runtime.js'
-import { bytesOf } from '../../cluster/batches.js'
 import { OperatingFailure } from '../../cluster/failures.js'
 import type { ClusterAccess } from '../../cluster/metadata.js'
 import type { TopicPartition } from '../../cluster/read/at-leader.js'
@@ -42,14 +41,14 @@ export function positionRecords(
 ): PreparedSend {
   const partition = partitionOf(group)
   const timestamp = wallNow(runtime)
-  const records = positions.map(([source, position]) => ({
+  const messages = positions.map(([source, position]) => ({
+    partition,
     key: encodePositionKey({ group, topic: source.topic, partition: source.partition }),
     value: encodePositionRow(position),
     headers: [],
     timestamp,
   }))
-  const messages = records.map((record) => ({ partition, record }))
-  return { topic, messages, bytes: bytesOf(records), partitionsNamed: partition + 1 }
+  return { topic, messages, partitionsNamed: partition + 1 }
 }
 
 /**

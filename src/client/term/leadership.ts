@@ -14,7 +14,7 @@ import { tableOf } from '../read/table.js'
 import type { Sendable } from '../write/codec.js'
 import type { TransactionScope } from '../write/guarded-transaction.js'
 import type { RecordPosition } from '../write/records.js'
-import type { SendOptions } from '../write/send-call.js'
+import { noOptions, type SendOptions } from '../write/send-call.js'
 import type { ResignOutcome, Term } from './term.js'
 import { type TermReader, termReader } from './term-reader.js'
 
@@ -70,9 +70,9 @@ export class Leadership implements AsyncDisposable {
    *
    * @throws `FENCED`, `LEASE_EXPIRED`, `TERM_ENDED`, `SUPERSEDED`, `RESIGNED`, `CLOSED` when the term has ended; `REFUSED` where the broker
    * refuses a message or an offset, or the topic does not exist; `UNAUTHORIZED` where it refuses the consumer group; `CONFIG` for a bad field;
-   * `TRANSACTION_ABORTED`, `TRANSPORT` where nothing was committed; `COMMIT_UNKNOWN` where nobody can tell.
+   * `TRANSACTION_ABORTED`, `TRANSPORT` where nothing was committed, as above `maxBacklogBytes`; `COMMIT_UNKNOWN` where nobody can tell.
    */
-  send<Value>(records: Sendable<Value>, options: SendOptions = {}): Promise<readonly RecordPosition[]> {
+  send<Value>(records: Sendable<Value>, options: SendOptions = noOptions): Promise<readonly RecordPosition[]> {
     if (this.#reader === undefined || options?.offsets === undefined) return this.#term.send(records, options)
     return this.#reader.writer.commits.during((track) => this.#term.send(records, track(options)))
   }

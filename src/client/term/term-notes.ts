@@ -51,8 +51,8 @@ export function withNote(
   const { topic, partition } = notesPlace(settings.topic, role)
   const value = encodeNoteRow({ memberId: settings.memberId, term, text })
   const record = { key: encodeNotesKey({ kind: 'note', role }), value, headers: [], timestamp: wallNow(runtime) }
-  const note = { topic, messages: [{ partition, record }], bytes: recordBytes(record), partitionsNamed: partition + 1 }
-  return { ...call, own: [...call.own, note], hasNote: true, bytes: call.bytes + note.bytes }
+  const note = { topic, messages: [{ partition, ...record }], partitionsNamed: partition + 1 }
+  return { ...call, own: [...call.own, note], hasNote: true, bytes: call.bytes + recordBytes(record) }
 }
 
 /** `signal` aborts when the term has ended. */

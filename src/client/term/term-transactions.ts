@@ -6,7 +6,14 @@
  */
 import { coordinationError, isPermanent } from '../../base/errors.js'
 import type { Deadline } from '../../cluster/deadline.js'
-import { type GroupOffsets, type PartitionRecords, Transaction, TransactionFailure } from '../../cluster/transaction.js'
+import {
+  type Appended,
+  type GroupOffsets,
+  type PartitionBuffers,
+  type PartitionRecords,
+  Transaction,
+  TransactionFailure,
+} from '../../cluster/transaction.js'
 import type { Services } from '../context/services.js'
 import { leaseRecord } from '../logs/coordination-records.js'
 import { endTimeoutMs, replicationTimeoutMs } from '../timeouts.js'
@@ -54,13 +61,13 @@ export class TermTransactions {
     return { expiresAt: this.#clock.deadline, replicationTimeoutMs: replicationTimeoutMs(settings, this.#won.policy) }
   }
 
-  /** Commits records and offsets atomically. `appended` gets the offsets, by entry and record, during the commit. */
+  /** Commits records and offsets atomically. `appended` gets the offsets, by entry, during the commit. */
   commit(
-    entries: readonly PartitionRecords[],
+    entries: readonly PartitionBuffers[],
     offsets: readonly GroupOffsets[],
-    appended: (offsets: readonly (readonly bigint[])[]) => void,
+    appended: (offsets: readonly Appended[]) => void,
   ): Promise<unknown> {
-    const fill: Fill<readonly (readonly bigint[])[]> = (transaction, deadline) => {
+    const fill: Fill<readonly Appended[]> = (transaction, deadline) => {
       // The lease goes in the same Produce, which saves a round trip.
       const lease = this.#clock.isRenewalHalfDue ? [this.#leaseEntry()] : []
       // Group commit waits for an unknown topic outside the lane.
@@ -70,7 +77,7 @@ export class TermTransactions {
   }
 
   /** Guarded records as the client's option has them. The library's own records are never compressed, so that members of any language can read them. */
-  compressed(entries: readonly PartitionRecords[]): readonly PartitionRecords[] {
+  compressed(entries: readonly PartitionBuffers[]): readonly PartitionBuffers[] {
     const { compression } = this.#services.settings
     if (compression === undefined) return entries
     return entries.map((entry) => (this.#ownTopics.includes(entry.topic) ? entry : { ...entry, compression }))

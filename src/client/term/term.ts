@@ -9,23 +9,22 @@ import { type CoordinationError, coordinationError, isCoordinationError } from '
 import { type FailingCalls, isCallersDoing } from '../../base/failing-calls.js'
 import { checkWork } from '../../base/option-checks.js'
 import { isCalledWithin, trackCallback } from '../../base/reentrancy.js'
-import type { RecordHeader } from '../../cluster/connection.js'
 import type { Deadline } from '../../cluster/deadline.js'
 import { metadataLagMs } from '../../cluster/metadata.js'
 import type { ProducerPair } from '../../cluster/mint.js'
-import { missingPermissionIn, type Transaction } from '../../cluster/transaction.js'
+import { maxBatchBytes, missingPermissionIn, type Transaction } from '../../cluster/transaction.js'
 import type { MemberId, Role } from '../../format/names.js'
 import { notesTopic } from '../../format/notes/topic.js'
 import { stampHeaders } from '../../format/stamp.js'
 import type { FencingToken } from '../../format/token.js'
-import { traced } from '../../telemetry/tracing.js'
+import { type EncodedStamp, encodeStamp, noStamp } from '../../kafka/bytes/record-buffer.js'
+import { isTraced, traced } from '../../telemetry/tracing.js'
 import type { TermHealth } from '../context/health.js'
 import { rememberEndedToken } from '../context/role-memory.js'
 import type { ClientServices, Services } from '../context/services.js'
 import { checkCallOptions } from '../options.js'
 import { Stalls } from '../read/stalls.js'
 import { resignedError } from '../term-errors.js'
-import { ByteBudget } from '../write/byte-budget.js'
 import type { Sendable } from '../write/codec.js'
 import { GroupCommit, type GroupCommitter } from '../write/group-commit.js'
 import { GuardedTransaction, type TransactionScope } from '../write/guarded-transaction.js'
@@ -33,10 +32,12 @@ import { Lane } from '../write/lane.js'
 import { checkNotOwn, ownTopics } from '../write/own-topics.js'
 import { ParkedCalls } from '../write/parked-calls.js'
 import { type GuardedRecord, type PreparedSend, prepareSend, type RecordPosition } from '../write/records.js'
-import { type PreparedCall, prepareCall, type SendOptions } from '../write/send-call.js'
+import { type Caller, type PreparedCall, prepareCall, rejectCall, type SendOptions } from '../write/send-call.js'
+import { SendQueue } from '../write/send-queue.js'
 import { TopicWaits } from '../write/topic-waits.js'
 import { tracedSend } from '../write/traced-send.js'
 import { TransactionSize } from '../write/transaction-size.js'
+import { UserCall } from '../write/user-call.js'
 import { lossError } from './fence-inquiry.js'
 import { LeaseClock } from './lease-clock.js'
 import { Renewals } from './renewals.js'
@@ -69,11 +70,11 @@ export class Term {
   readonly #renewals: Renewals
   readonly #parked = new ParkedCalls()
   readonly #topicWaits: TopicWaits
-  readonly #budget: ByteBudget
+  readonly #sends: SendQueue
   readonly #writes: FailingCalls
   readonly #transactionSize: TransactionSize
   /** The headers that name this term in each guarded record. */
-  readonly #stamp: readonly RecordHeader[]
+  readonly #stamp: EncodedStamp
   readonly #ownTopics: readonly string[]
   /** Behind `signal`: it aborts when the term ends, and before that when the caller of `lead` aborts. */
   readonly #work = new AbortController()
@@ -99,11 +100,19 @@ export class Term {
     this.stalls = new Stalls({ role: won.role }, runtime, services.diagnostics)
     this.#writes = services.health.writesOf(won.role, won.policy.leaseMs)
     this.#nextFallback = Math.floor(runtime.random() * 2 ** 16)
-    this.#budget = new ByteBudget(settings.maxQueuedBytes)
     this.#transactionSize = new TransactionSize(runtime, won.policy.renewIntervalMs)
-    this.#stamp = Object.freeze(settings.stampRecords ? stampHeaders(won) : [])
+    this.#stamp = settings.stampRecords ? encodeStamp(stampHeaders(won)) : noStamp
     this.#ownTopics = ownTopics(settings.topic)
     this.#lane = new Lane(() => this.#renewals.job())
+    this.#sends = new SendQueue({
+      runtime,
+      lane: this.#lane,
+      maxBytesInLane: settings.maxQueuedBytes,
+      backlog: services.backlog,
+      writes: this.#writes,
+      newGroup: () => this.#newGroup(),
+      fallback: () => this.#nextFallback++,
+    })
     this.#topicWaits = new TopicWaits({
       metadata: services.metadata,
       runtime,
@@ -111,7 +120,7 @@ export class Term {
       notesTopic: notesTopic(settings.topic),
       openNotes: () => services.notes.open(won.role, this.#over.signal),
       signal: this.#over.signal,
-      ended: () => this.#lane.add(this.#parked.release(new GroupCommit(this.#committer(), this.#transactionSize))),
+      ended: () => this.#lane.add(this.#parked.release(this.#newGroup())),
     })
     this.#clock = new LeaseClock(runtime, won.policy, won.leaseSentAt, {
       renewalDue: () => this.#lane.wake(),
@@ -156,50 +165,38 @@ export class Term {
   }
 
   send<Value>(records: Sendable<Value>, options: SendOptions): Promise<readonly RecordPosition[]> {
-    let hasNote = false
-    const sent = tracedSend(this.#services.diagnostics, this.#state.fields, records, (given) =>
-      this.sendPrepared(() => {
-        const prepared = this.#prepareCall(given, options)
-        hasNote = prepared.hasNote === true
-        return prepared
-      }),
+    const { diagnostics } = this.#services
+    if (!isTraced(diagnostics, 'write')) return this.#send(records, options)
+    return tracedSend(diagnostics, this.#state.fields, records, (given) => this.#send(given, options))
+  }
+
+  #send(records: Sendable, options: SendOptions): Promise<readonly RecordPosition[]> {
+    let prepared: PreparedCall
+    try {
+      this.throwIfClosed('send')
+      if (!this.#sends.isEmpty) this.#services.backlog.throwIfFull()
+      prepared = this.#prepareCall(records, options)
+    } catch (error) {
+      return Promise.reject(error)
+    }
+    const sent = new Promise<readonly RecordPosition[]>((settle) =>
+      this.#sends.add(prepared, new UserCall(this.#state, settle)),
     )
-    if (!hasNote) return sent
+    if (!prepared.hasNote) return sent
     this.#lastSendWithNote = sent.catch(() => undefined)
     // A promise of its own, so that a rejection which the caller ignores is still reported as unhandled.
     return sent.then()
   }
 
-  /**
-   * As `send`, for a call with any stamp, such as an entity's. `appended` gets the positions before the commit is
-   * answered: after a `COMMIT_UNKNOWN` the log shows there what became of the messages.
-   */
-  async sendPrepared(
-    prepare: () => PreparedCall,
-    appended?: (positions: readonly RecordPosition[]) => void,
-  ): Promise<readonly RecordPosition[]> {
-    this.throwIfClosed('send')
-    const prepared = prepare()
-    const beganAt = this.#services.runtime.monotonicNow()
-    // An await costs as much as the rest of a small call.
-    if (!this.#budget.tryTake(prepared.bytes)) await this.#budget.take(prepared.bytes, this.#over.signal)
+  /** As `send`, for a call with any stamp, such as an entity's. The caller may be told before this returns. */
+  sendPrepared(prepared: PreparedCall, caller: Caller): void {
     try {
-      // `resign` may have been called meanwhile. It waits for the bytes that were taken, so this send still goes out.
-      if (this.ended !== undefined) throw this.ended
-      const positions = await new Promise<readonly RecordPosition[]>((resolve, reject) => {
-        const { last } = this.#lane
-        const group = last instanceof GroupCommit ? last : new GroupCommit(this.#committer(), this.#transactionSize)
-        group.add({ prepared, fallback: this.#nextFallback++, appended, resolve, reject })
-        if (group !== last) this.#lane.add(group)
-      })
-      this.#writes.succeeded(() => sendsLike(prepared))
-      return positions
+      this.throwIfClosed('send')
     } catch (error) {
-      this.#writes.failed(sendsLike(prepared), error, beganAt)
-      throw withCallerLines(error, this.ended)
-    } finally {
-      this.#budget.give(prepared.bytes)
+      rejectCall({ prepared, caller }, error)
+      return
     }
+    this.#sends.add(prepared, caller)
   }
 
   transact<T>(
@@ -349,8 +346,20 @@ export class Term {
       remainingMs: isUp ? remainingMs : 0,
       confirmedMsAgo,
       lastFailure: lastFailure === undefined ? undefined : { error: lastFailure.error, msAgo: now - lastFailure.at },
-      problem: this.#writes.problem ?? this.stalls.problem,
+      problem: this.#writes.problem ?? this.#backlogProblem ?? this.stalls.problem,
     }
+  }
+
+  /** One slow transaction is no backlog. */
+  get #backlogProblem(): string | undefined {
+    const { bytes, waitedMs } = this.#sends.backlog
+    const isLong = waitedMs > this.leaseMs / 2 && bytes > this.#transactionSize.bytes
+    return (
+      this.#services.backlog.problemWithin(this.leaseMs) ??
+      (isLong
+        ? `its sends have a backlog of ${bytes} bytes, and the oldest has waited ${Math.round(waitedMs)} ms`
+        : undefined)
+    )
   }
 
   /** For how long others still hold back by the last confirmed lease, in ms, also after the term has ended. */
@@ -391,7 +400,7 @@ export class Term {
   }
 
   #prepareCall(records: Sendable, options: SendOptions): PreparedCall {
-    const call = prepareCall(records, options, (record) => this.#prepare(record))
+    const call = prepareCall(records, options, this.#stamp, this.#prepare)
     return options.note === undefined ? call : withNote(this.#services, this.#won, call, options.note)
   }
 
@@ -404,19 +413,22 @@ export class Term {
     throw coordinationError('TRANSACTION_ABORTED', message, { role })
   }
 
-  #prepare(record: GuardedRecord): PreparedSend {
-    const prepared = prepareSend(record, this.#stamp, this.#services.runtime)
+  readonly #prepare = (record: GuardedRecord, stamp: EncodedStamp): PreparedSend => {
+    const prepared = prepareSend(record, stamp, this.#services.runtime)
     checkNotOwn(prepared.topic, this.#ownTopics)
     return prepared
   }
 
-  #committer(): GroupCommitter {
-    return {
+  #newGroup(): GroupCommit {
+    const committer: GroupCommitter = {
       commit: (entries, offsets, appended) => this.#transactions.commit(entries, offsets, appended),
       partitionCount: (topic, atLeast) => this.#partitionCount(topic, atLeast),
+      knownPartitionCount: (topic) => this.#topicWaits.knownPartitionCount(topic),
+      maxBatchBytes: (topic) => maxBatchBytes(this.#won.epoch, topic),
       parking: this.#parked,
       waits: this.#topicWaits,
     }
+    return new GroupCommit(committer, this.#transactionSize)
   }
 
   #partitionCount(topic: string, atLeast: number): Promise<number> {
@@ -440,6 +452,7 @@ export class Term {
           trace: (records, send) =>
             tracedSend(diagnostics, { ...this.#state.fields, isInTransact: true }, records, send),
           prepare: (records, options) => this.#prepareInTransact(records, options),
+          maxBatchBytes: (topic) => maxBatchBytes(this.#won.epoch, topic),
           partitionCount: (topic, atLeast) =>
             this.#topicWaits.within(topic, runtime.monotonicNow() + halfOfRestMs(), () =>
               this.#partitionCount(topic, atLeast),
@@ -517,6 +530,7 @@ export class Term {
     this.#clock.stop()
     for (const unlisten of this.#unlisten) unlisten()
     this.#lane.stop(error)
+    this.#sends.refuseWaiting()
     this.#renewals.refuse(error)
     if (error.code !== 'RESIGNED') {
       const { memory, diagnostics } = this.#services
@@ -536,7 +550,7 @@ export class Term {
     await Promise.resolve()
     if (this.ended !== undefined) return 'already-ended'
     // A parked call may wait for longer than the lease, so renewals go on until all calls have settled.
-    await this.#budget.drained()
+    await this.#sends.drained()
     this.#clock.stopRenewals()
     const outcome = await this.#sealAndVacate()
     if (outcome === 'resigned') this.#onEnd()
@@ -569,9 +583,4 @@ export class Term {
     })
     return 'resigned'
   }
-}
-
-function sendsLike({ sends }: PreparedCall): string {
-  const topics = [...new Set(sends.map(({ topic }) => `'${topic}'`))]
-  return topics.length === 0 ? 'sends without records' : `sends to ${topics.join(' and ')}`
 }

@@ -7,26 +7,29 @@
 import { coordinationError } from '../../base/errors.js'
 import { isUnknownTopic } from '../../cluster/error-table.js'
 import {
+  type Appended,
   type GroupOffsets,
   missingPermissionOf,
-  type PartitionRecords,
+  type PartitionBuffers,
   type Refusal,
   TransactionFailure,
 } from '../../cluster/transaction.js'
+import { Accumulator, type Place } from './accumulator.js'
 import type { Job } from './lane.js'
-import { type Parking, reportAppended, type SharedCalls, shareTransaction, type WaitingCall } from './send-call.js'
+import { kept, rejectCall, type WaitingCall } from './send-call.js'
+import { type Parking, shareTransaction, type Topics } from './share-transaction.js'
 import type { TopicWaits } from './topic-waits.js'
 import type { TransactionSize } from './transaction-size.js'
 
-export interface GroupCommitter {
-  /** Commits records and offsets atomically. `appended` gets the offsets, by entry and record, during the commit. */
+export interface GroupCommitter extends Topics {
+  /** Commits records and offsets atomically. `appended` gets the offsets, by entry, during the commit. */
   commit(
-    entries: readonly PartitionRecords[],
+    entries: readonly PartitionBuffers[],
     offsets: readonly GroupOffsets[],
-    appended: (offsets: readonly (readonly bigint[])[]) => void,
+    appended: (offsets: readonly Appended[]) => void,
   ): Promise<unknown>
-  /** @throws a `TopicWait` where the count is not known yet. */
-  partitionCount(topic: string, atLeast: number): Promise<number>
+  /** What `partitionCount` would give at once. */
+  knownPartitionCount(topic: string): number | undefined
   readonly parking: Parking
   readonly waits: Pick<TopicWaits, 'afterRefusal'>
 }
@@ -35,7 +38,10 @@ export interface GroupCommitter {
 export class GroupCommit implements Job {
   readonly #committer: GroupCommitter
   readonly #size: TransactionSize
-  readonly #waiting: WaitingCall[] = []
+  /** The first calls, which were encoded when they came. */
+  #encoded: Accumulator | undefined
+  /** The calls behind them, which are kept. */
+  #waiting: WaitingCall[] = []
 
   constructor(committer: GroupCommitter, size: TransactionSize) {
     this.#committer = committer
@@ -43,24 +49,67 @@ export class GroupCommit implements Job {
   }
 
   get isDone(): boolean {
-    return this.#waiting.length === 0
+    return this.#encoded === undefined && this.#waiting.length === 0
   }
 
   add(call: WaitingCall): void {
-    this.#waiting.push(call)
+    const { prepared } = call
+    if (this.#waiting.length === 0 && call.wait === undefined) {
+      const encoded = this.#encoded ?? this.#newAccumulator()
+      if (
+        (encoded.callCount === 0 || encoded.bytes + prepared.bytes <= this.#size.bytes) &&
+        encoded.canPlace(prepared)
+      ) {
+        this.#encoded = encoded
+        encoded.add(call)
+        return
+      }
+    }
+    this.#waiting.push(prepared.isKept ? call : { ...call, prepared: kept(prepared) })
   }
 
   refuse(error: unknown): void {
-    for (const call of this.#waiting.splice(0)) call.reject(error)
+    const encoded = this.#encoded
+    this.#encoded = undefined
+    encoded?.reject(error)
+    for (const call of this.#waiting.splice(0)) rejectCall(call, error)
   }
 
   async run(): Promise<void> {
-    let groups: readonly WaitingCall[][] = [this.#takeFirst()]
-    for (let index = 0; index < groups.length; index++) {
-      const group = groups[index] ?? []
-      const again = await this.#runGroup(group)
-      groups = [...groups.slice(0, index + 1), ...again, ...groups.slice(index + 1)]
+    const share = (calls: readonly WaitingCall[]): Promise<Accumulator> =>
+      shareTransaction(calls, this.#committer, this.#committer.parking)
+    // The groups that have to run again, as a stack.
+    const groups = (await this.#runGroup(this.#takeEncoded() ?? (await share(this.#takeFirst())))).reverse()
+    for (let group = groups.pop(); group !== undefined; group = groups.pop()) {
+      for (const again of (await this.#runGroup(await share(group))).reverse()) groups.push(again)
     }
+  }
+
+  #newAccumulator(): Accumulator {
+    return new Accumulator((topic) => {
+      const partitionCount = this.#committer.knownPartitionCount(topic)
+      return partitionCount === undefined
+        ? undefined
+        : { partitionCount, maxBatchBytes: this.#committer.maxBatchBytes(topic) }
+    })
+  }
+
+  /** The encoded calls, if they may run as they are. Otherwise they are read back, and wait in front of the others. */
+  #takeEncoded(): Accumulator | undefined {
+    const encoded = this.#encoded
+    if (encoded === undefined) return undefined
+    const most = this.#size.bytes
+    const next = this.#waiting[0]?.prepared.bytes ?? Number.POSITIVE_INFINITY
+    const fits = encoded.callCount === 1 || encoded.bytes <= most
+    const isFull = encoded.bytes + next > most || encoded.bytes > most / 2
+    let mayRun = fits && isFull && this.#committer.parking.isEmpty
+    for (const [topic, { partitionCount }] of encoded.topics) {
+      mayRun &&= partitionCount === this.#committer.knownPartitionCount(topic)
+    }
+    this.#encoded = undefined
+    if (mayRun) return encoded
+    this.#waiting = encoded.readBack().concat(this.#waiting)
+    return undefined
   }
 
   /** The first call, and those behind it that fit into the same transaction. */
@@ -74,20 +123,13 @@ export class GroupCommit implements Job {
   }
 
   /** Runs one transaction and settles its calls. Returns those that have to run again, in groups and in order. */
-  async #runGroup(group: readonly WaitingCall[]): Promise<readonly WaitingCall[][]> {
-    const shared = await shareTransaction(
-      group,
-      (topic, atLeast) => this.#committer.partitionCount(topic, atLeast),
-      this.#committer.parking,
-    )
-    const { calls, layout, offsets } = shared
-    if (calls.length === 0) return []
+  async #runGroup(shared: Accumulator): Promise<WaitingCall[][]> {
+    if (shared.callCount === 0) return []
     try {
-      const bytes = calls.reduce((sum, { prepared }) => sum + prepared.bytes, 0)
       let resolveCalls = (): void => undefined
-      await this.#size.learnFrom(bytes, () =>
-        this.#committer.commit(layout.entries, offsets, (appended) => {
-          resolveCalls = reportAppended(shared, appended)
+      await this.#size.learnFrom(shared.bytes, () =>
+        this.#committer.commit(shared.entries, shared.offsets, (appended) => {
+          resolveCalls = shared.reportAppended(appended)
         }),
       )
       resolveCalls()
@@ -95,18 +137,19 @@ export class GroupCommit implements Job {
     } catch (error) {
       if (error instanceof TransactionFailure && error.reason.kind === 'refused') {
         const { refusals } = error.reason
-        const again = sortOut(shared, refusals, (call, refusal) => this.#postponed(call, refusal))
+        const calls = shared.readBack()
+        const again = sortOut(shared, calls, refusals, (call, refusal) => this.#postponed(call, refusal))
         if (calls.some((call, index) => again[0]?.[index] !== call)) return again
         // No call is at fault, for example because the lease in the same transaction was refused: to run again now would not help.
         const [refusal] = refusals
         const later = calls.flatMap((call) => {
           const postponed = refusal && this.#postponed(call, refusal)
-          if (postponed === undefined) call.reject(refusal === undefined ? error : refusedError(refusal))
+          if (postponed === undefined) rejectCall(call, refusal === undefined ? error : refusedError(refusal))
           return postponed ?? []
         })
         return [later]
       }
-      for (const call of calls) call.reject(error)
+      shared.reject(error)
       return []
     }
   }
@@ -124,22 +167,23 @@ export class GroupCommit implements Job {
  * to a partition it refuses, each call that wrote there gets a transaction of its own.
  */
 function sortOut(
-  shared: SharedCalls,
+  shared: Accumulator,
+  calls: readonly WaitingCall[],
   refusals: readonly Refusal[],
   postponed: (call: WaitingCall, refusal: Refusal) => WaitingCall | undefined,
-): readonly WaitingCall[][] {
+): WaitingCall[][] {
   const groups: WaitingCall[][] = []
   let lastIsShared = false
-  shared.calls.forEach((call, index) => {
-    const fault = faultOf(shared, index, refusals)
+  calls.forEach((call, index) => {
+    const fault = faultOf(call, shared.placesOf(index), refusals)
     // A postponed call keeps its place, so that only later calls are parked behind it.
     const later = fault && postponed(call, fault.refusal)
     if (fault === undefined || later !== undefined) {
       if (lastIsShared) groups.at(-1)?.push(later ?? call)
       else groups.push([later ?? call])
       lastIsShared = true
-    } else if (fault.isCertain || shared.calls.length === 1) {
-      call.reject(refusedError(fault.refusal))
+    } else if (fault.isCertain || calls.length === 1) {
+      rejectCall(call, refusedError(fault.refusal))
     } else {
       groups.push([call])
       lastIsShared = false
@@ -155,25 +199,25 @@ interface Fault {
 }
 
 /** What a call is at fault for; a certain fault if there is one. */
-function faultOf(shared: SharedCalls, call: number, refusals: readonly Refusal[]): Fault | undefined {
+function faultOf(call: WaitingCall, places: readonly Place[], refusals: readonly Refusal[]): Fault | undefined {
   const faults = refusals
-    .filter((refusal) => (refusal.consumerGroupId === undefined ? isRecordOf : isOffsetOf)(shared, call, refusal))
+    .filter((refusal) =>
+      refusal.consumerGroupId === undefined ? isRecordOf(places, refusal) : isOffsetOf(call, refusal),
+    )
     .map((refusal) => ({ refusal, isCertain: refusal.isPartitionRefused || refusal.recordIndexes.length > 0 }))
   return faults.find(({ isCertain }) => isCertain) ?? faults[0]
 }
 
 /** Whether a call wrote a record that was refused, or wrote to the partition where no record was named. */
-function isRecordOf({ layout }: SharedCalls, call: number, refusal: Refusal): boolean {
-  const { topic, partition, recordIndexes } = refusal
-  return (layout.places[call] ?? []).some(({ entry, index }) => {
-    const target = layout.entries[entry]
-    const isThere = target?.topic === topic && target.partition === partition
+function isRecordOf(places: readonly Place[], refusal: Refusal): boolean {
+  const { recordIndexes } = refusal
+  return places.some(({ topic, partition, index }) => {
+    const isThere = topic === refusal.topic && partition === refusal.partition
     return isThere && (recordIndexes.length === 0 || recordIndexes.includes(index))
   })
 }
 
-function isOffsetOf({ calls }: SharedCalls, call: number, refusal: Refusal): boolean {
-  const offsets = calls[call]?.prepared.offsets
+function isOffsetOf({ prepared: { offsets } }: WaitingCall, refusal: Refusal): boolean {
   return (
     offsets?.consumerGroupId === refusal.consumerGroupId &&
     offsets?.topics.some(

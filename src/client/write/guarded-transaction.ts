@@ -9,11 +9,12 @@ import { coordinationError } from '../../base/errors.js'
 import { whenAborted } from '../../base/linked-signal.js'
 import type { Runtime } from '../../base/runtime.js'
 import type { Deadline } from '../../cluster/deadline.js'
-import type { PartitionRecords, Transaction } from '../../cluster/transaction.js'
+import type { PartitionBuffers, Transaction } from '../../cluster/transaction.js'
 import type { Role } from '../../format/names.js'
 import type { Sendable } from './codec.js'
 import type { GuardedOffsets, RecordPosition } from './records.js'
-import { type PreparedCall, resolveAll, type SendOptions, shareTransaction, type WaitingCall } from './send-call.js'
+import { kept, type PreparedCall, rejectCall, type SendOptions, type WaitingCall } from './send-call.js'
+import { shareTransaction, type Topics } from './share-transaction.js'
 
 /** What a `transact` callback writes with. It rejects after the callback has ended or its time is up. */
 export interface TransactionScope {
@@ -23,14 +24,13 @@ export interface TransactionScope {
   sendOffsets(offsets: GuardedOffsets): Promise<void>
 }
 
-export interface ScopeTools {
+export interface ScopeTools extends Topics {
   trace<Given extends Sendable, T>(records: Given, send: (records: Given) => Promise<T>): Promise<T>
   prepare(records: Sendable, options: SendOptions): PreparedCall
-  partitionCount(topic: string, atLeast: number): Promise<number>
   /** The partition, modulo the topic's count, of messages that have neither key nor partition. */
   fallback(): number
   /** The records as they are to be sent. */
-  compressed(entries: readonly PartitionRecords[]): readonly PartitionRecords[]
+  compressed(entries: readonly PartitionBuffers[]): readonly PartitionBuffers[]
   /** The error for the caller of a failed send. */
   explain(error: unknown): Promise<unknown>
 }
@@ -78,7 +78,7 @@ export class GuardedTransaction implements TransactionScope {
       timer.cancel()
       unlisten()
       this.#closed ??= this.#aborted('it was used after its callback had ended')
-      for (const call of this.#waiting.splice(0)) call.reject(this.#closed)
+      for (const call of this.#waiting.splice(0)) rejectCall(call, this.#closed)
       await this.#pumping
     }
   }
@@ -90,8 +90,12 @@ export class GuardedTransaction implements TransactionScope {
   #send(records: Sendable, options: SendOptions): Promise<readonly RecordPosition[]> {
     return new Promise((resolve, reject) => {
       if (this.#closed !== undefined) throw this.#closed
-      const prepared = this.#orDoom(() => this.#tools.prepare(records, options))
-      this.#waiting.push({ prepared, fallback: this.#tools.fallback(), resolve, reject })
+      const prepared = this.#orDoom(() => kept(this.#tools.prepare(records, options)))
+      const doom = (error: unknown): void => {
+        this.#failure ??= { error }
+        reject(error)
+      }
+      this.#waiting.push({ prepared, fallback: this.#tools.fallback(), caller: { resolve, reject: doom } })
       this.#pumping ??= this.#pump()
     })
   }
@@ -128,25 +132,16 @@ export class GuardedTransaction implements TransactionScope {
   }
 
   async #write(waiting: readonly WaitingCall[]): Promise<void> {
-    const shared = await shareTransaction(
-      waiting.map((call) => ({
-        ...call,
-        reject: (error) => {
-          this.#failure ??= { error }
-          call.reject(error)
-        },
-      })),
-      (topic, atLeast) => this.#tools.partitionCount(topic, atLeast),
-    )
-    if (shared.calls.length === 0) return
+    const shared = await shareTransaction(waiting, this.#tools)
+    if (shared.callCount === 0) return
     try {
       if (this.#failure !== undefined) throw this.#failure.error
-      const entries = this.#tools.compressed(shared.layout.entries)
-      resolveAll(shared, await this.#transaction.write(entries, shared.offsets, this.#deadline))
+      const entries = this.#tools.compressed(shared.entries)
+      const resolveCalls = shared.reportAppended(await this.#transaction.write(entries, shared.offsets, this.#deadline))
+      resolveCalls()
     } catch (error) {
       this.#failure ??= { error }
-      const explained = await this.#tools.explain(error)
-      for (const { reject } of shared.calls) reject(explained)
+      shared.reject(await this.#tools.explain(error))
     }
   }
 }

@@ -14,7 +14,9 @@ export interface Job {
 
 export class Lane {
   readonly #urgent: () => Job | undefined
-  readonly #jobs: Job[] = []
+  /** The queue is `#front` from its end, then `#back`. `shift` would take time that grows with the length. */
+  #front: Job[] = []
+  readonly #back: Job[] = []
   readonly #idleWaiters: (() => void)[] = []
   #running = false
   #stopped: { readonly error: unknown } | undefined
@@ -26,7 +28,11 @@ export class Lane {
 
   /** The job at the end of the queue, which has not begun. */
   get last(): Job | undefined {
-    return this.#jobs.at(-1)
+    return this.#back.at(-1) ?? this.#front[0]
+  }
+
+  get stopped(): { readonly error: unknown } | undefined {
+    return this.#stopped
   }
 
   add(job: Job): void {
@@ -34,7 +40,7 @@ export class Lane {
       job.refuse(this.#stopped.error)
       return
     }
-    this.#jobs.push(job)
+    this.#back.push(job)
     this.wake()
   }
 
@@ -54,7 +60,12 @@ export class Lane {
   /** Refuses all waiting and later jobs; the one in progress goes on. */
   stop(error: unknown): void {
     this.#stopped ??= { error }
-    for (const job of this.#jobs.splice(0)) job.refuse(error)
+    for (let job = this.#take(); job !== undefined; job = this.#take()) job.refuse(error)
+  }
+
+  #take(): Job | undefined {
+    if (this.#front.length === 0) this.#front = this.#back.splice(0).reverse()
+    return this.#front.pop()
   }
 
   async #run(): Promise<void> {
@@ -62,14 +73,14 @@ export class Lane {
     await Promise.resolve()
     let wasUrgent = false
     for (;;) {
-      const isOthersTurn: boolean = wasUrgent && this.#jobs.length > 0
+      const isOthersTurn: boolean = wasUrgent && this.last !== undefined
       const urgent: Job | undefined = this.#stopped === undefined && !isOthersTurn ? this.#urgent() : undefined
-      const job = urgent ?? this.#jobs.shift()
+      const job = urgent ?? this.#take()
       if (job === undefined) break
       wasUrgent = urgent !== undefined
       await job.run()
       if (job.isDone !== false) continue
-      if (this.#stopped === undefined) this.#jobs.unshift(job)
+      if (this.#stopped === undefined) this.#front.push(job)
       else job.refuse(this.#stopped.error)
     }
     this.#running = false

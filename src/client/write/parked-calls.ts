@@ -4,12 +4,17 @@
  */
 import { isCoordinationError } from '../../base/errors.js'
 import type { Job } from './lane.js'
-import type { Parking, PreparedCall, WaitingCall } from './send-call.js'
+import { type PreparedCall, rejectCall, type WaitingCall } from './send-call.js'
+import type { Parking } from './share-transaction.js'
 
 export class ParkedCalls implements Parking {
   /** In call order. All of them were made before any call that waits in the lane. */
   readonly #calls: WaitingCall[] = []
   readonly #targets = new Set<string>()
+
+  get isEmpty(): boolean {
+    return this.#calls.length === 0
+  }
 
   /** Whether a call has to stay behind one that is parked. */
   blocks(prepared: PreparedCall): boolean {
@@ -54,17 +59,18 @@ export class ParkedCalls implements Parking {
   }
 }
 
-function rejectIfFailed({ wait, refused, reject }: WaitingCall): boolean {
+function rejectIfFailed(call: WaitingCall): boolean {
+  const { wait, refused } = call
   if (wait?.failure === undefined) return false
   const { error } = wait.failure
-  reject(refused !== undefined && isCoordinationError(error, 'REFUSED') ? refused.error : error)
+  rejectCall(call, refused !== undefined && isCoordinationError(error, 'REFUSED') ? refused.error : error)
   return true
 }
 
 /** No name of a topic has a blank, so the three kinds of targets cannot be confused. */
 function targetsOf({ sends, offsets, hasNote }: PreparedCall): readonly string[] {
   const targets = sends.map(({ topic }) => topic)
-  if (hasNote === true) targets.push(' note')
+  if (hasNote) targets.push(' note')
   for (const { topic, partitions } of offsets?.topics ?? []) {
     for (const { partition } of partitions) targets.push(`${topic} ${partition} ${offsets?.consumerGroupId}`)
   }

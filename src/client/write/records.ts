@@ -1,16 +1,15 @@
 /**
  * Checks messages in kafkajs's shape and turns them into records.
  *
- * Bytes are copied when the call is made, so that the caller may use its buffers again.
+ * Nothing is copied here. Before `send` returns, the records are encoded or copied, so that the caller may use its buffers again.
  */
 
 import { badValueError, unknownNameError } from '../../base/config-errors.js'
 import { type Runtime, wallNow } from '../../base/runtime.js'
-import { recordBytes } from '../../cluster/batches.js'
-import type { ProducedRecord, RecordHeader } from '../../cluster/connection.js'
 import type { GroupOffsets } from '../../cluster/transaction.js'
 import type { WithJson } from '../../format/json.js'
-import { copyOf } from './byte-copy.js'
+import { stampNames } from '../../format/stamp.js'
+import type { EncodedStamp, FieldHeader, RecordFields } from '../../kafka/bytes/record-buffer.js'
 
 /** One message of a record, as kafkajs has it. */
 export interface GuardedMessage {
@@ -52,12 +51,15 @@ export interface GuardedOffsets {
   }[]
 }
 
-/** A call's messages, checked and copied, before their partitions are known. */
+/** Without the stamp. */
+export interface PreparedMessage extends RecordFields {
+  readonly partition: number | undefined
+}
+
+/** A call's messages, checked, before their partitions are known. */
 export interface PreparedSend {
   readonly topic: string
-  readonly messages: readonly { readonly partition: number | undefined; readonly record: ProducedRecord }[]
-  /** About the size on the wire. */
-  readonly bytes: number
+  readonly messages: readonly PreparedMessage[]
   /** The highest partition that a message names, plus one: the topic must have as many. */
   readonly partitionsNamed: number
 }
@@ -77,51 +79,45 @@ const consumedFields: ReadonlySet<string> = new Set([
 ])
 const recordFields: ReadonlySet<string> = new Set(['topic', 'messages', 'codec'])
 const largestInt64 = 2n ** 63n - 1n
-const namesOfFirst = namesOf(0)
-
-function namesOf(index: number): { readonly message: string; readonly key: string; readonly value: string } {
-  const message = `messages[${index}]`
-  return { message, key: `${message}.key`, value: `${message}.value` }
-}
+/** Most calls name the topic of the call before. */
+let lastValidTopic = 'topic'
+const noHeaders: readonly FieldHeader[] = []
 
 /** @throws `CONFIG` */
 export function checkTopicName(topic: unknown): void {
+  if (topic === lastValidTopic) return
   if (typeof topic !== 'string' || !topicName.test(topic))
     throw badValueError('topic', topic, '1 to 249 of a-z A-Z 0-9 . _ -')
+  lastValidTopic = topic
 }
 
 /** @throws `CONFIG` naming the field and its value. */
-export function prepareSend(record: GuardedRecord, stamp: readonly RecordHeader[], runtime: Runtime): PreparedSend {
+export function prepareSend(record: GuardedRecord, stamp: EncodedStamp, runtime: Runtime): PreparedSend {
   checkFields('record', record, recordFields)
   const { topic, messages } = record
   checkTopicName(topic)
   // As with kafkajs, an empty list is no mistake. Its transaction carries the lease, so the broker checks the token all the same.
   if (!Array.isArray(messages)) throw badValueError('messages', messages, 'a list of messages')
   const now = wallNow(runtime)
-  let bytes = 0
   let partitionsNamed = 0
-  const prepared = messages.map((message: GuardedMessage, index) => {
-    const names = index === 0 ? namesOfFirst : namesOf(index)
-    checkFields(names.message, message, messageFields, consumedFields)
-    const { partition } = message
-    if (partition !== undefined && !isPartition(partition)) {
-      throw badValueError(`${names.message}.partition`, partition, 'a whole number from 0')
+  const prepared = new Array<PreparedMessage>(messages.length)
+  for (let index = 0; index < prepared.length; index++) {
+    const message: GuardedMessage = messages[index]
+    checkFields(index, message, messageFields, consumedFields)
+    const { key = null, value, partition, headers, timestamp } = message
+    if (partition !== undefined) {
+      if (!isPartition(partition)) throw badValueError(`${nameOf(index)}.partition`, partition, 'a whole number from 0')
+      partitionsNamed = Math.max(partitionsNamed, partition + 1)
     }
-    const produced: ProducedRecord = {
-      key: bytesOf(names.key, message.key ?? null),
-      value: bytesOf(names.value, message.value),
-      headers:
-        message.headers === undefined
-          ? stamp
-          : [...headersOf(`${names.message}.headers`, message.headers, stamp), ...stamp],
-      timestamp:
-        message.timestamp === undefined ? now : timestampOf(`${names.message}.timestamp`, message.timestamp, now),
+    prepared[index] = {
+      partition,
+      key: typeof key === 'string' ? Buffer.from(key) : bytesOf(index, 'key', key),
+      value: typeof value === 'string' ? value : bytesOf(index, 'value', value),
+      headers: headers === undefined ? noHeaders : headersOf(index, headers, stamp),
+      timestamp: timestamp === undefined ? now : timestampOf(`${nameOf(index)}.timestamp`, timestamp, now),
     }
-    bytes += recordBytes(produced)
-    partitionsNamed = Math.max(partitionsNamed, (partition ?? -1) + 1)
-    return { partition, record: produced }
-  })
-  return { topic, messages: prepared, bytes, partitionsNamed }
+  }
+  return { topic, messages: prepared, partitionsNamed }
 }
 
 /** @throws `CONFIG` naming the field and its value. */
@@ -176,15 +172,18 @@ export function plainHeaders(headers: NamedHeaders): NamedHeaders {
 }
 
 /** Leaves out the headers that `stamp` replaces: a message that is passed on has the stamp of its last writer. */
-function headersOf(where: string, headers: NamedHeaders, stamp: readonly RecordHeader[]): readonly RecordHeader[] {
+function headersOf(message: number, headers: NamedHeaders, stamp: EncodedStamp): readonly FieldHeader[] {
   if (typeof headers !== 'object' || headers === null || Array.isArray(headers)) {
-    throw badValueError(where, headers, 'an object of names and values')
+    throw badValueError(`${nameOf(message)}.headers`, headers, 'an object of names and values')
   }
-  return Object.entries(plainHeaders(headers)).flatMap(([name, value]): RecordHeader[] => {
-    if (value === undefined || stamp.some(([stamped]) => stamped === name)) return []
-    const values: readonly HeaderValue[] = isList(value) ? withoutInherited(name, value) : [value]
-    return values.map((one) => [name, bytesOf(`${where}.${name}`, one)])
-  })
+  const list: FieldHeader[] = []
+  for (const [name, value] of Object.entries(plainHeaders(headers))) {
+    if (value === undefined || (stamp.count > 0 && stampNames.has(name))) continue
+    for (const one of isList(value) ? withoutInherited(name, value) : [value]) {
+      list.push([name, typeof one === 'string' ? one : bytesOf(message, `headers.${name}`, one)])
+    }
+  }
+  return list
 }
 
 /** kafkajs reads a header named `constructor` or `__proto__` as a list that begins with what every object inherits. */
@@ -196,10 +195,14 @@ function isList(value: HeaderValue | readonly HeaderValue[]): value is readonly 
   return Array.isArray(value)
 }
 
-function bytesOf(where: string, value: unknown): Uint8Array | null {
-  if (value === null) return null
-  if (typeof value === 'string' || value instanceof Uint8Array) return copyOf(value)
-  throw badValueError(where, value, 'text, bytes or null')
+function bytesOf(message: number, field: string, value: unknown): Uint8Array | null {
+  if (value === null || value instanceof Uint8Array) return value
+  throw badValueError(`${nameOf(message)}.${field}`, value, 'text, bytes or null')
+}
+
+/** A message is named by its index until an error needs the text. */
+function nameOf(where: string | number): string {
+  return typeof where === 'string' ? where : `messages[${where}]`
 }
 
 function timestampOf(where: string, value: unknown, now: bigint): bigint {
@@ -214,9 +217,16 @@ function int64Of(where: string, value: unknown): bigint {
   throw badValueError(where, value, 'a whole number from 0 to 2^63-1 as text or bigint')
 }
 
-function checkFields(where: string, value: unknown, known: ReadonlySet<string>, ignored?: ReadonlySet<string>): void {
-  if (typeof value !== 'object' || value === null) throw badValueError(where, value, 'an object')
-  for (const field of Object.keys(value)) {
-    if (!known.has(field) && ignored?.has(field) !== true) throw unknownNameError(field, where, known)
+function checkFields(
+  where: string | number,
+  value: unknown,
+  known: ReadonlySet<string>,
+  ignored?: ReadonlySet<string>,
+): void {
+  if (typeof value !== 'object' || value === null) throw badValueError(nameOf(where), value, 'an object')
+  // `Object.keys` would make a list for each message.
+  for (const field in value) {
+    if (known.has(field) || ignored?.has(field) === true || !Object.hasOwn(value, field)) continue
+    throw unknownNameError(field, nameOf(where), known)
   }
 }

@@ -1,15 +1,15 @@
 /**
  * One call of `send`: records of any topics and consumer offsets, which are committed together or not at all.
  *
- * Prepares a call by `records.ts`, and lays those that share a transaction out by `layout.ts`.
+ * `records.ts` checks its records, and `accumulator.ts` encodes them. A call that cannot be encoded at once is *kept*: it gets copies of them.
  */
 
 import { coordinationError, isCoordinationError } from '../../base/errors.js'
 import type { GroupOffsets } from '../../cluster/transaction.js'
+import { contentLength, type EncodedStamp, type FieldHeader } from '../../kafka/bytes/record-buffer.js'
 import { checkCallOptions } from '../options.js'
+import { copyOf } from './byte-copy.js'
 import { type AnyRecord, encoded, type Sendable } from './codec.js'
-import { checkPartitions, type Layout, layOut, positionsOf } from './layout.js'
-import { mergeOffsets } from './merge-offsets.js'
 import {
   type GuardedOffsets,
   type GuardedRecord,
@@ -17,7 +17,7 @@ import {
   prepareOffsets,
   type RecordPosition,
 } from './records.js'
-import { TopicWait } from './topic-waits.js'
+import type { TopicWait } from './topic-waits.js'
 import { TrackedOffsets } from './tracked-offsets.js'
 
 /** Options of `send`. */
@@ -28,15 +28,27 @@ export interface SendOptions {
   readonly note?: string | undefined
 }
 
-/** A call, checked and copied, before its partitions are known. */
+/** A call, checked, before its partitions are known. */
 export interface PreparedCall {
   readonly sends: readonly PreparedSend[]
   /** Records for topics of the library, which commit with the call. They have no stamp, and the caller gets no position of them. */
   readonly own: readonly PreparedSend[]
   readonly offsets: GroupOffsets | undefined
-  readonly hasNote?: boolean
+  readonly hasNote: boolean
+  readonly stamp: EncodedStamp
+  /** False while the records still have the caller's own bytes, which are valid only until `send` returns. */
+  readonly isKept: boolean
   /** About the size on the wire of what the caller gave. */
   readonly bytes: number
+}
+
+/** Who is told the outcome of a call, once. No method may throw. */
+export interface Caller {
+  /** Called with the positions of the messages before the commit of their transaction is answered, which it may never be. */
+  appended?(positions: readonly RecordPosition[]): void
+  resolve(positions: readonly RecordPosition[]): void
+  /** `readBack` gives the call, kept, to a caller that wants to repeat it. */
+  reject(error: unknown, readBack: () => PreparedCall): void
 }
 
 /** A call whose caller waits. */
@@ -44,51 +56,39 @@ export interface WaitingCall {
   readonly prepared: PreparedCall
   /** The partition, modulo the topic's count, of messages that have neither key nor partition. */
   readonly fallback: number
-  /** Called with the positions of the messages before the commit of their transaction is answered, which it may never be. */
-  readonly appended?: ((positions: readonly RecordPosition[]) => void) | undefined
+  readonly caller: Caller
   /** The call may not run before this wait is over. */
   readonly wait?: TopicWait
   /** Set once a coordinator has not known a topic of the call: since when, and what the caller gets if that is true. */
   readonly refused?: { readonly since: number; readonly error: Error }
-  resolve(positions: readonly RecordPosition[]): void
-  reject(error: unknown): void
 }
 
-/** Where calls wait that may not run yet. */
-export interface Parking {
-  /** Parks or rejects a call that may not run now. False if it may. */
-  takes(call: WaitingCall): boolean
-  park(call: WaitingCall): void
-}
+/** The options of a call that gives none. They need no check. */
+export const noOptions: SendOptions = Object.freeze({})
 
-/** Calls that share a transaction. */
-export interface SharedCalls {
-  readonly calls: readonly WaitingCall[]
-  readonly layout: Layout
-  readonly offsets: readonly GroupOffsets[]
-}
-
+/** About what a record takes in a batch beside its content. */
+const recordOverheadBytes = 32
 const noSends: readonly PreparedSend[] = []
 
-/**
- * `prepare` makes the sends of one record.
- *
- * @throws `CONFIG` naming the field and its value.
- */
+type PrepareSend = (record: GuardedRecord, stamp: EncodedStamp) => PreparedSend
+
+/** @throws `CONFIG` naming the field and its value. */
 export function prepareCall(
   records: Sendable,
   options: SendOptions,
-  prepare: (record: GuardedRecord) => PreparedSend,
+  stamp: EncodedStamp,
+  prepare: PrepareSend,
 ): PreparedCall {
-  checkCallOptions('send', options)
-  const sends = isList(records)
-    ? records.map((record, index) => inList(index, () => prepare(encoded(record))))
-    : [prepare(encoded(records))]
+  if (options !== noOptions) checkCallOptions('send', options)
+  const sends = isList(records) ? prepareList(records, stamp, prepare) : [prepare(encoded(records), stamp)]
   const tracked = options.offsets instanceof TrackedOffsets ? options.offsets : undefined
   const given = tracked ?? (options.offsets === undefined ? undefined : prepareOffsets(options.offsets))
   const offsets = given?.topics.length === 0 ? undefined : given
-  const bytes = sends.reduce((sum, send) => sum + send.bytes, offsets === undefined ? 0 : offsetBytes(offsets))
-  return { sends, own: tracked?.positions ?? noSends, offsets, bytes }
+  let bytes = offsets === undefined ? 0 : offsetBytes(offsets)
+  for (const { messages } of sends) {
+    for (const message of messages) bytes += recordOverheadBytes + contentLength(message, stamp)
+  }
+  return { sends, own: tracked?.positions ?? noSends, offsets, hasNote: false, stamp, isKept: false, bytes }
 }
 
 /** @throws `CONFIG` if the options of an entity's `send` have a note. */
@@ -98,78 +98,50 @@ export function checkNoNote(options: SendOptions | undefined): void {
   throw coordinationError('CONFIG', message, { option: 'note' })
 }
 
-/**
- * Lays out the calls whose partitions exist, and rejects the others. Each topic is asked for once, also where the answer is an error.
- * `parking` is offered each call in order, and keeps those that may not run yet.
- */
-export async function shareTransaction(
-  waiting: readonly WaitingCall[],
-  partitionCount: (topic: string, atLeast: number) => Promise<number>,
-  parking?: Parking,
-): Promise<SharedCalls> {
-  const named = new Map<string, number>()
-  for (const { prepared } of waiting) {
-    for (const { topic, partitionsNamed } of allSends(prepared)) {
-      if (partitionsNamed > (named.get(topic) ?? -1)) named.set(topic, partitionsNamed)
-    }
-  }
-  const counts = new Map<string, PromiseSettledResult<number>>()
-  await Promise.all(
-    [...named].map(async ([topic, atLeast]) => {
-      const [count] = await Promise.allSettled([partitionCount(topic, atLeast)])
-      counts.set(topic, count)
-    }),
-  )
-  const countOf = (topic: string): number => {
-    const count = counts.get(topic)
-    if (count?.status !== 'fulfilled') throw count?.reason
-    return count.value
-  }
-  const calls = waiting.filter((call) => {
-    if (parking?.takes(call) === true) return false
-    try {
-      for (const send of allSends(call.prepared)) checkPartitions(send, countOf(send.topic))
-      return true
-    } catch (error) {
-      if (error instanceof TopicWait && parking !== undefined) parking.park({ ...call, wait: error })
-      else call.reject(error)
-      return false
-    }
-  })
-  const offsets: GroupOffsets[] = []
-  for (const { prepared } of calls) if (prepared.offsets !== undefined) offsets.push(prepared.offsets)
-  const placeable = calls.map(({ prepared, fallback }) => ({ sends: allSends(prepared), fallback }))
-  return { calls, layout: layOut(placeable, countOf), offsets: mergeOffsets(offsets) }
+/** The call with copies of the caller's bytes. */
+export function kept(call: PreparedCall): PreparedCall {
+  if (call.isKept) return call
+  const keptHeader = ([name, value]: FieldHeader): FieldHeader => [name, value === null ? null : copyOf(value)]
+  const sends = call.sends.map(({ topic, partitionsNamed, messages }) => ({
+    topic,
+    messages: messages.map(({ partition, key, value, headers, timestamp }) => ({
+      partition,
+      key: key && copyOf(key),
+      value: value === null ? null : copyOf(value),
+      headers: headers.length === 0 ? headers : headers.map(keptHeader),
+      timestamp,
+    })),
+    partitionsNamed,
+  }))
+  return { ...call, sends, isKept: true }
 }
 
-/** Finds the positions of each call from the offsets by entry and record, and calls its `appended`. Returns how to resolve the calls with them. */
-export function reportAppended({ calls, layout }: SharedCalls, offsets: readonly (readonly bigint[])[]): () => void {
-  const reported = calls.map(({ prepared, appended, resolve }, call) => {
-    const all = positionsOf(layout, call, offsets)
-    const positions = prepared.own.length === 0 ? all : all.slice(0, messageCount(prepared))
-    appended?.(positions)
-    return { resolve, positions }
-  })
-  return () => {
-    for (const { resolve, positions } of reported) resolve(positions)
-  }
-}
-
-export function resolveAll(shared: SharedCalls, offsets: readonly (readonly bigint[])[]): void {
-  reportAppended(shared, offsets)()
+export function rejectCall({ caller, prepared }: Pick<WaitingCall, 'caller' | 'prepared'>, error: unknown): void {
+  caller.reject(error, () => kept(prepared))
 }
 
 /** How many messages the caller gave. */
 export function messageCount({ sends }: PreparedCall): number {
-  return sends.reduce((sum, { messages }) => sum + messages.length, 0)
+  let count = 0
+  for (const { messages } of sends) count += messages.length
+  return count
 }
 
-function allSends({ sends, own }: PreparedCall): readonly PreparedSend[] {
-  return own.length === 0 ? sends : [...sends, ...own]
+/** About the memory of a call that waits: its bytes, and its objects on the heap. */
+export function memoryOf(call: PreparedCall): number {
+  return call.bytes + 1_024 + 256 * messageCount(call)
 }
 
 function isList(records: Sendable): records is readonly AnyRecord[] {
   return Array.isArray(records)
+}
+
+function prepareList(
+  records: readonly AnyRecord[],
+  stamp: EncodedStamp,
+  prepare: PrepareSend,
+): readonly PreparedSend[] {
+  return records.map((record, index) => inList(index, () => prepare(encoded(record), stamp)))
 }
 
 /** Adds to a `CONFIG` which record of a list it is about. */

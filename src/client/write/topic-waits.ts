@@ -53,6 +53,12 @@ export class TopicWaits {
     this.#options = options
   }
 
+  /** What `partitionCount` would give without a request or a wait. */
+  knownPartitionCount(topic: string): number | undefined {
+    const mustWait = this.#pending.has(topic) || (topic === this.#options.notesTopic && !this.#areNotesOpen)
+    return mustWait ? undefined : this.#options.metadata.knownPartitionCount(topic, 0)
+  }
+
   /**
    * The topic's partition count, by one request at most.
    *

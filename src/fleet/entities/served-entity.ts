@@ -10,6 +10,7 @@ import type { CoordinationError } from '../../base/errors.js'
 import { whenAborted } from '../../base/linked-signal.js'
 import { uncharged } from '../../base/loop-time.js'
 import { type Runtime, sleep, wallNow } from '../../base/runtime.js'
+import { noOptions } from '../../client/internals.js'
 import type { Deadline } from '../../cluster/deadline.js'
 import { backoffMs } from '../../cluster/retry.js'
 import type { EntityReason, EntityRow } from '../../format/fleet/entity.js'
@@ -318,7 +319,7 @@ export class ServedEntity<State> implements HandleTools {
     else void this.#windUp(this.#ending)
   }
 
-  send(records: Sendable, options: SendOptions = {}): Promise<readonly RecordPosition[]> {
+  send(records: Sendable, options: SendOptions = noOptions): Promise<readonly RecordPosition[]> {
     const { membership } = this.#keeper
     membership.traffic.workFor(this.name)
     return uncharged(() => sendOfEntity(membership, records, options, this))

@@ -1,26 +1,26 @@
-/** Checks and copies the records of a `send`, so that the caller may reuse them, and adds the fencing headers. */
+/** Checks the records of a `send`, and makes the fencing headers for them. */
 
 import type { Timer } from '../../base/runtime.js'
 import {
   checkNoNote,
   checkNotOwn,
+  encodeStamp,
+  noStamp,
   ownTopics,
   type PreparedCall,
+  type PreparedSend,
   prepareCall,
   prepareSend,
   type Services,
+  type EncodedStamp as Stamp,
 } from '../../client/internals.js'
-import type { RecordHeader } from '../../cluster/connection.js'
 import { entityRole, type FleetName } from '../../format/fleet/names.js'
 import { fleetTopic } from '../../format/fleet/topic.js'
 import { stampHeaders } from '../../format/stamp.js'
 import type { FencingToken } from '../../format/token.js'
-import type { Sendable, SendOptions } from '../../index.js'
+import type { GuardedRecord, Sendable, SendOptions } from '../../index.js'
 import type { EntityTerm } from './membership.js'
 
-type Stamp = readonly RecordHeader[]
-
-const noStamp: Stamp = Object.freeze([])
 /**
  * How long an unused stamp stays cached. A stamp is the set of record headers with an entity's name and term and the
  * member's token. Stamps are cached because they are slow to encode.
@@ -33,8 +33,6 @@ export class EntityRecords {
   readonly #checkedTopics = new Set<string>()
   readonly #stamps = new Map<EntityTerm, { readonly stamp: Stamp; isUsed: boolean }>()
   #stampedToken: FencingToken | undefined
-  /** The stamp's last header, which holds the member's token and so is shared by all entities. */
-  #tokenHeader: Stamp | undefined
   #sweep: Timer | undefined
 
   constructor(services: Services, fleet: FleetName) {
@@ -44,11 +42,13 @@ export class EntityRecords {
 
   prepare(records: Sendable, options: SendOptions, stamp: Stamp): PreparedCall {
     checkNoNote(options)
-    return prepareCall(records, options, (record) => {
-      const prepared = prepareSend(record, stamp, this.#services.runtime)
-      if (!this.#checkedTopics.has(prepared.topic)) this.#checkTopic(prepared.topic)
-      return prepared
-    })
+    return prepareCall(records, options, stamp, this.#prepareSend)
+  }
+
+  readonly #prepareSend = (record: GuardedRecord, stamp: Stamp): PreparedSend => {
+    const prepared = prepareSend(record, stamp, this.#services.runtime)
+    if (!this.#checkedTopics.has(prepared.topic)) this.#checkTopic(prepared.topic)
+    return prepared
   }
 
   stampOf(term: EntityTerm, token: FencingToken): Stamp {
@@ -63,9 +63,7 @@ export class EntityRecords {
       known.isUsed = true
       return known.stamp
     }
-    const headers: Stamp = stampHeaders({ role: entityRole(this.#fleet, term.name), term: term.term, token })
-    this.#tokenHeader ??= headers.slice(-1)
-    const stamp = Object.freeze(headers.slice(0, -1).concat(this.#tokenHeader))
+    const stamp = encodeStamp(stampHeaders({ role: entityRole(this.#fleet, term.name), term: term.term, token }))
     this.#stamps.set(term, { stamp, isUsed: true })
     return stamp
   }
@@ -73,7 +71,6 @@ export class EntityRecords {
   forgetStamps(): void {
     this.#sweep?.cancel()
     this.#stampedToken = undefined
-    this.#tokenHeader = undefined
     this.#stamps.clear()
   }
 
@@ -111,17 +108,4 @@ export class EntityRecords {
     const lookup = await metadata.fetchMetadata(topic, { expiresAt }).catch(() => undefined)
     return lookup?.kind === 'found' ? lookup.topic.partitions.some(({ replicas }) => replicas.length === 1) : undefined
   }
-}
-
-/** Copies the call, replacing the stamp (the last headers of each record) with a new one. */
-export function restamped(call: PreparedCall, stamp: Stamp): PreparedCall {
-  if (stamp.length === 0) return call
-  const sends = call.sends.map((send) => ({
-    ...send,
-    messages: send.messages.map(({ partition, record }) => ({
-      partition,
-      record: { ...record, headers: [...record.headers.slice(0, -stamp.length), ...stamp] },
-    })),
-  }))
-  return { ...call, sends }
 }

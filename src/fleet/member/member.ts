@@ -112,6 +112,7 @@ export class Member implements Membership {
       terms: this.#terms,
       records: new EntityRecords(client.services, fleet),
       traffic: this.traffic,
+      backlog: client.services.backlog,
       outcomeOf: (record) =>
         outcomeOf(client.services.transactions, record, {
           expiresAt: runtime.monotonicNow() + settings.policy.leaseMs,

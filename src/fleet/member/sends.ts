@@ -5,12 +5,22 @@
  * epoch bump makes Kafka commit or abort that transaction. Its outcome is then read from a partition that it wrote to.
  */
 
+import { rejectedWithCallerLines } from '../../base/caller-lines.js'
 import { type Deferred, deferred } from '../../base/deferred.js'
 import { isCoordinationError } from '../../base/errors.js'
-import { messageCount, type PreparedCall, type Term } from '../../client/internals.js'
+import {
+  type Backlog,
+  type Caller,
+  kept,
+  memoryOf,
+  messageCount,
+  type PreparedCall,
+  type Settle,
+  type Term,
+} from '../../client/internals.js'
 import type { AppendedRecord, Outcome } from '../../cluster/read/outcome.js'
 import type { RecordPosition, Sendable, SendOptions } from '../../index.js'
-import { type EntityRecords, restamped } from './entity-records.js'
+import type { EntityRecords } from './entity-records.js'
 import type { EntityTerm } from './membership.js'
 import type { RoleTerms } from './role-terms.js'
 import type { Traffic } from './traffic.js'
@@ -19,6 +29,7 @@ export interface SendsOptions {
   readonly terms: Pick<RoleTerms, 'current' | 'lastToken' | 'next'>
   readonly records: EntityRecords
   readonly traffic: Traffic
+  readonly backlog: Backlog
   readonly outcomeOf: (record: AppendedRecord) => Promise<Outcome>
 }
 
@@ -33,18 +44,52 @@ export interface SendProgress {
 
 type Positions = readonly RecordPosition[]
 
-interface Call {
-  readonly prepared: PreparedCall
+/** Told how each attempt of a call ends. */
+interface Attempts {
+  committed(call: Call, positions: Positions): void
+  failed(call: Call, error: unknown, readBack: () => PreparedCall): void
+}
+
+const noPositions: Positions = []
+
+/** A call of an entity. It is the caller of each of its attempts. */
+class Call implements Caller {
+  /** The partitions and offsets at which the last attempt appended the records. */
+  positions = noPositions
+  /** The `COMMIT_UNKNOWN` error of an attempt that may have been committed. */
+  doubt: Error | undefined
   readonly term: EntityTerm
   readonly signal: AbortSignal
   readonly number: number
-  /** The partitions and offsets at which the last attempt appended the records. */
-  appended: Positions
-  /** The `COMMIT_UNKNOWN` error of an attempt that may have been committed. */
-  doubt: Error | undefined
+  readonly settle: Settle
+  readonly #attempts: Attempts
+
+  constructor(attempts: Attempts, fields: Pick<Call, 'term' | 'signal' | 'number' | 'settle'>) {
+    this.#attempts = attempts
+    this.term = fields.term
+    this.signal = fields.signal
+    this.number = fields.number
+    this.settle = fields.settle
+  }
+
+  appended(positions: Positions): void {
+    this.positions = positions
+  }
+
+  resolve(positions: Positions): void {
+    this.#attempts.committed(this, positions)
+  }
+
+  reject(error: unknown, readBack: () => PreparedCall): void {
+    this.#attempts.failed(this, error, readBack)
+  }
 }
 
-interface HeldCall extends Call, Deferred<Positions> {}
+/** A call between two terms, with its records. */
+interface HeldCall {
+  readonly call: Call
+  readonly prepared: PreparedCall
+}
 
 export class Sends {
   readonly #options: SendsOptions
@@ -58,6 +103,13 @@ export class Sends {
   /** The calls of the one transaction whose commit was not answered. */
   readonly #inDoubt: HeldCall[] = []
   #isResuming = false
+  readonly #attempts: Attempts = {
+    committed: (call, positions) => {
+      this.#noteSettled()
+      this.#end(call, positions)
+    },
+    failed: (call, error, readBack) => this.#noteFailure(call, error, readBack),
+  }
 
   constructor(options: SendsOptions) {
     this.#options = options
@@ -70,15 +122,20 @@ export class Sends {
   /** Commits records for an entity. `signal` aborts when the member loses its lease, which rejects a queued call. */
   send(given: Sendable, options: SendOptions, term: EntityTerm, signal: AbortSignal): Promise<Positions> {
     try {
-      const { records, terms, traffic } = this.#options
+      const { records, terms, traffic, backlog } = this.#options
       const { current: roleTerm, lastToken } = terms
       signal.throwIfAborted()
       if (lastToken === undefined) throw new Error(`'${term.name}' sends before its member has joined`)
+      if (this.#inFlight > 0 || this.#waiting.length > 0) backlog.throwIfFull()
       const prepared = records.prepare(given, options, records.stampOf(term, lastToken))
       traffic.count(term.name, messageCount(prepared), prepared.bytes)
-      const call = { prepared, term, signal, number: this.#calls++, appended: [], doubt: undefined }
-      const isInOrder = !this.#isResuming && (roleTerm === this.#roleTerm || this.#inFlight === 0)
-      return roleTerm !== undefined && isInOrder ? this.#write(roleTerm, call, prepared) : this.#postpone(call)
+      return new Promise((settle) => {
+        const call = new Call(this.#attempts, { term, signal, number: this.#calls++, settle })
+        term.countSends?.(1)
+        const isInOrder = !this.#isResuming && (roleTerm === this.#roleTerm || this.#inFlight === 0)
+        if (roleTerm !== undefined && isInOrder) this.#write(roleTerm, call, prepared)
+        else this.#hold({ call, prepared: kept(prepared) })
+      })
     } catch (error) {
       return Promise.reject(error)
     }
@@ -87,7 +144,7 @@ export class Sends {
   /** Rejects every queued call whose signal has aborted. */
   dropAborted(): void {
     this.#options.records.forgetStamps()
-    for (const call of this.#waiting.splice(0)) this.#hold(call)
+    for (const held of this.#takeWaiting()) this.#hold(held)
   }
 
   /** Resolves when no call is in flight. Calls that wait for the next term do not count. */
@@ -97,55 +154,55 @@ export class Sends {
     await this.#settled.promise
   }
 
-  #write(roleTerm: Term, call: Call, prepared: PreparedCall): Promise<Positions> {
-    const noteAppended = (positions: Positions): void => {
-      call.appended = positions
-    }
+  #write(roleTerm: Term, call: Call, prepared: PreparedCall): void {
     this.#roleTerm = roleTerm
     this.#inFlight += 1
-    call.term.countSends?.(1)
-    return roleTerm
-      .sendPrepared(() => prepared, noteAppended)
-      .then(
-        (positions) => {
-          this.#noteSettled(call)
-          return positions
-        },
-        (error: unknown) => {
-          this.#noteSettled(call)
-          if (roleTerm.ended === undefined) throw call.doubt ?? error
-          return this.#postpone(call, isCoordinationError(error, 'COMMIT_UNKNOWN') ? error : undefined)
-        },
-      )
+    roleTerm.sendPrepared(prepared, call)
   }
 
-  async #postpone(call: Call, doubt?: Error): Promise<Positions> {
-    const held: HeldCall = { ...call, doubt: doubt ?? call.doubt, ...deferred<Positions>() }
-    if (doubt === undefined) this.#hold(held)
-    else {
-      this.#inDoubt.push(held)
+  #noteFailure(call: Call, error: unknown, readBack: () => PreparedCall): void {
+    this.#noteSettled()
+    if (this.#roleTerm?.ended === undefined) this.#end(call, rejectedWithCallerLines(call.doubt ?? error))
+    else if (isCoordinationError(error, 'COMMIT_UNKNOWN')) {
+      call.doubt = error
+      this.#inDoubt.push({ call, prepared: readBack() })
       void this.#resume()
-    }
-    call.term.countSends?.(1)
-    return await held.promise.finally(() => call.term.countSends?.(-1))
+    } else if (call.signal.aborted) this.#fail(call, call.signal.reason)
+    else this.#hold({ call, prepared: readBack() })
   }
 
-  #noteSettled({ term }: Call): void {
-    term.countSends?.(-1)
+  /** `reason` is that of a signal, which callers recognise by its identity. */
+  #fail(call: Call, reason: unknown): void {
+    this.#end(call, call.doubt === undefined ? Promise.reject(reason) : rejectedWithCallerLines(call.doubt))
+  }
+
+  #end(call: Call, outcome: Positions | Promise<never>): void {
+    call.term.countSends?.(-1)
+    call.settle(outcome)
+  }
+
+  #noteSettled(): void {
     this.#inFlight -= 1
     if (this.#inFlight > 0) return
     this.#settled?.resolve()
     this.#settled = undefined
   }
 
-  #hold(call: HeldCall): void {
+  #hold(held: HeldCall): void {
+    const { call, prepared } = held
     const { signal } = call
     if (signal.aborted) {
-      call.reject(call.doubt ?? signal.reason)
+      this.#fail(call, signal.reason)
       return
     }
-    this.#waiting.push(call)
+    this.#waiting.push(held)
+    this.#options.backlog.bytes += memoryOf(prepared)
     void this.#resume()
+  }
+
+  #takeWaiting(): HeldCall[] {
+    for (const { prepared } of this.#waiting) this.#options.backlog.bytes -= memoryOf(prepared)
+    return this.#waiting.splice(0)
   }
 
   async #resume(): Promise<void> {
@@ -153,16 +210,17 @@ export class Sends {
     this.#isResuming = true
     await this.settled()
     if (this.#roleTerm !== undefined) await this.#inquire(this.#roleTerm, this.#inDoubt.splice(0))
-    try {
-      const roleTerm = await this.#options.terms.next()
-      for (const call of this.#waiting.splice(0).sort((a, b) => a.number - b.number)) {
-        const stamp = this.#options.records.stampOf(call.term, roleTerm.token)
-        this.#write(roleTerm, call, restamped(call.prepared, stamp)).then(call.resolve, call.reject)
-      }
-    } catch (error) {
-      for (const { reject, doubt } of this.#waiting.splice(0)) reject(doubt ?? error)
-    }
+    const [next] = await Promise.allSettled([this.#options.terms.next()])
+    // Before the calls are written, because one that fails at once has to resume again.
     this.#isResuming = false
+    for (const { call, prepared } of this.#takeWaiting().sort((a, b) => a.call.number - b.call.number)) {
+      if (next.status === 'rejected') this.#fail(call, next.reason)
+      else
+        this.#write(next.value, call, {
+          ...prepared,
+          stamp: this.#options.records.stampOf(call.term, next.value.token),
+        })
+    }
   }
 
   /** Settles or repeats the calls of a transaction whose commit was not answered. */
@@ -170,19 +228,20 @@ export class Sends {
     const { producerId, producerEpoch } = token
     // A transaction commits or aborts as a whole, so reading back any one of its records shows the outcome. Try one
     // record of each topic, because this client may lack READ permission on some of them.
-    const byTopic = new Map(calls.flatMap(({ appended }) => appended.map((position) => [position.topic, position])))
+    const byTopic = new Map(calls.flatMap(({ call }) => call.positions.map((position) => [position.topic, position])))
     const outcome = await Promise.any(
       [...byTopic.values()].map(({ topic, partition, offset }) =>
         this.#options.outcomeOf({ topic, partition, offset, producerId, producerEpoch }),
       ),
     ).catch(() => undefined)
-    for (const call of calls) {
-      if (outcome === 'aborted' && call.appended.length > 0) call.doubt = undefined
-      if (outcome === 'committed') call.resolve(call.appended)
+    for (const held of calls) {
+      const { call } = held
+      if (outcome === 'aborted' && call.positions.length > 0) call.doubt = undefined
+      if (outcome === 'committed') this.#end(call, call.positions)
       // If `byTopic` is empty, the transaction held only consumer offsets, and its outcome cannot be read. Committing
       // the same offsets twice is harmless, so its calls are retried like those of an aborted transaction.
-      else if (outcome === 'aborted' || byTopic.size === 0) this.#hold(call)
-      else call.reject(call.doubt)
+      else if (outcome === 'aborted' || byTopic.size === 0) this.#hold(held)
+      else this.#fail(call, call.doubt)
     }
   }
 }

@@ -5,7 +5,8 @@
  */
 import zlib from 'node:zlib'
 import type { Compression, ProducedBatch } from '../../cluster/connection.js'
-import { attributesAt, encodeBatch, encodeUnsealed, headerLength, sealBatch } from './record-batch.js'
+import { attributesAt, encodeBatch, encodeUnsealed, sealBatch } from './record-batch.js'
+import { headerLength } from './record-buffer.js'
 
 interface Codec {
   /** Its number in the attributes of a batch. */
@@ -45,12 +46,17 @@ export function compressBatches(batches: readonly ProducedBatch[]): Promise<unkn
 
 /** The bytes of a batch. One that is to be compressed has to go through `compressBatches` before. */
 export function bytesOfBatch(batch: ProducedBatch): Buffer {
-  return encoded.get(batch) ?? encodeBatch(batch)
+  const known = encoded.get(batch)
+  if (known !== undefined) return known
+  const bytes = encodeBatch(batch)
+  // Sealing again would write into memory that the socket of an earlier sending may still hold.
+  if (batch.compression === undefined) encoded.set(batch, bytes)
+  return bytes
 }
 
 /** Lets `bytesOfBatch` answer at once for a batch that is not to be compressed. */
 export function encodeAhead(batch: ProducedBatch): void {
-  if (batch.compression === undefined) encoded.set(batch, bytesOfBatch(batch))
+  if (batch.compression === undefined) bytesOfBatch(batch)
 }
 
 /** A batch that does not get smaller stays as it is. */

@@ -17,7 +17,6 @@ import type {
   FetchedBatch,
   FetchedRecord,
   ProducedBatch,
-  ProducedRecord,
   RecordHeader,
 } from '../../cluster/connection.js'
 import { crc32c } from './crc32c.js'
@@ -32,9 +31,9 @@ import {
   withoutChunk,
 } from './decompression.js'
 import { MalformedError, Reader } from './reader.js'
-import { varintLength, varlongLength, Writer } from './writer.js'
+import { bufferOf, headerLength } from './record-buffer.js'
+import { Writer } from './writer.js'
 
-export const headerLength = 61
 export const attributesAt = 21
 const lengthAt = 8
 const offsetAndLength = 12
@@ -57,25 +56,17 @@ export function encodeBatch(batch: ProducedBatch): Buffer {
   return sealBatch(encodeUnsealed(batch))
 }
 
-/** The bytes of a batch, before `sealBatch`. */
+/** The bytes of a batch, before `sealBatch`. Records that are encoded already get the header in front of them, and are not copied. */
 export function encodeUnsealed(batch: ProducedBatch): Buffer {
-  const [first] = batch.records
-  if (first === undefined) throw new Error('a record batch without records cannot be produced')
-  const baseTimestamp = first.timestamp
-  let maxTimestamp = baseTimestamp
-  for (const { timestamp } of batch.records) if (timestamp > maxTimestamp) maxTimestamp = timestamp
-
-  const writer = new Writer(usualLengthOf(batch.records))
+  const { memory, length, count, baseTimestamp, maxTimestamp } = batch.encoded ?? bufferOf(batch.records)
+  const writer = new Writer(memory)
   const baseOffset = 0n // The broker assigns offsets.
   writer.int64(baseOffset).int32(0).int32(-1).int8(currentMagic).int32(0)
-  writer.int16(batch.transactional ? transactionalBit : 0).int32(batch.records.length - 1)
+  writer.int16(batch.transactional ? transactionalBit : 0).int32(count - 1)
   writer.int64(baseTimestamp).int64(maxTimestamp)
   writer.int64(batch.producerId).int16(batch.producerEpoch).int32(batch.baseSequence)
-  writer.int32(batch.records.length)
-  batch.records.forEach((record, index) => {
-    writeRecord(writer, record, encodeHeaders(record.headers), index, record.timestamp - baseTimestamp)
-  })
-  return writer.bytes()
+  writer.int32(count)
+  return memory.subarray(0, length)
 }
 
 /** Writes length and checksum into a batch. */
@@ -83,62 +74,6 @@ export function sealBatch(bytes: Buffer): Buffer {
   bytes.writeInt32BE(bytes.length - offsetAndLength, lengthAt)
   bytes.writeUInt32BE(crc32c(bytes.subarray(checkedFrom)), crcAt)
   return bytes
-}
-
-/** Room for the keys and values, and for headers of usual length. */
-export function usualLengthOf(records: readonly ProducedRecord[]): number {
-  let length = headerLength
-  for (const { key, value } of records) length += 128 + (key?.length ?? 0) + (value?.length ?? 0)
-  return length
-}
-
-/** One record of a batch of magic 2, with its length in front. */
-export function writeRecord(
-  writer: Writer,
-  { key, value }: Pick<ProducedRecord, 'key' | 'value'>,
-  encodedHeaders: Uint8Array,
-  offsetDelta: number,
-  timestampDelta: bigint,
-): void {
-  const attributes = 0
-  const length =
-    1 +
-    varlongLength(timestampDelta) +
-    varintLength(offsetDelta) +
-    bytesLength(key) +
-    bytesLength(value) +
-    encodedHeaders.length
-  writer.varint(length).int8(attributes).varlong(timestampDelta).varint(offsetDelta)
-  writeBytes(writer, key)
-  writeBytes(writer, value)
-  writer.raw(encodedHeaders)
-}
-
-const noHeaders = Uint8Array.of(0)
-const sharedHeaders = new WeakMap<readonly RecordHeader[], Uint8Array>()
-
-/** The headers of a record as they stand in a batch, with their count in front. A frozen list, such as the stamp of a term, is encoded once. */
-export function encodeHeaders(headers: readonly RecordHeader[]): Uint8Array {
-  const known = headers.length === 0 ? noHeaders : sharedHeaders.get(headers)
-  if (known !== undefined) return known
-  const writer = new Writer(128)
-  writer.varint(headers.length)
-  for (const [name, value] of headers) {
-    writeBytes(writer, Buffer.from(name, 'utf8'))
-    writeBytes(writer, value)
-  }
-  // A copy, because a small buffer keeps the whole pool alive that it was cut from.
-  if (Object.isFrozen(headers)) sharedHeaders.set(headers, new Uint8Array(writer.bytes()))
-  return writer.bytes()
-}
-
-function writeBytes(writer: Writer, bytes: Uint8Array | null): void {
-  if (bytes === null) writer.varint(-1)
-  else writer.varint(bytes.length).raw(bytes)
-}
-
-function bytesLength(bytes: Uint8Array | null): number {
-  return bytes === null ? 1 : varintLength(bytes.length) + bytes.length
 }
 
 /**

@@ -4,6 +4,7 @@
  * It knows no message, and what it writes depends on its calls alone. A number outside its field's range throws a
  * `RangeError`: that is a caller's fault, never an answer's.
  */
+import { putUnsignedVarint } from './varint.js'
 
 /** A shorter run of bytes is copied faster than it is handed to a socket by itself. */
 const minAttachedBytes = 16_384
@@ -13,8 +14,9 @@ export class Writer {
   #length = 0
   readonly #attached: { readonly at: number; readonly bytes: Uint8Array }[] = []
 
-  constructor(capacity = 256) {
-    this.#buffer = Buffer.allocUnsafe(capacity)
+  /** `room` is the buffer to begin with, or its length. */
+  constructor(room: number | Buffer = 256) {
+    this.#buffer = typeof room === 'number' ? Buffer.allocUnsafe(room) : room
   }
 
   get length(): number {
@@ -73,33 +75,8 @@ export class Writer {
   }
 
   unsignedVarint(value: number): this {
-    let rest = value >>> 0
-    let at = this.#grow(5)
-    while (rest > 0x7f) {
-      this.#buffer[at++] = (rest & 0x7f) | 0x80
-      rest >>>= 7
-    }
-    this.#buffer[at++] = rest
-    this.#length = at
-    return this
-  }
-
-  /** A zigzag varint of 32 bits. */
-  varint(value: number): this {
-    return this.unsignedVarint((value << 1) ^ (value >> 31))
-  }
-
-  /** A zigzag varint of 64 bits. */
-  varlong(value: bigint): this {
-    if (isInt32(value)) return this.varint(Number(value))
-    let rest = BigInt.asUintN(64, (value << 1n) ^ (value >> 63n))
-    let at = this.#grow(10)
-    while (rest > 0x7fn) {
-      this.#buffer[at++] = Number(rest & 0x7fn) | 0x80
-      rest >>= 7n
-    }
-    this.#buffer[at++] = Number(rest)
-    this.#length = at
+    const at = this.#grow(5)
+    this.#length = putUnsignedVarint(this.#buffer, at, value)
     return this
   }
 
@@ -143,27 +120,4 @@ export class Writer {
     this.#length = needed
     return at
   }
-}
-
-/** How many bytes a zigzag varint of 32 bits takes. */
-export function varintLength(value: number): number {
-  const zigzag = ((value << 1) ^ (value >> 31)) >>> 0
-  if (zigzag < 2 ** 7) return 1
-  if (zigzag < 2 ** 14) return 2
-  if (zigzag < 2 ** 21) return 3
-  return zigzag < 2 ** 28 ? 4 : 5
-}
-
-/** How many bytes a zigzag varint of 64 bits takes. */
-export function varlongLength(value: bigint): number {
-  if (isInt32(value)) return varintLength(Number(value))
-  let length = 1
-  for (let rest = BigInt.asUintN(64, (value << 1n) ^ (value >> 63n)) >> 7n; rest > 0n; rest >>= 7n) length += 1
-  return length
-}
-
-/** Arithmetic with a bigint is several times slower than with a number, and nearly all times in a batch are this near to each other. */
-function isInt32(value: bigint): boolean {
-  const number = Number(value)
-  return number === (number | 0)
 }

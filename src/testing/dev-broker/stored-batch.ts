@@ -4,7 +4,7 @@
  * A control batch has one record, which says whether the transaction was committed or aborted. A batch that compaction emptied has none.
  */
 import { crc32c } from '../../kafka/bytes/crc32c.js'
-import { encodeHeaders, writeRecord } from '../../kafka/bytes/record-batch.js'
+import { contentLength, headerLength, noStamp, RecordBuffer } from '../../kafka/bytes/record-buffer.js'
 import { Writer } from '../../kafka/bytes/writer.js'
 import type { StoredBatch, StoredRecord } from '../memory/served.js'
 import { attributeBits, batchLayout } from './batch-layout.js'
@@ -27,10 +27,12 @@ export function encodeStored(batch: StoredBatch): Buffer {
   writer.int64(batch.baseTimestamp).int64(batch.maxTimestamp)
   writer.int64(batch.producerId).int16(batch.producerEpoch).int32(batch.baseSequence)
   writer.int32(records.length)
+  const buffer = new RecordBuffer(Buffer.allocUnsafe(512), batch.baseTimestamp)
   for (const record of records) {
-    const offsetDelta = Number(record.offset - batch.baseOffset)
-    writeRecord(writer, record, encodeHeaders(record.headers), offsetDelta, record.timestamp - batch.baseTimestamp)
+    buffer.append(record, noStamp, contentLength(record, noStamp), Number(record.offset - batch.baseOffset))
   }
+  writer.raw(buffer.memory.subarray(headerLength, buffer.length))
+  buffer.recycle()
   writer.int32At(batchLayout.lengthAt, writer.length - batchLayout.offsetAndLength)
   const bytes = writer.bytes()
   bytes.writeUInt32BE(crc32c(bytes.subarray(batchLayout.checkedFrom)), batchLayout.checksumAt)

@@ -15,6 +15,7 @@ import {
   type DecodedRecord,
   type EncodedBatch,
   type Node,
+  type ProducedBatch,
   RequestFailure,
   type RequestFailureKind,
   type RequestOptions,
@@ -384,7 +385,13 @@ interface Adapted {
 
 /** Completes the library's requests by what it never varies (`acks`, isolation level, one topic), and shortens the answers likewise. */
 function adapted(request: ApiRequest<ApiName>): Adapted {
-  if (request.api === 'Produce') return asItIs({ acks: -1, ...request })
+  if (request.api === 'Produce') {
+    const topics = request.topics.map(({ topic, partitions }) => ({
+      topic,
+      partitions: partitions.map(({ partition, batch }) => ({ partition, batch: detached(batch) })),
+    }))
+    return asItIs({ acks: -1, ...request, topics })
+  }
   if (request.api === 'Fetch') {
     const { api, topic, partitions, partitionMaxBytes, maxWaitMs, minBytes, maxBytes } = request
     const named = partitions.map((partition) => ({ maxBytes: partitionMaxBytes, ...partition }))
@@ -429,6 +436,11 @@ function adapted(request: ApiRequest<ApiName>): Adapted {
     }
   }
   return asItIs(request as ServedRequest)
+}
+
+/** The client uses the memory of encoded records again, and a request here may be served or looked at much later. The spread reads them back. */
+function detached({ encoded: _, ...batch }: ProducedBatch): ProducedBatch {
+  return batch
 }
 
 function asItIs(request: ServedRequest): Adapted {

@@ -8,14 +8,15 @@ import type { GuardedOffsets, GuardedRecord } from '../../../src/client/write/re
 import { prepareSend } from '../../../src/client/write/records.js'
 import { prepareCall } from '../../../src/client/write/send-call.js'
 import { TransactionSize } from '../../../src/client/write/transaction-size.js'
-import type { GroupOffsets, PartitionRecords, Refusal } from '../../../src/cluster/transaction.js'
+import type { Appended, GroupOffsets, PartitionRecords, Refusal } from '../../../src/cluster/transaction.js'
 import { TransactionFailure } from '../../../src/cluster/transaction.js'
+import { noStamp } from '../../../src/kafka/bytes/record-buffer.js'
 import { ManualClock } from '../../../src/testing/clock.js'
 import { codeOf } from '../../support/code-of.js'
 
 const runtime = new ManualClock()
 
-type Commit = (entries: readonly PartitionRecords[], offsets: readonly GroupOffsets[]) => readonly (readonly bigint[])[]
+type Commit = (entries: readonly PartitionRecords[], offsets: readonly GroupOffsets[]) => readonly Appended[]
 
 function valuesOf(entries: readonly PartitionRecords[]): string[] {
   return entries.flatMap(({ topic, partition, records }) =>
@@ -37,8 +38,8 @@ function refused(refusals: readonly Partial<Refusal>[]): TransactionFailure {
 }
 
 /** Offsets from 0 for every entry. */
-const commits = (entries: readonly PartitionRecords[]): readonly (readonly bigint[])[] =>
-  entries.map(({ records }) => records.map((_record, index) => BigInt(index)))
+const commits = (entries: readonly PartitionRecords[]): readonly Appended[] =>
+  entries.map(({ records }) => [{ baseOffset: 0n, count: records.length }])
 
 /** Refuses the records whose value is `bad`, naming them where `named`. */
 function refusesBad(named: boolean): Commit {
@@ -65,7 +66,8 @@ function toCommit(offset: string, partition = 0, consumerGroupId = 'g'): Guarded
   return { consumerGroupId, topics: [{ topic: 'inputs', partitions: [{ partition, offset }] }] }
 }
 
-function begin(...script: Commit[]) {
+/** With `isKnown` calls are encoded when they come, and read back after a refusal. Otherwise they are kept. */
+function beginWith(isKnown: boolean, script: readonly Commit[]) {
   const transactions: string[][] = []
   const committed: string[][] = []
   const outcomes: string[] = []
@@ -73,7 +75,8 @@ function begin(...script: Commit[]) {
   const last = script.at(-1) ?? commits
   const group = new GroupCommit(
     {
-      commit: async (entries, offsets, appended) => {
+      commit: async (encoded, offsets, appended) => {
+        const entries = encoded.map((entry) => ({ ...entry, records: entry.buffers.flatMap((one) => one.readBack()) }))
         transactions.push(valuesOf(entries))
         committed.push(offsetsOf(offsets))
         if (transactions.length > 50) throw new Error('it goes round in circles')
@@ -84,6 +87,8 @@ function begin(...script: Commit[]) {
         if (topic === 'gone') throw coordinationError('REFUSED', 'gone', { topic, partition: -1, kafkaCode: 3 })
         return 4
       },
+      knownPartitionCount: (topic) => (isKnown && topic !== 'gone' ? 4 : undefined),
+      maxBatchBytes: () => 950_000,
       parking: new ParkedCalls(),
       waits: { afterRefusal: () => undefined },
     },
@@ -91,10 +96,12 @@ function begin(...script: Commit[]) {
   )
   const call = (name: string, records: readonly GuardedRecord[], offsets?: GuardedOffsets): void => {
     group.add({
-      prepared: prepareCall(records, { offsets }, (record) => prepareSend(record, [], runtime)),
+      prepared: prepareCall(records, { offsets }, noStamp, (record) => prepareSend(record, noStamp, runtime)),
       fallback: 2,
-      resolve: (positions) => outcomes.push(`${name} ${positions.map((at) => `${at.partition}@${at.offset}`)}`),
-      reject: (error) => outcomes.push(`${name} ${codeOf(error)}`),
+      caller: {
+        resolve: (positions) => outcomes.push(`${name} ${positions.map((at) => `${at.partition}@${at.offset}`)}`),
+        reject: (error) => outcomes.push(`${name} ${codeOf(error)}`),
+      },
     })
   }
   const add = (value: string, partition: number | 'any' = 0, topic = 'jobs'): void => {
@@ -104,7 +111,9 @@ function begin(...script: Commit[]) {
   return { group, add, call, transactions, committed, outcomes, counted }
 }
 
-describe('a group', () => {
+describe.each([true, false])('a group (topics known: %s)', (isKnown) => {
+  const begin = (...script: Commit[]) => beginWith(isKnown, script)
+
   test('asks once for each topic, also for one that is missing', async () => {
     const { group, add, outcomes, counted } = begin()
     for (const value of ['a', 'b', 'c']) {
@@ -226,7 +235,8 @@ describe('a group', () => {
   })
 })
 
-describe('calls with several records and consumer offsets', () => {
+describe.each([true, false])('calls with several records and consumer offsets (topics known: %s)', (isKnown) => {
+  const begin = (...script: Commit[]) => beginWith(isKnown, script)
   const to = (topic: string, ...values: string[]): GuardedRecord => ({
     topic,
     messages: values.map((value, index) => ({ value, partition: index % 2 })),

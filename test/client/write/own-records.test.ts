@@ -5,6 +5,7 @@ import { prepareSend } from '../../../src/client/write/records.js'
 import type { SendOptions } from '../../../src/client/write/send-call.js'
 import { TrackedOffsets } from '../../../src/client/write/tracked-offsets.js'
 import { CoordinationClient, type Leadership, type Sendable } from '../../../src/index.js'
+import { noStamp } from '../../../src/kafka/bytes/record-buffer.js'
 import { fakeEntity, fakeLeadership } from '../../../src/testing/index.js'
 import {
   clock,
@@ -34,7 +35,7 @@ const ways = {
 
 function tracked(topic: string): TrackedOffsets {
   const partitions = [{ partition: 0, offset: 7n, leaderEpoch: 3, metadata: null }]
-  const position = prepareSend({ topic, messages: [{ key: 'where', value: 'position', partition: 5 }] }, [], clock)
+  const position = prepareSend({ topic, messages: [{ key: 'where', value: 'position', partition: 5 }] }, noStamp, clock)
   return new TrackedOffsets({ consumerGroupId: 'g', topics: [{ topic: 'orders', partitions }] }, [position])
 }
 

@@ -1,21 +1,39 @@
 /** What callers send: every bad field refused before any I/O, nothing of theirs changed, partitions as Java chooses them. */
 
 import { describe, expect, test } from 'vitest'
-import { checkPartitions, layOut, positionsOf } from '../../../src/client/write/layout.js'
-import { prepareOffsets, prepareSend } from '../../../src/client/write/records.js'
+import { Accumulator } from '../../../src/client/write/accumulator.js'
+import { prepareOffsets, prepareSend, type RecordPosition } from '../../../src/client/write/records.js'
+import { kept, prepareCall } from '../../../src/client/write/send-call.js'
+import { checkPartitions } from '../../../src/client/write/share-transaction.js'
 import { tracedSend } from '../../../src/client/write/traced-send.js'
+import { encodeStamp } from '../../../src/kafka/bytes/record-buffer.js'
 import type { TraceObserver } from '../../../src/telemetry/tracing.js'
 import { ManualClock } from '../../../src/testing/clock.js'
 
 const runtime = new ManualClock()
-const stamp = [['mandate-role', Buffer.from('orders')]] as const
+const stampHeader = ['mandate-role', Buffer.from('orders')] as const
+const stamp = encodeStamp([stampHeader])
 
 const prepare = (record: unknown) => prepareSend(record as never, stamp, runtime)
+const callOf = (record: unknown) => prepareCall(record as never, {}, stamp, prepare)
+
+/** One call for each record, all in one transaction. */
+function accumulate(records: readonly unknown[], partitionCount = 1, fallback = 0) {
+  const accumulator = new Accumulator(() => ({ partitionCount, maxBatchBytes: 950_000 }))
+  const positions: (readonly RecordPosition[])[] = []
+  const caller = { resolve: (ofCall: readonly RecordPosition[]) => positions.push(ofCall), reject: () => undefined }
+  for (const record of records) accumulator.add({ prepared: callOf(record), fallback, caller })
+  return { accumulator, positions }
+}
+
+const encodedIn = ({ entries }: Accumulator, entry = 0) => entries[entry]?.buffers[0]?.readBack() ?? []
+const encoded = (record: unknown) => encodedIn(accumulate([record]).accumulator)
 
 /** The partition of each message of a record, alone in its transaction. */
 function partitionsOf(record: unknown, partitionCount: number, fallback: number): readonly number[] {
-  const { entries, places } = layOut([{ sends: [prepare(record)], fallback }], () => partitionCount)
-  return (places[0] ?? []).map(({ entry }) => entries[entry]?.partition ?? -1)
+  return accumulate([record], partitionCount, fallback)
+    .accumulator.placesOf(0)
+    .map(({ partition }) => partition)
 }
 
 describe('a record', () => {
@@ -23,7 +41,7 @@ describe('a record', () => {
     'keeps the headers of %s, also beside those of a trace',
     async (headers) => {
       const record = { topic: 't', messages: [{ value: 'x', headers: headers as never }] }
-      const namesIn = async (given: unknown) => prepare(given).messages[0]?.record.headers.map(([name]) => name)
+      const namesIn = async (given: unknown) => encoded(given)[0]?.headers.map(([name]) => name)
       const tracer: TraceObserver = {
         began(_name, fields) {
           if ('headers' in fields) fields.headers.traceparent = '2'
@@ -87,18 +105,21 @@ describe('a record', () => {
         Object.freeze({ key: 'k', value, headers: Object.freeze({ h: Object.freeze([header]) }) }),
       ]),
     })
-    const [message] = prepare(record).messages
+    const { accumulator } = accumulate([record])
+    const [copy] = kept(callOf(record)).sends[0]?.messages ?? []
     value.fill(0)
     header.fill(0)
-    expect(Buffer.from(message?.record.value ?? [])).toEqual(Buffer.from('value'))
-    expect(message?.record.headers).toEqual([['h', Buffer.from('header')], stamp[0]])
+    const [message] = encodedIn(accumulator)
+    expect([message?.value, copy?.value]).toEqual([Buffer.from('value'), Buffer.from('value')])
+    expect(message?.headers).toEqual([['h', Buffer.from('header')], stampHeader])
+    expect(copy?.headers).toEqual([['h', Buffer.from('header')]])
     expect(Object.keys(record)).toEqual(['topic', 'messages'])
   })
 
   test('has its headers in order, several of one name, those undefined left out, and one stamp last', () => {
     const headers = { b: ['1', null], a: '2', none: undefined, 'mandate-role': 'forged' }
-    const [message] = prepare({ topic: 't', messages: [{ value: null, headers }] }).messages
-    expect(message?.record.headers.map(([name, value]) => [name, value && Buffer.from(value).toString()])).toEqual([
+    const [message] = encoded({ topic: 't', messages: [{ value: null, headers }] })
+    expect(message?.headers.map(([name, value]) => [name, value && Buffer.from(value).toString()])).toEqual([
       ['b', '1'],
       ['b', null],
       ['a', '2'],
@@ -108,17 +129,17 @@ describe('a record', () => {
 
   test('takes the wall clock where no timestamp is given, and the given one to the last digit', () => {
     const messages = [{ value: 'x' }, { value: 'x', timestamp: '9223372036854775807' }]
-    const prepared = prepare({ topic: 't', messages }).messages
-    expect(prepared.map(({ record }) => record.timestamp)).toEqual([
+    const prepared = encoded({ topic: 't', messages })
+    expect(prepared.map(({ timestamp }) => timestamp)).toEqual([
       BigInt(Math.trunc(runtime.wallNow())),
       9223372036854775807n,
     ])
   })
 
   test('keeps an empty key and value apart from none', () => {
-    const [empty, none] = prepare({ topic: 't', messages: [{ key: '', value: '' }, { value: null }] }).messages
-    expect([empty?.record.key, empty?.record.value]).toEqual([Buffer.alloc(0), Buffer.alloc(0)])
-    expect([none?.record.key, none?.record.value]).toEqual([null, null])
+    const [empty, none] = encoded({ topic: 't', messages: [{ key: '', value: '' }, { value: null }] })
+    expect([empty?.key, empty?.value]).toEqual([Buffer.alloc(0), Buffer.alloc(0)])
+    expect([none?.key, none?.value]).toEqual([null, null])
   })
 })
 
@@ -162,29 +183,24 @@ test('calls are laid out by partition in call order, and each finds its own offs
     [0, 1],
     [1, 0],
   ].map((partitions, call) => ({
-    sends: [
-      prepare({ topic: 't', messages: partitions.map((partition, at) => ({ value: `${call}${at}`, partition })) }),
-    ],
-    fallback: 0,
+    topic: 't',
+    messages: partitions.map((partition, at) => ({ value: `${call}${at}`, partition })),
   }))
-  const layout = layOut(calls, () => 4)
-  const values = layout.entries.map(({ partition, records }) => [
+  const { accumulator, positions } = accumulate(calls, 4)
+  const values = accumulator.entries.map(({ partition }, entry) => [
     partition,
-    records.map(({ value }) => Buffer.from(value ?? []).toString()),
+    encodedIn(accumulator, entry).map(({ value }) => String(value)),
   ])
   expect(values).toEqual([
     [0, ['00', '11']],
     [1, ['01', '10']],
   ])
-  const offsets = [
-    [100n, 101n],
-    [200n, 201n],
-  ]
-  expect(positionsOf(layout, 1, offsets)).toMatchObject([
+  accumulator.reportAppended([100n, 200n].map((baseOffset) => [{ baseOffset, count: 2 }]))()
+  expect(positions[1]).toMatchObject([
     { topic: 't', partition: 1, offset: 201n },
     { topic: 't', partition: 0, offset: 101n },
   ])
-  expect(JSON.stringify(positionsOf(layout, 0, offsets)[0])).toBe('{"topic":"t","partition":0,"offset":"100"}')
+  expect(JSON.stringify(positions[0]?.[0])).toBe('{"topic":"t","partition":0,"offset":"100"}')
 })
 
 describe('offsets to commit', () => {

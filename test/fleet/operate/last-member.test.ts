@@ -119,7 +119,8 @@ test('health says when the last member is too full to take an entity', async () 
   expect(one.fleet.health().isHealthy).toBe(true)
   const slow = cluster.rule({ api: 'Produce', times: Number.POSITIVE_INFINITY }, { do: 'delay', ms: 4_000 })
   const sendOn = async (): Promise<void> => {
-    while (load === 1) await handle.send(record('late'))
+    // The pause keeps the two callers from sharing a transaction, so each waits for two.
+    while (load === 1) await handle.send(record('late')).then(() => pause(1))
   }
   const sending = [sendOn(), pause(2_000).then(sendOn)]
   await clock.advanceUntil(() => one.fleet.health().problem?.includes('every member is full') === true, 60_000)
