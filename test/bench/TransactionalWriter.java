@@ -1,3 +1,5 @@
+import static java.nio.charset.StandardCharsets.UTF_8;
+
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import java.io.BufferedReader;
@@ -9,6 +11,8 @@ import java.util.Random;
 import org.apache.kafka.clients.producer.KafkaProducer;
 import org.apache.kafka.clients.producer.ProducerRecord;
 import org.apache.kafka.common.KafkaException;
+import org.apache.kafka.common.header.Header;
+import org.apache.kafka.common.header.internals.RecordHeader;
 import org.apache.kafka.common.serialization.ByteArraySerializer;
 
 /**
@@ -23,6 +27,13 @@ public final class TransactionalWriter {
     int records = setup.get("inFlight").asInt();
     byte[] value = new byte[setup.get("bytes").asInt()];
     new Random().nextBytes(value);
+    List<Header> headers = new ArrayList<>();
+    for (Map.Entry<String, JsonNode> header : setup.get("headers").properties()) {
+      headers.add(new RecordHeader(header.getKey(), header.getValue().asText().getBytes(UTF_8)));
+    }
+    List<String> keys = new ArrayList<>();
+    for (JsonNode key : setup.get("keys")) keys.add(key.asText());
+    int turn = 0;
     Map<String, Object> settings = Map.of(
         "bootstrap.servers", setup.get("bootstrap").asText(),
         "transactional.id", setup.get("transactionalId").asText(),
@@ -41,7 +52,10 @@ public final class TransactionalWriter {
           long end = startedAt + command.get("ms").asLong() * 1_000_000;
           while (startedAt < end) {
             producer.beginTransaction();
-            for (int left = records; left > 0; left--) producer.send(new ProducerRecord<>(topic, value));
+            for (int left = records; left > 0; left--) {
+              byte[] key = keys.isEmpty() ? null : keys.get(turn++ % keys.size()).getBytes(UTF_8);
+              producer.send(new ProducerRecord<>(topic, null, key, value, headers.isEmpty() ? null : headers));
+            }
             producer.commitTransaction();
             long endedAt = System.nanoTime();
             times.add((endedAt - startedAt) / 1e6);

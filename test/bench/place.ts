@@ -9,16 +9,15 @@ import { makeTopics } from '../support/topics.js'
 import { WireConnection } from '../support/wire.js'
 
 export interface Place {
-  /** With one partition. */
   readonly topic: string
   /** Also a valid name of a role. */
   readonly transactionalId: string
 }
 
-/** Makes a topic that nobody else uses, and finds a transactional id for it. */
-export async function placeOn(brokers: readonly string[]): Promise<Place> {
+/** Makes a topic that nobody else uses, and finds a transactional id for its first partition. */
+export async function placeOn(brokers: readonly string[], numPartitions = 1): Promise<Place> {
   const topic = freshName()
-  await makeTopics(brokers, [{ topic }])
+  await makeTopics(brokers, [{ topic, numPartitions }])
   const [leader] = await leadersOf(brokers, topic)
   return { topic, transactionalId: await nameCoordinatedBy(brokers, leader) }
 }

@@ -5,16 +5,22 @@
  */
 import { randomBytes } from 'node:crypto'
 import { Kafka, logLevel, type RetryOptions } from 'kafkajs'
+import type { GuardedMessage } from '../../src/index.js'
 import { brokersAvailability } from '../brokers/requirements.js'
 import { startJava } from '../support/java.js'
+import { deleteTopics } from '../support/topics.js'
 import { BareMember } from './floor.js'
 import { type Bench, loadLibrary, type Measure, type OpenSubject, type Subject } from './measure.js'
-import { placeOn } from './place.js'
+import { type Place, placeOn } from './place.js'
 
 /** Records that are written together, again and again. */
 export interface Load {
   readonly inFlight: number
   readonly bytes: number
+  /** Whether each record has a key, in a topic with `keyedPartitions`. */
+  readonly isKeyed?: boolean
+  /** Whether the Java client writes three headers like the library's stamp. */
+  readonly hasHeaders?: boolean
 }
 
 /** Writes for about `ms`. Resolves with the time that each transaction took, in ms. */
@@ -24,6 +30,11 @@ const warmUpMs = 1_500
 const roundMs = 300
 /** Below the 1 MiB that brokers and clients take by default. */
 const batchBytes = 900_000
+const keyedPartitions = 12
+const keys = Array.from({ length: 1_000 }, (_, index) => `customer-${index}`)
+
+const placeFor = (brokers: Bench['brokers'], { isKeyed }: Load): Promise<Place> =>
+  placeOn(brokers, isKeyed ? keyedPartitions : undefined)
 
 /** Repeats a transaction, one after the other. */
 function repeating(transact: () => Promise<unknown>): Writer {
@@ -77,7 +88,7 @@ function mandate(load: Load, variant?: 'stampRecords: false' | 'one send with al
     name: variant === undefined ? 'mandate' : `mandate, ${variant}`,
     usesLibrary: variant === undefined,
     async open({ brokers, library }) {
-      const { topic, transactionalId: role } = await placeOn(brokers)
+      const { topic, transactionalId: role } = await placeFor(brokers, load)
       const { CoordinationClient } = await loadLibrary(library)
       const client = new CoordinationClient({
         kafka: kafkaOf(brokers),
@@ -87,7 +98,9 @@ function mandate(load: Load, variant?: 'stampRecords: false' | 'one send with al
       const message = { value: randomBytes(load.bytes) }
       const isOneSend = variant === 'one send with all records'
       const messages = Array.from({ length: isOneSend ? load.inFlight : 1 }, () => message)
-      const write = (): Promise<unknown> => leadership.send({ topic, messages })
+      let turn = 0
+      const keyed = (): GuardedMessage[] => [{ key: keys[turn++ % keys.length], value: message.value }]
+      const write = (): Promise<unknown> => leadership.send({ topic, messages: load.isKeyed ? keyed() : messages })
       const close = (): Promise<void> => client.close()
       return await (isOneSend ? inTransactions(load, repeating(write), close) : inSingleWrites(load, write, close))
     },
@@ -132,11 +145,13 @@ export function missingJava(): string | undefined {
 
 function javaClient(load: Load): Subject {
   return {
-    name: `Java client${transactionsOf(load)}`,
+    name: `Java client${transactionsOf(load)}${load.hasHeaders ? ', three headers' : ''}`,
     missing: missingJava,
     async open({ brokers }) {
-      const { topic, transactionalId } = await placeOn(brokers)
-      const setup = { bootstrap: brokers.join(), topic, transactionalId, ...load, batchBytes }
+      const { topic, transactionalId } = await placeFor(brokers, load)
+      const stamp = { 'mandate-role': transactionalId, 'mandate-term': '12', 'mandate-token': '12:0' }
+      const extras = { headers: load.hasHeaders ? stamp : {}, keys: load.isKeyed ? keys : [] }
+      const setup = { bootstrap: brokers.join(), topic, transactionalId, ...load, batchBytes, ...extras }
       const child = await startJava('bench/TransactionalWriter', setup)
       const write: Writer = async (ms) => {
         const { value } = await child.ask({ ms })
@@ -202,6 +217,45 @@ function manyInFlight(inFlight: number, bytes: number): Measure {
   }
 }
 
+/** The Java client and the library under a further duty. */
+function withDuty(duty: 'headers' | 'keys', bytes: number): Measure {
+  const load = { inFlight: 512, bytes, hasHeaders: duty === 'headers', isKeyed: duty === 'keys' }
+  const plain = manyInFlight(load.inFlight, bytes)
+  const how = load.isKeyed ? `with keys over ${keyedPartitions} partitions` : 'all with three headers'
+  const subjects = [javaClient(load), mandate(load)]
+  return { ...plain, name: `${plain.name}-${duty}`, title: `${plain.title}, ${how}`, subjects }
+}
+
+/** Each sample is the CPU time of all threads for one call. */
+function atOnce(calls: number): Subject {
+  return {
+    name: `mandate, ${calls.toLocaleString('en')} calls`,
+    usesLibrary: true,
+    async open({ brokers, library }) {
+      const { topic, transactionalId: role } = await placeOn(brokers)
+      const { CoordinationClient } = await loadLibrary(library)
+      const client = new CoordinationClient({ kafka: kafkaOf(brokers) })
+      const leadership = await client.acquire(role)
+      const value = randomBytes(500)
+      const sendAll = (length: number): Promise<unknown> =>
+        Promise.all(Array.from({ length }, () => leadership.send({ topic, messages: [{ value }] })))
+      await sendAll(5_000)
+      return {
+        async round() {
+          const before = process.cpuUsage()
+          await sendAll(calls)
+          const { user, system } = process.cpuUsage(before)
+          return [(user + system) / calls]
+        },
+        async close() {
+          await client.close()
+          await deleteTopics(brokers, [topic])
+        },
+      }
+    },
+  }
+}
+
 const single: Load = { inFlight: 1, bytes: 200 }
 
 export const writeMeasures: readonly Measure[] = [
@@ -218,4 +272,16 @@ export const writeMeasures: readonly Measure[] = [
   manyInFlight(512, 1_000),
   manyInFlight(2_048, 200),
   manyInFlight(2_048, 1_000),
+  withDuty('headers', 200),
+  withDuty('headers', 1_000),
+  withDuty('keys', 200),
+  withDuty('keys', 1_000),
+  {
+    name: 'write-overload',
+    title: 'CPU time for a call, if all calls of 500 bytes are made at once',
+    unit: 'µs',
+    better: 'lower',
+    rounds: 3,
+    subjects: [atOnce(50_000), atOnce(500_000)],
+  },
 ]
