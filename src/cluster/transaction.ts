@@ -255,7 +255,7 @@ export class Transaction {
           this.#lastOffsets.set(nameOf(topic, partition), outcome.baseOffset + BigInt(count - 1))
         } else if (outcome?.kind === 'refused' && mayBeSplit(outcome, count)) {
           const { records, compression } = batch
-          this.#epoch.batchLimits.set(topic, batchBytesOf(batch) / 2)
+          this.#epoch.batchLimits.set(topic, Math.min(batchBytesOf(batch) / 2, maxBatchBytes(this.#epoch, topic)))
           const later = (waiting[entry] ?? []).flatMap((next) => next.batch.records)
           waiting[entry] = this.#plan({ topic, partition, compression, records: [...records, ...later] })
         } else if (outcome?.kind === 'refused') {

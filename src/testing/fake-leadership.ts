@@ -146,7 +146,7 @@ class FakeHandle extends Leadership {
     checkPartitions(send, partitionCount)
     const accumulator = new Accumulator(() => ({ partitionCount, maxBatchBytes: Number.POSITIVE_INFINITY }))
     const caller = { resolve: () => undefined, reject: () => undefined }
-    accumulator.add({ prepared: prepareCall(record, noOptions, noStamp, () => send), fallback: 0, caller })
+    accumulator.add({ prepared: prepareCall(record, noOptions, noStamp, () => send), number: 0, caller })
     for (const { topic, partition, buffers } of accumulator.entries) {
       this.#cluster.append(topic, partition, { records: buffers.flatMap((buffer) => buffer.readBack()) })
     }

@@ -84,8 +84,8 @@ export class Term {
   #lastSendWithNote: Promise<unknown> | undefined
   #isLookupInFlight = false
   #resigning: Promise<ResignOutcome> | undefined
-  /** The partition, modulo the topic's count, of the next messages that have neither key nor partition. */
-  #nextFallback: number
+  /** Of the next call. It begins at random, so that terms spread their messages without a key over the partitions. */
+  #nextNumber: number
 
   /** Made by the client from a term that was won. `onEnd` is called once, when the term has ended. */
   constructor(services: ClientServices, won: WonTerm, onEnd: () => void) {
@@ -99,7 +99,7 @@ export class Term {
     this.#onEnd = onEnd
     this.stalls = new Stalls({ role: won.role }, runtime, services.diagnostics)
     this.#writes = services.health.writesOf(won.role, won.policy.leaseMs)
-    this.#nextFallback = Math.floor(runtime.random() * 2 ** 16)
+    this.#nextNumber = Math.floor(runtime.random() * 2 ** 16)
     this.#transactionSize = new TransactionSize(runtime, won.policy.renewIntervalMs)
     this.#stamp = settings.stampRecords ? encodeStamp(stampHeaders(won)) : noStamp
     this.#ownTopics = ownTopics(settings.topic)
@@ -111,7 +111,7 @@ export class Term {
       backlog: services.backlog,
       writes: this.#writes,
       newGroup: () => this.#newGroup(),
-      fallback: () => this.#nextFallback++,
+      nextNumber: () => this.#nextNumber++,
     })
     this.#topicWaits = new TopicWaits({
       metadata: services.metadata,
@@ -174,11 +174,12 @@ export class Term {
     let prepared: PreparedCall
     try {
       this.throwIfClosed('send')
-      if (!this.#sends.isEmpty) this.#services.backlog.throwIfFull()
       prepared = this.#prepareCall(records, options)
     } catch (error) {
       return Promise.reject(error)
     }
+    const { backlog } = this.#services
+    if (!this.#sends.isEmpty && backlog.isFullFor(prepared)) return backlog.refuse()
     const sent = new Promise<readonly RecordPosition[]>((settle) =>
       this.#sends.add(prepared, new UserCall(this.#state, settle)),
     )
@@ -457,7 +458,7 @@ export class Term {
             this.#topicWaits.within(topic, runtime.monotonicNow() + halfOfRestMs(), () =>
               this.#partitionCount(topic, atLeast),
             ),
-          fallback: () => this.#nextFallback++,
+          nextNumber: () => this.#nextNumber++,
           compressed: (entries) => this.#transactions.compressed(entries),
           explain: (error) => this.#transactions.explain(error),
         },

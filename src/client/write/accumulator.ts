@@ -41,7 +41,7 @@ interface Entry extends PartitionBuffers {
 /** What the batches do not tell of a call. Its messages have the numbers from `first` on: `count` of the caller, then the library's own. */
 interface AddedCall extends Pick<PreparedCall, 'stamp' | 'offsets' | 'hasNote' | 'bytes'> {
   readonly caller: Caller
-  readonly fallback: number
+  readonly number: number
   readonly first: number
   readonly count: number
   /** Set if the call had its own copies already. */
@@ -90,13 +90,13 @@ export class Accumulator {
 
   /** Only for a call that `canPlace`. */
   add(call: WaitingCall): void {
-    const { prepared, caller, fallback } = call
+    const { prepared, caller, number } = call
     const { stamp, offsets, hasNote, bytes } = prepared
     const first = this.#entryOf.length
-    for (const send of prepared.sends) this.#encode(send, stamp, fallback)
-    for (const send of prepared.own) this.#encode(send, noStamp, fallback)
+    for (const send of prepared.sends) this.#encode(send, stamp, number)
+    for (const send of prepared.own) this.#encode(send, noStamp, number)
     const kept = prepared.isKept ? call : undefined
-    this.#calls.push({ caller, fallback, first, count: messageCount(prepared), stamp, offsets, hasNote, bytes, kept })
+    this.#calls.push({ caller, number, first, count: messageCount(prepared), stamp, offsets, hasNote, bytes, kept })
     if (offsets !== undefined) this.#offsets.push(offsets)
     this.bytes += bytes
   }
@@ -146,14 +146,14 @@ export class Accumulator {
     return topic
   }
 
-  #encode({ topic: name, messages }: PreparedSend, stamp: EncodedStamp, fallback: number): void {
+  #encode({ topic: name, messages }: PreparedSend, stamp: EncodedStamp, number: number): void {
     const topic = this.#topicOf(name)
     if (topic === undefined) throw new Error(`the partitions of '${name}' are not known`)
     const { partitionCount, maxBatchBytes, entries } = topic
     for (const record of messages) {
       const named = record.partition
       const partition =
-        named ?? (record.key === null ? fallback % partitionCount : keyPartition(record.key, partitionCount))
+        named ?? (record.key === null ? number % partitionCount : keyPartition(record.key, partitionCount))
       entries[partition] ??= this.#addEntry(name, partition)
       const entry = entries[partition]
       const content = contentLength(record, stamp)
@@ -187,11 +187,11 @@ export class Accumulator {
     return positions
   }
 
-  #readBack({ caller, fallback, first, count, kept, ...rest }: AddedCall, index: number): WaitingCall {
+  #readBack({ caller, number, first, count, kept, ...rest }: AddedCall, index: number): WaitingCall {
     if (kept !== undefined) return kept
     const sends = this.#sendsOf(first, first + count, rest.stamp)
     const own = this.#sendsOf(first + count, this.#calls[index + 1]?.first ?? this.#entryOf.length, noStamp)
-    return { caller, fallback, prepared: { sends, own, ...rest, isKept: true } }
+    return { caller, number, prepared: { sends, own, ...rest, isKept: true } }
   }
 
   /** One send for each run of messages of a topic, without their stamp. */

@@ -61,7 +61,13 @@ export class GroupCommit implements Job {
         encoded.canPlace(prepared)
       ) {
         this.#encoded = encoded
-        encoded.add(call)
+        try {
+          encoded.add(call)
+        } catch (error) {
+          // The batches may hold a part of the call, so they must not be sent.
+          this.refuse(error)
+          rejectCall(call, error)
+        }
         return
       }
     }

@@ -27,8 +27,7 @@ export interface TransactionScope {
 export interface ScopeTools extends Topics {
   trace<Given extends Sendable, T>(records: Given, send: (records: Given) => Promise<T>): Promise<T>
   prepare(records: Sendable, options: SendOptions): PreparedCall
-  /** The partition, modulo the topic's count, of messages that have neither key nor partition. */
-  fallback(): number
+  nextNumber(): number
   /** The records as they are to be sent. */
   compressed(entries: readonly PartitionBuffers[]): readonly PartitionBuffers[]
   /** The error for the caller of a failed send. */
@@ -95,7 +94,7 @@ export class GuardedTransaction implements TransactionScope {
         this.#failure ??= { error }
         reject(error)
       }
-      this.#waiting.push({ prepared, fallback: this.#tools.fallback(), caller: { resolve, reject: doom } })
+      this.#waiting.push({ prepared, number: this.#tools.nextNumber(), caller: { resolve, reject: doom } })
       this.#pumping ??= this.#pump()
     })
   }

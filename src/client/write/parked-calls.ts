@@ -8,22 +8,25 @@ import { type PreparedCall, rejectCall, type WaitingCall } from './send-call.js'
 import type { Parking } from './share-transaction.js'
 
 export class ParkedCalls implements Parking {
-  /** In call order. All of them were made before any call that waits in the lane. */
+  /** All of them were made before any call that waits in the lane, but a call that runs again after a refusal may be older. */
   readonly #calls: WaitingCall[] = []
-  readonly #targets = new Set<string>()
+  /** By target: the number of the oldest call. */
+  readonly #targets = new Map<string, number>()
 
   get isEmpty(): boolean {
     return this.#calls.length === 0
   }
 
-  /** Whether a call has to stay behind one that is parked. */
-  blocks(prepared: PreparedCall): boolean {
-    return this.#calls.length > 0 && targetsOf(prepared).some((target) => this.#targets.has(target))
+  /** Whether a call has to stay behind an older one that is parked. */
+  blocks(prepared: PreparedCall, number: number = Number.POSITIVE_INFINITY): boolean {
+    return (
+      this.#calls.length > 0 && targetsOf(prepared).some((target) => (this.#targets.get(target) ?? number) < number)
+    )
   }
 
   takes(call: WaitingCall): boolean {
     if (rejectIfFailed(call)) return true
-    if (call.wait?.isOver !== false && !this.blocks(call.prepared)) return false
+    if (call.wait?.isOver !== false && !this.blocks(call.prepared, call.number)) return false
     this.park(call)
     return true
   }
@@ -31,7 +34,9 @@ export class ParkedCalls implements Parking {
   /** The call's wait may be over already: its release is a later job than the one that parks it. */
   park(call: WaitingCall): void {
     this.#calls.push(call)
-    for (const target of targetsOf(call.prepared)) this.#targets.add(target)
+    for (const target of targetsOf(call.prepared)) {
+      this.#targets.set(target, Math.min(call.number, this.#targets.get(target) ?? call.number))
+    }
   }
 
   /** A job that runs all calls that are parked when its turn comes. Those that still have to wait are parked again. */
@@ -41,7 +46,8 @@ export class ParkedCalls implements Parking {
       if (isFilled) return
       isFilled = true
       this.#targets.clear()
-      for (const call of this.#calls.splice(0)) if (!rejectIfFailed(call)) group.add(call)
+      const calls = this.#calls.splice(0).sort((one, other) => one.number - other.number)
+      for (const call of calls) if (!rejectIfFailed(call)) group.add(call)
     }
     return {
       get isDone() {

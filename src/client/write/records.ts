@@ -196,8 +196,19 @@ function isList(value: HeaderValue | readonly HeaderValue[]): value is readonly 
 }
 
 function bytesOf(message: number, field: string, value: unknown): Uint8Array | null {
-  if (value === null || value instanceof Uint8Array) return value
-  throw badValueError(`${nameOf(message)}.${field}`, value, 'text, bytes or null')
+  if (value === null || (value instanceof Uint8Array && !isDetached(value))) return value
+  const wanted = value instanceof Uint8Array ? 'bytes whose buffer was not transferred' : 'text, bytes or null'
+  throw badValueError(`${nameOf(message)}.${field}`, value, wanted)
+}
+
+/** Such bytes look empty, and throw when they are copied. */
+function isDetached(bytes: Uint8Array): boolean {
+  try {
+    if (bytes.length === 0) bytes.at(0)
+    return false
+  } catch {
+    return true
+  }
 }
 
 /** A message is named by its index until an error needs the text. */

@@ -54,8 +54,8 @@ export interface Caller {
 /** A call whose caller waits. */
 export interface WaitingCall {
   readonly prepared: PreparedCall
-  /** The partition, modulo the topic's count, of messages that have neither key nor partition. */
-  readonly fallback: number
+  /** Rises with each call of a term. Modulo the topic's count, it is the partition of messages that have neither key nor partition. */
+  readonly number: number
   readonly caller: Caller
   /** The call may not run before this wait is over. */
   readonly wait?: TopicWait

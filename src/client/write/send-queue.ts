@@ -19,8 +19,7 @@ export interface SendQueueOptions {
   readonly backlog: Backlog
   readonly writes: FailingCalls
   newGroup(): GroupCommit
-  /** The partition, modulo the topic's count, of the next messages that have neither key nor partition. */
-  fallback(): number
+  nextNumber(): number
 }
 
 type Positions = readonly RecordPosition[]
@@ -150,7 +149,7 @@ export class SendQueue {
   }
 
   #enter(call: QueuedCall, prepared: PreparedCall): void {
-    const { lane, newGroup, fallback } = this.#options
+    const { lane, newGroup, nextNumber } = this.#options
     this.#bytesInLane += call.bytes
     const { last, stopped } = lane
     if (stopped !== undefined) {
@@ -158,7 +157,7 @@ export class SendQueue {
       return
     }
     const group = last instanceof GroupCommit ? last : newGroup()
-    group.add({ prepared, fallback: fallback(), caller: call })
+    group.add({ prepared, number: nextNumber(), caller: call })
     if (group !== last) lane.add(group)
   }
 }

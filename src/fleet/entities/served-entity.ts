@@ -325,6 +325,10 @@ export class ServedEntity<State> implements HandleTools {
     return uncharged(() => sendOfEntity(membership, records, options, this))
   }
 
+  get hasSends(): boolean {
+    return this.#sends > 0
+  }
+
   countSends(difference: 1 | -1): void {
     this.#sends += difference
     if (this.#sends === 0) this.#quiet?.resolve()

@@ -126,8 +126,8 @@ export class Sends {
       const { current: roleTerm, lastToken } = terms
       signal.throwIfAborted()
       if (lastToken === undefined) throw new Error(`'${term.name}' sends before its member has joined`)
-      if (this.#inFlight > 0 || this.#waiting.length > 0) backlog.throwIfFull()
       const prepared = records.prepare(given, options, records.stampOf(term, lastToken))
+      if (term.hasSends !== false && backlog.isFullFor(prepared)) return backlog.refuse()
       traffic.count(term.name, messageCount(prepared), prepared.bytes)
       return new Promise((settle) => {
         const call = new Call(this.#attempts, { term, signal, number: this.#calls++, settle })

@@ -97,7 +97,7 @@ function beginWith(isKnown: boolean, script: readonly Commit[]) {
   const call = (name: string, records: readonly GuardedRecord[], offsets?: GuardedOffsets): void => {
     group.add({
       prepared: prepareCall(records, { offsets }, noStamp, (record) => prepareSend(record, noStamp, runtime)),
-      fallback: 2,
+      number: 2,
       caller: {
         resolve: (positions) => outcomes.push(`${name} ${positions.map((at) => `${at.partition}@${at.offset}`)}`),
         reject: (error) => outcomes.push(`${name} ${codeOf(error)}`),

@@ -76,6 +76,23 @@ describe('above maxBacklogBytes', () => {
     expect(client.health().isHealthy).toBe(true)
   })
 
+  test('a caller that repeats at once lets the backlog drain', async () => {
+    const leadership = await clock.settle(clientWith({ maxBacklogBytes: 1 }).acquire('pump'))
+    const repeat = async (): Promise<void> => {
+      for (let left = 10_000; left > 0; left--) if (await leadership.send(record('b')).catch(() => false)) return
+    }
+    await clock.settle(Promise.all([leadership.send(record('a')), repeat()]))
+    expect(await namesWritten()).toEqual([...'ab'])
+  })
+
+  test('a bad call is still CONFIG, and offsets alone are committed', async () => {
+    const leadership = await clock.settle(clientWith({ maxBacklogBytes: 1 }).acquire('pump'))
+    const offsets = { consumerGroupId: 'g', topics: [{ topic: 'orders', partitions: [{ partition: 0, offset: '1' }] }] }
+    const taken = [leadership.send(record('a')), leadership.send([], { offsets })]
+    await expect(leadership.send({ topic: '', messages: [] })).rejects.toMatchObject({ code: 'CONFIG' })
+    await clock.settle(Promise.all(taken))
+  })
+
   test('all roles of a client share the limit, but one that has no other call may send', async () => {
     const client = clientWith({ maxBacklogBytes: 25_000 })
     const [loud, quiet] = await clock.settle(Promise.all([client.acquire('loud'), client.acquire('quiet')]))
@@ -86,7 +103,7 @@ describe('above maxBacklogBytes', () => {
 
   test.each([false, true])("an entity's call rejects too (between two terms of its member: %s)", async (isBetween) => {
     const member = await join('a')
-    const entity = await open(member)
+    const [entity, quiet] = [await open(member), await open(member, 'quiet')]
     const { backlog } = internalsOf(member.client).services
     if (isBetween) {
       const mints = cluster.rule({ api: 'InitProducerId' }, { do: 'delay', ms: 1_000 })
@@ -98,9 +115,10 @@ describe('above maxBacklogBytes', () => {
     expect(backlog.bytes).toBeGreaterThan(10_000)
     backlog.bytes += 2 ** 50
     expect(await failure(entity.send(record('refused')))).toMatchObject(full)
+    const ofQuiet = quiet.send(record('quiet'))
     backlog.bytes -= 2 ** 50
-    await clock.settle(taken)
-    expect(await namesWritten()).toEqual(['taken'])
+    await clock.settle(Promise.all([taken, ofQuiet]))
+    expect(await namesWritten()).toEqual(['taken', 'quiet'])
     expect(backlog.bytes).toBe(0)
     expect(member.fleet.health()).toMatchObject({ isHealthy: false, problem: full.message })
   })

@@ -22,7 +22,7 @@ function accumulate(records: readonly unknown[], partitionCount = 1, fallback = 
   const accumulator = new Accumulator(() => ({ partitionCount, maxBatchBytes: 950_000 }))
   const positions: (readonly RecordPosition[])[] = []
   const caller = { resolve: (ofCall: readonly RecordPosition[]) => positions.push(ofCall), reject: () => undefined }
-  for (const record of records) accumulator.add({ prepared: callOf(record), fallback, caller })
+  for (const record of records) accumulator.add({ prepared: callOf(record), number: fallback, caller })
   return { accumulator, positions }
 }
 
