@@ -20,8 +20,7 @@ export function withCallerLines(error: unknown, kept?: unknown): unknown {
  * For a call that is no async function: resolve its promise with this one, at once. V8 follows the link between the two promises to those who await
  * the call. That link is made one microtask later.
  */
-export async function rejectedWithCallerLines(error: unknown, kept?: unknown): Promise<never> {
-  if (!isCoordinationError(error) || error === kept) throw error
+export async function rejectedWithCallerLines(error: unknown): Promise<never> {
   await Promise.resolve()
   await Promise.resolve()
   throw withCallerLines(error)

@@ -180,8 +180,8 @@ export class Term {
     }
     const { backlog } = this.#services
     if (!this.#sends.isEmpty && backlog.isFullFor(prepared)) return backlog.refuse()
-    const sent = new Promise<readonly RecordPosition[]>((settle) =>
-      this.#sends.add(prepared, new UserCall(this.#state, settle)),
+    const sent = new Promise<readonly RecordPosition[]>((resolve, reject) =>
+      this.#sends.add(prepared, new UserCall(this.#state, resolve, reject)),
     )
     if (!prepared.hasNote) return sent
     this.#lastSendWithNote = sent.catch(() => undefined)

@@ -126,7 +126,8 @@ export class SendQueue {
     const { writes, backlog, lane } = this.#options
     backlog.bytes -= call.memory
     if (failure === undefined) writes.succeeded(() => sendsLike(call))
-    else writes.failed(sendsLike(call), failure.error, call.beganAt)
+    // Those that never entered the lane say nothing new, and may be a million.
+    else if (call.prepared === undefined) writes.failed(sendsLike(call), failure.error, call.beganAt)
     // A stopped lane refuses at once, so admitting from here would recurse once for each waiting call.
     if (lane.stopped === undefined) this.#admit()
     if (this.#first === undefined && this.#idleWaiters.length > 0)
@@ -142,7 +143,6 @@ export class SendQueue {
   #admit(): void {
     for (let call = this.#firstWaiting; call?.prepared !== undefined && this.#fits(call); call = this.#firstWaiting) {
       const { prepared } = call
-      call.prepared = undefined
       this.#firstWaiting = call.next
       this.#enter(call, prepared)
     }
@@ -156,6 +156,7 @@ export class SendQueue {
       rejectCall({ caller: call, prepared }, stopped.error)
       return
     }
+    call.prepared = undefined
     const group = last instanceof GroupCommit ? last : newGroup()
     group.add({ prepared, number: nextNumber(), caller: call })
     if (group !== last) lane.add(group)

@@ -62,14 +62,16 @@ class Call implements Caller {
   readonly signal: AbortSignal
   readonly number: number
   readonly settle: Settle
+  readonly fail: (reason: unknown) => void
   readonly #attempts: Attempts
 
-  constructor(attempts: Attempts, fields: Pick<Call, 'term' | 'signal' | 'number' | 'settle'>) {
+  constructor(attempts: Attempts, fields: Pick<Call, 'term' | 'signal' | 'number' | 'settle' | 'fail'>) {
     this.#attempts = attempts
     this.term = fields.term
     this.signal = fields.signal
     this.number = fields.number
     this.settle = fields.settle
+    this.fail = fields.fail
   }
 
   appended(positions: Positions): void {
@@ -129,8 +131,8 @@ export class Sends {
       const prepared = records.prepare(given, options, records.stampOf(term, lastToken))
       if (term.hasSends !== false && backlog.isFullFor(prepared)) return backlog.refuse()
       traffic.count(term.name, messageCount(prepared), prepared.bytes)
-      return new Promise((settle) => {
-        const call = new Call(this.#attempts, { term, signal, number: this.#calls++, settle })
+      return new Promise((settle, fail) => {
+        const call = new Call(this.#attempts, { term, signal, number: this.#calls++, settle, fail })
         term.countSends?.(1)
         const isInOrder = !this.#isResuming && (roleTerm === this.#roleTerm || this.#inFlight === 0)
         if (roleTerm !== undefined && isInOrder) this.#write(roleTerm, call, prepared)
@@ -173,7 +175,9 @@ export class Sends {
 
   /** `reason` is that of a signal, which callers recognise by its identity. */
   #fail(call: Call, reason: unknown): void {
-    this.#end(call, call.doubt === undefined ? Promise.reject(reason) : rejectedWithCallerLines(call.doubt))
+    call.term.countSends?.(-1)
+    if (call.doubt === undefined) call.fail(reason)
+    else call.settle(rejectedWithCallerLines(call.doubt))
   }
 
   #end(call: Call, outcome: Positions | Promise<never>): void {
