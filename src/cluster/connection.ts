@@ -54,7 +54,7 @@ export interface ProducedBatch {
   readonly encoded?: EncodedRecords | undefined
 }
 
-/** @internal The records of a batch in wire format, behind room for its header. */
+/** The records of a batch in wire format, behind room for its header. */
 export interface EncodedRecords {
   readonly memory: Buffer
   /** Where the records end. */

@@ -20,6 +20,7 @@ export interface EntityTerm {
   readonly term: bigint
   /** Called with 1 when a send begins and -1 when it settles, so that the entity can await its sends before it ends. */
   countSends?(difference: 1 | -1): void
+  /** If false, its next send is taken even if the backlog is full. */
   readonly hasSends?: boolean
 }
 
