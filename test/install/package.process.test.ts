@@ -59,8 +59,10 @@ function filesIn(root: string): readonly string[] {
 function shippedFor(path: string): readonly string[] {
   const built = path.replace(/^src/, 'dist')
   if (path.startsWith('src/cli/console/page/')) return [path, built]
+  // Nobody imports the command line.
+  if (/^src\/cli\/.*\.ts$/.test(path)) return [path, built.replace(/ts$/, 'js')]
   // No entry leads to the declarations of these folders.
-  const isUndeclared = /^src\/(?:cli\/.*|kafka\/(?:protocol\/)?[^/]*|testing\/dev-broker\/codecs\/.*)\.ts$/.test(path)
+  const isUndeclared = /^src\/(?:kafka\/(?:protocol\/)?[^/]*|testing\/dev-broker\/codecs\/.*)\.ts$/.test(path)
   if (isUndeclared) return [path, ...['js', 'js.map'].map((end) => built.replace(/ts$/, end))]
   if (/^src\/.*\.ts$/.test(path)) return [path, ...['js', 'js.map', 'd.ts'].map((end) => built.replace(/ts$/, end))]
   const isShipped =
