@@ -6,9 +6,12 @@ export function nextSequence(base: number, count: number): number {
   return (base + count) % 2 ** 31
 }
 
+/** A record takes at most so many bytes in a batch beside its key, value and headers. */
+export const recordOverheadBytes = 32
+
 /** About what a record takes in a batch, in bytes; never less. */
 export function recordBytes({ key, value, headers }: ProducedRecord): number {
-  let bytes = 32 + (key?.length ?? 0) + (value?.length ?? 0)
+  let bytes = recordOverheadBytes + (key?.length ?? 0) + (value?.length ?? 0)
   for (const [name, content] of headers) bytes += 10 + name.length * 3 + (content?.length ?? 0)
   return bytes
 }

@@ -74,7 +74,7 @@ export class Accumulator {
   }
 
   get offsets(): readonly GroupOffsets[] {
-    return this.#offsets.length === 0 ? this.#offsets : mergeOffsets(this.#offsets)
+    return mergeOffsets(this.#offsets)
   }
 
   get topics(): ReadonlyMap<string, TopicShape> {

@@ -5,6 +5,7 @@
  */
 
 import { coordinationError, isCoordinationError } from '../../base/errors.js'
+import { recordOverheadBytes } from '../../cluster/batches.js'
 import type { GroupOffsets } from '../../cluster/transaction.js'
 import { contentLength, type EncodedStamp, type FieldHeader } from '../../kafka/bytes/record-buffer.js'
 import { checkCallOptions } from '../options.js'
@@ -66,8 +67,6 @@ export interface WaitingCall {
 /** The options of a call that gives none. They need no check. */
 export const noOptions: SendOptions = Object.freeze({})
 
-/** About what a record takes in a batch beside its content. */
-const recordOverheadBytes = 32
 const noSends: readonly PreparedSend[] = []
 
 type PrepareSend = (record: GuardedRecord, stamp: EncodedStamp) => PreparedSend

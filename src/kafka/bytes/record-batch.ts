@@ -17,7 +17,6 @@ import type {
   FetchedBatch,
   FetchedRecord,
   ProducedBatch,
-  RecordHeader,
 } from '../../cluster/connection.js'
 import { crc32c } from './crc32c.js'
 import {
@@ -32,6 +31,7 @@ import {
 } from './decompression.js'
 import { MalformedError, Reader } from './reader.js'
 import { bufferOf, headerLength } from './record-buffer.js'
+import { readRecordContent, readRecordEnd } from './record-reading.js'
 import { Writer } from './writer.js'
 
 export const attributesAt = 21
@@ -339,40 +339,6 @@ function readRecord(reader: Reader, baseOffset: bigint, countEntries: CountEntri
   const end = readRecordEnd(reader)
   reader.skipVarlong()
   return readRecordContent(reader, baseOffset, end, countEntries)
-}
-
-/** Reads a record up to its timestamp, and returns where the record ends. */
-function readRecordEnd(reader: Reader): number {
-  const length = reader.varint()
-  const end = reader.offset + length
-  reader.skip(1) // Attributes: none are defined.
-  return end
-}
-
-/** Reads a record from behind its timestamp. */
-function readRecordContent(reader: Reader, baseOffset: bigint, end: number, countEntries: CountEntries): FetchedRecord {
-  const offset = baseOffset + BigInt(reader.varint())
-  const key = readBytes(reader)
-  const value = readBytes(reader)
-  const headers = readHeaders(reader, countEntries)
-  if (reader.offset !== end)
-    throw new MalformedError(`the record at offset ${offset} has another length than it claims`)
-  return { offset, key, value, headers }
-}
-
-function readHeaders(reader: Reader, countEntries: CountEntries): readonly RecordHeader[] {
-  const count = Math.max(0, reader.varint())
-  if (count > reader.remaining) throw new MalformedError(`${count} headers at ${reader.offset} cannot fit`)
-  countEntries(count)
-  // An array that grows by `push` takes room for 17 elements at once.
-  const headers = new Array<RecordHeader>(count)
-  for (let index = 0; index < count; index += 1) headers[index] = [reader.utf8(reader.varint()), readBytes(reader)]
-  return headers
-}
-
-function readBytes(reader: Reader): Uint8Array | null {
-  const length = reader.varint()
-  return length === -1 ? null : reader.view(length)
 }
 
 /** What the first record of a control batch says: its key is a version and a type, 0 = abort, 1 = commit. */

@@ -2,6 +2,7 @@
 import { giveBack, takeBuffer } from '../../base/buffer-pool.js'
 import type { EncodedRecords, ProducedRecord, RecordHeader } from '../../cluster/connection.js'
 import { Reader } from './reader.js'
+import { readRecordContent, readRecordEnd } from './record-reading.js'
 import { putVarint, putVarlong, varintLength } from './varint.js'
 
 /** Text becomes UTF-8. */
@@ -88,17 +89,12 @@ export class RecordBuffer implements EncodedRecords {
   /** Copies of the records, with their stamps. It is slow, and for rare cases. */
   readBack(): ProducedRecord[] {
     const reader = new Reader(Buffer.from(this.memory.subarray(headerLength, this.length)))
-    const field = (): Uint8Array | null => {
-      const length = reader.varint()
-      return length < 0 ? null : reader.view(length)
-    }
-    const header = (): RecordHeader => [String(field()), field()]
+    const noLimit = (): void => undefined
     return Array.from({ length: this.count }, () => {
-      reader.varint()
-      reader.skip(1)
+      const end = readRecordEnd(reader)
       const timestamp = this.baseTimestamp + reader.varlong()
-      reader.varint()
-      return { key: field(), value: field(), headers: Array.from({ length: reader.varint() }, header), timestamp }
+      const { key, value, headers } = readRecordContent(reader, 0n, end, noLimit)
+      return { key, value, headers, timestamp }
     })
   }
 
