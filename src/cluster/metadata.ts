@@ -130,7 +130,7 @@ export class Metadata {
     return lookup.kind === 'found' ? lookup.topic.partitions.length : lookup
   }
 
-  /** The count, if `partitionCountOf` would not ask for it. */
+  /** The topic's partition count from an earlier lookup, unless that is too old. */
   knownPartitionCount(topic: string, atLeast: number): number | undefined {
     const known = this.#topics.get(topic)
     if (known === undefined) return undefined

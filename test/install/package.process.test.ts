@@ -59,7 +59,7 @@ function filesIn(root: string): readonly string[] {
 function shippedFor(path: string): readonly string[] {
   const built = path.replace(/^src/, 'dist')
   if (path.startsWith('src/cli/console/page/')) return [path, built]
-  // Nobody imports the command line.
+  // The command line is only run, so it ships without declarations and source maps.
   if (/^src\/cli\/.*\.ts$/.test(path)) return [path, built.replace(/ts$/, 'js')]
   // No entry leads to the declarations of these folders.
   const isUndeclared = /^src\/(?:kafka\/(?:protocol\/)?[^/]*|testing\/dev-broker\/codecs\/.*)\.ts$/.test(path)

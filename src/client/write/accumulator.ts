@@ -13,7 +13,7 @@ import { mergeOffsets } from './merge-offsets.js'
 import type { PreparedMessage, PreparedSend, RecordPosition } from './records.js'
 import { type Caller, messageCount, type PreparedCall, type WaitingCall } from './send-call.js'
 
-/** What has to be known of a topic before its records can be encoded. */
+/** The facts about a topic that decide which batch a record goes into. */
 export interface TopicShape {
   readonly partitionCount: number
   readonly maxBatchBytes: number
@@ -38,7 +38,7 @@ interface Entry extends PartitionBuffers {
   records: number
 }
 
-/** What the batches do not tell of a call. Its messages have the numbers from `first` on: `count` of the caller, then the library's own. */
+/** A call without its records, which are in the batches. Its messages are numbered from `first`: `count` of the caller's, then the library's own. */
 interface AddedCall extends Pick<PreparedCall, 'stamp' | 'offsets' | 'hasNote' | 'bytes'> {
   readonly caller: Caller
   readonly number: number

@@ -28,7 +28,7 @@ export interface GroupCommitter extends Topics {
     offsets: readonly GroupOffsets[],
     appended: (offsets: readonly Appended[]) => void,
   ): Promise<unknown>
-  /** What `partitionCount` would give at once. */
+  /** The topic's partition count, if it is known without a request. */
   knownPartitionCount(topic: string): number | undefined
   readonly parking: Parking
   readonly waits: Pick<TopicWaits, 'afterRefusal'>

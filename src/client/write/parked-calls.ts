@@ -8,7 +8,7 @@ import { type PreparedCall, rejectCall, type WaitingCall } from './send-call.js'
 import type { Parking } from './share-transaction.js'
 
 export class ParkedCalls implements Parking {
-  /** All of them were made before any call that waits in the lane, but a call that runs again after a refusal may be older. */
+  /** All parked calls were made before any call that waits in the lane, but a call that runs again after a refusal may be older. */
   readonly #calls: WaitingCall[] = []
   /** By target: the number of the oldest call. */
   readonly #targets = new Map<string, number>()

@@ -51,7 +51,7 @@ export interface GuardedOffsets {
   }[]
 }
 
-/** Without the stamp. */
+/** A checked message. Its headers do not include the stamp. */
 export interface PreparedMessage extends RecordFields {
   readonly partition: number | undefined
 }
@@ -201,7 +201,7 @@ function bytesOf(message: number, field: string, value: unknown): Uint8Array | n
   throw badValueError(`${nameOf(message)}.${field}`, value, wanted)
 }
 
-/** Such bytes look empty, and throw when they are copied. */
+/** Bytes whose buffer was transferred, as to a worker, look empty and throw when they are copied. */
 function isDetached(bytes: Uint8Array): boolean {
   try {
     if (bytes.length === 0) bytes.at(0)

@@ -43,7 +43,7 @@ export interface PreparedCall {
   readonly bytes: number
 }
 
-/** Who is told the outcome of a call, once. No method may throw. */
+/** Receives the outcome of one call of `send`, once. No method may throw. */
 export interface Caller {
   /** Called with the positions of the messages before the commit of their transaction is answered, which it may never be. */
   appended?(positions: readonly RecordPosition[]): void

@@ -53,7 +53,7 @@ export class TopicWaits {
     this.#options = options
   }
 
-  /** What `partitionCount` would give without a request or a wait. */
+  /** The topic's partition count, if it is known without a request or a wait. */
   knownPartitionCount(topic: string): number | undefined {
     const mustWait = this.#pending.has(topic) || (topic === this.#options.notesTopic && !this.#areNotesOpen)
     return mustWait ? undefined : this.#options.metadata.knownPartitionCount(topic, 0)

@@ -5,7 +5,7 @@ import { clock, cluster, failure, record, stageEachTest, values } from '../../fl
 
 stageEachTest()
 
-/** It knows the topic, so its calls are encoded at once. */
+/** A leadership that has looked the topic up, so that its calls are encoded at once. */
 async function acquire(): Promise<Leadership> {
   const leadership = await clock.settle(new CoordinationClient({ kafka: cluster, runtime: clock }).acquire('pump'))
   await clock.settle(leadership.send({ topic: 'orders', messages: [] }))
