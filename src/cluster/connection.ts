@@ -18,12 +18,13 @@ export interface Node {
  * Each broker has one connection per channel, opened at first use:
  * - `poll` carries the long-poll Fetch of the coordination topic and nothing else,
  * - `fleet NAME` carries that of a fleet, because a broker answers the requests of a connection one after the other,
+ * - `state NAME` carries that of a durable fleet's state topic, and `lookup` the Fetch of single records,
  * - `read` carries the Fetch for users' topics,
  * - `notes` carries the long-poll Fetch of the notes topic,
  * - `mint` carries lookups, mints and seals, one request at a time (I10),
  * - `work` carries all other requests.
  */
-export type Channel = 'poll' | `fleet ${string}` | 'read' | 'notes' | 'work' | 'mint'
+export type Channel = 'poll' | `fleet ${string}` | `state ${string}` | 'lookup' | 'read' | 'notes' | 'work' | 'mint'
 
 /** A record header: its key and its value. */
 export type RecordHeader = readonly [key: string, value: Uint8Array | null]
@@ -74,6 +75,13 @@ export interface FetchedRecord {
   readonly value: Uint8Array | null
   readonly headers: readonly RecordHeader[]
 }
+
+/**
+ * What the sender of a Fetch needs of the records, so that the rest need not be decoded. It may get more.
+ *
+ * `keys`: each record without headers, and with an empty value unless it is a tombstone. A list: the records at those offsets.
+ */
+export type RecordSelection = 'keys' | readonly bigint[]
 
 /** One record batch as a Fetch brought it; compaction may have emptied it. */
 export interface FetchedBatch {
@@ -345,6 +353,7 @@ export interface ApiTable {
         readonly offset: bigint
         /** Epoch of the last batch read, or -1: lets the leader detect a log that was cut back (KIP-595). */
         readonly lastFetchedEpoch: number
+        readonly needs?: RecordSelection | undefined
       }[]
     }
     response: {

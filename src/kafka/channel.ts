@@ -99,7 +99,7 @@ export class Channel {
         deadline: expiresAt,
         encode: (version, correlationId, clientId) => encodeFrame(codec, version, request, correlationId, clientId),
         succeed: (version, payload) => {
-          const { throttleMs, response } = decodePayload(codec, version, payload)
+          const { throttleMs, response } = decodePayload(codec, version, payload, request)
           resolve(response)
           return throttleMs
         },

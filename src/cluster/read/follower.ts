@@ -112,6 +112,8 @@ export interface FollowerOptions extends ClusterAccess, TopicIdentityOptions {
   readonly channel?: Channel
   /** A partition whose last answer is older than this may have missed tombstones and is read again. */
   readonly longestSilenceMs: number
+  /** The readers need only offsets, keys, and whether a record is a tombstone. */
+  readonly needsKeysOnly?: boolean
 }
 
 /** How long a broker may hold a Fetch while there is nothing new. */
@@ -120,6 +122,7 @@ export const longPollMs = 5_000
 export const restMs = 20
 /** Decoded records take several times their bytes. Those of larger answers outlive the young generation, and the heap grows by hundreds of megabytes. */
 const fetchBytes = 256 * 1024
+const keysFetchBytes = 8 * fetchBytes
 const offsetsPerTurn = 10_000n
 
 export class Follower {
@@ -533,7 +536,8 @@ export class Follower {
   }
 
   #fetch(node: Node, targets: readonly Target[]): Promise<ApiResponse<'Fetch'>> {
-    const { connection, runtime, topic, requestTimeoutMs, longestSilenceMs } = this.#options
+    const { connection, runtime, topic, requestTimeoutMs, longestSilenceMs, needsKeysOnly = false } = this.#options
+    const maxBytes = needsKeysOnly ? keysFetchBytes : fetchBytes
     // Poll at least twice per silence limit, so an idle partition is not treated as stale.
     const maxWaitMs = Math.min(longPollMs, Math.floor(longestSilenceMs / 2))
     return connection.request(
@@ -543,14 +547,15 @@ export class Follower {
         api: 'Fetch',
         maxWaitMs,
         minBytes: 1,
-        maxBytes: fetchBytes,
-        partitionMaxBytes: fetchBytes,
+        maxBytes,
+        partitionMaxBytes: maxBytes,
         topic,
         partitions: targets.map(({ followed, position, leaderEpoch }) => ({
           partition: followed.partition,
           currentLeaderEpoch: leaderEpoch,
           offset: position,
           lastFetchedEpoch: followed.lastFetchedEpoch,
+          ...(needsKeysOnly && { needs: 'keys' as const }),
         })),
       },
       { expiresAt: runtime.monotonicNow() + maxWaitMs + requestTimeoutMs },

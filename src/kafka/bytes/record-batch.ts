@@ -17,6 +17,7 @@ import type {
   FetchedBatch,
   FetchedRecord,
   ProducedBatch,
+  RecordSelection,
 } from '../../cluster/connection.js'
 import { crc32c } from './crc32c.js'
 import {
@@ -31,7 +32,7 @@ import {
 } from './decompression.js'
 import { MalformedError, Reader } from './reader.js'
 import { bufferOf, headerLength } from './record-buffer.js'
-import { readRecordContent, readRecordEnd } from './record-reading.js'
+import { readRecordAt, readRecordContent, readRecordEnd, readRecordKey } from './record-reading.js'
 import { Writer } from './writer.js'
 
 export const attributesAt = 21
@@ -80,8 +81,12 @@ export function sealBatch(bytes: Buffer): Buffer {
  * The batches in a Fetch's record bytes. The last one may be cut off by the size limits of the request: it is left out, and
  * is where the next Fetch begins. So are the batches beyond `maxDecompressedAtOnce`. Throws `MalformedError` on a wrong checksum or length.
  */
-export function decodeBatches(bytes: Buffer, decompressed: Decompressed = { bytes: 0 }): FetchedBatch[] {
-  return splitBatches(bytes, decompressed, decodeBatch)
+export function decodeBatches(
+  bytes: Buffer,
+  decompressed: Decompressed = { bytes: 0 },
+  needs?: RecordSelection,
+): FetchedBatch[] {
+  return splitBatches(bytes, decompressed, (_, view, at, end) => decodeBatch(bytes, view, at, end, decompressed, needs))
 }
 
 /** As `decodeBatches`, but a batch of data is checked and decoded only when its `decode` is called. */
@@ -109,11 +114,21 @@ function splitBatches<Batch>(
 }
 
 /** Adds the decompressed size of a compressed batch to `decompressed`. */
-function decodeBatch(bytes: Buffer, view: DataView, at: number, end: number, decompressed: Decompressed): FetchedBatch {
+function decodeBatch(
+  bytes: Buffer,
+  view: DataView,
+  at: number,
+  end: number,
+  decompressed: Decompressed,
+  needs?: RecordSelection,
+): FetchedBatch {
   const baseOffset = view.getBigInt64(at)
   const magic = view.getInt8(at + magicAt)
   if (magic !== currentMagic) return oldBatch(baseOffset, magic)
   if (end - at < headerLength) throw new MalformedError(`the record batch at offset ${baseOffset} is too short`)
+  const lastOffset = baseOffset + BigInt(view.getInt32(at + 23))
+  const wanted = typeof needs === 'object' ? deltasOf(needs, baseOffset, lastOffset) : needs
+  if (wanted?.length === 0) return unreadBatch(baseOffset, lastOffset)
   const own = Buffer.allocUnsafe(end - at - checkedFrom)
   bytes.copy(own, 0, at + checkedFrom, end)
   if (view.getUint32(at + crcAt) !== crc32c(own)) {
@@ -125,12 +140,12 @@ function decodeBatch(bytes: Buffer, view: DataView, at: number, end: number, dec
     records,
     reason,
     decompressedBytes = 0,
-  } = decodeRecords(own, view.getInt32(at + 57), attributes & compressionMask, baseOffset)
+  } = decodeRecords(own, view.getInt32(at + 57), attributes & compressionMask, baseOffset, wanted)
   decompressed.bytes += decompressedBytes
   // One literal without a spread, which is several times slower than all the rest of a small batch together.
   const batch = {
     baseOffset,
-    lastOffset: baseOffset + BigInt(view.getInt32(at + 23)),
+    lastOffset,
     partitionLeaderEpoch: view.getInt32(at + 12),
     producerId: view.getBigInt64(at + 43),
     producerEpoch: view.getInt16(at + 51),
@@ -144,6 +159,16 @@ function decodeBatch(bytes: Buffer, view: DataView, at: number, end: number, dec
   const undecoded = isControl ? batch : { ...batch, undecodable: reason }
   if ((attributes & compressionMask) > gzip) compressedBytes.set(undecoded, own)
   return undecoded
+}
+
+/** A `RecordSelection` within one batch: `keys`, or offsets minus that of the batch. */
+type Wanted = 'keys' | readonly number[]
+
+function deltasOf(offsets: readonly bigint[], baseOffset: bigint, lastOffset: bigint): readonly number[] {
+  const deltas: number[] = []
+  for (const offset of offsets)
+    if (offset >= baseOffset && offset <= lastOffset) deltas.push(Number(offset - baseOffset))
+  return deltas
 }
 
 /** The checked bytes of the batches that wait for `decompressBatches`. */
@@ -282,9 +307,14 @@ class RecordIterator implements IterableIterator<DecodedRecord> {
 
 /** A message of the formats before magic 2: its offset is known, and nothing else is read. */
 function oldBatch(baseOffset: bigint, magic: number): FetchedBatch {
+  const undecodable = `written in message format ${magic}; only format 2 is read`
+  return { ...unreadBatch(baseOffset, baseOffset), undecodable }
+}
+
+function unreadBatch(baseOffset: bigint, lastOffset: bigint): FetchedBatch {
   return {
     baseOffset,
-    lastOffset: baseOffset,
+    lastOffset,
     partitionLeaderEpoch: -1,
     producerId: -1n,
     producerEpoch: -1,
@@ -293,7 +323,6 @@ function oldBatch(baseOffset: bigint, magic: number): FetchedBatch {
     maxTimestamp: -1n,
     control: undefined,
     records: [],
-    undecodable: `written in message format ${magic}; only format 2 is read`,
   }
 }
 
@@ -306,7 +335,13 @@ interface DecodedRecords {
 }
 
 /** Reads `count` records from `checked`, the bytes of a batch that its checksum covers. */
-function decodeRecords(checked: Buffer, count: number, compression: number, baseOffset: bigint): DecodedRecords {
+function decodeRecords(
+  checked: Buffer,
+  count: number,
+  compression: number,
+  baseOffset: bigint,
+  wanted: Wanted | undefined,
+): DecodedRecords {
   if (count === 0) return { records: [] }
   if (compression > gzip) {
     const name = codecNames[compression] ?? `codec ${compression}`
@@ -317,7 +352,7 @@ function decodeRecords(checked: Buffer, count: number, compression: number, base
       compression === gzip
         ? new Reader(withoutChunk(gunzipSync(checked.subarray(recordsAt), { maxOutputLength: longestDecompressed })))
         : new Reader(checked, recordsAt)
-    const records = readRecords(reader, count, checked, baseOffset)
+    const records = readRecords(reader, count, checked, baseOffset, wanted)
     return { records, decompressedBytes: compression === gzip ? memoryOf(records, reader.offset) : 0 }
   } catch (error) {
     const reason = `records that cannot be read: ${error instanceof Error ? error.message : error}`
@@ -326,19 +361,36 @@ function decodeRecords(checked: Buffer, count: number, compression: number, base
   }
 }
 
-function readRecords(reader: Reader, count: number, checked: Buffer, baseOffset: bigint): FetchedRecord[] {
+function readRecords(
+  reader: Reader,
+  count: number,
+  checked: Buffer,
+  baseOffset: bigint,
+  wanted?: Wanted,
+): FetchedRecord[] {
   const countEntries = entryCounter(checked.length)
   countEntries(count)
   const records: FetchedRecord[] = []
-  for (let index = 0; index < count; index += 1) records.push(readRecord(reader, baseOffset, countEntries))
+  for (let index = 0; index < count; index += 1) {
+    const record = readRecord(reader, baseOffset, countEntries, wanted)
+    if (record !== undefined) records.push(record)
+  }
   reader.expectEnd()
   return records
 }
 
-function readRecord(reader: Reader, baseOffset: bigint, countEntries: CountEntries): FetchedRecord {
+function readRecord(
+  reader: Reader,
+  baseOffset: bigint,
+  countEntries: CountEntries,
+  wanted: Wanted | undefined,
+): FetchedRecord | undefined {
   const end = readRecordEnd(reader)
   reader.skipVarlong()
-  return readRecordContent(reader, baseOffset, end, countEntries)
+  if (wanted === undefined) return readRecordContent(reader, baseOffset, end, countEntries)
+  return wanted === 'keys'
+    ? readRecordKey(reader, baseOffset, end)
+    : readRecordAt(reader, baseOffset, end, wanted, countEntries)
 }
 
 /** What the first record of a control batch says: its key is a version and a type, 0 = abort, 1 = commit. */

@@ -18,7 +18,36 @@ export function readRecordContent(
   end: number,
   countEntries: CountEntries,
 ): FetchedRecord {
+  return readBehindOffset(reader, baseOffset + BigInt(reader.varint()), end, countEntries)
+}
+
+const anyValue = new Uint8Array(0)
+const noHeaders: readonly RecordHeader[] = []
+
+/** As `readRecordContent`, but skips the headers, and all of the value except whether there is one. */
+export function readRecordKey(reader: Reader, baseOffset: bigint, end: number): FetchedRecord {
   const offset = baseOffset + BigInt(reader.varint())
+  const key = readBytes(reader)
+  const value = reader.varint() === -1 ? null : anyValue
+  reader.skip(end - reader.offset)
+  return { offset, key, value, headers: noHeaders }
+}
+
+/** As `readRecordContent`, but skips the record unless its offset minus `baseOffset` is in `deltas`. */
+export function readRecordAt(
+  reader: Reader,
+  baseOffset: bigint,
+  end: number,
+  deltas: readonly number[],
+  countEntries: CountEntries,
+): FetchedRecord | undefined {
+  const delta = reader.varint()
+  if (deltas.includes(delta)) return readBehindOffset(reader, baseOffset + BigInt(delta), end, countEntries)
+  reader.skip(end - reader.offset)
+  return undefined
+}
+
+function readBehindOffset(reader: Reader, offset: bigint, end: number, countEntries: CountEntries): FetchedRecord {
   const key = readBytes(reader)
   const value = readBytes(reader)
   const headers = readHeaders(reader, countEntries)

@@ -19,5 +19,5 @@ export interface Codec<A extends ApiName> extends ApiRange {
   /** Writes the request's body, without its header. */
   readonly encodeRequest: (writer: FieldWriter, request: ApiRequest<A>, version: number) => void
   /** Reads the answer's body, without its header. Throws `MalformedError`. */
-  readonly decodeResponse: (reader: FieldReader, version: number) => Decoded<ApiResponse<A>>
+  readonly decodeResponse: (reader: FieldReader, version: number, request?: ApiRequest<A>) => Decoded<ApiResponse<A>>
 }

@@ -26,14 +26,14 @@ export const fetch: Codec<'Fetch'> = {
   ...api,
   encodeRequest: (writer, request, version) =>
     writeRequest(writer, { ...request, topics: [request] }, readUncommitted, version),
-  decodeResponse: (reader, version) =>
+  decodeResponse: (reader, version, request) =>
     readResponse(reader, (decompressed) => ({
       partitions: readPartitionsOfOneTopic(reader, () => {
         const { lastStableOffset, abortedTransactions, ...partition } = readPartition(
           reader,
           version,
-          decompressed,
-          decodeBatches,
+          (bytes, number) =>
+            decodeBatches(bytes, decompressed, request?.partitions.find((asked) => asked.partition === number)?.needs),
         )
         return partition
       }),
@@ -46,7 +46,7 @@ export const fetchCommitted: Codec<'FetchCommitted'> = {
   encodeRequest: (writer, request, version) => writeRequest(writer, request, readCommitted, version),
   decodeResponse: (reader, version) =>
     readResponse(reader, (decompressed) => ({
-      topics: readTopics(reader, () => readPartition(reader, version, decompressed, encodedBatches)),
+      topics: readTopics(reader, () => readPartition(reader, version, (bytes) => encodedBatches(bytes, decompressed))),
     })),
 }
 
@@ -85,8 +85,7 @@ function readResponse<Body>(
 function readPartition<Batch>(
   reader: FieldReader,
   version: number,
-  decompressed: Decompressed,
-  batchesIn: (bytes: Buffer, decompressed: Decompressed) => readonly Batch[],
+  batchesIn: (bytes: Buffer, partition: number) => readonly Batch[],
 ): Omit<CommittedPartition, 'batches'> & { readonly batches: readonly Batch[] } {
   const partition = reader.int32()
   const errorCode = reader.int16()
@@ -100,7 +99,7 @@ function readPartition<Batch>(
   })
   reader.int32() // Preferred read replica: never set, as no rack is sent.
   const records = reader.nullableBytes()
-  const batches = records === null ? [] : batchesIn(records, decompressed)
+  const batches = records === null ? [] : batchesIn(records, partition)
   let divergingEpoch: CommittedPartition['divergingEpoch']
   reader.end((tag, field) => {
     if (tag === divergingEpochTag) divergingEpoch = { epoch: field.int32(), endOffset: field.int64() }

@@ -29,11 +29,12 @@ export function decodePayload<A extends ApiName>(
   codec: Codec<A>,
   version: number,
   payload: Buffer,
+  request?: ApiRequest<A>,
 ): Decoded<ApiResponse<A>> {
   const reader = new FieldReader(new Reader(payload), version >= codec.flexibleFrom)
   // A client that does not know the version must be able to read the header of ApiVersions, so it has no tagged fields.
   if (codec.name !== 'ApiVersions') reader.end()
-  const decoded = codec.decodeResponse(reader, version)
+  const decoded = codec.decodeResponse(reader, version, request)
   reader.expectEnd()
   return decoded
 }

@@ -1,0 +1,158 @@
+/**
+ * Fetches single records of a topic by their offsets, at isolation 0.
+ *
+ * A Fetch has one offset for each partition. So each partition goes through its wanted offsets in rising order, and the
+ * partitions of one broker share their requests.
+ */
+import { type Deferred, deferred } from '../../base/deferred.js'
+import { coordinationError } from '../../base/errors.js'
+import type { ApiRequest, ApiResponse, FetchedBatch, FetchedRecord, Node } from '../connection.js'
+import { dispositionOf } from '../error-table.js'
+import { OperatingFailure } from '../failures.js'
+import type { ClusterAccess } from '../metadata.js'
+import { retryRequest, untilAborted } from '../retry.js'
+import { SharedRequests } from '../shared-requests.js'
+import { atLeader, checkCode, readingOf, type TopicPartition } from './at-leader.js'
+import { nameOf, oneRequest } from './source.js'
+
+export interface FoundRecord extends FetchedRecord {
+  /** The newest timestamp of its batch, in ms since 1970. */
+  readonly timestamp: number
+}
+
+interface Lookup extends Deferred<FoundRecord | undefined> {
+  readonly offset: bigint
+}
+
+interface Lookups extends TopicPartition {
+  /** Those of the running pass, highest offset first. */
+  pass: Lookup[]
+  /** Later ones wait for the next pass, so that new low offsets cannot starve high ones. */
+  later: Lookup[]
+  bytes: number
+}
+
+interface Asked {
+  readonly partition: ApiRequest<'Fetch'>['partitions'][number]
+  readonly bytes: number
+}
+
+const minBytes = 8 * 1024
+const maxBytes = 1024 * 1024
+const maxBytesInAll = 8 * maxBytes
+const maxOffsetsAtOnce = 128
+
+export class RecordLookup {
+  readonly #cluster: ClusterAccess
+  readonly #topic: string
+  readonly #signal: AbortSignal
+  readonly #running = new Map<number, Lookups>()
+  readonly #brokers = new Map<string, SharedRequests<ApiResponse<'Fetch'>, Asked>>()
+
+  constructor(cluster: ClusterAccess, topic: string, signal: AbortSignal) {
+    this.#cluster = cluster
+    this.#topic = topic
+    this.#signal = signal
+  }
+
+  /**
+   * Resolves with undefined if the log no longer has the record. `offset` must be below the high watermark.
+   *
+   * @throws the signal's reason; `UNAUTHORIZED`, `TOPIC`; `TRANSPORT` if Kafka does not answer for two request timeouts.
+   */
+  find(partition: number, offset: bigint): Promise<FoundRecord | undefined> {
+    const { promise, resolve, reject } = deferred<FoundRecord | undefined>()
+    const running = this.#running.get(partition)
+    const lookups = running ?? { topic: this.#topic, partition, pass: [], later: [], bytes: minBytes }
+    lookups.later.push({ offset, promise, resolve, reject })
+    if (running === undefined) void this.#run(lookups)
+    return promise
+  }
+
+  async #run(lookups: Lookups): Promise<void> {
+    const { runtime, requestTimeoutMs } = this.#cluster
+    this.#running.set(lookups.partition, lookups)
+    // Calls of the same tick can then share a pass.
+    await Promise.resolve()
+    try {
+      while (lookups.later.length > 0) {
+        lookups.pass = lookups.later.splice(0).sort((a, b) => Number(b.offset - a.offset))
+        while (lookups.pass.length > 0) {
+          const deadline = { expiresAt: runtime.monotonicNow() + 2 * requestTimeoutMs, signal: this.#signal }
+          await retryRequest(runtime, readingOf(lookups), deadline, () => this.#step(lookups))
+        }
+      }
+    } catch (error) {
+      for (const { reject } of lookups.pass.concat(lookups.later)) reject(error)
+    }
+    this.#running.delete(lookups.partition)
+  }
+
+  async #step(lookups: Lookups): Promise<void> {
+    const { partition, pass } = lookups
+    const needs = pass.slice(-maxOffsetsAtOnce).map(({ offset }) => offset)
+    const answer = await atLeader(this.#cluster, lookups, untilAborted(undefined), ({ node, leaderEpoch }) => {
+      const offset = needs.at(-1) ?? 0n
+      const asked = { partition, currentLeaderEpoch: leaderEpoch, offset, lastFetchedEpoch: -1, needs }
+      return this.#requestsTo(node).ask(untilAborted(undefined), { partition: asked, bytes: lookups.bytes })
+    })
+    checkCode(this.#cluster, lookups, 'Fetch', answer.errorCode)
+    const found = answer.partitions.find((candidate) => candidate.partition === partition)
+    if (found === undefined) throw new OperatingFailure('Fetch did not answer for the partition')
+    if (dispositionOf('Fetch', found.errorCode) === 're-read') return pass.pop()?.resolve(undefined)
+    checkCode(this.#cluster, lookups, 'Fetch', found.errorCode)
+    const settled = settle(lookups, needs.length, found.batches)
+    // Only the first partition of an answer gets a batch that is larger than what was asked for.
+    if (settled === 0 && lookups.bytes === maxBytes) throw new OperatingFailure('Fetch brought no batch')
+    // Larger steps pay where the wanted records lie close together.
+    if (settled !== 1) lookups.bytes = Math.min(2 * lookups.bytes, maxBytes)
+    else lookups.bytes = Math.max(Math.floor(0.9 * lookups.bytes), minBytes)
+  }
+
+  #requestsTo(node: Node): SharedRequests<ApiResponse<'Fetch'>, Asked> {
+    const key = `${node.id} ${node.host} ${node.port}`
+    const requests =
+      this.#brokers.get(key) ?? new SharedRequests(this.#cluster.runtime, (all) => this.#fetch(node, all))
+    this.#brokers.set(key, requests)
+    return requests
+  }
+
+  #fetch(node: Node, all: readonly Asked[]): Promise<ApiResponse<'Fetch'>> {
+    const partitionMaxBytes = all.reduce((most, { bytes }) => Math.max(most, bytes), 0)
+    const sizes = { maxWaitMs: 0, minBytes: 1, maxBytes: maxBytesInAll, partitionMaxBytes }
+    const partitions = all.map(({ partition }) => partition)
+    const request = { api: 'Fetch', ...sizes, topic: this.#topic, partitions } as const
+    return this.#cluster.connection.request(node, 'lookup', request, oneRequest(this.#cluster))
+  }
+}
+
+/** Settles those of the `asked` lowest lookups that the batches reach. Returns their number. */
+function settle(lookups: Lookups, asked: number, batches: readonly FetchedBatch[]): number {
+  const { pass } = lookups
+  let settled = 0
+  for (const { baseOffset, lastOffset, records, maxTimestamp, undecodable } of batches) {
+    for (
+      let next = pass.at(-1);
+      settled < asked && next !== undefined && next.offset <= lastOffset;
+      next = pass.at(-1)
+    ) {
+      const { offset, resolve, reject } = next
+      const record = records.find((candidate) => candidate.offset === offset)
+      if (undecodable !== undefined && offset >= baseOffset) {
+        const message = `The batch at offset ${baseOffset} of ${nameOf(lookups)} cannot be read: ${undecodable}`
+        reject(coordinationError('TOPIC', message, { topic: lookups.topic }))
+      } else if (record === undefined) resolve(undefined)
+      else
+        resolve({
+          offset,
+          key: record.key,
+          value: record.value,
+          headers: record.headers,
+          timestamp: Number(maxTimestamp),
+        })
+      pass.pop()
+      settled += 1
+    }
+  }
+  return settled
+}
