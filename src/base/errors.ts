@@ -70,6 +70,9 @@ export interface ErrorDetails {
     readonly topic?: string
     readonly partition?: number
     readonly offset?: string
+    /** Set if it is the state or an answer of a durable entity. */
+    readonly fleet?: string
+    readonly entity?: string
   }
   /** The schema registry gave no schema: do not skip the record. `status` is that of HTTP, if the registry answered. */
   REGISTRY: { readonly url: string; readonly retriable: boolean; readonly status?: number }

@@ -26,11 +26,17 @@ export function trackCallback<A extends unknown[], R>(
 ): TrackedCallback<A, R> {
   const tracked = { owner, isOpen: true, outer: innermostOpen() }
   return {
-    run: AsyncResource.bind((...given: A) => callbacks.run(tracked, callback, ...given)),
+    run: inCallersContext((...given: A) => callbacks.run(tracked, callback, ...given)),
     end: () => {
       tracked.isOpen = false
     },
   }
+}
+
+/** As `AsyncResource.bind`, which takes several microseconds on Node 20. */
+export function inCallersContext<A extends unknown[], R>(callback: (...given: A) => R): (...given: A) => R {
+  const resource = new AsyncResource('mandate')
+  return (...given) => resource.runInAsyncScope(callback, undefined, ...given)
 }
 
 /** Whether the running code was called from a callback of `owner` that has not ended. */

@@ -11,7 +11,8 @@ export type { Services } from './context/services.js'
 export { parseCron, previewOf } from './jobs/cron.js'
 export { type ClientInternals, type FleetStats, internalsOf } from './lent.js'
 export type { CoordinationLog } from './logs/coordination-log.js'
-export { fleetTopicSpec } from './logs/topic-specs.js'
+export { statePartitions, stateRunbook } from './logs/state-partitions.js'
+export { fleetTopicSpec, stateTopicSpec } from './logs/topic-specs.js'
 export { describeRole, statusOf } from './observe/describe.js'
 export { Watch } from './observe/watch.js'
 export { mintUntilAnswered, untilVacant, vacateDeposed } from './operate/depose.js'
@@ -25,10 +26,12 @@ export { termOf } from './term/leadership.js'
 export { Term } from './term/term.js'
 export { vacate } from './vacate.js'
 export { type ProofReport, type ProveOptions, prove, scratchNames } from './verify/prove.js'
+export { encodedValue } from './write/codec.js'
 export { checkNotOwn, ownTopics } from './write/own-topics.js'
 export { type PreparedSend, prepareSend } from './write/records.js'
 export {
   type Caller,
+  callOfKept,
   checkNoNote,
   kept,
   memoryOf,

@@ -24,6 +24,8 @@ export interface TopicSpec {
   readonly replicationFactor: number | undefined
   /** Refuse a topic whose records do not have the broker's time. Otherwise that is a warning. */
   readonly needsAppendTime?: boolean
+  /** Refuse a topic whose settings cannot be read. Otherwise that is a warning. */
+  readonly needsSettings?: boolean
 }
 
 export interface TopicFacts {
@@ -86,6 +88,11 @@ export async function ensureTopic(
     throw misfit(spec.topic, 'partitions', String(partitions), String(spec.partitions))
   }
   const configs = await readSettings(dependencies, spec.topic, deadline)
+  if (configs === undefined && spec.needsSettings === true) {
+    const resource = `topic '${spec.topic}'`
+    const message = `DescribeConfigs on ${resource} is not allowed, so nothing shows that the topic keeps its records; grant DESCRIBE_CONFIGS to this client's principal`
+    throw coordinationError('UNAUTHORIZED', message, { operation: 'DescribeConfigs', resource })
+  }
   if (configs === undefined) {
     return {
       partitions,

@@ -10,7 +10,7 @@ import { parseMemberId } from '../format/names.js'
 import type { AskOptions } from '../index.js'
 import { type PlannedMove, plannedMoves } from './balance/dry-run.js'
 import type { OpenOptions } from './entities/entities.js'
-import type { OwnedEntity } from './entities/handle.js'
+import type { OwnedEntity, WithUpdate } from './entities/handle.js'
 import { type LogSource, logSourceOf } from './log/log-source.js'
 import type { Leftover } from './member/leftover-rows.js'
 import { describeEntity, describeMembers, parseObservedName } from './observe/describe.js'
@@ -40,7 +40,7 @@ const signalAlone = new Set(['signal'])
 const openOptions = new Set(['signal', 'exclusive'])
 
 /** Entities spread over many processes. Each has one owner at a time; the broker refuses a former owner's writes. */
-export class Fleet<State = undefined> implements AsyncDisposable {
+export class Fleet<State = undefined, Stored = never> implements AsyncDisposable {
   readonly #client: ClientInternals
   readonly #settings: FleetSettings<State>
   readonly #participation: Participation<State>
@@ -49,7 +49,7 @@ export class Fleet<State = undefined> implements AsyncDisposable {
   readonly #operator: Operator
 
   /** @throws `CONFIG` for a bad option */
-  constructor(options: FleetOptions<State>) {
+  constructor(options: FleetOptions<State, Stored>) {
     this.#settings = fleetSettingsOf(options)
     this.#client = internalsOf(options.client)
     const { fleet, placement } = this.#settings
@@ -126,15 +126,15 @@ export class Fleet<State = undefined> implements AsyncDisposable {
    * @throws what `start` threw; `NOT_OWNER`, also after `leave`; the signal's reason; `CONFIG` before `join`; the
    * errors of `send` if the new ownership cannot be written to Kafka.
    */
-  async open(entity: string, options: OpenOptions = {}): Promise<OwnedEntity<State>> {
+  async open(entity: string, options: OpenOptions = {}): Promise<WithUpdate<OwnedEntity<State>, Stored>> {
     checkOptions('open', options, openOptions)
     this.#participation.workFor(entity)
     return this.#participation.calls.open(entity, options.signal, async () =>
       (await this.#participation.entities(options.signal)).open(entity, options),
-    )
+    ) as Promise<WithUpdate<OwnedEntity<State>, Stored>>
   }
 
-  /** Deletes an entity, such as a removed tenant, and its note. `finish` is not called. @throws what `open` throws */
+  /** Deletes an entity, such as a removed tenant, with its note and its state. `finish` is not called. @throws what `open` throws */
   async forget(entity: string, options: AskOptions = {}): Promise<void> {
     await this.#client.ask(options, `forget('${entity}')`, async ({ signal }) => {
       const entities = await this.#participation.entities(signal)

@@ -2,8 +2,9 @@
 
 export type { ConsumedMessage } from '../index.js'
 export type { PlannedMove } from './balance/dry-run.js'
+export type { Change, DurableOptions, StateCodec, Turn, UpdateOptions } from './durable/options.js'
 export type { OpenOptions } from './entities/entities.js'
-export type { OwnedEntity, Ownership } from './entities/handle.js'
+export type { DurableEntity, OwnedEntity, Ownership, Updatable, WithUpdate } from './entities/handle.js'
 export type { LastTerm } from './entities/last-term.js'
 export { Fleet } from './fleet.js'
 export type { Leftover } from './member/leftover-rows.js'

@@ -3,36 +3,42 @@ import { badValueError } from '../base/config-errors.js'
 import { checkNames, checkSignal } from '../base/option-checks.js'
 import { internalsOf } from '../client/internals.js'
 import { type FleetName, memberRole, parseFleetName } from '../format/fleet/names.js'
+import { stateTopic } from '../format/fleet/state.js'
 import type { AskOptions, CoordinationClient } from '../index.js'
 import type { Capacity } from './balance/meter.js'
-import type { OwnedEntity, Ownership } from './entities/handle.js'
+import { type DurableOptions, type DurableSettings, durableSettingsOf } from './durable/options.js'
+import type { OwnedEntity, Ownership, WithUpdate } from './entities/handle.js'
 import type { LastTerm } from './entities/last-term.js'
 import type { EntityHooks } from './entities/served-entity.js'
 import type { MemberFacts } from './member/member.js'
 import type { Placement } from './placement/placement.js'
 import { originOf } from './routing/trail.js'
 
-export interface FleetOptions<State> {
+export interface FleetOptions<State, Stored = never> {
   /** The client to use. If this process crashes, its entities wait for `leaseMs`. `client.close()` calls `leave`. */
   readonly client: CoordinationClient
   /** Processes that give the same name share their entities. A slash is not allowed. */
   readonly name: string
   /** This process's URL, such as `http://10.0.0.7:3000`. Without it, no request can be forwarded to this member. */
   readonly address?: string | undefined
+  /** Gives each entity state that is kept in Kafka, and each handle the method `update`. */
+  readonly durable?: DurableOptions<Stored> | undefined
   /**
    * Called when this process becomes the owner of an entity. The value that it returns is the entity's `state`. `last`
    * says how the previous term ended; it is undefined for a new entity and for one that was released without a note.
    *
    * Write `start` before `finish`, or TypeScript does not know the type of the state.
    */
-  readonly start?: ((entity: Ownership, last: LastTerm | undefined) => State | Promise<State>) | undefined
+  readonly start?:
+    | ((entity: WithUpdate<Ownership, Stored>, last: LastTerm | undefined) => State | Promise<State>)
+    | undefined
   /**
    * Called before an entity moves or goes idle, to save what is only in memory. It may `send`. It may return a note of
    * at most 512 bytes for the next owner. If it throws, it is called again after a back-off. Nobody serves the entity
    * until it has succeeded.
    */
   readonly finish?:
-    | ((entity: OwnedEntity<State>) => string | void | Promise<string | undefined> | Promise<void>)
+    | ((entity: WithUpdate<OwnedEntity<State>, Stored>) => string | void | Promise<string | undefined> | Promise<void>)
     | undefined
   /** An entity stays here for this time, in ms, after its last handle was closed. Default 30000. */
   readonly idleMs?: number | undefined
@@ -69,6 +75,7 @@ const names: ReadonlySet<string> = new Set([
   'client',
   'name',
   'address',
+  'durable',
   'start',
   'finish',
   'idleMs',
@@ -86,6 +93,7 @@ const names: ReadonlySet<string> = new Set([
 export interface FleetSettings<State> {
   readonly fleet: FleetName
   readonly hooks: EntityHooks<State>
+  readonly durable: DurableSettings | undefined
   readonly idleMs: number
   readonly forgetAfterMs: number | undefined
   readonly placement: Placement
@@ -97,12 +105,15 @@ export interface FleetSettings<State> {
 
 const wildcards: ReadonlySet<string> = new Set(['0.0.0.0', '[::]', '*'])
 
-export function fleetSettingsOf<State>(options: FleetOptions<State>): FleetSettings<State> {
+export function fleetSettingsOf<State, Stored>(options: FleetOptions<State, Stored>): FleetSettings<State> {
   checkNames('Fleet', options, names)
   const { client, name, address, start, finish, idleMs = 30_000, weight = 1, location, version, placement } = options
   const { load, cost, maxBytesPerSecond = Number.POSITIVE_INFINITY, maxHandles = Number.POSITIVE_INFINITY } = options
   const fleet = parseFleetName(name)
-  memberRole(fleet, internalsOf(client).services.settings.memberId)
+  const { memberId, topic } = internalsOf(client).services.settings
+  memberRole(fleet, memberId)
+  const durable = options.durable === undefined ? undefined : durableSettingsOf(options.durable)
+  if (durable !== undefined) stateTopic(topic, fleet)
   if (address !== undefined) checkAddress(address)
   for (const [option, value] of Object.entries({ start, finish, load, cost })) {
     if (value !== undefined && typeof value !== 'function') throw badValueError(option, value, 'a function')
@@ -127,7 +138,8 @@ export function fleetSettingsOf<State>(options: FleetOptions<State>): FleetSetti
   const flags = { protocolLevel: 0, isJoined: true, isDraining: false, isSaturated: false, shardSets: new Map() }
   return {
     fleet,
-    hooks: { start: start ?? (() => undefined as State), finish: finish ?? (() => undefined) },
+    hooks: { start: start ?? (() => undefined as State), finish: finish ?? (() => undefined) } as EntityHooks<State>,
+    durable,
     idleMs,
     forgetAfterMs,
     placement: placement ?? 'load',

@@ -4,8 +4,11 @@ import { withSignal } from '../base/linked-signal.js'
 import type { ClientInternals, FleetStats } from '../client/internals.js'
 import { withinTime } from '../cluster/deadline.js'
 import { OperatingFailure } from '../cluster/failures.js'
+import { untilAborted } from '../cluster/retry.js'
 import type { EntityName } from '../format/fleet/names.js'
 import { Balancer } from './balance/balancer.js'
+import { Durables } from './durable/durables.js'
+import { openStateStore } from './durable/state-store.js'
 import { Entities } from './entities/entities.js'
 import type { OwnedEntity } from './entities/handle.js'
 import type { TermControl } from './entities/served-entity.js'
@@ -81,6 +84,7 @@ export class Participation<State> {
       entities,
       orphans: member?.orphans ?? 0,
       unservedMs: this.health().unservedMs,
+      indexedKeys: this.#membership?.entities.indexedKeys,
       ...this.#membership?.balancer.stats,
     }
   }
@@ -243,11 +247,12 @@ export class Participation<State> {
   async #beginMembership(isJoined: boolean, signal: AbortSignal): Promise<ActiveMembership<State>> {
     const { services } = this.#client
     const { runtime, diagnostics, settings } = services
-    const { fleet, facts, hooks, idleMs, placement, hasStart, capacity, cost } = this.#settings
+    const { fleet, facts, hooks, idleMs, placement, hasStart, capacity, cost, durable } = this.#settings
     // If an earlier `leave` timed out, the old membership may still be ending. Wait for that before starting a new one.
     await this.#lastMember?.leave(signal)
     await checkPermissions(services, fleet, { expiresAt: runtime.monotonicNow() + settings.requestTimeoutMs, signal })
     const log = await this.#source.create(signal)
+    const store = durable && (await openStateStore(services, fleet, durable, untilAborted(signal)))
     const member = new Member(this.#client, log, fleet, { ...facts, isJoined }, this.#settings.forgetAfterMs)
     this.#lastMember = member
     const isStartTimed = hasStart && cost === undefined && runtime.usage !== undefined
@@ -257,6 +262,7 @@ export class Participation<State> {
       membership: member,
       runtime,
       hooks: isStartTimed ? { ...hooks, start } : hooks,
+      durables: store && new Durables(member, store, runtime, durable),
       idleMs,
       maxHandles: capacity.maxHandles,
       lingering: this.#lingering,

@@ -46,7 +46,7 @@ export function collectMetrics(options: MetricsOptions): void {
     roles: () => client.health().roles.map((health) => [labelOf(health.role), health]),
     fleets: () =>
       fleets().map((stats) => {
-        zeroFleet(shared.instruments, stats.fleet)
+        zeroFleet(shared.instruments, stats.fleet, stats.indexedKeys !== undefined)
         return [stats.fleet, stats]
       }),
   })

@@ -83,6 +83,12 @@ const ofFleets: readonly Definition<FleetStats>[] = [
     aggregator: 'sum',
     read: ({ isStranded = false }) => Number(isStranded),
   },
+  {
+    name: 'mandate_fleet_indexed_keys',
+    help: 'Keys of the state topic that this process has in its index.',
+    aggregator: 'sum',
+    read: ({ indexedKeys }) => indexedKeys,
+  },
 ]
 
 export function registerGauges(registry: AnyRegistry, sources: ReadonlyMap<unknown, GaugeSource>): void {

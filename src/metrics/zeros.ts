@@ -23,6 +23,10 @@ const steps = {
   finish: ['done', 'error'],
   release: ['handed-off', 'vacated', ...writeFailures],
 }
+const durableSteps = {
+  load: ['done', ...labelsOf('TRANSPORT', 'TOPIC', 'UNAUTHORIZED', 'SCHEMA', 'CLOSED')],
+  update: ['done', ...writeFailures, ...labelsOf('SCHEMA', 'REGISTRY')],
+}
 
 export function zeroRole(instruments: Instruments, role: string): void {
   for (const outcome of acquisitions) instruments.acquisitions.inc({ role, outcome }, 0)
@@ -35,7 +39,7 @@ export function zeroRole(instruments: Instruments, role: string): void {
 }
 
 /** It may be called again: no value changes. */
-export function zeroFleet(instruments: Instruments, fleet: string): void {
-  for (const [step, outcomes] of Object.entries(steps))
+export function zeroFleet(instruments: Instruments, fleet: string, isDurable: boolean): void {
+  for (const [step, outcomes] of Object.entries({ ...steps, ...(isDurable && durableSteps) }))
     for (const outcome of outcomes) instruments.entitySteps.inc({ fleet, step, outcome }, 0)
 }

@@ -66,7 +66,7 @@ function bridge(tracer: Tracer, name: TraceName, tracesBackground: boolean): () 
     const within = trace.setSpan(parent, span)
     if (name === 'write') propagation.inject(within, operation.headers)
     // Only these run the application's code. The others start timers and shared transactions, which must not inherit the span.
-    if (name === 'transact' || operation.step === 'start' || operation.step === 'finish') {
+    if (name === 'transact' || ['start', 'finish', 'update'].includes(operation.step ?? '')) {
       const { around = (run) => run() } = operation
       // The start of a shard launches its work, which would make one trace of weeks.
       const active = operation.entity?.startsWith('/') === true ? ROOT_CONTEXT : within

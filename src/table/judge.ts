@@ -62,5 +62,5 @@ export function hasHangingRows(rows: Iterable<OpenRow>, producerId: bigint, firs
 
 /** Converts a key to a string without loss, for use in a Map or Set. */
 export function keyText(key: Uint8Array): string {
-  return Buffer.from(key.buffer, key.byteOffset, key.byteLength).toString('latin1')
+  return (Buffer.isBuffer(key) ? key : Buffer.from(key.buffer, key.byteOffset, key.byteLength)).toString('latin1')
 }

@@ -32,7 +32,7 @@ export interface TraceFields {
   }
   transact: TraceSubject
   resign: TraceSubject
-  entity: TraceSubject & { readonly step: 'claim' | 'start' | 'finish' | 'release' }
+  entity: TraceSubject & { readonly step: 'claim' | 'start' | 'finish' | 'release' | 'load' | 'update' }
 }
 
 export type TraceName = keyof TraceFields

@@ -5,18 +5,31 @@
  */
 import { badValueError, unknownNameError } from '../base/config-errors.js'
 import { type CoordinationError, coordinationError } from '../base/errors.js'
+import { FailingCalls } from '../base/failing-calls.js'
+import { systemRuntime } from '../base/runtime.js'
 import type { Sendable } from '../client/write/codec.js'
 import { checkNoNote, type SendOptions } from '../client/write/send-call.js'
-import { Handle, type OwnedEntity } from '../fleet/entities/handle.js'
+import { EntityUpdates } from '../fleet/durable/entity-updates.js'
+import { type DurableOptions, durableSettingsOf } from '../fleet/durable/options.js'
+import {
+  Handle,
+  type HandleTools,
+  notDurableError,
+  type OwnedEntity,
+  type WithUpdate,
+} from '../fleet/entities/handle.js'
 import { entityRole, parseEntityName, parseFleetName } from '../format/fleet/names.js'
 import { type FakeLeadership, fakeLeadership, type LossCode } from './fake-leadership.js'
+import { FakeStorage, fakeStateTopic } from './fake-storage.js'
 import type { CommittedRecord } from './memory/committed-record.js'
 import type { CommittedGroupOffsets } from './recorded-connection.js'
 
-export interface FakeEntityOptions<State> {
+export interface FakeEntityOptions<State, Stored = never> {
   readonly name: string
   /** What `start` would have returned. */
   readonly state?: State
+  /** As the fleet's option. Let `initial` return the state with which the test begins. Its times pass in real time. */
+  readonly durable?: DurableOptions<Stored> | undefined
   /** Default `fleet`. */
   readonly fleet?: string | undefined
   /** Default 1. */
@@ -24,8 +37,8 @@ export interface FakeEntityOptions<State> {
 }
 
 /** An `OwnedEntity` whose end a test decides, and whose writes it can read. */
-export type FakeEntity<State> = OwnedEntity<State> & {
-  /** The committed records, in the order in which they were written. */
+export type FakeEntity<State, Stored = never> = WithUpdate<OwnedEntity<State>, Stored> & {
+  /** The committed records, in the order in which they were written. Those of the stored state are left out. */
   readonly committed: readonly CommittedRecord[]
   /** Consumer offsets that were committed, in order. */
   readonly committedOffsets: readonly CommittedGroupOffsets[]
@@ -35,10 +48,12 @@ export type FakeEntity<State> = OwnedEntity<State> & {
   lose(why?: LossCode | CoordinationError): void
 }
 
-const optionNames: ReadonlySet<string> = new Set(['name', 'state', 'fleet', 'term'])
+const optionNames: ReadonlySet<string> = new Set(['name', 'state', 'durable', 'fleet', 'term'])
 
 /** @throws `CONFIG` naming the option, its value and what is wanted. */
-export function fakeEntity<State = undefined>(options: FakeEntityOptions<State>): FakeEntity<State> {
+export function fakeEntity<State = undefined, Stored = never>(
+  options: FakeEntityOptions<State, Stored>,
+): FakeEntity<State, Stored> {
   if (typeof options !== 'object' || options === null) {
     throw badValueError('options', options, 'an object with at least name')
   }
@@ -48,31 +63,40 @@ export function fakeEntity<State = undefined>(options: FakeEntityOptions<State>)
   const fleet = parseFleetName(options.fleet ?? 'fleet')
   const name = parseEntityName(fleet, options.name)
   const leadership = fakeLeadership({ role: entityRole(fleet, name), term: options.term })
-  return new FakeHandle(name, options.state as State, leadership)
+  const settings = options.durable === undefined ? undefined : durableSettingsOf(options.durable)
+  const failures = new FailingCalls(systemRuntime, leadership.remainingMs())
+  const updates =
+    settings &&
+    new EntityUpdates({ settings, runtime: systemRuntime, failures }, new FakeStorage(fleet, name, leadership))
+  const handle: FakeEntity<State> = new FakeHandle(name, options.state as State, leadership, updates)
+  return handle as FakeEntity<State, Stored>
 }
 
 class FakeHandle<State> extends Handle<State> {
   readonly #leadership: FakeLeadership
+  readonly #updates: EntityUpdates | undefined
 
-  constructor(name: string, state: State, leadership: FakeLeadership) {
+  constructor(name: string, state: State, leadership: FakeLeadership, updates: EntityUpdates | undefined) {
     const { term } = leadership
-    const tools = {
+    const tools: HandleTools = {
       name,
       term,
       send: async (records: Sendable, options: SendOptions | undefined) => {
         checkNoNote(options)
         return await leadership.send(records, options)
       },
+      update: (...given) => updates?.update(...given) ?? Promise.reject(notDurableError(name)),
       renew: () => leadership.renew(),
       remainingMs: () => leadership.remainingMs(),
       closed: () => undefined,
     }
     super(tools, state)
     this.#leadership = leadership
+    this.#updates = updates
   }
 
   get committed(): readonly CommittedRecord[] {
-    return this.#leadership.committed
+    return this.#leadership.committed.filter(({ topic }) => topic !== fakeStateTopic)
   }
 
   get committedOffsets(): readonly CommittedGroupOffsets[] {
@@ -85,6 +109,7 @@ class FakeHandle<State> extends Handle<State> {
 
   lose(why: LossCode | CoordinationError = 'LEASE_EXPIRED'): void {
     this.#leadership.lose(why)
+    this.#updates?.lose(this.#leadership.signal.reason)
     this.end(this.#leadership.signal.reason)
   }
 }

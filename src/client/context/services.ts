@@ -45,7 +45,7 @@ export interface Services {
   /** The log of the coordination topic, found, made and checked at first use. */
   log(deadline: Deadline): Promise<CoordinationLog>
   /** Finds a topic, creates it if the spec says so, checks it, and returns a follower that closes with the client. */
-  follow(spec: TopicSpec, channel: Channel, deadline: Deadline): Promise<Follower>
+  follow(spec: TopicSpec, channel: Channel, deadline: Deadline, needsKeysOnly?: boolean): Promise<Follower>
   /** The cluster's `transaction.version`, asked for until the deadline. */
   transactionVersion(deadline: Deadline): Promise<number>
 }
@@ -79,7 +79,12 @@ export function openServices(settings: Settings, cluster: ClusterConnection, dia
   const followers = new Set<Follower>()
   let isClosed = false
 
-  async function follow(spec: TopicSpec, channel: Channel, deadline: Deadline): Promise<Follower> {
+  async function follow(
+    spec: TopicSpec,
+    channel: Channel,
+    deadline: Deadline,
+    needsKeysOnly = false,
+  ): Promise<Follower> {
     const { topic } = spec
     const facts = await ensureTopic({ connection, metadata, runtime, requestTimeoutMs }, spec, deadline)
     for (const warning of facts.warnings) diagnostics.warn({ topic }, warning)
@@ -87,7 +92,7 @@ export function openServices(settings: Settings, cluster: ClusterConnection, dia
       facts.deleteRetentionMs === undefined ? defaultLongestSilenceMs : Math.max(1_000, facts.deleteRetentionMs / 4)
     const identity = { partitionCount: facts.partitions, topicId: facts.topicId }
     const options = { connection, channel, metadata, runtime, topic, identity, requestTimeoutMs, longestSilenceMs }
-    const follower = new Follower(options)
+    const follower = new Follower({ ...options, needsKeysOnly })
     if (isClosed) follower.close()
     for (const other of followers) if (other.isClosed) followers.delete(other)
     followers.add(follower)

@@ -1,6 +1,8 @@
-/** The specs of the fleet topic and the notes topic. */
+/** The specs of the fleet topic, the notes topic and the state topics. */
 import { coordinationError } from '../../base/errors.js'
 import type { TopicSpec } from '../../cluster/topic.js'
+import type { FleetName } from '../../format/fleet/names.js'
+import { stateTopic } from '../../format/fleet/state.js'
 import { fleetPartitions, fleetTopic } from '../../format/fleet/topic.js'
 import { notesPartitions, notesTopic } from '../../format/notes/topic.js'
 import type { Settings } from '../settings.js'
@@ -22,6 +24,17 @@ export function notesTopicSpec(settings: Settings, create: boolean): Required<To
   return specBeside(settings, { of: 'notes', topic: notesTopic(settings.topic), partitions: notesPartitions, create })
 }
 
+/** `partitions` counts only if the topic is made. @throws `CONFIG` for a fleet whose name cannot be part of a topic's. */
+export function stateTopicSpec(
+  settings: Settings,
+  fleet: FleetName,
+  create: boolean,
+  partitions = 16,
+): Required<TopicSpec> {
+  const spec = specBeside(settings, { of: 'state', topic: stateTopic(settings.topic, fleet), partitions, create })
+  return { ...spec, partitionsAreFixed: false, needsSettings: true }
+}
+
 function specBeside(
   settings: Settings,
   { of, topic, partitions, create }: Pick<TopicSpec, 'topic' | 'partitions' | 'create'> & { readonly of: string },
@@ -41,5 +54,6 @@ function specBeside(
     partitionsAreFixed: true,
     replicationFactor: settings.replicationFactor,
     needsAppendTime: true,
+    needsSettings: false,
   }
 }

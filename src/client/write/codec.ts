@@ -54,7 +54,8 @@ function encodedMessage(message: GuardedMessage, codec: Codec<unknown>): Guarded
   return { ...message, key, partition, headers, timestamp, value: value === null ? null : encodedValue(value, codec) }
 }
 
-function encodedValue(value: unknown, codec: Codec<unknown>): Uint8Array | string {
+/** @throws what the codec throws; `CONFIG` for a bad result. */
+export function encodedValue(value: unknown, codec: Codec<unknown>): Uint8Array | string {
   const result: unknown = codec.encode(value)
   if (typeof result === 'string') return result
   // A codec may write its next value into the same buffer.

@@ -83,11 +83,21 @@ export function prepareCall(
   const tracked = options.offsets instanceof TrackedOffsets ? options.offsets : undefined
   const given = tracked ?? (options.offsets === undefined ? undefined : prepareOffsets(options.offsets))
   const offsets = given?.topics.length === 0 ? undefined : given
-  let bytes = offsets === undefined ? 0 : offsetBytes(offsets)
+  const bytes = bytesOf(sends, stamp) + (offsets === undefined ? 0 : offsetBytes(offsets))
+  return { sends, own: tracked?.positions ?? noSends, offsets, hasNote: false, stamp, isKept: false, bytes }
+}
+
+/** One call of records whose bytes nobody changes any more. */
+export function callOfKept(sends: readonly PreparedSend[], stamp: EncodedStamp): PreparedCall {
+  return { sends, own: noSends, offsets: undefined, hasNote: false, stamp, isKept: true, bytes: bytesOf(sends, stamp) }
+}
+
+function bytesOf(sends: readonly PreparedSend[], stamp: EncodedStamp): number {
+  let bytes = 0
   for (const { messages } of sends) {
     for (const message of messages) bytes += recordOverheadBytes + contentLength(message, stamp)
   }
-  return { sends, own: tracked?.positions ?? noSends, offsets, hasNote: false, stamp, isKept: false, bytes }
+  return bytes
 }
 
 /** @throws `CONFIG` if the options of an entity's `send` have a note. */

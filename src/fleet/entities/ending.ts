@@ -13,6 +13,8 @@ export interface Ending {
   readonly why: string
   /** The entity was deleted, so `finish` is skipped and no note is kept. */
   readonly isForgotten?: boolean
+  /** Its durable state is deleted too, before the row. */
+  readonly erasesState?: boolean
   readonly handoff?: {
     /** Returns the next owner, or undefined for none. Called again whenever the write of the handoff is retried. */
     readonly to: () => MemberId | undefined

@@ -69,6 +69,14 @@ export class Entities<State> {
     return this.#terms.longestWait
   }
 
+  get problem(): string | undefined {
+    return this.#options.durables?.problem
+  }
+
+  get indexedKeys(): number | undefined {
+    return this.#options.durables?.indexedKeys
+  }
+
   serving(): readonly Pick<ServedEntity<State>, 'name' | 'phase' | 'isInUse' | 'handles' | 'started'>[] {
     return [...this.#terms.existing(({ phase }) => phase === 'serving')]
   }
@@ -88,8 +96,10 @@ export class Entities<State> {
   }
 
   async forget(text: string, signal: AbortSignal): Promise<void> {
-    const { membership } = this.#options
+    const { membership, durables } = this.#options
     const entity = parseEntityName(membership.fleet, text)
+    // The fleet's log does not show whether an entity has durable state.
+    let mayHaveState = durables !== undefined
     const deadline = { expiresAt: Number.POSITIVE_INFINITY, signal }
     const hasRow = (): boolean => membership.log.view.entities.newest.has(entity)
     if (this.#terms.get(entity) === undefined) await membership.log.readToEnd(deadline)
@@ -100,10 +110,12 @@ export class Entities<State> {
       const owner = membership.log.ownerOf(entity)
       if (this.#terms.get(entity) === undefined) {
         if (owner !== undefined) throw this.#ownedElsewhere(entity, owner)
-        if (!hasRow()) return
+        if (!hasRow() && !mayHaveState) return
       }
-      await this.#terms.forget(entity).changed(deadline, () => undefined)
-    } while (hasRow())
+      const served = this.#terms.forget(entity, mayHaveState)
+      await served.changed(deadline, () => undefined)
+      mayHaveState &&= !served.isErased
+    } while (hasRow() || mayHaveState)
   }
 
   handOff(moves: Iterable<Move>, options: HandoffOptions): Promise<void> {
@@ -140,6 +152,7 @@ export class Entities<State> {
     for (const { name, over } of this.#terms.existing(({ isParked }) => !isParked)) this.#linger(name, over)
     this.#terms.close()
     this.#turnedDown.clear()
+    this.#options.durables?.close()
   }
 
   #linger(name: EntityName, call: Promise<unknown>): void {

@@ -4,6 +4,8 @@
 
 import { coordinationError } from '../../base/errors.js'
 import type { Leadership, RecordPosition, Sendable, SendOptions } from '../../index.js'
+import type { Change, UpdateOptions } from '../durable/options.js'
+import type { UpdateCaller } from '../durable/update.js'
 
 /**
  * This process's ownership of one entity for one term. It has the `term`, `signal`, `send`, `renew` and `remainingMs`
@@ -22,14 +24,34 @@ export interface Ownership extends Pick<Leadership, 'term' | 'signal' | 'send' |
 export interface OwnedEntity<State> extends Ownership, AsyncDisposable {
   /** The value that `start` returned. All handles of a term share it. */
   readonly state: State
-  /** Closes the handle. The entity becomes idle when its last handle is closed. */
+  /** Closes the handle. Calls that have begun go on. The entity becomes idle when its last handle is closed. */
   close(): Promise<void>
 }
+
+/** What each handle of a fleet with the option `durable` can do. */
+export interface Updatable<Stored> {
+  /**
+   * Runs `change` on the entity's stored state, after all earlier updates. The new state, the records of `turn.send` and
+   * the remembered answer are committed in one transaction. Resolves after that with what `change` returned.
+   *
+   * @throws what `change` threw; the errors of `send`; `SCHEMA` if the state or the answer cannot be stored or decoded;
+   * `TRANSACTION_ABORTED` or a retriable `TRANSPORT`, after which it may be repeated. Only after `COMMIT_UNKNOWN` may
+   * the update have taken effect.
+   */
+  update<Answer>(change: Change<Stored, Answer>, options?: UpdateOptions): Promise<Answer>
+}
+
+/** `Base`, with `update` unless `Stored` is `never`, as it is in a fleet without the option `durable`. */
+export type WithUpdate<Base, Stored> = [Stored] extends [never] ? Base : Base & Updatable<Stored>
+
+/** A handle on a durable entity that this process owns. */
+export interface DurableEntity<Stored, State = undefined> extends OwnedEntity<State>, Updatable<Stored> {}
 
 export interface HandleTools {
   readonly name: string
   readonly term: bigint
   send(records: Sendable, options: SendOptions | undefined): Promise<readonly RecordPosition[]>
+  update(change: Change<never, unknown>, options: UpdateOptions, caller: UpdateCaller): Promise<unknown>
   renew(): Promise<void>
   remainingMs(): number
   closed(handle: Handle<unknown>): void
@@ -38,15 +60,26 @@ export interface HandleTools {
 /** Why a handle ended: an error, or the message for a `CLOSED` error. */
 type Reason = Error | string
 
+const noOptions: UpdateOptions = {}
+
+export function notDurableError(entity: string): Error {
+  const message = `update() of '${entity}' needs stored state; set the option durable, such as { initial: () => ({}) }`
+  return coordinationError('CONFIG', message, { option: 'durable' })
+}
+
 /** A server opens a handle per request. To keep that cheap, the signal and errors are created only when needed. */
-export class Handle<State> implements OwnedEntity<State> {
+export class Handle<State> implements DurableEntity<never, State>, UpdateCaller {
   readonly name: string
   readonly term: bigint
   readonly state: State
   readonly #tools: HandleTools
   #controller: AbortController | undefined
   #stopped: Reason | undefined
+  /** Set once the handle takes no calls. */
   #closed: Reason | undefined
+  /** Set once no update of the handle may write. After `close` that is when they have settled. */
+  #ended: Reason | undefined
+  #updates = 0
 
   constructor(tools: HandleTools, state: State) {
     this.name = tools.name
@@ -66,6 +99,21 @@ export class Handle<State> implements OwnedEntity<State> {
     return this.#tools.send(records, options)
   }
 
+  async update<Answer>(change: Change<never, Answer>, options: UpdateOptions = noOptions): Promise<Answer> {
+    if (this.#closed !== undefined) throw this.#errorOf(this.#closed)
+    this.#updates += 1
+    try {
+      return (await this.#tools.update(change, options, this)) as Answer
+    } finally {
+      this.#updates -= 1
+      if (this.#updates === 0 && this.#closed !== undefined) this.end(this.#closed)
+    }
+  }
+
+  get endError(): Error | undefined {
+    return this.#ended === undefined ? undefined : this.#errorOf(this.#ended)
+  }
+
   async renew(): Promise<void> {
     if (this.#closed !== undefined) throw this.#errorOf(this.#closed)
     await this.#tools.renew()
@@ -80,7 +128,9 @@ export class Handle<State> implements OwnedEntity<State> {
   }
 
   async close(): Promise<void> {
-    this.end('it was closed; open the entity again')
+    this.#closed ??= 'it was closed; open the entity again'
+    if (this.#updates === 0) this.end(this.#closed)
+    else this.askToStop(this.#closed)
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
@@ -95,8 +145,9 @@ export class Handle<State> implements OwnedEntity<State> {
 
   /** Ends the handle: `signal` aborts, and later calls reject. */
   end(reason: Reason): void {
-    if (this.#closed !== undefined) return
-    this.#closed = reason
+    if (this.#ended !== undefined) return
+    this.#ended = reason
+    this.#closed ??= reason
     this.askToStop(reason)
     this.#tools.closed(this)
   }

@@ -154,9 +154,9 @@ export class ServedEntities<State> {
   }
 
   /** Ends the term without `finish` and deletes the row. Only an owner can, so a vacant entity is claimed first. */
-  forget(name: EntityName): ServedEntity<State> {
+  forget(name: EntityName, erasesState: boolean): ServedEntity<State> {
     const served = this.get(name) ?? this.serve(name)
-    served.end({ why: 'the entity was forgotten', isForgotten: true })
+    served.end({ why: 'the entity was forgotten', isForgotten: true, erasesState })
     served.endHandles()
     return served
   }
@@ -311,7 +311,12 @@ export class ServedEntities<State> {
     const isHandoff = !isResumed && row?.reason !== 'placement'
     const last = isResumed ? former.last : lastTermIn(row, isHandoff)
     const handoffReason = isHandoff ? row?.reason : undefined
-    const served = new ServedEntity(this.#keeper, name, { term, last, handoffReason })
+    const served = new ServedEntity(this.#keeper, name, {
+      term,
+      last,
+      handoffReason,
+      former: isResumed ? former : undefined,
+    })
     this.#served.set(name, served)
     if (this.#isLeaving) return
     if (isHandoff || (isResumed && former.isHandedOff)) this.#starts.add(() => served.wake())

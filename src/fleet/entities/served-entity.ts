@@ -16,13 +16,17 @@ import { backoffMs } from '../../cluster/retry.js'
 import type { EntityReason, EntityRow } from '../../format/fleet/entity.js'
 import type { EntityName } from '../../format/fleet/names.js'
 import type { RecordPosition, Sendable, SendOptions } from '../../index.js'
+import type { Durables } from '../durable/durables.js'
+import type { EntityUpdates } from '../durable/entity-updates.js'
+import type { Change, UpdateOptions } from '../durable/options.js'
+import type { UpdateCaller } from '../durable/update.js'
 import type { Membership } from '../member/membership.js'
+import { type Step, sendOfEntity, tracedStep } from '../member/traced-steps.js'
 import { type Ending, forced, lastRowOf, unused } from './ending.js'
 import type { EndingGate } from './gates.js'
-import { Handle, type HandleTools, type OwnedEntity, type Ownership } from './handle.js'
+import { Handle, type HandleTools, notDurableError, type OwnedEntity, type Ownership } from './handle.js'
 import { cleanEnd, type LastTerm, lastTermIn } from './last-term.js'
 import type { Throttle } from './pacing.js'
-import { type Step, sendOfEntity, tracedStep } from './traced-steps.js'
 
 export interface EntityHooks<State> {
   start(entity: Ownership, last: LastTerm | undefined): State | Promise<State>
@@ -33,6 +37,7 @@ export interface EntityContext<State> {
   readonly membership: Membership
   readonly runtime: Runtime
   readonly hooks: EntityHooks<State>
+  readonly durables?: Durables | undefined
   warn(entity: EntityName, error: unknown, message: string): void
   /** Receives the promise of a `start` or `finish` that is still running when its term is ended by force. */
   abandoned?(entity: EntityName, call: Promise<unknown>): void
@@ -99,6 +104,8 @@ export class ServedEntity<State> implements HandleTools {
   #exclusive: Handle<unknown> | undefined
   #waiters: Set<Waiter> | undefined
   #sends = 0
+  #updates: EntityUpdates | undefined
+  #isErased = false
   /** Resolved when the last handle closes or the last send settles. An ending term waits on it for both events. */
   #quiet: Deferred<void> | undefined
   #over: Deferred<void> | undefined
@@ -111,6 +118,8 @@ export class ServedEntity<State> implements HandleTools {
       readonly term: bigint
       readonly last: LastTerm | undefined
       readonly handoffReason: EntityReason | undefined
+      /** The object that served the same term before. Nobody else has owned the entity since, so its state still holds. */
+      readonly former: ServedEntity<State> | undefined
     },
   ) {
     this.name = name
@@ -118,6 +127,7 @@ export class ServedEntity<State> implements HandleTools {
     this.#term = owned?.term ?? -1n
     this.#last = owned?.last
     this.#handoffReason = owned?.handoffReason
+    if (owned?.former !== undefined) this.#updates = owned.former.#updates
   }
 
   get phase(): Phase {
@@ -154,6 +164,11 @@ export class ServedEntity<State> implements HandleTools {
   /** Whether a handoff of this term has begun, and the term was not lost since. */
   get isHandedOff(): boolean {
     return this.#ending?.handoff !== undefined && this.#lost === undefined
+  }
+
+  /** Whether this term has deleted the entity's durable state. */
+  get isErased(): boolean {
+    return this.#isErased
   }
 
   get isTurnedDown(): boolean {
@@ -304,6 +319,7 @@ export class ServedEntity<State> implements HandleTools {
     if (this.#lost !== undefined) return
     this.#lost = error
     this.#rejectWaiters(error)
+    this.#updates?.lose(error)
     if (this.#phase === 'dormant' || this.#phase === 'serving') {
       this.#phase = 'ending'
       this.#ending = ending
@@ -323,6 +339,15 @@ export class ServedEntity<State> implements HandleTools {
     const { membership } = this.#keeper
     membership.traffic.workFor(this.name)
     return uncharged(() => sendOfEntity(membership, records, options, this))
+  }
+
+  update(change: Change<never, unknown>, options: UpdateOptions, caller: UpdateCaller): Promise<unknown> {
+    const { membership, durables } = this.#keeper
+    if (durables === undefined) throw notDurableError(this.name)
+    membership.traffic.workFor(this.name)
+    const updates = this.#updates ?? durables.updatesOf(this)
+    this.#updates = updates
+    return this.#traced('update', () => updates.update(change, options, caller), true)
   }
 
   get hasSends(): boolean {
@@ -391,6 +416,8 @@ export class ServedEntity<State> implements HandleTools {
     this.#keeper.endings.countUnwritten(1)
     // All handles have ended. Await their sends, so that these commit before the row that ends the term.
     await this.#until(() => this.#sends === 0)
+    if (this.#updates !== undefined) await this.#updates.settle()
+    if (this.#ending?.erasesState === true && !this.isLost) await this.#erase()
     await handoff?.rows.arrive()
     try {
       if (!this.isLost) await this.#traced('release', () => this.#writeLastRow())
@@ -399,6 +426,18 @@ export class ServedEntity<State> implements HandleTools {
     }
     this.#keeper.endings.countUnwritten(-1)
     this.#enter('over')
+  }
+
+  async #erase(): Promise<void> {
+    try {
+      // If the row then cannot be deleted, the term goes on. It must not keep the deleted state in memory.
+      this.#updates = undefined
+      await this.#keeper.durables?.erase(this)
+      this.#isErased = true
+    } catch (error) {
+      this.#ending = unused
+      this.#rejectWaiters(error)
+    }
   }
 
   // Calls the user's `finish` and retries until it succeeds, because it may have to save state before the entity moves.

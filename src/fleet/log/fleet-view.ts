@@ -39,6 +39,8 @@ export interface FleetView {
   readonly ownedShards: ReadonlyMap<bigint, number>
   /** The broker's timestamp of the first row read of each member's current session, in ms since 1970. */
   readonly joinedAt: ReadonlyMap<MemberId, number>
+  /** The broker's clock minus the monotonic one, by the last record that was read. Its delay makes this too low. */
+  readonly brokerClockAheadMs: number
 }
 
 export interface EntityOwner {
@@ -105,6 +107,7 @@ export interface FleetFold extends FleetView, KnownFleet {
   lastEntityRow?: { readonly bytes: Uint8Array; readonly row: EntityRow }
   readonly ownedShards: Map<bigint, number>
   readonly joinedAt: Map<MemberId, number>
+  brokerClockAheadMs: number
 }
 
 export function emptyFleetFold(fleet: FleetName): FleetFold {
@@ -117,10 +120,12 @@ export function emptyFleetFold(fleet: FleetName): FleetFold {
     owned: new Map(),
     ownedShards: new Map(),
     joinedAt: new Map(),
+    brokerClockAheadMs: Number.NEGATIVE_INFINITY,
   }
 }
 
 export function takeRecord(fold: FleetFold, record: SettledRecord): TakenRecord<FleetKey> {
+  if (record.appendTime !== undefined) fold.brokerClockAheadMs = Number(record.appendTime) - record.receivedAt
   const { value: key, reason } = decoded(record.key ?? new Uint8Array(0), (bytes) => decodeKeyFor(fold, bytes))
   if (key === undefined) return { kind: 'unreadable', reason }
   if (key.kind === 'unknown' || key.fleet !== fold.fleet) return { kind: 'skipped' }

@@ -15,6 +15,7 @@ import {
   type EncodedStamp as Stamp,
 } from '../../client/internals.js'
 import { entityRole, type FleetName } from '../../format/fleet/names.js'
+import { stateTopicPrefix } from '../../format/fleet/state.js'
 import { fleetTopic } from '../../format/fleet/topic.js'
 import { stampHeaders } from '../../format/stamp.js'
 import type { FencingToken } from '../../format/token.js'
@@ -86,7 +87,8 @@ export class EntityRecords {
   }
 
   #checkTopic(topic: string): void {
-    checkNotOwn(topic, ownTopics(this.#services.settings.topic))
+    const { topic: coordinationTopic } = this.#services.settings
+    checkNotOwn(topic, [...ownTopics(coordinationTopic), stateTopicPrefix(coordinationTopic) + this.#fleet])
     this.#checkedTopics.add(topic)
     void this.#warnOfOneReplica(topic)
   }

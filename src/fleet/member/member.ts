@@ -9,7 +9,7 @@
 import { type CoordinationError, coordinationError, isCoordinationError } from '../../base/errors.js'
 import { withSignal } from '../../base/linked-signal.js'
 import { type Timer, wallNow } from '../../base/runtime.js'
-import type { ClientInternals, Term } from '../../client/internals.js'
+import type { ClientInternals, PreparedSend, Term } from '../../client/internals.js'
 import type { ProducedRecord } from '../../cluster/connection.js'
 import type { Deadline } from '../../cluster/deadline.js'
 import { outcomeOf } from '../../cluster/read/outcome.js'
@@ -227,6 +227,14 @@ export class Member implements Membership {
 
   send(records: Sendable, options: SendOptions, term: EntityTerm): Promise<readonly RecordPosition[]> {
     return this.#sends.send(records, options, term, this.#serving.signal)
+  }
+
+  prepare(records: Sendable, term: EntityTerm): readonly PreparedSend[] {
+    return this.#sends.prepare(records, term)
+  }
+
+  sendPrepared(sends: readonly PreparedSend[], term: EntityTerm): Promise<unknown> {
+    return this.#sends.sendPrepared(sends, term, this.#serving.signal)
   }
 
   get sendProgress(): SendProgress {

@@ -1,6 +1,7 @@
 /** The interface through which entities use the member that serves them. `member.ts` implements it. */
 
 import type { CoordinationError } from '../../base/errors.js'
+import type { PreparedSend } from '../../client/internals.js'
 import type { Deadline } from '../../cluster/deadline.js'
 import type { EntityReason, EntityRow } from '../../format/fleet/entity.js'
 import type { MemberRow } from '../../format/fleet/member.js'
@@ -83,6 +84,10 @@ export interface Membership {
    * @throws the errors of `Leadership.send`, or the error that ended the membership.
    */
   send(records: Sendable, options: SendOptions, term: EntityTerm): Promise<readonly RecordPosition[]>
+  /** Checks and copies records for `sendPrepared`. @throws `CONFIG` */
+  prepare(records: Sendable, term: EntityTerm): readonly PreparedSend[]
+  /** As `send`, but a full backlog does not refuse it. So the caller may have only one such call for each entity. */
+  sendPrepared(sends: readonly PreparedSend[], term: EntityTerm): Promise<unknown>
   /** Renews the member's lease now. Success proves that the member had not been fenced when the call began. */
   renew(): Promise<void>
   /** Whether this process has seen another member's lease expire. It is true even before that member is evicted. */

@@ -11,10 +11,14 @@ import { isCoordinationError } from '../../base/errors.js'
 import {
   type Backlog,
   type Caller,
+  callOfKept,
+  type EncodedStamp,
   kept,
   memoryOf,
   messageCount,
+  noOptions,
   type PreparedCall,
+  type PreparedSend,
   type Settle,
   type Term,
 } from '../../client/internals.js'
@@ -124,23 +128,24 @@ export class Sends {
   /** Commits records for an entity. `signal` aborts when the member loses its lease, which rejects a queued call. */
   send(given: Sendable, options: SendOptions, term: EntityTerm, signal: AbortSignal): Promise<Positions> {
     try {
-      const { records, terms, traffic, backlog } = this.#options
-      const { current: roleTerm, lastToken } = terms
+      const { records, backlog } = this.#options
       signal.throwIfAborted()
-      if (lastToken === undefined) throw new Error(`'${term.name}' sends before its member has joined`)
-      const prepared = records.prepare(given, options, records.stampOf(term, lastToken))
+      const prepared = records.prepare(given, options, this.#stampOf(term))
       if (term.hasSends !== false && backlog.isFullFor(prepared)) return backlog.refuse()
-      traffic.count(term.name, messageCount(prepared), prepared.bytes)
-      return new Promise((settle, fail) => {
-        const call = new Call(this.#attempts, { term, signal, number: this.#calls++, settle, fail })
-        term.countSends?.(1)
-        const isInOrder = !this.#isResuming && (roleTerm === this.#roleTerm || this.#inFlight === 0)
-        if (roleTerm !== undefined && isInOrder) this.#write(roleTerm, call, prepared)
-        else this.#hold({ call, prepared: kept(prepared) })
-      })
+      return this.#add(prepared, term, signal)
     } catch (error) {
       return Promise.reject(error)
     }
+  }
+
+  prepare(given: Sendable, term: EntityTerm): readonly PreparedSend[] {
+    return kept(this.#options.records.prepare(given, noOptions, this.#stampOf(term))).sends
+  }
+
+  sendPrepared(sends: readonly PreparedSend[], term: EntityTerm, signal: AbortSignal): Promise<Positions> {
+    return signal.aborted
+      ? Promise.reject(signal.reason)
+      : this.#add(callOfKept(sends, this.#stampOf(term)), term, signal)
   }
 
   /** Rejects every queued call whose signal has aborted. */
@@ -154,6 +159,25 @@ export class Sends {
     if (this.#inFlight === 0) return
     this.#settled ??= deferred()
     await this.#settled.promise
+  }
+
+  #stampOf(term: EntityTerm): EncodedStamp {
+    const { records, terms } = this.#options
+    if (terms.lastToken === undefined) throw new Error(`'${term.name}' sends before its member has joined`)
+    return records.stampOf(term, terms.lastToken)
+  }
+
+  #add(prepared: PreparedCall, term: EntityTerm, signal: AbortSignal): Promise<Positions> {
+    const { terms, traffic } = this.#options
+    const roleTerm = terms.current
+    traffic.count(term.name, messageCount(prepared), prepared.bytes)
+    return new Promise((settle, fail) => {
+      const call = new Call(this.#attempts, { term, signal, number: this.#calls++, settle, fail })
+      term.countSends?.(1)
+      const isInOrder = !this.#isResuming && (roleTerm === this.#roleTerm || this.#inFlight === 0)
+      if (roleTerm !== undefined && isInOrder) this.#write(roleTerm, call, prepared)
+      else this.#hold({ call, prepared: kept(prepared) })
+    })
   }
 
   #write(roleTerm: Term, call: Call, prepared: PreparedCall): void {

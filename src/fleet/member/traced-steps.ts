@@ -3,7 +3,7 @@
 import { tracedSend } from '../../client/internals.js'
 import type { RecordPosition, Sendable, SendOptions } from '../../index.js'
 import { isTraced, type TraceFields, type TraceSubject, traced } from '../../telemetry/tracing.js'
-import type { EntityTerm, Membership } from '../member/membership.js'
+import type { EntityTerm, Membership } from './membership.js'
 
 export type Step = TraceFields['entity']['step']
 
@@ -27,6 +27,18 @@ export function sendOfEntity(
   const { diagnostics } = membership
   if (!isTraced(diagnostics, 'write')) return membership.send(records, options, term)
   return tracedSend(diagnostics, subjectOf(membership, term), records, (given) => membership.send(given, options, term))
+}
+
+/** Adds the subscribers' headers to the records of an update. Their span ends at once, as within `transact`. */
+export function withTraceHeaders(membership: Membership, term: EntityTerm, records: Sendable): Sendable {
+  const { diagnostics } = membership
+  if (!isTraced(diagnostics, 'write')) return records
+  let withHeaders = records
+  void tracedSend(diagnostics, { ...subjectOf(membership, term), isInTransact: true }, records, async (given) => {
+    withHeaders = given
+    return []
+  })
+  return withHeaders
 }
 
 function subjectOf({ fleet, member }: Membership, { name: entity, term }: EntityTerm): TraceSubject {

@@ -1,0 +1,38 @@
+/** What the durable entities of one member share. */
+import { FailingCalls } from '../../base/failing-calls.js'
+import type { Runtime } from '../../base/runtime.js'
+import type { EntityTerm, Membership } from '../member/membership.js'
+import { EntityUpdates, type UpdatesContext } from './entity-updates.js'
+import { MemberStorage, type StorageContext } from './member-storage.js'
+import type { DurableSettings } from './options.js'
+import type { StateStore } from './state-store.js'
+
+export class Durables {
+  readonly #context: StorageContext & UpdatesContext
+
+  constructor(membership: Membership, store: StateStore, runtime: Runtime, settings: DurableSettings) {
+    this.#context = { membership, store, runtime, settings, failures: new FailingCalls(runtime, membership.leaseMs) }
+  }
+
+  get problem(): string | undefined {
+    return this.#context.store.ended?.message ?? this.#context.failures.problem
+  }
+
+  get indexedKeys(): number {
+    return this.#context.store.indexedKeys
+  }
+
+  /** The result is valid for that term only, because another owner may change the state before the next. */
+  updatesOf({ name, term }: EntityTerm): EntityUpdates {
+    return new EntityUpdates(this.#context, new MemberStorage(this.#context, { name, term }))
+  }
+
+  /** Deletes the entity's state. No update of the term may write any more. */
+  erase({ name, term }: EntityTerm): Promise<void> {
+    return new MemberStorage(this.#context, { name, term }).erase()
+  }
+
+  close(): void {
+    this.#context.store.close()
+  }
+}

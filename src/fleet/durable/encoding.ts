@@ -1,0 +1,108 @@
+/** Encodes and decodes the state and the answers of an entity. Each error names the entity. */
+import { badValueError } from '../../base/config-errors.js'
+import { coordinationError, isCoordinationError } from '../../base/errors.js'
+import { encodedValue } from '../../client/internals.js'
+import { utf8Text } from '../../format/bytes.js'
+import { jsonFaultIn } from './json-faults.js'
+import type { DurableSettings } from './options.js'
+
+/** State is kept encoded. Each function gets a copy of its own, so that neither a throw nor an answer can change it. */
+export type Encoded = string | Uint8Array
+
+export interface EntityNames {
+  readonly fleet: string
+  readonly entity: string
+}
+
+/** With its key and headers, a record then fits into the 1 MiB that brokers take by default. */
+const maxBytes = 1_000_000
+const maxPathLength = 200
+
+export function named({ fleet, entity }: EntityNames): string {
+  return `'${entity}' of '${fleet}'`
+}
+
+/** @throws what the codec throws; `SCHEMA`, `CONFIG` */
+export function encodeState({ codec }: DurableSettings, names: EntityNames, state: unknown): Encoded {
+  return withinLimit(names, 'state', codec === undefined ? jsonOf(names, 'state', state) : encodedValue(state, codec))
+}
+
+/** @throws what `initial` throws; as `encodeState` */
+export function encodeInitial(settings: DurableSettings, names: EntityNames): Encoded {
+  const state = settings.initial(names.entity)
+  if (state instanceof Promise) state.catch(() => undefined)
+  else if (isObject(state)) return encodeState(settings, names, state)
+  throw badValueError('durable.initial()', state, `an object or a list, and no promise, for ${named(names)}`)
+}
+
+/** @throws `SCHEMA` */
+export function encodeAnswer(names: EntityNames, answer: unknown): string | undefined {
+  return answer === undefined ? undefined : withinLimit(names, 'answer', jsonOf(names, 'answer', answer))
+}
+
+/** A record's value in the form that `encodeState` gives, so that the two can be compared. It is a copy. */
+export function encodedOf({ codec }: DurableSettings, value: Uint8Array): Encoded {
+  return (codec === undefined ? utf8Text(value) : undefined) ?? new Uint8Array(value)
+}
+
+export function isSame(a: Encoded, b: Encoded): boolean {
+  return typeof a === 'string' && typeof b === 'string' ? a === b : Buffer.compare(bytesOf(a), bytesOf(b)) === 0
+}
+
+/** Returns a promise only if the codec does. @throws `SCHEMA`; `REGISTRY` or `UNSUPPORTED` of the codec */
+export function decodeState(
+  { codec }: DurableSettings,
+  names: EntityNames,
+  encoded: Encoded,
+): object | Promise<object> {
+  const checked = (state: unknown): object => {
+    if (isObject(state)) return state
+    throw new Error('it is no object or list')
+  }
+  try {
+    if (codec === undefined) return checked(JSON.parse(typeof encoded === 'string' ? encoded : 'not UTF-8'))
+    const state = codec.decode(Buffer.from(encoded))
+    if (!isThenable(state)) return checked(state)
+    return Promise.resolve(state)
+      .then(checked)
+      .catch((error: unknown) => Promise.reject(undecodable(names, error)))
+  } catch (error) {
+    throw undecodable(names, error)
+  }
+}
+
+export function isThenable(value: unknown): value is PromiseLike<unknown> {
+  return isObject(value) && typeof Reflect.get(value, 'then') === 'function'
+}
+
+// The message of the cause is left out, because a parser's message may quote the state.
+export function undecodable(names: EntityNames, cause: unknown, what = 'state'): unknown {
+  if (isCoordinationError(cause, 'REGISTRY') || isCoordinationError(cause, 'UNSUPPORTED')) return cause
+  const message = `The stored ${what} of ${named(names)} cannot be decoded; look at it with \`mandate fleet state\`, then correct the codec or the record, or forget the entity`
+  return coordinationError('SCHEMA', message, names, { cause })
+}
+
+function jsonOf(names: EntityNames, root: 'state' | 'answer', value: unknown): string {
+  const fault = jsonFaultIn(value)
+  if (fault === undefined) return JSON.stringify(value)
+  const path = (root + fault.path).slice(0, maxPathLength)
+  const remedy = root === 'state' ? 'store text or a number, or set durable.codec' : 'return text or a number'
+  const message = `An update of ${named(names)} was refused: ${path} is ${fault.found}, which JSON would not give back; ${remedy}`
+  throw coordinationError('SCHEMA', message, { ...names, path })
+}
+
+function withinLimit<T extends Encoded>(names: EntityNames, root: 'state' | 'answer', encoded: T): T {
+  const bytes = 3 * encoded.length <= maxBytes ? 0 : Buffer.byteLength(encoded)
+  if (bytes <= maxBytes) return encoded
+  const remedy = root === 'state' ? 'split it over several entities' : 'return less'
+  const message = `An update of ${named(names)} was refused: its ${root} has ${bytes} bytes, and the limit is ${maxBytes}; ${remedy}`
+  throw coordinationError('SCHEMA', message, { ...names, path: root })
+}
+
+function isObject(value: unknown): value is object {
+  return typeof value === 'object' && value !== null
+}
+
+function bytesOf(encoded: Encoded): Uint8Array {
+  return typeof encoded === 'string' ? Buffer.from(encoded) : encoded
+}

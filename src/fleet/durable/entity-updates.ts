@@ -1,0 +1,294 @@
+/** Runs the updates of one entity, one at a time and in call order, each on the state that the one before it left. */
+import { coordinationError } from '../../base/errors.js'
+import { type FailingCalls, isCallersDoing } from '../../base/failing-calls.js'
+import { whenAborted } from '../../base/linked-signal.js'
+import { inCallersContext, isCalledWithin, trackCallback } from '../../base/reentrancy.js'
+import { nextTurn, type Runtime, sleep, systemRuntime } from '../../base/runtime.js'
+import {
+  decodeState,
+  type Encoded,
+  encodeAnswer,
+  encodedOf,
+  encodeInitial,
+  encodeState,
+  isSame,
+  isThenable,
+  named,
+} from './encoding.js'
+import { EntityWrites, type Outcome } from './entity-writes.js'
+import { type Change, checkUpdate, type DurableSettings, type UpdateOptions } from './options.js'
+import { noIds, RememberedIds } from './remembered-ids.js'
+import type { EntityStorage } from './storage.js'
+import { Update, type UpdateCaller } from './update.js'
+
+/** What the entities of one fleet share. */
+export interface UpdatesContext {
+  readonly settings: DurableSettings
+  readonly runtime: Runtime
+  readonly failures: FailingCalls
+  /** Set once a function has returned a promise. */
+  hasSeenPromise?: boolean
+  gathering?: Promise<void> | undefined
+}
+
+const maxWaiting = 10_000
+const maxIdCharacters = 128 * 1024 * 1024
+
+export class EntityUpdates {
+  readonly #context: UpdatesContext
+  readonly #storage: EntityStorage
+  readonly #writes: EntityWrites
+  readonly #waiting = new Set<Update>()
+  #isRunning = false
+  /** The update whose function has not returned. It may have been rejected already. */
+  #current: Update | undefined
+  /** A function is on the stack. */
+  #isCalling = false
+  /** Set while a function runs on past its time. */
+  #overdue: Error | undefined
+
+  constructor(context: UpdatesContext, storage: EntityStorage) {
+    this.#context = context
+    this.#storage = storage
+    this.#writes = new EntityWrites({
+      storage,
+      now: () => context.runtime.monotonicNow(),
+      gathered: () => gathered(context),
+      settled: (failure) => {
+        if (failure === undefined) return context.failures.succeeded(() => this.#subject)
+        this.#noteFailure(failure.error)
+        this.#failUnreturned(failure.behind)
+      },
+    })
+  }
+
+  /** Rejects, and never throws. */
+  update(change: Change<never, unknown>, options: UpdateOptions, caller: UpdateCaller): Promise<unknown> {
+    try {
+      checkUpdate(change, options)
+      this.#checkAdmission(options.signal)
+    } catch (error) {
+      return Promise.reject(error)
+    }
+    if (this.#overdue !== undefined) return this.#refuse(this.#overdue)
+    if (this.#waiting.size + this.#writes.count >= maxWaiting) return this.#refuse(this.#tooManyError())
+    const update = new Update(this.#bound(change as Update['change']), options.id, caller)
+    const { signal } = options
+    if (signal !== undefined) {
+      update.unlink = whenAborted(signal, () => {
+        this.#waiting.delete(update)
+        update.reject(signal.reason)
+      })
+    }
+    this.#waiting.add(update)
+    if (!this.#isRunning) void this.#runAll()
+    return update.answer
+  }
+
+  /** Call it when all handles have ended. Resolves when no write is left; it does not wait for a function. */
+  async settle(): Promise<void> {
+    for (const update of [this.#current, ...this.#waiting]) update?.reject(update.caller.endError)
+    this.#waiting.clear()
+    while (this.#writes.isWriting) await this.#writes.progress()
+  }
+
+  /** Call it when the member has lost its lease. By its next one, the entity may have had another owner. */
+  lose(error: Error): void {
+    this.#writes.dropNext(error)
+    this.#failUnreturned(error)
+  }
+
+  get #subject(): string {
+    return `updates of '${this.#storage.names.entity}'`
+  }
+
+  #checkAdmission(signal: AbortSignal | undefined): void {
+    signal?.throwIfAborted()
+    if (!this.#isCalling && !isCalledWithin(this)) return
+    const message = `update() of ${named(this.#storage.names)} was called inside an update of the same entity, and would wait for itself; change the state that the function was given`
+    throw coordinationError('CONFIG', message, { option: 'update' })
+  }
+
+  /** Rejects in the next turn, so that a caller that repeats at once does not block the event loop. */
+  async #refuse(error: Error): Promise<never> {
+    this.#noteFailure(error)
+    await nextTurn()
+    throw error
+  }
+
+  // A function must run in the async context of its own call, whoever runs it. Following that context past an `await`
+  // slows down every promise of the process, so it is done only for functions that may need it.
+  #bound(change: Update['change']): Update['change'] {
+    const mayAwait =
+      this.#context.hasSeenPromise === true || Reflect.get(change, Symbol.toStringTag) === 'AsyncFunction'
+    if (!mayAwait) return inCallersContext(change)
+    const { run, end } = trackCallback(this, change)
+    return (state, turn) => {
+      let isPending = false
+      try {
+        const answer = run(state, turn)
+        if (!isThenable(answer)) return answer
+        isPending = true
+        return Promise.resolve(answer).finally(end)
+      } finally {
+        if (!isPending) end()
+      }
+    }
+  }
+
+  async #runAll(): Promise<void> {
+    this.#isRunning = true
+    for (const update of this.#waiting) {
+      while (this.#writes.isFull) await this.#writes.progress()
+      if (this.#writes.committed === undefined && this.#waiting.has(update)) await this.#load()
+      const { state } = this.#writes
+      if (!this.#waiting.delete(update) || state === undefined) continue
+      this.#current = update
+      const running = this.#run(update, state)
+      if (running !== undefined) await this.#withinTime(running)
+      this.#current = undefined
+    }
+    this.#isRunning = false
+  }
+
+  /** Never rejects. A failure rejects all waiting updates. */
+  async #load(): Promise<void> {
+    const { settings } = this.#context
+    try {
+      const loaded = await this.#storage.load()
+      const state = loaded ? encodedOf(settings, loaded.value) : encodeInitial(settings, this.#storage.names)
+      this.#writes.committed = { state, ids: new RememberedIds(loaded?.ids ?? noIds, settings.idMs) }
+    } catch (error) {
+      this.#noteFailure(error)
+      this.#failUnreturned(error)
+    }
+  }
+
+  /** Returns a promise, which never rejects, only if the codec or the function does. */
+  #run(update: Update, before: Encoded): Promise<void> | undefined {
+    const { endError } = update.caller
+    if (endError !== undefined) return void update.reject(endError)
+    if (update.id !== undefined && this.#answersById(update, update.id)) return undefined
+    try {
+      const state = decodeState(this.#context.settings, this.#storage.names, before)
+      if (!(state instanceof Promise)) return this.#call(update, before, state)
+      return state.then(
+        (decoded) => (update.isSettled ? undefined : this.#call(update, before, decoded)),
+        (error: unknown) => this.#failToDecode(error),
+      )
+    } catch (error) {
+      return void this.#failToDecode(error)
+    }
+  }
+
+  /** True if the id is known, or is refused as one too many. */
+  #answersById(update: Update, id: string): boolean {
+    const known = this.#writes.findId(id)
+    if (known !== undefined) {
+      this.#end(update, { kind: 'repeat', answer: known.answer === undefined ? undefined : JSON.parse(known.answer) })
+      return true
+    }
+    const { maxIds, idMs } = this.#context.settings
+    const { count, characters } = this.#writes.idsSize
+    if (count < maxIds && characters < maxIdCharacters) return false
+    const remedy = count < maxIds ? 'return smaller answers' : 'raise durable.maxIds'
+    const message = `An update of ${named(this.#storage.names)} was refused: the entity remembers ${count} ids of ${characters} characters with their answers, each for ${idMs} ms; repeat it later, shorten durable.idMs, or ${remedy}`
+    const error = coordinationError('TRANSPORT', message, { retriable: true })
+    update.endTurn()
+    update.resolve(this.#refuse(error))
+    return true
+  }
+
+  #failToDecode(error: unknown): void {
+    // The next update reads the record again, because somebody may have repaired it.
+    if (!this.#writes.isWriting) this.#writes.committed = undefined
+    this.#noteFailure(error)
+    this.#failUnreturned(error)
+  }
+
+  #call(update: Update, before: Encoded, state: object): Promise<void> | undefined {
+    const threw = (error: unknown): void => this.#end(update, { kind: 'threw', error })
+    const returned = (answer: unknown): void => this.#end(update, this.#outcomeOf(update, before, state, answer))
+    let answer: unknown
+    this.#isCalling = true
+    try {
+      answer = update.change(state, update.beginTurn(this.#storage))
+    } catch (error) {
+      return void threw(error)
+    } finally {
+      this.#isCalling = false
+    }
+    if (!isThenable(answer)) return void returned(answer)
+    this.#context.hasSeenPromise = true
+    return Promise.resolve(answer).then(returned, threw)
+  }
+
+  #outcomeOf({ id, sends }: Update, before: Encoded, changed: object, answer: unknown): Outcome {
+    const { settings, runtime } = this.#context
+    const { names } = this.#storage
+    try {
+      const state = encodeState(settings, names, changed)
+      if (id !== undefined) {
+        return {
+          kind: 'wrote',
+          answer,
+          state,
+          id: { id, answer: encodeAnswer(names, answer), at: runtime.monotonicNow() },
+        }
+      }
+      if (!isSame(state, before)) return { kind: 'wrote', answer, state }
+      return { kind: sends.length > 0 ? 'wrote' : 'read', answer }
+    } catch (error) {
+      return { kind: 'threw', error }
+    }
+  }
+
+  #end(update: Update, outcome: Outcome): void {
+    update.endTurn()
+    this.#current = undefined
+    const { endError } = update.caller
+    // A member keeps its token when it gives an entity away, so the broker would accept a write after the term.
+    if (endError !== undefined) update.reject(endError)
+    if (!update.isSettled) this.#writes.add(update, outcome)
+  }
+
+  /** Waits for the function even after its time, because the next one must not overlap it. */
+  async #withinTime(running: Promise<void>): Promise<void> {
+    const { runtime, settings } = this.#context
+    const timer = runtime.setTimer(settings.timeoutMs, () => {
+      const { names } = this.#storage
+      const message = `The function of an update of ${named(names)} has run for more than ${settings.timeoutMs} ms, and has no effect. The entity refuses updates until that function ends or the entity moves; give turn.signal to what it awaits, or raise durable.timeoutMs`
+      this.#overdue = coordinationError('TRANSACTION_ABORTED', message, { role: `${names.fleet}/${names.entity}` })
+      this.#noteFailure(this.#overdue, runtime.monotonicNow() - settings.timeoutMs)
+      this.#failUnreturned(this.#overdue)
+    })
+    await running
+    timer.cancel()
+    this.#overdue = undefined
+  }
+
+  /** Rejects all updates whose function has not returned. */
+  #failUnreturned(error: unknown): void {
+    const updates = [this.#current, ...this.#waiting]
+    this.#waiting.clear()
+    for (const update of updates) update?.fail(error)
+  }
+
+  #tooManyError(): Error {
+    const message = `An update of ${named(this.#storage.names)} was refused: ${maxWaiting} updates of that entity wait already; repeat it when they have settled`
+    return coordinationError('TRANSPORT', message, { retriable: true })
+  }
+
+  #noteFailure(error: unknown, beganAt?: number): void {
+    if (!isCallersDoing(error)) this.#context.failures.failed(this.#subject, error, beganAt)
+  }
+}
+
+function gathered(context: UpdatesContext): Promise<void> {
+  const { runtime } = context
+  // A test's clock would leap to its next timer during a turn of the real event loop.
+  context.gathering ??= (runtime === systemRuntime ? nextTurn() : sleep(runtime, 0)).then(() => {
+    context.gathering = undefined
+  })
+  return context.gathering
+}

@@ -1,0 +1,154 @@
+/** The storage of an entity that a member owns: it loads from the state store, and writes with the member's token. */
+import { coordinationError, isCoordinationError } from '../../base/errors.js'
+import { uncharged } from '../../base/loop-time.js'
+import { type Runtime, wallNow } from '../../base/runtime.js'
+import type { PreparedSend } from '../../client/internals.js'
+import { type Deadline, waitWithin } from '../../cluster/deadline.js'
+import type { FoundRecord } from '../../cluster/read/record-lookup.js'
+import {
+  decodeIdsHeader,
+  decodeIdsRecord,
+  type IdsHeader,
+  idsHeader,
+  idsKey,
+  type StoredId,
+} from '../../format/fleet/state.js'
+import { headerValue } from '../../format/headers.js'
+import { keyPartition } from '../../format/partition.js'
+import type { Sendable } from '../../index.js'
+import type { EntityTerm, Membership } from '../member/membership.js'
+import { tracedStep, withTraceHeaders } from '../member/traced-steps.js'
+import { type EntityNames, named, undecodable } from './encoding.js'
+import type { DurableSettings } from './options.js'
+import { type LoadedIds, noIds, type RememberedId } from './remembered-ids.js'
+import { type StatePlace, stateSend } from './state-records.js'
+import type { StateStore } from './state-store.js'
+import type { EntityStorage, LoadedEntity, StateRecord } from './storage.js'
+
+export interface StorageContext {
+  readonly membership: Membership
+  readonly store: StateStore
+  readonly runtime: Runtime
+  readonly settings: DurableSettings
+}
+
+export class MemberStorage implements EntityStorage {
+  readonly names: EntityNames
+  readonly #context: StorageContext
+  readonly #term: EntityTerm
+  readonly #place: StatePlace
+
+  constructor(context: StorageContext, term: EntityTerm) {
+    const { membership, store } = context
+    const key = Buffer.from(term.name)
+    this.names = { fleet: membership.fleet, entity: term.name }
+    this.#context = context
+    this.#term = term
+    this.#place = { topic: store.topic, partition: keyPartition(key, store.partitionCount), entity: term.name, key }
+  }
+
+  load(): Promise<LoadedEntity | undefined> {
+    return this.#reading(async (record, deadline) =>
+      record?.value ? { value: record.value, ids: await this.#idsOf(record, deadline) } : undefined,
+    )
+  }
+
+  prepare(records: Sendable): readonly PreparedSend[] {
+    const { membership } = this.#context
+    return membership.prepare(withTraceHeaders(membership, this.#term, records), this.#term)
+  }
+
+  commit(state: readonly StateRecord[], sends: readonly PreparedSend[]): Promise<unknown> {
+    const { membership, store, runtime } = this.#context
+    if (store.ended !== undefined) return Promise.reject(store.ended)
+    const all = state.length === 0 ? sends : [stateSend(this.#place, state, wallNow(runtime)), ...sends]
+    return uncharged(() => membership.sendPrepared(all, this.#term))
+  }
+
+  /** Commits tombstones for all records of the entity, even if they cannot be decoded. */
+  async erase(): Promise<void> {
+    const { membership } = this.#context
+    const record = await this.#reading(async (found) => found)
+    // The lease may have expired during the read, and the member may have joined anew.
+    if (membership.termOf(this.#term.name) !== this.#term.term) {
+      const message = `The state of ${named(this.names)} was not deleted, because this member lost the entity; repeat the call`
+      throw coordinationError('TRANSPORT', message, { retriable: true })
+    }
+    const tombstones: StateRecord[] = record === undefined ? [] : [{ value: null }]
+    try {
+      const { first, next } = (record && headerOf(record)) ?? noIds
+      for (let number = first; number < next; number++) tombstones.push({ number, value: null })
+    } catch (error) {
+      // No load reads id records that no header names.
+      if (!isCoordinationError(error, 'FORMAT')) throw error
+    }
+    await this.commit(tombstones, [])
+  }
+
+  /** Calls `use` with the entity's record, all within the time of a load. */
+  #reading<T>(use: (record: FoundRecord | undefined, deadline: Deadline) => Promise<T>): Promise<T> {
+    const { membership, store, runtime, settings } = this.#context
+    const { topic, partition, key } = this.#place
+    const failure = (why: string, cause?: unknown): Error => {
+      const message = `The state of ${named(this.names)} was not loaded from ${topic}-${partition}: ${why}`
+      if (isCoordinationError(cause, 'TOPIC')) return coordinationError('TOPIC', message, { ...cause }, { cause })
+      return coordinationError('TRANSPORT', `${message}; repeat the call`, { retriable: true }, { cause })
+    }
+    const explained = (error: unknown): unknown => {
+      const cause = store.ended ?? error
+      if (isCoordinationError(cause, 'FORMAT')) return undecodable(this.names, cause, 'list of ids')
+      const isOfStore = isCoordinationError(cause, 'TOPIC') || isCoordinationError(cause, 'TRANSPORT')
+      return isOfStore ? failure(cause.message, cause) : cause
+    }
+    const load = (): Promise<T> => {
+      const deadline = { expiresAt: runtime.monotonicNow() + settings.timeoutMs }
+      const late = (): Error =>
+        failure(
+          `after ${settings.timeoutMs} ms Kafka is away, the index is being built, or a write of the entity is open`,
+        )
+      const wait = waitWithin<T>(runtime, deadline, late)
+      store
+        .newest(partition, key, deadline)
+        .then((record) => use(record, deadline))
+        .then(wait.resolve, (error: unknown) => wait.reject(explained(error)))
+      return wait.ended
+    }
+    return tracedStep(membership, this.#term, { step: 'load', isBackground: false }, () => uncharged(load))
+  }
+
+  async #idsOf(record: FoundRecord, deadline: Deadline): Promise<LoadedIds> {
+    const { store, runtime, settings } = this.#context
+    const header = headerOf(record)
+    if (header === undefined) return noIds
+    const { first, next } = header
+    if (runtime.monotonicNow() - this.#appendedAt(record) > settings.idMs) return { ...noIds, first, next }
+    const { partition, entity } = this.#place
+    const numbers = Array.from({ length: next - first }, (_, index) => first + index)
+    const records = await Promise.all(
+      numbers.map(async (number) => {
+        const key = idsKey(entity, number)
+        const found = await store.committed(partition, Buffer.from(key), deadline)
+        if (found?.value) return this.#dated(decodeIdsRecord(found.value), found)
+        throw undecodable(this.names, new Error(`the record '${key}' is missing`), 'list of ids')
+      }),
+    )
+    return { first, next, records, newest: this.#dated(header.ids, record) }
+  }
+
+  #dated(ids: readonly StoredId[], record: FoundRecord): readonly RememberedId[] {
+    const appendedAt = this.#appendedAt(record)
+    return ids.map(({ id, answer, ageMs }) => ({ id, answer, at: appendedAt - ageMs }))
+  }
+
+  /** In monotonic ms, and never too early. It uses the brokers' clocks alone, so a pod's wrong clock expires no id. */
+  #appendedAt({ timestamp }: FoundRecord): number {
+    const { membership, runtime } = this.#context
+    return Math.min(timestamp - membership.log.view.brokerClockAheadMs, runtime.monotonicNow())
+  }
+}
+
+/** @throws `FORMAT` */
+function headerOf({ headers }: FoundRecord): IdsHeader | undefined {
+  const value = headerValue(headers, idsHeader)
+  return value ? decodeIdsHeader(value) : undefined
+}

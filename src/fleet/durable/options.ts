@@ -1,0 +1,101 @@
+/** The option `durable` of a fleet and the arguments of `update`: their types, defaults and checks. */
+import { badValueError } from '../../base/config-errors.js'
+import { checkNames, checkSignal, integerOption } from '../../base/option-checks.js'
+import type { Codec, Sendable } from '../../index.js'
+
+/** Turns state into bytes and back. A codec of `mandate/schema-registry` is one. */
+export interface StateCodec<Stored> extends Codec<Stored> {
+  /** Must return a new object each time. Text from `encode` arrives as UTF-8. */
+  decode(bytes: Buffer): Stored | null | Promise<Stored | null>
+}
+
+/** Gives each entity of a fleet state that is kept in Kafka. Use the same values in all processes. */
+export interface DurableOptions<Stored> {
+  /** Returns the state of an entity that has none: an object or a list. It is stored with the entity's first change. */
+  readonly initial: (name: string) => Stored
+  /** Default: JSON, which refuses values that would not come back as they were. */
+  readonly codec?: StateCodec<Stored> | undefined
+  /** For how long the `id` of an update is remembered, in ms. Default 600000. */
+  readonly idMs?: number | undefined
+  /** While one entity remembers this many ids, it refuses new ones. Default 500000. */
+  readonly maxIds?: number | undefined
+  /** The time that the function of an update may take, and also the load of an entity's state, in ms. Default 30000. */
+  readonly timeoutMs?: number | undefined
+  /** The partitions of the state topic, if it has to be made. Default 16. */
+  readonly partitions?: number | undefined
+}
+
+/** What the function of an update can do besides changing the state. */
+export interface Turn {
+  /** Adds records to the update. They are committed with the state, or not at all. @throws `CONFIG` for a bad record */
+  send<Value>(records: Sendable<Value>): void
+  /** Aborts when the update was given up while its function runs. Pass it to whatever the function awaits. */
+  readonly signal: AbortSignal
+}
+
+/** The function of an update. It changes `state` in place, and returns the answer. */
+export type Change<Stored, Answer> = (state: Stored, turn: Turn) => Answer | PromiseLike<Answer>
+
+/** Options of `update`. */
+export interface UpdateOptions {
+  /** An idempotency key of 1 to 255 characters. A later update of the entity with this id gets the first one's answer. */
+  readonly id?: string | undefined
+  /** Cancels the update, unless its function has returned. */
+  readonly signal?: AbortSignal | undefined
+}
+
+export interface DurableSettings {
+  readonly initial: (name: string) => unknown
+  readonly codec: StateCodec<unknown> | undefined
+  readonly idMs: number
+  readonly maxIds: number
+  readonly timeoutMs: number
+  readonly partitions: number | undefined
+}
+
+const names: ReadonlySet<string> = new Set([
+  'initial',
+  'codec',
+  'idMs',
+  'maxIds',
+  'timeoutMs',
+  'partitions',
+] satisfies readonly (keyof DurableOptions<unknown>)[])
+const updateNames: ReadonlySet<string> = new Set(['id', 'signal'])
+const maxIdLength = 255
+const longestMs = 2 ** 31 - 1
+
+/** @throws `CONFIG` */
+export function durableSettingsOf<Stored>(options: DurableOptions<Stored>): DurableSettings {
+  if (typeof options !== 'object' || options === null) {
+    throw badValueError('durable', options, 'an object, such as { initial: () => ({ balance: 0 }) }')
+  }
+  checkNames('durable', options, names)
+  const { initial, codec, partitions } = options
+  if (typeof initial !== 'function') {
+    throw badValueError('durable.initial', initial, 'a function, such as () => ({ balance: 0 })')
+  }
+  if (codec !== undefined && (typeof codec?.encode !== 'function' || typeof codec.decode !== 'function')) {
+    throw badValueError('durable.codec', codec, 'an object with encode(state) and decode(bytes)')
+  }
+  integerOption('durable.partitions', partitions, 1, 1, 10_000)
+  return {
+    initial,
+    codec,
+    idMs: integerOption('durable.idMs', options.idMs, 600_000, 1, longestMs),
+    maxIds: integerOption('durable.maxIds', options.maxIds, 500_000, 1, 5_000_000),
+    timeoutMs: integerOption('durable.timeoutMs', options.timeoutMs, 30_000, 1, longestMs),
+    partitions,
+  }
+}
+
+/** @throws `CONFIG` */
+export function checkUpdate(change: unknown, options: UpdateOptions): void {
+  if (typeof change !== 'function') throw badValueError('change', change, 'a function that changes the state')
+  checkNames('update', options, updateNames)
+  const { id, signal } = options
+  if (id !== undefined && (typeof id !== 'string' || id === '' || id.length > maxIdLength)) {
+    throw badValueError('id', id, `a text of 1 to ${maxIdLength} characters`)
+  }
+  checkSignal(signal)
+}

@@ -1,0 +1,146 @@
+/**
+ * The committed ids of one entity with their answers, and how a write stores more of them. No clock and no I/O.
+ *
+ * The newest ids are in a header of the state's record. When they outgrow it, they move into an id record, which is never
+ * written again. So a write costs what is new, however many ids there are.
+ */
+import { encodeIdsHeader, encodeIdsRecord, type StoredId } from '../../format/fleet/state.js'
+
+export interface RememberedId {
+  readonly id: string
+  /** JSON; undefined if the update returned undefined. */
+  readonly answer: string | undefined
+  /** When the update's function returned, in monotonic ms. */
+  readonly at: number
+}
+
+/** The ids as the topic has them. `records` are the last id records; those from `first` up to them have expired. */
+export interface LoadedIds {
+  readonly first: number
+  readonly next: number
+  readonly records: readonly (readonly RememberedId[])[]
+  readonly newest: readonly RememberedId[]
+}
+
+export interface IdsWrite {
+  /** Undefined if the entity has no ids. */
+  readonly header: string | undefined
+  /** Id records by their number. Null deletes one. */
+  readonly records: readonly (readonly [number: number, value: string | null])[]
+  /** Call it when the write is committed. */
+  committed(): void
+}
+
+export const noIds: LoadedIds = { first: 0, next: 0, records: [], newest: [] }
+
+const maxHeaderCharacters = 512
+const maxRecordCharacters = 64 * 1024
+const maxTombstonesAtOnce = 1_000
+
+export function charactersOf({ id, answer = '' }: RememberedId): number {
+  return id.length + answer.length + 12
+}
+
+export class RememberedIds {
+  characters = 0
+  readonly #idMs: number
+  readonly #byId = new Map<string, RememberedId>()
+  readonly #records: (readonly RememberedId[])[]
+  #first: number
+  #next: number
+  #newest: readonly RememberedId[]
+
+  constructor({ first, next, records, newest }: LoadedIds, idMs: number) {
+    this.#idMs = idMs
+    this.#first = first
+    this.#next = next
+    this.#records = [...records]
+    this.#newest = newest
+    for (const ids of [...records, newest]) for (const one of ids) this.#remember(one)
+  }
+
+  /** It may include expired ids that share a record with one that is not. */
+  get count(): number {
+    return this.#byId.size
+  }
+
+  find(id: string, now: number): RememberedId | undefined {
+    const found = this.#byId.get(id)
+    return found === undefined || this.#isExpired(found, now) ? undefined : found
+  }
+
+  /** Frees the memory of expired ids. The next write deletes their records. */
+  expire(now: number): void {
+    const isExpired = (one: RememberedId | undefined): boolean => one === undefined || this.#isExpired(one, now)
+    let expired = 0
+    for (const ids of this.#records) {
+      if (!isExpired(ids.at(-1))) break
+      for (const one of ids) this.#forget(one)
+      expired += 1
+    }
+    if (expired > 0) this.#records.splice(0, expired)
+    if (this.#newest.length === 0 || !isExpired(this.#newest[0])) return
+    for (const one of this.#newest) if (isExpired(one)) this.#forget(one)
+    this.#newest = this.#newest.filter((one) => !isExpired(one))
+  }
+
+  /** Plans the write that adds `added`. Nothing is remembered until it is committed. */
+  write(added: readonly RememberedId[], now: number): IdsWrite {
+    this.expire(now)
+    const all = this.#newest.concat(added)
+    const fits = all.reduce((sum, one) => sum + charactersOf(one), 0) <= maxHeaderCharacters
+    const [newest, groups] = fits ? [all, []] : [[], groupsOf(all)]
+    const first = Math.min(this.#next - this.#records.length, this.#first + maxTombstonesAtOnce)
+    const next = this.#next + groups.length
+    const stored = ({ id, answer, at }: RememberedId): StoredId => ({ id, answer, ageMs: Math.floor(now - at) })
+    const records: [number, string | null][] = groups.map((ids, index) => [
+      this.#next + index,
+      encodeIdsRecord(ids.map(stored)),
+    ])
+    for (let number = this.#first; number < first; number++) records.push([number, null])
+    const hasIds = first < next || newest.length > 0
+    return {
+      header: hasIds ? encodeIdsHeader({ first, next, ids: newest.map(stored) }) : undefined,
+      records,
+      committed: () => {
+        this.#first = first
+        this.#next = next
+        this.#newest = newest
+        for (const ids of groups) this.#records.push(ids)
+        for (const one of added) this.#remember(one)
+      },
+    }
+  }
+
+  #isExpired({ at }: RememberedId, now: number): boolean {
+    return now - at > this.#idMs
+  }
+
+  #remember(one: RememberedId): void {
+    const expired = this.#byId.get(one.id)
+    if (expired !== undefined) this.#forget(expired)
+    this.#byId.set(one.id, one)
+    this.characters += charactersOf(one)
+  }
+
+  #forget(one: RememberedId): void {
+    if (this.#byId.get(one.id) !== one) return
+    this.#byId.delete(one.id)
+    this.characters -= charactersOf(one)
+  }
+}
+
+/** Divides ids among id records. An answer that is too large to share a record gets its own. */
+function groupsOf(ids: readonly RememberedId[]): RememberedId[][] {
+  const groups: RememberedId[][] = []
+  let characters = Number.POSITIVE_INFINITY
+  for (const one of ids) {
+    characters += charactersOf(one)
+    if (characters > maxRecordCharacters) {
+      groups.push([])
+      characters = charactersOf(one)
+    }
+    groups.at(-1)?.push(one)
+  }
+  return groups
+}

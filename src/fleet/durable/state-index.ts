@@ -1,0 +1,118 @@
+/** Maps each key of one partition of a state topic to the offset of its newest committed record. It keeps no values. */
+import { type CoordinationError, coordinationError } from '../../base/errors.js'
+import type { Runtime } from '../../base/runtime.js'
+import type { Deadline } from '../../cluster/deadline.js'
+import type { Follower } from '../../cluster/read/follower.js'
+import type { SettledRecord } from '../../cluster/read/markers.js'
+import { SharedRequests } from '../../cluster/shared-requests.js'
+import { keyText } from '../../table/judge.js'
+
+export interface IndexOptions {
+  readonly follower: Follower
+  readonly partition: number
+  readonly runtime: Runtime
+  readonly timeoutMs: number
+  ended(error: CoordinationError): void
+}
+
+/** By `keyText`, the records whose transactions had no marker when the partition was read to its end. */
+type OpenRecords = ReadonlyMap<string, readonly SettledRecord[]>
+
+const unlimited: Deadline = { expiresAt: Number.POSITIVE_INFINITY }
+
+export class StateIndex {
+  readonly #options: IndexOptions
+  readonly #ends: SharedRequests<OpenRecords>
+  #offsets = new Map<string, number>()
+  /** The tombstones that lie above a record whose transaction is still open. */
+  readonly #tombstones = new Map<string, number>()
+  #highest = -1
+  /** False during a read from the earliest offset, when a missing key proves nothing. */
+  #isComplete = false
+  #undecodable: { readonly offset: bigint; readonly reason: string } | undefined
+
+  constructor(options: IndexOptions) {
+    this.#options = options
+    this.#ends = new SharedRequests(options.runtime, () => this.#readToEnd())
+    options.follower.follow(options.partition, {
+      started: () => {
+        this.#isComplete = false
+        this.#offsets = new Map()
+        this.#tombstones.clear()
+        this.#highest = -1
+        this.#undecodable = undefined
+      },
+      records: (records, settledBelow) => this.#take(records, Number(settledBelow)),
+      caughtUp: () => {
+        this.#isComplete = true
+      },
+      topicChanged: options.ended,
+      undecodable: (offset, reason) => {
+        this.#undecodable = { offset, reason }
+      },
+      isPatient: () => true,
+    })
+  }
+
+  get size(): number {
+    return this.#offsets.size
+  }
+
+  /**
+   * Reads the partition to an end that is asked for after this call, and returns the key's offset there. It waits for the
+   * marker of an open transaction only if that has a record of this key.
+   *
+   * @throws as `Follower.readToEnd`; `TOPIC` if a batch that cannot be read may hold the key.
+   */
+  async newestOffsetOf(key: Uint8Array, deadline: Deadline): Promise<bigint | undefined> {
+    const { follower, partition } = this.#options
+    const text = keyText(key)
+    do {
+      const open = await this.#ends.ask(unlimited)
+      for (const { offset, producerId } of open.get(text) ?? []) {
+        await follower.readTo(partition, offset, deadline, producerId)
+      }
+    } while (!this.#isComplete)
+    const offset = this.offsetOf(key)
+    if (this.#undecodable === undefined || (offset ?? -1n) > this.#undecodable.offset) return offset
+    const message = `The batch at offset ${this.#undecodable.offset} of ${follower.topic}-${partition} cannot be read: ${this.#undecodable.reason}`
+    throw coordinationError('TOPIC', message, { topic: follower.topic })
+  }
+
+  /** The key's offset as far as the partition was read. */
+  offsetOf(key: Uint8Array): bigint | undefined {
+    const offset = this.#offsets.get(keyText(key))
+    return offset === undefined ? undefined : BigInt(offset)
+  }
+
+  async #readToEnd(): Promise<OpenRecords> {
+    const { follower, partition, runtime, timeoutMs } = this.#options
+    await follower.readToEnd(partition, { expiresAt: runtime.monotonicNow() + timeoutMs })
+    const open = new Map<string, SettledRecord[]>()
+    for (const batches of follower.openTransactions(partition).values()) {
+      for (const record of batches.flatMap(({ records }) => records)) {
+        const text = record.key === null ? '' : keyText(record.key)
+        if (open.get(text)?.push(record) === undefined) open.set(text, [record])
+      }
+    }
+    return open
+  }
+
+  #take(records: readonly SettledRecord[], settledBelow: number): void {
+    const offsets = this.#offsets
+    for (const record of records) {
+      if (record.key === null) continue
+      const key = keyText(record.key)
+      const offset = Number(record.offset)
+      // Records come in the order of their markers. Compaction keeps the highest offset, so the index does too.
+      if (offset > this.#highest) this.#highest = offset
+      else if (offset < (offsets.get(key) ?? this.#tombstones.get(key) ?? -1)) continue
+      if (record.value !== null) offsets.set(key, offset)
+      else {
+        offsets.delete(key)
+        this.#tombstones.set(key, offset)
+      }
+    }
+    for (const [key, offset] of this.#tombstones) if (offset < settledBelow) this.#tombstones.delete(key)
+  }
+}

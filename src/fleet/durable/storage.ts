@@ -1,0 +1,29 @@
+/** What the updates of an entity need from Kafka. A member of a fleet provides it, and so does `fakeEntity`. */
+import type { PreparedSend } from '../../client/internals.js'
+import type { Sendable } from '../../index.js'
+import type { EntityNames } from './encoding.js'
+import type { LoadedIds } from './remembered-ids.js'
+
+export interface LoadedEntity {
+  readonly value: Uint8Array
+  readonly ids: LoadedIds
+}
+
+/** A record for the entity's partition of the state topic. */
+export interface StateRecord {
+  /** The number of an id record. Undefined for the entity's own record. */
+  readonly number?: number
+  readonly value: string | Uint8Array | null
+  readonly idsHeader?: string | undefined
+}
+
+/** It serves one entity for one term. */
+export interface EntityStorage {
+  readonly names: EntityNames
+  /** Reads what earlier terms and this one have committed. Undefined if the entity has no state. */
+  load(): Promise<LoadedEntity | undefined>
+  /** Checks and copies records of the user. @throws `CONFIG` */
+  prepare(records: Sendable): readonly PreparedSend[]
+  /** Commits all records in one transaction, which begins after this call. Without any, it only checks the token. */
+  commit(state: readonly StateRecord[], sends: readonly PreparedSend[]): Promise<unknown>
+}

@@ -1,0 +1,100 @@
+/** One call of `update`, from the call until its caller has an answer. It is also the `turn` of its function. */
+import { rejectedWithCallerLines } from '../../base/caller-lines.js'
+import { coordinationError } from '../../base/errors.js'
+import type { PreparedSend } from '../../client/internals.js'
+import type { Sendable } from '../../index.js'
+import { named } from './encoding.js'
+import type { Change, Turn } from './options.js'
+import type { EntityStorage } from './storage.js'
+
+/** The handle through which an update was called. */
+export interface UpdateCaller {
+  /** Set once the library has ended the handle. An update whose function has not returned by then writes nothing. */
+  readonly endError: Error | undefined
+}
+
+export class Update {
+  readonly change: Change<unknown, unknown>
+  readonly id: string | undefined
+  readonly caller: UpdateCaller
+  readonly answer: Promise<unknown>
+  readonly sends: PreparedSend[] = []
+  isSettled = false
+  /** Stops listening to the caller's signal. */
+  unlink: (() => void) | undefined
+  #resolve!: (answer: unknown) => void
+  #reject!: (error: unknown) => void
+  #isTurnOpen = false
+  #givenUp: AbortController | undefined
+
+  constructor(change: Update['change'], id: string | undefined, caller: UpdateCaller) {
+    this.change = change
+    this.id = id
+    this.caller = caller
+    this.answer = new Promise((resolve, reject) => {
+      this.#resolve = resolve
+      this.#reject = reject
+    })
+  }
+
+  /** The second argument of the function. It takes records until `endTurn`. */
+  beginTurn(storage: EntityStorage): Turn {
+    this.#isTurnOpen = true
+    const send = (records: Sendable): void => {
+      if (!this.#isTurnOpen) {
+        const message = `turn.send() was called after the function of an update of ${named(storage.names)} had ended; await all work inside the function`
+        throw coordinationError('CLOSED', message, {})
+      }
+      for (const one of storage.prepare(records)) this.sends.push(one)
+    }
+    return new UpdateTurn(this, send)
+  }
+
+  /** From here on the caller's signal no longer cancels the update. */
+  endTurn(): void {
+    this.#isTurnOpen = false
+    this.unlink?.()
+  }
+
+  get signal(): AbortSignal {
+    this.#givenUp ??= new AbortController()
+    return this.#givenUp.signal
+  }
+
+  resolve(answer: unknown): void {
+    this.isSettled = true
+    this.#resolve(answer)
+  }
+
+  /** Rejects with `error` itself: callers recognise a signal's reason and their own errors by identity. */
+  reject(error: unknown): void {
+    this.isSettled = true
+    this.unlink?.()
+    this.#reject(error)
+    if (!this.#isTurnOpen) return
+    this.#givenUp ??= new AbortController()
+    this.#givenUp.abort(error)
+  }
+
+  /** Rejects with a copy of the library's error whose stack names the caller. */
+  fail(error: unknown): void {
+    this.unlink?.()
+    if (this.#isTurnOpen) this.reject(error)
+    else if (!this.isSettled) this.resolve(rejectedWithCallerLines(error))
+  }
+}
+
+/** A class, so that the signal is made only if the function asks for it. */
+class UpdateTurn implements Turn {
+  readonly send: Turn['send']
+  readonly #update: Update
+
+  constructor(update: Update, send: Turn['send']) {
+    this.#update = update
+    this.send = send
+  }
+
+  get signal(): AbortSignal {
+    return this.#update.signal
+  }
+}

@@ -1,0 +1,132 @@
+/**
+ * The state topic of a durable fleet. `golden-vectors/state.md` describes it.
+ *
+ * An entity's record has the entity's name as its key, and the bytes of the fleet's codec as its value. The keys of all
+ * other records begin with a slash, which no entity's name does. Their values are JSON.
+ */
+import { coordinationError } from '../../base/errors.js'
+import { byteReader, formatError, maxInt32, utf8Text } from '../bytes.js'
+import { formatVersion } from '../version.js'
+import type { EntityName, FleetName } from './names.js'
+import { fleetTopic } from './topic.js'
+
+/** The header of an entity's record that holds its newest ids, and the numbers of its id records. */
+export const idsHeader = 'mandate-ids'
+/** The key, in partition 0, of the partition count by which keys were placed. */
+export const partitionsKey = '/partitions'
+
+/** The id of an update. */
+export interface StoredId {
+  readonly id: string
+  /** How old the id was when the broker appended its record. */
+  readonly ageMs: number
+  /** JSON; undefined if the update returned undefined. */
+  readonly answer: string | undefined
+}
+
+/** The entity's id records have the numbers from `first` to `next - 1`. `ids` are newer than theirs. */
+export interface IdsHeader {
+  readonly first: number
+  readonly next: number
+  readonly ids: readonly StoredId[]
+}
+
+/** Limits the work of a load. An entity with the most ids allowed has fewer id records. */
+const maxIdRecords = 10_000_000
+
+/** @throws `CONFIG` if the result is no name of a Kafka topic. */
+export function stateTopic(coordinationTopic: string, fleet: FleetName): string {
+  const topic = stateTopicPrefix(coordinationTopic) + fleet
+  if (/^[a-zA-Z0-9._-]{1,249}$/.test(topic)) return topic
+  const message = `A durable fleet's name is part of its topic's name, ${JSON.stringify(topic)}; use a-z A-Z 0-9 . _ - and at most 249 characters in all`
+  throw coordinationError('CONFIG', message, { option: 'name' })
+}
+
+export function stateTopicPrefix(coordinationTopic: string): string {
+  return `${fleetTopic(coordinationTopic)}-`
+}
+
+/** The key of an id record. It lies in the partition of its entity. */
+export function idsKey(entity: EntityName, number: number): string {
+  return `/ids/${number}/${entity}`
+}
+
+export function encodePartitions(partitions: number): string {
+  return `{"version":${formatVersion},"partitions":${partitions}}`
+}
+
+/** @throws `FORMAT` */
+export function decodePartitions(bytes: Uint8Array): number {
+  const document = documentIn('partitions', bytes)
+  return integerIn(document, 'partitions', 1, maxInt32)
+}
+
+export function encodeIdsHeader({ first, next, ids }: IdsHeader): string {
+  return `{"version":${formatVersion},"first":${first},"next":${next},"ids":${idsText(ids)}}`
+}
+
+/** @throws `FORMAT` */
+export function decodeIdsHeader(bytes: Uint8Array): IdsHeader {
+  const document = documentIn('ids-header', bytes)
+  const first = integerIn(document, 'first', 0, Number.MAX_SAFE_INTEGER - maxIdRecords)
+  return { first, next: integerIn(document, 'next', first, first + maxIdRecords), ids: idsIn(document) }
+}
+
+export function encodeIdsRecord(ids: readonly StoredId[]): string {
+  return `{"version":${formatVersion},"ids":${idsText(ids)}}`
+}
+
+/** @throws `FORMAT` */
+export function decodeIdsRecord(bytes: Uint8Array): readonly StoredId[] {
+  return idsIn(documentIn('ids', bytes))
+}
+
+function idsText(ids: readonly StoredId[]): string {
+  let text = ''
+  for (const { id, ageMs, answer } of ids) {
+    text += `${text === '' ? '' : ','}[${JSON.stringify(id)},${ageMs}${answer === undefined ? '' : `,${answer}`}]`
+  }
+  return `[${text}]`
+}
+
+interface Document {
+  readonly fields: Readonly<Record<string, unknown>>
+  refusal(field: string, why: string): Error
+}
+
+function documentIn(thing: string, bytes: Uint8Array): Document {
+  const refusal = (field: string, why: string): Error => formatError(byteReader(thing, bytes), field, 0, why)
+  let fields: Document['fields'] | null
+  try {
+    fields = JSON.parse(utf8Text(bytes) ?? '')
+  } catch {
+    throw refusal('json', 'it is not JSON in UTF-8')
+  }
+  if (fields?.version !== formatVersion) throw refusal('version', 'unknown version')
+  return { fields, refusal }
+}
+
+function integerIn({ fields, refusal }: Document, field: string, min: number, max: number): number {
+  const value = fields[field]
+  if (isWithin(value, min, max)) return value
+  throw refusal(field, `it is no whole number from ${min} to ${max}`)
+}
+
+function idsIn({ fields: { ids }, refusal }: Document): readonly StoredId[] {
+  if (!Array.isArray(ids)) throw refusal('ids', 'it is no list')
+  return ids.map((entry: unknown) => {
+    const [id, ageMs, answer]: readonly unknown[] = Array.isArray(entry) ? entry : []
+    if (typeof id !== 'string' || !isWithin(ageMs, 0, Number.MAX_SAFE_INTEGER)) {
+      throw refusal('ids', 'an entry is no list of an id and its age')
+    }
+    try {
+      return { id, ageMs, answer: JSON.stringify(answer) }
+    } catch {
+      throw refusal('ids', 'an answer is nested too deeply')
+    }
+  })
+}
+
+function isWithin(value: unknown, min: number, max: number): value is number {
+  return typeof value === 'number' && Number.isInteger(value) && value >= min && value <= max
+}

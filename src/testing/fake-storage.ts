@@ -1,0 +1,51 @@
+/** The storage of a durable `fakeEntity`. It writes through a fake leadership, and loads what that has committed. */
+import { wallNow } from '../base/runtime.js'
+import { termOf } from '../client/term/leadership.js'
+import type { Sendable } from '../client/write/codec.js'
+import { type PreparedSend, prepareSend } from '../client/write/records.js'
+import { callOfKept, kept, noOptions, prepareCall } from '../client/write/send-call.js'
+import type { EntityNames } from '../fleet/durable/encoding.js'
+import { noIds } from '../fleet/durable/remembered-ids.js'
+import { type StatePlace, stateSend } from '../fleet/durable/state-records.js'
+import type { EntityStorage, LoadedEntity, StateRecord } from '../fleet/durable/storage.js'
+import type { EntityName, FleetName } from '../format/fleet/names.js'
+import { stampHeaders } from '../format/stamp.js'
+import { type EncodedStamp, encodeStamp } from '../kafka/bytes/record-buffer.js'
+import type { FakeLeadership } from './fake-leadership.js'
+
+export const fakeStateTopic = '__state'
+
+export class FakeStorage implements EntityStorage {
+  readonly names: EntityNames
+  readonly #leadership: FakeLeadership
+  readonly #place: StatePlace
+  readonly #stamp: EncodedStamp
+
+  constructor(fleet: FleetName, entity: EntityName, leadership: FakeLeadership) {
+    const { role, number: term, token } = termOf(leadership)
+    this.names = { fleet, entity }
+    this.#leadership = leadership
+    this.#place = { topic: fakeStateTopic, partition: 0, entity, key: Buffer.from(entity) }
+    this.#stamp = encodeStamp(stampHeaders({ role, term, token }))
+  }
+
+  /** A fake has one term, so only state that cannot be decoded is loaded again. */
+  async load(): Promise<LoadedEntity | undefined> {
+    const { committed } = this.#leadership
+    const { entity } = this.#place
+    const value = committed.findLast(({ topic, key }) => topic === fakeStateTopic && String(key) === entity)?.value
+    return value ? { value, ids: noIds } : undefined
+  }
+
+  prepare(records: Sendable): readonly PreparedSend[] {
+    const { runtime } = termOf(this.#leadership).services
+    return kept(prepareCall(records, noOptions, this.#stamp, (record) => prepareSend(record, this.#stamp, runtime)))
+      .sends
+  }
+
+  commit(state: readonly StateRecord[], sends: readonly PreparedSend[]): Promise<unknown> {
+    const term = termOf(this.#leadership)
+    const call = callOfKept([stateSend(this.#place, state, wallNow(term.services.runtime)), ...sends], this.#stamp)
+    return new Promise((resolve, reject) => term.sendPrepared(call, { resolve, reject }))
+  }
+}
