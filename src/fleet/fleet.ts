@@ -3,6 +3,7 @@
 /// <reference lib="esnext.disposable" preserve="true" />
 
 import type { IncomingMessage, ServerResponse } from 'node:http'
+import type { Duplex } from 'node:stream'
 import { badValueError } from '../base/config-errors.js'
 import { type ClientInternals, internalsOf } from '../client/internals.js'
 import { parseEntityName } from '../format/fleet/names.js'
@@ -31,8 +32,10 @@ import {
 import { type FleetHealth, Participation } from './participation.js'
 import { fetchFromOwner } from './routing/fetch.js'
 import { type Forwarder, forward } from './routing/forward.js'
-import type { ForwardOptions } from './routing/forward-options.js'
+import type { ForwardOptions, ForwardUpgradeOptions } from './routing/forward-options.js'
 import { Router } from './routing/router.js'
+import { Tunnels } from './routing/tunnels.js'
+import { forwardUpgrade } from './routing/upgrade.js'
 import type { Shard } from './shards/shard.js'
 import { defineSet } from './shards/shard-set.js'
 
@@ -59,6 +62,8 @@ export class Fleet<State = undefined, Stored = never> implements AsyncDisposable
     this.#forwarder = {
       fleet,
       router: new Router(this.#client, this.#source, placement, this.#participation.calls),
+      runtime: this.#client.services.runtime,
+      tunnels: new Tunnels(this.#client.services.runtime, this.#client.closing),
       leaseMs: this.#client.services.settings.policy.leaseMs,
       warnOfDroppedChanges: (message) => this.#client.services.diagnostics.alert({ fleet }, message),
       hold: (entity) => this.#participation.hold(entity),
@@ -86,14 +91,14 @@ export class Fleet<State = undefined, Stored = never> implements AsyncDisposable
   }
 
   /**
-   * Proxies an HTTP request to the entity's owner, unless this process is the owner. Call it before anything reads the
-   * request's body. It works without `join`. A request is sent again only if no other process has begun to handle it.
+   * Proxies an HTTP request to the entity's owner, unless this process is the owner. A body that was parsed is
+   * serialised again. It works without `join`. A request is sent again only if no other process has begun to handle it.
    *
    * - False: this process is the owner, and you must respond. Until `response` closes, `open` succeeds without waiting.
    * - True: do not respond, because `forward` has done so. It sent the owner's response, or 503 with `Retry-After` if
    *   nobody serves the entity now, or 502 if the connection to the owner broke, or 400 for an invalid entity name.
    *
-   * @throws what `start` threw; `CONFIG` if the body was read; `TOPIC`, `UNAUTHORIZED`.
+   * @throws what `start` threw; `CONFIG` if the body was read and cannot be rebuilt; `TOPIC`, `UNAUTHORIZED`.
    */
   async forward(
     entity: string,
@@ -105,6 +110,26 @@ export class Fleet<State = undefined, Stored = never> implements AsyncDisposable
     return await this.#participation.calls.forward(entity, response, () =>
       forward(this.#forwarder, entity, { request, response }, options),
     )
+  }
+
+  /**
+   * `forward` for a server's `upgrade` event, such as a WebSocket handshake.
+   *
+   * - False: this process is the owner, and you must take the socket. It keeps the entity here until it closes. It is
+   *   destroyed 250 ms after the entity begins to move, and at once if the lease is lost.
+   * - True: leave the socket alone. It is connected to the owner, or was refused as `forward` refuses a request.
+   *
+   * @throws as `forward`. The socket is then still yours to close.
+   */
+  async forwardUpgrade(
+    entity: string,
+    request: IncomingMessage,
+    socket: Duplex,
+    head: Buffer,
+    options: ForwardUpgradeOptions = {},
+  ): Promise<boolean> {
+    this.#participation.workFor(entity, request?.socket ?? undefined)
+    return await forwardUpgrade(this.#forwarder, this.#participation.calls, entity, { request, socket, head }, options)
   }
 
   /**

@@ -58,7 +58,7 @@ const layers = {
   'fleet/balance/': `${sendsNoRequest} fleet/{log,placement,member,entities,observe}/`,
   'fleet/operate/': `${sendsRequests} fleet/{log,member,entities}/`,
   'fleet/routing/': `${sendsRequests} fleet/{log,placement,observe}/ node:{http,https,net}`,
-  'fleet/': `${sendsRequests} fleet/** node:http`,
+  'fleet/': `${sendsRequests} fleet/** node:{http,stream}`,
   'leases/table/': sendsRequests,
   'leases/': `${sendsNoRequest} leases/table/`,
   'metrics/': `${sendsNoRequest} npm:prom-client`,

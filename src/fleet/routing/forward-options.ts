@@ -1,4 +1,4 @@
-/** The options of `Fleet.forward`, and their check. */
+/** The options of `Fleet.forward` and `Fleet.forwardUpgrade`, and their check. */
 import { type IncomingHttpHeaders, type OutgoingHttpHeaders, validateHeaderName, validateHeaderValue } from 'node:http'
 import { badValueError } from '../../base/config-errors.js'
 import { coordinationError } from '../../base/errors.js'
@@ -10,12 +10,21 @@ export interface ForwardOptions {
   readonly redirect?: boolean | undefined
   /**
    * The headers for the owner, in place of those that the caller sent. Pass `request.headers` to include the changes of
-   * middleware that does not run on the owner. The headers that frame the body are always the caller's.
+   * middleware that does not run on the owner. The headers that frame the body are never taken from it.
    */
   readonly headers?: IncomingHttpHeaders | OutgoingHttpHeaders | undefined
+  /**
+   * The request's body, if a parser has read it: bytes, text, or a parsed JSON value or form, as its `Content-Type`
+   * says. Under a JSON type, a string counts as a parsed value, so pass JSON text as a `Buffer`. Default:
+   * `request.rawBody`, or else `request.body`.
+   */
+  readonly body?: unknown
 }
 
-const known = new Set(['redirect', 'headers'])
+export type ForwardUpgradeOptions = Pick<ForwardOptions, 'headers'>
+
+const known = new Set(['redirect', 'headers', 'body'])
+const knownForUpgrades = new Set(['headers'])
 
 /** @throws `CONFIG` */
 export function forwardSettingsOf(options: ForwardOptions): { redirect: boolean; given: Fields | undefined } {
@@ -23,6 +32,12 @@ export function forwardSettingsOf(options: ForwardOptions): { redirect: boolean;
   const { redirect = false, headers } = options
   if (typeof redirect !== 'boolean') throw badValueError('redirect', redirect, 'true or false')
   return { redirect, given: headers === undefined ? undefined : givenFields(headers) }
+}
+
+/** @throws `CONFIG` */
+export function upgradeSettingsOf(options: ForwardUpgradeOptions): { given: Fields | undefined } {
+  checkNames('forwardUpgrade', options, knownForUpgrades)
+  return forwardSettingsOf(options)
 }
 
 // The errors do not show values, because headers hold credentials.

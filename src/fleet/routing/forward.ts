@@ -1,23 +1,42 @@
 /** Implements `Fleet.forward`: leaves a request to the app if this process owns its entity, or else proxies it. */
 import { badValueError } from '../../base/config-errors.js'
 import { coordinationError, isCoordinationError } from '../../base/errors.js'
+import type { Runtime } from '../../base/runtime.js'
 import { type EntityName, type FleetName, parseEntityName } from '../../format/fleet/names.js'
 import { extendKeepAlive } from './connections.js'
 import { type Exchange, isOver, reply, sentUrl, whenOver } from './exchange.js'
 import { type ForwardOptions, forwardSettingsOf } from './forward-options.js'
-import { changedHeaders, hasBody } from './headers.js'
-import { relay } from './relay.js'
+import { changedHeaders } from './headers.js'
+import { parsedBodyOf } from './parsed-body.js'
+import { type Outgoing, relay } from './relay.js'
 import type { Hop, Router } from './router.js'
 import { routeField, trailOf, withRoute } from './trail.js'
+import type { Tunnels } from './tunnels.js'
+
+/** A handle that keeps an entity in this process. */
+export interface Hold {
+  readonly signal: AbortSignal
+  remainingMs(): number
+  close(): Promise<void>
+}
 
 export interface Forwarder {
   readonly fleet: FleetName
   readonly router: Router
+  readonly runtime: Runtime
+  readonly tunnels: Tunnels
   readonly leaseMs: number
   /** Set until the warning was given, or `join` was called: a member's middleware runs on the owner too. */
   warnOfDroppedChanges: ((message: string) => void) | undefined
   /** Opens the entity, claiming it if unowned, and keeps it here until `close`. Undefined if not a fleet member. */
-  hold(entity: EntityName): Promise<{ close(): Promise<void> } | undefined>
+  hold(entity: EntityName): Promise<Hold | undefined>
+}
+
+/** What differs between a request and an upgrade on their way to the owner. */
+export interface Passage extends Outgoing {
+  readonly redirect: boolean
+  /** Called if this process is the owner. It must close the hold once the caller is served. */
+  keep(hold: Hold): void
 }
 
 type Outcome = 'let-in' | 'answered'
@@ -42,8 +61,23 @@ export async function forward(
   exchange: Exchange,
   options: ForwardOptions,
 ): Promise<boolean> {
+  // All checks run even if nothing is forwarded, so that a mistake shows in development with a single process.
   const { redirect, given } = forwardSettingsOf(options)
-  checkCall(name, exchange)
+  checkEntity(name)
+  checkExchange(exchange)
+  const body = parsedBodyOf(exchange.request, options.body)
+  const keep = (hold: Hold): void => whenOver(exchange, () => void hold.close())
+  return await route(forwarder, name, exchange, { redirect, given, body, keep })
+}
+
+/** Lets the request in, relays it or refuses it. Resolves as `forward` does. */
+export async function route(
+  forwarder: Forwarder,
+  name: string,
+  exchange: Exchange,
+  passage: Passage,
+): Promise<boolean> {
+  const { redirect, given } = passage
   const entity = entityOrRefusal(forwarder.fleet, name, exchange)
   if (entity === undefined) return true
   const url = sentUrl(exchange.request)
@@ -54,11 +88,11 @@ export async function forward(
   const mayRedirect = redirect && url.startsWith('/') && headers[routeField] === undefined
   try {
     const delivery = await forwarder.router.deliver<Outcome>(entity, trailOf(url, headers), {
-      here: () => letIn(forwarder, entity, exchange),
+      here: () => letIn(forwarder, entity, exchange, passage),
       there: async (hop) => {
         if (mayRedirect) redirectTo(hop, url, exchange)
         else if (given === undefined) checkForChanges(forwarder, exchange)
-        return isOver(exchange) || (await relay(exchange, hop, given)) ? 'answered' : undefined
+        return isOver(exchange) || (await relay(exchange, hop, passage)) ? 'answered' : undefined
       },
     })
     if (delivery.kind === 'delivered') return delivery.result === 'answered'
@@ -70,7 +104,12 @@ export async function forward(
   return true
 }
 
-async function letIn(forwarder: Forwarder, entity: EntityName, exchange: Exchange): Promise<Outcome | undefined> {
+async function letIn(
+  forwarder: Forwarder,
+  entity: EntityName,
+  exchange: Exchange,
+  passage: Passage,
+): Promise<Outcome | undefined> {
   try {
     const hold = await forwarder.hold(entity)
     if (hold === undefined) return undefined
@@ -78,7 +117,7 @@ async function letIn(forwarder: Forwarder, entity: EntityName, exchange: Exchang
       await hold.close()
       return 'answered'
     }
-    whenOver(exchange, () => void hold.close())
+    passage.keep(hold)
     return 'let-in'
   } catch (error) {
     if (isCoordinationError(error) && passingCodes.has(error.code)) return undefined
@@ -117,17 +156,14 @@ function entityOrRefusal(fleet: FleetName, name: string, exchange: Exchange): En
   }
 }
 
-/** Checks the arguments even if nothing is forwarded, so that a mistake shows in development with a single process. */
-function checkCall(name: unknown, { request, response }: Exchange): void {
+export function checkEntity(name: unknown): void {
   if (typeof name !== 'string') throw badValueError('entity', name, 'the name of an entity, as a text')
+}
+
+function checkExchange({ request, response }: Exchange): void {
   if (request?.httpVersionMajor !== 1 || typeof response?.writeHead !== 'function') {
     const message =
       'forward takes an HTTP/1 request and its response from node:http; in Fastify they are request.raw and reply.raw'
-    throw coordinationError('CONFIG', message, { option: 'request' })
-  }
-  if ((request.readableDidRead || request.readableFlowing === true) && hasBody(request)) {
-    const message =
-      'The body of the request was read before forward; call forward before any body parser, in Fastify in an onRequest hook'
     throw coordinationError('CONFIG', message, { option: 'request' })
   }
 }

@@ -6,6 +6,19 @@ import { routeField, unreachableField } from './trail.js'
 /** Headers by their name in lower case, each with the spelling of its first line. */
 export type Fields = Map<string, { readonly name: string; readonly values: string[] }>
 
+/** A body that is sent in place of the request's stream. No content encoding applies to it. */
+export interface ParsedBody {
+  readonly bytes: Uint8Array
+  /** Whether the bytes were made from text, so that the caller's charset no longer applies. */
+  readonly isUtf8: boolean
+}
+
+/** How the request for the owner differs from the caller's. */
+export interface Changes {
+  readonly given: Fields | undefined
+  readonly body?: ParsedBody | undefined
+}
+
 const hopByHop = ['connection', 'keep-alive', 'proxy-connection', 'te', 'upgrade']
 // These describe the body's bytes, which pass unchanged, so neither middleware nor the `Connection` header may alter
 // them. Without them the owner would parse the body as a further request. `content-length` goes last: once Node has
@@ -21,7 +34,7 @@ export function hasBody(request: IncomingMessage): boolean {
 }
 
 /** The headers for the owner: `given` if there are any, or else those that the caller sent. */
-export function requestHeaders(request: IncomingMessage, given: Fields | undefined, hop: Hop): OutgoingHttpHeaders {
+export function requestHeaders(request: IncomingMessage, { given, body }: Changes, hop: Hop): OutgoingHttpHeaders {
   const sent = fieldsOf(request.rawHeaders)
   // The caller's `Connection` header does not apply to `given`, or a caller could remove what a gateway has added.
   const fields = without(given ?? sent, given === undefined ? [...notInRequests, ...listedIn(sent)] : notInRequests)
@@ -33,8 +46,21 @@ export function requestHeaders(request: IncomingMessage, given: Fields | undefin
   set('via', [...(fields.get('via')?.values ?? []), `${request.httpVersion} mandate`].join(', '))
   set(routeField, hop.route)
   if (hop.unreachable !== '') set(unreachableField, hop.unreachable)
-  copy(sent, fields, sent.has('transfer-encoding') ? framing : ['content-length'])
+  if (body === undefined) copy(sent, fields, sent.has('transfer-encoding') ? framing : ['content-length'])
+  else {
+    fields.delete('content-encoding')
+    const type = fields.get('content-type')
+    if (body.isUtf8 && type !== undefined) fields.set('content-type', { ...type, values: type.values.map(inUtf8) })
+    if (request.rawTrailers.length > 0) {
+      copy(sent, fields, ['trailer'])
+      set('transfer-encoding', 'chunked')
+    } else set('content-length', String(body.bytes.length))
+  }
   return objectOf(fields)
+}
+
+function inUtf8(contentType: string): string {
+  return contentType.replace(/(;\s*charset\s*=\s*)(?!\s|"?utf-8\b)[^;]*/i, '$1utf-8')
 }
 
 /** The owner's response headers. Node refuses `Trailer` in a response that is not chunked. */

@@ -5,23 +5,35 @@
  * go to another member. Any later failure is final, because the member may have begun to handle the request.
  */
 import type { ClientRequest, IncomingMessage, OutgoingMessage, ServerResponse } from 'node:http'
+import type { Socket } from 'node:net'
 import { whenAborted } from '../../base/linked-signal.js'
 import { writeAnswerHead } from './answer-head.js'
 import { requestTo } from './connections.js'
 import { closingOf, type Exchange, isOver, replyBroken, sentUrl, whenOver } from './exchange.js'
-import { type Fields, hasBody, pairsOf, requestHeaders } from './headers.js'
+import { type Changes, hasBody, type ParsedBody, pairsOf, requestHeaders } from './headers.js'
 import type { Hop } from './router.js'
 
+/** Takes over the connection to an owner that has answered 101. `head` is what the owner sent after its headers. */
+export type Switch = (answer: IncomingMessage, owner: Socket, head: Buffer, hop: Hop) => void
+
+export interface Outgoing extends Changes {
+  /** Set if the request is an upgrade. */
+  readonly onSwitch?: Switch
+}
+
 /** True once the client got a response or disconnected. False if connecting failed: try another member then. */
-export function relay(exchange: Exchange, hop: Hop, given: Fields | undefined): Promise<boolean> {
+export function relay(exchange: Exchange, hop: Hop, outgoing: Outgoing): Promise<boolean> {
   const { request, response } = exchange
+  const { body, onSwitch } = outgoing
   return new Promise((resolve) => {
     let phase: 'connecting' | 'sent' | 'answered' = 'connecting'
     let answer: IncomingMessage | undefined
-    const options = { method: request.method, path: sentUrl(request), headers: requestHeaders(request, given, hop) }
+    const options = { method: request.method, path: sentUrl(request), headers: requestHeaders(request, outgoing, hop) }
     const upstream = requestTo(hop.url, options, () => {
       phase = 'sent'
-      send(request, upstream)
+      if (onSwitch !== undefined) sendUpgrade(request, upstream)
+      else if (body !== undefined) sendParsed(request, body, upstream)
+      else send(request, upstream)
     })
     const giveUp = (): void => {
       if (phase !== 'connecting') replyBroken(exchange)
@@ -35,8 +47,17 @@ export function relay(exchange: Exchange, hop: Hop, given: Fields | undefined): 
       answer = incoming
       // Node would close the connection after an answer to HEAD without a length, as if its body ended only then.
       if (request.method === 'HEAD' && answer.headers.connection === 'keep-alive') upstream.shouldKeepAlive = true
+      // After an upgrade, even a refused one, the owner's server reads no further request from the connection.
+      if (onSwitch !== undefined) upstream.shouldKeepAlive = false
       passBack(answer, exchange)
     })
+    if (onSwitch !== undefined) {
+      upstream.on('upgrade', (incoming, socket, head) => {
+        phase = 'answered'
+        onSwitch(incoming, socket, head, hop)
+        resolve(true)
+      })
+    }
     upstream.on('error', (error) => phase === 'connecting' && !isOver(exchange) && hop.warnUnreachable(error))
     upstream.on('close', () => {
       unlink?.()
@@ -46,6 +67,8 @@ export function relay(exchange: Exchange, hop: Hop, given: Fields | undefined): 
     whenOver(exchange, () => {
       // An owner that has answered and keeps the connection may still be reading the body, as after a 202.
       const mayRead = answer?.readableEnded && upstream.shouldKeepAlive && !upstream.destroyed
+      // A parsed body no longer depends on the caller, so its sending ends by itself.
+      if (mayRead && body !== undefined) return resolve(true)
       if (mayRead && !request.readableEnded && !request.socket.destroyed) {
         const cutOff = (): unknown => request.complete || upstream.destroy()
         upstream.once('close', whenAborted(closingOf(request.socket), cutOff))
@@ -56,6 +79,18 @@ export function relay(exchange: Exchange, hop: Hop, given: Fields | undefined): 
       resolve(true)
     })
   })
+}
+
+function sendUpgrade(request: IncomingMessage, upstream: ClientRequest): void {
+  upstream.useChunkedEncodingByDefault = false
+  upstream.setHeader('Connection', 'Upgrade').setHeader('Upgrade', request.headers.upgrade ?? '')
+  upstream.end()
+}
+
+// `Expect` is left out, because the caller has sent its body already.
+function sendParsed(request: IncomingMessage, { bytes }: ParsedBody, upstream: ClientRequest): void {
+  upstream.addTrailers(pairsOf(request.rawTrailers))
+  upstream.end(bytes)
 }
 
 function send(request: IncomingMessage, upstream: ClientRequest): void {

@@ -1,10 +1,11 @@
-/** A member behind a plain `node:http` server. It answers `/ENTITY` with its name; before that a POST writes its body to the fleet's namesake topic, and a PATCH renews the lease. */
+/** A member behind a plain `node:http` server. It answers `/ENTITY` with its name; before that a POST writes its body to the fleet's namesake topic, and a PATCH renews the lease. A WebSocket gets its name too. */
 import { once } from 'node:events'
 import type { IncomingMessage, ServerResponse } from 'node:http'
 import { createServer } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { text } from 'node:stream/consumers'
 import { Kafka, logLevel } from 'kafkajs'
+import { WebSocketServer } from 'ws'
 import { Fleet } from '../../../src/fleet/index.js'
 import { CoordinationClient } from '../../../src/index.js'
 import { ownLoopback } from '../../support/own-loopback.js'
@@ -43,6 +44,15 @@ async function serve(request: IncomingMessage, response: ServerResponse): Promis
   if (request.method === 'PATCH') await entity.renew()
   response.end(memberId)
 }
+
+const sockets = new WebSocketServer({ noServer: true })
+server.on('upgrade', (request, socket, head) => {
+  const accept = (): void => sockets.handleUpgrade(request, socket, head, (webSocket) => webSocket.send(memberId))
+  fleet
+    .forwardUpgrade(decodeURIComponent(request.url?.slice(1) ?? ''), request, socket, head)
+    .then((isAnswered) => isAnswered || accept())
+    .catch(() => socket.destroy())
+})
 
 process.once('SIGTERM', () => void fleet.leave().then(() => console.log(JSON.stringify({ event: 'left' }))))
 process.stdin.resume().once('end', () => process.exit())
