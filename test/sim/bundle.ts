@@ -18,11 +18,12 @@ export function patchOf(mutant: string): string {
   return projectPath('test', 'sim', 'mutants', `${mutant}.patch`)
 }
 
-/** What is simulated: members that lead roles, or members of a fleet. */
-export type SimulatedWorld = 'roles' | 'fleet'
+/** What is simulated: members that lead roles, or members of a fleet, which may be durable. */
+export type SimulatedWorld = 'roles' | 'fleet' | 'durable'
 
 /** The world in which a fault can be found. */
 export function worldOf(mutant: string): SimulatedWorld {
+  if (mutant.startsWith('durable-')) return 'durable'
   return /^\+\+\+ b\/src\/(fleet|table)\//m.test(readFileSync(patchOf(mutant), 'utf8')) ? 'fleet' : 'roles'
 }
 

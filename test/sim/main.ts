@@ -1,19 +1,26 @@
 /**
  * `npm run test:sim`: seeds from `SEED` on (default 1), `RUNS` of them (default 1000), until one fails. `WORLD=fleet` simulates services
- * that use a `Fleet`, in place of members that lead roles.
+ * that use a `Fleet`, in place of members that lead roles, and `WORLD=durable` such services with `update`.
  *
  * A failing seed prints the one command that replays it; with one run the story is printed, line by line. `KEEP_GOING=1` goes on after a
  * failure. From 250 seeds on, a fault or a state that came too rarely fails the run.
  */
 import { Counts } from './counts.js'
 import { runFleetSeed } from './fleet/seed.js'
-import { minimumsOfFleets, minimumsOfRoles, shortfalls } from './minimums.js'
+import { minimumsOfDurable, minimumsOfFleets, minimumsOfRoles, shortfalls } from './minimums.js'
 import { runSeed } from './seed.js'
 
 const first = Number(process.env.SEED ?? 1)
 const runs = Number(process.env.RUNS ?? (process.env.SEED === undefined ? 1_000 : 1))
 
-const isFleet = process.env.WORLD === 'fleet'
+const worlds = {
+  roles: { run: runSeed, minimums: minimumsOfRoles },
+  fleet: { run: (seed: number) => runFleetSeed(seed), minimums: minimumsOfFleets },
+  durable: { run: (seed: number) => runFleetSeed(seed, true), minimums: minimumsOfDurable },
+}
+const world = process.env.WORLD ?? 'roles'
+if (!Object.hasOwn(worlds, world)) throw new Error(`WORLD is '${world}', wanted one of ${Object.keys(worlds)}`)
+const { run, minimums } = worlds[world as keyof typeof worlds]
 
 let unhandled: unknown
 process.on('unhandledRejection', (error) => {
@@ -26,20 +33,19 @@ const counts = new Counts()
 const startedAt = performance.now()
 let failed = 0
 for (let seed = first; seed < first + runs; seed += 1) {
-  const verdict = await (isFleet ? runFleetSeed(seed) : runSeed(seed))
+  const verdict = await run(seed)
   counts.add(verdict.counts)
   if (runs === 1) console.log(verdict.story.join('\n'))
   const violations = unhandled === undefined ? verdict.violations : [...verdict.violations, `unhandled: ${unhandled}`]
   if (violations.length > 0) {
     failed += 1
     console.log(
-      `seed ${seed} fails:\n  ${violations.join('\n  ')}\nreplay: ${isFleet ? 'WORLD=fleet ' : ''}SEED=${seed} npm run test:sim`,
+      `seed ${seed} fails:\n  ${violations.join('\n  ')}\nreplay: ${world === 'roles' ? '' : `WORLD=${world} `}SEED=${seed} npm run test:sim`,
     )
     if (process.env.KEEP_GOING === undefined) break
   }
   unhandled = undefined
 }
-const minimums = isFleet ? minimumsOfFleets : minimumsOfRoles
 const rare = runs >= fewestToCount && failed === 0 ? shortfalls(counts, runs, minimums) : []
 for (const shortfall of rare) console.log(`too rare: ${shortfall}`)
 console.log(`${runs} seed(s), ${failed} failed, ${((performance.now() - startedAt) / 1_000).toFixed(1)} s`)

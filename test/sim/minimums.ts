@@ -98,6 +98,23 @@ export const minimumsOfFleets: Minimums = {
   'send: FENCED': 50,
 }
 
+export const minimumsOfDurable: Minimums = {
+  'fault: stopped at EndTxn': 20,
+  'fault: process killed': 80,
+  'fault: log compacted': 150,
+  'log: handed off': 200,
+  'log: evicted': 100,
+  'forget: done': 200,
+  'update: change': 10_000,
+  'update: read': 5_000,
+  'update: throw': 2_000,
+  'update: repeat': 2_000,
+  'update: CLOSED': 500,
+  'update: COMMIT_UNKNOWN': 3,
+  'update: REFUSED': 100,
+  'update: TRANSACTION_ABORTED': 100,
+}
+
 /** What was too rare over `runs` seeds, in words. */
 export function shortfalls(counts: Counts, runs: number, minimums: Minimums): readonly string[] {
   return Object.entries(minimums).flatMap(([what, perThousand]) => {

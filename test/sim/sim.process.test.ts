@@ -30,12 +30,16 @@ describe('the simulation', () => {
   })
 
   const fleetRuns = isLongForm ? 3_000 : 50
-  test(`finds nothing in ${fleetRuns} seeds of a fleet`, async () => {
-    const { status, output } = await runSimulation(await bundleSimulation('fleet'), fleetRuns, 'fleet')
-    if (isLongForm) console.log(output)
-    expect(output).toContain(`${fleetRuns} seed(s), 0 failed`)
-    expect(status, output).toBe(0)
-  }, 3_600_000)
+  test.each(['fleet', 'durable'] as const)(
+    `finds nothing in ${fleetRuns} seeds of the world %s`,
+    async (world) => {
+      const { status, output } = await runSimulation(await bundleSimulation(world), fleetRuns, world)
+      if (isLongForm) console.log(output)
+      expect(output).toContain(`${fleetRuns} seed(s), 0 failed`)
+      expect(status, output).toBe(0)
+    },
+    3_600_000,
+  )
 
   const runs = isLongForm ? 10_000 : 250
   test(`finds nothing in ${runs} seeds, in which every fault and state occurs often enough`, async () => {

@@ -79,7 +79,7 @@ export class SimulatedNetwork implements Network {
     let delayMs = this.#latency()
     if (passage.direction === 'toClient') {
       if (passage.channel === 'poll') delayMs += weather.pollMs
-      if (passage.channel.startsWith('fleet ')) delayMs += weather.fleetPollMs
+      if (/^(fleet|state) /.test(passage.channel)) delayMs += weather.fleetPollMs
     }
     if (this.#random() < weather.late) {
       delayMs += this.#random() * weather.lateMs

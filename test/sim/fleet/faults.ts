@@ -1,5 +1,6 @@
 /** What may happen to a fleet: each fault begins, and ends by itself, so that the world is whole afterwards. */
-import { fleetName } from './names.js'
+import type { ArrivedRequest } from '../../../src/testing/memory/fault-rules.js'
+import { effectsTopic, fleetName } from './names.js'
 import type { FleetWorld } from './world.js'
 
 /** Begins a fault that lasts about `ms`; returns how it ends, or undefined where nothing could happen. */
@@ -151,6 +152,26 @@ const brokerDown: Fault = (world, ms) => {
   return () => world.cluster.startBroker(node)
 }
 
+const refusedEffects: Fault = (world) => {
+  const when = ({ request }: ArrivedRequest): boolean =>
+    request.api === 'Produce' && request.topics.some(({ topic }) => topic === effectsTopic)
+  const invalidRecord = 87
+  const rule = world.cluster.rule({ when, times: 5 }, { do: 'answer', errorCode: invalidRecord })
+  world.tell('the records of updates are refused')
+  return () => rule.remove()
+}
+
+/** All processes lose their leases, with commits in doubt, and nobody is left to evict them. */
+const darkness: Fault = (world) => {
+  const commits = world.cluster.rule({ api: 'EndTxn', times: 1_000 }, { do: 'dropAnswer' })
+  const reads = world.cluster.rule({ api: 'Fetch', times: 1_000 }, { do: 'drop' })
+  world.tell('no commit and no Fetch is answered')
+  return () => {
+    commits.remove()
+    reads.remove()
+  }
+}
+
 /** Every fault, with how often it is drawn relative to the others, and for how many leases it lasts at least. */
 export const faults: readonly {
   readonly name: string
@@ -170,4 +191,11 @@ export const faults: readonly {
   { name: 'wall clock set', weight: 3, begin: stepClock },
   { name: 'log compacted', weight: 2, begin: compact },
   { name: 'broker away', weight: 1, begin: brokerDown },
+]
+
+export const durableFaults: typeof faults = [
+  ...faults,
+  { name: 'records refused', weight: 8, begin: refusedEffects },
+  { name: 'commits in doubt', weight: 6, begin: darkness, leases: 1.5 },
+  { name: 'log compacted', weight: 6, begin: compact },
 ]

@@ -25,11 +25,36 @@ export interface Finish extends KnownTerm {
   readonly note: string | undefined
 }
 
+/** A call of `update`. `began` and `ended` are numbers of events. */
+export interface UpdateCall {
+  readonly entity: string
+  readonly kind: 'change' | 'read' | 'throw'
+  readonly id: string | undefined
+  readonly began: number
+  ended?: number
+  outcome: 'unknown' | 'answered' | 'rejected'
+  /** How often its function has run. */
+  runs: number
+  /** The state that its answer, or the error of its function, showed. */
+  saw?: readonly number[]
+}
+
+/** A call of `forget`. `ended` is set only if it resolved. */
+export interface Forget {
+  readonly entity: string
+  readonly member: string
+  readonly began: number
+  ended?: number
+}
+
 export interface FleetHistory {
+  /** Counts the beginnings and ends of updates and of `forget`, which orders them. */
+  events: number
+  readonly updates: UpdateCall[]
   readonly writes: Write[]
   readonly starts: Start[]
   readonly finishes: Finish[]
-  readonly forgets: { readonly entity: string; readonly member: string }[]
+  readonly forgets: Forget[]
   /** Found while the seed runs. */
   readonly violations: string[]
 }

@@ -5,16 +5,19 @@
  */
 
 import { sleep } from '../../../src/base/runtime.js'
-import type { LastTerm, OwnedEntity, Ownership } from '../../../src/fleet/index.js'
+import type { DurableEntity, LastTerm, Ownership, Updatable } from '../../../src/fleet/index.js'
 import { Fleet } from '../../../src/fleet/index.js'
 import type { CoordinationClient } from '../../../src/index.js'
 import { isCoordinationError } from '../../../src/index.js'
 import { aborted } from '../../support/aborted.js'
 import type { SimulatedNetwork } from '../simulated-network.js'
 import type { SimulatedProcess } from '../simulated-process.js'
-import type { Write } from './history.js'
+import type { Forget, Write } from './history.js'
 import { dataTopic, fleetName } from './names.js'
+import { type Applied, Updater } from './updates.js'
 import type { FleetWorld } from './world.js'
+
+type Owned = Ownership & Updatable<Applied>
 
 /** Thrown by a user. */
 class UserError extends Error {}
@@ -23,12 +26,13 @@ export class FleetLife {
   readonly client: CoordinationClient
   readonly process: SimulatedProcess
   readonly network: SimulatedNetwork
-  readonly fleet: Fleet
+  readonly fleet: Fleet<undefined, Applied>
   /** Calls of the API that have no answer yet. */
   readonly unsettled: Set<{ readonly subcommand: string }> = new Set()
   /** The process leaves for good, or a later one has its member id. */
   isRetired = false
   readonly #world: FleetWorld
+  readonly #updater: Updater
   /** Entities whose `start` or `finish` runs. */
   readonly #inHook = new Set<string>()
   readonly #exclusive = new Map<string, Ownership>()
@@ -38,10 +42,12 @@ export class FleetLife {
     this.client = client
     this.process = process
     this.network = network
-    this.fleet = new Fleet({
+    this.#updater = new Updater(world, process)
+    this.fleet = new Fleet<undefined, Applied>({
       client,
       name: fleetName,
       address: `http://${client.memberId}.invalid`,
+      durable: world.setting.isDurable ? { initial: () => ({ calls: [] }) } : undefined,
       idleMs: world.setting.idleMs,
       placement: world.setting.placement,
       start: (entity, last) => this.#alone(entity, () => this.#start(entity, last)),
@@ -80,18 +86,28 @@ export class FleetLife {
     await this.#call('close', this.client.close())
   }
 
-  open(entity: string, options: Parameters<Fleet['open']>[1] = {}): Promise<OwnedEntity<undefined> | Error> {
+  open(entity: string, options: Parameters<Fleet['open']>[1] = {}): Promise<DurableEntity<Applied> | Error> {
     return this.#call('open', this.fleet.open(entity, options))
   }
 
   /** Resolves with whether the record was acknowledged. */
-  async send(owned: Ownership): Promise<boolean> {
-    const { history, entities } = this.#world
+  async send(owned: Owned): Promise<boolean> {
+    const { history, entities, setting } = this.#world
+    if (setting.isDurable) return (await this.#call('updates', this.#updateInBurst(owned))) === true
     const write: Write = { entity: owned.name, term: owned.term, life: this.name, outcome: 'unknown' }
     const messages = [{ value: String(history.writes.push(write) - 1), partition: entities.indexOf(owned.name) }]
     const answer = await this.#call('send', owned.send({ topic: dataTopic, messages }))
     if (!isCoordinationError(answer, 'COMMIT_UNKNOWN')) write.outcome = answer instanceof Error ? 'refused' : 'acked'
     return write.outcome === 'acked'
+  }
+
+  async #updateInBurst(owned: Owned): Promise<boolean> {
+    const updates = [this.#updater.update(owned)]
+    while (this.#happens(0.5)) {
+      await this.#pause(5)
+      updates.push(this.#updater.update(owned))
+    }
+    return (await Promise.all(updates)).every(Boolean)
   }
 
   async #request(entity: string): Promise<void> {
@@ -108,7 +124,7 @@ export class FleetLife {
     await handle.close()
   }
 
-  async #useGrace(handle: OwnedEntity<undefined>): Promise<void> {
+  async #useGrace(handle: DurableEntity<Applied>): Promise<void> {
     await aborted(handle.signal)
     await this.#pause(600)
     void this.send(handle)
@@ -116,9 +132,11 @@ export class FleetLife {
   }
 
   async #forget(entity: string): Promise<void> {
-    this.#world.history.forgets.push({ entity, member: this.client.memberId })
+    const { history } = this.#world
+    const call: Forget = { entity, member: this.client.memberId, began: history.events++ }
+    history.forgets.push(call)
     this.#world.tell(`${this.name} forgets ${entity}`)
-    await this.#call('forget', this.fleet.forget(entity))
+    if ((await this.#call('forget', this.fleet.forget(entity))) === undefined) call.ended = history.events++
   }
 
   #impatience(): AbortSignal {
@@ -135,7 +153,7 @@ export class FleetLife {
     this.#exclusive.set(handle.name, handle)
   }
 
-  async #start(owned: Ownership, last: LastTerm | undefined): Promise<undefined> {
+  async #start(owned: Owned, last: LastTerm | undefined): Promise<undefined> {
     const { history, cluster, entities, counts } = this.#world
     const { name: entity, term } = owned
     const readableBelow = cluster.position(dataTopic, entities.indexOf(entity)).highWatermark
@@ -151,7 +169,7 @@ export class FleetLife {
     }
   }
 
-  async #finish(owned: Ownership): Promise<string | undefined> {
+  async #finish(owned: Owned): Promise<string | undefined> {
     const { finishes } = this.#world.history
     const { name: entity, term } = owned
     await this.#dawdle('finish')

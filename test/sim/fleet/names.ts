@@ -8,3 +8,7 @@ export const fleetTopic = '__coordination_fleet'
 export const fleetPartition: number = rolePartition(parseFleetName(fleetName), fleetPartitions)
 /** Has one partition for each entity. */
 export const dataTopic = 'documents'
+/** Gets one record for each update that changes an entity. */
+export const effectsTopic = 'effects'
+export const stateTopic: string = `${fleetTopic}-${fleetName}`
+export const statePartitions = 2

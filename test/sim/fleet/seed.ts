@@ -2,11 +2,12 @@
 import type { Verdict } from '../seed.js'
 import { comeToRest } from './calm.js'
 import { violationsOf } from './checkers.js'
-import { faults } from './faults.js'
+import { durableFaults, faults } from './faults.js'
+import { violationsOfState } from './state-checkers.js'
 import { FleetWorld } from './world.js'
 
-export async function runFleetSeed(seed: number): Promise<Verdict> {
-  const world = new FleetWorld(seed)
+export async function runFleetSeed(seed: number, isDurable = false): Promise<Verdict> {
+  const world = new FleetWorld(seed, isDurable)
   const { setting, clock, counts } = world
   world.tell(JSON.stringify(setting))
   for (let member = 1; member <= setting.members; member += 1) world.bear(`m${member}`)
@@ -21,7 +22,7 @@ export async function runFleetSeed(seed: number): Promise<Verdict> {
   await clock.advance(2_000)
   const ledger = world.ledger()
   counts.add(ledger.counts)
-  const violations = violationsOf(world, ledger)
+  const violations = [...violationsOf(world, ledger), ...violationsOfState(world)]
   for (const violation of violations) world.tell(`VIOLATION ${violation}`)
   for (const { process } of world.lives) process.kill()
   return { seed, violations, counts, story: world.story }
@@ -30,7 +31,9 @@ export async function runFleetSeed(seed: number): Promise<Verdict> {
 /** Sets faults at random instants, each with its end; returns what ends those that have not ended. */
 function schedule(world: FleetWorld): readonly (() => void)[] {
   const { setting, random, counts, clock } = world
-  const choices = faults.flatMap((fault) => Array.from({ length: fault.weight }, () => fault))
+  const choices = (setting.isDurable ? durableFaults : faults).flatMap((fault) =>
+    Array.from({ length: fault.weight }, () => fault),
+  )
   return Array.from({ length: setting.faults }, () => {
     const fault = choices[Math.floor(random() * choices.length)]
     const drawnMs = random() < 0.5 ? random() * 1_000 : random() * 2.5 * setting.leaseMs

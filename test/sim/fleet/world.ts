@@ -16,12 +16,14 @@ import { SimulatedProcess } from '../simulated-process.js'
 import type { FleetHistory } from './history.js'
 import { Ledger } from './ledger.js'
 import { FleetLife } from './life.js'
-import { dataTopic, fleetPartition, fleetTopic } from './names.js'
+import { dataTopic, effectsTopic, fleetPartition, fleetTopic, statePartitions, stateTopic } from './names.js'
 
 const ignore = (): void => undefined
 
 export interface FleetSetting {
   readonly seed: number
+  /** The users call `update` in place of `send`. */
+  readonly isDurable: boolean
   readonly brokers: 1 | 3
   readonly transactionVersion: 0 | 2
   readonly members: number
@@ -50,18 +52,27 @@ export class FleetWorld {
   readonly counts: Counts = new Counts()
   readonly logs: LogCopy
   readonly entities: readonly string[]
-  readonly history: FleetHistory = { writes: [], starts: [], finishes: [], forgets: [], violations: [] }
+  readonly history: FleetHistory = {
+    events: 0,
+    updates: [],
+    writes: [],
+    starts: [],
+    finishes: [],
+    forgets: [],
+    violations: [],
+  }
   readonly lives: FleetLife[] = []
   readonly story: string[] = []
   /** The faults are over. */
   isWhole = false
 
-  constructor(seed: number) {
+  constructor(seed: number, isDurable: boolean) {
     const random = seededRandom(seed)
     const pick = <T>(...choices: readonly T[]): T => choices[Math.floor(random() * choices.length)] as T
     this.random = random
     this.setting = {
       seed,
+      isDurable,
       brokers: pick(1, 1, 3),
       transactionVersion: pick(0, 2, 2),
       members: pick(2, 3, 3),
@@ -103,7 +114,15 @@ export class FleetWorld {
     this.cluster.createTopic(fleetTopic, { partitions: fleetPartitions, configs })
     this.cluster.createTopic('__coordination_state', { partitions: 2, configs })
     this.cluster.createTopic(dataTopic, { partitions: entities })
+    const ofState = isDurable
+      ? [
+          { topic: stateTopic, partitions: statePartitions, configs },
+          { topic: effectsTopic, partitions: 1, configs: {} },
+        ]
+      : []
+    for (const { topic, ...shape } of ofState) this.cluster.createTopic(topic, shape)
     this.logs = new LogCopy(this.cluster, [
+      ...ofState,
       { topic: fleetTopic, partitions: fleetPartitions },
       { topic: dataTopic, partitions: entities },
     ])
@@ -128,6 +147,9 @@ export class FleetWorld {
   compact(): void {
     this.logs.gather()
     this.cluster.clean(fleetTopic, fleetPartition)
+    for (let partition = 0; this.setting.isDurable && partition < statePartitions; partition++) {
+      this.cluster.clean(stateTopic, partition)
+    }
     this.tell('the log is compacted')
   }
 
