@@ -1,6 +1,8 @@
 /** The decoders of the project's own formats, with the golden vectors as samples. */
 import { readFileSync } from 'node:fs'
 import { isCoordinationError } from '../../src/base/errors.js'
+import { decodeState, encodedOf } from '../../src/fleet/durable/encoding.js'
+import { durableSettingsOf } from '../../src/fleet/durable/options.js'
 import { routeField, routeText, trailOf, unreachableField } from '../../src/fleet/routing/trail.js'
 import { decodeEntityRow } from '../../src/format/fleet/entity.js'
 import { decodeFleetKey, decodeKeyFor, knownFleet } from '../../src/format/fleet/key.js'
@@ -8,6 +10,7 @@ import { decodeLoadRow } from '../../src/format/fleet/load.js'
 import { decodeMemberRow } from '../../src/format/fleet/member.js'
 import { parseFleetName } from '../../src/format/fleet/names.js'
 import { decodeRequestRow } from '../../src/format/fleet/request.js'
+import { decodeIdsHeader, decodeIdsRecord, decodePartitions } from '../../src/format/fleet/state.js'
 import { decodeStoreKey } from '../../src/format/fleet/store-key.js'
 import { decodeLeaseRow, decodeNodeRow } from '../../src/format/fleet/store-rows.js'
 import { decodeIncarnation } from '../../src/format/headers.js'
@@ -27,6 +30,9 @@ const published = (path: string): string => readFileSync(projectPath('golden-vec
 const lines = ['v0', 'fleet-v0'].flatMap((folder) => published(`${folder}/vectors.tsv`).split('\n'))
 const notes: readonly { thing: string; hex: string }[] = JSON.parse(published('notes-v0/vectors.json')).valid
 const positions: Record<'keys' | 'values', { hex: string }[]> = JSON.parse(published('positions-v0/vectors.json'))
+const state: Record<string, { text: string }[]> = JSON.parse(published('state-v0/vectors.json'))
+const stateVectors = (list: string): readonly Buffer[] => state[list]?.map(({ text }) => Buffer.from(text)) ?? []
+const durable = durableSettingsOf({ initial: () => ({}) })
 
 /** A line has its bytes in the column before the checksum. */
 const vectors = (start: string): readonly Buffer[] =>
@@ -69,6 +75,18 @@ export const decoders: readonly Decoder[] = [
   format(decodeRunRow, noteVectors('run')),
   format(decodePositionKey, positions.keys.map(bytesOf)),
   format(decodePositionRow, positions.values.map(bytesOf)),
+  format(decodePartitions, stateVectors('partitions')),
+  format(decodeIdsHeader, stateVectors('headers')),
+  {
+    ...format(decodeIdsRecord, stateVectors('records')),
+    shapes: { ids: (size) => Buffer.from(`{"version":0,"ids":[${repeated(size, (id) => `["${id}",1,2],`)}["",0]]}`) },
+  },
+  {
+    name: 'durable state',
+    samples: [Buffer.from('{"balance":90,"owner":"größe"}')],
+    decode: (bytes) => decodeState(durable, { fleet: 'accounts', entity: 'acme' }, encodedOf(durable, bytes)),
+    isOwnError: (error) => isCoordinationError(error, 'SCHEMA'),
+  },
   { name: 'incarnation', decode: decodeIncarnation, samples: vectors('headers/incarnation-plain\t') },
   ...Object.entries(stamp).map(
     ([name, value]): Decoder => ({

@@ -119,6 +119,15 @@ export const decoders: readonly Decoder[] = [
       headers: (size) => batchOf(1, value, size / 2),
     },
   },
+  ...(['keys', [0n, 2n]] as const).map(
+    (needs): Decoder => ({
+      name: `batches of which ${needs} are needed`,
+      samples: recorded('uncompressed', 'gzip'),
+      decode: (bytes) => decodeBatches(bytes, { bytes: 0 }, needs),
+      isOwnError,
+      seal,
+    }),
+  ),
   {
     name: 'batches of own topics that a server has compressed',
     samples: recorded('snappy', 'lz4', 'zstd'),

@@ -1,0 +1,42 @@
+/** The format of durable state against its golden vectors. */
+import { readFileSync } from 'node:fs'
+import { expect, test } from 'vitest'
+import type { EntityName } from '../../src/format/fleet/names.js'
+import * as codec from '../../src/format/fleet/state.js'
+import { keyPartition } from '../../src/format/partition.js'
+import { projectPath } from '../support/project-root.js'
+
+const decoders = { partitions: codec.decodePartitions, headers: codec.decodeIdsHeader, records: codec.decodeIdsRecord }
+const vectors: {
+  places: { entity: EntityName; partitions: number; partition: number; idsKey: string; number: number }[]
+  partitions: { partitions: number; text: string }[]
+  headers: { fields: codec.IdsHeader; text: string }[]
+  records: { ids: codec.StoredId[]; text: string }[]
+  invalid: { thing: keyof typeof decoders; text: string }[]
+} = JSON.parse(readFileSync(projectPath('golden-vectors', 'state-v0', 'vectors.json'), 'utf8'))
+
+test.each(vectors.places)('the place of $entity', ({ entity, partitions, partition, idsKey, number }) => {
+  expect([keyPartition(Buffer.from(entity), partitions), codec.idsKey(entity, number)]).toEqual([partition, idsKey])
+})
+
+test.each(vectors.partitions)('the partition count $text', ({ partitions, text }) => {
+  expect([codec.encodePartitions(partitions), codec.decodePartitions(Buffer.from(text))]).toEqual([text, partitions])
+})
+
+test.each(vectors.headers)('the header $text', ({ fields, text }) => {
+  expect([codec.encodeIdsHeader(fields), codec.decodeIdsHeader(Buffer.from(text))]).toEqual([text, fields])
+})
+
+test.each(vectors.records)('the id record $text', ({ ids, text }) => {
+  expect([codec.encodeIdsRecord(ids), codec.decodeIdsRecord(Buffer.from(text))]).toEqual([text, ids])
+})
+
+test.each(vectors.invalid)('$text is refused', ({ thing, text }) => {
+  expect(() => decoders[thing](Buffer.from(text))).toThrow(expect.objectContaining({ code: 'FORMAT' }))
+})
+
+test('a field of a later release is skipped', () => {
+  expect(codec.decodeIdsRecord(Buffer.from('{"version":0,"later":1,"ids":[["a",1,2,"later"]]}'))).toEqual([
+    { id: 'a', ageMs: 1, answer: '2' },
+  ])
+})
