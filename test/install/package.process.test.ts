@@ -59,12 +59,12 @@ function filesIn(root: string): readonly string[] {
 function shippedFor(path: string): readonly string[] {
   const built = path.replace(/^src/, 'dist')
   if (path.startsWith('src/cli/console/page/')) return [path, built]
-  // The command line is only run, so it ships without declarations and source maps.
+  // The command line is only run, so it ships without declarations.
   if (/^src\/cli\/.*\.ts$/.test(path)) return [path, built.replace(/ts$/, 'js')]
   // No entry leads to the declarations of these folders.
   const isUndeclared = /^src\/(?:kafka\/(?:protocol\/)?[^/]*|testing\/dev-broker\/codecs\/.*)\.ts$/.test(path)
-  if (isUndeclared) return [path, ...['js', 'js.map'].map((end) => built.replace(/ts$/, end))]
-  if (/^src\/.*\.ts$/.test(path)) return [path, ...['js', 'js.map', 'd.ts'].map((end) => built.replace(/ts$/, end))]
+  if (isUndeclared) return [path, built.replace(/ts$/, 'js')]
+  if (/^src\/.*\.ts$/.test(path)) return [path, ...['js', 'd.ts'].map((end) => built.replace(/ts$/, end))]
   const isShipped =
     /^(?:docs|examples|golden-vectors)\//.test(path) ||
     ['CHANGELOG.md', 'LICENSE', 'README.md', 'package.json'].includes(path)
