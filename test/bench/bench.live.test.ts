@@ -51,6 +51,16 @@ describeWithKafka('the benchmark', { nodes: 1, transactionVersion: 2 }, (cluster
     })
   })
 
+  test('gives figures for durable entities, and their balances are right', async () => {
+    const names = ['durable-many', 'durable-restore-memory', 'durable-open-transaction']
+    const chosen = [...names.flatMap((name) => ['--measure', name]), '--subject', 'mandate']
+    const { figures } = await bench(...chosen, '--rounds', '1', '--shrink', '100')
+    const rows = expect.arrayContaining([
+      expect.objectContaining({ subject: expect.stringMatching(/^mandate/), median: expect.any(Number) }),
+    ])
+    expect(figures).toMatchObject({ shrink: 100, results: names.map((name) => ({ name, rows })) })
+  })
+
   test('compares two builds, and says when it was too short to tell', async () => {
     const { output, figures } = await bench('--measure', 'write-one', '--rounds', '1', '--against', 'HEAD')
     expect(output).toMatch(

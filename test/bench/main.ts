@@ -2,11 +2,13 @@
  * `npm run bench`: measures the library beside the alternatives, or beside another commit of itself. It prints a table for each measure, and writes
  * the figures as JSON.
  */
-import { writeFileSync } from 'node:fs'
-import { availableParallelism, cpus } from 'node:os'
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { availableParallelism, cpus, tmpdir } from 'node:os'
+import { join } from 'node:path'
 import { projectRoot } from '../support/project-root.js'
 import { type Comparison, compareBuilds } from './against.js'
 import { warmCluster } from './cluster.js'
+import type { Bench } from './measure.js'
 import { measures } from './measures.js'
 import { type Options, readOptions, usageOf } from './options.js'
 import { type Result, resultOf } from './result.js'
@@ -19,18 +21,22 @@ async function run(options: Options, signal: AbortSignal): Promise<boolean> {
   await using older = options.against === undefined ? undefined : await buildRevision(options.against, signal)
   await using cluster = await warmCluster(options.nodes, signal)
   const { brokers } = cluster
+  const shared = mkdtempSync(join(tmpdir(), 'mandate-bench-'))
+  process.once('exit', () => rmSync(shared, { recursive: true, force: true }))
+  const bench = { brokers, library: projectRoot, shared, shrink: options.shrink }
   const about = {
     commit: await currentCommit(),
     processor: cpus()[0]?.model,
     cores: availableParallelism(),
     node: process.version,
     brokers: brokers.length,
+    shrink: options.shrink,
   }
   const startedAt = performance.now()
   const results: Result[] = []
   const save = (): void => writeFileSync(options.json, `${JSON.stringify({ ...about, results }, null, 2)}\n`)
   save()
-  const all = older === undefined ? sideBySide(options, brokers, signal) : against(older, options, brokers, signal)
+  const all = older === undefined ? sideBySide(options, bench, signal) : against(older, options, bench, signal)
   for await (const result of all) {
     console.log(`${tableOf(result)}\n`)
     results.push(result)
@@ -47,12 +53,7 @@ function isChosen({ subjects }: Options, name: string): boolean {
 }
 
 /** Measures all subjects of each measure. */
-async function* sideBySide(
-  options: Options,
-  brokers: readonly string[],
-  signal: AbortSignal,
-): AsyncGenerator<Result, void> {
-  const bench = { brokers, library: projectRoot }
+async function* sideBySide(options: Options, bench: Bench, signal: AbortSignal): AsyncGenerator<Result, void> {
   for (const measure of options.measures) {
     const contestants = measure.subjects
       .map(({ name }, index) => ({ name, index, bench }))
@@ -65,12 +66,12 @@ async function* sideBySide(
 async function* against(
   older: Revision,
   options: Options,
-  brokers: readonly string[],
+  bench: Bench,
   signal: AbortSignal,
 ): AsyncGenerator<Comparison, void> {
   const builds = [
-    { name: older.commit, bench: { brokers, library: older.folder } },
-    { name: 'this checkout', bench: { brokers, library: projectRoot } },
+    { name: older.commit, bench: { ...bench, library: older.folder } },
+    { name: 'this checkout', bench },
   ] as const
   const comparisons: Comparison[] = []
   for (const measure of options.measures) {

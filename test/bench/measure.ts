@@ -50,6 +50,10 @@ export interface Bench {
   readonly brokers: readonly string[]
   /** The folder of the build to measure, for `loadLibrary`. */
   readonly library: string
+  /** A folder for what the subjects of one run share. It is removed after the run. */
+  readonly shared: string
+  /** Divides the sizes and times of the measures that heed it. Default 1. */
+  readonly shrink?: number | undefined
 }
 
 /** The public entry of the build in `folder`, which may be older than the types of this checkout. */

@@ -1,5 +1,8 @@
 /** The measures of the benchmark, in the order in which they run. */
 import { compressionMeasures } from './compression.js'
+import { followingMeasure } from './durable/following.js'
+import { recoveryMeasures } from './durable/recovery.js'
+import { updateMeasures } from './durable/updates.js'
 import { entityMeasures } from './fleet/measures.js'
 import { latencyMeasures } from './latency.js'
 import { leaseMeasures } from './leases.js'
@@ -18,6 +21,9 @@ export const measures: readonly Measure[] = [
   ...withRivals([...writeMeasures, ...latencyMeasures]),
   ...scaleMeasures,
   ...entityMeasures,
+  ...updateMeasures,
+  ...recoveryMeasures,
+  followingMeasure,
   ...leaseMeasures,
   readBacklog,
   shardThroughput,

@@ -20,6 +20,7 @@ test('without options all measures run, as often as each needs', () => {
 test('each option is read', () => {
   const args = ['--measure', 'second', '--rounds', '3', '--brokers', '3', '--json', 'a.json', '--against', 'HEAD~1']
   expect(read(...args)).toEqual({ measures: [second], rounds: 3, nodes: 3, json: 'a.json', against: 'HEAD~1' })
+  expect(read('--shrink', '100')).toMatchObject({ shrink: 100 })
   expect(read('--help')).toBe('help')
   expect(usageOf([first, second])).toContain('  first   The first\n  second  The second')
 })
@@ -29,6 +30,7 @@ test.each([
   [['--subject', 'Go'], '--subject takes a part of the name of a row, such as "mandate", not "Go"'],
   [['--rounds', '0'], '--rounds takes a number from 1 to 9999, not "0"'],
   [['--brokers', '2'], '--brokers takes 1 or 3, not "2"'],
+  [['--shrink', '101'], '--shrink takes a number from 1 to 100, not "101"'],
   [['--round', '1'], "Unknown option '--round'"],
 ])('%j is refused with a reason', (args, reason) => {
   expect(() => read(...args)).toThrow(reason)

@@ -10,6 +10,8 @@ export interface Options {
   readonly rounds: number | undefined
   /** Undefined = the cluster that the environment names, else one broker. */
   readonly nodes: 1 | 3 | undefined
+  /** Undefined = the sizes that the titles name. */
+  readonly shrink: number | undefined
   readonly json: string
   readonly against: string | undefined
 }
@@ -21,6 +23,7 @@ export function usageOf(measures: readonly Measure[]): string {
   --subject TEXT  run only the baseline and the rows with this text in their name; may be repeated
   --rounds N      how often each subject has its turn (default: as often as the measure needs)
   --brokers 1|3   how many brokers to start (default: the cluster that KAFKA_BROKERS names, else 1)
+  --shrink N      divide the stored entities and the times of durable-* by N, to try them out; the figures mean nothing
   --json FILE     where to write the figures (default build/bench.json)
   --against REV   compare this checkout with another commit, and name what moved beyond the noise
 
@@ -37,13 +40,14 @@ export function readOptions(args: readonly string[], measures: readonly Measure[
       subject: { type: 'string', multiple: true },
       rounds: { type: 'string' },
       brokers: { type: 'string' },
+      shrink: { type: 'string' },
       json: { type: 'string', default: 'build/bench.json' },
       against: { type: 'string' },
       help: { type: 'boolean' },
     },
   })
   if (values.help) return 'help'
-  const { measure: wanted, subject: subjects, rounds, brokers, json, against } = values
+  const { measure: wanted, subject: subjects, rounds, brokers, shrink, json, against } = values
   const unknown = wanted?.find((name) => !measures.some((measure) => measure.name === name))
   if (unknown !== undefined) throw new Error(`--measure takes a name of the list below, not "${unknown}"`)
   const rows = measures.flatMap((measure) => measure.subjects)
@@ -57,11 +61,15 @@ export function readOptions(args: readonly string[], measures: readonly Measure[
   if (brokers !== undefined && brokers !== '1' && brokers !== '3') {
     throw new Error(`--brokers takes 1 or 3, not "${brokers}"`)
   }
+  if (shrink !== undefined && !/^([1-9]\d?|100)$/.test(shrink)) {
+    throw new Error(`--shrink takes a number from 1 to 100, not "${shrink}"`)
+  }
   return {
     measures: measures.filter(({ name }) => wanted?.includes(name) ?? true),
     subjects,
     rounds: rounds === undefined ? undefined : Number(rounds),
     nodes: brokers === undefined ? undefined : brokers === '1' ? 1 : 3,
+    shrink: shrink === undefined ? undefined : Number(shrink),
     json,
     against,
   }

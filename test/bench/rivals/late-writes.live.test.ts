@@ -1,4 +1,5 @@
 /** The measure of late writes, with rivals that need nothing but Kafka: one whose writes are fenced, and one whose writes are not. */
+import { tmpdir } from 'node:os'
 import { test } from 'vitest'
 import { describeWithKafka } from '../../brokers/suites.js'
 import { projectRoot } from '../../support/project-root.js'
@@ -12,7 +13,7 @@ const stoppedLeader = 'of 20 writes of a leader that was stopped, replaced and r
 describeWithKafka(stoppedLeader, { nodes: 1, transactionVersion: 2 }, (cluster) => {
   async function outcomeOf(name: string): Promise<readonly Outcome[]> {
     const index = lateWrites.subjects.findIndex((subject) => subject.name === name)
-    const bench = { brokers: cluster().bootstrap, library: projectRoot }
+    const bench = { brokers: cluster().bootstrap, library: projectRoot, shared: tmpdir() }
     return await runSubjects(lateWrites, [{ name, index, bench }], 1, AbortSignal.timeout(300_000))
   }
 
