@@ -13,8 +13,8 @@ export interface Flag<Value> {
   /** The one-letter form, without its dash. */
   readonly letter?: string
   readonly help: string
-  /** @throws `InvalidArgumentError`. */
-  readonly parse: (text: string) => Value
+  /** `earlier` is the value so far of a flag that is repeated. @throws `InvalidArgumentError`. */
+  parse(text: string, earlier?: Value): Value
 }
 
 /** A flag that has a value even if nobody gives it. */
@@ -33,6 +33,11 @@ export type FlagTable<Flags> = {
 
 export function text(placeholder: string, help: string): Flag<string> {
   return { placeholder, help, parse: String }
+}
+
+/** A flag that may be repeated. */
+export function texts(placeholder: string, help: string): Flag<readonly string[]> {
+  return { placeholder, help, parse: (value, earlier = []) => [...earlier, value] }
 }
 
 export function wholeNumber(placeholder: string, help: string): Flag<number> {
@@ -86,7 +91,7 @@ export function addFlags<Flags extends object>(command: Command, table: FlagTabl
     const long = `--${name.replace(/[A-Z]/g, (capital) => `-${capital.toLowerCase()}`)}`
     const spelling = [letter === undefined ? long : `-${letter}, ${long}`, placeholder].filter(Boolean).join(' ')
     if (placeholder === undefined) command.option(spelling, help)
-    else command.option(spelling, help, (value) => parse(value), 'byDefault' in flag ? flag.byDefault : undefined)
+    else command.option(spelling, help, parse, 'byDefault' in flag ? flag.byDefault : undefined)
   }
 }
 

@@ -22,6 +22,7 @@ const subcommands: Subcommands = {
   checkToken: async (...typed) => (await import('./subcommands/check-token.js')).checkToken(...typed),
   depose: async (...typed) => (await import('./subcommands/depose.js')).depose(...typed),
   showFleet: async (...typed) => (await import('./subcommands/fleet.js')).showFleet(...typed),
+  showState: async (...typed) => (await import('./subcommands/fleet-state.js')).showState(...typed),
   watchFleet: async (...typed) => (await import('./subcommands/fleet.js')).watchFleet(...typed),
   planFleet: async (...typed) => (await import('./subcommands/fleet.js')).planFleet(...typed),
   drainMember: async (...typed) => (await import('./subcommands/fleet-requests.js')).drainMember(...typed),

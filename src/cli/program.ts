@@ -5,7 +5,16 @@
  */
 import { Command, CommanderError } from 'commander'
 import { type ExitStatus, exitCodes } from './exit-codes.js'
-import { addFlags, type FlagTable, type FlagWithDefault, given, startOfReading, text, wholeNumber } from './flags.js'
+import {
+  addFlags,
+  type FlagTable,
+  type FlagWithDefault,
+  given,
+  startOfReading,
+  text,
+  texts,
+  wholeNumber,
+} from './flags.js'
 import { printableLines } from './output/printable.js'
 import { writeError } from './output/standard-error.js'
 import { writeOutput } from './output/standard-output.js'
@@ -36,6 +45,7 @@ export interface Subcommands {
   checkToken(role: string, token: string, flags: CheckTokenFlags): Promise<number>
   depose(role: string, flags: DeposeFlags): Promise<number>
   showFleet(fleet: string, entity: string | undefined, flags: FleetShowFlags): Promise<number>
+  showState(fleet: string, entity: string, flags: FleetShowFlags): Promise<number>
   watchFleet(fleet: string, entities: readonly string[], flags: WatchFlags): Promise<number>
   planFleet(fleet: string, flags: FleetShowFlags): Promise<number>
   drainMember(fleet: string, member: string, flags: DrainFlags): Promise<number>
@@ -105,6 +115,8 @@ const initFlags: FlagTable<InitFlags> = {
   replicationFactor: wholeNumber('<count>', 'replication to make it with (default: 3, or the number of brokers)'),
   fleet: given('make the fleet topic too'),
   notes: given('make the notes topic too'),
+  durable: texts('<fleet>', 'make the state topic of this durable fleet too, and the fleet topic; may be repeated'),
+  statePartitions: wholeNumber('<count>', 'partitions to make state topics with (default: 16)'),
   minOffset: text('<term>', 'lengthen the partitions until every later term is above this one'),
   ...clusterFlags,
   output,
@@ -275,6 +287,14 @@ export function programOf(
     flags: fleetFlags,
     example: 'mandate fleet show tenants acme',
     act: ([name = '', entity], flags) => subcommands.showFleet(name, entity, flags),
+  })
+  add<FleetShowFlags>(fleet, 'state', {
+    summary: 'print the state of a durable entity',
+    description: 'Prints the newest committed state of an entity of a durable fleet. Ends with 3 if it has none.',
+    operands: { '<fleet>': 'the name of the fleet', '<entity>': 'the entity' },
+    flags: fleetFlags,
+    example: 'mandate fleet state accounts acme -o json',
+    act: ([name = '', entity = ''], flags) => subcommands.showState(name, entity, flags),
   })
   add<WatchFlags>(fleet, 'watch', {
     summary: 'print each change of owner, state or term',

@@ -64,6 +64,10 @@ export interface PrepareTopicOptions extends AskOptions {
   readonly fleet?: boolean | undefined
   /** Makes and checks the notes topic too. Default false. */
   readonly notes?: boolean | undefined
+  /** Makes and checks the state topics of these durable fleets too, and the fleet topic. Default: none. */
+  readonly durable?: readonly string[] | undefined
+  /** The `durable.partitions` of those fleets: the partitions of a state topic that is made. Default 16. */
+  readonly statePartitions?: number | undefined
   /** Every later term will be greater than this one. Default: the terms go on as they are. */
   readonly aboveTerm?: bigint | undefined
   /** Called as padding records are written. */
@@ -366,10 +370,19 @@ export class CoordinationClient implements AsyncDisposable {
    */
   async prepareTopic(options: PrepareTopicOptions = {}): Promise<PreparedTopic> {
     checkCallOptions('prepareTopic', options)
-    const { fleet: withFleet = false, notes: withNotes = false, aboveTerm, onProgress, ...ask } = options
+    const {
+      fleet = false,
+      notes: withNotes = false,
+      durable = [],
+      statePartitions,
+      aboveTerm,
+      onProgress,
+      ...ask
+    } = options
+    const withFleet = fleet || durable.length > 0
     const padding = aboveTerm === undefined ? undefined : { aboveTerm, onProgress }
     return await this.#ask(ask, 'prepareTopic()', (deadline) =>
-      prepareCoordinationTopic(this.#services, { withFleet, withNotes, padding }, deadline),
+      prepareCoordinationTopic(this.#services, { withFleet, withNotes, durable, statePartitions, padding }, deadline),
     )
   }
 

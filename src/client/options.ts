@@ -70,7 +70,16 @@ const namesByCall: Readonly<Record<Call, ReadonlySet<string>>> = {
   'roles, history, runs, depose, checkToken and verify': new Set(['signal', 'timeoutMs']),
   describe: new Set(['signal', 'timeoutMs', 'notes']),
   watch: new Set(['signal', 'notes']),
-  prepareTopic: new Set(['signal', 'timeoutMs', 'fleet', 'notes', 'aboveTerm', 'onProgress']),
+  prepareTopic: new Set([
+    'signal',
+    'timeoutMs',
+    'fleet',
+    'notes',
+    'durable',
+    'statePartitions',
+    'aboveTerm',
+    'onProgress',
+  ]),
   send: new Set(['offsets', 'note']),
   transact: new Set(['timeoutMs']),
   close: new Set(['timeoutMs']),
@@ -89,6 +98,14 @@ const wantedValues: Readonly<Record<string, readonly [isValid: (value: unknown) 
   note: [(value) => typeof value === 'string', 'a string, such as JSON.stringify gives'],
   fleet: [isBoolean, 'true or false'],
   notes: [isBoolean, 'true or false'],
+  durable: [
+    (value) => Array.isArray(value) && value.every((name) => typeof name === 'string'),
+    "a list of the names of fleets, such as ['accounts']",
+  ],
+  statePartitions: [
+    (value) => Number.isInteger(value) && Number(value) >= 1 && Number(value) <= 10_000,
+    'a whole number from 1 to 10000',
+  ],
   aboveTerm: [(value) => typeof value === 'bigint' && value >= 0n, 'a term, such as 4711n'],
   onProgress: [(value) => typeof value === 'function', 'a function that takes how far it is'],
 }

@@ -12,6 +12,8 @@ import { type MemberId, parseMemberId } from '../format/names.js'
 import type { Logger } from '../telemetry/diagnostics.js'
 import { type LeaseOptions, leaseOptionsOf } from './options.js'
 
+export const defaultTopic = '__coordination_state'
+
 /** How to connect to Kafka, in the names of kafkajs. */
 export interface KafkaOptions {
   /** `host:port` of some brokers, as a list or with commas. A prefix such as `SASL_SSL://` sets the default of `ssl`. */
@@ -144,7 +146,7 @@ export function settingsOf(options: ClientOptions): Settings {
     throw coordinationError('CONFIG', `kafka is missing in the options; ${remedy}`, { option: 'kafka' })
   }
   checkNames('CoordinationClient', options, optionNames)
-  const topic = options.topic ?? '__coordination_state'
+  const topic = options.topic ?? defaultTopic
   if (typeof topic !== 'string' || !isTopicName(topic)) {
     throw badValueError('topic', topic, '1 to 249 of a-z A-Z 0-9 . _ -')
   }

@@ -255,6 +255,8 @@ export interface ApiTable {
     request: {
       readonly api: 'Metadata'
       readonly topics: readonly string[]
+      /** Asks for all topics that this principal may describe, whatever `topics` names. */
+      readonly withAllTopics?: boolean
       readonly withAuthorizedOperations?: boolean
     }
     response: {

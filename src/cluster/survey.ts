@@ -70,6 +70,14 @@ export class Survey {
     return this.#ask('seed', request, () => 0, attempted, deadline)
   }
 
+  /** The names of all topics that this principal may describe. The request needs no permission. */
+  async topicNames(deadline: Deadline): Promise<Asked<readonly string[]>> {
+    const attempted = { operation: 'Describe', resource: 'the cluster' }
+    const request = { api: 'Metadata', topics: [], withAllTopics: true } as const
+    const asked = await this.#ask('seed', request, () => 0, attempted, deadline)
+    return mapAnswer(asked, ({ topics }) => topics.map(({ topic }) => topic))
+  }
+
   apiVersions(node: Node, deadline: Deadline): Promise<Asked<ApiResponse<'ApiVersions'>>> {
     const attempted = { operation: 'Describe', resource: `broker ${node.id}` }
     return this.#ask(node, { api: 'ApiVersions' }, ({ errorCode }) => errorCode, attempted, deadline)

@@ -26,6 +26,8 @@ export interface TopicSpec {
   readonly needsAppendTime?: boolean
   /** Refuse a topic whose settings cannot be read. Otherwise that is a warning. */
   readonly needsSettings?: boolean
+  /** What errors advise for a topic that is missing or has a wrong setting, in place of the usual advice. */
+  readonly remedies?: { readonly missing: string; readonly misfit: string } | undefined
 }
 
 export interface TopicFacts {
@@ -85,7 +87,7 @@ export async function ensureTopic(
   const { found, warnings } = await findOrCreate(dependencies, spec, deadline)
   const partitions = found.partitions.length
   if (spec.partitionsAreFixed && partitions !== spec.partitions) {
-    throw misfit(spec.topic, 'partitions', String(partitions), String(spec.partitions))
+    throw misfit(spec, 'partitions', String(partitions), String(spec.partitions))
   }
   const configs = await readSettings(dependencies, spec.topic, deadline)
   if (configs === undefined && spec.needsSettings === true) {
@@ -117,22 +119,28 @@ export async function ensureTopic(
   }
 }
 
-function refuseMisfits(
-  { topic, needsAppendTime = false }: TopicSpec,
-  configs: ReadonlyMap<string, string | null>,
-  replicas: number,
-): void {
+/** The partition count of a topic, whatever its settings are. It makes no topic. Throws as `ensureTopic`. */
+export async function countPartitions(
+  dependencies: ClusterAccess,
+  spec: TopicSpec,
+  deadline: Deadline,
+): Promise<number> {
+  const { found } = await findOrCreate(dependencies, { ...spec, create: false }, deadline)
+  return found.partitions.length
+}
+
+function refuseMisfits(spec: TopicSpec, configs: ReadonlyMap<string, string | null>, replicas: number): void {
   const policy = configs.get('cleanup.policy') ?? ''
-  if (policy !== 'compact') throw misfit(topic, 'cleanup.policy', policy, 'compact')
+  if (policy !== 'compact') throw misfit(spec, 'cleanup.policy', policy, 'compact')
   const unclean = configs.get('unclean.leader.election.enable') ?? 'false'
-  if (unclean !== 'false') throw misfit(topic, 'unclean.leader.election.enable', unclean, 'false')
+  if (unclean !== 'false') throw misfit(spec, 'unclean.leader.election.enable', unclean, 'false')
   const timestamps = configs.get('message.timestamp.type') ?? 'LogAppendTime'
-  if (needsAppendTime && timestamps !== 'LogAppendTime') {
-    throw misfit(topic, 'message.timestamp.type', timestamps, 'LogAppendTime')
+  if (spec.needsAppendTime === true && timestamps !== 'LogAppendTime') {
+    throw misfit(spec, 'message.timestamp.type', timestamps, 'LogAppendTime')
   }
   const inSync = configs.get('min.insync.replicas') ?? '1'
   if (Number(inSync) > replicas)
-    throw misfit(topic, 'min.insync.replicas', inSync, `at most the ${replicas} replicas it has`)
+    throw misfit(spec, 'min.insync.replicas', inSync, `at most the ${replicas} replicas it has`)
 }
 
 function warningsOf(topic: string, configs: ReadonlyMap<string, string | null>): readonly string[] {
@@ -147,12 +155,14 @@ function warningsOf(topic: string, configs: ReadonlyMap<string, string | null>):
   })
 }
 
-function misfit(topic: string, setting: string, found: string, wanted: string): Error {
-  return coordinationError(
-    'TOPIC',
-    `Topic '${topic}' has ${setting} = ${found}, wanted ${wanted}; change the topic or name another with the topic option`,
-    { topic, setting, found, wanted },
-  )
+function misfit({ topic, remedies }: TopicSpec, setting: string, found: string, wanted: string): Error {
+  const remedy = remedies?.misfit ?? 'change the topic or name another with the topic option'
+  return coordinationError('TOPIC', `Topic '${topic}' has ${setting} = ${found}, wanted ${wanted}; ${remedy}`, {
+    topic,
+    setting,
+    found,
+    wanted,
+  })
 }
 
 /** For one of the library's own topics, none of whose batches may be skipped for want of a codec. */
@@ -198,11 +208,13 @@ async function findOrCreate(dependencies: ClusterAccess, spec: TopicSpec, deadli
     if (asked) throw new OperatingFailure('the topic was made and is not known everywhere yet')
     if (!spec.create) {
       if (lookup.kind !== 'absent' || !lookup.isCertain) throw new OperatingFailure('the topic does not exist')
-      throw coordinationError(
-        'TOPIC',
-        `Topic '${spec.topic}' does not exist and createTopic is false; make it with ${spec.partitions} partitions and cleanup.policy=compact`,
-        { topic: spec.topic, setting: 'existence', found: 'missing', wanted: 'present' },
-      )
+      const remedy = spec.remedies?.missing ?? `make it with ${spec.partitions} partitions and cleanup.policy=compact`
+      throw coordinationError('TOPIC', `Topic '${spec.topic}' does not exist and createTopic is false; ${remedy}`, {
+        topic: spec.topic,
+        setting: 'existence',
+        found: 'missing',
+        wanted: 'present',
+      })
     }
     const { brokers, controllerId } = await askAnyBroker(
       connection,

@@ -23,6 +23,7 @@ async function typed(words: readonly string[]): Promise<{ readonly code: unknown
     checkToken: subcommand('checkToken'),
     depose: subcommand('depose'),
     showFleet: subcommand('showFleet'),
+    showState: subcommand('showState'),
     watchFleet: subcommand('watchFleet'),
     planFleet: subcommand('planFleet'),
     showLeftovers: subcommand('showLeftovers'),
@@ -106,6 +107,10 @@ test.each([
       'init',
       { ...cluster, partitions: 4, replicationFactor: 1, minOffset: '99999999999', fleet: true, timeoutMs: 900_000 },
     ],
+  ],
+  [
+    ['init', '--durable', 'a', '--durable', 'b', '--state-partitions', '4'],
+    ['init', { ...cluster, durable: ['a', 'b'], statePartitions: 4, timeoutMs: 900_000 }],
   ],
   [
     ['doctor', '--timeout-ms', '7'],

@@ -13,7 +13,7 @@ const inClient = `${belowClient} client/{settings,options,timeouts,term-errors,s
 const clientDoors = 'index.ts client/internals.ts'
 const sendsRequests = `${belowClient} ${clientDoors}`
 const sendsNoRequest = `base/ telemetry/ format/** ${waits} ${clientDoors}`
-const inCli = `base/ telemetry/ format/ election/ ${clientDoors} cli/** fleet/index.ts testing/index.ts version.ts`
+const inCli = `base/ telemetry/ format/ election/ ${clientDoors} cli/** fleet/index.ts fleet/observe/stored-state.ts testing/index.ts version.ts`
 const nodeOfCli = 'node:{buffer,child_process,fs,http,module,net,os,path,readline,tls,tty}'
 
 const layers = {

@@ -4,6 +4,7 @@ import { beforeEach, describe, expect, test } from 'vitest'
 import { parseCron } from '../../src/client/jobs/cron.js'
 import { type ClientOptions, CoordinationClient } from '../../src/index.js'
 import { collectMetrics, type MetricsOptions } from '../../src/metrics/index.js'
+import { debit, joined, outcomes, overwrite, wallet } from '../fleet/durable/stage.js'
 import { clock, cluster, failure, join, open, record, stageEachTest } from '../fleet/memory-stage.js'
 import { copy, createTopics, lead, openTransaction } from '../fleet/shards/stage.js'
 import { scrape } from './scrape.js'
@@ -198,6 +199,33 @@ test('the reader of a shard counts as waiting while a transaction holds it up', 
   await end(true)
   await clock.advance(2_000)
   expect((await scrape(registry))[series]).toBe(0)
+})
+
+test('a durable fleet counts its loads, its updates and its indexed keys, and another fleet has none of them', async () => {
+  const pod = await joined('a', { partitions: 1 })
+  for (const { client } of [pod, await join('b')]) collectMetrics({ client, registry })
+  const steps = (step: string, outcome: string) =>
+    `mandate_entity_steps_total{fleet="wallets",step="${step}",outcome="${outcome}"}`
+  const keys = 'mandate_fleet_indexed_keys{fleet="wallets"}'
+  const before = await scrape(registry)
+  await overwrite('bad', 'no JSON', 0)
+  const [acme, bad] = [await wallet(pod), await wallet(pod, 'bad')]
+  await outcomes([acme.update(debit(1)), acme.update(debit(2)), acme.update(debit(500)), bad.update(debit(1))])
+  await clock.advance(1_000)
+  const counted = {
+    [steps('load', 'done')]: 2,
+    [steps('update', 'done')]: 2,
+    [steps('update', 'error')]: 1,
+    [steps('update', 'schema')]: 1,
+    // The two entities, and the partition count.
+    [keys]: 3,
+  }
+  const after = await scrape(registry)
+  expect(before).toMatchObject(Object.fromEntries(Object.keys(counted).map((series) => [series, 0])))
+  expect(after).toMatchObject(counted)
+  expect(after['mandate_entity_step_duration_seconds_count{fleet="wallets",step="load"}']).toBe(2)
+  expect(after['mandate_entity_step_duration_seconds_sum{fleet="wallets",step="update"}']).toBeGreaterThan(0)
+  expect(Object.keys(after).filter((series) => /tenants.*"(load|update)"|indexed.*tenants/.test(series))).toEqual([])
 })
 
 describe('the label of roles', () => {

@@ -7,6 +7,7 @@ import { Registry } from 'prom-client'
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { collectMetrics } from '../../src/metrics/index.js'
 import { tableOf, unquoted } from '../docs/pages.js'
+import { joined } from '../fleet/durable/stage.js'
 import { clock, join, open, record, stageEachTest } from '../fleet/memory-stage.js'
 import { copy, createTopics, lead, openTransaction } from '../fleet/shards/stage.js'
 import { describeUnless } from '../support/describe-unless.js'
@@ -56,6 +57,7 @@ async function busyRegistry(): Promise<Registry> {
   await clock.settle((await open(pod)).send(record('1')))
   for (const role of ['r', 'a "quoted" \\ rôle'])
     await clock.settle((await clock.settle(pod.client.acquire(role))).renew())
+  collectMetrics({ client: (await joined('durable')).client, registry })
   createTopics(1)
   await openTransaction('other', { partition: 0, values: ['1'] })
   collectMetrics({ client: lead('reader', 1, copy).client, registry })

@@ -1,5 +1,6 @@
 /** The spans of a fleet's entities, with the real SDK on the cluster in memory. */
 import { expect, test } from 'vitest'
+import { debit, joined, outcomes, stateTopic, wallet } from '../fleet/durable/stage.js'
 import { clock, cluster, join, open, record, stageEachTest, written } from '../fleet/memory-stage.js'
 import { inSpan, named, pathOfHeader, paths, recordEachTest, spans } from './recorded-spans.js'
 
@@ -44,4 +45,24 @@ test("sends that are repeated in the member's next term keep their spans", async
     'y > mandate.write',
   ])
   expect(named('mandate.write')).toHaveLength(2)
+})
+
+test('updates that wait for each other and share a write stay in the traces of their callers', async () => {
+  const acme = await wallet(await joined('a'))
+  const request = (name: string, amount: number) =>
+    inSpan(name, () => acme.update((state, turn) => inSpan('work', async () => debit(amount)(state, turn))))
+  expect(await outcomes([request('x', 1), request('y', 2), request('z', 500)])).toEqual([99, 97, 'Not enough money'])
+  expect((await written()).map(({ headers }) => pathOfHeader(headers.traceparent))).toEqual([
+    'x > mandate.entity.update > work > mandate.write',
+    'y > mandate.entity.update > work > mandate.write',
+  ])
+  expect(cluster.committed(stateTopic).filter(({ headers }) => 'traceparent' in headers)).toEqual([])
+  expect(paths().filter((path) => path.endsWith('load'))).toEqual(['x > mandate.entity.update > mandate.entity.load'])
+  const ofEntity = { 'mandate.fleet': 'wallets', 'mandate.entity': 'acme', 'mandate.term': expect.anything() }
+  expect(named('mandate.entity.update')).toMatchObject([
+    { attributes: ofEntity, events: [] },
+    { attributes: ofEntity, events: [] },
+    { attributes: ofEntity, events: [{ name: 'exception' }] },
+  ])
+  expect(spans.filter(({ ended }) => !ended)).toEqual([])
 })

@@ -37,7 +37,7 @@ function lacksOf(who: string): readonly { title: string; missing: Right; permiss
 
 function expectedError(who: string, missing: Right, { names }: Stage): object {
   const wanted = missing.operation === 'DESCRIBE' && missing.type === 'Topic' ? 'READ' : missing.operation
-  const operation = wanted.charAt(0) + wanted.slice(1).toLowerCase()
+  const operation = wanted.replace(/([A-Z])([A-Z]*)_?/g, (_, first: string, rest: string) => first + rest.toLowerCase())
   const { resourceName } = grantOf(missing, names)
   const type = missing.type.replace('Id', ' id').toLowerCase()
   const resource = `${type}[^']* '${resourceName}${resourceName.endsWith('/') ? '' : "'"}`
@@ -53,7 +53,7 @@ export function aclCases(broker: () => SecuredBroker): void {
   })
 
   describe.each(Object.entries(uses))('%s', (who, use) => {
-    const newStage = (): Stage => new Stage(broker(), who === 'installer' ? { topic: freshName('state') } : {})
+    const newStage = (): Stage => new Stage(broker(), who.endsWith('installer') ? { topic: freshName('state') } : {})
 
     test('works with exactly the documented rights', async () => {
       const stage = newStage()
@@ -87,6 +87,21 @@ export function aclCases(broker: () => SecuredBroker): void {
     const term = await write(stage.client({ brokers: [...proxy.bootstrap] }, timing))
     await proxy.close()
     expect(await write(stage.client(await stage.userWith(rightsOf(who)), timing))).toBeGreaterThan(term)
+  })
+
+  test('doctor checks a state topic with READ and DESCRIBE_CONFIGS, and does not see it without any', async () => {
+    const stage = new Stage(broker(), { topic: freshName('state') })
+    await stage.client().prepareTopic({ durable: [stage.names.fleet], statePartitions: 1 })
+    const rights = rightsOf('durable member').filter(({ who }) => who === 'durable member')
+    async function findingsWith(...operations: readonly string[]): Promise<readonly string[]> {
+      const granted = rights.filter(({ operation }) => operations.includes(operation))
+      const findings = await stage.client(await stage.userWith([...rightsOf('doctor'), ...granted])).verify()
+      return findings.filter(({ topic }) => topic?.endsWith(stage.names.fleet)).map(({ code }) => code)
+    }
+    expect(await findingsWith()).toEqual([])
+    expect(await findingsWith('READ', 'DESCRIBE_CONFIGS')).toEqual(['write-held-widely'])
+    expect(await findingsWith('READ')).toEqual(['permission-missing', 'write-held-widely'])
+    expect(await findingsWith('DESCRIBE_CONFIGS', 'WRITE')).toEqual(['not-checked', 'write-held-widely'])
   })
 
   test('doctor checks everything with the documented rights, and names each that it lacks', async () => {

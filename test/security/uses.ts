@@ -3,7 +3,8 @@
  * reports.
  */
 import { expect } from 'vitest'
-import type { Shard } from '../../src/fleet/index.js'
+import { Fleet, type Shard } from '../../src/fleet/index.js'
+import { storedState } from '../../src/fleet/observe/stored-state.js'
 import type { CoordinationClient, GuardedRecord, Leadership } from '../../src/index.js'
 import { isCoordinationError } from '../../src/index.js'
 import { LeaseStore } from '../../src/leases/index.js'
@@ -40,6 +41,15 @@ async function firstRun<T>(
     { signal: stop.signal },
   )
   expect(await Promise.all(runs)).toHaveLength(1)
+}
+
+async function countOnce(client: CoordinationClient, { names }: Stage): Promise<Fleet<undefined, { count: number }>> {
+  const durable = { initial: () => ({ count: 0 }), partitions: 1 }
+  const fleet = new Fleet({ client, name: names.fleet, placement: 'here', durable })
+  await fleet.join()
+  await using handle = await fleet.open('acme')
+  expect(await handle.update((state) => ++state.count, { id: 'first' })).toBe(1)
+  return fleet
 }
 
 export const uses: Readonly<Record<string, Use>> = {
@@ -121,6 +131,18 @@ export const uses: Readonly<Record<string, Use>> = {
     )
   },
 
+  async 'durable member'(client, stage) {
+    await stage.client().prepareTopic({ durable: [stage.names.fleet], statePartitions: 1 })
+    const fleet = await countOnce(client, stage)
+    await fleet.forget('acme')
+    await fleet.leave()
+  },
+
+  async 'state reader'(client, stage) {
+    await countOnce(stage.client(), stage)
+    expect(String((await storedState(client, stage.names.fleet, 'acme')).message?.value)).toBe('{"count":1}')
+  },
+
   async gateway(client, stage) {
     await stage.owner()
     const fleet = stage.fleet(client)
@@ -163,5 +185,10 @@ export const uses: Readonly<Record<string, Use>> = {
 
   async installer(client, { names }) {
     expect(await client.prepareTopic({ fleet: true, notes: true })).toMatchObject({ topic: names.topic })
+  },
+
+  async 'durable installer'(client, { names }) {
+    const { stateTopics } = await client.prepareTopic({ durable: [names.fleet], statePartitions: 1 })
+    expect(stateTopics).toMatchObject([{ partitions: 1 }])
   },
 }

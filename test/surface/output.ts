@@ -32,6 +32,7 @@ const questions = [
   'fleet show tenants -o json',
   'fleet show tenants -o ndjson',
   'fleet show tenants tenant-1 -o json',
+  'fleet state accounts acme -o json',
   'fleet plan tenants -o json',
   'fleet plan tenants -o ndjson',
 ]

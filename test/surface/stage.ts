@@ -74,6 +74,10 @@ export class Stage {
     // `tenant-0` stays open, so that a request to move it is not done.
     await Promise.all(handles.slice(1).map((handle) => handle.close()))
     this.#open = handles[0]
+    const accounts = new Fleet({ client: first, name: 'accounts', durable: { initial: () => ({ balance: 0 }) } })
+    await accounts.join()
+    await using account = await accounts.open('acme')
+    await account.update((state) => ++state.balance)
     for await (const { roster } of first.watch('orders')) if (roster.length > 0) break
     return { token: token.toString() }
   }

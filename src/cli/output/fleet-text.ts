@@ -47,6 +47,6 @@ export function entityChangeLine({ entity, state, owner, term, reason }: EntityS
   return `${localTime(systemRuntime.wallNow())}  ${printable(entity)}  ${state}${owned}`
 }
 
-function cells(...values: readonly (string | number | bigint | undefined)[]): readonly string[] {
+export function cells(...values: readonly (string | number | bigint | undefined)[]): readonly string[] {
   return values.map((value) => String(value ?? nothing))
 }

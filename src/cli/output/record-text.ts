@@ -30,19 +30,19 @@ export function recordLine({ partition, message }: TopicRecord): string {
   return [`${partition}:${message.offset}`, writer, bytesText(message.key), bytesText(message.value)].join('\t')
 }
 
-function stampOf({ headers }: ReadMessage): Stamp | undefined {
+export function stampOf({ headers }: ReadMessage): Stamp | undefined {
   return readStamp(
     Object.entries(headers).flatMap(([name, values = []]) => [values].flat().map((value) => [name, value] as const)),
   )
 }
 
-function bytesJson(field: 'key' | 'value', bytes: Buffer | null): object {
+export function bytesJson(field: 'key' | 'value' | 'state', bytes: Buffer | null): object {
   if (bytes === null || isUtf8(bytes)) return { [field]: bytes?.toString() ?? null }
   return { [`${field}Base64`]: bytes.toString('base64') }
 }
 
 /** `printable` doubles each backslash, so no text looks like `\N` or `\xff`. */
-function bytesText(bytes: Buffer | null): string {
+export function bytesText(bytes: Buffer | null): string {
   if (bytes === null) return '\\N'
   if (isUtf8(bytes)) return printable(bytes.toString())
   return bytes

@@ -11,6 +11,8 @@ export interface InitFlags extends ClusterFlags {
   readonly replicationFactor?: number
   readonly fleet?: boolean
   readonly notes?: boolean
+  readonly durable?: readonly string[]
+  readonly statePartitions?: number
   readonly timeoutMs: number
 }
 
@@ -31,7 +33,9 @@ partition would be needed, lead under new role names instead: their terms begin 
 export async function init(flags: InitFlags): Promise<number> {
   const output = openOutput(flags.output, 'json')
   const aboveTerm = termOf(flags.minOffset)
-  const { partitions, replicationFactor, fleet = false } = flags
+  const { partitions, replicationFactor, durable, statePartitions } = flags
+  if (statePartitions !== undefined && durable === undefined)
+    throw usageError('--state-partitions needs --durable FLEET')
   const topicOptions = {
     ...(partitions === undefined ? {} : { partitions }),
     ...(replicationFactor === undefined ? {} : { replicationFactor }),
@@ -42,23 +46,31 @@ export async function init(flags: InitFlags): Promise<number> {
     const prepared = await client
       .prepareTopic({
         timeoutMs: flags.timeoutMs,
-        fleet,
+        fleet: flags.fleet,
         notes: flags.notes,
+        durable,
+        statePartitions,
         ...(aboveTerm === undefined ? {} : { aboveTerm }),
         onProgress: ({ writtenRecords, wantedRecords }) => {
           written = `lengthening the partitions: ${writtenRecords} of ${wantedRecords} records`
         },
       })
       .finally(stop)
-    const { topic, partitions: count, fleetTopic, notesTopic, paddingRecords } = prepared
+    const { topic, partitions: count, fleetTopic, notesTopic, stateTopics = [], paddingRecords } = prepared
     const withFleet = fleetTopic === undefined ? '' : ` So is '${fleetTopic}', the fleet topic.`
     const withNotes = notesTopic === undefined ? '' : ` So is '${notesTopic}', the notes topic.`
-    const scope = fleet ? '' : ' That holds for roles only: for fleets, run this again with --fleet.'
+    const withStates = stateTopics
+      .map(
+        (state) =>
+          ` So is '${state.topic}', the state topic of '${state.fleet}', with its state in ${state.partitions} partitions.`,
+      )
+      .join('')
+    const scope = fleetTopic !== undefined ? '' : ' That holds for roles only: for fleets, run this again with --fleet.'
     const padded =
       aboveTerm === undefined ? '' : ` Every later term is above ${aboveTerm} (${paddingRecords} records).${scope}`
     output.print({
       document: prepared,
-      text: `Topic '${topic}' is there, with ${count} partitions and the settings that it needs.${withFleet}${withNotes}${padded}\n\n${runbook}`,
+      text: `Topic '${topic}' is there, with ${count} partitions and the settings that it needs.${withFleet}${withNotes}${withStates}${padded}\n\n${runbook}`,
     })
     return exitCodes.ok
   })

@@ -38,20 +38,44 @@ export async function statePartitions(
   }
   // Another process may have stored the count, and then state, since the first look.
   stored ??= await storedPartitions(cluster, topic, deadline)
-  if (stored === undefined) {
-    const message = `Topic '${topic}' has records, but none with the key '${partitionsKey}' in partition 0, so state may have been deleted or placed otherwise; ${stateRunbook}`
-    throw coordinationError('TOPIC', message, { topic, setting: partitionsKey, found: 'missing', wanted: 'present' })
-  }
+  if (stored === undefined) throw noCountError(topic)
   if (stored === partitionCount || (stored === wanted && stored < partitionCount)) return stored
+  throw otherCountError(topic, partitionCount, stored)
+}
+
+/**
+ * The count by which keys are placed, for those who only read; undefined for an empty topic. It accepts a topic that has
+ * gained partitions. Throws as `statePartitions`.
+ */
+export async function placedPartitions(
+  cluster: ClusterAccess,
+  { topic, partitionCount }: { readonly topic: string; readonly partitionCount: number },
+  deadline: Deadline,
+): Promise<number | undefined> {
+  let stored = await storedPartitions(cluster, topic, deadline)
+  if (stored === undefined && (await isEmpty(cluster, topic, partitionCount, deadline))) return undefined
+  // A member may have stored the count since the first look.
+  stored ??= await storedPartitions(cluster, topic, deadline)
+  if (stored === undefined) throw noCountError(topic)
+  if (stored > partitionCount) throw otherCountError(topic, partitionCount, stored)
+  return stored
+}
+
+function noCountError(topic: string): Error {
+  const message = `Topic '${topic}' has records, but none with the key '${partitionsKey}' in partition 0, so state may have been deleted or placed otherwise; ${stateRunbook}`
+  return coordinationError('TOPIC', message, { topic, setting: partitionsKey, found: 'missing', wanted: 'present' })
+}
+
+function otherCountError(topic: string, partitionCount: number, stored: number): Error {
   const remedy =
     stored < partitionCount ? `set durable.partitions to ${stored}, which leaves the others unused` : stateRunbook
   const message = `Topic '${topic}' has ${partitionCount} partitions, but its state was written to ${stored}; ${remedy}`
   const details = { topic, setting: 'partitions', found: String(partitionCount), wanted: String(stored) }
-  throw coordinationError('TOPIC', message, details)
+  return coordinationError('TOPIC', message, details)
 }
 
 /** The stored count, if there is one. It is the first record, except after a race of two processes. Throws as `statePartitions`. */
-export async function storedPartitions(
+async function storedPartitions(
   cluster: ClusterAccess,
   topic: string,
   deadline: Deadline,

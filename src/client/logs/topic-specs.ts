@@ -5,10 +5,12 @@ import type { FleetName } from '../../format/fleet/names.js'
 import { stateTopic } from '../../format/fleet/state.js'
 import { fleetPartitions, fleetTopic } from '../../format/fleet/topic.js'
 import { notesPartitions, notesTopic } from '../../format/notes/topic.js'
-import type { Settings } from '../settings.js'
+import { defaultTopic, type Settings } from '../settings.js'
+import { stateRunbook } from './state-partitions.js'
 
 /** Kafka's limit for names of topics. */
 const maxTopicCharacters = 249
+const defaultStatePartitions = 16
 
 /**
  * With `create` a missing topic is made, if the client's `createTopic` allows that.
@@ -29,10 +31,16 @@ export function stateTopicSpec(
   settings: Settings,
   fleet: FleetName,
   create: boolean,
-  partitions = 16,
+  partitions: number = defaultStatePartitions,
 ): Required<TopicSpec> {
   const spec = specBeside(settings, { of: 'state', topic: stateTopic(settings.topic, fleet), partitions, create })
-  return { ...spec, partitionsAreFixed: false, needsSettings: true }
+  const command = [
+    `mandate init --durable ${fleet}`,
+    ...(partitions === defaultStatePartitions ? [] : [`--state-partitions ${partitions}`]),
+    ...(settings.topic === defaultTopic ? [] : [`--topic ${settings.topic}`]),
+  ].join(' ')
+  const remedies = { missing: `make it by \`${command}\``, misfit: stateRunbook }
+  return { ...spec, partitionsAreFixed: false, needsSettings: true, remedies }
 }
 
 function specBeside(
@@ -55,5 +63,6 @@ function specBeside(
     replicationFactor: settings.replicationFactor,
     needsAppendTime: true,
     needsSettings: false,
+    remedies: undefined,
   }
 }

@@ -10,13 +10,15 @@ import { wallNow } from '../../base/runtime.js'
 import type { ProducedRecord } from '../../cluster/connection.js'
 import type { Deadline } from '../../cluster/deadline.js'
 import { appendPlain } from '../../cluster/plain-append.js'
-import { ensureTopic } from '../../cluster/topic.js'
+import { ensureTopic, type TopicSpec } from '../../cluster/topic.js'
 import { paddingKey } from '../../format/fleet/key.js'
+import { parseFleetName } from '../../format/fleet/names.js'
 import { parseMemberId, parseRole, type Role } from '../../format/names.js'
 import { rolePartition } from '../../format/partition.js'
 import type { Services } from '../context/services.js'
 import { registrationTombstone } from '../logs/coordination-records.js'
-import { fleetTopicSpec, notesTopicSpec } from '../logs/topic-specs.js'
+import { statePartitions } from '../logs/state-partitions.js'
+import { fleetTopicSpec, notesTopicSpec, stateTopicSpec } from '../logs/topic-specs.js'
 
 /** The coordination topic as `prepareTopic` left it. */
 export interface PreparedTopic {
@@ -26,6 +28,8 @@ export interface PreparedTopic {
   readonly fleetTopic?: string
   /** The notes topic, where it was asked for. */
   readonly notesTopic?: string
+  /** The state topics that were asked for. `partitions` is the count by which keys are placed. */
+  readonly stateTopics?: readonly { readonly fleet: string; readonly topic: string; readonly partitions: number }[]
   /** Records that were written to lengthen partitions. */
   readonly paddingRecords: number
 }
@@ -42,6 +46,15 @@ export interface Padding {
   readonly onProgress: ((progress: PaddingProgress) => void) | undefined
 }
 
+interface Preparation {
+  readonly withFleet: boolean
+  readonly withNotes: boolean
+  /** The fleets whose state topics are wanted. */
+  readonly durable: readonly string[]
+  readonly statePartitions: number | undefined
+  readonly padding: Padding | undefined
+}
+
 /** For each partition. More would take hours and gigabytes; a new role name costs nothing. */
 const maxPaddingRecords = 10_000_000
 /** Some 200 kB a batch, below what brokers take by default. */
@@ -55,30 +68,40 @@ interface Lengthening {
 }
 
 /**
- * Finds or makes the topic, `withFleet` that of fleets and `withNotes` that of notes too; with `padding`, lengthens those whose offsets are terms.
+ * Finds or makes the topic, `withFleet` that of fleets and `withNotes` that of notes too, and the state topics of `durable`; with `padding`, lengthens those whose offsets are terms.
  *
- * @throws `CONFIG` where that would take too many records.
+ * @throws `CONFIG` where that would take too many records, or for a name that no durable fleet can have.
  */
 export async function prepareCoordinationTopic(
   services: Services,
-  {
-    withFleet,
-    withNotes,
-    padding,
-  }: { readonly withNotes: boolean; readonly withFleet: boolean; readonly padding: Padding | undefined },
+  { withFleet, withNotes, durable, statePartitions: wanted, padding }: Preparation,
   deadline: Deadline,
 ): Promise<PreparedTopic> {
   const { settings, runtime, transactions, diagnostics } = services
   const { topic } = settings
   const fleetSpec = withFleet ? fleetTopicSpec(settings, true) : undefined
   const notesSpec = withNotes ? notesTopicSpec(settings, true) : undefined
+  const states = [...new Set(durable)].map((fleet) => {
+    return { fleet, spec: stateTopicSpec(settings, parseFleetName(fleet), true, wanted) }
+  })
+  const ensure = async (spec: TopicSpec): Promise<number> => {
+    const facts = await ensureTopic(transactions, spec, deadline)
+    for (const warning of facts.warnings) diagnostics.warn({ topic: spec.topic }, warning)
+    return facts.partitions
+  }
   const { partitions } = await services.log(deadline)
   const all = lengtheningsOf(topic, partitions, (partition) =>
     registrationTombstone(paddingRole(partition, partitions), parseMemberId('-'), runtime),
   )
-  for (const spec of [fleetSpec, notesSpec].filter((one) => one !== undefined)) {
-    const { warnings } = await ensureTopic(transactions, spec, deadline)
-    for (const warning of warnings) diagnostics.warn({ topic: spec.topic }, warning)
+  for (const spec of [fleetSpec, notesSpec].filter((one) => one !== undefined)) await ensure(spec)
+  const stateTopics = []
+  for (const { fleet, spec } of states) {
+    const found = { topic: spec.topic, partitionCount: await ensure(spec) }
+    stateTopics.push({
+      fleet,
+      topic: spec.topic,
+      partitions: await statePartitions(transactions, found, wanted, deadline),
+    })
   }
   if (fleetSpec !== undefined) {
     const record = { key: paddingKey, value: null, headers: [], timestamp: wallNow(runtime) }
@@ -90,6 +113,7 @@ export async function prepareCoordinationTopic(
     partitions,
     ...(fleetSpec === undefined ? {} : { fleetTopic: fleetSpec.topic }),
     ...(notesSpec === undefined ? {} : { notesTopic: notesSpec.topic }),
+    ...(stateTopics.length === 0 ? {} : { stateTopics }),
     paddingRecords,
   }
 }

@@ -18,6 +18,7 @@ import { commonVersion, describeVersions, servesUpTo, versionRemedy } from '../.
 import { isBeingFinished } from '../../election/lookup.js'
 import { fleetPartitions } from '../../format/fleet/topic.js'
 import { notesPartitions } from '../../format/notes/topic.js'
+import { stateRunbook } from '../logs/state-partitions.js'
 import { type Judgement, notChecked, type VerifySeverity } from './finding.js'
 
 /** A request that the library sends, with the versions that it can send. */
@@ -53,6 +54,7 @@ export interface TopicWanted {
 export const timeoutSlackMs = 30_000
 const defaultLongestTransactionMs = 900_000
 const largestBatchBytes = 950_000
+const wantedReplication = 'replication 3'
 
 export function judgeBrokers(
   brokers: readonly BrokerFacts[],
@@ -231,6 +233,36 @@ export function judgeOptionalTopic(of: 'fleets' | 'notes', check: TopicCheck): r
   return [...findings, ...judgeTopicSettings(name, settings.value, optionalTopicRules)]
 }
 
+/** A state topic. Unlike the other topics, members refuse it if they cannot read its settings. */
+export function judgeStateTopic(check: TopicCheck): readonly Judgement[] {
+  const { name, topic, settings, brokerCount } = check
+  if (topic.kind === 'absent') return []
+  if (topic.kind !== 'answered') return [notChecked('a state topic', topic, { topic: name })]
+  // A smaller cluster has this warning for the coordination topic already.
+  const replication = judgeReplication(check, topic.value, 'topic-replication').flatMap((finding) => {
+    if (finding.wanted !== wantedReplication) return [finding]
+    const remedy =
+      "raise it: Kafka 4.3 and 4.4 lose a transaction's marker in an offline partition, and with it a part of an update"
+    return brokerCount < 3 ? [] : [{ ...finding, remedy }]
+  })
+  return [...replication, ...judgeStateSettings(name, settings)]
+}
+
+function judgeStateSettings(topic: string, settings: Asked<Settings>): readonly Judgement[] {
+  if (settings.kind === 'answered') return judgeTopicSettings(topic, settings.value, stateTopicRules)
+  if (settings.kind === 'unanswered' || settings.kind === 'absent') {
+    return [notChecked('the settings of a state topic', settings, { topic })]
+  }
+  const found = `the settings cannot be read: ${settings.reason}`
+  if (settings.kind === 'forbidden') {
+    const wanted = `DESCRIBE_CONFIGS on Topic '${topic}'`
+    const remedy = 'grant it to this principal and to the members: without it they refuse the topic'
+    return [{ code: 'permission-missing', severity: 'warning', found, wanted, remedy, topic }]
+  }
+  const remedy = 'use a cluster that serves it: members refuse a state topic whose settings they cannot read'
+  return [{ code: 'topic-setting', severity: 'error', found, wanted: 'an answer to DescribeConfigs', remedy, topic }]
+}
+
 function missing(topic: string, { create, partitions }: TopicWanted): Judgement {
   return {
     code: 'topic-missing',
@@ -351,6 +383,12 @@ const optionalTopicRules: readonly SettingRule[] = topicRules.map((rule) =>
     : rule,
 )
 
+const stateTopicRules: readonly SettingRule[] = optionalTopicRules.map((rule) =>
+  rule.setting === 'cleanup.policy'
+    ? { ...rule, because: `state may have been deleted already; ${stateRunbook}` }
+    : rule,
+)
+
 function judgeTopicSettings(topic: string, settings: Settings, rules: readonly SettingRule[]): readonly Judgement[] {
   return rules.flatMap(({ setting, isFine, severity, wanted, because }): readonly Judgement[] => {
     const value = settings.get(setting)
@@ -432,7 +470,7 @@ function judgeReplication(
   if (replicas < 3) {
     const consequence = replicas === 1 ? 'every stop of its broker stops the roles' : 'a stop of one broker risks them'
     const means = brokerCount < 3 ? 'run at least three brokers and' : ''
-    report('warning', `replication ${replicas}`, 'replication 3', `${means} raise it: ${consequence}`.trim())
+    report('warning', `replication ${replicas}`, wantedReplication, `${means} raise it: ${consequence}`.trim())
   }
   if (minimum !== undefined && minimum > replicas) {
     const remedy = `lower it: nothing can be written`
@@ -477,7 +515,11 @@ export function judgeTopicPermissions(topic: MetadataTopic, acls: Asked<readonly
   return [...judgeOwnPermissions(topic), ...judgeWriters(topic.topic, acls)]
 }
 
-export function judgeRowWriters(topic: string, acls: Asked<readonly AclBinding[]>): readonly Judgement[] {
+export function judgeRowWriters(
+  topic: string,
+  acls: Asked<readonly AclBinding[]>,
+  forged = 'the records of every fleet or job',
+): readonly Judgement[] {
   // Both concern the whole cluster, and are reported for the coordination topic.
   if (acls.kind === 'absent' || acls.kind === 'forbidden') return []
   return judgeWriters(topic, acls).map((finding) =>
@@ -485,7 +527,7 @@ export function judgeRowWriters(topic: string, acls: Asked<readonly AclBinding[]
       ? {
           ...finding,
           wanted: `WRITE on topic '${topic}' for members and operators only`,
-          remedy: 'see that nobody else has it: whoever may write there can forge the records of every fleet or job',
+          remedy: `see that nobody else has it: whoever may write there can forge ${forged}`,
         }
       : finding,
   )

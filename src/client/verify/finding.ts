@@ -53,8 +53,8 @@ export interface VerifyFinding {
   readonly broker?: number
 }
 
-/** A finding without its `why`, which follows from the code. */
-export type Judgement = Omit<VerifyFinding, 'why'>
+/** A finding whose `why` follows from the code, unless it has one of its own. */
+export type Judgement = Omit<VerifyFinding, 'why'> & { readonly why?: string }
 
 const whys: Readonly<Record<VerifyCode, string>> = {
   'broker-unreachable': 'roles that it coordinates, or whose partition it leads, cannot be led from here',
@@ -99,7 +99,7 @@ export function orderedFindings(findings: readonly Judgement[]): readonly Verify
     .flatMap((_, severity) =>
       [...groups].filter(([key]) => key.startsWith(`${severity} `)).flatMap(([, group]) => shortened(group)),
     )
-    .map((finding) => ({ ...finding, why: whys[finding.code] }))
+    .map((finding) => ({ ...finding, why: finding.why ?? whys[finding.code] }))
 }
 
 function shortened(group: readonly Judgement[]): readonly Judgement[] {

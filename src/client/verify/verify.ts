@@ -14,6 +14,7 @@ import type { SettledRecord } from '../../cluster/read/markers.js'
 import { type PartitionScan, scanPartition } from '../../cluster/read/scan.js'
 import { type Asked, byLeader, mayRead, Survey } from '../../cluster/survey.js'
 import { isBeingFinished } from '../../election/lookup.js'
+import { stateTopicPrefix } from '../../format/fleet/state.js'
 import { fleetTopic } from '../../format/fleet/topic.js'
 import { notesTopic } from '../../format/notes/topic.js'
 import { sentVersions } from '../context/connect.js'
@@ -25,6 +26,7 @@ import {
   judgeProducers,
   judgeRolePermissions,
   judgeRowWriters,
+  judgeStateTopic,
   judgeTopic,
   judgeTopicPermissions,
   judgeTransactionLog,
@@ -36,6 +38,7 @@ import { type Judgement, notChecked, orderedFindings, type VerifyFinding } from 
 import { LogReading, type RoleLookup } from './log-findings.js'
 import { MemberAddresses } from './member-findings.js'
 import { StampClashes } from './stamp-findings.js'
+import { explainedForState, storedCountFindings } from './state-findings.js'
 
 const transactionLog = '__transaction_state'
 /** Roles mostly share their permissions, and to ask for those of one takes a request. */
@@ -63,7 +66,7 @@ export async function verifyCluster(services: Services, deadline: Deadline): Pro
   }
   const { brokers } = metadata.value
   const coordination = topicIn(metadata.value, topic)
-  const [facts, topicCheck, logCheck, fleetCheck, notesCheck, permissions, log, unfinished, ...writers] =
+  const [facts, topicCheck, logCheck, fleetCheck, notesCheck, permissions, log, unfinished, names, ...writers] =
     await Promise.all([
       brokerFacts(survey, brokers, within(0.7)),
       topicFacts(survey, coordination, topic, brokers.length, within(0.7)),
@@ -73,6 +76,7 @@ export async function verifyCluster(services: Services, deadline: Deadline): Pro
       topicPermissions(survey, coordination, within(0.7)),
       readLog(services, coordination, brokers, within(0.6)),
       unfinishedTransactions(survey, brokers, within(0.7)),
+      survey.topicNames(within(0.7)),
       ...[fleets, notes].map((name) => rowWriters(survey, topicIn(metadata.value, name), within(0.7))),
     ])
   const producers = await openTransactions(survey, coordination, brokers, facts, services, within(0.8))
@@ -80,6 +84,7 @@ export async function verifyCluster(services: Services, deadline: Deadline): Pro
   const own = new Set<string>(log.reading.roles)
   const hanging = await hangingTransactions(services, survey, unfinished.ids, own, within(0.9))
   const ofFleets = await fleetFindings(services, topicIn(metadata.value, fleets), brokers, own, within(0.9))
+  const ofState = await stateFindings(services, survey, names, brokers, facts, within(0.95))
   return orderedFindings([
     ...judgeBrokers(facts, sentVersions, settings.policy.transactionTimeoutMs),
     ...judgeTopic(topicCheck, {
@@ -100,6 +105,7 @@ export async function verifyCluster(services: Services, deadline: Deadline): Pro
     ...hanging,
     ...roles,
     ...ofFleets.findings,
+    ...ofState,
   ])
 }
 
@@ -201,6 +207,35 @@ async function fleetFindings(
   if (reason === undefined) return { findings: [...addresses.findings(topic), ...clashes.findings()], scans }
   const what = 'the addresses of members and the names of entities'
   return { findings: [notChecked(what, { kind: 'unanswered', reason }, { topic })], scans }
+}
+
+/** Checks the state topics that this principal may describe. */
+async function stateFindings(
+  services: Services,
+  survey: Survey,
+  names: Asked<readonly string[]>,
+  brokers: readonly Node[],
+  facts: readonly BrokerFacts[],
+  deadline: Deadline,
+): Promise<readonly Judgement[]> {
+  if (names.kind !== 'answered') return [notChecked('which state topics exist', names)]
+  const prefix = stateTopicPrefix(services.settings.topic)
+  const findings: Judgement[] = []
+  for (const name of names.value.filter((one) => one.startsWith(prefix)).sort()) {
+    const metadata = await survey.metadata([name], deadline)
+    const topic = metadata.kind === 'answered' ? topicIn(metadata.value, name) : metadata
+    const check = await topicFacts(survey, topic, name, brokers.length, deadline)
+    findings.push(...judgeStateTopic(check))
+    if (topic.kind !== 'answered') continue
+    const ofCodec = await codecFindings(services, check, [])
+    const others = await Promise.all([
+      ofCodec.length > 0 ? ofCodec : storedCountFindings(services.transactions, topic.value, deadline),
+      openTransactions(survey, topic, brokers, facts, services, deadline),
+      survey.acls(name, deadline).then((acls) => judgeRowWriters(name, acls, 'the state of its entities')),
+    ])
+    findings.push(...others.flat())
+  }
+  return findings.map(explainedForState)
 }
 
 /** A server may compress a topic whose settings do not say so, which only a read shows. */

@@ -1,4 +1,4 @@
-/** Metadata: brokers, and the ids and partition leaders of named topics. Never creates a topic. Ids come with version 10. */
+/** Metadata: brokers, and the ids and partition leaders of topics. Never creates a topic. Ids come with version 10. */
 
 import type { FieldReader } from '../bytes/fields.js'
 import type { Codec } from './codec.js'
@@ -15,7 +15,7 @@ export const metadata: Codec<'Metadata'> = {
   maxVersion: 12,
   flexibleFrom: 9,
   encodeRequest: (writer, request, version) => {
-    writer.array(request.topics, (_, topic) => {
+    writer.array(request.withAllTopics === true ? null : request.topics, (_, topic) => {
       if (version >= 10) writer.uuid(noTopicId)
       writer.string(topic).end()
     })

@@ -149,9 +149,13 @@ export class BrokerRequests {
     }),
   }
 
-  #metadata({ topics, withAuthorizedOperations }: ServedRequest<'Metadata'>): ServedResponse<'Metadata'> {
+  #metadata({
+    topics,
+    withAllTopics,
+    withAuthorizedOperations,
+  }: ServedRequest<'Metadata'>): ServedResponse<'Metadata'> {
     const alive = this.#parts.brokers.alive
-    const names = topics ?? this.#parts.topics.all.map(({ name }) => name)
+    const names = topics === null || withAllTopics === true ? this.#parts.topics.all.map(({ name }) => name) : topics
     const operations = withAuthorizedOperations === true ? { authorizedOperations: everyTopicOperation } : {}
     return {
       brokers: this.#parts.nodes.filter(({ id }) => alive.includes(id)),

@@ -67,6 +67,7 @@ export interface ServedTable extends Omit<ApiTable, Widened> {
     request: {
       readonly api: 'Metadata'
       readonly topics: readonly string[] | null
+      readonly withAllTopics?: boolean
       readonly withAuthorizedOperations?: boolean
     }
     response: ApiTable['Metadata']['response']
