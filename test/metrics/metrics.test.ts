@@ -5,7 +5,7 @@ import { parseCron } from '../../src/client/jobs/cron.js'
 import { type ClientOptions, CoordinationClient } from '../../src/index.js'
 import { collectMetrics, type MetricsOptions } from '../../src/metrics/index.js'
 import { debit, joined, outcomes, overwrite, wallet } from '../fleet/durable/stage.js'
-import { clock, cluster, failure, join, open, record, stageEachTest } from '../fleet/memory-stage.js'
+import { clock, cluster, failure, join, open, pause, record, stageEachTest } from '../fleet/memory-stage.js'
 import { copy, createTopics, lead, openTransaction } from '../fleet/shards/stage.js'
 import { scrape } from './scrape.js'
 
@@ -210,7 +210,7 @@ test('a durable fleet counts its loads, its updates and its indexed keys, and an
   const before = await scrape(registry)
   await overwrite('bad', 'no JSON', 0)
   const [acme, bad] = [await wallet(pod), await wallet(pod, 'bad')]
-  await outcomes([acme.update(debit(1)), acme.update(debit(2)), acme.update(debit(500)), bad.update(debit(1))])
+  await outcomes([acme.update(debit(1)), acme.update(() => pause(200)), acme.update(debit(500)), bad.update(debit(1))])
   await clock.advance(1_000)
   const counted = {
     [steps('load', 'done')]: 2,
@@ -224,7 +224,7 @@ test('a durable fleet counts its loads, its updates and its indexed keys, and an
   expect(before).toMatchObject(Object.fromEntries(Object.keys(counted).map((series) => [series, 0])))
   expect(after).toMatchObject(counted)
   expect(after['mandate_entity_step_duration_seconds_count{fleet="wallets",step="load"}']).toBe(2)
-  expect(after['mandate_entity_step_duration_seconds_sum{fleet="wallets",step="update"}']).toBeGreaterThan(0)
+  expect(after['mandate_entity_step_duration_seconds_sum{fleet="wallets",step="update"}']).toBeGreaterThanOrEqual(0.2)
   expect(Object.keys(after).filter((series) => /tenants.*"(load|update)"|indexed.*tenants/.test(series))).toEqual([])
 })
 

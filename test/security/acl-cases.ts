@@ -43,7 +43,8 @@ function expectedError(who: string, missing: Right, { names }: Stage): object {
   const resource = `${type}[^']* '${resourceName}${resourceName.endsWith('/') ? '' : "'"}`
   const message = expect.stringMatching(`${operation} on (all )?${resource}`)
   const unauthorized = { code: 'UNAUTHORIZED', operation, resource: expect.stringMatching(resource), message }
-  const isOfRecord = resourceName === names.output || (resourceName === names.input && who === 'consumer')
+  const isOfUpdate = who === 'durable member' && missing.who === who && missing.operation === 'WRITE'
+  const isOfRecord = isOfUpdate || resourceName === names.output || (resourceName === names.input && who === 'consumer')
   return isOfRecord ? { code: 'REFUSED', topic: resourceName, message, cause: unauthorized } : unauthorized
 }
 
@@ -101,7 +102,7 @@ export function aclCases(broker: () => SecuredBroker): void {
     expect(await findingsWith()).toEqual([])
     expect(await findingsWith('READ', 'DESCRIBE_CONFIGS')).toEqual(['write-held-widely'])
     expect(await findingsWith('READ')).toEqual(['permission-missing', 'write-held-widely'])
-    expect(await findingsWith('DESCRIBE_CONFIGS', 'WRITE')).toEqual(['not-checked', 'write-held-widely'])
+    expect(await findingsWith('DESCRIBE_CONFIGS', 'WRITE')).toEqual(['write-held-widely', 'not-checked'])
   })
 
   test('doctor checks everything with the documented rights, and names each that it lacks', async () => {
