@@ -21,7 +21,11 @@ export interface FleetOptions<State, Stored = never> {
   readonly name: string
   /** This process's URL, such as `http://10.0.0.7:3000`. Without it, no request can be forwarded to this member. */
   readonly address?: string | undefined
-  /** Gives each entity state that is kept in Kafka, and each handle the method `update`. */
+  /**
+   * Gives each entity state that is kept in Kafka, and each handle the method `update`.
+   *
+   * Write it before `start` and `finish`, or TypeScript does not know the type of that state.
+   */
   readonly durable?: DurableOptions<Stored> | undefined
   /**
    * Called when this process becomes the owner of an entity. The value that it returns is the entity's `state`. `last`

@@ -22,6 +22,7 @@ export interface FoundRecord extends FetchedRecord {
 
 interface Lookup extends Deferred<FoundRecord | undefined> {
   readonly offset: bigint
+  readonly expiresAt: number
 }
 
 interface Lookups extends TopicPartition {
@@ -40,6 +41,8 @@ interface Asked {
 const minBytes = 8 * 1024
 const maxBytes = 1024 * 1024
 const maxBytesInAll = 8 * maxBytes
+/** Reading so many bytes takes about as long as a further request. Records that lie closer together are scanned for. */
+const bytesPerRequest = 32 * 1024
 const maxOffsetsAtOnce = 128
 
 export class RecordLookup {
@@ -58,13 +61,14 @@ export class RecordLookup {
   /**
    * Resolves with undefined if the log no longer has the record. `offset` must be below the high watermark.
    *
-   * @throws the signal's reason; `UNAUTHORIZED`, `TOPIC`; `TRANSPORT` if Kafka does not answer for two request timeouts.
+   * @throws the signal's reason; `UNAUTHORIZED`, `TOPIC`; `TRANSPORT` if Kafka does not answer for two request timeouts,
+   * or if the record's turn comes after `expiresAt`.
    */
-  find(partition: number, offset: bigint): Promise<FoundRecord | undefined> {
+  find(partition: number, offset: bigint, expiresAt: number): Promise<FoundRecord | undefined> {
     const { promise, resolve, reject } = deferred<FoundRecord | undefined>()
     const running = this.#running.get(partition)
     const lookups = running ?? { topic: this.#topic, partition, pass: [], later: [], bytes: minBytes }
-    lookups.later.push({ offset, promise, resolve, reject })
+    lookups.later.push({ offset, expiresAt, promise, resolve, reject })
     if (running === undefined) void this.#run(lookups)
     return promise
   }
@@ -77,7 +81,7 @@ export class RecordLookup {
     try {
       while (lookups.later.length > 0) {
         lookups.pass = lookups.later.splice(0).sort((a, b) => Number(b.offset - a.offset))
-        while (lookups.pass.length > 0) {
+        while (this.#dropExpired(lookups) > 0) {
           const deadline = { expiresAt: runtime.monotonicNow() + 2 * requestTimeoutMs, signal: this.#signal }
           await retryRequest(runtime, readingOf(lookups), deadline, () => this.#step(lookups))
         }
@@ -86,6 +90,18 @@ export class RecordLookup {
       for (const { reject } of lookups.pass.concat(lookups.later)) reject(error)
     }
     this.#running.delete(lookups.partition)
+  }
+
+  /** Rejects the next lookups while nobody waits for them any more. Returns how many are left in the pass. */
+  #dropExpired(lookups: Lookups): number {
+    const { pass } = lookups
+    const now = this.#cluster.runtime.monotonicNow()
+    let late: Error | undefined
+    while ((pass.at(-1)?.expiresAt ?? now) < now) {
+      late ??= coordinationError('TRANSPORT', `${nameOf(lookups)} was not read in time`, { retriable: true })
+      pass.pop()?.reject(late)
+    }
+    return pass.length
   }
 
   async #step(lookups: Lookups): Promise<void> {
@@ -104,9 +120,8 @@ export class RecordLookup {
     const settled = settle(lookups, needs.length, found.batches)
     // Only the first partition of an answer gets a batch that is larger than what was asked for.
     if (settled === 0 && lookups.bytes === maxBytes) throw new OperatingFailure('Fetch brought no batch')
-    // Larger steps pay where the wanted records lie close together.
-    if (settled !== 1) lookups.bytes = Math.min(2 * lookups.bytes, maxBytes)
-    else lookups.bytes = Math.max(Math.floor(0.9 * lookups.bytes), minBytes)
+    const paysToGrow = settled === 0 || (pass.length > 0 && lookups.bytes < settled * bytesPerRequest)
+    lookups.bytes = Math.max(minBytes, Math.min(Math.floor(lookups.bytes * (paysToGrow ? 2 : 0.8)), maxBytes))
   }
 
   #requestsTo(node: Node): SharedRequests<ApiResponse<'Fetch'>, Asked> {

@@ -3,7 +3,7 @@ import { coordinationError } from '../../base/errors.js'
 import { type FailingCalls, isCallersDoing } from '../../base/failing-calls.js'
 import { whenAborted } from '../../base/linked-signal.js'
 import { inCallersContext, isCalledWithin, trackCallback } from '../../base/reentrancy.js'
-import { nextTurn, type Runtime, sleep, systemRuntime } from '../../base/runtime.js'
+import { nextTurn, type Runtime, sleep, systemRuntime, type Timer } from '../../base/runtime.js'
 import {
   decodeState,
   type Encoded,
@@ -33,6 +33,8 @@ export interface UpdatesContext {
 
 const maxWaiting = 10_000
 const maxIdCharacters = 128 * 1024 * 1024
+/** After copying so much state, a queue lets the event loop run. An update counts as 500 more. */
+const charactersInTurn = 1_000_000
 
 export class EntityUpdates {
   readonly #context: UpdatesContext
@@ -44,8 +46,8 @@ export class EntityUpdates {
   #current: Update | undefined
   /** A function is on the stack. */
   #isCalling = false
-  /** Set while a function runs on past its time. */
-  #overdue: Error | undefined
+  /** Set while the promise of a function is pending. Its timer runs only while somebody waits, so the process can exit. */
+  #pending: { readonly since: number; timer: Timer | undefined; overdue?: Error } | undefined
 
   constructor(context: UpdatesContext, storage: EntityStorage) {
     this.#context = context
@@ -62,6 +64,11 @@ export class EntityUpdates {
     })
   }
 
+  /** Whether a function runs on past its time, so that all updates are refused. */
+  get isOverdue(): boolean {
+    return this.#pending?.overdue !== undefined
+  }
+
   /** Rejects, and never throws. */
   update(change: Change<never, unknown>, options: UpdateOptions, caller: UpdateCaller): Promise<unknown> {
     try {
@@ -70,7 +77,7 @@ export class EntityUpdates {
     } catch (error) {
       return Promise.reject(error)
     }
-    if (this.#overdue !== undefined) return this.#refuse(this.#overdue)
+    if (this.#pending?.overdue !== undefined) return this.#refuse(this.#pending.overdue)
     if (this.#waiting.size + this.#writes.count >= maxWaiting) return this.#refuse(this.#tooManyError())
     const update = new Update(this.#bound(change as Update['change']), options.id, caller)
     const { signal } = options
@@ -81,14 +88,21 @@ export class EntityUpdates {
       })
     }
     this.#waiting.add(update)
-    if (!this.#isRunning) void this.#runAll()
+    if (this.#isRunning) this.#startTimer()
+    else void this.#runAll()
     return update.answer
+  }
+
+  /** Call it when a handle has ended. Its waiting updates are rejected at their turn. */
+  noteEnded(caller: UpdateCaller): void {
+    if (this.#current?.caller === caller) this.#current.reject(caller.endError)
   }
 
   /** Call it when all handles have ended. Resolves when no write is left; it does not wait for a function. */
   async settle(): Promise<void> {
     for (const update of [this.#current, ...this.#waiting]) update?.reject(update.caller.endError)
     this.#waiting.clear()
+    this.#stopTimer()
     while (this.#writes.isWriting) await this.#writes.progress()
   }
 
@@ -96,6 +110,7 @@ export class EntityUpdates {
   lose(error: Error): void {
     this.#writes.dropNext(error)
     this.#failUnreturned(error)
+    this.#stopTimer()
   }
 
   get #subject(): string {
@@ -138,11 +153,17 @@ export class EntityUpdates {
 
   async #runAll(): Promise<void> {
     this.#isRunning = true
+    let characters = 0
     for (const update of this.#waiting) {
+      if (characters > charactersInTurn) {
+        await gathered(this.#context)
+        characters = 0
+      }
       while (this.#writes.isFull) await this.#writes.progress()
       if (this.#writes.committed === undefined && this.#waiting.has(update)) await this.#load()
       const { state } = this.#writes
       if (!this.#waiting.delete(update) || state === undefined) continue
+      characters += state.length + 500
       this.#current = update
       const running = this.#run(update, state)
       if (running !== undefined) await this.#withinTime(running)
@@ -185,7 +206,7 @@ export class EntityUpdates {
   #answersById(update: Update, id: string): boolean {
     const known = this.#writes.findId(id)
     if (known !== undefined) {
-      this.#end(update, { kind: 'repeat', answer: known.answer === undefined ? undefined : JSON.parse(known.answer) })
+      this.#end(update, { kind: 'repeat', result: known.answer === undefined ? undefined : JSON.parse(known.answer) })
       return true
     }
     const { maxIds, idMs } = this.#context.settings
@@ -207,7 +228,7 @@ export class EntityUpdates {
   }
 
   #call(update: Update, before: Encoded, state: object): Promise<void> | undefined {
-    const threw = (error: unknown): void => this.#end(update, { kind: 'threw', error })
+    const threw = (error: unknown): void => this.#end(update, { kind: 'threw', result: error })
     const returned = (answer: unknown): void => this.#end(update, this.#outcomeOf(update, before, state, answer))
     let answer: unknown
     this.#isCalling = true
@@ -231,15 +252,15 @@ export class EntityUpdates {
       if (id !== undefined) {
         return {
           kind: 'wrote',
-          answer,
+          result: answer,
           state,
           id: { id, answer: encodeAnswer(names, answer), at: runtime.monotonicNow() },
         }
       }
-      if (!isSame(state, before)) return { kind: 'wrote', answer, state }
-      return { kind: sends.length > 0 ? 'wrote' : 'read', answer }
+      if (!isSame(state, before)) return { kind: 'wrote', result: answer, state }
+      return { kind: sends.length > 0 ? 'wrote' : 'read', result: answer }
     } catch (error) {
-      return { kind: 'threw', error }
+      return { kind: 'threw', result: error }
     }
   }
 
@@ -254,17 +275,30 @@ export class EntityUpdates {
 
   /** Waits for the function even after its time, because the next one must not overlap it. */
   async #withinTime(running: Promise<void>): Promise<void> {
+    this.#pending = { since: this.#context.runtime.monotonicNow(), timer: undefined }
+    this.#startTimer()
+    await running
+    this.#stopTimer()
+    this.#pending = undefined
+  }
+
+  #startTimer(): void {
+    const pending = this.#pending
+    if (pending === undefined) return
     const { runtime, settings } = this.#context
-    const timer = runtime.setTimer(settings.timeoutMs, () => {
+    pending.timer ??= runtime.setTimer(Math.max(0, pending.since + settings.timeoutMs - runtime.monotonicNow()), () => {
       const { names } = this.#storage
       const message = `The function of an update of ${named(names)} has run for more than ${settings.timeoutMs} ms, and has no effect. The entity refuses updates until that function ends or the entity moves; give turn.signal to what it awaits, or raise durable.timeoutMs`
-      this.#overdue = coordinationError('TRANSACTION_ABORTED', message, { role: `${names.fleet}/${names.entity}` })
-      this.#noteFailure(this.#overdue, runtime.monotonicNow() - settings.timeoutMs)
-      this.#failUnreturned(this.#overdue)
+      pending.overdue = coordinationError('TRANSACTION_ABORTED', message, { role: `${names.fleet}/${names.entity}` })
+      this.#noteFailure(pending.overdue, pending.since)
+      this.#failUnreturned(pending.overdue)
     })
-    await running
-    timer.cancel()
-    this.#overdue = undefined
+  }
+
+  #stopTimer(): void {
+    if (this.#pending === undefined) return
+    this.#pending.timer?.cancel()
+    this.#pending.timer = undefined
   }
 
   /** Rejects all updates whose function has not returned. */

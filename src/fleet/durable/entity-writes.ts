@@ -6,7 +6,8 @@
  */
 import { type Deferred, deferred } from '../../base/deferred.js'
 import { coordinationError, isCoordinationError } from '../../base/errors.js'
-import type { PreparedSend } from '../../client/internals.js'
+import { callOfKept, noStamp, type PreparedSend } from '../../client/internals.js'
+import { blameFor, type Part } from './blame.js'
 import { type Encoded, named } from './encoding.js'
 import { charactersOf, type RememberedId, type RememberedIds } from './remembered-ids.js'
 import type { EntityStorage, StateRecord } from './storage.js'
@@ -18,12 +19,14 @@ export interface Committed {
 }
 
 /** How the function of an update ended. */
-export type Outcome =
-  | { readonly kind: 'threw'; readonly error: unknown }
-  /** `read`: it changed nothing. `repeat`: its id was known. */
-  | { readonly kind: 'read' | 'repeat'; readonly answer: unknown }
-  /** `state` is set if it changed, or has to be written for the sake of `id`. */
-  | { readonly kind: 'wrote'; readonly answer: unknown; readonly state?: Encoded; readonly id?: RememberedId }
+export interface Outcome {
+  readonly kind: Part['kind']
+  /** The answer, or what the function threw. */
+  readonly result: unknown
+  /** Set if it changed, or has to be written for the sake of `id`. */
+  readonly state?: Encoded
+  readonly id?: RememberedId
+}
 
 export interface WritesOptions {
   readonly storage: EntityStorage
@@ -35,7 +38,7 @@ export interface WritesOptions {
 }
 
 interface Write {
-  readonly updates: (readonly [Update, Outcome])[]
+  readonly parts: (Part & { readonly update: Update; readonly result: unknown })[]
   readonly sends: PreparedSend[]
   state: Encoded | undefined
   ids: Map<string, RememberedId> | undefined
@@ -45,6 +48,8 @@ interface Write {
 
 /** While the next write is larger, no further function runs. */
 const maxWriteBytes = 1024 * 1024
+/** Other updates may come before the repeats of a failed write do. */
+const writesUntilRepeats = 100
 
 export class EntityWrites {
   /** Undefined until it is loaded, and after a commit whose outcome is unknown. */
@@ -53,6 +58,8 @@ export class EntityWrites {
   #inFlight: Write | undefined
   #next: Write | undefined
   #isWriting = false
+  /** So many further writes take the records of one update only, so that a refused record finds its sender. */
+  #singleWrites = 0
   #progress: Deferred<void> | undefined
 
   constructor(options: WritesOptions) {
@@ -66,11 +73,12 @@ export class EntityWrites {
 
   /** How many updates wait for a commit. */
   get count(): number {
-    return (this.#inFlight?.updates.length ?? 0) + (this.#next?.updates.length ?? 0)
+    return (this.#inFlight?.parts.length ?? 0) + (this.#next?.parts.length ?? 0)
   }
 
   get isFull(): boolean {
-    return this.#next !== undefined && this.#next.bytes > maxWriteBytes
+    const next = this.#next
+    return next !== undefined && (next.bytes > maxWriteBytes || (this.#singleWrites > 0 && next.sends.length > 0))
   }
 
   get isWriting(): boolean {
@@ -98,22 +106,19 @@ export class EntityWrites {
   }
 
   /** Every outcome waits for a commit that begins later. That proves the token, and the updates on which it rests. */
-  add(update: Update, outcome: Outcome): void {
-    this.#next ??= { updates: [], sends: [], state: undefined, ids: undefined, idCharacters: 0, bytes: 0 }
+  add(update: Update, { kind, result, state, id }: Outcome): void {
+    this.#next ??= { parts: [], sends: [], state: undefined, ids: undefined, idCharacters: 0, bytes: 0 }
     const write = this.#next
-    write.updates.push([update, outcome])
-    if (outcome.kind === 'wrote') {
-      write.state = outcome.state ?? write.state
-      for (const send of update.sends) {
-        write.sends.push(send)
-        for (const { value } of send.messages) write.bytes += 100 + (value?.length ?? 0)
-      }
-      if (outcome.id !== undefined) {
-        write.ids ??= new Map()
-        write.ids.set(outcome.id.id, outcome.id)
-        write.idCharacters += charactersOf(outcome.id)
-        write.bytes += charactersOf(outcome.id)
-      }
+    const sends = kind === 'wrote' ? update.sends : []
+    write.parts.push({ update, kind, result, sends })
+    write.state = state ?? write.state
+    for (const send of sends) write.sends.push(send)
+    write.bytes += callOfKept(sends, noStamp).bytes
+    if (id !== undefined) {
+      write.ids ??= new Map()
+      write.ids.set(id.id, id)
+      write.idCharacters += charactersOf(id)
+      write.bytes += charactersOf(id)
     }
     if (!this.#isWriting) void this.#writeAll()
   }
@@ -122,7 +127,7 @@ export class EntityWrites {
   dropNext(error: unknown): void {
     const next = this.#next
     this.#next = undefined
-    for (const [update] of next?.updates ?? []) update.fail(error)
+    for (const { update } of next?.parts ?? []) update.fail(error)
   }
 
   async #writeAll(): Promise<void> {
@@ -135,9 +140,10 @@ export class EntityWrites {
       try {
         this.committed = await this.#commit(write)
         this.#inFlight = undefined
-        for (const [update, outcome] of write.updates) {
-          if (outcome.kind === 'threw') update.reject(outcome.error)
-          else update.resolve(outcome.answer)
+        if (this.#singleWrites > 0) this.#singleWrites -= 1
+        for (const { update, kind, result } of write.parts) {
+          if (kind === 'threw') update.reject(result)
+          else update.resolve(result)
         }
         this.#options.settled()
       } catch (error) {
@@ -179,7 +185,10 @@ export class EntityWrites {
     const behind = coordinationError('TRANSACTION_ABORTED', message, { role }, { cause: error })
     if (isCoordinationError(error, 'COMMIT_UNKNOWN')) this.committed = undefined
     this.#inFlight = undefined
-    for (const [update, outcome] of write.updates) update.fail(concerns(error, write, update, outcome) ? error : behind)
+    const { blamed, suspects } = blameFor(error, write.parts)
+    this.#singleWrites = suspects === 0 ? this.#singleWrites : suspects + writesUntilRepeats
+    for (const { update } of blamed) update.fail(error)
+    for (const { update } of write.parts) update.fail(behind)
     this.dropNext(behind)
     this.#options.settled({ error, behind })
   }
@@ -188,13 +197,4 @@ export class EntityWrites {
     this.#progress?.resolve()
     this.#progress = undefined
   }
-}
-
-/** Whether the error of a write is true of one of its updates. The others can simply be repeated. */
-function concerns(error: unknown, write: Write, { sends }: Update, { kind }: Outcome): boolean {
-  // A repeat may be that of an update in the same write.
-  if (isCoordinationError(error, 'COMMIT_UNKNOWN')) return kind === 'wrote' || kind === 'repeat'
-  if (!isCoordinationError(error, 'REFUSED')) return true
-  const isRefused = ({ topic }: PreparedSend): boolean => topic === error.topic
-  return kind === 'wrote' && (sends.some(isRefused) || !write.sends.some(isRefused))
 }

@@ -29,7 +29,7 @@ export interface DurableOptions<Stored> {
 export interface Turn {
   /** Adds records to the update. They are committed with the state, or not at all. @throws `CONFIG` for a bad record */
   send<Value>(records: Sendable<Value>): void
-  /** Aborts when the update was given up while its function runs. Pass it to whatever the function awaits. */
+  /** Aborts when the update is given up while its function runs, as when its handle ends. Pass it to whatever the function awaits. */
   readonly signal: AbortSignal
 }
 

@@ -70,7 +70,7 @@ export class StateStore {
         const message = `The record at offset ${offset} of ${this.topic}-${partition} was deleted, and not by compaction; ${stateRunbook}`
         throw coordinationError('TOPIC', message, { topic: this.topic })
       }
-      const record = await this.#lookup.find(partition, offset)
+      const record = await this.#lookup.find(partition, offset, deadline.expiresAt)
       if (record !== undefined) return record
       // Compaction may have removed it for a newer record, which another producer has written meanwhile.
       missed = offset
@@ -80,7 +80,7 @@ export class StateStore {
   /** As `newest`, for a key that was committed no later than one which `newest` has just returned. */
   async committed(partition: number, key: Uint8Array, deadline: Deadline): Promise<FoundRecord | undefined> {
     const offset = this.#indexOf(partition).offsetOf(key)
-    const record = offset === undefined ? undefined : await this.#lookup.find(partition, offset)
+    const record = offset === undefined ? undefined : await this.#lookup.find(partition, offset, deadline.expiresAt)
     return record ?? (await this.newest(partition, key, deadline))
   }
 

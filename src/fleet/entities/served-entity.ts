@@ -368,6 +368,7 @@ export class ServedEntity<State> implements HandleTools {
   }
 
   closed(handle: Handle<unknown>): void {
+    this.#updates?.noteEnded(handle)
     const before = this.handles
     if (this.#handles?.get(handle) === 'hold') this.#holds -= 1
     if (this.#handles?.delete(handle) !== true) return
@@ -450,6 +451,8 @@ export class ServedEntity<State> implements HandleTools {
         return await (throttle === undefined ? call() : this.#unlessForced(throttle.run(call)))
       } catch (error) {
         if (this.isLost || this.#isForced) return
+        // Only the end of the term frees an entity whose update hangs.
+        if (this.#updates?.isOverdue === true) return this.#warn(error, '`finish` failed while an update hangs')
         this.#warn(error, '`finish` failed. It is called again; nobody serves the entity until it has succeeded')
         await sleep(runtime, backoffMs(runtime, attempt))
       }

@@ -104,6 +104,20 @@ describe('a load', () => {
     },
   )
 
+  test('scans for id records that lie between versions of a large state', async () => {
+    const options = { initial: () => ({ balance: 0, more: 'x'.repeat(10_000) }) }
+    const a = await joined('a', options)
+    const acme = await wallet(a)
+    for (let id = 0; id < 200; id++) await clock.settle(acme.update(() => 'y'.repeat(600), { id: String(id) }))
+    await clock.settle(a.client.close())
+    const later = await wallet(await joined('b', options))
+    const isOfState = ({ request }: ArrivedRequest): boolean =>
+      request.api === 'Fetch' && request.topics.some(({ topic }) => topic === stateTopic)
+    const fetches = cluster.rule({ when: isOfState, times: 1_000 }, { do: 'delay', ms: 1 })
+    expect(await outcomes([later.update(debit(1), { id: '100' })])).toEqual(['y'.repeat(600)])
+    expect(fetches.treated.length).toBeLessThan(25)
+  })
+
   test('fails by name if an id record is missing', async () => {
     const a = await joined('a')
     await clock.settle((await wallet(a)).update(() => 'x'.repeat(600), { id: 'x' }))

@@ -3,6 +3,8 @@ import { AsyncLocalStorage } from 'node:async_hooks'
 import { describe, expect, test } from 'vitest'
 import type { Turn } from '../../../src/fleet/index.js'
 import { Fleet } from '../../../src/fleet/index.js'
+import type { GuardedMessage } from '../../../src/index.js'
+import { aborted } from '../../support/aborted.js'
 import { clock, cluster, failure, leaveInDoubt, pause, stageEachTest, values, written } from '../memory-stage.js'
 import {
   balanceAfter,
@@ -80,6 +82,37 @@ describe('updates', () => {
     expect(await outcomes(calls)).toEqual(['TRANSACTION_ABORTED', 'REFUSED', 'TRANSACTION_ABORTED'])
     expect(await outcomes([acme.update(debit(5), { id: '0' })])).toEqual([95])
     expect((await written()).map(({ value }) => String(value))).toEqual(['5'])
+  })
+
+  test('a record that is too large for its topic is not blamed on a neighbour', async () => {
+    const acme = await wallet(await joined('a'))
+    const sending = (message: GuardedMessage) => (_: Wallet, turn: Turn) =>
+      turn.send({ topic: 'orders', messages: [message] })
+    const all = (bad: GuardedMessage): Promise<unknown[]> =>
+      outcomes([debit(1), sending(bad)].map((change) => acme.update<unknown>(change)))
+    expect(await all({ value: '', partition: 7 })).toEqual(['TRANSACTION_ABORTED', 'REFUSED'])
+    expect(await all({ value: Buffer.alloc(2_000_000) })).toEqual(['TRANSACTION_ABORTED', 'TRANSACTION_ABORTED'])
+    expect(await all({ value: Buffer.alloc(2_000_000) })).toEqual([99, 'REFUSED'])
+  })
+
+  test('a long queue on a large state lets timers run', async () => {
+    const acme = await wallet(await joined('a', { initial: () => ({ balance: 0, more: 'x'.repeat(200_000) }) }))
+    let runs = 0
+    let runsAtTimer: number | undefined
+    const count = (): void => {
+      if (runs++ === 0) clock.setTimer(0, () => (runsAtTimer = runs))
+    }
+    await outcomes(Array.from({ length: 50 }, () => acme.update(count)))
+    expect(runsAtTimer).toBeLessThan(10)
+  })
+
+  test("the end of a handle aborts its function's signal, and the next handle goes on", async () => {
+    const { fleet } = await joined('a')
+    const first = await clock.settle(fleet.open('acme', { exclusive: true }))
+    await balanceOf(first)
+    const waiting = first.update((_, { signal }) => aborted(signal)).catch((error: unknown) => error)
+    const second = await clock.settle(fleet.open('acme', { exclusive: true }))
+    expect([await balanceOf(second), await waiting]).toMatchObject([100, { code: 'CLOSED' }])
   })
 
   test.each(['drop', 'dropAnswer'] as const)('a commit that meets %s is resolved from the log', async (fault) => {
@@ -162,13 +195,26 @@ describe('limits name the entity, and the others go on', () => {
     expect(a.fleet.health().isHealthy).toBe(true)
   })
 
-  test('a function that hangs does not hold up a leave', async () => {
+  test('a function that hangs does not hold up a close', async () => {
     const a = await joined('a')
     const hanging = (await wallet(a)).update(forEver).catch((error: unknown) => error)
     const before = clock.monotonicNow()
-    await clock.settle(a.fleet.leave())
+    await clock.settle(a.client.close())
     expect(clock.monotonicNow() - before).toBeLessThan(6_000)
     expect(await hanging).toMatchObject({ code: 'CLOSED' })
+    await clock.advance(15_000)
+    // No timer is left that would keep a process alive.
+    await expect(clock.settle(forEver(), { withinMs: 60_000 })).rejects.toThrow('not settled')
+    expect(clock.monotonicNow() - before).toBeLessThan(21_000)
+  })
+
+  test('an entity whose function hangs goes idle, also if its `finish` needs an update', async () => {
+    const a = await joined('a', { fleet: { finish: async (entity) => void (await entity.update(debit(1))) } })
+    const acme = await wallet(a)
+    expect(await outcomes([acme.update(forEver)])).toEqual(['TRANSACTION_ABORTED'])
+    await acme.close()
+    await clock.advance(31_000)
+    expect(await balanceOf(await wallet(a))).toBe(100)
   })
 
   test('an update inside an update of the same entity, however it is reached', async () => {
