@@ -57,15 +57,14 @@ export class Stage {
     // It waits until the client is closed.
     second.acquire('orders').catch(() => undefined)
     await first.acquire('billing')
+    const details = { address: 'http://pod:3000', location: 'a', version: '1' }
     const fleetOf = (client: CoordinationClient): Fleet =>
       new Fleet({
         client,
         name: 'tenants',
         placement: 'here',
         idleMs: leaseMs,
-        address: 'http://pod:3000',
-        location: 'a',
-        version: '1',
+        ...details,
       })
     const owner = fleetOf(first)
     await owner.join()
@@ -74,7 +73,12 @@ export class Stage {
     // `tenant-0` stays open, so that a request to move it is not done.
     await Promise.all(handles.slice(1).map((handle) => handle.close()))
     this.#open = handles[0]
-    const accounts = new Fleet({ client: first, name: 'accounts', durable: { initial: () => ({ balance: 0 }) } })
+    const accounts = new Fleet({
+      client: first,
+      name: 'accounts',
+      ...details,
+      durable: { initial: () => ({ balance: 0 }) },
+    })
     await accounts.join()
     await using account = await accounts.open('acme')
     await account.update((state) => ++state.balance)
