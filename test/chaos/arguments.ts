@@ -3,15 +3,18 @@ import { randomInt } from 'node:crypto'
 import { parseArgs } from 'node:util'
 import { chosenKafkaVersion, isKafkaBefore } from '../brokers/versions.js'
 import type { RunOptions } from './checker/evidence.js'
+import { longestLeaseMs } from './workload.js'
 
 /** The checker holds all records in memory. */
 const maxMinutes = 120
+const shortestLeaseMs = 1_000
 const maxSeed = 2 ** 32 - 1
 
-export const usage: string = `Usage: npm run chaos -- [--minutes N] [--seed S] [--transaction-version 0|2]
+export const usage: string = `Usage: npm run chaos -- [--minutes N] [--seed S] [--lease-ms N] [--transaction-version 0|2]
        npm run chaos -- --check FOLDER
   --minutes              for how long faults begin, at most ${maxMinutes} (default 10)
   --seed                 chooses the schedule of faults (default: random)
+  --lease-ms             the lease of all clients, from ${shortestLeaseMs} to ${longestLeaseMs} (default ${longestLeaseMs})
   --transaction-version  level of the feature transaction.version (default 2; before Kafka 4.0 there is only 0)
   --check                checks the evidence of an earlier run again, without brokers
 MANDATE_KAFKA_VERSION and MANDATE_KAFKA_ZOOKEEPER choose the Kafka.`
@@ -26,19 +29,27 @@ export function readArguments(args: string[]): Request {
       minutes: { type: 'string', default: '10' },
       seed: { type: 'string', default: String(randomInt(maxSeed)) },
       'transaction-version': { type: 'string', default: isKafkaBefore('4.0') ? '0' : '2' },
+      'lease-ms': { type: 'string', default: String(longestLeaseMs) },
       check: { type: 'string' },
       help: { type: 'boolean' },
     },
   })
-  const { minutes, seed, 'transaction-version': version, check, help } = values
+  const { minutes, seed, 'lease-ms': lease, 'transaction-version': version, check, help } = values
   if (help) return 'help'
   if (check !== undefined) return { check }
   if (!(Number(minutes) > 0 && Number(minutes) <= maxMinutes))
     throw new Error(`--minutes takes a number above 0 and up to ${maxMinutes}, not "${minutes}"`)
   if (!/^\d+$/.test(seed) || Number(seed) > maxSeed)
     throw new Error(`--seed takes a whole number from 0 to ${maxSeed}, not "${seed}"`)
+  if (!/^\d+$/.test(lease) || Number(lease) < shortestLeaseMs || Number(lease) > longestLeaseMs)
+    throw new Error(`--lease-ms takes a whole number from ${shortestLeaseMs} to ${longestLeaseMs}, not "${lease}"`)
   if (version !== '0' && version !== '2') throw new Error(`--transaction-version takes 0 or 2, not "${version}"`)
   if (version === '2' && isKafkaBefore('4.0'))
     throw new Error(`Kafka ${chosenKafkaVersion} has no transaction version 2; leave --transaction-version out`)
-  return { minutes: Number(minutes), seed: Number(seed), transactionVersion: version === '0' ? 0 : 2 }
+  return {
+    minutes: Number(minutes),
+    seed: Number(seed),
+    leaseMs: Number(lease),
+    transactionVersion: version === '0' ? 0 : 2,
+  }
 }

@@ -3,15 +3,15 @@ import { createReadStream, createWriteStream } from 'node:fs'
 import { join } from 'node:path'
 import { createInterface } from 'node:readline'
 import { pipeline } from 'node:stream/promises'
-import type { Entry, Evidence, LogRecord } from './checker/evidence.js'
+import type { Consumed, Entry, Evidence, LogRecord } from './checker/evidence.js'
 
 const fileName = 'evidence.ndjson'
 
-export async function saveEvidence(folder: string, { records, journal, ...run }: Evidence): Promise<void> {
+export async function saveEvidence(folder: string, { records, consumed, journal, ...run }: Evidence): Promise<void> {
   await pipeline(
     function* () {
       // The run comes last, so that a file that was cut off is noticed.
-      for (const line of [...records, ...journal, run]) yield `${JSON.stringify(line)}\n`
+      for (const line of [...records, ...consumed, ...journal, run]) yield `${JSON.stringify(line)}\n`
     },
     createWriteStream(join(folder, fileName)),
   )
@@ -20,12 +20,14 @@ export async function saveEvidence(folder: string, { records, journal, ...run }:
 export async function loadEvidence(folder: string): Promise<Evidence> {
   const path = join(folder, fileName)
   const records: LogRecord[] = []
+  const consumed: Consumed[] = []
   const journal: Entry[] = []
   for await (const text of createInterface({ input: createReadStream(path) })) {
-    const line: LogRecord | Entry | Omit<Evidence, 'records' | 'journal'> = JSON.parse(text)
+    const line: LogRecord | Consumed | Entry | Omit<Evidence, 'records' | 'consumed' | 'journal'> = JSON.parse(text)
     if ('outcome' in line) records.push(line)
     else if ('event' in line) journal.push(line)
-    else return { ...line, records, journal }
+    else if ('topic' in line) consumed.push(line)
+    else return { ...line, records, consumed, journal }
   }
   throw new Error(`${path} is cut off`)
 }

@@ -10,25 +10,35 @@ import type { Target } from './checker/evidence.js'
 import type { Pod } from './pod.js'
 import { type Fault, pick } from './schedule.js'
 import { holdsWithin } from './until.js'
+import { type KillPoint, killInWrite } from './wallets/kill-in-write.js'
+import { walletTopics } from './wallets/workload.js'
 import { busyEntities, fleetName, roles, topics } from './workload.js'
 
 export interface Stage {
   readonly cluster: KafkaCluster
   readonly members: readonly Pod[]
   readonly watcher: Pod
-  /** These three reach the brokers without a proxy, as an operator does. */
+  readonly callers: Pod
+  readonly leaseMs: number
+  /** These reach the brokers without a proxy, as an operator does. */
   readonly kafka: Kafka
   readonly client: CoordinationClient
   readonly fleet: Fleet
+  readonly walletFleet: Fleet
 }
 
 export interface Injection extends Target {
-  /** Resolves when the fault is over. Rejects if it could not be made, as when another lane has taken a broker away. */
-  readonly run: () => Promise<unknown>
+  /**
+   * Resolves when the fault is over. Rejects if it could not be made, as when another lane has taken a broker away.
+   * A fault that finds its victim only while it runs names it by `aim`.
+   */
+  readonly run: (aim: (target: Target) => void) => Promise<unknown>
 }
 
 const healingMs = 120_000
 const answerMs = 30_000
+/** Others take over and answer in this time, so a frozen pod wakes with stale state. */
+const beyondLeaseMs = 8_000
 const skewsMs = [-86_400_000, -600_000, -20_000, -2_000, 2_000, 20_000, 600_000, 86_400_000]
 
 export function injectionOf(stage: Stage, { kind, forMs, victim, variant }: Fault): Injection {
@@ -58,6 +68,20 @@ export function injectionOf(stage: Stage, { kind, forMs, victim, variant }: Faul
           .then(() => pod.startAgain(id)),
     }
   }
+  const killAt = (point: KillPoint): Injection => ({
+    run: async (aim) => {
+      let killed: Pod | undefined
+      try {
+        await killInWrite(cluster.bootstrap, members, point, (found) => {
+          killed = found
+          aim({ member: found.memberId })
+        })
+        await delay(forMs / 2)
+      } finally {
+        await killed?.startAgain(pick(['same id', 'new id'] as const, variant))
+      }
+    },
+  })
   switch (kind) {
     case 'kill broker':
       return outage(
@@ -78,11 +102,32 @@ export function injectionOf(stage: Stage, { kind, forMs, victim, variant }: Faul
         () => node.start(),
       )
     case 'move leaders':
-      return { run: () => moveLeaders(cluster, [topics.coordination, topics.fleet, topics.events, topics.results]) }
+      return {
+        run: () =>
+          moveLeaders(cluster, [
+            topics.coordination,
+            topics.fleet,
+            topics.events,
+            topics.results,
+            ...Object.values(walletTopics),
+          ]),
+      }
     case 'move coordinators':
       return { run: () => moveLeaders(cluster, [transactionState, topics.offsets]) }
     case 'kill member':
       return replace('SIGKILL', forMs)
+    case 'kill before EndTxn':
+      return killAt('before EndTxn')
+    case 'kill after EndTxn':
+      return killAt('after EndTxn')
+    case 'freeze member':
+      return { member, run: () => pause(pod, stage.leaseMs + beyondLeaseMs) }
+    case 'deploy':
+      return {
+        run: async () => {
+          for (const each of members) await each.deploy()
+        },
+      }
     case 'restart member':
       return replace('SIGTERM', 0)
     case 'pause member':
@@ -92,7 +137,7 @@ export function injectionOf(stage: Stage, { kind, forMs, victim, variant }: Faul
     case 'silence answers':
       return { member, run: () => silence(pod, 'toClient', forMs) }
     case 'drain':
-      return { member, run: () => drain(fleet, member, forMs / 2) }
+      return { member, run: () => drain([fleet, stage.walletFleet], member, forMs / 2) }
     case 'step clock': {
       const stepped = pick([...members, watcher], victim)
       const skewMs = pick(skewsMs, variant)
@@ -139,14 +184,14 @@ async function stepClock(pod: Pod, skewMs: number): Promise<void> {
   await pod.child.nextWhere((event) => event.skewMs === skewMs, 'step of its clock', answerMs)
 }
 
-async function drain(fleet: Fleet, member: string, ms: number): Promise<void> {
+async function drain(fleets: readonly Fleet[], member: string, ms: number): Promise<void> {
   try {
-    await fleet.drain(member)
+    for (const fleet of fleets) await fleet.drain(member)
     await delay(ms)
   } finally {
     // A drain whose call failed may have been written.
     await holdsWithin(healingMs, () =>
-      fleet.cancelDrain(member).then(
+      Promise.all(fleets.map((fleet) => fleet.cancelDrain(member))).then(
         () => true,
         () => false,
       ),

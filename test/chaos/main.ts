@@ -6,8 +6,10 @@ import { projectPath } from '../support/project-root.js'
 import { type Request, readArguments, usage } from './arguments.js'
 import type { RunOptions } from './checker/evidence.js'
 import { historyOf } from './checker/history.js'
+import { porcupineViolations } from './checker/porcupine.js'
 import { failoverTable, reportOf } from './checker/report.js'
 import { violationsOf } from './checker/rules.js'
+import { operationsOf } from './checker/wallet-history.js'
 import { loadEvidence } from './evidence-file.js'
 import { runChaos } from './run.js'
 
@@ -15,6 +17,8 @@ import { runChaos } from './run.js'
 async function run(options: RunOptions): Promise<string> {
   const brokers = brokersAvailability()
   if (!brokers.available) throw new Error(`Cannot start a Kafka here: ${brokers.missing}`)
+  // A judge that cannot run must not be noticed only after the faults.
+  await porcupineViolations({})
   mkdirSync(projectPath('build', 'chaos'), { recursive: true })
   const folder = mkdtempSync(projectPath('build', 'chaos', `seed-${options.seed}-`))
   console.log(`evidence: ${folder}`)
@@ -29,7 +33,7 @@ async function main(request: Request): Promise<number> {
   }
   const folder = 'check' in request ? request.check : await run(request)
   const history = historyOf(await loadEvidence(folder))
-  const violations = violationsOf(history)
+  const violations = [...(await porcupineViolations(operationsOf(history))), ...violationsOf(history)]
   console.log(reportOf(history, violations))
   writeFileSync(join(folder, 'failovers.tsv'), failoverTable(history))
   return violations.length === 0 ? 0 : 1

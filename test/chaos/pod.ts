@@ -5,15 +5,19 @@ import type { Journal } from './journal.js'
 import type { Command, Task } from './programs/setup.js'
 
 export interface PodOptions {
-  readonly program: 'member' | 'watcher'
+  readonly program: 'member' | 'watcher' | 'callers' | 'wallet-pod'
   readonly name: string
   readonly proxy: FrameProxy
   readonly folder: string
   readonly note: Journal
+  readonly leaseMs: number
+  readonly port?: number
+  readonly podPorts?: readonly number[]
 }
 
 /** `close` may take 15 s for the fleet and 10 s for the roles. */
 const closingMs = 40_000
+const joiningMs = 120_000
 
 export class Pod implements AsyncDisposable {
   readonly proxy: FrameProxy
@@ -21,6 +25,7 @@ export class Pod implements AsyncDisposable {
   #memberId: string
   #child: Child
   #starts = 0
+  #version = 1
   #endedBy: NodeJS.Signals | undefined
 
   constructor(options: PodOptions) {
@@ -55,16 +60,28 @@ export class Pod implements AsyncDisposable {
     await this.#child.next('started')
   }
 
+  /** Replaces the process by one of the next version, and waits until that serves wallets. */
+  async deploy(): Promise<void> {
+    await this.end('SIGTERM')
+    this.#version += 1
+    await this.startAgain('new id')
+    await this.#child.next('joined', joiningMs)
+  }
+
   async [Symbol.asyncDispose](): Promise<void> {
     await this.end('SIGKILL')
     await this.proxy.close()
   }
 
   #spawn(): Child {
-    const { program, name, folder, note } = this.#options
+    const { program, name, folder, note, leaseMs, port = 0, podPorts = [] } = this.#options
     const task: Task = {
       brokers: [...this.proxy.bootstrap],
       folder,
+      leaseMs,
+      port,
+      podPorts,
+      version: String(this.#version),
       memberId: this.#memberId,
       process: `${name}.${this.#starts++}`,
     }

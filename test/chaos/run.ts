@@ -1,6 +1,6 @@
 /** One run: starts brokers and processes, makes the faults, lets everything recover, and collects the evidence. */
 import { setTimeout as delay } from 'node:timers/promises'
-import { Kafka, logLevel, Partitioners } from 'kafkajs'
+import kafkajs, { Kafka, logLevel, Partitioners } from 'kafkajs'
 import { Fleet } from '../../src/fleet/index.js'
 import { CoordinationClient } from '../../src/index.js'
 import { seededRandom } from '../../src/testing/seeded-random.js'
@@ -8,27 +8,35 @@ import { archiveClasses } from '../brokers/class-archive.js'
 import { type KafkaCluster, startCluster } from '../brokers/cluster.js'
 import { chosenKafkaVersion } from '../brokers/versions.js'
 import { startFrameProxy } from '../support/frame-proxy.js'
+import { freePorts } from '../support/free-ports.js'
+import { readByJava } from '../support/java.js'
 import { headerText, type RawRecord, readCommittedLog } from '../support/raw-log.js'
 import { makeTopics } from '../support/topics.js'
 import type { LogRecord, RunOptions } from './checker/evidence.js'
 import { historyOf } from './checker/history.js'
 import { servedSince, violationsOf } from './checker/rules.js'
+import { unservedWallets } from './checker/wallet-rules.js'
 import { saveEvidence } from './evidence-file.js'
 import { injectionOf, type Stage } from './faults.js'
 import { type Journal, openJournal, readJournals } from './journal.js'
 import { Pod, type PodOptions } from './pod.js'
 import { type Fault, faultsOf, type Lane, lanes } from './schedule.js'
 import { holdsWithin } from './until.js'
-import { allTopics, consumingRoles, fleetName, leaseMs, shardCount, streams, topics } from './workload.js'
+import { makeWalletTopics, stateSampler } from './wallets/state-topic.js'
+import { repeatMs, walletFleet, wallets, walletTopics } from './wallets/workload.js'
+import { allTopics, consumingRoles, fleetName, longestLeaseMs, shardCount, streams, topics } from './workload.js'
 
-const recoveryMs = 8 * leaseMs
-const restingMs = 3 * leaseMs
+const recoveryMs = 8 * longestLeaseMs
+const restingMs = 3 * longestLeaseMs
 const feedPauseMs = 2_000
+const samplePauseMs = 10_000
+const stateSegmentMs = 5_000
 
 const brokerSettings = {
   'min.insync.replicas': '2',
-  // The checker needs every record, and times that no stepped clock has made.
-  'log.cleaner.enable': 'false',
+  'log.cleaner.backoff.ms': '1000',
+  'log.cleaner.dedupe.buffer.size': '2097152',
+  // The checker needs times that no stepped clock has made.
   'log.message.timestamp.type': 'LogAppendTime',
   // Kafka would move leaders outside the schedule, also while the logs are read.
   'auto.leader.rebalance.enable': 'false',
@@ -52,34 +60,54 @@ export async function runChaos(options: RunOptions, folder: string): Promise<voi
 
 async function runOn(cluster: KafkaCluster, options: RunOptions, folder: string): Promise<void> {
   const { bootstrap } = cluster
+  const { leaseMs } = options
   const kafka = new Kafka({ brokers: [...bootstrap], logLevel: logLevel.NOTHING })
   await using client = new CoordinationClient({ kafka, leaseMs })
   await client.prepareTopic({ fleet: true, timeoutMs: recoveryMs })
+  await keepEveryRecord(kafka, [topics.coordination, topics.fleet])
+  await makeWalletTopics(bootstrap, stateSegmentMs)
   await makeTopics(bootstrap, [
     { topic: topics.events, numPartitions: shardCount },
     { topic: topics.results, numPartitions: cluster.nodes.length },
     ...consumingRoles.map((topic) => ({ topic, numPartitions: 1 })),
   ])
   const note = openJournal(folder, 'run')
-  const start = async (program: PodOptions['program'], name: string): Promise<Pod> =>
-    new Pod({ program, name, folder, note, proxy: await startFrameProxy(bootstrap) })
+  const podPorts = await freePorts(3)
+  const start = async (program: PodOptions['program'], name: string, port = 0): Promise<Pod> =>
+    new Pod({ program, name, folder, note, leaseMs, port, podPorts, proxy: await startFrameProxy(bootstrap) })
   await using watcher = await start('watcher', 'watcher')
-  await using a = await start('member', 'a')
-  await using b = await start('member', 'b')
-  await using c = await start('member', 'c')
-  const stage = { cluster, kafka, client, watcher, members: [a, b, c], fleet: new Fleet({ client, name: fleetName }) }
+  await using a = await start('member', 'a', podPorts[0])
+  await using b = await start('member', 'b', podPorts[1])
+  await using c = await start('member', 'c', podPorts[2])
+  await using callers = await start('callers', 'callers')
+  const stage = {
+    cluster,
+    kafka,
+    client,
+    watcher,
+    callers,
+    leaseMs,
+    members: [a, b, c],
+    fleet: new Fleet({ client, name: fleetName }),
+    walletFleet: new Fleet({ client, name: walletFleet }),
+  }
 
   const healedAt = await disturb(stage, options, folder, note)
 
   progress('reading the logs')
-  for (const member of stage.members) member.send({ do: 'rest' })
+  for (const pod of [...stage.members, callers]) pod.send({ do: 'rest' })
+  // The last calls, their repeats and the final reads may each take their full time.
+  await callers.child.next('rested', 4 * repeatMs)
   // Consumers and the watcher may lag. Logs and journals only grow, so a later reading hides no wrong record.
   await holdsWithin(restingMs, async () => {
+    const consumed = await readByJava(bootstrap, Object.values(walletTopics))
     const readAt = Date.now()
     const logs = await Promise.all(allTopics.map((topic) => readCommittedLog(bootstrap, topic)))
     const evidence = {
       ...options,
       streams,
+      wallets,
+      consumed,
       healedAt,
       readAt,
       records: logs.flat().map(logRecordOf),
@@ -93,12 +121,18 @@ async function runOn(cluster: KafkaCluster, options: RunOptions, folder: string)
 /** Resolves with the time at which the last fault ended, once all streams have recovered or have had their time for it. */
 async function disturb(stage: Stage, { minutes, seed }: RunOptions, folder: string, note: Journal): Promise<number> {
   await using _input = feed(stage.kafka, note)
+  await using _samples = sample(stage.cluster.bootstrap, note)
   const allServed = (since: number): Promise<boolean> => {
     progress('waiting for a write of every stream')
-    return holdsWithin(recoveryMs, () => servedSince(readJournals(folder), since).size === streams.length)
+    return holdsWithin(recoveryMs, () => {
+      const journal = readJournals(folder)
+      return (
+        servedSince(journal, since).size === streams.length && unservedWallets(wallets, journal, since).length === 0
+      )
+    })
   }
   if (!(await allServed(0)))
-    throw new Error(`Some streams were not served before any fault; see the journals in ${folder}`)
+    throw new Error(`Some streams or wallets were not served before any fault; see the journals in ${folder}`)
   const over = AbortSignal.timeout(Math.round(minutes * 60_000))
   const seeds = seededRandom(seed)
   const schedules = (Object.keys(lanes) as Lane[]).map((lane) => faultsOf(lane, seededRandom(seeds() * 2 ** 32)))
@@ -116,7 +150,7 @@ async function runLane(stage: Stage, faults: Iterable<Fault>, note: Journal, ove
     const entry = { event: 'fault', kind: fault.kind, beganAt: Date.now(), ...target } as const
     progress([fault.kind, ...Object.values(target)].join(': '))
     try {
-      await run()
+      await run((found) => Object.assign(entry, found))
       note(entry)
     } catch (error) {
       note({ ...entry, failure: String(error) })
@@ -144,6 +178,48 @@ function feed(kafka: Kafka, note: Journal): AsyncDisposable {
       isOver = true
       return feeding
     },
+  }
+}
+
+function sample(bootstrap: readonly string[], note: Journal): AsyncDisposable {
+  const next = stateSampler(bootstrap)
+  const over = new AbortController()
+  const sampling = (async () => {
+    while (!over.signal.aborted) {
+      await next().then(
+        (counts) => note({ event: 'sampled', ...counts }),
+        (error: unknown) => note({ event: 'logged', message: `the state topic was not sampled: ${error}` }),
+      )
+      await delay(samplePauseMs, undefined, { signal: over.signal }).catch(() => {})
+    }
+  })()
+  return {
+    [Symbol.asyncDispose]: () => {
+      over.abort()
+      return sampling
+    },
+  }
+}
+
+/** The checker needs every record of these topics, and the cleaner never touches a segment that has not been rolled. */
+async function keepEveryRecord(kafka: Kafka, names: readonly string[]): Promise<void> {
+  const day = String(24 * 3_600_000)
+  const unrolled = { 'segment.ms': day, 'max.compaction.lag.ms': day, 'segment.bytes': String(2 ** 30) }
+  const type = kafkajs.ConfigResourceTypes.TOPIC
+  const admin = kafka.admin()
+  try {
+    for (const name of names) {
+      const { resources } = await admin.describeConfigs({ resources: [{ type, name }], includeSynonyms: false })
+      // AlterConfigs resets whatever it is not given.
+      const own = resources
+        .flatMap(({ configEntries }) => configEntries)
+        .filter(({ configSource }) => configSource === kafkajs.ConfigSource.TOPIC_CONFIG)
+      const settings = { ...Object.fromEntries(own.map((one) => [one.configName, one.configValue])), ...unrolled }
+      const configEntries = Object.entries(settings).map(([setting, value]) => ({ name: setting, value }))
+      await admin.alterConfigs({ resources: [{ type, name, configEntries }], validateOnly: false })
+    }
+  } finally {
+    await admin.disconnect()
   }
 }
 

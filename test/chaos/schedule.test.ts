@@ -23,6 +23,9 @@ test.each([
   ['--minutes', '121'],
   ['--seed', '1.5'],
   ['--seed', '4294967296'],
+  ['--lease-ms', '999'],
+  ['--lease-ms', '15001'],
+  ['--lease-ms', '2s'],
   ['--transaction-version', '1'],
 ])('%s %s is refused', (flag, value) => {
   expect(() => readArguments([flag, value])).toThrow(new RegExp(`^${flag} takes .*"${value}"`))

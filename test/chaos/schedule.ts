@@ -2,7 +2,18 @@
 
 export const lanes = {
   brokers: ['kill broker', 'pause broker', 'restart broker', 'move leaders', 'move coordinators'],
-  members: ['kill member', 'pause member', 'restart member', 'silence requests', 'silence answers', 'drain'],
+  members: [
+    'kill member',
+    'pause member',
+    'restart member',
+    'silence requests',
+    'silence answers',
+    'drain',
+    'kill before EndTxn',
+    'kill after EndTxn',
+    'freeze member',
+    'deploy',
+  ],
   calls: ['step clock', 'resign', 'hand off', 'depose role', 'depose member'],
   watcher: ['pause watcher', 'silence watcher'],
 } as const

@@ -3,12 +3,9 @@
  *
  * The block runs as it is printed. Only its types are removed, and its names get a suffix, because suites share a cluster.
  */
-import { execFile } from 'node:child_process'
 import { rmSync, writeFileSync } from 'node:fs'
-import { promisify } from 'node:util'
 import ts from 'typescript'
 import { expect, onTestFinished } from 'vitest'
-import { defaultKafkaVersion, kafkaArtifacts } from '../brokers/artifacts.js'
 import { freshName } from '../brokers/suites.js'
 import { eventually } from '../support/eventually.js'
 import { type ProxiedRequest, type Rule, startFrameProxy } from '../support/frame-proxy.js'
@@ -23,14 +20,6 @@ export const partitions = 12
 const always = Number.POSITIVE_INFINITY
 /** For a rule that only records its requests. */
 const passes = { do: 'delay', ms: 0 } as const
-
-export interface Committed {
-  readonly topic: string
-  readonly partition: number
-  readonly offset: string
-  readonly key: string
-  readonly value: string
-}
 
 /** The first block of code below a heading of a guide, or of the whole guide. */
 export function recipeOf(guide: string, heading?: string): string {
@@ -129,22 +118,4 @@ export class RecipeStage {
 export async function whileRunning<T>(program: Program, awaited: Promise<T>): Promise<T> {
   const ended = program.ended.then(() => Promise.reject(new Error(`The recipe ended:\n${program.output}`)))
   return await Promise.race([awaited, ended])
-}
-
-/** What Java's consumer reads with `read_committed`. Bytes are taken as Latin-1, which loses none. */
-export async function readByJava(
-  bootstrap: readonly string[],
-  topics: readonly string[],
-): Promise<readonly Committed[]> {
-  const { java, classpath } = await kafkaArtifacts(defaultKafkaVersion)
-  const options = ['-Dorg.slf4j.simpleLogger.defaultLogLevel=warn', '-XX:TieredStopAtLevel=1', '-cp', classpath]
-  const reader = [projectPath('test', 'docs', 'CommittedTopics.java'), bootstrap.join(), ...topics]
-  const { stdout } = await promisify(execFile)(java, [...options, ...reader])
-  return stdout
-    .split('\n')
-    .filter(Boolean)
-    .map((line) => {
-      const [topic = '', partition, offset = '', key = '', value = ''] = line.split(' ')
-      return { topic, partition: Number(partition), offset, key: atob(key), value: atob(value) }
-    })
 }

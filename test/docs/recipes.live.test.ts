@@ -5,9 +5,10 @@ import { CoordinationClient } from '../../src/index.js'
 import { describeWithKafka, freshName } from '../brokers/suites.js'
 import { StubRegistry } from '../schema-registry/stub.js'
 import { eventually } from '../support/eventually.js'
+import { type Committed, readByJava } from '../support/java.js'
 import { readCommittedLog } from '../support/raw-log.js'
 import { textOf } from './pages.js'
-import { type Committed, partitions, RecipeStage, readByJava, recipeOf, whileRunning } from './recipe-stage.js'
+import { partitions, RecipeStage, recipeOf, whileRunning } from './recipe-stage.js'
 
 const dispatcher = recipeOf('reading.md', '## Go on where the last leader stopped')
 const range = (length: number): readonly number[] => Array.from({ length }, (_, index) => index)

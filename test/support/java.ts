@@ -1,5 +1,7 @@
 /** Runs a Java source file of the tests, with Kafka's clients and Jackson on its classpath. */
+import { execFile } from 'node:child_process'
 import { basename } from 'node:path'
+import { promisify } from 'node:util'
 import { defaultKafkaVersion, kafkaArtifacts } from '../brokers/artifacts.js'
 import { Child } from './child.js'
 import { projectPath } from './project-root.js'
@@ -17,4 +19,30 @@ export async function runJava(program: string, setup: object): Promise<void> {
   const child = await startJava(program, setup)
   const { code, signal } = await child.ended
   if (code !== 0) throw new Error(`${program} ended with ${signal ?? `code ${code}`}\n${child.stderr}`)
+}
+
+export interface Committed {
+  readonly topic: string
+  readonly partition: number
+  readonly offset: string
+  readonly key: string
+  readonly value: string
+}
+
+/** What Java's consumer reads with `read_committed`. Bytes are taken as Latin-1, which loses none. A tombstone's value is empty. */
+export async function readByJava(
+  bootstrap: readonly string[],
+  topics: readonly string[],
+): Promise<readonly Committed[]> {
+  const { java, classpath } = await kafkaArtifacts(defaultKafkaVersion)
+  const options = ['-Dorg.slf4j.simpleLogger.defaultLogLevel=warn', '-XX:TieredStopAtLevel=1', '-cp', classpath]
+  const reader = [projectPath('test', 'support', 'CommittedTopics.java'), bootstrap.join(), ...topics]
+  const { stdout } = await promisify(execFile)(java, [...options, ...reader], { maxBuffer: 2 ** 29 })
+  return stdout
+    .split('\n')
+    .filter(Boolean)
+    .map((line) => {
+      const [topic = '', partition, offset = '', key = '', value = ''] = line.split(' ')
+      return { topic, partition: Number(partition), offset, key: atob(key), value: atob(value) }
+    })
 }

@@ -1,22 +1,27 @@
 /** Everything that the checker knows of a run. All times are ms since 1970 on the machine's true clock, which brokers and processes share. */
 import type { Outcome } from '../../support/raw-log.js'
 import type { FaultKind } from '../schedule.js'
+import type { Answer, Attempt } from '../wallets/workload.js'
 import type { Stream } from '../workload.js'
 
 export interface RunOptions {
   readonly minutes: number
   readonly seed: number
+  readonly leaseMs: number
   readonly transactionVersion: 0 | 2
 }
 
 export interface Evidence extends RunOptions {
   readonly streams: readonly Stream[]
+  readonly wallets: readonly string[]
   /** When the last fault had ended. */
   readonly healedAt: number
   /** When the reading of the logs began. The journals were read after the logs. */
   readonly readAt: number
   /** In the order of offsets within each partition. */
   readonly records: readonly LogRecord[]
+  /** What Java's `read_committed` consumer found in the wallets' topics. */
+  readonly consumed: readonly Consumed[]
   /** In the order of writing within each process. */
   readonly journal: readonly Entry[]
 }
@@ -33,6 +38,15 @@ export interface LogRecord {
   /** Producer id and epoch of the batch, which the broker has checked. */
   readonly token: string
   readonly outcome: Outcome
+}
+
+export type Consumed = Pick<LogRecord, 'topic' | 'key' | 'value'>
+
+/** Counts of the state topic's committed records since the last sample. A record that came and went in between is missed. */
+export interface Sample {
+  readonly removed: number
+  readonly idRecords: number
+  readonly idTombstones: number
 }
 
 /** A fault hits everything that a member owns, or some streams, or a broker. */
@@ -59,6 +73,9 @@ export type Note =
       readonly beganAt: number
       readonly failure?: string
     } & Target)
+  | ({ readonly event: 'called' } & Attempt)
+  | ({ readonly event: 'answered' } & Pick<Attempt, 'id' | 'attempt' | 'wallet'> & Answer)
+  | ({ readonly event: 'sampled' } & Sample)
   | { readonly event: 'crashed'; readonly message: string }
   | { readonly event: 'logged'; readonly message: string }
 

@@ -1,6 +1,6 @@
 /** Times each change of term. Faults overlap, so the cause is an estimate: the last fault that hit the stream or its owner, else a broker. */
 import type { FaultKind } from '../schedule.js'
-import { leaseMs, type Stream } from '../workload.js'
+import type { Stream } from '../workload.js'
 import { entriesOf, neighbours } from './evidence.js'
 import type { History } from './history.js'
 
@@ -19,7 +19,7 @@ export interface Failover {
 
 const outages: readonly FaultKind[] = ['kill broker', 'pause broker', 'restart broker']
 
-export function failoversOf({ streams, terms, writes, journal, members }: History): readonly Failover[] {
+export function failoversOf({ streams, terms, writes, journal, members, leaseMs }: History): readonly Failover[] {
   const faults = entriesOf(journal, 'fault').sort((a, b) => a.beganAt - b.beganAt)
   return streams.flatMap(({ name, kind }) =>
     Array.from(neighbours(terms.get(name) ?? []), ([old, { term, grant }]): Failover => {
@@ -29,6 +29,7 @@ export function failoversOf({ streams, terms, writes, journal, members }: Histor
       const fault =
         near.findLast(
           (one) =>
+            one.kind === 'deploy' ||
             (one.member === old.owner && (one.kind !== 'drain' || isHandoff)) ||
             (one.streams?.includes(name) && one.beganAt >= old.grant.at),
         ) ?? near.findLast((one) => !isHandoff && outages.includes(one.kind))

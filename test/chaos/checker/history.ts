@@ -2,6 +2,7 @@
 import { WireReader } from '../../support/wire.js'
 import { fleetName, type Payload, topics } from '../workload.js'
 import { type Evidence, groupBy, type LogRecord } from './evidence.js'
+import { type WalletHistory, walletHistoryOf } from './wallet-history.js'
 
 export interface Term {
   readonly stream: string
@@ -17,7 +18,7 @@ export interface Write extends Payload, LogRecord {
   readonly term: number
 }
 
-export interface History extends Evidence {
+export interface History extends Evidence, WalletHistory {
   /** By stream, in the order of the log. The members' own roles are among the streams. */
   readonly terms: ReadonlyMap<string, readonly Term[]>
   /** The committed writes by stream, in the order of the log. */
@@ -43,6 +44,7 @@ export function historyOf(evidence: Evidence): History {
   const writes = evidence.records.filter((record) => isGuarded(record) && isVisible(record)).map(writeOf)
   return {
     ...evidence,
+    ...walletHistoryOf(evidence),
     terms: groupBy([...ofRoles, ...entityTerms(committed(topics.fleet))], ({ stream }) => stream),
     writes: groupBy(writes, ({ key }) => key),
     commits: groupBy(committed(topics.offsets).flatMap(commitOf), ({ key }) => key),
@@ -106,7 +108,7 @@ function entityTerms(records: readonly LogRecord[]): readonly Term[] {
     const key = behindVersion(record.key)
     const kind = key.int16()
     if (kind !== memberKind && kind !== entityKind) continue
-    key.string() // The fleet.
+    if (key.string() !== fleetName) continue
     const name = key.string() ?? ''
     if (kind === memberKind) {
       if (sessions.get(name) === sessionOf(record)) continue

@@ -3,12 +3,13 @@ import { summarise } from '../../bench/statistics.js'
 import { entriesOf, groupBy } from './evidence.js'
 import { failoversOf } from './failovers.js'
 import { type History, isGuarded } from './history.js'
-import { rulesFor, type Violation } from './rules.js'
+import { linearizable, rulesFor, type Violation } from './rules.js'
+import { walletCoverage } from './wallet-rules.js'
 
 const shownPerRule = 10
 
 export function reportOf(history: History, violations: readonly Violation[]): string {
-  const { minutes, seed, transactionVersion, journal, records, streams, writes } = history
+  const { minutes, seed, leaseMs, transactionVersion, journal, records, streams, writes } = history
   const faults = entriesOf(journal, 'fault')
   const committed = streams.flatMap(({ name, kind }) =>
     (writes.get(name) ?? []).map(({ inputs }) => ({ kind, inputs })),
@@ -19,7 +20,7 @@ export function reportOf(history: History, violations: readonly Violation[]): st
     ({ cause, kind }) => `${cause}, ${kind}`,
   )
   return [
-    `${minutes} min, seed ${seed}, transaction.version ${transactionVersion}`,
+    `${minutes} min, seed ${seed}, lease ${leaseMs} ms, transaction.version ${transactionVersion}`,
     tally(
       'faults',
       faults.flatMap(({ kind, failure }) => (failure === undefined ? kind : [])),
@@ -52,6 +53,13 @@ export function reportOf(history: History, violations: readonly Violation[]): st
     ),
     `reports of the watcher: ${entriesOf(journal, 'watched').length}`,
     '',
+    tally(
+      'attempts on wallets',
+      entriesOf(journal, 'answered').map((one) => ('reason' in one ? `${one.result} by ${one.reason}` : one.result)),
+    ),
+    `bookings that Java's consumer read: ${[...history.bookings.values()].flat().length}`,
+    ...Object.entries(walletCoverage(history)).map(([name, count]) => `${name}: ${count}`),
+    '',
     row('ms from a fault to the next term', ['count', 'min', 'median', 'p99', 'max']),
     ...Array.from(timed, ([name, group]) => {
       const times = group.flatMap(({ afterFaultMs }) => afterFaultMs ?? [])
@@ -59,7 +67,7 @@ export function reportOf(history: History, violations: readonly Violation[]): st
       return row(name, [runs, min, median, p99, times.reduce((a, b) => Math.max(a, b))])
     }).sort(),
     '',
-    ...Object.keys(rulesFor(minutes)).flatMap((name) => {
+    ...[linearizable, ...Object.keys(rulesFor(minutes))].flatMap((name) => {
       const found = violations.filter(({ rule }) => rule === name).map(({ message }) => `  ${message}`)
       return [`${name}: ${found.length === 0 ? 'holds' : `FAILED (${found.length})`}`, ...found.slice(0, shownPerRule)]
     }),

@@ -1,9 +1,10 @@
 /** The rules of a clean run. Each one yields a sentence for each of its violations. */
 import { type FaultKind, lanes } from '../schedule.js'
-import { leaseMs, topics } from '../workload.js'
+import { longestLeaseMs, topics } from '../workload.js'
 import { type Entry, entriesOf, groupBy, type LogRecord, neighbours } from './evidence.js'
 import { failoversOf } from './failovers.js'
 import { type History, isGuarded, isVisible, termOf } from './history.js'
+import { changedAnswers, unservedWallets, walletCoverage, wrongBookings, wrongSums } from './wallet-rules.js'
 
 export interface Violation {
   readonly rule: string
@@ -19,8 +20,14 @@ const always: Rules = {
   'terms rise': fallingTerms,
   'one owner': secondOwners,
   'true watcher': wrongWatches,
+  'booked once': wrongBookings,
+  'one answer for an id': changedAnswers,
+  'state matches ledger': wrongSums,
   recovery: failedRecoveries,
 }
+
+/** The rule that Porcupine judges, in a process of its own. */
+export const linearizable = 'linearizable'
 
 /** A run below ten minutes may end before each fault has had its turn. */
 export function rulesFor(minutes: number): Rules {
@@ -156,13 +163,14 @@ export function servedSince(journal: readonly Entry[], since: number): ReadonlyS
   )
 }
 
-function* failedRecoveries({ streams, journal, records, healedAt, readAt }: History): Iterable<string> {
+function* failedRecoveries({ streams, wallets, journal, records, healedAt, readAt }: History): Iterable<string> {
   for (const { message } of entriesOf(journal, 'crashed')) yield message
   const served = servedSince(journal, healedAt)
   for (const { name } of streams) if (!served.has(name)) yield `${name} was not served after the last fault`
+  for (const name of unservedWallets(wallets, journal, healedAt)) yield `${name} was not served after the last fault`
   for (const record of records) {
     // Renewals go on while the logs are read.
-    if (record.outcome === 'open' && (isGuarded(record) || record.at < readAt - leaseMs))
+    if (record.outcome === 'open' && (isGuarded(record) || record.at < readAt - longestLeaseMs))
       yield `${place(record)} is still open`
   }
   const answered = new Set(
@@ -197,4 +205,5 @@ function* omissions(history: History): Iterable<string> {
   }
   if (entriesOf(history.journal, 'rejected').length === 0) yield 'no write was refused'
   if (!history.records.some((record) => isGuarded(record) && record.outcome === 'aborted')) yield 'no write was aborted'
+  for (const [name, count] of Object.entries(walletCoverage(history))) if (count === 0) yield `there were no ${name}`
 }

@@ -77,6 +77,9 @@ function written(process: string, id: string, stream: string, at: number, code?:
 export const sampleRun: Evidence = {
   minutes: 1,
   seed: 1,
+  leaseMs: 15_000,
+  wallets: [],
+  consumed: [],
   transactionVersion: 2,
   healedAt: 25,
   readAt: 100_000,

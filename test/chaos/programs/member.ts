@@ -1,4 +1,4 @@
-/** Competes for every role, and serves entities and shards. SIGTERM closes the client in the middle of that work. */
+/** Competes for every role, and serves entities, shards and wallets. SIGTERM closes the client in the middle of that work. */
 import { setTimeout as delay } from 'node:timers/promises'
 import { Fleet, type OwnedEntity, type Shard } from '../../../src/fleet/index.js'
 import { isCoordinationError, type Leadership } from '../../../src/index.js'
@@ -12,8 +12,10 @@ import {
   topics,
   writingRoles,
 } from '../workload.js'
+import { client } from './client.js'
 import { consume } from './consumer.js'
-import { client, note, onCommand } from './setup.js'
+import { note, onCommand } from './setup.js'
+import { serveWallets } from './wallets.js'
 import { type Send, write } from './write.js'
 
 const rolePauseMs = 3_000
@@ -123,6 +125,7 @@ await Promise.all([
   ...consumingRoles.map((role) => contend(role, consume)),
   fleet.lead(shardSet, shardCount, readEvents),
   serveEntities(),
+  serveWallets(),
 ]).catch((error: unknown) => {
   if (!(isClosing && isCoordinationError(error, 'CLOSED'))) throw error
 })

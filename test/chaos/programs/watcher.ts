@@ -1,7 +1,8 @@
 /** Watches all roles, entities and shards. Neither watch is ever begun again, so each must outlast every fault. */
 import { Fleet } from '../../../src/fleet/index.js'
 import { fleetName, roles } from '../workload.js'
-import { client, note } from './setup.js'
+import { client } from './client.js'
+import { note } from './setup.js'
 
 function report(stream: string, state: string, owner: string | undefined, term: bigint | undefined): void {
   note({ event: 'watched', stream, state, owner, term: term === undefined ? undefined : Number(term) })

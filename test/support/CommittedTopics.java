@@ -22,7 +22,8 @@ public final class CommittedTopics {
       while (partitions.stream().anyMatch(partition -> consumer.position(partition) < ends.get(partition))) {
         for (var record : consumer.poll(Duration.ofMillis(200))) {
           System.out.println(record.topic() + " " + record.partition() + " " + record.offset() + " "
-              + (record.key() == null ? "" : base64.encodeToString(record.key())) + " " + base64.encodeToString(record.value()));
+              + (record.key() == null ? "" : base64.encodeToString(record.key())) + " "
+              + (record.value() == null ? "" : base64.encodeToString(record.value())));
         }
       }
     }

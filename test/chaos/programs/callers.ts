@@ -1,0 +1,73 @@
+/** Calls the wallets on random pods, and repeats each call with its id. One process has all callers, so its journal orders all calls. */
+import { randomInt } from 'node:crypto'
+import { setTimeout as delay } from 'node:timers/promises'
+import { pick } from '../schedule.js'
+import { attemptCall } from '../wallets/call.js'
+import { type Call, repeatMs, wallets } from '../wallets/workload.js'
+import { note, onCommand, task } from './setup.js'
+
+const hotCallers = 4
+const quietCallers = 10
+/** Porcupine's memory grows with the square of one wallet's history, so the wallets take turns at being hot. */
+const hotForMs = 180_000
+const retryMs = 400
+const repeatedShare = 0.1
+/** Long enough for an owner to change. */
+const longestEchoMs = 30_000
+
+const any = <T>(items: readonly T[]): T => pick(items, randomInt(items.length))
+const resting = new AbortController()
+const echoes = new Set<Promise<unknown>>()
+let count = 0
+
+onCommand((command) => {
+  if (command.do === 'rest') resting.abort()
+})
+
+const pause = (ms: number): Promise<void> => delay(ms, undefined, { signal: resting.signal }).catch(() => {})
+
+function callOf(wallet: string, kind: Call['kind']): Call {
+  return {
+    id: `call-${count++}`,
+    wallet,
+    kind,
+    // Debits outweigh credits, so each wallet keeps running dry.
+    amount: kind === 'read' ? 0 : randomInt(1, 60),
+    isAsync: Math.random() < 0.3,
+    refusal: any(['refused', 'thrown'] as const),
+    notAfter: Date.now() + repeatMs,
+  }
+}
+
+/** Resolves with the number of the next attempt if the answer is one that the id remembers. */
+async function untilServed(call: Call, first: number): Promise<number | undefined> {
+  for (let attempt = first; Date.now() < call.notAfter; attempt++) {
+    const { result } = await attemptCall(note, any(task.podPorts), { ...call, attempt })
+    if (result === 'thrown') return undefined
+    if (result === 'done' || result === 'refused') return call.kind === 'read' ? undefined : attempt + 1
+    await delay(retryMs)
+  }
+  return undefined
+}
+
+async function keepCalling(wallet: () => string, meanPauseMs: number): Promise<void> {
+  while (!resting.signal.aborted) {
+    const call = callOf(wallet(), any(['debit', 'debit', 'debit', 'credit', 'credit', 'read', 'read'] as const))
+    const next = await untilServed(call, 0)
+    if (next !== undefined && Math.random() < repeatedShare) {
+      const echo = pause(Math.random() * longestEchoMs).then(() => untilServed(call, next))
+      echoes.add(echo)
+      void echo.then(() => echoes.delete(echo))
+    }
+    await pause(2 * meanPauseMs * Math.random())
+  }
+}
+
+const hotWallet = (): string => pick(wallets, Math.floor(performance.now() / hotForMs))
+await Promise.all([
+  ...Array.from({ length: hotCallers }, () => keepCalling(hotWallet, 50)),
+  ...Array.from({ length: quietCallers }, () => keepCalling(() => any(wallets), 400)),
+])
+await Promise.all(echoes)
+await Promise.all(wallets.map((wallet) => untilServed(callOf(wallet, 'read'), 0)))
+console.log(JSON.stringify({ event: 'rested' }))

@@ -1,0 +1,4 @@
+/** A pod that serves nothing but wallets. */
+import { serveWallets } from './wallets.js'
+
+await serveWallets()

@@ -1,0 +1,26 @@
+/** One attempt of a call over HTTP, with its beginning and its answer in the journal. */
+import type { Journal } from '../journal.js'
+import type { Answer, Attempt } from './workload.js'
+
+/** Shorter than most faults, so a repeat may overtake an attempt that still waits in a pod. */
+const patienceMs = 6_000
+
+export async function attemptCall(note: Journal, port: number, attempt: Attempt): Promise<Answer> {
+  note({ event: 'called', ...attempt })
+  const answer = await answerOf(port, attempt).catch(
+    (error: unknown): Answer => ({ result: 'unknown', reason: error instanceof Error ? error.name : String(error) }),
+  )
+  note({ event: 'answered', id: attempt.id, attempt: attempt.attempt, wallet: attempt.wallet, ...answer })
+  return answer
+}
+
+async function answerOf(port: number, attempt: Attempt): Promise<Answer> {
+  const response = await fetch(`http://127.0.0.1:${port}/${attempt.wallet}`, {
+    method: 'POST',
+    body: JSON.stringify(attempt),
+    signal: AbortSignal.timeout(patienceMs),
+  })
+  const text = await response.text()
+  if (response.ok) return JSON.parse(text)
+  return { result: response.status === 503 ? 'failed' : 'unknown', reason: `HTTP ${response.status}` }
+}
