@@ -3,6 +3,7 @@ import { Child } from '../support/child.js'
 import type { FrameProxy } from '../support/frame-proxy.js'
 import type { Journal } from './journal.js'
 import type { Command, Task } from './programs/setup.js'
+import { idMs } from './wallets/workload.js'
 
 export interface PodOptions {
   readonly program: 'member' | 'watcher' | 'callers' | 'wallet-pod'
@@ -11,6 +12,8 @@ export interface PodOptions {
   readonly folder: string
   readonly note: Journal
   readonly leaseMs: number
+  /** Default: that of the chaos run. */
+  readonly idMs?: number
   readonly port?: number
   readonly podPorts?: readonly number[]
 }
@@ -79,6 +82,7 @@ export class Pod implements AsyncDisposable {
       brokers: [...this.proxy.bootstrap],
       folder,
       leaseMs,
+      idMs: this.#options.idMs ?? idMs,
       port,
       podPorts,
       version: String(this.#version),

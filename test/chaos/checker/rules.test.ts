@@ -4,22 +4,26 @@ import { join } from 'node:path'
 import { describe, expect, onTestFinished, test } from 'vitest'
 import { projectPath } from '../../support/project-root.js'
 import { loadEvidence, saveEvidence } from '../evidence-file.js'
-import type { Entry, Evidence, LogRecord } from './evidence.js'
+import type { Consumed, Entry, Evidence, LogRecord } from './evidence.js'
 import { failoversOf } from './failovers.js'
 import { historyOf } from './history.js'
 import { reportOf } from './report.js'
 import { rulesFor, violationsOf } from './rules.js'
 import { commit, event, result, sampleRun, shardRow, tokens, watched } from './sample-run.js'
+import { booking, exchange, served, state, unknown } from './sample-wallets.js'
+import { walletCoverage } from './wallet-rules.js'
 
 type Doctored = Partial<Evidence>
 
-const { records, journal } = sampleRun
+const { records, consumed, journal } = sampleRun
 const changed = (offset: number, change: Partial<LogRecord>): Doctored => ({
   records: records.map((record) => (record.offset === offset ? { ...record, ...change } : record)),
 })
 const aborted = (offset: number): Doctored => changed(offset, { outcome: 'aborted' })
 const appended = (record: LogRecord): Doctored => ({ records: [...records, record] })
-const noted = (entry: Entry): Doctored => ({ journal: [...journal, entry] })
+const noted = (...entries: Entry[]): Doctored => ({ journal: [...journal, ...entries] })
+const read = (record: Consumed): Doctored => ({ consumed: [...consumed, record] })
+const firstBooking = (...others: Consumed[]): Doctored => ({ consumed: [...others, ...consumed.slice(1)] })
 const without = (kind: Entry['event']): Doctored => ({ journal: journal.filter((entry) => entry.event !== kind) })
 const handling = (...inputs: number[]): Doctored => changed(41, result(41, tokens.memberB, 32, 'second result', inputs))
 const drain = { event: 'fault', process: 'run', kind: 'drain', member: 'b', beganAt: 1, at: 2 } as const
@@ -67,7 +71,36 @@ const cases: Record<string, [message: string, doctored: Doctored][]> = {
     ['the log says vacant', appended(shardRow(50, tokens.memberB, '', -1n))],
     ['the log says held in term 50', appended(shardRow(50, tokens.memberB, 'b', 4n))],
   ],
+  'booked once': [
+    ['debit is booked 2 times', read(booking('debit', -30, -10, 4, 1))],
+    ['debit was acknowledged, but is not booked', firstBooking()],
+    ['but is booked with balance 60', firstBooking(booking('debit', -30, 60, 1))],
+    ['stray is booked with -1 in wallet, which nobody asked for', read(booking('stray', -1, 19, 4))],
+    ['debit is booked with -31', firstBooking(booking('debit', -31, 70, 1))],
+    ['failed with FENCED, but is booked', read(booking('failed', -5, 15, 4))],
+    ['refused was refused, but is booked', read(booking('refused', -80, -60, 4))],
+    [
+      'thrown was refused, but is booked',
+      {
+        ...noted(...exchange('thrown', 'debit', 50, served('thrown', 20, 3))),
+        ...read(booking('thrown', -50, -30, 4)),
+      },
+    ],
+    ['late was refused, but is booked', noted(...exchange('late', 'debit', 90, served('thrown', 20, 3), 2))],
+  ],
+  'one answer for an id': [
+    ['debit ran again', noted(...exchange('debit', 'debit', 30, served('done', 70, 1), 2))],
+    ['and then done with balance 20', noted(...exchange('debit', 'debit', 30, served('done', 20, 3, false), 2))],
+    ['and then done with balance 70', noted(...exchange('refused', 'debit', 80, served('done', 70, 1, false), 1))],
+  ],
+  'state matches ledger': [
+    ['wallet has balance 110 in version 2, but its ledger gives balance 20', read(state(110, 2))],
+    ['wallet has balance 100 in version 0', { consumed: consumed.slice(0, 3) }],
+    ['its ledger gives balance 100 in version 0', { consumed: consumed.slice(3) }],
+    ['credit left balance 110 in version 2, but the ledger up to it gives balance 140', firstBooking()],
+  ],
   recovery: [
+    ['wallet was not served', without('answered')],
     ['b ended with 1', noted({ event: 'crashed', process: 'run', at: 50, message: 'b ended with 1' })],
     ['role was not served', { healedAt: 40 }],
     ['events-0@14 is still open', changed(14, { outcome: 'open' })],
@@ -75,6 +108,9 @@ const cases: Record<string, [message: string, doctored: Doctored][]> = {
     ['never answered', noted({ event: 'tried', process: 'b', at: 50, id: 'hanging', stream: 'role' })],
   ],
   coverage: [
+    ['"kill before EndTxn" never happened', { minutes: 10 }],
+    ['there were no records removed by compaction', { minutes: 10 }],
+    ['there were no acknowledged debits', { minutes: 10, ...without('answered') }],
     ['"kill member" never happened', { minutes: 10, ...without('fault') }],
     ['"drain" never happened', { minutes: 10, ...noted({ ...drain, failure: 'no answer' }) }],
     ['"drain" never ended a term', { minutes: 10, ...noted(drain) }],
@@ -94,6 +130,39 @@ describe.each(Object.keys(rulesFor(10)))('the rule "%s" finds in a doctored run'
     const violations = violationsOf(history)
     expect(violations).toContainEqual({ rule, message: expect.stringContaining(message) })
     expect(reportOf(history, violations)).toContain(`${rule}: FAILED`)
+  })
+})
+
+test('coverage counts what the wallets met', () => {
+  const sample = { event: 'sampled', process: 'run', at: 1, removed: 5, idRecords: 3, idTombstones: 2 } as const
+  const doctored = noted(
+    sample,
+    { ...sample, at: sampleRun.healedAt + 1 },
+    { ...drain, kind: 'freeze member', member: 'a', at: 60 },
+    { ...drain, kind: 'kill before EndTxn', member: 'a', at: 60, failure: 'no write' },
+    { ...drain, at: 60 },
+    ...exchange('again', 'credit', 1, unknown),
+    ...exchange('again', 'credit', 1, served('done', 21, 4, true, 'b'), 1),
+  )
+  expect(walletCoverage(historyOf({ ...sampleRun, ...doctored }))).toEqual({
+    'acknowledged debits': 1,
+    'acknowledged credits': 2,
+    'answered reads': 1,
+    'answers of async functions': 4,
+    'refusals by an answer': 1,
+    'refusals by a throw': 1,
+    'unknown outcomes whose repeat ran': 2,
+    'unknown outcomes whose repeat was remembered': 1,
+    'repeats of an answered call on another owner': 1,
+    'id records written': 3,
+    'id records deleted': 2,
+    'records removed by compaction': 5,
+    'wallets moved by "kill member"': 0,
+    'wallets moved by "kill before EndTxn"': 0,
+    'wallets moved by "kill after EndTxn"': 0,
+    'wallets moved by "freeze member"': 1,
+    'wallets moved by "drain"': 0,
+    'wallets moved by "deploy"': 0,
   })
 })
 

@@ -6,6 +6,7 @@
 import { WireWriter } from '../../support/wire.js'
 import { fleetName, topics } from '../workload.js'
 import type { Entry, Evidence, LogRecord } from './evidence.js'
+import { wallet, walletJournal, walletRecords } from './sample-wallets.js'
 
 export const tokens = { memberA: '1:0', memberB: '2:0', roleA: '3:0', roleB: '3:2' } as const
 
@@ -78,8 +79,8 @@ export const sampleRun: Evidence = {
   minutes: 1,
   seed: 1,
   leaseMs: 15_000,
-  wallets: [],
-  consumed: [],
+  wallets: [wallet],
+  consumed: walletRecords,
   transactionVersion: 2,
   healedAt: 25,
   readAt: 100_000,
@@ -118,6 +119,7 @@ export const sampleRun: Evidence = {
     { event: 'fault', process: 'run', kind: 'kill member', member: 'a', beganAt: 20, at: 25 },
     ...written('b', 'second', 'role', 40),
     ...written('b', 'second result', 'shard', 41),
+    ...walletJournal,
     watched('role', 'b', 30),
     watched('shard', 'b', 32),
   ],

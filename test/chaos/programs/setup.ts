@@ -10,6 +10,7 @@ export interface Task {
   /** Unlike the member id, it changes with each start. */
   readonly process: string
   readonly leaseMs: number
+  readonly idMs: number
   /** Rises with each deploy. */
   readonly version: string
   /** Where this pod serves wallets. */

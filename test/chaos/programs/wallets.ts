@@ -9,7 +9,6 @@ import {
   type Answer,
   type Attempt,
   type Booking,
-  idMs,
   initialWallet,
   type Verdict,
   walletFleet,
@@ -53,7 +52,7 @@ const fleet = new Fleet({
   placement: 'count',
   // Quiet wallets go idle now and then, and are loaded again from the compacted log.
   idleMs: 2_000,
-  durable: { initial: (): State => ({ ...initialWallet }), idMs },
+  durable: { initial: (): State => ({ ...initialWallet }), idMs: task.idMs },
 })
 
 function book(state: State, turn: Turn, { id, attempt, wallet, kind, amount, refusal }: Attempt): Verdict {
