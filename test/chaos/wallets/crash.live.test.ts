@@ -25,7 +25,7 @@ const idMs = 600_000
 
 describeWithOwnKafka(
   'a durable wallet on a compacted state topic',
-  { nodes: 1, overrides: quickCleaner },
+  { nodes: 1, transactionVersion: 2, overrides: quickCleaner },
   (cluster) => {
     test('books each debit once, wherever kill -9 meets it', async () => {
       const { bootstrap } = cluster()
@@ -35,7 +35,7 @@ describeWithOwnKafka(
       const [port = 0] = await freePorts(1)
       await makeWalletTopics(bootstrap, 100)
       const proxy = await startFrameProxy(bootstrap)
-      await using pod = new Pod({ program: 'wallet-pod', name: 'pod', folder, note, leaseMs: 3_000, idMs, port, proxy })
+      await using pod = new Pod({ program: 'wallet-pod', name: 'pod', folder, note, leaseMs: 5_000, idMs, port, proxy })
 
       let attempts = 0
       const attempt = (id: string, kind: Call['kind'] = 'debit'): Promise<Answer> => {
@@ -70,7 +70,8 @@ describeWithOwnKafka(
       })
 
       await Promise.all([killInWrite(bootstrap, [pod], 'before EndTxn'), untilUnknown('aborted')])
-      expect(await onAnotherPod('aborted')).toMatchObject({ ...after(2), hasRun: true })
+      const firstRepeat = attempts
+      expect(await onAnotherPod('aborted')).toMatchObject(after(2))
 
       await Promise.all([killInWrite(bootstrap, [pod], 'after EndTxn'), untilUnknown('unheard')])
       expect(await onAnotherPod('unheard')).toMatchObject({ ...after(3), hasRun: false })
@@ -88,6 +89,7 @@ describeWithOwnKafka(
       const history = walletHistoryOf({ journal, consumed: await readByJava(bootstrap, Object.values(walletTopics)) })
       const debits = history.bookings.get(wallet)?.filter(({ change }) => change < 0)
       expect(debits?.map(({ id }) => id)).toEqual(['first', 'aborted', 'unheard', 'answered'])
+      expect(debits?.[1]?.attempt).toBeGreaterThanOrEqual(firstRepeat)
       expect([...wrongBookings(history), ...changedAnswers(history), ...wrongSums(history)]).toEqual([])
       expect(entriesOf(journal, 'crashed')).toEqual([])
 

@@ -10,6 +10,7 @@ export function makeWalletTopics(bootstrap: readonly string[], segmentMs: number
   const settings = {
     'cleanup.policy': 'compact',
     'message.timestamp.type': 'LogAppendTime',
+    'compression.type': 'uncompressed',
     'segment.ms': String(segmentMs),
     'min.cleanable.dirty.ratio': '0',
     // Tombstones and markers go while a pod is frozen.
