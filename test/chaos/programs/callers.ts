@@ -64,9 +64,12 @@ async function keepCalling(wallet: () => string, meanPauseMs: number): Promise<v
 }
 
 const hotWallet = (): string => pick(wallets, Math.floor(performance.now() / hotForMs))
+let turn = 0
+/** In turn, so that the run soon knows that all are served. The random pauses vary the gaps. */
+const quietWallet = (): string => pick(wallets, turn++)
 await Promise.all([
   ...Array.from({ length: hotCallers }, () => keepCalling(hotWallet, 50)),
-  ...Array.from({ length: quietCallers }, () => keepCalling(() => any(wallets), 400)),
+  ...Array.from({ length: quietCallers }, () => keepCalling(quietWallet, 400)),
 ])
 await Promise.all(echoes)
 await Promise.all(wallets.map((wallet) => untilServed(callOf(wallet, 'read'), 0)))
