@@ -4,6 +4,7 @@ import type { ProxiedRequest, Rule } from '../../support/frame-proxy.js'
 import { readCommittedLog } from '../../support/raw-log.js'
 import { isFlexible, WireReader } from '../../support/wire.js'
 import type { Pod } from '../pod.js'
+import { holdsWithin } from '../until.js'
 import { walletTopics } from './workload.js'
 
 /** Before EndTxn the broker has appended the state. After it the coordinator has committed, and the pod does not know. */
@@ -46,9 +47,12 @@ export async function killInWrite(
     }
     await pod.end('SIGKILL')
     killed(pod)
-    const log = await readCommittedLog(bootstrap, walletTopics.state)
-    const written = log.filter(({ key, value }) => key && value && holdsPair(produce.body, key, value))
-    const isMet = written.some(({ outcome }) => (outcome === 'committed') === (point === 'after EndTxn'))
+    // Another fault may have taken a leader away, or may delay the marker.
+    const isMet = await holdsWithin(patienceMs, async () => {
+      const log = await readCommittedLog(bootstrap, walletTopics.state).catch(() => [])
+      const written = log.filter(({ key, value }) => key && value && holdsPair(produce.body, key, value))
+      return written.some(({ outcome }) => (outcome === 'committed') === (point === 'after EndTxn'))
+    })
     if (!isMet) throw new Error(`The log does not show that ${pod.memberId} was killed ${point}`)
   } finally {
     lift()
