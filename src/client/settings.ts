@@ -10,6 +10,7 @@ import type { Compression, Decoders } from '../cluster/connection.js'
 import { type LeasePolicy, leasePolicy } from '../election/policy.js'
 import { type MemberId, parseMemberId } from '../format/names.js'
 import type { Logger } from '../telemetry/diagnostics.js'
+import { asLogger, isTextLogger, type TextLogger } from '../telemetry/text-logger.js'
 import { type LeaseOptions, leaseOptionsOf } from './options.js'
 
 export const defaultTopic = '__coordination_state'
@@ -87,8 +88,8 @@ export interface ClientOptions extends LeaseOptions {
   readonly compression?: 'gzip' | 'zstd' | undefined
   /** Functions that decompress the topics that are read, the library's own too. For bundles, which cannot load `snappy`, `lz4-napi` or `zstddec`. */
   readonly decoders?: Decoders | undefined
-  /** Where to log; default nowhere. */
-  readonly logger?: Logger | undefined
+  /** Where to log, such as a pino logger or the `Logger` of NestJS; default nowhere. */
+  readonly logger?: Logger | TextLogger | undefined
 }
 
 /** Without `kafka`, whose credentials must not be reachable from the parts of a client. */
@@ -208,14 +209,16 @@ function decodersOf(decoders: Decoders = {}): Decoders {
   return { ...decoders }
 }
 
-function loggerOf(logger: Logger | undefined): Logger | undefined {
+function loggerOf(logger: Logger | TextLogger | undefined): Logger | undefined {
   if (logger === undefined) return undefined
-  for (const level of ['debug', 'info', 'warn', 'error'] as const) {
+  if (isTextLogger(logger)) return asLogger(logger)
+  // `info` comes last, because a logger with `log` does without it.
+  for (const level of ['debug', 'warn', 'error', 'info'] as const) {
     if (typeof logger?.[level] !== 'function') {
       throw badValueError(
         'logger',
         logger,
-        `an object with the functions debug, info, warn and error; ${level} is missing`,
+        `an object with the functions debug, info (or log), warn and error; ${level} is missing`,
       )
     }
   }

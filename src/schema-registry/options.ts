@@ -6,6 +6,7 @@ import { coordinationError } from '../base/errors.js'
 import { checkNames, checkSignal, checkTimeout } from '../base/option-checks.js'
 import { type Runtime, systemRuntime } from '../base/runtime.js'
 import type { Logger } from '../telemetry/diagnostics.js'
+import { asLogger, isTextLogger } from '../telemetry/text-logger.js'
 
 export interface SchemaRegistryOptions {
   /** Where the registry serves Confluent's API, such as `http://registry:8081`. */
@@ -79,7 +80,8 @@ export function registrySettingsOf(options: SchemaRegistryOptions): RegistrySett
   for (const [name, value] of Object.entries({ agent, avro, json })) {
     if (value !== undefined && typeof value !== 'object') throw badValueError(name, value, 'an object')
   }
-  const { avroBytes, jsonBigInts, logger } = options
+  const { avroBytes, jsonBigInts } = options
+  const logger = isTextLogger(options.logger) ? asLogger(options.logger) : options.logger
   checkChoice('avroBytes', avroBytes, ['raw', 'prefixed'])
   checkChoice('jsonBigInts', jsonBigInts, [true, false])
   if (logger !== undefined && typeof logger?.warn !== 'function') {

@@ -1,0 +1,31 @@
+/** What a logger in the shape of NestJS gets. The real one is in test/examples/nest.process.test.ts. */
+import { expect, test, vi } from 'vitest'
+import { coordinationError } from '../../src/base/errors.js'
+import { settingsOf } from '../../src/client/settings.js'
+import { diagnosticsTo } from '../../src/telemetry/diagnostics.js'
+
+const textLogger = () => ({ debug: vi.fn(), log: vi.fn(), warn: vi.fn(), error: vi.fn() })
+
+test('gets the message and its fields as one line, and `info` as `log`', () => {
+  const logger = textLogger()
+  const fields = { role: 'a/b', term: 7n, entity: 'two\nlines', split: { ms: [1, 2] }, none: undefined }
+  settingsOf({ kafka: {}, logger }).logger?.info(fields, 'acquired')
+  expect(logger.log.mock.calls).toEqual([['acquired role=a/b term=7 entity="two\\nlines" split={ ms: [ 1, 2 ] }']])
+})
+
+test('gets an error below the line, with its stack, code and cause', () => {
+  const logger = textLogger()
+  const err = coordinationError('TRANSPORT', 'No answer', { retriable: true }, { cause: new Error('reset') })
+  diagnosticsTo(settingsOf({ kafka: {}, logger }).logger).warn({ err, fleet: 'f' }, 'Failed')
+  const text = /^Failed component=mandate fleet=f\n.*No answer\n +at .*code: 'TRANSPORT'.*Error: reset/s
+  expect(logger.warn.mock.calls).toEqual([[expect.stringMatching(text)]])
+})
+
+test('a logger with both `log` and `info` is called as it is', () => {
+  expect(settingsOf({ kafka: {}, logger: console }).logger).toBe(console)
+})
+
+test('an incomplete one is refused by the name of what it lacks', () => {
+  const logger = { ...textLogger(), debug: undefined }
+  expect(() => settingsOf({ kafka: {}, logger } as never)).toThrow('debug is missing')
+})
