@@ -6,7 +6,7 @@ import { Redis } from 'ioredis'
 import { Kafka, logLevel } from 'kafkajs'
 import { CoordinationClient } from 'mandate'
 import { Mutex } from 'redis-semaphore'
-import { openLedger } from './ledger.mjs'
+import { openLedger } from './ledger-for-redis.mjs'
 
 const { KAFKA_BROKERS, REDIS, SERVICE, POD_IP, PORT, LEASE_MS = 30_000 } = process.env
 const kafka = new Kafka({ brokers: KAFKA_BROKERS.split(','), logLevel: logLevel.NOTHING })

@@ -1,24 +1,34 @@
 // One pod of a service that books tenants' numbered orders. Any pod takes a request; the tenant's owner answers it.
+import { setTimeout as delay } from 'node:timers/promises'
 import { fastify } from 'fastify'
 import { Kafka, logLevel } from 'kafkajs'
 import { CoordinationClient } from 'mandate'
 import { Fleet } from 'mandate/fleet'
-import { openLedger } from './ledger.mjs'
 
 const { KAFKA_BROKERS, SERVICE, POD_NAME, POD_IP, PORT, VERSION, LEASE_MS = 30_000 } = process.env
 const kafka = new Kafka({ brokers: KAFKA_BROKERS.split(','), logLevel: logLevel.NOTHING })
 const client = new CoordinationClient({ kafka, memberId: POD_NAME, leaseMs: Number(LEASE_MS) })
-const ledger = openLedger(client, SERVICE)
 
 const fleet = new Fleet({
   client,
   name: SERVICE,
   address: `http://${POD_IP}:${PORT}`,
   version: VERSION,
-  // The broker refuses this `send` once another pod owns the tenant.
-  start: (tenant, last) => ledger.account(tenant.name, (record) => tenant.send(record), last?.note),
-  finish: (tenant) => tenant.state.note(),
+  durable: { initial: () => ({ last: 0 }) },
 })
+
+/** The order and its number are committed together, so the number alone recognises a repeat and no `id` is needed. */
+function book(tenant, order) {
+  return tenant.update(async (state, turn) => {
+    if (order <= state.last) return { order, isRepeated: true }
+    if (order !== state.last + 1) throw Object.assign(new Error(`The next order is ${state.last + 1}`), { status: 409 })
+    await delay(20) // Stands for the work between a request and its write, such as a call to another service.
+    state.last = order
+    const value = JSON.stringify({ tenant: tenant.name, order })
+    turn.send({ topic: SERVICE, messages: [{ key: tenant.name, value }] })
+    return { order, isRepeated: false }
+  })
+}
 
 async function toOwner(request, reply) {
   if (await fleet.forward(request.params.id, request.raw, reply.raw)) reply.hijack()
@@ -28,7 +38,7 @@ const app = fastify()
 app.put('/tenants/:id/orders/:number', { onRequest: toOwner }, async ({ params }) => {
   const tenant = await fleet.open(params.id)
   try {
-    return await tenant.state.book(Number(params.number))
+    return await book(tenant, Number(params.number))
   } finally {
     await tenant.close()
   }
@@ -38,8 +48,9 @@ app.get('/ready', (_request, reply) => reply.code(fleet.health().isReady ? 200 :
 async function stop() {
   // Requests still come while the tenants move, so the server closes second.
   await fleet.leave()
+  // A connection whose request is running would stay open until its keep-alive time is over.
+  setInterval(() => app.server.closeIdleConnections(), 250).unref()
   await app.close()
-  ledger.close()
   await client.close()
 }
 process.once('SIGTERM', () => void stop())

@@ -126,6 +126,17 @@ describeWithKafka('the recipes of the manual', { nodes: 1, transactionVersion: 2
     }
   }
 
+  async function tenantCalls(): Promise<Trial> {
+    const stage = await stageWith(['calls'])
+    const code = `${recipeOf('fleet.md')}for (let n = 0; n < 4; ) console.log(String((n = await call('acme', 'a call'))))\n`
+    const names = ['calls', 'tenants']
+    await stage.crash(code, names, 'calls')
+    const program = stage.start(code, names)
+    expect(await program.ended, program.output).toBe(0)
+    expect.soft(program.lines, 'the counts after the crash').toEqual(['2', '3', '4'])
+    return { topics: [stage.name('calls')], judge: (records) => expect.soft(records, 'calls').toHaveLength(4) }
+  }
+
   /** Each process runs the block twice, and the first one is killed in its second turn. */
   async function severalTopics(): Promise<Trial> {
     const topics = ['commands', 'audit', 'measurements']
@@ -208,6 +219,7 @@ describeWithKafka('the recipes of the manual', { nodes: 1, transactionVersion: 2
     const trials = await Promise.all([
       readers(),
       cursor(),
+      tenantCalls(),
       severalTopics(),
       copies(dispatcher, ['dispatcher'], 'dispatched'),
       copies(recipeOf('jobs.md', '## Read in a job'), ['archiver'], 'archive'),

@@ -1,5 +1,5 @@
-// The business logic of both services: each order of a tenant is written to a topic once, in the order of the numbers.
-// An account keeps the last number in memory, so it is right only while it is the tenant's single writer.
+// What the service on Redis needs in place of `durable`: an account's last number, restored from the topic. A number in
+// Redis could differ from the topic after a crash. An account is right only while it is the tenant's single writer.
 import { randomUUID } from 'node:crypto'
 import { EventEmitter, once } from 'node:events'
 import { setTimeout as delay } from 'node:timers/promises'
@@ -12,7 +12,6 @@ export function openLedger(client, topic) {
   const barriers = new EventEmitter().setMaxListeners(0)
   const closing = new AbortController()
 
-  // `read` gives committed records only. An aborted order must not count as booked.
   async function follow() {
     for await (const { messages } of client.read(topic, { signal: closing.signal })) {
       for (const { value } of messages) {
@@ -31,10 +30,9 @@ export function openLedger(client, topic) {
     })
   void keepFollowing()
 
-  /** `note` is the last number, if the last owner could pass it on. */
-  function account(tenant, send, note) {
+  function account(tenant, send) {
     const write = (fields) => send({ topic, messages: [{ key: tenant, value: JSON.stringify({ tenant, ...fields }) }] })
-    let last = note === undefined ? undefined : Number(note)
+    let last
     let queue = Promise.resolve()
 
     /** When its own barrier comes back, this pod has read everything that earlier owners wrote. */
@@ -62,7 +60,6 @@ export function openLedger(client, topic) {
         queue = booking.catch(() => {})
         return booking
       },
-      note: () => last?.toString(),
     }
   }
 
