@@ -1,0 +1,22 @@
+// One pod of a wallet on NestJS. Copy this folder's files into `src/` of a project that `nest new` has made.
+//
+//   KAFKA_BROKERS=localhost:9092 PORT=3000 npm start    # the topic `debits` must exist
+//   curl localhost:3000/debits -H 'Idempotency-Key: 1' -H 'Content-Type: application/json' -d '{"account":"ann","amount":30}'
+import { NestFactory } from '@nestjs/core'
+import type { NestExpressApplication } from '@nestjs/platform-express'
+import { Accounts, host, port } from './accounts.js'
+import { WalletModule } from './wallet.module.js'
+
+async function bootstrap() {
+  // By default Nest also prints `debug`, which has a line for each request to Kafka.
+  const app = await NestFactory.create<NestExpressApplication>(WalletModule, {
+    logger: ['log', 'warn', 'error', 'fatal'],
+  })
+  // Without `useProcessExit` Nest ends by raising the signal again, which gives the exit code 143.
+  app.enableShutdownHooks(['SIGTERM', 'SIGINT'], { useProcessExit: true })
+  app.getHttpServer().keepAliveTimeout = 65_000
+  await app.listen(port, host)
+  // `onApplicationBootstrap` would be too early: Nest calls it before the server listens.
+  await app.get(Accounts).join()
+}
+void bootstrap()
