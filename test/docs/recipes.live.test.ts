@@ -128,7 +128,8 @@ describeWithKafka('the recipes of the manual', { nodes: 1, transactionVersion: 2
 
   async function tenantCalls(): Promise<Trial> {
     const stage = await stageWith(['calls'])
-    const code = `${recipeOf('fleet.md')}for (let n = 0; n < 4; ) console.log(String((n = await call('acme', 'a call'))))\n`
+    const calls = "for (let n = 0; n < 4; ) console.log(String((n = await call('acme', 'a call'))))"
+    const code = `process.env.POD_IP = '127.0.0.1'\n${recipeOf('fleet.md')}${calls}\n`
     const names = ['calls', 'tenants']
     await stage.crash(code, names, 'calls')
     const program = stage.start(code, names)

@@ -31,6 +31,7 @@ interface Answer {
 }
 
 const callersForEachPod = 8
+const invalidRecord = 87
 
 function post({ host, port }: Pod, { id, ...fields }: Debit, agent: Agent | false = false): Promise<Answer> {
   const headers = { 'content-type': 'application/json', 'idempotency-key': id }
@@ -139,6 +140,19 @@ export async function tryWallet(path: string): Promise<string> {
       expect(await post(pod, { ...first, ...bad })).toMatchObject({ status: 400 })
   }
 
+  // Kafka refuses the record, which is no fault of the caller's. The same key works once the cause is gone.
+  const refusal = cluster.rule(
+    {
+      when: ({ request: asked }) => asked.api === 'Produce' && asked.topics.some(({ topic }) => topic === 'debits'),
+      times: Number.POSITIVE_INFINITY,
+    },
+    { do: 'answer', errorCode: invalidRecord },
+  )
+  const refused = { id: 'refused', account: 'ann', amount: 30 }
+  expect(await post(a, refused)).toMatchObject({ status: 500 })
+  refusal.remove()
+  expect(await post(a, refused)).toEqual({ status: 200, body: '{"balance":0}' })
+
   const running = [await beginDebit(a, 'slow', 'body'), await beginDebit(a, 'slowest', 'body')]
   const arriving = await beginDebit(a, 'late', 'head')
   const load = new Load(a, b)
@@ -163,7 +177,7 @@ export async function tryWallet(path: string): Promise<string> {
   const committed = (await readCommittedLog(broker.bootstrap, 'debits'))
     .filter(({ outcome }) => outcome === 'committed')
     .map(({ value }) => JSON.parse(String(value)).id)
-  expect(committed.toSorted()).toEqual([...load.acknowledged, 'first', 'late', 'slow', 'slowest'].toSorted())
+  expect(committed.toSorted()).toEqual([...load.acknowledged, 'first', 'refused', 'late', 'slow', 'slowest'].toSorted())
   for (const balances of load.balances.values())
     expect(balances.toSorted((x, y) => y - x)).toEqual(balances.map((_, index) => 99 - index))
   return a.program.output + b.program.output
