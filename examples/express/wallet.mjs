@@ -45,12 +45,13 @@ const server = app.listen(Number(PORT), POD_IP)
 server.keepAliveTimeout = 65_000
 await once(server, 'listening')
 
+const stopMs = Number(process.env.STOP_MS ?? 10_000)
 async function stop() {
   await accounts.leave()
   // `close` ends only the connections that are idle at that moment. The others would serve requests for ever.
   server.prependListener('request', (_request, response) => response.setHeader('Connection', 'close'))
   setInterval(() => server.closeIdleConnections(), 250).unref()
-  setTimeout(() => server.closeAllConnections(), 10_000).unref()
+  setTimeout(() => server.closeAllConnections(), stopMs).unref()
   await once(server.close(), 'close')
   await client.close()
 }

@@ -7,6 +7,7 @@ import { Fleet } from 'mandate/fleet'
 
 export const host = process.env.POD_IP ?? '127.0.0.1'
 export const port = Number(process.env.PORT ?? 3000)
+const stopMs = Number(process.env.STOP_MS ?? 10_000)
 
 @Injectable()
 export class Accounts implements BeforeApplicationShutdown, OnApplicationShutdown {
@@ -49,7 +50,7 @@ export class Accounts implements BeforeApplicationShutdown, OnApplicationShutdow
     const server: Server = this.http.httpAdapter.getHttpServer()
     server.prependListener('request', (_request, response) => response.setHeader('Connection', 'close'))
     setInterval(() => server.closeIdleConnections(), 250).unref()
-    setTimeout(() => server.closeAllConnections(), 10_000).unref()
+    setTimeout(() => server.closeAllConnections(), stopMs).unref()
   }
 
   async onApplicationShutdown() {

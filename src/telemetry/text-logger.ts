@@ -40,6 +40,7 @@ function textOf(fields: object, message: string): string {
 function shown(value: unknown): string {
   // Names come from callers, so a line break in one must not begin a line of the log.
   if (typeof value === 'string') return /^[\w./:@-]+$/.test(value) ? value : JSON.stringify(value)
+  if (typeof value === 'number') return String(Number(value.toFixed(3)))
   if (typeof value !== 'object') return String(value)
   return inspect(value, { breakLength: Number.POSITIVE_INFINITY, compact: true })
 }

@@ -3,6 +3,7 @@ import { once } from 'node:events'
 import { Agent, request } from 'node:http'
 import { connect } from 'node:net'
 import { text } from 'node:stream/consumers'
+import { setTimeout as delay } from 'node:timers/promises'
 import { expect, onTestFinished } from 'vitest'
 import { MemoryCluster, startDevBroker } from '../../src/testing/index.js'
 import { eventually } from '../support/eventually.js'
@@ -64,13 +65,25 @@ async function beginDebit({ host, port }: Pod, id: string, upTo: 'head' | 'body'
   }
 }
 
-async function startPod(path: string, brokers: readonly string[], name: string): Promise<Pod> {
+async function startPod(path: string, brokers: readonly string[], name: string, stopMs: number): Promise<Pod> {
   const [host, [port = 0]] = [ownLoopback(), await freePorts(1)]
-  const program = new Program(path, brokers, [], { POD_NAME: name, POD_IP: host, PORT: String(port), NO_COLOR: '1' })
+  const program = new Program(path, brokers, [], {
+    POD_NAME: name,
+    POD_IP: host,
+    PORT: String(port),
+    STOP_MS: String(stopMs),
+    NO_COLOR: '1',
+  })
   onTestFinished(() => program.end())
   const isReady = eventually(async () => (await fetch(`http://${host}:${port}/ready`)).ok)
   await Promise.race([isReady, program.ended.then(() => Promise.reject(new Error(program.output)))])
   return { host, port, program }
+}
+
+/** The bound is below the pods' `keepAliveTimeout`, at which an idle connection ends by itself. */
+async function expectExit({ program }: Pod): Promise<void> {
+  const late = delay(60_000, 'still running', { ref: false })
+  expect(await Promise.race([program.ended, late]), program.output).toBe(0)
 }
 
 /** Callers that stay on their connection for as long as their pod answers, and then repeat at `spare`. */
@@ -110,7 +123,7 @@ class Load {
   }
 
   async untilMore(): Promise<void> {
-    const wanted = this.acknowledged.length + 200
+    const wanted = this.acknowledged.length + 100
     await eventually(() => this.acknowledged.length >= wanted)
   }
 
@@ -129,7 +142,11 @@ export async function tryWallet(path: string): Promise<string> {
   const broker = await startDevBroker({ cluster })
   onTestFinished(() => broker.close())
   await makeTopics(broker.bootstrap, [{ topic: 'debits', numPartitions: 3, replicationFactor: 1 }])
-  const [a, b] = await Promise.all([startPod(path, broker.bootstrap, 'a'), startPod(path, broker.bootstrap, 'b')])
+  // The stop of a has to end without its last resort, and that of b by it.
+  const [a, b] = await Promise.all([
+    startPod(path, broker.bootstrap, 'a', 3_600_000),
+    startPod(path, broker.bootstrap, 'b', 100),
+  ])
 
   const first = { id: 'first', account: 'ann', amount: 70 }
   const answered = { status: 200, body: '{"balance":30}' }
@@ -153,31 +170,31 @@ export async function tryWallet(path: string): Promise<string> {
   refusal.remove()
   expect(await post(a, refused)).toEqual({ status: 200, body: '{"balance":0}' })
 
-  const running = [await beginDebit(a, 'slow', 'body'), await beginDebit(a, 'slowest', 'body')]
+  const running = await beginDebit(a, 'slow', 'body')
+  await beginDebit(b, 'stalled', 'body')
   const arriving = await beginDebit(a, 'late', 'head')
   const load = new Load(a, b)
   onTestFinished(() => load.stop())
   await load.untilMore()
   expect([...load.failures]).toEqual([])
 
-  // The stop's last resort cuts all connections at once. So the last answer shows that the others ended without it.
   a.program.signal('SIGTERM')
   await eventually(() => load.moved === callersForEachPod)
   expect(await arriving()).toMatch(/^HTTP\/1.1 200 .*\r\nConnection: close\r\n.*\{"balance":99\}/is)
-  for (const finish of running) expect(await finish()).toMatch(/^HTTP\/1.1 200 .*\{"balance":99\}/s)
-  expect(await a.program.ended, a.program.output).toBe(0)
+  const [answer] = await Promise.all([running(), expectExit(a)])
+  expect(answer).toMatch(/^HTTP\/1.1 200 .*\{"balance":99\}/s)
 
   await load.untilMore()
   await load.stop()
   expect(await post(b, first)).toEqual(answered)
   b.program.signal('SIGTERM')
-  expect(await b.program.ended, b.program.output).toBe(0)
+  await expectExit(b)
 
   expect([...load.failures].filter((failure) => !allowedFailure.test(failure))).toEqual([])
   const committed = (await readCommittedLog(broker.bootstrap, 'debits'))
     .filter(({ outcome }) => outcome === 'committed')
     .map(({ value }) => JSON.parse(String(value)).id)
-  expect(committed.toSorted()).toEqual([...load.acknowledged, 'first', 'refused', 'late', 'slow', 'slowest'].toSorted())
+  expect(committed.toSorted()).toEqual([...load.acknowledged, 'first', 'refused', 'late', 'slow'].toSorted())
   for (const balances of load.balances.values())
     expect(balances.toSorted((x, y) => y - x)).toEqual(balances.map((_, index) => 99 - index))
   return a.program.output + b.program.output

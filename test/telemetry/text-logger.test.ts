@@ -8,9 +8,11 @@ const textLogger = () => ({ debug: vi.fn(), log: vi.fn(), warn: vi.fn(), error: 
 
 test('gets the message and its fields as one line, and `info` as `log`', () => {
   const logger = textLogger()
-  const fields = { role: 'a/b', term: 7n, entity: 'two\nlines', split: { ms: [1, 2] }, none: undefined }
+  const fields = { role: 'a/b', term: 7n, ms: 1 / 3, entity: 'two\nlines', split: { ms: [1, 2] }, none: undefined }
   settingsOf({ kafka: {}, logger }).logger?.info(fields, 'acquired')
-  expect(logger.log.mock.calls).toEqual([['acquired role=a/b term=7 entity="two\\nlines" split={ ms: [ 1, 2 ] }']])
+  expect(logger.log.mock.calls).toEqual([
+    ['acquired role=a/b term=7 ms=0.333 entity="two\\nlines" split={ ms: [ 1, 2 ] }'],
+  ])
 })
 
 test('gets an error below the line, with its stack, code and cause', () => {
