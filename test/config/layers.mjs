@@ -21,7 +21,7 @@ const layers = {
   'base/errors.ts': '',
   'base/runtime.ts': 'base/ node:{crypto,os,perf_hooks,timers}',
   'version.ts': 'base/errors.ts',
-  'telemetry/': 'base/ node:diagnostics_channel',
+  'telemetry/': 'base/ node:{diagnostics_channel,util}',
   'format/': 'base/errors.ts',
   'format/partition.ts': 'format/ base/errors.ts npm:murmurhash',
   'format/position.ts': 'format/ format/fleet/tagged-fields.ts',
