@@ -27,7 +27,11 @@ app.post('/debits', async (request, response) => {
     turn.send({ topic: 'debits', messages: [{ key: name, value: JSON.stringify({ id, amount }) }] })
     return { balance: state.balance }
   }
-  response.json(await account.update(debit, { id }).finally(() => account.close()))
+  try {
+    response.json(await account.update(debit, { id }))
+  } finally {
+    await account.close()
+  }
 })
 app.get('/ready', (_request, response) => response.sendStatus(accounts.health().isReady ? 200 : 503))
 
