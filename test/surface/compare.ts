@@ -13,6 +13,8 @@ import { compileSurface, exportsOf } from './declarations.js'
 import { ownerOf, placesIn, type Report, toText } from './promise-line.js'
 
 const growingLists: ReadonlySet<string> = new Set(['mandate ErrorCode', 'mandate ErrorDetails', 'mandate VerifyCode'])
+/** With their defaults. A released program can give any type for one that the release has, and gets the default of a newer one. */
+const typeParameters = { State: 'undefined', Stored: 'never' }
 
 /**
  * A sentence for each promise that is broken without a reason, and for each reason that is not needed.
@@ -62,6 +64,10 @@ function fitting(released: Report, today: Report, program: ts.Program): (name: s
   const path = projectPath('test/surface/changed-promises.ts')
   const text = [
     ...exportsOf(program).map(({ entry, name }) => `import type { ${name} } from '${entry}'`),
+    ...Object.entries(typeParameters).map(([name, byDefault]) => {
+      const isReleased = [...released.values()].some(({ type }) => new RegExp(`\\b${name}\\b`).test(type))
+      return `type ${name} = ${isReleased ? `{ readonly some${name}: true }` : byDefault}`
+    }),
     ...changed.map(
       ({ was, is }, index) => `export type Was${index} = ${was.type}\nexport type Is${index} = ${is.type}`,
     ),

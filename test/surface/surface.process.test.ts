@@ -30,7 +30,7 @@ test('a type that the release spelled out may be exported', () => {
   }
   expect(before.get(place)?.type).toBe('object')
   const today = new Map([...released, ...parseReport(promisesOfTypes(program, before).map(toText).join('\n'))])
-  expect(broken(before, today, {}, program)).toEqual([])
+  expect(broken(before, today, reasons, program)).toEqual([])
 })
 
 /** What a later source may say instead of a line of the release, or beside all of them (no first line). */
