@@ -79,7 +79,7 @@ export interface FetchedRecord {
 /**
  * What the sender of a Fetch needs of the records, so that the rest need not be decoded. It may get more.
  *
- * `keys`: each record without headers, and with an empty value unless it is a tombstone. A list: the records at those offsets.
+ * `keys`: each record without headers, and with an empty value unless it is a tombstone. A list: the records at those rising offsets.
  */
 export type RecordSelection = 'keys' | readonly bigint[]
 

@@ -27,7 +27,9 @@ test('for any log and any offsets', () => {
         decodeBatches(log, { bytes: 0 }, needs).flatMap(({ records }) => records)
       const keyOf = ({ offset, key, value }: FetchedRecord): unknown => [offset, key, value === null]
       expect(read('keys').map(keyOf)).toEqual(read().map(keyOf))
-      expect(read(offsets)).toEqual(read().filter(({ offset }) => offsets.includes(offset)))
+      expect(read(offsets.toSorted((a, b) => Number(a - b)))).toEqual(
+        read().filter(({ offset }) => offsets.includes(offset)),
+      )
     }),
   )
 })

@@ -31,6 +31,8 @@ interface Lookups extends TopicPartition {
   /** Later ones wait for the next pass, so that new low offsets cannot starve high ones. */
   later: Lookup[]
   bytes: number
+  /** Enough for the batches so far. */
+  leastBytes: number
 }
 
 interface Asked {
@@ -42,7 +44,7 @@ const minBytes = 8 * 1024
 const maxBytes = 1024 * 1024
 const maxBytesInAll = 8 * maxBytes
 /** Reading so many bytes takes about as long as a further request. Records that lie closer together are scanned for. */
-const bytesPerRequest = 32 * 1024
+const bytesPerRequest = 128 * 1024
 const maxOffsetsAtOnce = 128
 
 export class RecordLookup {
@@ -67,7 +69,14 @@ export class RecordLookup {
   find(partition: number, offset: bigint, expiresAt: number): Promise<FoundRecord | undefined> {
     const { promise, resolve, reject } = deferred<FoundRecord | undefined>()
     const running = this.#running.get(partition)
-    const lookups = running ?? { topic: this.#topic, partition, pass: [], later: [], bytes: minBytes }
+    const lookups = running ?? {
+      topic: this.#topic,
+      partition,
+      pass: [],
+      later: [],
+      bytes: minBytes,
+      leastBytes: minBytes,
+    }
     lookups.later.push({ offset, expiresAt, promise, resolve, reject })
     if (running === undefined) void this.#run(lookups)
     return promise
@@ -106,9 +115,12 @@ export class RecordLookup {
 
   async #step(lookups: Lookups): Promise<void> {
     const { partition, pass } = lookups
-    const needs = pass.slice(-maxOffsetsAtOnce).map(({ offset }) => offset)
+    const needs = pass
+      .slice(-maxOffsetsAtOnce)
+      .map(({ offset }) => offset)
+      .reverse()
     const answer = await atLeader(this.#cluster, lookups, untilAborted(undefined), ({ node, leaderEpoch }) => {
-      const offset = needs.at(-1) ?? 0n
+      const offset = needs[0] ?? 0n
       const asked = { partition, currentLeaderEpoch: leaderEpoch, offset, lastFetchedEpoch: -1, needs }
       return this.#requestsTo(node).ask(untilAborted(undefined), { partition: asked, bytes: lookups.bytes })
     })
@@ -120,8 +132,9 @@ export class RecordLookup {
     const settled = settle(lookups, needs.length, found.batches)
     // Only the first partition of an answer gets a batch that is larger than what was asked for.
     if (settled === 0 && lookups.bytes === maxBytes) throw new OperatingFailure('Fetch brought no batch')
-    const paysToGrow = settled === 0 || (pass.length > 0 && lookups.bytes < settled * bytesPerRequest)
-    lookups.bytes = Math.max(minBytes, Math.min(Math.floor(lookups.bytes * (paysToGrow ? 2 : 0.8)), maxBytes))
+    if (settled === 0) lookups.leastBytes = Math.min(Math.floor(1.5 * lookups.bytes), maxBytes)
+    const paysToGrow = pass.length > 0 && lookups.bytes < settled * bytesPerRequest
+    lookups.bytes = Math.max(lookups.leastBytes, Math.min(Math.floor(lookups.bytes * (paysToGrow ? 2 : 0.5)), maxBytes))
   }
 
   #requestsTo(node: Node): SharedRequests<ApiResponse<'Fetch'>, Asked> {

@@ -6,6 +6,7 @@ import type { Follower } from '../../cluster/read/follower.js'
 import type { SettledRecord } from '../../cluster/read/markers.js'
 import { SharedRequests } from '../../cluster/shared-requests.js'
 import { keyText } from '../../table/judge.js'
+import { KeyOffsets } from './key-offsets.js'
 
 export interface IndexOptions {
   readonly follower: Follower
@@ -23,7 +24,9 @@ const unlimited: Deadline = { expiresAt: Number.POSITIVE_INFINITY }
 export class StateIndex {
   readonly #options: IndexOptions
   readonly #ends: SharedRequests<OpenRecords>
-  #offsets = new Map<string, number>()
+  /** The read to the end that has not begun. A take-over brings thousands of loads in one tick. */
+  #next: Promise<OpenRecords> | undefined
+  #offsets = new KeyOffsets(0)
   /** The tombstones that lie above a record whose transaction is still open. */
   readonly #tombstones = new Map<string, number>()
   #highest = -1
@@ -37,7 +40,7 @@ export class StateIndex {
     options.follower.follow(options.partition, {
       started: () => {
         this.#isComplete = false
-        this.#offsets = new Map()
+        this.#offsets = new KeyOffsets(Math.floor(options.runtime.random() * 2 ** 31))
         this.#tombstones.clear()
         this.#highest = -1
         this.#undecodable = undefined
@@ -68,7 +71,7 @@ export class StateIndex {
     const { follower, partition } = this.#options
     const text = keyText(key)
     do {
-      const open = await this.#ends.ask(unlimited)
+      const open = await this.#nextEnd()
       for (const { offset, producerId } of open.get(text) ?? []) {
         await follower.readTo(partition, offset, deadline, producerId)
       }
@@ -81,8 +84,16 @@ export class StateIndex {
 
   /** The key's offset as far as the partition was read. */
   offsetOf(key: Uint8Array): bigint | undefined {
-    const offset = this.#offsets.get(keyText(key))
+    const offset = this.#offsets.get(key)
     return offset === undefined ? undefined : BigInt(offset)
+  }
+
+  #nextEnd(): Promise<OpenRecords> {
+    this.#next ??= Promise.resolve().then(() => {
+      this.#next = undefined
+      return this.#ends.ask(unlimited)
+    })
+    return this.#next
   }
 
   async #readToEnd(): Promise<OpenRecords> {
@@ -101,16 +112,16 @@ export class StateIndex {
   #take(records: readonly SettledRecord[], settledBelow: number): void {
     const offsets = this.#offsets
     for (const record of records) {
-      if (record.key === null) continue
-      const key = keyText(record.key)
+      const { key } = record
+      if (key === null) continue
       const offset = Number(record.offset)
       // Records come in the order of their markers. Compaction keeps the highest offset, so the index does too.
       if (offset > this.#highest) this.#highest = offset
-      else if (offset < (offsets.get(key) ?? this.#tombstones.get(key) ?? -1)) continue
+      else if (offset < (offsets.get(key) ?? this.#tombstones.get(keyText(key)) ?? -1)) continue
       if (record.value !== null) offsets.set(key, offset)
       else {
         offsets.delete(key)
-        this.#tombstones.set(key, offset)
+        this.#tombstones.set(keyText(key), offset)
       }
     }
     for (const [key, offset] of this.#tombstones) if (offset < settledBelow) this.#tombstones.delete(key)

@@ -166,8 +166,10 @@ type Wanted = 'keys' | readonly number[]
 
 function deltasOf(offsets: readonly bigint[], baseOffset: bigint, lastOffset: bigint): readonly number[] {
   const deltas: number[] = []
-  for (const offset of offsets)
-    if (offset >= baseOffset && offset <= lastOffset) deltas.push(Number(offset - baseOffset))
+  for (const offset of offsets) {
+    if (offset > lastOffset) break
+    if (offset >= baseOffset) deltas.push(Number(offset - baseOffset))
+  }
   return deltas
 }
 
