@@ -22,9 +22,19 @@ export interface Node {
  * - `read` carries the Fetch for users' topics,
  * - `notes` carries the long-poll Fetch of the notes topic,
  * - `mint` carries lookups, mints and seals, one request at a time (I10),
+ * - `probe` asks which brokers are left, while requests on other channels are held up,
  * - `work` carries all other requests.
  */
-export type Channel = 'poll' | `fleet ${string}` | `state ${string}` | 'lookup' | 'read' | 'notes' | 'work' | 'mint'
+export type Channel =
+  | 'poll'
+  | `fleet ${string}`
+  | `state ${string}`
+  | 'lookup'
+  | 'probe'
+  | 'read'
+  | 'notes'
+  | 'work'
+  | 'mint'
 
 /** A record header: its key and its value. */
 export type RecordHeader = readonly [key: string, value: Uint8Array | null]

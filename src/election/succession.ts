@@ -7,6 +7,7 @@
 import { compareIncarnations, type Incarnation } from '../format/headers.js'
 import type { MemberId } from '../format/names.js'
 import type { FencingToken } from '../format/token.js'
+import { headStartMs } from './head-start.js'
 import { leaseholder, registrant } from './incarnations.js'
 import { type CountedLease, expiryOf } from './lease-entry.js'
 import type { LeasePolicy } from './policy.js'
@@ -22,6 +23,8 @@ export interface Self {
   readonly token: FencingToken | undefined
   /** Tokens of this process whose terms ended other than by a resignation (I9). */
   readonly endedTokens: readonly FencingToken[]
+  /** When this process last saw the cluster fail, or work again after that, since the lease was last live. */
+  readonly outageAt?: number | undefined
 }
 
 /** The record that shows a greater incarnation of the own member id. */
@@ -121,7 +124,16 @@ export function evaluate(state: RoleState | undefined, self: Self, now: number, 
       return { decision: 'challenge', by: 'ended-token', slot, reregister }
     }
   }
-  const slot = ownSlot(state, self, ownRegistration, isPresent, policy)
+  const { outageAt } = self
+  let slot = ownSlot(state, self, ownRegistration, isPresent, policy)
+  if (lease?.kind === 'lease' && expiry !== undefined && outageAt !== undefined) {
+    if (self.endedTokens.some((token) => token.equals(lease.token))) {
+      return { decision: 'challenge', by: 'ended-token', slot: ownRegistration.receivedAt, reregister }
+    }
+    // The whole queue moves, so that its order holds.
+    const queuedMs = Math.max(0, staggeredMs(state, ownRegistration, slot, policy))
+    if (lease.member !== self.memberId) slot = Math.max(slot, outageAt + headStartMs(policy) + queuedMs)
+  }
   if (now >= slot) return { decision: 'challenge', by: 'slot', slot, reregister }
   return { decision: 'wait', until: slot, reregister }
 }

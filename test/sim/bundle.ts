@@ -18,12 +18,13 @@ export function patchOf(mutant: string): string {
   return projectPath('test', 'sim', 'mutants', `${mutant}.patch`)
 }
 
-/** What is simulated: members that lead roles, or members of a fleet, which may be durable. */
-export type SimulatedWorld = 'roles' | 'fleet' | 'durable'
+/** What is simulated: members that lead roles, or members of a fleet, which may be durable, or both through an outage. */
+export type SimulatedWorld = 'roles' | 'fleet' | 'durable' | 'outage'
 
 /** The world in which a fault can be found. */
 export function worldOf(mutant: string): SimulatedWorld {
   if (mutant.startsWith('durable-')) return 'durable'
+  if (mutant.startsWith('outage-')) return 'outage'
   return /^\+\+\+ b\/src\/(fleet|table)\//m.test(readFileSync(patchOf(mutant), 'utf8')) ? 'fleet' : 'roles'
 }
 

@@ -1,13 +1,15 @@
 /**
  * `npm run test:sim`: seeds from `SEED` on (default 1), `RUNS` of them (default 1000), until one fails. `WORLD=fleet` simulates services
  * that use a `Fleet`, in place of members that lead roles, and `WORLD=durable` such services with `update`.
+ * `WORLD=outage` crashes a broker under a lease of 2 s.
  *
  * A failing seed prints the one command that replays it; with one run the story is printed, line by line. `KEEP_GOING=1` goes on after a
  * failure. From 250 seeds on, a fault or a state that came too rarely fails the run.
  */
 import { Counts } from './counts.js'
 import { runFleetSeed } from './fleet/seed.js'
-import { minimumsOfDurable, minimumsOfFleets, minimumsOfRoles, shortfalls } from './minimums.js'
+import { minimumsOfDurable, minimumsOfFleets, minimumsOfOutages, minimumsOfRoles, shortfalls } from './minimums.js'
+import { runOutageSeed } from './outage/seed.js'
 import { runSeed } from './seed.js'
 
 const first = Number(process.env.SEED ?? 1)
@@ -17,6 +19,7 @@ const worlds = {
   roles: { run: runSeed, minimums: minimumsOfRoles },
   fleet: { run: (seed: number) => runFleetSeed(seed), minimums: minimumsOfFleets },
   durable: { run: (seed: number) => runFleetSeed(seed, true), minimums: minimumsOfDurable },
+  outage: { run: runOutageSeed, minimums: minimumsOfOutages },
 }
 const world = process.env.WORLD ?? 'roles'
 if (!Object.hasOwn(worlds, world)) throw new Error(`WORLD is '${world}', wanted one of ${Object.keys(worlds)}`)

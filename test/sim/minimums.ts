@@ -115,6 +115,15 @@ export const minimumsOfDurable: Minimums = {
   'update: TRANSACTION_ABORTED': 100,
 }
 
+export const minimumsOfOutages: Minimums = {
+  'broker killed': 150,
+  'broker frozen': 150,
+  'broker killed, leader dead': 50,
+  'broker none, leader dead': 100,
+  'the former leader led next': 120,
+  'a part stalled, and the former leader led next': 100,
+}
+
 /** What was too rare over `runs` seeds, in words. */
 export function shortfalls(counts: Counts, runs: number, minimums: Minimums): readonly string[] {
   return Object.entries(minimums).flatMap(([what, perThousand]) => {

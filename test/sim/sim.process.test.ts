@@ -30,7 +30,7 @@ describe('the simulation', () => {
   })
 
   const fleetRuns = isLongForm ? 3_000 : 50
-  test.each(['fleet', 'durable'] as const)(
+  test.each(['fleet', 'durable', 'outage'] as const)(
     `finds nothing in ${fleetRuns} seeds of the world %s`,
     async (world) => {
       const { status, output } = await runSimulation(await bundleSimulation(world), fleetRuns, world)

@@ -28,9 +28,12 @@ import { stuckError } from '../stuck-transaction.js'
 import type { WonTerm } from '../term/won-term.js'
 import { supersededError } from '../term-errors.js'
 import { Challenge, type ChallengeOutcome, failedOrThrow, type Reading } from './challenge.js'
+import { Outage } from './outage.js'
 
 /** The longest time that `acquire` or `close` waits for the tombstone of a registration. */
 const withdrawMs = 2_000
+/** A former leader backs off for no more than `backoffMs` gives for this attempt, 160 ms, or it would miss its head start. */
+const maxAttemptOfFormerLeader = 3
 
 /** A campaign ends when the role is won, the signal aborts, or an error is permanent. */
 export class Campaign {
@@ -40,9 +43,11 @@ export class Campaign {
   readonly #log: CoordinationLog
   readonly #signal: AbortSignal
   readonly #challenge: Challenge
+  readonly #outage: Outage
   readonly #health: Pick<CampaignHealth, 'failed' | 'succeeded'>
   #self: Self | undefined
   #wake: (() => void) | undefined
+  #isOnePass = false
   #failures = 0
   #busyLookups = 0
   #busySince: number | undefined
@@ -63,9 +68,14 @@ export class Campaign {
     this.#role = role
     this.#policy = policy
     this.#signal = signal
+    this.#outage = new Outage(services, log, role, policy)
     this.#challenge = new Challenge(services, log, role, policy, signal, {
       self: () => this.#me(),
       evaluate: () => this.#evaluate(),
+      mustYield: (beganAt) => {
+        this.#outage.noteStep(beganAt)
+        return !this.#isOnePass && this.#outage.mustProbe
+      },
     })
     this.#saidAt = services.runtime.monotonicNow()
   }
@@ -76,6 +86,7 @@ export class Campaign {
    * @throws the signal's reason; a permanent error; with `onePass` any failure of the cluster.
    */
   async run(onePass: boolean): Promise<WonTerm | undefined> {
+    this.#isOnePass = onePass
     const unlisten = this.#log.listen(this.#role, {
       changed: () => this.#changed(),
       topicChanged: () => this.#wake?.(),
@@ -119,7 +130,7 @@ export class Campaign {
     this.#services.minting.prepare(this.#role, this.#shortly())
     for (;;) {
       try {
-        const { end } = await this.#log.readToEnd(this.#role, this.#shortly())
+        const { end } = await this.#watched(this.#log.readToEnd(this.#role, this.#shortly()))
         const { memberId } = this.#services.settings
         const incarnation = nextIncarnation(this.#services.memory, this.#services.runtime, this.#role, end)
         this.#self = { memberId, incarnation, ownRegistration: undefined, token: undefined, endedTokens: [] }
@@ -143,19 +154,53 @@ export class Campaign {
         throw supersededError(this.#role, this.#services.settings.memberId, evaluation.by)
       case 'register':
         if (onePass && state !== undefined && this.#heldByAnother(state)) return undefined
-        return await this.#join(onePass)
+        return await this.#watched(this.#join(onePass))
       case 'hold':
       case 'wait': {
         if (onePass && evaluation.decision === 'wait' && evaluation.until !== undefined) return undefined
+        if (this.#isLeaseLive()) this.#outage.clear()
         if (evaluation.reregister) await this.#untilRegistered(this.#register(), onePass)
         else await this.#waitUntil(evaluation.decision === 'wait' ? evaluation.until : undefined)
         return 'again'
       }
       case 'challenge': {
-        const outcome = await this.#challenge.attempt()
-        return await this.#after(outcome, onePass)
+        if (this.#hasSeenLeaseExpire()) this.#outage.noteErrorAt(this.#lastErrorAt())
+        const outcome = this.#outage.mustProbe && !onePass ? this.#probe() : this.#challenge.attempt()
+        return await this.#after(await this.#watched(outcome), onePass)
       }
     }
+  }
+
+  async #probe(): Promise<ChallengeOutcome> {
+    try {
+      const lookup = await this.#outage.probe(this.#shortly())
+      if (lookup !== undefined) return { kind: 'busy', lookup }
+      return { kind: 'over', reason: 'Kafka works again after an outage, so the former leader goes first' }
+    } catch (error) {
+      return failedOrThrow(error, this.#signal)
+    }
+  }
+
+  #watched<T>(step: Promise<T>): Promise<T> {
+    return this.#services.removedBrokers.during(step)
+  }
+
+  #isLeaseLive(): boolean {
+    return this.#services.runtime.monotonicNow() < (this.#leaseExpiry() ?? Number.NEGATIVE_INFINITY)
+  }
+
+  #hasSeenLeaseExpire(): boolean {
+    const registeredAt = this.#me().ownRegistration?.receivedAt ?? Number.POSITIVE_INFINITY
+    return registeredAt < (this.#leaseExpiry() ?? Number.NEGATIVE_INFINITY)
+  }
+
+  #leaseExpiry(): number | undefined {
+    return expiryOf(this.#log.stateOf(this.#role)?.lease, this.#me().ownRegistration, this.#policy.leaseMs)
+  }
+
+  #lastErrorAt(): number | undefined {
+    const errors = [this.#log.lastErrorAt(this.#role), this.#services.failures.lastAt].filter((at) => at !== undefined)
+    return errors.length === 0 ? undefined : Math.max(...errors)
   }
 
   /** Registers, and challenges at the same time where nobody is known to stand in front. */
@@ -203,7 +248,8 @@ export class Campaign {
 
   #evaluate(): Evaluation {
     const { runtime, memory } = this.#services
-    const self: Self = { ...this.#me(), endedTokens: memory.endedTokens.get(this.#role) ?? [] }
+    const endedTokens = memory.endedTokens.get(this.#role) ?? []
+    const self: Self = { ...this.#me(), endedTokens, outageAt: this.#outage.at }
     return evaluate(this.#log.stateOf(this.#role), self, runtime.monotonicNow(), this.#policy)
   }
 
@@ -257,6 +303,7 @@ export class Campaign {
     const [outcome] = await produceUntilAnswered(transactions, null, [this.#plainBatch([record])], deadline)
     if (outcome?.kind === 'appended') {
       await this.#log.readTo(this.#role, outcome.baseOffset, deadline)
+      this.#outage.noteStep(begunAt.monotonic)
       const end = { end: outcome.baseOffset + 1n, askedAt: begunAt.monotonic }
       return { begunAt, end, transactionVersion: undefined }
     }
@@ -310,6 +357,7 @@ export class Campaign {
       this.#busyLookups = 0
       this.#warnedOfWedge = false
     }
+    this.#outage.noteStep(this.#busySince)
     const error = stuckError(this.#services, this.#role, lookup, this.#busySince)
     if (error !== undefined && onePass) throw error
     const isWedged = error?.code === 'WEDGED'
@@ -329,7 +377,11 @@ export class Campaign {
     const outcome = failedOrThrow(error, this.#signal)
     this.#health.failed(outcome.cause)
     this.#say('failed', outcome.cause instanceof Error ? outcome.cause.message : String(outcome.cause))
-    await pause(runtime, backoffMs(runtime, this.#failures++), {
+    this.#outage.noteFailure()
+    const lease = this.#log.stateOf(this.#role)?.lease
+    const wasLeader = lease?.kind === 'lease' && lease.member === this.#services.settings.memberId
+    const attempt = Math.min(this.#failures++, wasLeader ? maxAttemptOfFormerLeader : Number.POSITIVE_INFINITY)
+    await pause(runtime, backoffMs(runtime, attempt), {
       expiresAt: Number.POSITIVE_INFINITY,
       signal: this.#signal,
     })

@@ -45,6 +45,8 @@ export type ChallengeOutcome =
 interface Succession {
   readonly token: FencingToken
   readonly by: Extract<Evaluation, { decision: 'challenge' }>
+  /** When the challenge got its turn. */
+  readonly beganAt: number
   readonly mintedAt: number
   /** The last record of the term before. */
   readonly last: RoleState['lease']
@@ -63,7 +65,11 @@ export interface Reading {
 export interface CampaignView {
   self(): Self
   evaluate(): Evaluation
+  /** Whether an outage calls for the former leader to go first, given that the challenge has run since `beganAt`. */
+  mustYield(beganAt: number): boolean
 }
+
+const yielded: ChallengeOutcome = { kind: 'over', reason: 'Kafka has stalled, so the former leader goes first' }
 
 /** The challenges of one campaign. What one saw of a stranger's mint, the next remembers. */
 export class Challenge {
@@ -162,6 +168,7 @@ export class Challenge {
   ): Promise<Succession | ChallengeOutcome> {
     const { runtime } = this.#services
     const { leaseMs, transactionTimeoutMs } = this.#policy
+    const beganAt = runtime.monotonicNow()
     let reading = inFlight
     let isRead = false
     const readAgain = (): void => {
@@ -237,6 +244,7 @@ export class Challenge {
         readAgain()
         continue
       }
+      if (this.#view.mustYield(beganAt)) return yielded
       this.#stranger = undefined
       // A campaign that was aborted during the lookup must not depose anybody.
       this.#signal.throwIfAborted()
@@ -257,6 +265,7 @@ export class Challenge {
       return {
         token: FencingToken.of(pair.producerId, pair.producerEpoch),
         by: evaluation,
+        beganAt,
         mintedAt,
         last: state.lease,
         split: {
@@ -318,6 +327,10 @@ export class Challenge {
       const latest = this.#log.stateOf(role)
       if (latest !== undefined) this.#throwIfSuperseded(latest)
       this.#signal.throwIfAborted()
+      if (this.#view.mustYield(succession.beganAt)) {
+        await transaction.end(false, deadline)
+        return yielded
+      }
       await transaction.end(true, { ...deadline, replicationTimeoutMs: endTimeoutMs(settings) })
       if (epoch.taint !== undefined) throw new TransactionFailure({ kind: 'failed' }, epoch.taint)
       this.#services.minting.unusedPairs.delete(role)

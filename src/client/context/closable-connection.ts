@@ -4,10 +4,13 @@
  * It also reports which requests got an answer. It must not repeat or change a request.
  */
 import { coordinationError } from '../../base/errors.js'
-import { type ClusterConnection, type Node, RequestFailure } from '../../cluster/connection.js'
+import { type Channel, type ClusterConnection, type Node, RequestFailure } from '../../cluster/connection.js'
 
-/** Each is called before the request settles. */
+/** Each method is called before the request settles. */
 export interface RequestObserver {
+  /** A broker that gets the requests for a seed, on the channel `probe`. */
+  inPlaceOfSeed(): Node | undefined
+  sent(to: Node | 'seed', channel: Channel): void
   answered(by: Node | 'seed'): void
   /** The broker cannot be reached or did not answer in time. */
   silent(broker: Node | 'seed', failure: RequestFailure): void
@@ -17,8 +20,11 @@ export function closableConnection(cluster: ClusterConnection, observer: Request
   let isClosed = false
   return {
     isInProcess: cluster.isInProcess,
-    request(node, channel, request, options) {
+    request(given, givenChannel, request, options) {
       if (isClosed) return Promise.reject(coordinationError('CLOSED', 'The client is closed; make a new one', {}))
+      const node = given === 'seed' ? (observer.inPlaceOfSeed() ?? given) : given
+      const channel = node === given ? givenChannel : 'probe'
+      observer.sent(node, channel)
       return cluster.request(node, channel, request, options).then(
         (answer) => {
           observer.answered(node)

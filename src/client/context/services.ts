@@ -4,7 +4,7 @@
  * Made once per client, and only here.
  */
 import type { Runtime } from '../../base/runtime.js'
-import type { Channel, ClusterConnection } from '../../cluster/connection.js'
+import type { Channel, ClusterConnection, Node } from '../../cluster/connection.js'
 import { Coordinators } from '../../cluster/coordinator.js'
 import type { Deadline } from '../../cluster/deadline.js'
 import { SharedLookups } from '../../cluster/describe-transactions.js'
@@ -12,6 +12,7 @@ import { transactionVersionAsker } from '../../cluster/features.js'
 import { Metadata } from '../../cluster/metadata.js'
 import { Minting } from '../../cluster/mint.js'
 import { Follower, longPollMs } from '../../cluster/read/follower.js'
+import { RemovedBrokers } from '../../cluster/removed-brokers.js'
 import { SilentBrokers } from '../../cluster/silent-brokers.js'
 import { ensureTopic, type TopicSpec } from '../../cluster/topic.js'
 import type { TransactionDependencies } from '../../cluster/transaction.js'
@@ -53,6 +54,7 @@ export interface Services {
 /** With those that only campaigns and terms need. */
 export interface ClientServices extends Services {
   readonly clockJumps: ClockJumpDetector
+  readonly removedBrokers: RemovedBrokers
   readonly health: HealthRegistry
   readonly memory: RoleMemory
   close(): void
@@ -63,14 +65,29 @@ const defaultLongestSilenceMs = 15 * 60_000
 export function openServices(settings: Settings, cluster: ClusterConnection, diagnostics: Diagnostics): ClientServices {
   const { runtime, requestTimeoutMs, topic } = settings
   const failures = new RequestFailures(runtime, diagnostics)
-  const connection = closableConnection(cluster, {
-    answered: (by) => failures.noteAnswer(by),
+  const forget = ({ id }: Node): void => {
+    metadata.forgetNode(id)
+    coordinators.forgetNode(id)
+  }
+  const removedBrokers = new RemovedBrokers({
+    runtime,
+    requestTimeoutMs,
+    connection: () => connection,
+    removed: forget,
+  })
+  const connection: ClusterConnection = closableConnection(cluster, {
+    inPlaceOfSeed: () => removedBrokers.answering,
+    sent: (to, channel) => {
+      if (to !== 'seed') removedBrokers.noteRequest(to, channel)
+    },
+    answered: (by) => {
+      failures.noteAnswer(by)
+      if (by !== 'seed') removedBrokers.noteAnswer(by)
+    },
     silent: (broker, failure) => {
       failures.note(failure)
-      if (broker === 'seed') return
       // Otherwise each role and partition would spend a request timeout of its own on finding out that the broker is dead.
-      metadata.forgetNode(broker.id)
-      coordinators.forgetNode(broker.id)
+      if (broker !== 'seed') forget(broker)
     },
   })
   const metadata = new Metadata(connection, runtime)
@@ -118,6 +135,7 @@ export function openServices(settings: Settings, cluster: ClusterConnection, dia
     minting,
     lookups: new SharedLookups({ connection, coordinators, runtime }, minting),
     silentBrokers: new SilentBrokers({ connection, metadata, runtime, requestTimeoutMs }),
+    removedBrokers,
     clockJumps: new ClockJumpDetector(runtime),
     health: new HealthRegistry(runtime, longPollMs + requestTimeoutMs),
     transactions: {

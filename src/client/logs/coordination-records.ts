@@ -8,7 +8,8 @@ import type { ProducedRecord } from '../../cluster/connection.js'
 import { encodeIncarnation, encodeTerm, type Incarnation, incarnationHeader, termHeader } from '../../format/headers.js'
 import { encodeKey } from '../../format/key.js'
 import { encodeLease } from '../../format/lease.js'
-import type { MemberId, Role } from '../../format/names.js'
+import { type MemberId, parseMemberId, parseRole, type Role } from '../../format/names.js'
+import { rolePartition } from '../../format/partition.js'
 import { encodeRegistration } from '../../format/registration.js'
 import type { FencingToken } from '../../format/token.js'
 
@@ -26,6 +27,14 @@ export function registrationRecord({ role, memberId, incarnation }: Author, runt
     value: encodeRegistration({ member: memberId, registeredAt }),
     headers: [[incarnationHeader, encodeIncarnation(incarnation)]],
     timestamp: registeredAt,
+  }
+}
+
+/** A record for that partition which means nothing to any port: the tombstone of a registration that never was. */
+export function paddingRecord(partition: number, partitions: number, runtime: Runtime): ProducedRecord {
+  for (let index = 0; ; index++) {
+    const role = parseRole(`~${index}`)
+    if (rolePartition(role, partitions) === partition) return registrationTombstone(role, parseMemberId('-'), runtime)
   }
 }
 

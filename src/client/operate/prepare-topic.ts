@@ -13,10 +13,8 @@ import { appendPlain } from '../../cluster/plain-append.js'
 import { ensureTopic, type TopicSpec } from '../../cluster/topic.js'
 import { paddingKey } from '../../format/fleet/key.js'
 import { parseFleetName } from '../../format/fleet/names.js'
-import { parseMemberId, parseRole, type Role } from '../../format/names.js'
-import { rolePartition } from '../../format/partition.js'
 import type { Services } from '../context/services.js'
-import { registrationTombstone } from '../logs/coordination-records.js'
+import { paddingRecord } from '../logs/coordination-records.js'
 import { statePartitions } from '../logs/state-partitions.js'
 import { fleetTopicSpec, notesTopicSpec, stateTopicSpec } from '../logs/topic-specs.js'
 
@@ -90,9 +88,7 @@ export async function prepareCoordinationTopic(
     return facts.partitions
   }
   const { partitions } = await services.log(deadline)
-  const all = lengtheningsOf(topic, partitions, (partition) =>
-    registrationTombstone(paddingRole(partition, partitions), parseMemberId('-'), runtime),
-  )
+  const all = lengtheningsOf(topic, partitions, (partition) => paddingRecord(partition, partitions, runtime))
   for (const spec of [fleetSpec, notesSpec].filter((one) => one !== undefined)) await ensure(spec)
   const stateTopics = []
   for (const { fleet, spec } of states) {
@@ -173,12 +169,4 @@ async function appendRound(
     return { topic, partition, records }
   })
   return await appendPlain(transactions, 'padding', targets, deadline)
-}
-
-/** The name of a role that nobody leads and whose place is that partition. It is short, because each padding record contains it. */
-function paddingRole(partition: number, partitions: number): Role {
-  for (let index = 0; ; index++) {
-    const role = parseRole(`~${index}`)
-    if (rolePartition(role, partitions) === partition) return role
-  }
 }

@@ -7,6 +7,7 @@
 import { maxOf } from '../../base/extremes.js'
 import type { Timer } from '../../base/runtime.js'
 import type { CoordinationLog, Services, Term } from '../../client/internals.js'
+import { headStartMs, maxHeadStarts, stallMs } from '../../election/head-start.js'
 import { expiryOf } from '../../election/lease-entry.js'
 import { needsLookup } from '../../election/role-state.js'
 import { memberRole } from '../../format/fleet/names.js'
@@ -38,14 +39,17 @@ export class Evictions {
   readonly #options: EvictionsOptions
   readonly #absences = new Map<MemberId, Absence>()
   readonly #inProgress = new Map<MemberId, Promise<void>>()
+  /** By session, how often its eviction was put off because Kafka stalled. */
+  readonly #headStarts = new Map<bigint, number>()
   readonly #stopping = new AbortController()
   #timer: Timer | undefined
   // After a Kafka outage, live members look dead because they could not renew. So each sign of an outage sets this
-  // monotonic time to one renewal interval later, which gives them time to renew. This member evicts nobody until it
+  // monotonic time to one renewal interval or head start later, which gives them time to renew. This member evicts nobody until it
   // has renewed its own lease after this time, which proves that Kafka works again.
   #trustedFrom = Number.NEGATIVE_INFINITY
   /** Monotonic instant at which this member's last confirmed renewal began. */
   #confirmedAt: number | undefined
+  #isOverdue = false
 
   constructor(options: EvictionsOptions) {
     this.#options = options
@@ -122,6 +126,8 @@ export class Evictions {
     }
     for (const peer of this.#absences.keys()) if (sessionOf(log.view, peer) === undefined) this.#absences.delete(peer)
 
+    if (this.#absences.size === 0) this.#headStarts.clear()
+
     const absent = [...this.#absences].filter(([, { since }]) => now >= since)
     const expiries = absent.map(([, { since }]) => since)
     this.#noteTrouble(lastOutage(expiries, peers.length, leaseMs))
@@ -156,14 +162,18 @@ export class Evictions {
     const { leaseMs, renewIntervalMs } = settings.policy
     const now = runtime.monotonicNow()
     const own = this.#options.roleTerm()
+    const overdueMs = (renewIntervalMs + leaseMs) / 2
     if (own !== undefined) this.#confirmedAt = now - own.health.confirmedMsAgo
-    const isOverdue = now - (this.#confirmedAt ?? now) > (renewIntervalMs + leaseMs) / 2
-    this.#noteTrouble(isOverdue ? now : failures.lastAt)
+    // The trouble lasted until the renewal that ended it.
+    if (this.#isOverdue) this.#noteTrouble(this.#confirmedAt)
+    this.#isOverdue = now - (this.#confirmedAt ?? now) > overdueMs
+    this.#noteTrouble(this.#isOverdue ? now : failures.lastAt)
   }
 
   #noteTrouble(at: number | undefined): void {
-    const { renewIntervalMs } = this.#options.services.settings.policy
-    if (at !== undefined) this.#trustedFrom = Math.max(this.#trustedFrom, at + renewIntervalMs)
+    const { policy } = this.#options.services.settings
+    const graceMs = Math.max(policy.renewIntervalMs, headStartMs(policy))
+    if (at !== undefined) this.#trustedFrom = Math.max(this.#trustedFrom, at + graceMs)
   }
 
   // Records the peer as absent if its lease has expired or it has none, and clears that record otherwise. Returns the
@@ -203,11 +213,24 @@ export class Evictions {
       expiresAt: runtime.monotonicNow() + 2 * settings.requestTimeoutMs,
       signal: this.#stopping.signal,
     }
+    const beganAt = runtime.monotonicNow()
+    const headStarts = this.#headStarts.get(session) ?? 0
+    // An outage may have hit only the peer's partition or coordinator, so this member's own renewals do not show it.
+    const noteStall = (): void => {
+      const now = runtime.monotonicNow()
+      if (now - beganAt <= stallMs(settings.policy) || headStarts >= maxHeadStarts) return
+      this.#headStarts.set(session, headStarts + 1)
+      this.#noteTrouble(now)
+    }
     const isDead = (): boolean => {
+      noteStall()
       this.#noteAbsence(coordination, peer, runtime.monotonicNow())
       return sessionOf(log.view, peer) === session && this.isExpired(peer) && this.#mayJudge()
     }
-    await takeDown({ services, log, coordination }, peer, isDead, patience)
+    await takeDown({ services, log, coordination }, peer, isDead, patience).catch((error: unknown) => {
+      noteStall()
+      throw error
+    })
   }
 
   #warn(fields: object, message: string): void {

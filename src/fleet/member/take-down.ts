@@ -22,7 +22,9 @@ export async function takeDown(
 ): Promise<boolean> {
   const role = memberRole(log.view.fleet, peer)
   const rows = rowWriter(log.view.fleet, services.runtime)
-  // Read the newest records first. If the peer has renewed or rejoined, fencing it would hit a live member.
+  // The lookup waits out an absence of the peer's coordinator, which would also explain why the peer has not renewed.
+  await services.minting.describeTransaction(role, patience, 'Write')
+  // If the peer has renewed or rejoined, fencing it would hit a live member.
   await Promise.all([coordination.readToEnd(role, patience), log.readToEnd(patience)])
   if (!isDead()) return false
   const pair = await mintUntilAnswered(services, role, patience)

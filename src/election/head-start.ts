@@ -1,0 +1,19 @@
+/**
+ * The head start of a former leader after an outage of Kafka. A lease that expired while nobody could commit says nothing
+ * about its holder, so standbys wait a little longer. It decides only who tries first, never whose write counts (I1).
+ */
+import type { LeasePolicy } from './policy.js'
+
+const longestHeadStartMs = 2_000
+/** A cluster that is always slow must not keep a dead leader's role vacant. */
+export const maxHeadStarts = 3
+
+/** For how long standbys hold back, from the time at which they see the cluster work again. */
+export function headStartMs({ leaseMs }: Pick<LeasePolicy, 'leaseMs'>): number {
+  return Math.min(leaseMs, longestHeadStartMs)
+}
+
+/** A step that takes longer shows an outage. The crash of a replica stalls every write, and gives no error. */
+export function stallMs({ leaseMs }: Pick<LeasePolicy, 'leaseMs'>): number {
+  return Math.max(1_000, leaseMs / 6)
+}
