@@ -22,6 +22,8 @@ export interface TopicSpec {
   readonly partitionsAreFixed: boolean
   /** Undefined = 3, or as many as there are brokers. */
   readonly replicationFactor: number | undefined
+  /** The `delete.retention.ms` to create it with. Undefined = a day. */
+  readonly deleteRetentionMs?: number | undefined
   /** Refuse a topic whose records do not have the broker's time. Otherwise that is a warning. */
   readonly needsAppendTime?: boolean
   /** Refuse a topic whose settings cannot be read. Otherwise that is a warning. */
@@ -38,6 +40,14 @@ export interface TopicFacts {
   readonly deleteRetentionMs: number | undefined
   /** What works, but less well than it could. */
   readonly warnings: readonly string[]
+}
+
+/**
+ * The `delete.retention.ms` that a coordination topic needs for this lease; undefined where a day does no harm. Each renewal
+ * leaves a transaction marker for that long, and a starting process reads them all.
+ */
+export function markerRetentionMs(leaseMs: number): number | undefined {
+  return leaseMs < 15_000 ? 3_600_000 : undefined
 }
 
 const policy = 'cleanup.policy'
@@ -59,7 +69,7 @@ const givenUpInOrder = ['unclean.leader.election.enable', 'compression.type', ..
  * Small segments that roll soon and are cleaned within the hour keep what a starting process replays to the last hour of renewals
  * and one record per key; `uncompressed` lets every port's producer be read by every other, whatever codec it prefers.
  */
-function settingsFor(replicationFactor: number): ReadonlyMap<string, string> {
+function settingsFor(replicationFactor: number, deleteRetentionMs = 86_400_000): ReadonlyMap<string, string> {
   return new Map([
     [policy, 'compact'],
     ['compression.type', 'uncompressed'],
@@ -70,7 +80,7 @@ function settingsFor(replicationFactor: number): ReadonlyMap<string, string> {
     ['segment.ms', '600000'],
     ['max.compaction.lag.ms', '3600000'],
     ['min.cleanable.dirty.ratio', '0.1'],
-    ['delete.retention.ms', '86400000'],
+    ['delete.retention.ms', String(deleteRetentionMs)],
   ])
 }
 
@@ -235,7 +245,7 @@ async function findOrCreate(dependencies: ClusterAccess, spec: TopicSpec, deadli
       return await connection.request(controller, 'work', request, { expiresAt })
     }
     const leftOutWarnings: string[] = []
-    let configs = settingsFor(replicationFactor)
+    let configs = settingsFor(replicationFactor, spec.deleteRetentionMs)
     let created = await create(configs)
     let disposition = dispositionOf('CreateTopics', created.errorCode)
     while (disposition === 'refuse' && configs.size > 1) {

@@ -8,6 +8,8 @@ import { pathToFileURL } from 'node:url'
 export interface Measure {
   /** What `--measure` takes, such as `write-one`. */
   readonly name: string
+  /** The name of another measure, which selects this one too. */
+  readonly partOf?: string
   /** Heads the table, such as "One guarded write at a time, 200 bytes". */
   readonly title: string
   /** Of the samples, such as `ms` or `records/s`. */

@@ -65,7 +65,7 @@ export function readOptions(args: readonly string[], measures: readonly Measure[
     throw new Error(`--shrink takes a number from 1 to 100, not "${shrink}"`)
   }
   return {
-    measures: measures.filter(({ name }) => wanted?.includes(name) ?? true),
+    measures: measures.filter(({ name, partOf }) => wanted?.some((one) => one === name || one === partOf) ?? true),
     subjects,
     rounds: rounds === undefined ? undefined : Number(rounds),
     nodes: brokers === undefined ? undefined : brokers === '1' ? 1 : 3,

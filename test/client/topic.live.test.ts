@@ -35,6 +35,12 @@ describeWithKafka('the coordination topic', { nodes: 1, transactionVersion: 2 },
     return topic
   }
 
+  test('keeps markers for an hour if a client with a short lease makes it', async () => {
+    const topic = freshName('coordination')
+    await stage.clientOf({ topic, leaseMs: 2_000 }).prepareTopic()
+    expect(await settingsOf(topic)).toMatchObject({ 'delete.retention.ms': '3600000' })
+  })
+
   test('is made by the first acquire, with the settings that keep it safe and short', async () => {
     const topic = freshName('coordination')
     const leadership = await stage.clientOf({ topic }).acquire('role')

@@ -14,7 +14,7 @@ import { Minting } from '../../cluster/mint.js'
 import { Follower, longPollMs } from '../../cluster/read/follower.js'
 import { RemovedBrokers } from '../../cluster/removed-brokers.js'
 import { SilentBrokers } from '../../cluster/silent-brokers.js'
-import { ensureTopic, type TopicSpec } from '../../cluster/topic.js'
+import { ensureTopic, markerRetentionMs, type TopicSpec } from '../../cluster/topic.js'
 import type { TransactionDependencies } from '../../cluster/transaction.js'
 import { LazyTopic } from '../../table/lazy-topic.js'
 import type { Diagnostics } from '../../telemetry/diagnostics.js'
@@ -118,7 +118,8 @@ export function openServices(settings: Settings, cluster: ClusterConnection, dia
 
   async function openLog(): Promise<CoordinationLog> {
     const { createTopic: create, partitions, partitionsAreFixed, replicationFactor } = settings
-    const spec = { topic, create, partitions, partitionsAreFixed, replicationFactor }
+    const deleteRetentionMs = markerRetentionMs(settings.policy.leaseMs)
+    const spec = { topic, create, partitions, partitionsAreFixed, replicationFactor, deleteRetentionMs }
     const follower = await follow(spec, 'poll', { expiresAt: runtime.monotonicNow() + 2 * requestTimeoutMs })
     return new CoordinationLog(follower, runtime, diagnostics)
   }

@@ -63,6 +63,7 @@ function specBeside(
     replicationFactor: settings.replicationFactor,
     needsAppendTime: true,
     needsSettings: false,
+    deleteRetentionMs: undefined,
     remedies: undefined,
   }
 }

@@ -14,6 +14,7 @@ import type {
   TransactionDescription,
 } from '../../cluster/connection.js'
 import { type Asked, operations } from '../../cluster/survey.js'
+import { markerRetentionMs } from '../../cluster/topic.js'
 import { commonVersion, describeVersions, servesUpTo, versionRemedy } from '../../cluster/versions.js'
 import { isBeingFinished } from '../../election/lookup.js'
 import { fleetPartitions } from '../../format/fleet/topic.js'
@@ -48,6 +49,7 @@ export interface TopicWanted {
   readonly create: boolean
   readonly partitions: number
   readonly partitionsAreFixed: boolean
+  readonly leaseMs: number
 }
 
 /** Longer than a coordinator's default interval between two checks for timed-out transactions (10 s). */
@@ -198,7 +200,7 @@ export function judgeTopic(check: TopicCheck, wanted: TopicWanted): readonly Jud
   if (settings.kind !== 'answered') {
     return [...findings, notChecked("the coordination topic's settings", settings, { topic: name })]
   }
-  return [...findings, ...judgeTopicSettings(name, settings.value, topicRules)]
+  return [...findings, ...judgeTopicSettings(name, settings.value, [...topicRules, ...leaseRules(wanted.leaseMs)])]
 }
 
 const optionalTopics = {
@@ -376,6 +378,20 @@ const topicRules: readonly SettingRule[] = [
     because: 'the log may go uncleaned for long, and a starting process reads all of it',
   },
 ]
+
+function leaseRules(leaseMs: number): readonly SettingRule[] {
+  const retentionMs = markerRetentionMs(leaseMs)
+  if (retentionMs === undefined) return []
+  return [
+    {
+      setting: 'delete.retention.ms',
+      isFine: atMost(retentionMs),
+      severity: 'info',
+      wanted: String(retentionMs),
+      because: `with leaseMs = ${leaseMs} renewals leave many transaction markers, and a starting process reads all of them`,
+    },
+  ]
+}
 
 const optionalTopicRules: readonly SettingRule[] = topicRules.map((rule) =>
   rule.setting === 'message.timestamp.type'

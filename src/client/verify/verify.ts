@@ -89,6 +89,7 @@ export async function verifyCluster(services: Services, deadline: Deadline): Pro
     ...judgeBrokers(facts, sentVersions, settings.policy.transactionTimeoutMs),
     ...judgeTopic(topicCheck, {
       create: settings.createTopic,
+      leaseMs: settings.policy.leaseMs,
       partitions: settings.partitions,
       partitionsAreFixed: settings.partitionsAreFixed,
     }),

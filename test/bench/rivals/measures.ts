@@ -3,7 +3,7 @@ import { setTimeout as delay } from 'node:timers/promises'
 import type { Measure, Subject } from '../measure.js'
 import type { Rival, Term } from './rival.js'
 import type { RivalName } from './rivals.js'
-import { freshRole, leaseMs, type Members, subjectsOf } from './subjects.js'
+import { freshRole, leaseMs, type Members, subjectsOf, type Timeout } from './subjects.js'
 
 /** Long enough for all rivals to enter their queue. */
 const queueMs = 1_500
@@ -18,11 +18,12 @@ const heldMs = leaseMs
 function subjectsWith(
   names: readonly RivalName[],
   round: (next: Rival, startLeader: Members['startLeader']) => Promise<readonly number[]>,
+  timeouts?: Readonly<Partial<Record<RivalName, Timeout>>>,
 ): readonly Subject[] {
   return subjectsOf(names, async ({ open, startLeader }) => {
     const next = await open('second')
     return { round: () => round(next, startLeader), close: () => next.close() }
-  })
+  }, timeouts)
 }
 
 /** The time from `kill -9` of a leader until the next one leads. The kill comes at any moment between two renewals. */
@@ -37,6 +38,10 @@ async function timeToReplace(next: Rival, startLeader: Members['startLeader']): 
   const took = performance.now() - killedAt
   await term.resign()
   return took
+}
+
+function timesToReplace(next: Rival, startLeader: Members['startLeader']): Promise<readonly number[]> {
+  return Promise.all(Array.from({ length: killedLeaders }, () => timeToReplace(next, startLeader)))
 }
 
 /** Stops a leader after it has checked that it leads, lets the next one write, and counts which writes of the old one are accepted then. */
@@ -83,6 +88,17 @@ const names: readonly RivalName[] = [
   'transactionalGroup',
 ]
 
+const noMinimum: Timeout = { ms: 2_000, reason: 'it has no minimum' }
+const shortestTimeouts: Readonly<Partial<Record<RivalName, Timeout>>> = {
+  mandate: { ms: 2_000, reason: 'the shortest that is advised' },
+  etcd: { ms: 2_000, reason: 'the least that the server grants' },
+  zookeeper: { ms: 2_000, reason: 'two ticks of 1 s' },
+  postgresql: noMinimum,
+  redlock: { ms: 600, reason: 'the least that the client takes' },
+  redisSemaphore: noMinimum,
+  transactionalGroup: { ms: 6_000, reason: 'the least that the broker takes' },
+}
+
 const leases = `leases of ${leaseMs / 1_000} s`
 
 export const lateWrites: Measure = {
@@ -105,9 +121,16 @@ export const rivalMeasures: readonly Measure[] = [
     unit: 'ms',
     better: 'lower',
     rounds: 1,
-    subjects: subjectsWith(names, (next, startLeader) =>
-      Promise.all(Array.from({ length: killedLeaders }, () => timeToReplace(next, startLeader))),
-    ),
+    subjects: subjectsWith(names, timesToReplace),
+  },
+  {
+    name: 'kill-shortest',
+    partOf: 'kill',
+    title: 'From kill -9 of a leader until the next one leads, each at its shortest timeout',
+    unit: 'ms',
+    better: 'lower',
+    rounds: 1,
+    subjects: subjectsWith(names, timesToReplace, shortestTimeouts),
   },
   {
     name: 'held-roles',

@@ -161,7 +161,7 @@ function checkOf(topic: Asked<MetadataTopic>, changes: Record<string, string> = 
 }
 
 describe('topics', () => {
-  const wanted = { create: true, partitions: 16, partitionsAreFixed: false }
+  const wanted = { create: true, partitions: 16, partitionsAreFixed: false, leaseMs: 30_000 }
   const three = answered(topicOf(3))
 
   test.each<[string, TopicCheck, readonly string[]]>([
@@ -225,6 +225,15 @@ describe('topics', () => {
     ['silent', checkOf(silent), ['info not-checked: the coordination topic could not be checked: timeout']],
   ])('%s', (_, check, expected) => {
     expect(told(judgeTopic(check, wanted))).toEqual(expected)
+  })
+
+  test('a short lease wants its markers kept for an hour', () => {
+    const short = { ...wanted, leaseMs: 2_000 }
+    expect(judgeTopic(checkOf(three), short)).toMatchObject([
+      { severity: 'info', found: 'delete.retention.ms = 86400000', wanted: 'delete.retention.ms = 3600000' },
+    ])
+    const value = new Map(Object.entries({ ...settings, 'delete.retention.ms': '3600000' }))
+    expect(judgeTopic({ ...checkOf(three), settings: { kind: 'answered', value } }, short)).toEqual([])
   })
 
   test('where the settings may not be read', () => {
