@@ -82,51 +82,61 @@ describeWithBrokers('the cost of a lease', () => {
     // Within the retention of a day the cleaner passes about once an hour, within that of an hour at each roll of a segment.
     { retention: 'a day', markersMs: dayMs, renewalsMs: hourMs },
     { retention: 'an hour', markersMs: hourMs + 1_200_000, renewalsMs: 600_000 },
-  ])('a start after a day of 10 members, with markers kept for $retention', async (age) => {
-    const setup = setupOf(2_000)
-    await startMembers(setup, 10)
-    await delay(2_000)
-    await broker.kill()
-    await killChildren()
-    const renewalsIn = (ms: number): number => Math.round(ms / (setup.leaseMs / 3))
-    const members = segmentsOf(setup.topic).map((file) =>
-      lengthen(file, renewalsIn(age.markersMs), renewalsIn(age.renewalsMs)),
-    )
-    expect(sum(members)).toBe(10)
-    await broker.start()
-    await startMembers(setup, 10)
-    const [, markers, bytes = 0] = countersOf(setup.topic)
-    tell(`markers for ${age.retention}: ${markers} markers, ${(bytes / 1e6).toFixed(0)} MB`)
-    for (let run = 0; run < 3; run++) {
-      const [member, standby] = [start(setup), start(setup)]
-      await Promise.all([member, standby].map((child) => ask(child, { do: 'rest', ms: 0 })))
-      const described = await ask(standby, { do: 'describe', role: `${setup.fleet}/m${run}` })
-      expect(described.holder).toBe(`m${run}`)
-      const joined = await ask(member, { do: 'join', members: [`new${run}`] })
-      const afterwards = await ask(member, { do: 'rest', ms: 3_000 })
-      const told = ({ tookMs, cpuMs }: Answer): string => `${tookMs.toFixed(0)} ms (CPU ${cpuMs.toFixed(0)})`
-      tell(`a standby knew the leader in ${told(described)}; a member joined in ${told(joined)}; next ${told(afterwards)}`)
-      await Promise.all([member.kill(), standby.kill()])
-    }
-  }, 600_000)
+  ])(
+    'a start after a day of 10 members, with markers kept for $retention',
+    async (age) => {
+      const setup = setupOf(2_000)
+      await startMembers(setup, 10)
+      await delay(2_000)
+      await broker.kill()
+      await killChildren()
+      const renewalsIn = (ms: number): number => Math.round(ms / (setup.leaseMs / 3))
+      const members = segmentsOf(setup.topic).map((file) =>
+        lengthen(file, renewalsIn(age.markersMs), renewalsIn(age.renewalsMs)),
+      )
+      expect(sum(members)).toBe(10)
+      await broker.start()
+      await startMembers(setup, 10)
+      const [, markers, bytes = 0] = countersOf(setup.topic)
+      tell(`markers for ${age.retention}: ${markers} markers, ${(bytes / 1e6).toFixed(0)} MB`)
+      for (let run = 0; run < 3; run++) {
+        const [member, standby] = [start(setup), start(setup)]
+        await Promise.all([member, standby].map((child) => ask(child, { do: 'rest', ms: 0 })))
+        const described = await ask(standby, { do: 'describe', role: `${setup.fleet}/m${run}` })
+        expect(described.holder).toBe(`m${run}`)
+        const joined = await ask(member, { do: 'join', members: [`new${run}`] })
+        const afterwards = await ask(member, { do: 'rest', ms: 3_000 })
+        const told = ({ tookMs, cpuMs }: Answer): string => `${tookMs.toFixed(0)} ms (CPU ${cpuMs.toFixed(0)})`
+        tell(
+          `a standby knew the leader in ${told(described)}; a member joined in ${told(joined)}; next ${told(afterwards)}`,
+        )
+        await Promise.all([member.kill(), standby.kill()])
+      }
+    },
+    600_000,
+  )
 
   const fleets = [1, 10, 100].flatMap((count) => [30_000, 2_000].map((leaseMs) => ({ count, leaseMs })))
-  test.each(fleets)('$count idle members with a lease of $leaseMs ms', async ({ count, leaseMs }) => {
-    const setup = setupOf(leaseMs)
-    const processes = await startMembers(setup, count)
-    await delay(2_000)
-    const before = countersOf(setup.topic)
-    const rests = await Promise.all(processes.map((child) => ask(child, { do: 'rest', ms: restMs })))
-    const [ms = 0, renewals = 0, logBytes = 0, stateBytes = 0, brokerMs = 0] = countersOf(setup.topic).map(
-      (value, index) => value - (before[index] ?? 0),
-    )
-    expect(renewals).toBeGreaterThan(0)
-    const inSecond = (value: number): string => ((value * 1_000) / ms).toFixed(1)
-    const inDay = (bytes: number): string => ((bytes * dayMs) / ms / 1e6).toFixed(1)
-    tell(
-      `${count} members, ${leaseMs} ms: ${inSecond(renewals)} renewals/s; CPU in ms/s: a member ${inSecond(sum(rests.map(({ cpuMs }) => cpuMs)) / count)}, the broker ${inSecond(brokerMs)}; MB a day: coordination ${inDay(logBytes)}, transaction state ${inDay(stateBytes)}`,
-    )
-  }, 600_000)
+  test.each(fleets)(
+    '$count idle members with a lease of $leaseMs ms',
+    async ({ count, leaseMs }) => {
+      const setup = setupOf(leaseMs)
+      const processes = await startMembers(setup, count)
+      await delay(2_000)
+      const before = countersOf(setup.topic)
+      const rests = await Promise.all(processes.map((child) => ask(child, { do: 'rest', ms: restMs })))
+      const [ms = 0, renewals = 0, logBytes = 0, stateBytes = 0, brokerMs = 0] = countersOf(setup.topic).map(
+        (value, index) => value - (before[index] ?? 0),
+      )
+      expect(renewals).toBeGreaterThan(0)
+      const inSecond = (value: number): string => ((value * 1_000) / ms).toFixed(1)
+      const inDay = (bytes: number): string => ((bytes * dayMs) / ms / 1e6).toFixed(1)
+      tell(
+        `${count} members, ${leaseMs} ms: ${inSecond(renewals)} renewals/s; CPU in ms/s: a member ${inSecond(sum(rests.map(({ cpuMs }) => cpuMs)) / count)}, the broker ${inSecond(brokerMs)}; MB a day: coordination ${inDay(logBytes)}, transaction state ${inDay(stateBytes)}`,
+      )
+    },
+    600_000,
+  )
 })
 
 interface Answer {

@@ -20,10 +20,14 @@ function subjectsWith(
   round: (next: Rival, startLeader: Members['startLeader']) => Promise<readonly number[]>,
   timeouts?: Readonly<Partial<Record<RivalName, Timeout>>>,
 ): readonly Subject[] {
-  return subjectsOf(names, async ({ open, startLeader }) => {
-    const next = await open('second')
-    return { round: () => round(next, startLeader), close: () => next.close() }
-  }, timeouts)
+  return subjectsOf(
+    names,
+    async ({ open, startLeader }) => {
+      const next = await open('second')
+      return { round: () => round(next, startLeader), close: () => next.close() }
+    },
+    timeouts,
+  )
 }
 
 /** The time from `kill -9` of a leader until the next one leads. The kill comes at any moment between two renewals. */
