@@ -5,11 +5,11 @@ import type { Fleet } from '../../src/fleet/index.js'
 import type { CoordinationClient } from '../../src/index.js'
 import type { KafkaCluster } from '../brokers/cluster.js'
 import type { Direction } from '../support/frame-proxy.js'
-import { electPreferred, leadersOf, reorderReplicas, transactionState } from '../support/placement.js'
+import { holdsWithin } from '../support/holds-within.js'
+import { electPreferred, leadersOf, reorderReplicas, transactionState, untilInSync } from '../support/placement.js'
 import type { Target } from './checker/evidence.js'
 import type { Pod } from './pod.js'
 import { type Fault, pick } from './schedule.js'
-import { holdsWithin } from './until.js'
 import { type KillPoint, killInWrite } from './wallets/kill-in-write.js'
 import { walletTopics } from './wallets/workload.js'
 import { busyEntities, fleetName, roles, topics } from './workload.js'
@@ -217,16 +217,3 @@ async function moveLeaders({ bootstrap, nodes }: KafkaCluster, names: readonly s
 }
 
 /** Kafka promises nothing if a second broker fails before the first has caught up. */
-async function untilInSync(kafka: Kafka): Promise<void> {
-  const admin = kafka.admin()
-  const isInSync = await holdsWithin(healingMs, async () => {
-    const metadata = await admin.fetchTopicMetadata().catch(() => undefined)
-    return (
-      metadata?.topics.every(({ partitions }) =>
-        partitions.every(({ isr, replicas }) => isr.length === replicas.length),
-      ) === true
-    )
-  })
-  await admin.disconnect()
-  if (!isInSync) throw new Error('The replicas did not catch up')
-}

@@ -9,6 +9,7 @@ import { Kafka, logLevel } from 'kafkajs'
 import type { KafkaCluster } from '../brokers/cluster.js'
 import { internalPartitions } from '../brokers/ready.js'
 import { resolveKind } from '../brokers/versions.js'
+import { holdsWithin } from './holds-within.js'
 import { WireConnection, WireWriter } from './wire.js'
 
 /** The topic whose partition leaders are the transaction coordinators. */
@@ -209,4 +210,25 @@ function withinMs<T>(ms: number, promise: Promise<T>): Promise<T> {
     const timer = setTimeout(() => reject(new Error(`no answer within ${ms} ms`)), ms)
     promise.then(resolve, reject).finally(() => clearTimeout(timer))
   })
+}
+
+export async function untilInSync(kafka: Kafka): Promise<void> {
+  const admin = kafka.admin()
+  const isInSync = await holdsWithin(120_000, async () => {
+    const metadata = await admin.fetchTopicMetadata().catch(() => undefined)
+    return (
+      metadata?.topics.every(({ partitions }) =>
+        partitions.every(({ isr, replicas }) => isr.length === replicas.length),
+      ) === true
+    )
+  })
+  await admin.disconnect()
+  if (!isInSync) throw new Error('The replicas did not catch up')
+}
+
+/** Gives a broker that was away its partitions and its coordinators back. */
+export async function electAllPreferred(kafka: Kafka, address: string): Promise<void> {
+  const admin = kafka.admin()
+  const { topics } = await admin.fetchTopicMetadata().finally(() => admin.disconnect())
+  for (const { name, partitions } of topics) await electPreferred(address, name, [...partitions.keys()])
 }

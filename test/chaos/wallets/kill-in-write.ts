@@ -1,10 +1,10 @@
 /** Kills a pod at an exact point of a transaction that writes the state topic. */
 import { withSignal } from '../../../src/base/linked-signal.js'
 import type { ProxiedRequest, Rule } from '../../support/frame-proxy.js'
+import { holdsWithin } from '../../support/holds-within.js'
 import { readCommittedLog } from '../../support/raw-log.js'
 import { isFlexible, WireReader } from '../../support/wire.js'
 import type { Pod } from '../pod.js'
-import { holdsWithin } from '../until.js'
 import { walletTopics } from './workload.js'
 
 /** Before EndTxn the broker has appended the state. After it the coordinator has committed, and the pod does not know. */
