@@ -47,7 +47,11 @@ export type Evaluation = { readonly reregister: boolean } & (
   | { readonly decision: 'register' }
   | { readonly decision: 'hold' }
   | { readonly decision: 'superseded'; readonly by: Superseding }
-  | { readonly decision: 'challenge'; readonly by: 'slot' | 'predecessor' | 'ended-token'; readonly slot: number }
+  | {
+      readonly decision: 'challenge'
+      readonly by: 'slot' | 'predecessor' | 'ended-token' | 'head-start'
+      readonly slot: number
+    }
   | { readonly decision: 'wait'; readonly until: number | undefined }
 )
 
@@ -128,7 +132,7 @@ export function evaluate(state: RoleState | undefined, self: Self, now: number, 
   let slot = ownSlot(state, self, ownRegistration, isPresent, policy)
   if (lease?.kind === 'lease' && expiry !== undefined && outageAt !== undefined) {
     if (self.endedTokens.some((token) => token.equals(lease.token))) {
-      return { decision: 'challenge', by: 'ended-token', slot: ownRegistration.receivedAt, reregister }
+      return { decision: 'challenge', by: 'head-start', slot: ownRegistration.receivedAt, reregister }
     }
     // The whole queue moves, so that its order holds.
     const queuedMs = Math.max(0, staggeredMs(state, ownRegistration, slot, policy))

@@ -25,6 +25,8 @@ const foundSoon: readonly string[] = [
   'no-lookup',
   'offsets-left-out',
   'old-view-after-a-mint',
+  'outage-head-start-for-the-dead',
+  'outage-no-head-start',
   'own-rows-before-their-marker',
   'plain-mint-seal',
   'produce-before-addition',

@@ -222,7 +222,9 @@ export class Challenge {
       }
       const verdict = judgeLookup(state, lookup, context)
       if (verdict === 'repeat-lookup') return { kind: 'busy', lookup }
-      if (verdict === 'stranger' && !this.#isOwnUnusedMint(lookup)) {
+      // A mint that was sent during an outage is applied after it, and its sender then yields to the former leader.
+      const isLeftOver = evaluation.by === 'head-start' && lookup.state !== 'Ongoing'
+      if (verdict === 'stranger' && !isLeftOver && !this.#isOwnUnusedMint(lookup)) {
         const judgement = judgeStranger(this.#stranger, lookup, {
           now,
           lastErrorAt: this.#lastErrorAt(),

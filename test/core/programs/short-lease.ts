@@ -78,8 +78,22 @@ const commands = {
     await Promise.all(entities.map(call))
   },
 
-  async owners(): Promise<readonly string[]> {
-    return (await fleet.members()).map(({ memberId, owned }) => `${memberId} ${owned}`)
+  /** Updates those that this process owns, or that are vacant. Returns each with its term. */
+  async callOwn(entities: readonly string[]): Promise<readonly string[]> {
+    const termOf = async (entity: string): Promise<string[]> => {
+      for (;;) {
+        try {
+          await using owned = await fleet.open(entity)
+          await owned.update((state) => ++state.calls)
+          return [`${entity} ${owned.term}`]
+        } catch (error) {
+          if (!isCoordinationError(error)) throw error
+          if (error.code === 'NOT_OWNER' && error.reason === 'served') return []
+          await delay(200)
+        }
+      }
+    }
+    return (await Promise.all(entities.map(termOf))).flat()
   },
 }
 
