@@ -116,11 +116,12 @@ export const minimumsOfDurable: Minimums = {
 }
 
 export const minimumsOfOutages: Minimums = {
-  'broker killed': 150,
-  'broker frozen': 150,
-  'broker killed, leader dead': 50,
-  'broker none, leader dead': 100,
-  'the former leader led next': 120,
+  'broker killed': 120,
+  'broker frozen': 120,
+  'broker stalling': 50,
+  'broker killed, leader dead': 40,
+  'broker none, leader dead': 80,
+  'the former leader led next': 100,
   'a part stalled, and the former leader led next': 100,
 }
 

@@ -23,7 +23,8 @@ export async function runOutageSeed(seed: number): Promise<Verdict> {
   const setting = {
     seed,
     transactionVersion: pick(0, 2) as 0 | 2,
-    fault: pick('killed', 'killed', 'frozen', 'frozen', 'stopped', 'none'),
+    // `stalling`: a replica that these clients never talk to has crashed, so they see no error.
+    fault: pick('killed', 'killed', 'frozen', 'frozen', 'stalling', 'stopped', 'none'),
     broker: pick(0, 1, 2),
     sessionMs: 3_000 + random() * 8_000,
     // Whether the crashed broker has a replica of the topics, and of the transaction log. In a large cluster it may not.
@@ -62,7 +63,7 @@ export async function runOutageSeed(seed: number): Promise<Verdict> {
   const leader = services.find(({ name }) => name === before)
   const node = cluster.nodes[setting.broker]?.id ?? 0
   const beganAt = clock.monotonicNow()
-  const isCrash = setting.fault === 'killed' || setting.fault === 'frozen'
+  const isCrash = setting.fault !== 'stopped' && setting.fault !== 'none'
   endsAt = beganAt + (isCrash ? setting.sessionMs : 0)
   const dies = setting.leaderDies || setting.fault === 'none'
   seen.tell(`broker ${node} is ${setting.fault}`)
