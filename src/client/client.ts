@@ -154,7 +154,7 @@ export class CoordinationClient implements AsyncDisposable {
    * Leads the role again and again: campaigns, runs `work` while the term lasts, and campaigns again after a loss, once `work` has settled. Two
    * works of a role never run at the same time. When `work` returns, the role is resigned and `lead` resolves with its value. When `work` throws
    * while the term lasts, the role is resigned and `onError` decides. When the signal aborts, `leadership.signal` aborts with its reason, `work`
-   * has one lease to settle, and `lead` resolves.
+   * has one lease to settle, but at least 10 s, and `lead` resolves.
    *
    * @throws what `work` threw, unless `onError` is `retry`; the errors that waiting cannot fix, as `acquire`.
    */

@@ -1,6 +1,8 @@
 /** This process's membership in a fleet. It begins with `join` or `lead`, ends with `leave`, and may begin again. */
+
 import { coordinationError, isCoordinationError } from '../base/errors.js'
 import { withSignal } from '../base/linked-signal.js'
+import { workTimeoutMs } from '../base/work-timeout.js'
 import type { ClientInternals, FleetStats } from '../client/internals.js'
 import { withinTime } from '../cluster/deadline.js'
 import { OperatingFailure } from '../cluster/failures.js'
@@ -32,7 +34,7 @@ export interface FleetHealth {
   readonly isReady: boolean
   /**
    * For an alert, not for a probe: a restart mends few of the causes. False if this process has no lease or cannot read
-   * the fleet's log, if nobody takes entities or shards, if `unservedMs` exceeds `leaseMs`, if a shard cannot read, or
+   * the fleet's log, if nobody takes entities or shards, if `unservedMs` exceeds both `leaseMs` and 10 s, if a shard cannot read, or
    * if calls have failed for a lease. `problem` then gives the reason.
    */
   readonly isHealthy: boolean
@@ -105,7 +107,7 @@ export class Participation<State> {
   }
 
   /**
-   * Returns the object that opens this member's entities, after waiting up to `leaseMs` for a join in progress. After
+   * Returns the object that opens this member's entities, after waiting up to `workTimeoutMs` for a running join. After
    * `leave` it returns the old object, whose `open` rejects with `NOT_OWNER` and names the member to ask instead.
    */
   async entities(signal: AbortSignal | undefined): Promise<Entities<State>> {
@@ -117,7 +119,7 @@ export class Participation<State> {
       if (this.#leftEntities !== undefined) return this.#leftEntities
       throw coordinationError('CONFIG', `${noMember}; call join() first`, { option: 'fleet' })
     }
-    const expiresAt = runtime.monotonicNow() + settings.policy.leaseMs
+    const expiresAt = runtime.monotonicNow() + workTimeoutMs(settings.policy.leaseMs)
     try {
       return (await withinTime(runtime, this.#entry.membership, { expiresAt, ...(signal && { signal }) })).entities
     } catch (error) {
@@ -223,7 +225,7 @@ export class Participation<State> {
       member !== undefined && !hasSession ? 'The lease of this member has expired, so it serves nothing' : undefined
     const log = this.#source.current
     const problem =
-      (waitedMs > leaseMs
+      (waitedMs > workTimeoutMs(leaseMs)
         ? `'${longest?.entity}' has waited for ${Math.round(waitedMs)} ms to be served`
         : undefined) ??
       member?.ended?.message ??
@@ -231,7 +233,7 @@ export class Participation<State> {
       (log && problemOfReading(log, leaseMs)) ??
       workloads.find((workload) => workload.problem !== undefined)?.problem ??
       orphansIn(log) ??
-      (unservedMs > leaseMs ? 'A dead member owns entities, and no member has taken over' : undefined) ??
+      (unservedMs > workTimeoutMs(leaseMs) ? 'A dead member owns entities, and no member has taken over' : undefined) ??
       (this.#leaving === undefined ? log && problemOfCapacity(log) : undefined) ??
       member?.failingSends ??
       this.calls.problem

@@ -21,7 +21,7 @@ export interface Instruments {
 }
 
 const requestSeconds = [0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10]
-const leaseSeconds = [1, 2.5, 5, 10, 12.5, 15, 20, 30, 32.5, 35, 45, 60, 120]
+const leaseSeconds = [1, 2, 2.5, 3, 5, 10, 12.5, 15, 20, 30, 32.5, 35, 45, 60, 120]
 
 export function registerInstruments(registry: AnyRegistry): Instruments {
   const registers = [registry as Registry]

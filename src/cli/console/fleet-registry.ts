@@ -6,7 +6,7 @@
 import type { LeadershipStatus } from '../../election/status.js'
 import type { Fleet } from '../../fleet/index.js'
 import type { AskOptions } from '../../index.js'
-import { type HeardMember, heardMember } from './silence.js'
+import { type HeardMember, heardMember, withExpiry } from './silence.js'
 
 export type ObservedFleet = Pick<Fleet, 'members' | 'entities' | 'describe' | 'history'>
 
@@ -66,7 +66,7 @@ export class FleetRegistry {
     const members = this.#fleets.get(fleet)
     if (members === undefined) return undefined
     const member = members.get(status.role)
-    if (member !== undefined) return { fleet, member }
+    if (member !== undefined) return { fleet, member: withExpiry(member, status) }
     const isGivenUp = status.state === 'vacant' && status.roster.length === 0
     return isGivenUp || isHeldByNamesake(status) ? { fleet } : undefined
   }

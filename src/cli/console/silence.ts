@@ -31,3 +31,9 @@ export function heardMember(member: MemberStatus, role: LeadershipStatus | undef
   const state = member.state === 'unproven' && isLongExpired(role) ? 'expired' : member.state
   return { ...member, state, silentMs, isLate: (state === 'live' || state === 'draining') && silentMs > leaseMs / 2 }
 }
+
+/** The watch reports an expiry at once, while `member` is from the last list. */
+export function withExpiry(member: HeardMember, { state, lease }: LeadershipStatus): HeardMember {
+  if (state !== 'expired' || lease === undefined || !['live', 'draining'].includes(member.state)) return member
+  return { ...member, state: 'expired', isLate: false, silentMs: Number(lease.deadline - lease.grantedAt) }
+}

@@ -4,6 +4,7 @@
  * The command starts after the first lease is committed, and is gone before the lease can expire or the role is
  * resigned. Kafka does not refuse what the command writes after a loss: see docs/reference/command-line.md.
  */
+
 import { isPermanent } from '../../base/errors.js'
 import { sleep, systemRuntime } from '../../base/runtime.js'
 import { type LeasePolicy, leasePolicy } from '../../election/policy.js'
@@ -12,6 +13,7 @@ import { type ExitStatus, exitCodes, signalExitCode, usageError } from '../exit-
 import { printMessage } from '../output/print-message.js'
 import { showProgress } from '../output/progress.js'
 import { Command, checkCommand } from '../run/command.js'
+import { type Grace, graceOf } from '../run/grace.js'
 import type { JobFlags } from '../run/job-flags.js'
 import { type CommandEnd, checkJobFlags, type Job, runOnSchedule, runUnlessDone } from '../run/jobs.js'
 import { type Ending, untilEnding } from '../run/lease-guard.js'
@@ -49,7 +51,7 @@ export async function run(role: string, words: readonly string[], flags: RunFlag
   const { memberId, leaseMs, cron, oncePer, clockSetBack, interrupted = 'run' } = flags
   const lease: LeaseOptions = leaseMs === undefined ? {} : { leaseMs }
   const policy = leasePolicy(lease)
-  const graceMs = graceOf(flags.graceMs, policy)
+  const grace = graceOf(flags.graceMs, policy)
   const signals = Signals.take()
   const { endRequested } = signals
   const beganAt = systemRuntime.monotonicNow()
@@ -69,7 +71,7 @@ export async function run(role: string, words: readonly string[], flags: RunFlag
       async ({ client, logger }) => {
         const execute: Job['execute'] = (leadership, variables) => {
           logger.info({ role, term: leadership.term.toString() }, 'starting the command')
-          return runUnder(leadership, [name, ...rest], variables, { policy, graceMs, signals })
+          return runUnder(leadership, [name, ...rest], variables, { policy, grace, signals })
         }
         const job = { client, endRequested, execute }
         if (cron !== undefined) return await runOnSchedule(job, role, cron, flags)
@@ -121,7 +123,7 @@ async function runUnder(
   leadership: Leadership,
   [name, ...words]: readonly [string, ...string[]],
   variables: Readonly<Record<string, string>>,
-  { policy, graceMs, signals }: { readonly policy: LeasePolicy; readonly graceMs: number; readonly signals: Signals },
+  { policy, grace, signals }: { readonly policy: LeasePolicy; readonly grace: Grace; readonly signals: Signals },
 ): Promise<CommandEnd> {
   const command = Command.start(name, words, {
     ...variables,
@@ -133,11 +135,11 @@ async function runUnder(
   const release = signals.passTo((signal, hadIt) => {
     if (!hadIt) command.send(signal)
     // Only TERM surely asks a command to end.
-    if (signal === 'SIGTERM') command.killAt(systemRuntime.monotonicNow() + graceMs)
+    if (signal === 'SIGTERM') command.killAt(systemRuntime.monotonicNow() + grace.onRequestMs)
   })
   const over = new AbortController()
   let ending: Ending | undefined
-  const guard = { graceMs, marginMs: Math.min(longestMarginMs, policy.leaseMs / 20) }
+  const guard = { graceMs: grace.onLossMs, marginMs: Math.min(longestMarginMs, policy.leaseMs / 20) }
   void untilEnding(systemRuntime, leadership, guard, over.signal).then((found) => {
     if (found === undefined) return
     ending = found
@@ -164,14 +166,4 @@ async function resign(leadership: Leadership): Promise<void> {
   } finally {
     slow.cancel()
   }
-}
-
-function graceOf(graceMs: number | undefined, { leaseMs }: LeasePolicy): number {
-  const max = leaseMs / 2
-  if (graceMs !== undefined && graceMs > max) {
-    throw usageError(
-      `--grace-ms ${graceMs} is above half of the lease (${leaseMs} ms): the command would be told to end before a late renewal could come; take a longer --lease-ms`,
-    )
-  }
-  return graceMs ?? leaseMs / 6
 }

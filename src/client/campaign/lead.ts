@@ -3,9 +3,11 @@
  *
  * Two works of a role never run at the same time.
  */
+
 import { isCoordinationError, isPermanent } from '../../base/errors.js'
 import { withSignal } from '../../base/linked-signal.js'
 import { type Runtime, sleep } from '../../base/runtime.js'
+import { workTimeoutMs } from '../../base/work-timeout.js'
 import { longestPauseMs } from '../context/health.js'
 import { type Leadership, termOf } from '../term/leadership.js'
 
@@ -72,7 +74,7 @@ export async function leadForEver<T>(
 
 type Settled<T> = { readonly kind: 'returned'; readonly value: T } | { readonly kind: 'threw'; readonly error: unknown }
 
-/** Runs the work until it settles. Once `signal` has aborted, the work has one lease for that, or until `abandoned` aborts. */
+/** Runs the work until it settles. Once `signal` has aborted, the work has `workTimeoutMs` for that, or until `abandoned` aborts. */
 async function runWork<T>(
   { runtime }: LeadTools,
   leadership: Leadership,
@@ -92,7 +94,7 @@ async function runWork<T>(
   try {
     return await withSignal(settled, signal)
   } catch {
-    const lapse = withSignal(sleep(runtime, term.leaseMs, waited.signal), abandoned).then(
+    const lapse = withSignal(sleep(runtime, workTimeoutMs(term.leaseMs), waited.signal), abandoned).then(
       (): Settled<undefined> => ({ kind: 'returned', value: undefined }),
       (): Settled<undefined> => ({ kind: 'returned', value: undefined }),
     )

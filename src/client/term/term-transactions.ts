@@ -30,6 +30,8 @@ type Fill<T> = (transaction: Transaction, deadline: Deadline) => Promise<T>
 export class TermTransactions {
   readonly #services: Services
   readonly #won: WonTerm
+  /** For failures that came when the transaction's time was up. */
+  readonly #advice = new WeakMap<TransactionFailure, string>()
   readonly #clock: LeaseClock
   readonly #wedge: WedgeDetector
   readonly #state: TermState
@@ -107,7 +109,7 @@ export class TermTransactions {
     const { role } = this.#won
     return coordinationError(
       'TRANSACTION_ABORTED',
-      `A transaction of '${role}' was aborted: ${error.message}`,
+      `A transaction of '${role}' was aborted: ${error.message}${this.#advice.get(error) ?? ''}`,
       { role },
       { cause: this.#wedge.error ?? error.cause ?? error },
     )
@@ -153,6 +155,10 @@ export class TermTransactions {
       return result
     } catch (error) {
       if (error instanceof TransactionFailure && error.reason.kind === 'commit-unknown') outcome = 'unknown'
+      if (error instanceof TransactionFailure && runtime.monotonicNow() >= this.#clock.budgetDeadline) {
+        const limitMs = Math.max(0, Math.round(until - startedAt))
+        this.#advice.set(error, `; it had ${limitMs} ms, so send less in one call, or raise leaseMs`)
+      }
       throw await this.#abort(transaction, error)
     } finally {
       const own = this.#ownTopics.reduce((sum, topic) => sum + transaction.recordsIn(topic), 0)

@@ -4,11 +4,13 @@
  * It decides the order: all transactions of the term go through one lane, and a due renewal goes first.
  * `term-transactions.ts` runs them, `renewals.ts` renews the lease, and `term-state.ts` knows whether the term goes on.
  */
+
 import { withCallerLines } from '../../base/caller-lines.js'
 import { type CoordinationError, coordinationError, isCoordinationError } from '../../base/errors.js'
 import { type FailingCalls, isCallersDoing } from '../../base/failing-calls.js'
 import { checkWork } from '../../base/option-checks.js'
 import { isCalledWithin, trackCallback } from '../../base/reentrancy.js'
+import { workTimeoutMs } from '../../base/work-timeout.js'
 import type { Deadline } from '../../cluster/deadline.js'
 import { metadataLagMs } from '../../cluster/metadata.js'
 import type { ProducerPair } from '../../cluster/mint.js'
@@ -354,9 +356,10 @@ export class Term {
   /** One slow transaction is no backlog. */
   get #backlogProblem(): string | undefined {
     const { bytes, waitedMs } = this.#sends.backlog
-    const isLong = waitedMs > this.leaseMs / 2 && bytes > this.#transactionSize.bytes
+    const patienceMs = workTimeoutMs(this.leaseMs)
+    const isLong = waitedMs > patienceMs / 2 && bytes > this.#transactionSize.bytes
     return (
-      this.#services.backlog.problemWithin(this.leaseMs) ??
+      this.#services.backlog.problemWithin(patienceMs) ??
       (isLong
         ? `its sends have a backlog of ${bytes} bytes, and the oldest has waited ${Math.round(waitedMs)} ms`
         : undefined)

@@ -229,8 +229,9 @@ function shortLease(found: string, where: { readonly role?: string }): Judgement
     code: 'short-lease',
     severity: 'info',
     found,
-    wanted: `at least ${shortLeaseMs} ms`,
-    remedy: 'accept that a broker crash, which takes Kafka 12 to 14 s, ends such a term, or make the lease longer',
+    wanted: `at least ${shortLeaseMs} ms, if a term must outlast the crash of a broker`,
+    remedy:
+      'none is needed for a fast fail-over: a broker crash, which takes Kafka 12 to 14 s, ends such a term, and its holder then goes first for the next',
     ...where,
   }
 }

@@ -64,8 +64,13 @@ export class GuardedTransaction implements TransactionScope {
         reject(error)
       }
     })
-    const timer = runtime.setTimer(this.#deadline.expiresAt - runtime.monotonicNow(), () =>
-      overrun(this.#aborted('its time was up: timeoutMs, or what leaves room for a renewal')),
+    const limitMs = this.#deadline.expiresAt - runtime.monotonicNow()
+    const timer = runtime.setTimer(limitMs, () =>
+      overrun(
+        this.#aborted(
+          `its time was up after ${Math.max(0, Math.round(limitMs))} ms: timeoutMs, or what leaves room for a renewal; do slow work before transact(), or raise timeoutMs or leaseMs`,
+        ),
+      ),
     )
     const unlisten = whenAborted(over, () => overrun(over.reason))
     try {

@@ -1,6 +1,8 @@
 /** Implements `Fleet.open`: looks up the owner in the log, then serves the entity, claims it, or names its owner. */
+
 import { type CoordinationError, coordinationError } from '../../base/errors.js'
 import { withSignal } from '../../base/linked-signal.js'
+import { workTimeoutMs } from '../../base/work-timeout.js'
 import { type EntityName, isShard, parseEntityName } from '../../format/fleet/names.js'
 import type { MemberId } from '../../format/names.js'
 import type { EntityOwner } from '../log/fleet-view.js'
@@ -173,7 +175,7 @@ export class Entities<State> {
       const handle = served.open(kind)
       if (handle !== undefined) return handle
       const moveMs = signal === undefined ? movingMs : Number.POSITIVE_INFINITY
-      const expiresAt = calledAt + (served.isEnding ? moveMs : membership.leaseMs)
+      const expiresAt = calledAt + (served.isEnding ? moveMs : workTimeoutMs(membership.leaseMs))
       await served.changed({ expiresAt, ...(signal && { signal }) }, () => this.#notOwner(entity, 'moving'))
     }
   }

@@ -4,12 +4,14 @@
  * A term is over only after the user's `start` and `finish` have settled, unless `force` is called. An idle term holds
  * no promise, timer or signal, because a member may have 100,000 of them.
  */
+
 import type { Deadlines } from '../../base/deadlines.js'
 import { type Deferred, deferred } from '../../base/deferred.js'
 import type { CoordinationError } from '../../base/errors.js'
 import { whenAborted } from '../../base/linked-signal.js'
 import { uncharged } from '../../base/loop-time.js'
 import { type Runtime, sleep, wallNow } from '../../base/runtime.js'
+import { workTimeoutMs } from '../../base/work-timeout.js'
 import { noOptions } from '../../client/internals.js'
 import type { Deadline } from '../../cluster/deadline.js'
 import { backoffMs } from '../../cluster/retry.js'
@@ -215,7 +217,7 @@ export class ServedEntity<State> implements HandleTools {
   async claim(reason: EntityReason): Promise<void> {
     const { membership, runtime } = this.#keeper
     this.#enter('claiming')
-    const deadline = { expiresAt: runtime.monotonicNow() + membership.leaseMs }
+    const deadline = { expiresAt: runtime.monotonicNow() + workTimeoutMs(membership.leaseMs) }
     const claim = (): ReturnType<Membership['claim']> => uncharged(() => membership.claim(this.name, deadline, reason))
     const claiming = this.#traced('claim', claim, reason === 'placement')
     const claimed = await claiming.catch((error: unknown) => {

@@ -9,6 +9,7 @@
 import { type CoordinationError, coordinationError, isCoordinationError } from '../../base/errors.js'
 import { withSignal } from '../../base/linked-signal.js'
 import { type Timer, wallNow } from '../../base/runtime.js'
+import { workTimeoutMs } from '../../base/work-timeout.js'
 import type { ClientInternals, PreparedSend, Term } from '../../client/internals.js'
 import type { ProducedRecord } from '../../cluster/connection.js'
 import type { Deadline } from '../../cluster/deadline.js'
@@ -115,7 +116,7 @@ export class Member implements Membership {
       backlog: client.services.backlog,
       outcomeOf: (record) =>
         outcomeOf(client.services.transactions, record, {
-          expiresAt: runtime.monotonicNow() + settings.policy.leaseMs,
+          expiresAt: runtime.monotonicNow() + workTimeoutMs(settings.policy.leaseMs),
         }),
     })
     this.#claims = new Claims({

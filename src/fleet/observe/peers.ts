@@ -4,7 +4,9 @@
  * A lease counts as expired only after its partition was read to the end without finding a renewal. A process that is
  * cut off from Kafka cannot do that read, so it sees no lease expire and keeps routing to the owners it last knew.
  */
+
 import { sleep } from '../../base/runtime.js'
+import { workTimeoutMs } from '../../base/work-timeout.js'
 import { type ClientInternals, Watch } from '../../client/internals.js'
 import type { LeadershipState } from '../../election/status.js'
 import { memberRole } from '../../format/fleet/names.js'
@@ -32,7 +34,7 @@ export function peersOf(client: ClientInternals, log: FleetLog): Peers {
 }
 
 /**
- * Returns a message for `health` if a member still owns entities a whole `leaseMs` after its lease expired. Returns
+ * Returns a message for `health` if a member still owns entities `workTimeoutMs` after its lease expired. Returns
  * undefined otherwise, and also if this process does not follow the members' leases.
  */
 export function orphansIn(log: FleetLog | undefined): string | undefined {
@@ -74,7 +76,7 @@ export class Peers {
 
   /**
    * Returns the signal that cancels HTTP requests forwarded to the member. It aborts when the member's lease expires,
-   * or one `leaseMs` after its membership has ended.
+   * or `workTimeoutMs` after its membership has ended.
    */
   silenceOf(member: MemberId): AbortSignal | undefined {
     return this.#peers.get(member)?.silent.signal
@@ -88,8 +90,9 @@ export class Peers {
 
   orphans(): string | undefined {
     const { runtime, settings } = this.#client.services
+    const patienceMs = workTimeoutMs(settings.policy.leaseMs)
     const count = [...this.#peers.values()]
-      .filter(({ state, since }) => state === 'expired' && runtime.monotonicNow() - since > settings.policy.leaseMs)
+      .filter(({ state, since }) => state === 'expired' && runtime.monotonicNow() - since > patienceMs)
       .reduce((sum, { session }) => sum + (this.#log.view.owned.get(session) ?? 0), 0)
     return count === 0 ? undefined : `Dead members own ${count} of the entities, and no member has taken over`
   }
@@ -134,11 +137,11 @@ export class Peers {
     this.#notify(member)
   }
 
-  // Cancels the HTTP requests forwarded to a member whose session has ended. It waits `leaseMs` first, because a member
+  // Cancels the HTTP requests forwarded to a member whose session has ended. It waits first, because a member
   // that left cleanly may still be answering them.
   async #outlast(peer: Peer): Promise<void> {
     const { services, closing } = this.#client
-    await sleep(services.runtime, services.settings.policy.leaseMs, closing).catch(() => undefined)
+    await sleep(services.runtime, workTimeoutMs(services.settings.policy.leaseMs), closing).catch(() => undefined)
     peer.silent.abort(new Error('it is no member any more'))
   }
 

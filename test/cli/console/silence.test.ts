@@ -65,3 +65,14 @@ test('the time since it was heard goes on while nothing is listed', async () => 
     member: { state: 'expired', silentMs: expect.closeTo(4_500_000, -4) },
   })
 })
+
+test('it is expired as soon as the watch says so, without a further list', async () => {
+  const { stage, pod, client, registry, watch } = await start()
+  expect(await watch(12_000)).toMatchObject({ state: 'live' })
+  stage.kill(pod)
+  async function untilExpired() {
+    for await (const status of client.watch()) if (status.state === 'expired') return registry.placeOf(status)
+    return undefined
+  }
+  expect(await stage.settle(untilExpired())).toMatchObject({ member: { state: 'expired', silentMs: 30_000 } })
+})

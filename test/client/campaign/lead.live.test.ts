@@ -341,7 +341,7 @@ describeWithKafka('lead', { nodes: 1, transactionVersion: 2 }, (cluster) => {
       await expectResigned(role)
     })
 
-    test('when its caller aborts and the work does not heed it: after a lease, resigned', async () => {
+    test('when its caller aborts and the work does not heed it: after 10 s, resigned', async () => {
       const role = freshName('lead')
       const leaseMs = 4_000
       const stop = new AbortController()
@@ -358,7 +358,7 @@ describeWithKafka('lead', { nodes: 1, transactionVersion: 2 }, (cluster) => {
       const abortedAt = performance.now()
       stop.abort(new Error('time to go'))
       expect(await leading).toBeUndefined()
-      expect(performance.now() - abortedAt).toBeGreaterThanOrEqual(leaseMs)
+      expect(performance.now() - abortedAt).toBeGreaterThanOrEqual(9_990)
       await expectResigned(role)
     })
 

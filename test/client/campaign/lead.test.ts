@@ -248,11 +248,11 @@ describe('lead', () => {
     expect(runtime.pendingTimers).toBe(0)
   })
 
-  test('waits for a work that does not stop no longer than a lease', async () => {
+  test('waits for a work that does not stop for 10 s, if the lease is shorter', async () => {
     const { runtime, abort, led, last } = begin(() => new Promise<void>(() => undefined))
     await runtime.advance(0)
     abort.abort(new Error('stop'))
-    await runtime.advance(8_900)
+    await runtime.advance(9_900)
     expect(led.now().state).toBe('pending')
     await runtime.advance(200)
     expect(led.now()).toEqual({ state: 'fulfilled', value: undefined })

@@ -15,10 +15,13 @@ export class FleetPage {
   #asking = new AbortController()
   /** A history costs a read of the whole log, so it is kept until the term changes. @type {{ key: string, owners: import('./fleet-tables.js').Term[] } | undefined} */
   #history
+  /** What is shown, with the filter as typed. @type {Query | undefined} */
+  #query
 
   /** @param {Query | undefined} query */
   show(query) {
     this.#asking.abort()
+    this.#query = query
     if (query === undefined) return
     const { fleet } = query
     const home = Object.assign(make('a', 'Overview'), { href: '/' })
@@ -40,8 +43,15 @@ export class FleetPage {
     void this.#follow(query, 0)
   }
 
+  /** Reads again at once if one of these roles belongs to the fleet. @param {readonly string[]} roles */
+  leasesExpired(roles) {
+    const query = this.#query
+    if (query !== undefined && roles.some((role) => role.startsWith(`${query.fleet}/`))) void this.#follow(query, 0)
+  }
+
   /** @param {Query} query @param {number} firstAfterMs */
   async #follow(query, firstAfterMs) {
+    this.#query = query
     this.#asking.abort()
     this.#asking = new AbortController()
     const { signal } = this.#asking

@@ -17,6 +17,7 @@ const model = new Model({
     fleets.update(roles)
     overview.update(roles)
     rolePage.update(roles)
+    fleetPage.leasesExpired(roles.filter((role) => model.roles.get(role)?.status.state === 'expired'))
     announce(roles)
   },
   connectionChanged() {

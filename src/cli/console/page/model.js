@@ -30,6 +30,8 @@
 /** The console sends a heartbeat every 10 s. */
 const longestSilenceMs = 30_000
 const openAgainMs = 5_000
+/** Renewals are listed every 2 s, so the countdown of a shorter lease would run low while its holder is well. */
+const shortestCountedLeaseMs = 12_000
 
 export class Model {
   /** @type {Map<string, Known>} */
@@ -148,7 +150,9 @@ export class Model {
  */
 export function leaseLeft({ status, receivedAt }) {
   const left = status.lease?.expiresInMs
-  return left === undefined ? undefined : Math.max(0, left - (performance.now() - receivedAt))
+  if (left === undefined) return undefined
+  const isCounted = status.state !== 'held' || leaseLength(status) >= shortestCountedLeaseMs
+  return isCounted ? Math.max(0, left - (performance.now() - receivedAt)) : left
 }
 
 /** The whole length of the lease, in ms. @param {RoleStatus} status */
