@@ -229,6 +229,7 @@ export async function untilInSync(kafka: Kafka): Promise<void> {
 /** Gives a broker that was away its partitions and its coordinators back. */
 export async function electAllPreferred(kafka: Kafka, address: string): Promise<void> {
   const admin = kafka.admin()
-  const { topics } = await admin.fetchTopicMetadata().finally(() => admin.disconnect())
+  const { topics } = await admin.fetchTopicMetadata()
+  await admin.disconnect()
   for (const { name, partitions } of topics) await electPreferred(address, name, [...partitions.keys()])
 }
