@@ -7,6 +7,7 @@
 import { maxOf } from '../../base/extremes.js'
 import type { Timer } from '../../base/runtime.js'
 import type { CoordinationLog, Services, Term } from '../../client/internals.js'
+import { transactionKey } from '../../cluster/coordinator.js'
 import { headStartMs, maxHeadStarts, stallMs } from '../../election/head-start.js'
 import { expiryOf } from '../../election/lease-entry.js'
 import { needsLookup } from '../../election/role-state.js'
@@ -34,6 +35,7 @@ interface Absence {
 }
 
 const longestPauseMs = 1_000
+const staleCoordinatorMs = 100
 
 export class Evictions {
   readonly #options: EvictionsOptions
@@ -44,7 +46,7 @@ export class Evictions {
   readonly #stopping = new AbortController()
   #timer: Timer | undefined
   // After a Kafka outage, live members look dead because they could not renew. So each sign of an outage sets this
-  // monotonic time to one renewal interval or head start later, which gives them time to renew. This member evicts nobody until it
+  // monotonic time to one renewal interval later, or more with a short lease, which gives them time to renew. This member evicts nobody until it
   // has renewed its own lease after this time, which proves that Kafka works again.
   #trustedFrom = Number.NEGATIVE_INFINITY
   /** Monotonic instant at which this member's last confirmed renewal began. */
@@ -172,7 +174,8 @@ export class Evictions {
 
   #noteTrouble(at: number | undefined): void {
     const { policy } = this.#options.services.settings
-    const graceMs = Math.max(policy.renewIntervalMs, headStartMs(policy))
+    // Twice the head start of a role, because a needless eviction moves all entities of a member.
+    const graceMs = Math.max(policy.renewIntervalMs, 2 * headStartMs(policy))
     if (at !== undefined) this.#trustedFrom = Math.max(this.#trustedFrom, at + graceMs)
   }
 
@@ -213,12 +216,16 @@ export class Evictions {
       expiresAt: runtime.monotonicNow() + 2 * settings.requestTimeoutMs,
       signal: this.#stopping.signal,
     }
+    const coordinator = transactionKey(memberRole(log.view.fleet, peer))
     const beganAt = runtime.monotonicNow()
     const headStarts = this.#headStarts.get(session) ?? 0
     // An outage may have hit only the peer's partition or coordinator, so this member's own renewals do not show it.
     const noteStall = (): void => {
       const now = runtime.monotonicNow()
-      if (now - beganAt <= stallMs(settings.policy) || headStarts >= maxHeadStarts) return
+      // One error may only show that the coordinator has moved long ago.
+      const failedForMs = (services.coordinators.lastErrorAt(coordinator) ?? beganAt) - beganAt
+      const hasStalled = now - beganAt > stallMs(settings.policy) || failedForMs > staleCoordinatorMs
+      if (!hasStalled || headStarts >= maxHeadStarts) return
       this.#headStarts.set(session, headStarts + 1)
       this.#noteTrouble(now)
     }
