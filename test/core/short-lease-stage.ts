@@ -104,6 +104,20 @@ export class Group implements AsyncDisposable {
     return pauses.reduce((longest, one) => (one.ms > longest.ms ? one : longest), { ms: 0, endedAt: since })
   }
 
+  /** What the campaigns reported, to explain a change of owner. */
+  challengesSince(since: number): string {
+    return this.pods
+      .flatMap(({ child }) => child.events)
+      .filter(
+        ({ event, at, reason }) => event === 'challenge' && Number(at) > since && !String(reason).startsWith('held'),
+      )
+      .sort((a, b) => Number(a.at) - Number(b.at))
+      .map(
+        ({ at, member, role, outcome, reason }) => `${Number(at) - since} ms ${member} ${role} ${outcome}: ${reason}`,
+      )
+      .join('\n')
+  }
+
   /** The committed records, by Java's consumer, that lie behind a record of a later term. */
   async lateWrites(): Promise<readonly string[]> {
     const newest = new Map<string, bigint>()

@@ -109,10 +109,12 @@ describeWithOwnKafka('a lease of 2 s on three brokers', { nodes: 3, transactionV
     const outages: Outage[] = []
     for (const { harm, node } of [...crashes, ...nodes.map((node) => ({ harm: 'stop' as const, node }))]) {
       if (node === undefined) continue
+      const beganAt = Date.now()
       const outage = await runOutage(cluster(), node, harm, { short, usual, dying })
       const after = await terms(() => entities)
       const moved = [...before].filter((term) => !after.has(term)).length
       tell(`${harm} ${node.id}: ${JSON.stringify({ ...outage, moved })}`)
+      if (moved > 0 || outage.isKept.includes(false)) tell(short.challengesSince(beganAt))
       moves += moved
       before = after
       outages.push(outage)
@@ -170,11 +172,6 @@ async function runOutage(
   const endedAt = Math.min(...[...shortPauses, ...usualPauses].map((pause) => pause.endedAt))
   const hasStayed = (role: string, index: number): boolean =>
     after[index] === before[index] && short.commits(role).every(({ pod, at }) => at < beganAt || pod === before[index])
-  if (process.env.DUMP && !short.roles.every(hasStayed))
-    for (const { memberId, child } of short.pods)
-      for (const e of child.events)
-        if (e.event === 'challenge' && Number(e.at) > beganAt && !String(e.reason).startsWith('held'))
-          console.log(Number(e.at) - beganAt, memberId, e.role, e.outcome, String(e.reason).slice(0, 110))
   return {
     isKept: short.roles.map(hasStayed),
     shortMs: shortPauses.map(({ ms }) => ms),

@@ -60,9 +60,9 @@ async function call(entity: string): Promise<number> {
 
 const commands = {
   async call(entities: readonly string[]): Promise<readonly number[]> {
-    // One caller waits for the eviction, so that a thousand do not spin.
-    const first = await call(entities[0] ?? '')
-    return [first, ...(await Promise.all(entities.slice(1).map(call)))]
+    // The callers wait for the eviction, so that a thousand do not spin.
+    for await (const { state } of fleet.watch(entities.slice(0, 1))) if (state === 'vacant') break
+    return await Promise.all(entities.map(call))
   },
 
   /** Is killed between the Produce and the EndTxn of an update of all entities. */
