@@ -3,6 +3,7 @@
  * about its holder, so standbys wait a little longer. It decides only who tries first, never whose write counts (I1).
  */
 import type { LeasePolicy } from './policy.js'
+import { type RoleState, registrationOf } from './role-state.js'
 
 const longestHeadStartMs = 2_000
 /** A cluster that is always slow must not keep a dead leader's role vacant. */
@@ -16,4 +17,13 @@ export function headStartMs({ leaseMs }: Pick<LeasePolicy, 'leaseMs'>): number {
 /** A step that takes longer shows an outage. The crash of a replica stalls every write, and gives no error. */
 export function stallMs({ leaseMs }: Pick<LeasePolicy, 'leaseMs'>): number {
   return Math.max(1_000, leaseMs / 6)
+}
+
+/** A shorter stall is enough if `holderHasReturned`. A quick challenge shows that the holder alone was in trouble. */
+export const briefStallMs = 250
+
+/** Whether the member of the lease has registered again since it was written, and so is alive. */
+export function holderHasReturned(state: RoleState | undefined): boolean {
+  if (state?.lease?.kind !== 'lease') return false
+  return (registrationOf(state, state.lease.member)?.offset ?? -1n) > state.lease.offset
 }

@@ -7,7 +7,7 @@
 import type { Deadline } from '../../cluster/deadline.js'
 import type { TransactionLookup } from '../../cluster/mint.js'
 import { appendPlain } from '../../cluster/plain-append.js'
-import { headStartMs, maxHeadStarts, stallMs } from '../../election/head-start.js'
+import { briefStallMs, headStartMs, holderHasReturned, maxHeadStarts, stallMs } from '../../election/head-start.js'
 import { isBeingFinished } from '../../election/lookup.js'
 import type { LeasePolicy } from '../../election/policy.js'
 import type { Role } from '../../format/names.js'
@@ -54,7 +54,8 @@ export class Outage {
 
   /** Notes a failure if a step that began at that monotonic instant has stalled. */
   noteStep(beganAt: number): void {
-    if (this.#services.runtime.monotonicNow() - beganAt > stallMs(this.#policy)) this.noteFailure()
+    const limitMs = holderHasReturned(this.#log.stateOf(this.#role)) ? briefStallMs : stallMs(this.#policy)
+    if (this.#services.runtime.monotonicNow() - beganAt > limitMs) this.noteFailure()
   }
 
   /** Notes an error that came just before the first challenge. Later ones may be late news of the same outage. */

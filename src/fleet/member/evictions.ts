@@ -8,7 +8,7 @@ import { maxOf } from '../../base/extremes.js'
 import type { Timer } from '../../base/runtime.js'
 import type { CoordinationLog, Services, Term } from '../../client/internals.js'
 import { transactionKey } from '../../cluster/coordinator.js'
-import { headStartMs, maxHeadStarts, stallMs } from '../../election/head-start.js'
+import { headStartMs, holderHasReturned, maxHeadStarts, stallMs } from '../../election/head-start.js'
 import { expiryOf } from '../../election/lease-entry.js'
 import { needsLookup } from '../../election/role-state.js'
 import { memberRole } from '../../format/fleet/names.js'
@@ -216,16 +216,16 @@ export class Evictions {
       expiresAt: runtime.monotonicNow() + 2 * settings.requestTimeoutMs,
       signal: this.#stopping.signal,
     }
-    const coordinator = transactionKey(memberRole(log.view.fleet, peer))
+    const role = memberRole(log.view.fleet, peer)
     const beganAt = runtime.monotonicNow()
     const headStarts = this.#headStarts.get(session) ?? 0
     // An outage may have hit only the peer's partition or coordinator, so this member's own renewals do not show it.
     const noteStall = (): void => {
       const now = runtime.monotonicNow()
       // One error may only show that the coordinator has moved long ago.
-      const failedForMs = (services.coordinators.lastErrorAt(coordinator) ?? beganAt) - beganAt
+      const failedForMs = (services.coordinators.lastErrorAt(transactionKey(role)) ?? beganAt) - beganAt
       const hasStalled = now - beganAt > stallMs(settings.policy) || failedForMs > staleCoordinatorMs
-      if (!hasStalled || headStarts >= maxHeadStarts) return
+      if (headStarts >= maxHeadStarts || !(hasStalled || holderHasReturned(coordination.stateOf(role)))) return
       this.#headStarts.set(session, headStarts + 1)
       this.#noteTrouble(now)
     }
