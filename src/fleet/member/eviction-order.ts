@@ -1,4 +1,6 @@
 /** Pure functions that decide which member evicts a dead one first, and whether expired leases suggest an outage. */
+import { headStartMs } from '../../election/head-start.js'
+import type { LeasePolicy } from '../../election/policy.js'
 import type { MemberId } from '../../format/names.js'
 import { hashOf, rendezvousScore } from '../placement/rendezvous.js'
 
@@ -20,4 +22,9 @@ export function lastOutage(expiries: readonly number[], others: number, leaseMs:
   const many = Math.max(2, Math.ceil(others / 2))
   const newestFirst = expiries.toSorted((a, b) => b - a)
   return newestFirst.find((last, index) => last - (newestFirst[index + many - 1] ?? Number.NEGATIVE_INFINITY) < leaseMs)
+}
+
+/** The time that members get to renew after an outage. It exceeds a role's head start, because an eviction moves all their entities. */
+export function graceAfterOutageMs(policy: LeasePolicy): number {
+  return Math.max(policy.renewIntervalMs, 2 * headStartMs(policy))
 }

@@ -8,7 +8,7 @@ import { maxOf } from '../../base/extremes.js'
 import type { Timer } from '../../base/runtime.js'
 import type { CoordinationLog, Services, Term } from '../../client/internals.js'
 import { transactionKey } from '../../cluster/coordinator.js'
-import { headStartMs, holderHasReturned, maxHeadStarts, stallMs } from '../../election/head-start.js'
+import { holderHasReturned, maxHeadStarts, stallMs } from '../../election/head-start.js'
 import { expiryOf } from '../../election/lease-entry.js'
 import { needsLookup } from '../../election/role-state.js'
 import { memberRole } from '../../format/fleet/names.js'
@@ -16,7 +16,7 @@ import type { MemberId } from '../../format/names.js'
 import type { FleetLog } from '../log/fleet-log.js'
 import { sessionOf } from '../log/fleet-view.js'
 import { confirmNewTokens } from './dead-roles.js'
-import { evictionOrder, lastOutage } from './eviction-order.js'
+import { evictionOrder, graceAfterOutageMs, lastOutage } from './eviction-order.js'
 import { takeDown } from './take-down.js'
 
 export interface EvictionsOptions {
@@ -106,7 +106,7 @@ export class Evictions {
   async #check(): Promise<number> {
     const { services, log, member } = this.#options
     const { runtime, settings } = services
-    const { leaseMs, staggerMs } = settings.policy
+    const { leaseMs, renewIntervalMs, staggerMs } = settings.policy
     this.#noteOwnState()
     const peers = [...log.view.members.newest.keys()].filter(
       (peer) => peer !== member && sessionOf(log.view, peer) !== undefined,
@@ -132,7 +132,8 @@ export class Evictions {
 
     const absent = [...this.#absences].filter(([, { since }]) => now >= since)
     const expiries = absent.map(([, { since }]) => since)
-    this.#noteTrouble(lastOutage(expiries, peers.length, leaseMs))
+    // Members may also die together, so this sign alone gives no more than the time to renew.
+    this.#noteTrouble(lastOutage(expiries, peers.length, leaseMs), renewIntervalMs)
     const own = this.#options.roleTerm()
     const mayJudge = this.#mayJudge()
     if (this.#trustedFrom > now) next = Math.min(next, this.#trustedFrom)
@@ -172,10 +173,7 @@ export class Evictions {
     this.#noteTrouble(this.#isOverdue ? now : failures.lastAt)
   }
 
-  #noteTrouble(at: number | undefined): void {
-    const { policy } = this.#options.services.settings
-    // Twice the head start of a role, because a needless eviction moves all entities of a member.
-    const graceMs = Math.max(policy.renewIntervalMs, 2 * headStartMs(policy))
+  #noteTrouble(at: number | undefined, graceMs = graceAfterOutageMs(this.#options.services.settings.policy)): void {
     if (at !== undefined) this.#trustedFrom = Math.max(this.#trustedFrom, at + graceMs)
   }
 

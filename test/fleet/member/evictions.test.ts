@@ -47,9 +47,9 @@ test('the first member that is back after a long outage gives the others time to
   await clock.advance(3 * leaseMs)
   outage.remove()
   await clock.advanceUntil(() => first.fleet.health().isReady, 2 * leaseMs)
-  await clock.advance(1_000)
+  await clock.advance(3_500)
   expect(evictions()).toBe(0)
-  await clock.advance(2_500)
+  await clock.advance(2_000)
   expect(evictions()).toBe(1)
 })
 
