@@ -19,11 +19,23 @@ export function stallMs({ leaseMs }: Pick<LeasePolicy, 'leaseMs'>): number {
   return Math.max(1_000, leaseMs / 6)
 }
 
-/** A shorter stall is enough if `holderHasReturned`. A quick challenge shows that the holder alone was in trouble. */
+/**
+ * A shorter stall is enough, once, if `holderHasReturned`. A quick challenge shows that the holder alone was in trouble.
+ * A standby far from the brokers is never that quick, and must not yield again and again to a holder that cannot commit.
+ */
 export const briefStallMs = 250
 
 /** Whether the member of the lease has registered again since it was written, and so is alive. */
 export function holderHasReturned(state: RoleState | undefined): boolean {
   if (state?.lease?.kind !== 'lease') return false
   return (registrationOf(state, state.lease.member)?.offset ?? -1n) > state.lease.offset
+}
+
+/**
+ * Whether the former leader may mint at once over a stranger's mint in that state. A mint that was sent during an outage is
+ * applied after it, and its sender then yields without a write. A stranger that writes is a successor. The count of the
+ * own mints stops a former leader that cannot commit.
+ */
+export function mayOvertake(transactionState: string | undefined, ownMints: number): boolean {
+  return ownMints < maxHeadStarts && transactionState !== 'Ongoing' && transactionState !== 'CompleteCommit'
 }

@@ -13,6 +13,7 @@ import { LookupFailure, type TransactionLookup, type Turn } from '../../cluster/
 import { mintTwice } from '../../cluster/mint-twice.js'
 import type { EndReached } from '../../cluster/read/follower.js'
 import { producerEpoch, Transaction, TransactionFailure } from '../../cluster/transaction.js'
+import { mayOvertake } from '../../election/head-start.js'
 import { freshnessLimits, isFresh, judgeLookup, needsSecondMint } from '../../election/lookup.js'
 import type { LeasePolicy } from '../../election/policy.js'
 import type { RoleState } from '../../election/role-state.js'
@@ -80,6 +81,7 @@ export class Challenge {
   readonly #signal: AbortSignal
   readonly #view: CampaignView
   #stranger: StrangerMemory | undefined
+  #headStartMints = 0
 
   constructor(
     services: ClientServices,
@@ -222,8 +224,7 @@ export class Challenge {
       }
       const verdict = judgeLookup(state, lookup, context)
       if (verdict === 'repeat-lookup') return { kind: 'busy', lookup }
-      // A mint that was sent during an outage is applied after it, and its sender then yields to the former leader.
-      const isLeftOver = evaluation.by === 'head-start' && lookup.state !== 'Ongoing'
+      const isLeftOver = evaluation.by === 'head-start' && mayOvertake(lookup.state, this.#headStartMints)
       if (verdict === 'stranger' && !isLeftOver && !this.#isOwnUnusedMint(lookup)) {
         const judgement = judgeStranger(this.#stranger, lookup, {
           now,
@@ -263,6 +264,7 @@ export class Challenge {
       if (minted.kind === 'failed') return minted
       if (minted.kind === 'overtaken') return { kind: 'over', reason: 'somebody else minted at the same time' }
       const { pair } = minted
+      if (evaluation.by === 'head-start') this.#headStartMints += 1
       const mintedAt = runtime.monotonicNow()
       return {
         token: FencingToken.of(pair.producerId, pair.producerEpoch),

@@ -23,6 +23,7 @@ export class Outage {
   #at: number | undefined
   #isOpen = false
   #headStarts = 0
+  #hasYieldedToHolder = false
 
   constructor(services: ClientServices, log: CoordinationLog, role: Role, policy: LeasePolicy) {
     this.#services = services
@@ -54,8 +55,10 @@ export class Outage {
 
   /** Notes a failure if a step that began at that monotonic instant has stalled. */
   noteStep(beganAt: number): void {
-    const limitMs = holderHasReturned(this.#log.stateOf(this.#role)) ? briefStallMs : stallMs(this.#policy)
-    if (this.#services.runtime.monotonicNow() - beganAt > limitMs) this.noteFailure()
+    const isBrief = !this.#hasYieldedToHolder && holderHasReturned(this.#log.stateOf(this.#role))
+    if (this.#services.runtime.monotonicNow() - beganAt <= (isBrief ? briefStallMs : stallMs(this.#policy))) return
+    this.#hasYieldedToHolder ||= isBrief
+    this.noteFailure()
   }
 
   /** Notes an error that came just before the first challenge. Later ones may be late news of the same outage. */
@@ -69,6 +72,7 @@ export class Outage {
     this.#at = undefined
     this.#isOpen = false
     this.#headStarts = 0
+    this.#hasYieldedToHolder = false
   }
 
   /**
