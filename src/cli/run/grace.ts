@@ -11,7 +11,7 @@ export interface Grace {
 
 /** Below this lease, a sixth of it is too little for an orderly stop. */
 const shortLeaseMs = 15_000
-/** What the default lease gives. */
+/** The grace under the default lease. */
 const usualGraceMs = 5_000
 
 /** @throws a usage error if `graceMs` does not fit into the lease. */

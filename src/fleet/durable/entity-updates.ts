@@ -21,7 +21,7 @@ import { noIds, RememberedIds } from './remembered-ids.js'
 import type { EntityStorage } from './storage.js'
 import { Update, type UpdateCaller } from './update.js'
 
-/** What the entities of one fleet share. */
+/** The context that the updates of all entities of one fleet share. */
 export interface UpdatesContext {
   readonly settings: DurableSettings
   readonly runtime: Runtime

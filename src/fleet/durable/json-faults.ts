@@ -1,9 +1,9 @@
 /** Finds the first part of a value that `JSON.parse(JSON.stringify(value))` would not give back. Pure. */
 
 export interface JsonFault {
-  /** Such as `.orders[3].date`; empty for the value itself. */
+  /** The path to the faulty value, such as `.orders[3].date`. It is empty for the whole value. */
   readonly path: string
-  /** Such as `a Date`. */
+  /** The kind of the faulty value, such as `a Date`. */
   readonly found: string
 }
 
