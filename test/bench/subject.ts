@@ -19,7 +19,11 @@ async function obey(command: Command): Promise<unknown> {
     return undefined
   }
   if (opened === undefined) throw new Error(`'${subject.name}' is not open`)
-  return command.do === 'round' ? await opened.round() : await opened.close()
+  if (command.do === 'close') return await opened.close()
+  const samples = await opened.round()
+  const impossible = samples.find((sample) => !(sample >= 0 && Number.isFinite(sample)))
+  if (impossible !== undefined) throw new Error(`it gave a sample of ${impossible}, so it measures wrongly`)
+  return samples
 }
 
 createInterface({ input: process.stdin })

@@ -69,15 +69,16 @@ const claiming = subject('mandate, claims that wait together', async (stage) => 
   const transactions = watchTransactions()
   return {
     async round() {
+      transactions.count = 0
       for (const handle of await openAll(fleet, freshName(), 1_000)) await handle.close()
-      return [transactions.splice(0).length]
+      return [transactions.count]
     },
     close: () => client.close(),
   }
 })
 
 /** A peer leaves with entities in use. The `start` of each writes a record in this process. */
-function handingOff(name: string, count: number, tell: 'transactions' | 'committedAt'): Subject {
+function handingOff(name: string, count: number, tell: 'transactions' | 'commitSentAt'): Subject {
   return subject(name, async (stage) => {
     const writtenAt: number[] = []
     const { client, fleet } = await memberOn(stage, {
@@ -98,7 +99,7 @@ function handingOff(name: string, count: number, tell: 'transactions' | 'committ
       for (const handle of await openAll(fleet, prefix, count)) await handle.close()
       return [tell === 'transactions' ? told : Math.min(...writtenAt) - told]
     }
-    if (tell === 'committedAt') {
+    if (tell === 'commitSentAt') {
       // The baseline has written as often before its first sample.
       await using handle = await fleet.open('warm-up')
       for (let left = 100; left > 0; left--) await handle.send(recordFor(stage))
@@ -215,12 +216,12 @@ export const entityMeasures: readonly Measure[] = [
   },
   {
     name: 'fleet-handoff',
-    title: "From the commit of a handoff to the commit of the successor's first write",
+    title: "From sending a handoff's EndTxn until the successor's first write is committed",
     ...inMs,
     rounds: 25,
     subjects: [
       roleWrites('a guarded write', 1),
-      ...[1, 1_000].map((count) => handingOff(`mandate, ${entities(count)}`, count, 'committedAt')),
+      ...[1, 1_000].map((count) => handingOff(`mandate, ${entities(count)}`, count, 'commitSentAt')),
     ],
   },
   {

@@ -12,8 +12,8 @@ export type PeerCommand =
   | { readonly do: 'own'; readonly prefix: string; readonly count: number; readonly isInUse: boolean }
   /** Answers with the instant before the renewal. */
   | { readonly do: 'renew' }
-  /** Answers with the number of its transactions, or with the instant at which its first handoff was committed. */
-  | { readonly do: 'leave'; readonly tell: 'transactions' | 'committedAt' }
+  /** Answers with the number of its transactions, or with the instant at which it sent the EndTxn of its first handoff. */
+  | { readonly do: 'leave'; readonly tell: 'transactions' | 'commitSentAt' }
   | { readonly do: 'count-requests'; readonly ms: number }
   /** Answers with the MB of heap and buffers that the whole process has in use. */
   | { readonly do: 'weigh' }
@@ -53,10 +53,15 @@ async function obey(command: PeerCommand): Promise<number> {
       return before
     }
     case 'leave': {
-      transactions.length = 0
+      transactions.count = 0
+      // Not the answer to EndTxn: the successor may have written before this process gets to read that.
+      let commitSentAt: number | undefined
+      onRequest = (api) => {
+        const isHandoff = transactions.count === 1 // The first transaction marks the member as draining.
+        if (api === 'EndTxn' && isHandoff) commitSentAt ??= machineNow()
+      }
       await fleet.leave()
-      const [_drainingRow, handoff] = transactions
-      return command.tell === 'transactions' ? transactions.length : (handoff?.endedAt ?? Number.NaN)
+      return command.tell === 'transactions' ? transactions.count : (commitSentAt ?? Number.NaN)
     }
     case 'count-requests': {
       let count = 0

@@ -71,11 +71,11 @@ export function machineNow(): number {
   return Number(process.hrtime.bigint()) / 1e6
 }
 
-/** A list that grows with each transaction that this process ends. */
-export function watchTransactions(): { readonly endedAt: number }[] {
-  const ended: { endedAt: number }[] = []
+/** Counts the transactions that this process ends. */
+export function watchTransactions(): { count: number } {
+  const ended = { count: 0 }
   subscribe(diagnosticChannelName('transaction'), () => {
-    ended.push({ endedAt: machineNow() })
+    ended.count++
   })
   return ended
 }
