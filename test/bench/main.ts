@@ -2,48 +2,80 @@
  * `npm run bench`: measures the library beside the alternatives, or beside another commit of itself. It prints a table for each measure, and writes
  * the figures as JSON.
  */
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
-import { availableParallelism, cpus, tmpdir } from 'node:os'
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { availableParallelism, cpus, loadavg, tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { projectRoot } from '../support/project-root.js'
+import { chosenKafkaVersion } from '../brokers/versions.js'
+import { projectPath, projectRoot } from '../support/project-root.js'
 import { type Comparison, compareBuilds } from './against.js'
-import { warmCluster } from './cluster.js'
+import { type WarmCluster, warmCluster } from './cluster.js'
 import type { Bench } from './measure.js'
 import { measures } from './measures.js'
 import { type Options, readOptions, usageOf } from './options.js'
+import { performancePage, runsOf, withFigures } from './page.js'
 import { type Result, resultOf } from './result.js'
 import { buildRevision, currentCommit, type Revision } from './revision.js'
 import { runSubjects } from './runner.js'
 import { changesOf, tableOf } from './table.js'
 
-/** Prints and saves each result as soon as it is there. Resolves with whether every subject that can run here gave figures. */
-async function run(options: Options, signal: AbortSignal): Promise<boolean> {
+const machine = { processor: cpus()[0]?.model, cores: availableParallelism(), node: process.version }
+
+/** Prints and saves each result as soon as it is there. */
+async function run(options: Options, signal: AbortSignal): Promise<readonly Result[]> {
   await using older = options.against === undefined ? undefined : await buildRevision(options.against, signal)
   await using cluster = await warmCluster(options.nodes, signal)
-  const { brokers } = cluster
-  const shared = mkdtempSync(join(tmpdir(), 'mandate-bench-'))
-  process.once('exit', () => rmSync(shared, { recursive: true, force: true }))
-  const bench = { brokers, library: projectRoot, shared, shrink: options.shrink }
-  const about = {
-    commit: await currentCommit(),
-    processor: cpus()[0]?.model,
-    cores: availableParallelism(),
-    node: process.version,
-    brokers: brokers.length,
-    shrink: options.shrink,
-  }
+  const bench = benchOn(cluster, options.shrink)
+  const about = { commit: await currentCommit(), ...machine, brokers: bench.brokers.length, shrink: options.shrink }
   const startedAt = performance.now()
   const results: Result[] = []
-  const save = (): void => writeFileSync(options.json, `${JSON.stringify({ ...about, results }, null, 2)}\n`)
-  save()
+  save(options.json, { ...about, results })
   const all = older === undefined ? sideBySide(options, bench, signal) : against(older, options, bench, signal)
   for await (const result of all) {
     console.log(`${tableOf(result)}\n`)
     results.push(result)
-    save()
+    save(options.json, { ...about, results })
   }
   console.error(`The figures are in ${options.json}, after ${minutes(performance.now() - startedAt)} minutes`)
-  return results.every(({ rows }) => rows.every((row) => !('failed' in row)))
+  return results
+}
+
+/** Makes the runs that the page asks for, on one broker and then on three, and writes their tables into it. */
+async function runPage(json: string, signal: AbortSignal): Promise<readonly Result[]> {
+  const path = projectPath(performancePage)
+  const runs = runsOf(readFileSync(path, 'utf8')).map((args) => {
+    const options = readOptions(args, measures)
+    if (options === 'help') throw new Error(`${performancePage} asks for --help, which makes no table`)
+    return { options, results: [] as Result[] }
+  })
+  const [startedAt, load = 0] = [performance.now(), loadavg()[0]]
+  const about = { commit: await currentCommit(), ...machine }
+  const tables = runs.map(({ results }) => results)
+  for (const nodes of [1, 3] as const) {
+    await using cluster = await warmCluster(nodes, signal)
+    const bench = benchOn(cluster)
+    for (const { options, results } of runs.filter(({ options }) => (options.nodes ?? 1) === nodes)) {
+      for await (const result of sideBySide(options, bench, signal)) {
+        console.log(`${tableOf(result)}\n`)
+        results.push(result)
+        save(json, { ...about, tables })
+      }
+    }
+  }
+  const where = `Commit \`${about.commit}\`, ${machine.cores} cores (${machine.processor}), Node.js ${machine.node}, Kafka ${chosenKafkaVersion}.
+The run took ${minutes(performance.now() - startedAt)} minutes, and the load average was ${load.toFixed(2)} before it.`
+  writeFileSync(path, withFigures(readFileSync(path, 'utf8'), where, tables))
+  console.error(`The figures are in ${performancePage} and in ${json}`)
+  return tables.flat()
+}
+
+function benchOn({ brokers }: WarmCluster, shrink?: number): Bench {
+  const shared = mkdtempSync(join(tmpdir(), 'mandate-bench-'))
+  process.once('exit', () => rmSync(shared, { recursive: true, force: true }))
+  return { brokers, library: projectRoot, shared, shrink }
+}
+
+function save(file: string, figures: object): void {
+  writeFileSync(file, `${JSON.stringify(figures, null, 2)}\n`)
 }
 
 const minutes = (ms: number): string => (ms / 60_000).toFixed(1)
@@ -100,7 +132,8 @@ async function main(): Promise<number> {
   const interrupted = new AbortController()
   for (const signal of ['SIGINT', 'SIGTERM'] as const) process.on(signal, () => interrupted.abort())
   try {
-    return (await run(options, interrupted.signal)) ? 0 : 1
+    const results = await (options.page ? runPage(options.json, interrupted.signal) : run(options, interrupted.signal))
+    return results.some(({ rows }) => rows.some((row) => 'failed' in row)) ? 1 : 0
   } catch (error) {
     if (interrupted.signal.aborted) console.error('Interrupted; everything that was started has ended')
     else console.error(error instanceof Error ? error.message : error)

@@ -14,18 +14,21 @@ export interface Options {
   readonly shrink: number | undefined
   readonly json: string
   readonly against: string | undefined
+  /** Whether to run what the page of performance asks for, and to write its tables. */
+  readonly page: boolean
 }
 
 export function usageOf(measures: readonly Measure[]): string {
   const width = Math.max(...measures.map(({ name }) => name.length))
   return `Usage: npm run bench -- [options]
-  --measure NAME  run only this measure; may be repeated
+  --measure NAME  run only this measure; may be repeated, or list several with commas
   --subject TEXT  run only the baseline and the rows with this text in their name; may be repeated
   --rounds N      how often each subject has its turn (default: as often as the measure needs)
   --brokers 1|3   how many brokers to start (default: the cluster that KAFKA_BROKERS names, else 1)
   --shrink N      divide the stored entities and the times of durable-* by N, to try them out; the figures mean nothing
   --json FILE     where to write the figures (default build/bench.json)
   --against REV   compare this checkout with another commit, and name what moved beyond the noise
+  --page          run what docs/reference/performance.md lists, and write its tables; keep the machine quiet
 
 Measures:
 ${measures.map(({ name, title }) => `  ${name.padEnd(width)}  ${title}`).join('\n')}`
@@ -43,11 +46,16 @@ export function readOptions(args: readonly string[], measures: readonly Measure[
       shrink: { type: 'string' },
       json: { type: 'string', default: 'build/bench.json' },
       against: { type: 'string' },
+      page: { type: 'boolean', default: false },
       help: { type: 'boolean' },
     },
   })
   if (values.help) return 'help'
-  const { measure: wanted, subject: subjects, rounds, brokers, shrink, json, against } = values
+  const { measure, subject: subjects, rounds, brokers, shrink, json, against, page } = values
+  if (page && (measure ?? subjects ?? rounds ?? brokers ?? shrink ?? against) !== undefined) {
+    throw new Error('--page takes no other option but --json: the page says what is to run')
+  }
+  const wanted = measure?.flatMap((names) => names.split(','))
   const unknown = wanted?.find((name) => !measures.some((measure) => measure.name === name))
   if (unknown !== undefined) throw new Error(`--measure takes a name of the list below, not "${unknown}"`)
   const rows = measures.flatMap((measure) => measure.subjects)
@@ -72,5 +80,6 @@ export function readOptions(args: readonly string[], measures: readonly Measure[
     shrink: shrink === undefined ? undefined : Number(shrink),
     json,
     against,
+    page,
   }
 }

@@ -1,4 +1,4 @@
-/** Prints the outcome of a measure as a Markdown table, ready for a page of the documentation. */
+/** Prints the outcomes of measures as Markdown tables. */
 import type { Comparison } from './against.js'
 import type { Result, Row } from './result.js'
 
@@ -19,6 +19,19 @@ export function tableOf({ title, unit, better, rows }: Result): string {
     return 'failed' in row ? ['', `${row.subject} failed: ${row.failed}`] : []
   })
   return [`${title} (${unit}, ${better} is better)`, '', head, rule, ...body, ...notes].join('\n')
+}
+
+/** Several measures in one table, each below a row with its title. It is not aligned, because pages are read rendered. */
+export function jointTableOf(results: readonly Result[]): string {
+  const lines = [
+    ['subject', 'min', 'median', 'p99', 'runs', 'ratio'],
+    heads.map((_, column) => (column === 0 ? '-' : '-:')),
+    ...results.flatMap(({ name, title, unit, rows }) => [
+      [`**${title}** (\`${name}\`, ${unit})`],
+      ...rows.map(cellsOf),
+    ]),
+  ]
+  return lines.map((cells) => `|${cells.join('|')}|\n`).join('')
 }
 
 /** Names the measures that moved beyond the noise, and those that gave too few figures to tell. */

@@ -109,7 +109,7 @@ function mandate(load: Load, variant?: 'stampRecords: false' | 'one send with al
 
 function kafkajs(load: Load, retries: string, retry: RetryOptions): Subject {
   return {
-    name: `stock kafkajs${transactionsOf(load)}, ${retries}`,
+    name: `stock kafkajs, ${retries}`,
     async open({ brokers }) {
       const { topic, transactionalId } = await placeOn(brokers)
       const producer = kafkaOf(brokers, retry).producer({ transactionalId, idempotent: true, maxInFlightRequests: 1 })
@@ -126,11 +126,6 @@ function kafkajs(load: Load, retries: string, retry: RetryOptions): Subject {
   }
 }
 
-/** Says in the name of a row how its client shares out the records in flight. */
-function transactionsOf({ inFlight }: Load): string {
-  return inFlight === 1 ? '' : `, ${inFlight.toLocaleString('en')} records a transaction`
-}
-
 /** How many records to put into each batch of a transaction. */
 function batchesOf({ inFlight, bytes }: Load): readonly number[] {
   const most = Math.floor(batchBytes / (bytes + 20))
@@ -145,7 +140,7 @@ export function missingJava(): string | undefined {
 
 function javaClient(load: Load): Subject {
   return {
-    name: `Java client${transactionsOf(load)}${load.hasHeaders ? ', three headers' : ''}`,
+    name: `Java client${load.hasHeaders ? ', three headers' : ''}`,
     missing: missingJava,
     async open({ brokers }) {
       const { topic, transactionalId } = await placeFor(brokers, load)

@@ -3,7 +3,7 @@ import { setTimeout as delay } from 'node:timers/promises'
 import type { Measure, Subject } from '../measure.js'
 import type { Rival, Term } from './rival.js'
 import type { RivalName } from './rivals.js'
-import { freshRole, leaseMs, type Members, subjectsOf, type Timeout } from './subjects.js'
+import { freshRole, leaseMs, type Members, subjectsOf, type Timeouts } from './subjects.js'
 
 /** Long enough for all rivals to enter their queue. */
 const queueMs = 1_500
@@ -18,7 +18,7 @@ const heldMs = leaseMs
 function subjectsWith(
   names: readonly RivalName[],
   round: (next: Rival, startLeader: Members['startLeader']) => Promise<readonly number[]>,
-  timeouts?: Readonly<Partial<Record<RivalName, Timeout>>>,
+  timeouts?: Timeouts,
 ): readonly Subject[] {
   return subjectsOf(
     names,
@@ -92,15 +92,15 @@ const names: readonly RivalName[] = [
   'transactionalGroup',
 ]
 
-const noMinimum: Timeout = { ms: 2_000, reason: 'it has no minimum' }
-const shortestTimeouts: Readonly<Partial<Record<RivalName, Timeout>>> = {
-  mandate: { ms: 2_000, reason: 'the shortest that is advised' },
-  etcd: { ms: 2_000, reason: 'the least that the server grants' },
-  zookeeper: { ms: 2_000, reason: 'two ticks of 1 s' },
-  postgresql: noMinimum,
-  redlock: { ms: 600, reason: 'the least that the client takes' },
-  redisSemaphore: noMinimum,
-  transactionalGroup: { ms: 6_000, reason: 'the least that the broker takes' },
+/** In ms: the least that the server or the client accepts by default. One without a minimum gets the 2 s that we advise. */
+const shortestTimeouts: Timeouts = {
+  mandate: 2_000,
+  etcd: 2_000,
+  zookeeper: 2_000,
+  postgresql: 2_000,
+  redlock: 600,
+  redisSemaphore: 2_000,
+  transactionalGroup: 6_000,
 }
 
 const leases = `leases of ${leaseMs / 1_000} s`

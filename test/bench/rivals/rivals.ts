@@ -7,7 +7,7 @@ import { openMandate } from './mandate.js'
 import type { OpenRival } from './rival.js'
 
 export interface RivalKind {
-  /** Names its row, and says whether the store refuses the writes of a leader that was replaced. */
+  /** Names its row, and says so if the store accepts the writes of a leader that was replaced. */
   readonly name: string
   /** Undefined for those that use Kafka. */
   readonly server?: ServerKind
@@ -34,16 +34,12 @@ export type RivalName =
   | 'plainGroup'
 
 export const rivals: Readonly<Record<RivalName, RivalKind>> = {
-  mandate: { name: 'mandate, fenced', open: openMandate },
-  etcd: { name: 'etcd (etcd3), fenced', server: etcd, open: adapter('etcd.mjs') },
-  zookeeper: {
-    name: 'ZooKeeper (node-zookeeper-client), fenced',
-    server: zookeeper,
-    open: adapter('zookeeper.mjs'),
-  },
-  postgresql: { name: 'PostgreSQL (pg), fenced', server: postgresql, open: adapter('postgresql.mjs') },
-  redlock: { name: 'Redis (redlock), not fenced', server: redis, open: adapter('redlock.mjs') },
-  redisSemaphore: { name: 'Redis (redis-semaphore), not fenced', server: redis, open: adapter('redis-semaphore.mjs') },
-  transactionalGroup: { name: 'Kafka consumer group (kafkajs, transactions), fenced', open: openTransactionalGroup },
-  plainGroup: { name: 'Kafka consumer group (kafkajs), not fenced', open: openPlainGroup },
+  mandate: { name: 'mandate', open: openMandate },
+  etcd: { name: 'etcd', server: etcd, open: adapter('etcd.mjs') },
+  zookeeper: { name: 'ZooKeeper', server: zookeeper, open: adapter('zookeeper.mjs') },
+  postgresql: { name: 'PostgreSQL', server: postgresql, open: adapter('postgresql.mjs') },
+  redlock: { name: 'redlock, not fenced', server: redis, open: adapter('redlock.mjs') },
+  redisSemaphore: { name: 'redis-semaphore, not fenced', server: redis, open: adapter('redis-semaphore.mjs') },
+  transactionalGroup: { name: 'consumer group, transactions', open: openTransactionalGroup },
+  plainGroup: { name: 'consumer group, not fenced', open: openPlainGroup },
 }

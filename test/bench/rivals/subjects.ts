@@ -17,28 +17,24 @@ export interface Members {
   startLeader(roles: readonly string[]): Promise<Child>
 }
 
-/** A rival's own timeout, in place of `leaseMs`. */
-export interface Timeout {
-  readonly ms: number
-  /** Why it is this long, for the name of the row. */
-  readonly reason: string
-}
+/** Each rival's own timeout in ms, in place of `leaseMs`. */
+export type Timeouts = Readonly<Partial<Record<RivalName, number>>>
 
 /** One subject for each of the rivals, each with a server of its own. */
 export function subjectsOf(
   names: readonly RivalName[],
   open: (members: Members) => Promise<OpenSubject>,
-  timeouts: Readonly<Partial<Record<RivalName, Timeout>>> = {},
+  timeouts: Timeouts = {},
 ): readonly Subject[] {
   return names.map((key) => {
     const { name, server: kind, open: openRival } = rivals[key]
     const timeout = timeouts[key]
     return {
-      name: timeout === undefined ? name : `${name}, ${timeout.ms / 1_000} s: ${timeout.reason}`,
+      name: timeout === undefined ? name : `${name}, ${timeout / 1_000} s`,
       missing: () => (kind === undefined ? undefined : (missingServer(kind) ?? missingPackages())),
       async open(bench) {
         const server = kind === undefined ? undefined : await startServer(kind)
-        const common = { address: server?.address ?? '', leaseMs: timeout?.ms ?? leaseMs, bench }
+        const common = { address: server?.address ?? '', leaseMs: timeout ?? leaseMs, bench }
         const subject = await open({
           open: (member) => openRival({ ...common, member }),
           async startLeader(roles) {
