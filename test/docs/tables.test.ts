@@ -218,9 +218,9 @@ describe('the tables of the documentation', () => {
       // Of several codecs for one request, the first has its name.
       if (!sent.has(apiKey)) sent.set(apiKey, [name, [...new Set([minVersion, maxVersion])].join('-')])
     }
-    expect(tableOf('docs/internals/design.md', '### Request versions').map((row) => row.slice(0, 2))).toEqual([
-      ...sent.values(),
-    ])
+    expect(tableOf('docs/internals/design-decisions.md', '### Request versions').map((row) => row.slice(0, 2))).toEqual(
+      [...sent.values()],
+    )
   })
 
   test('give the versions of every request that the dev broker serves', () => {
