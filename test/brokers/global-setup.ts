@@ -38,6 +38,8 @@ declare module 'vitest' {
 /** A running cluster that is everybody's. */
 export type SharedCluster = Pick<KafkaCluster, 'bootstrap'>
 
+const howToGetBrokers = 'Debian and Ubuntu: apt install default-jdk-headless maven. macOS: brew install maven'
+
 /** Called by vitest before any suite; what it returns is called behind the last one. */
 export async function setup(project: TestProject): Promise<() => Promise<void>> {
   const clusters = new Map<string, Promise<KafkaCluster>>()
@@ -58,12 +60,12 @@ export async function setup(project: TestProject): Promise<() => Promise<void>> 
   const bootstrap = namedBrokers()
   const named =
     bootstrap === undefined ? null : { bootstrap, transactionVersion: await transactionVersion(bootstrap[0] ?? '') }
-  project.provide('kafka', {
-    control: `http://127.0.0.1:${port}`,
-    named,
-    brokers: brokersAvailability(),
-  })
+  const brokers = brokersAvailability()
+  project.provide('kafka', { control: `http://127.0.0.1:${port}`, named, brokers })
   return async () => {
+    // The default reporter does not print why a block was skipped.
+    if (!brokers.available)
+      console.warn(`Tests that start Kafka brokers did not run: ${brokers.missing}.\n${howToGetBrokers}`)
     server.close()
     server.closeAllConnections()
     for (const cluster of await Promise.allSettled(clusters.values())) {
