@@ -2,12 +2,11 @@
 // to the topic `dispatched`. Both topics must exist. Start several copies, and kill the one that leads.
 //
 //   KAFKA_BROKERS=localhost:9092 node examples/dispatcher.mjs
-import { Kafka } from 'kafkajs'
 import { CoordinationClient } from 'mandate'
 
 const brokers = (process.env.KAFKA_BROKERS ?? 'localhost:9092').split(',')
-const client = new CoordinationClient({ kafka: new Kafka({ brokers }) })
-process.once('SIGINT', () => void client.close())
+const client = new CoordinationClient({ kafka: { brokers } })
+for (const signal of ['SIGINT', 'SIGTERM']) process.once(signal, () => void client.close())
 
 const dispatch = async (leadership) => {
   const done = new Set((await leadership.table('dispatched')).keys()) // All that earlier terms committed.

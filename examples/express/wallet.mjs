@@ -36,7 +36,7 @@ app.post('/debits', async (request, response) => {
 app.get('/ready', (_request, response) => response.sendStatus(accounts.health().isReady ? 200 : 503))
 
 // As from `forward`, 503 means "no effect" and 502 "unknown". After both the caller repeats with the same key.
-const passing = ['TRANSACTION_ABORTED', 'TRANSPORT', 'CLOSED', 'LEASE_EXPIRED', 'FENCED', 'NOT_OWNER']
+const passing = ['TRANSACTION_ABORTED', 'TRANSPORT', 'CLOSED', 'LEASE_EXPIRED', 'FENCED', 'SUPERSEDED', 'NOT_OWNER']
 const statusOf = ({ code }) => (code === 'COMMIT_UNKNOWN' ? 502 : passing.includes(code) ? 503 : 500)
 app.use((error, _request, response, _next) => {
   const status = isCoordinationError(error) ? statusOf(error) : (error.status ?? 500)

@@ -6,7 +6,7 @@ import { isCoordinationError } from 'mandate'
 import { Accounts } from './accounts.js'
 import { WalletController } from './wallet.controller.js'
 
-const passing = ['TRANSACTION_ABORTED', 'TRANSPORT', 'CLOSED', 'LEASE_EXPIRED', 'FENCED', 'NOT_OWNER']
+const passing = ['TRANSACTION_ABORTED', 'TRANSPORT', 'CLOSED', 'LEASE_EXPIRED', 'FENCED', 'SUPERSEDED', 'NOT_OWNER']
 
 /** As from `forward`, 503 means "no effect" and 502 "unknown". After both the caller repeats with the same key. */
 @Catch()
