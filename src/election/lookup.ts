@@ -24,7 +24,7 @@ export interface Lookup {
 
 /**
  * - `mint`: the coordinator agrees with the log.
- * - `look-again`: the coordinator is finishing a transaction; repeat the lookup on the schedule of a retried 51.
+ * - `repeat-lookup`: the coordinator is finishing a transaction; repeat the lookup on the schedule of a retried 51.
  * - `stranger`: the log does not explain the coordinator's pair, so another process minted just now; see `judgeStranger`.
  */
 export type LookupVerdict = 'mint' | 'repeat-lookup' | 'stranger'
