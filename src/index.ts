@@ -1,5 +1,11 @@
 /**
- * The public list: everything a user may import from `mandate`, by name.
+ * Leader election with fencing: lead a role, write and read as its leader, run scheduled jobs, and ask who leads.
+ *
+ * Start with {@link CoordinationClient}. Its `lead` and `acquire` give a {@link Leadership}, whose writes the broker
+ * refuses once another member leads. The `encode` and `decode` functions are for tools that read the coordination topic
+ * themselves.
+ *
+ * @module mandate
  */
 
 export type { CoordinationErrorOf, ErrorCode, ErrorDetails, FencedReason, TermDetails } from './base/errors.js'
@@ -24,7 +30,13 @@ export type {
 export type { ConsumedMessage, GroupBatch, ReadBatch, ReadMessage } from './client/read/messages.js'
 export type { GroupReadOptions, ReadOptions, StartOffset, TableOptions } from './client/read/options.js'
 export type { ClientOptions, KafkaOptions, SaslOptions } from './client/settings.js'
-export type { Admission, ConsumedHeaders, SavedTerms } from './client/stale-term-guard.js'
+export type {
+  Admission,
+  ConsumedHeaders,
+  ConsumedValue as ConsumedHeaderValue,
+  HeadersByName,
+  SavedTerms,
+} from './client/stale-term-guard.js'
 export { StaleTermGuard } from './client/stale-term-guard.js'
 export type { Leadership } from './client/term/leadership.js'
 export type { ResignOutcome } from './client/term/term.js'
@@ -39,7 +51,7 @@ export type {
   RecordPosition,
 } from './client/write/records.js'
 export type { SendOptions } from './client/write/send-call.js'
-export type { Decoders } from './cluster/connection.js'
+export type { Decoder, Decoders } from './cluster/connection.js'
 export type { Authority } from './election/authority.js'
 export type { PastTerm, TermEnding } from './election/history.js'
 export type { LeasePolicy } from './election/policy.js'
@@ -50,12 +62,21 @@ export type { Lease } from './format/lease.js'
 export { decodeLease, encodeLease } from './format/lease.js'
 export type { MemberId, Role } from './format/names.js'
 export { parseMemberId, parseRole } from './format/names.js'
+export type { MissReason, RunOutcome } from './format/notes/rows.js'
 export { rolePartition } from './format/partition.js'
 export type { Registration } from './format/registration.js'
 export { decodeRegistration, encodeRegistration } from './format/registration.js'
 export { FencingToken } from './format/token.js'
 export { isTombstone } from './format/tombstone.js'
-export type { AcquireSplit, DiagnosticMessages, DiagnosticName, Logger } from './telemetry/diagnostics.js'
+export type {
+  AcquireSplit,
+  DiagnosticMessages,
+  DiagnosticName,
+  Logger,
+  PartitionFields,
+  RecordFields,
+  TermFields,
+} from './telemetry/diagnostics.js'
 export { diagnosticChannelName } from './telemetry/diagnostics.js'
 export type { TextLogger } from './telemetry/text-logger.js'
 export type { TraceFields, TraceMessage, TraceName, TraceSubject } from './telemetry/tracing.js'

@@ -5,13 +5,20 @@
  * to a caller for an operating error; a broken invariant throws a plain `Error`.
  */
 
-/** Every code, with when it is used and what the caller does about it. */
+/** The `code` of a `CoordinationError`. Later versions may add codes. */
 export type ErrorCode = keyof ErrorDetails
 
-/** Why the broker refused the token. */
+/**
+ * Why the broker refused the token.
+ *
+ * - `takeover`: another member leads, or an operator deposed this one.
+ * - `transaction-timeout`: the coordinator aborted a transaction that outlived its timeout.
+ * - `external-mint`: somebody bumped the epoch, perhaps a successor whose lease is not in the log yet.
+ * - `unknown`: nobody answered in time, or the coordinator has forgotten the role.
+ */
 export type FencedReason = 'takeover' | 'transaction-timeout' | 'external-mint' | 'unknown'
 
-/** A term as far as it is known when it ends: names of role, member and token in their text forms. */
+/** The fields of an error that identify the term that has ended. */
 export interface TermDetails {
   readonly role: string
   readonly member: string
@@ -20,7 +27,7 @@ export interface TermDetails {
   readonly term: bigint
 }
 
-/** What each code carries beside its message. */
+/** The fields that a `CoordinationError` has for each code, beside its message. */
 export interface ErrorDetails {
   /** The broker refused the token, or a newer term was seen: stop the role's work. */
   FENCED: TermDetails & {
@@ -28,15 +35,15 @@ export interface ErrorDetails {
     /** The holder that followed, where the log shows one. */
     readonly successor?: { readonly member: string; readonly token: string; readonly term: bigint }
   }
-  /** The own deadline passed without a confirmed renewal: stop; may contend again. */
+  /** The leader's own deadline passed without a confirmed renewal: stop the work; the member may campaign again. */
   LEASE_EXPIRED: TermDetails
   /** A later process uses this member id: stop for good. */
   SUPERSEDED: { readonly role: string; readonly member: string }
-  /** An answer was lost and the epoch is tainted (I9): contend again. */
+  /** An answer of the broker was lost, so this token may begin no further transaction: campaign again. */
   TERM_ENDED: TermDetails
   /** The handle was used after `resign()`. */
   RESIGNED: TermDetails
-  /** The client was used after `close()`. */
+  /** The client was used after `close()`, or the handle on an entity has ended. */
   CLOSED: Record<never, never>
   /** A commit may or may not have happened: read before repeating. */
   COMMIT_UNKNOWN: { readonly role: string }
@@ -76,17 +83,20 @@ export interface ErrorDetails {
   }
   /** The schema registry gave no schema: do not skip the record. `status` is that of HTTP, if the registry answered. */
   REGISTRY: { readonly url: string; readonly retriable: boolean; readonly status?: number }
-  /** Bytes outside the frozen format. */
+  /** A decoder got bytes outside its format. */
   FORMAT: { readonly part: string; readonly offset: number }
   /** A bad option, name, relation or record field, found before any I/O: fix the call. */
   CONFIG: { readonly option?: string }
-  /** The coordination topic is missing, has a wrong policy, or lost what it held: fix it. */
+  /** One of the library's topics is missing, has wrong settings, or lost records: fix the topic. */
   TOPIC: { readonly topic: string; readonly setting?: string; readonly found?: string; readonly wanted?: string }
   /** An ACL or credential is missing. */
   UNAUTHORIZED: { readonly operation: string; readonly resource: string; readonly kafkaCode?: number }
   /** The broker cannot finish the role's last transaction: see docs/operations/runbooks.md#wedged. */
   WEDGED: { readonly role: string; readonly partitions: readonly string[] }
-  /** The cluster or kafkajs lacks something: upgrade. */
+  /**
+   * The cluster, kafkajs or Node.js lacks a feature, or an optional package is missing: upgrade or install what is
+   * `wanted`.
+   */
   UNSUPPORTED: { readonly wanted: string }
   /** Anything else from a broker or the network, or a full backlog of `send`. */
   TRANSPORT: { readonly retriable: boolean; readonly kafkaCode?: number }
@@ -94,9 +104,13 @@ export interface ErrorDetails {
 
 const brand: symbol = Symbol.for('mandate.CoordinationError')
 
-/** The error that everything in this library rejects with. Branch on `code`; see `isCoordinationError`. */
+/**
+ * The error with which the library throws and rejects. Branch on `code`, and use {@link isCoordinationError} to get the
+ * fields of that code.
+ */
 export class CoordinationError extends Error {
   override readonly name = 'CoordinationError'
+  /** The stable name of the failure. {@link ErrorDetails} explains each. */
   readonly code: ErrorCode
 
   private constructor(code: ErrorCode, message: string, details: object, options: { cause?: unknown }) {
@@ -126,6 +140,7 @@ export type CoordinationErrorOf<Code extends ErrorCode> = CoordinationError & {
   readonly code: Code
 } & ErrorDetails[Code]
 
+/** Creates the library's error of a code, for a test that needs a stub to fail as the library does. */
 export function coordinationError<Code extends ErrorCode>(
   code: Code,
   message: string,
@@ -135,16 +150,15 @@ export function coordinationError<Code extends ErrorCode>(
   return CoordinationError.of(code, message, details, options) as CoordinationErrorOf<Code>
 }
 
-/**
- * Whether `error` is this library's, and of `code` where one is given. For what a `catch` gives, `switch (error.code)` then knows the fields
- * of each code. Works across two copies of the package, where `instanceof` does not.
- */
+/** Whether `error` is a `CoordinationError`. It works across two copies of the package, where `instanceof` does not. */
 export function isCoordinationError(
   error: object | string | number | bigint | boolean | symbol | null | undefined,
 ): error is CoordinationError
+/** For what a `catch` gives: after this check, `switch (error.code)` knows the fields of each code. */
 export function isCoordinationError(
   error: unknown,
 ): error is { [Code in ErrorCode]: CoordinationErrorOf<Code> }[ErrorCode]
+/** Whether `error` is a `CoordinationError` with this code. */
 export function isCoordinationError<Code extends ErrorCode>(
   error: unknown,
   code: Code,

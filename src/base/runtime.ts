@@ -12,18 +12,20 @@ import { whenAborted } from './linked-signal.js'
 
 /** A timer that has been set and may be cancelled; cancelling it again does nothing. */
 export interface Timer {
+  /** Keeps the callback from being called. */
   cancel(): void
 }
 
-/** What a process can know of time and chance. */
+/** The clocks, timers and random numbers of a client. Tests replace it with a `ManualClock`. */
 export interface Runtime {
   /** Milliseconds on a clock that only runs forward; its zero means nothing. */
   monotonicNow(): number
   /** Milliseconds since 1970 on the wall clock, which may jump. */
   wallNow(): number
   /**
-   * Calls `callback` once, when `monotonicNow` has advanced by at least `delayMs`, never earlier, and after what had arrived by then: who
-   * stood still must not call time on an answer that lies in the socket. A timer that a client sets must keep the process alive.
+   * Calls `callback` once, when `monotonicNow` has advanced by at least `delayMs`. I/O that had arrived by then must be
+   * handled first, so that a paused process does not time out a request whose answer is in the socket. A timer that a
+   * client sets must keep the process alive.
    */
   setTimer(delayMs: number, callback: () => void): Timer
   /** `length` random bytes, fit for identities. */

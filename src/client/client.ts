@@ -75,8 +75,11 @@ export interface PrepareTopicOptions extends AskOptions {
 }
 
 /**
- * Leadership on the Kafka that the option `kafka` names. One client per process serves all its roles; nothing is opened before the
- * first call. An open client keeps the process alive until `close`.
+ * Elects leaders on a Kafka cluster, and reports who leads. A role is the name of what one member (process) leads at a
+ * time, and a term is one member's uninterrupted time as its leader.
+ *
+ * One client per process serves all its roles. It connects at the first call, and then keeps the process alive until
+ * `close`.
  */
 export class CoordinationClient implements AsyncDisposable {
   readonly #services: ClientServices
@@ -86,7 +89,11 @@ export class CoordinationClient implements AsyncDisposable {
   readonly #closing = new AbortController()
   #closed: Promise<void> | undefined
 
-  /** @throws `CONFIG` for a bad option; `UNSUPPORTED` where `kafka` or Node.js lacks something. */
+  /**
+   * Creates the client without contacting Kafka.
+   *
+   * @throws `CONFIG` for a bad option; `UNSUPPORTED` if `kafka` or Node.js lacks a needed feature.
+   */
   constructor(options: ClientOptions) {
     const settings = settingsOf(options)
     const diagnostics = diagnosticsTo(settings.logger)
@@ -119,11 +126,12 @@ export class CoordinationClient implements AsyncDisposable {
   }
 
   /**
-   * Campaigns for the role until this member leads it. Without a signal it waits for ever. When the signal aborts, the member leaves the
-   * queue, if the broker answers. A client campaigns for a role once at a time.
+   * Joins the election for the role, and resolves when this member leads it. Without a signal it waits for ever. When
+   * the signal aborts, the member leaves the queue, if the broker answers. A client has at most one campaign for each
+   * role.
    *
-   * @throws the signal's reason; at once the errors that waiting cannot fix: `SUPERSEDED`, `CONFIG`, `UNAUTHORIZED`, `UNSUPPORTED`, `TOPIC`
-   * and `CLOSED`.
+   * @throws the signal's reason; at once the errors that waiting cannot fix: `SUPERSEDED`, `CONFIG`, `UNAUTHORIZED`,
+   * `UNSUPPORTED`, `TOPIC` and `CLOSED`.
    */
   async acquire(role: string, options: AcquireOptions = {}): Promise<Leadership> {
     this.#throwIfClosed()
@@ -136,9 +144,10 @@ export class CoordinationClient implements AsyncDisposable {
   }
 
   /**
-   * Leads the role if the rules of succession allow it now. Gives undefined, and leaves the queue again, if another member leads or goes first.
+   * Like `acquire`, but does not wait for another member. Resolves with undefined, and leaves the queue again, if
+   * another member leads or is ahead in the queue.
    *
-   * @throws as `acquire`; `WEDGED`; `TRANSPORT` where the cluster does not answer.
+   * @throws as `acquire`; `WEDGED`; `TRANSPORT` if the cluster does not answer.
    */
   async tryAcquire(role: string, options: AcquireOptions = {}): Promise<Leadership | undefined> {
     this.#throwIfClosed()
@@ -151,10 +160,12 @@ export class CoordinationClient implements AsyncDisposable {
   }
 
   /**
-   * Leads the role again and again: campaigns, runs `work` while the term lasts, and campaigns again after a loss, once `work` has settled. Two
-   * works of a role never run at the same time. When `work` returns, the role is resigned and `lead` resolves with its value. When `work` throws
-   * while the term lasts, the role is resigned and `onError` decides. When the signal aborts, `leadership.signal` aborts with its reason, `work`
-   * has one lease to settle, but at least 10 s, and `lead` resolves.
+   * Runs `work` whenever this member leads the role. After a lost term, `lead` waits for `work` to settle and joins the
+   * election again, so two calls of `work` never overlap.
+   *
+   * When `work` returns, the member resigns and `lead` resolves with the value. When `work` throws during the term, the
+   * member resigns and `onError` decides. When the signal aborts, `leadership.signal` aborts with its reason, `work`
+   * gets one lease (at least 10 s) to settle, and `lead` resolves.
    *
    * @throws what `work` threw, unless `onError` is `retry`; the errors that waiting cannot fix, as `acquire`.
    */
@@ -231,7 +242,8 @@ export class CoordinationClient implements AsyncDisposable {
   }
 
   /**
-   * The last 32 runs of a role, newest first. While a leader has a schedule for the role, the run that is due next stands before them.
+   * Lists the last 32 runs of a role's job, newest first. While a leader has a schedule for the role, the list begins
+   * with the run that is due next.
    *
    * @throws as `describe`.
    */
@@ -241,9 +253,10 @@ export class CoordinationClient implements AsyncDisposable {
   }
 
   /**
-   * Who holds the role now, by the coordination topic and the transaction coordinator.
+   * Reports who leads the role now. It reads the coordination topic and asks the transaction coordinator.
    *
-   * @throws the signal's reason; `TOPIC`, `UNAUTHORIZED`, `UNSUPPORTED`, `CLOSED`; `TRANSPORT` where the cluster does not answer.
+   * @throws the signal's reason; `TOPIC`, `UNAUTHORIZED`, `UNSUPPORTED`, `CLOSED`; `TRANSPORT` if the cluster does not
+   * answer.
    */
   async describe(role: string, options: DescribeOptions = {}): Promise<StatusWithNote> {
     const parsed = parseRole(role)
@@ -258,7 +271,7 @@ export class CoordinationClient implements AsyncDisposable {
   }
 
   /**
-   * The state of every role that is led, was not given up, or is waited for.
+   * Lists the status of every role that has a lease, live or expired, or a waiting member.
    *
    * @throws as `describe`.
    */
@@ -267,9 +280,9 @@ export class CoordinationClient implements AsyncDisposable {
   }
 
   /**
-   * The newest terms of the role that the coordination topic still has records of, oldest first, a thousand at most. It is for people and pages
-   * and no audit: compaction removes records, and terms under a producer id that the coordinator has forgotten are left out. Each call reads
-   * the role's whole partition.
+   * Lists up to 1000 of the role's latest terms, oldest first. It is not an audit log: compaction removes records, and
+   * terms under a producer id that the coordinator has forgotten are left out. Each call reads the role's whole
+   * partition.
    *
    * @throws as `describe`.
    */
@@ -352,21 +365,28 @@ export class CoordinationClient implements AsyncDisposable {
   }
 
   /**
-   * The health of this client in each of its roles. It makes no request, so a probe may call it often. Unhealthy are: a role for which the client
-   * has stopped campaigning although nobody asked for that, a standby that has failed for longer than a lease, a leader without a confirmed
-   * renewal for half a lease, writes or a work that have failed for a lease, a leader's read that waits, and a closed
-   * client.
+   * Reports the health of this client in each of its roles. It sends no request, so a probe may call it often. The
+   * client is unhealthy if it is closed, or if in any role:
+   *
+   * - it has stopped campaigning although nobody asked for that;
+   * - it stands by, and has failed for longer than a lease;
+   * - it leads, and no renewal was confirmed for half a lease;
+   * - its writes or its `work` have failed for a lease;
+   * - it leads, and its `read` is held up.
    */
   health(): ClientHealth {
     return this.#services.health.health(!this.#closing.signal.aborted)
   }
 
   /**
-   * Makes the coordination topic if it is missing and `createTopic` allows it, and checks its settings, as the first call of every client does.
-   * With `aboveTerm` every later term is greater than that one. Use it after the topic was deleted and made again: terms would else begin below
-   * those that a database or another fence has seen. Up to ten million padding records a partition are written, so give it time.
+   * Creates the coordination topic if it is missing and `createTopic` allows it, and checks its settings, as the first
+   * call of every client does.
    *
-   * @throws as `describe`; `CONFIG` where `aboveTerm` would take more records.
+   * With `aboveTerm`, every later term is greater than that one. Use it after the topic was deleted and created again;
+   * otherwise terms would begin below those that a database or another fence has seen. It writes up to ten million
+   * padding records to each partition, so give it time.
+   *
+   * @throws as `describe`; `CONFIG` if `aboveTerm` would take more records.
    */
   async prepareTopic(options: PrepareTopicOptions = {}): Promise<PreparedTopic> {
     checkCallOptions('prepareTopic', options)

@@ -4,9 +4,9 @@ import { checkNames, checkSignal, checkTimeout } from '../base/option-checks.js'
 import type { Deadline } from '../cluster/deadline.js'
 import type { FencingToken } from '../format/token.js'
 
-/** Lengths of a lease in milliseconds. `acquire` and `lead` may override the client's for one role. */
+/** The timing of a lease, in milliseconds. `acquire` and `lead` may override the client's for one role. */
 export interface LeaseOptions {
-  /** How long others hold back after each renewal. Default 30000; at most 900000. */
+  /** How long the other members wait after each renewal before they take over. Default 30000; from 100 to 900000. */
   readonly leaseMs?: number | undefined
   /** How often the holder renews. Default a third of the lease; less than the lease. */
   readonly renewIntervalMs?: number | undefined
@@ -16,9 +16,9 @@ export interface LeaseOptions {
   readonly transactionTimeoutMs?: number | undefined
 }
 
-/** Options of `acquire`, `tryAcquire` and `lead`. The lease options override the client's for this role. */
+/** Options of `acquire` and `tryAcquire`. The lease options override the client's for this role. */
 export interface AcquireOptions extends LeaseOptions {
-  /** Ends the wait: `acquire` and `tryAcquire` reject with its reason; `lead` winds up and resolves. */
+  /** Ends the wait: `acquire` and `tryAcquire` reject with its reason; `lead` and `schedule` resign and resolve. */
   readonly signal?: AbortSignal | undefined
 }
 

@@ -19,7 +19,10 @@ export const defaultTopic = '__coordination_state'
 export interface KafkaOptions {
   /** `host:port` of some brokers, as a list or with commas. A prefix such as `SASL_SSL://` sets the default of `ssl`. */
   readonly brokers: string | readonly string[] | (() => readonly string[] | Promise<readonly string[]>)
-  /** `true`, or options of `tls.connect`, such as `ca`, `cert` and `key`. Default false. */
+  /**
+   * `true`, or options of `tls.connect`, such as `ca`, `cert` and `key` with PEM contents. Default: as the prefix of
+   * `brokers` says, else false.
+   */
   readonly ssl?: boolean | ConnectionOptions | undefined
   /** The log-in; default none. */
   readonly sasl?: SaslOptions | undefined
@@ -29,20 +32,23 @@ export interface KafkaOptions {
   readonly connectionTimeout?: number | undefined
 }
 
-type AnyCase<Name extends string> = Name | Uppercase<Name>
-
-/** A SASL mechanism and its credentials. `authenticationProvider` is that of a custom mechanism of kafkajs. */
+/** A SASL mechanism and its credentials. */
 export type SaslOptions =
   | {
-      readonly mechanism: AnyCase<'plain' | 'scram-sha-256' | 'scram-sha-512'>
+      readonly mechanism: 'plain' | 'scram-sha-256' | 'scram-sha-512' | 'PLAIN' | 'SCRAM-SHA-256' | 'SCRAM-SHA-512'
       readonly username: string
       readonly password: string
     }
   | {
-      readonly mechanism: AnyCase<'oauthbearer'>
+      readonly mechanism: 'oauthbearer' | 'OAUTHBEARER'
+      /** Returns the bearer token. */
       readonly oauthBearerProvider: () => Promise<{ readonly value: string }>
     }
-  | { readonly mechanism: string; readonly authenticationProvider: (connection: never) => object }
+  | {
+      readonly mechanism: string
+      /** The provider of a custom mechanism, as kafkajs takes it. */
+      readonly authenticationProvider: (connection: never) => object
+    }
 
 /** Options of a `CoordinationClient`. */
 export interface ClientOptions extends LeaseOptions {
@@ -54,22 +60,23 @@ export interface ClientOptions extends LeaseOptions {
   /** The clocks, timers and randomness; default this machine's. Tests pass a `ManualClock`. */
   readonly runtime?: Runtime | undefined
   /**
-   * The name of this member in the queue of each role; default host, process id and random digits. A stable id, such as a pod's name, lets
-   * a restarted holder take its role back at once. Two processes with one id end with `SUPERSEDED` for the older.
+   * The name of this member in the queue of each role, 1 to 249 bytes; default host, process id and random digits. With
+   * a stable id, such as a pod's name, a restarted leader takes its role back at once. Of two processes with one id,
+   * the older ends with `SUPERSEDED`.
    */
   readonly memberId?: string | undefined
   /** The coordination topic. Default `__coordination_state`. */
   readonly topic?: string | undefined
-  /** Whether the first call, also of `describe`, makes the coordination topic if it is missing. Default true. */
+  /** Whether the library's topics are created if they are missing. Default true. */
   readonly createTopic?: boolean | undefined
   /** Partitions of a topic that is made. Default 16. If given, an existing topic must have as many. */
   readonly partitions?: number | undefined
   /** Replication of a topic that is made. Default 3, or the number of brokers where that is smaller. */
   readonly replicationFactor?: number | undefined
   /**
-   * How long one request may take, in ms. Default 5000; by default a leader's writes may take half its lease, if that is longer, up to 12000,
-   * and the end of its transactions 12000. Kafka needs up to 11 s to go on without a broker that crashed, and a commit that is given up before
-   * that ends the term.
+   * How long one request may take, in ms. Default 5000. Unless it is set, a leader's writes get half its lease (from
+   * 5000 to 12000), and the end of its transactions gets 12000: Kafka needs up to 11 s to recover from a crashed
+   * broker, and a commit that times out ends the term.
    */
   readonly requestTimeoutMs?: number | undefined
   /** How many bytes of records may wait in `send`, per leadership. Further calls wait for space. Default 32 MiB. */
@@ -79,7 +86,7 @@ export interface ClientOptions extends LeaseOptions {
    * the heap limit of the process.
    */
   readonly maxBacklogBytes?: number | undefined
-  /** Whether guarded records carry role, term and token as headers. Default true. */
+  /** Whether the records of guarded (fenced) writes carry role, term and token as headers. Default true. */
   readonly stampRecords?: boolean | undefined
   /**
    * How guarded records are compressed; default not at all. `zstd` needs Node.js 22.15 or 23.8. A batch that does not get smaller is sent

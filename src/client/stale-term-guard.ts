@@ -9,11 +9,11 @@ import { utf8, utf8Text } from '../format/bytes.js'
 import { decodeTerm, type Header } from '../format/headers.js'
 import { readStamp, stampNames } from '../format/stamp.js'
 
-/** A value as consumers hand it out: bytes, text, or a list of byte numbers as AWS Lambda has it. */
-type ConsumedValue = Uint8Array | string | readonly number[] | null | undefined
+/** The value of a header as consumers hand it out: bytes, text, or a list of byte numbers as in AWS Lambda. */
+export type ConsumedValue = Uint8Array | string | readonly number[] | null | undefined
 
-/** By name. A list holds the values of a name that occurs several times. */
-type HeadersByName = Readonly<Record<string, ConsumedValue | readonly ConsumedValue[]>>
+/** Consumed headers as an object. A list holds the values of a name that occurs several times. */
+export type HeadersByName = Readonly<Record<string, ConsumedValue | readonly ConsumedValue[]>>
 
 /**
  * Headers of a consumed record, in the shapes of the consumers of Node.js: an object (kafkajs, @confluentinc/kafka-javascript, NestJS), a `Map`
@@ -24,12 +24,15 @@ export type ConsumedHeaders =
   | Iterable<HeadersByName | readonly [name: string | Uint8Array, value: ConsumedValue]>
 
 /**
- * What becomes of a record: `admitted` = of the greatest term seen of its role, or a greater one; `stale` = of an older term,
- * committed or not; `unstamped` = no stamp, or none that can be read, so nothing is known: the caller's policy decides.
+ * The verdict of a `StaleTermGuard` on a record.
+ *
+ * - `admitted`: its term is at least the greatest that was seen of its role.
+ * - `stale`: its term is older, whether the record was committed or not.
+ * - `unstamped`: it has no readable stamp, so the caller must decide.
  */
 export type Admission = 'admitted' | 'stale' | 'unstamped'
 
-/** The greatest term of each role, as decimal text. */
+/** The saved state of a `StaleTermGuard`: the greatest term of each role, as decimal text. */
 export type SavedTerms = Readonly<Record<string, string>>
 
 /**
@@ -74,9 +77,11 @@ export class StaleTermGuard {
   }
 
   /**
-   * Judges one record by its headers and remembers its term. No headers are no stamp.
+   * Judges one record by its stamp (the headers with role and term), and remembers its term. A record without headers
+   * is `unstamped`.
    *
-   * @throws `CONFIG` for what no consumer gives as headers, such as the whole record. Nothing that a record holds makes it throw.
+   * @throws `CONFIG` for a value that is not a consumer's headers, such as the whole record. The content of a record
+   * never makes it throw.
    */
   admit(headers: ConsumedHeaders | null | undefined): Admission {
     const stamp = readStamp(stampPairs(headers))

@@ -36,7 +36,11 @@ export type Channel =
   | 'work'
   | 'mint'
 
-/** A record header: its key and its value. */
+/**
+ * A record header: its key and its value.
+ *
+ * @inline
+ */
 export type RecordHeader = readonly [key: string, value: Uint8Array | null]
 
 /** One record to be produced. `timestamp` is milliseconds since 1970. */
@@ -47,12 +51,16 @@ export interface ProducedRecord {
   readonly timestamp: bigint
 }
 
-/** How the records of a batch are compressed on the wire. */
+/**
+ * How the records of a batch are compressed on the wire.
+ *
+ * @inline
+ */
 export type Compression = 'gzip' | 'zstd'
 
 /**
- * The records for one partition in one Produce. Encoding it is a function of this value alone, so the same value sent again
- * is the same bytes (I9). A plain batch has producer id -1, epoch -1 and sequence -1.
+ * The records for one partition in one Produce request. Equal values are encoded as equal bytes. A plain batch has
+ * producer id -1, epoch -1 and sequence -1.
  */
 export interface ProducedBatch {
   readonly producerId: bigint
@@ -114,7 +122,11 @@ export interface FetchedBatch {
   readonly missingCodec?: MissingCodec
 }
 
-/** A codec that this process cannot decompress. `reason` has the way out. */
+/**
+ * A codec that this process cannot decompress. `reason` has the way out.
+ *
+ * @inline
+ */
 export interface MissingCodec {
   readonly codec: string
   readonly reason: string
@@ -134,7 +146,8 @@ export interface EncodedBatch
   decode(decoders?: Decoders): Promise<DecodedBatch>
 }
 
-type Decoder = (compressed: Buffer) => Uint8Array | Promise<Uint8Array>
+/** A function that decompresses the records of one batch. */
+export type Decoder = (compressed: Buffer) => Uint8Array | Promise<Uint8Array>
 
 /** Functions that decompress a topic, in place of the packages that a bundle cannot load. */
 export interface Decoders {
@@ -193,6 +206,7 @@ export interface MetadataTopic {
   readonly authorizedOperations?: number
 }
 
+/** @inline */
 export interface TopicPartitions {
   readonly topic: string
   readonly partitions: readonly number[]

@@ -8,6 +8,10 @@ import type { FencingToken } from '../format/token.js'
 import { isOwnCommit, type Lookup, referenceOf } from './lookup.js'
 import type { RoleState } from './role-state.js'
 
+/**
+ * Whether a token is the role's newest: `superseded` once a newer one exists, `unknown` if neither the coordination
+ * topic nor the transaction coordinator can tell.
+ */
 export type Authority = 'current' | 'superseded' | 'unknown'
 
 /**

@@ -12,6 +12,8 @@ import type { ReadRecord } from './record.js'
 import { applyRecord, emptyRoleState, forgetBelow, type RoleState } from './role-state.js'
 
 /**
+ * How a past term ended.
+ *
  * - `open`: nothing in the log follows it; `describe` reports whether its lease is live.
  * - `vacated`: it was resigned, or an operator deposed it.
  * - `succeeded`: a lease of another token follows.
@@ -36,7 +38,11 @@ interface PastTermFields {
   readonly endedAt?: bigint
 }
 
-/** A term as the log records it. Prints as JSON, 64-bit numbers as text. */
+/**
+ * A term as the log records it. Prints as JSON, 64-bit numbers as text.
+ *
+ * @interface
+ */
 export type PastTerm = WithJson<PastTermFields>
 
 type Draft = { -readonly [Field in keyof PastTermFields]: PastTermFields[Field] }

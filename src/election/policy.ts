@@ -7,13 +7,13 @@
  */
 import { coordinationError } from '../base/errors.js'
 
-/** Lengths in milliseconds, each a positive whole number. */
+/** The values of {@link LeaseOptions} with all defaults filled in, each a positive whole number of milliseconds. */
 export interface LeasePolicy {
-  /** How long a lease holds others back after its receipt. */
+  /** How long the other members wait after they have received a renewal. */
   readonly leaseMs: number
   /** How often the holder renews. */
   readonly renewIntervalMs: number
-  /** The distance between the slots of neighbours in the roster. */
+  /** How much longer each member in the queue waits than the one before it. */
   readonly staggerMs: number
   /** After this time the broker aborts a transaction that its holder left open. */
   readonly transactionTimeoutMs: number

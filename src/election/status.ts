@@ -13,18 +13,22 @@ import { needsLookup, type RoleState } from './role-state.js'
 import { roster } from './succession.js'
 
 /**
+ * The state of a role's lease, as an observer sees it.
+ *
  * - `vacant`: nobody holds the role.
  * - `held`: a lease is live.
  * - `expired`: the last holder's lease has expired and nobody took over yet.
  * - `unproven`: a lease of unknown age was there when reading began; a renewal, or one lease length, settles it.
  * - `unreadable`: the lease cannot be decoded.
- * - `unknown`: the log is being read again, or only a lookup can show whether its lease is the role's.
+ * - `unknown`: the log is being read again, or only the transaction coordinator can tell whether its lease is the
+ * role's.
  */
 export type LeadershipState = 'vacant' | 'held' | 'expired' | 'unproven' | 'unreadable' | 'unknown'
 
-/** A member that waits, in order of rank. */
+/** A member in the queue of a role. */
 export interface WaitingMember {
   readonly memberId: MemberId
+  /** The offset of its registration in the coordination topic. */
   readonly offset: bigint
   readonly rank: number
 }
@@ -36,20 +40,25 @@ interface StatusFields {
   readonly holder?: MemberId
   readonly token?: FencingToken
   readonly term?: bigint
-  /** False where `term` is only the smallest offset at which the token was seen, and where there is no term. */
+  /** False if `term` is only the smallest offset at which the token was seen, or if there is no term. */
   readonly termExact: boolean
-  /** Whether the holder's token is the newest one, by the last lookup. */
+  /** Whether the holder's token was the newest when the transaction coordinator was last asked. */
   readonly authority: Authority
   /** `authority` is `current`. */
   readonly current: boolean
   /** Times by the holder's wall clock, in ms since 1970. `expiresInMs` is counted on the observer's own clock; undefined while unproven. */
   readonly lease?: { readonly grantedAt: bigint; readonly deadline: bigint; readonly expiresInMs?: number }
+  /** The members that wait for the role, in the order of the queue. */
   readonly roster: readonly WaitingMember[]
   /** The observer's wall clock, in ms since 1970. */
   readonly observedAt: number
 }
 
-/** The state of a role as one observer saw it. Prints as JSON, 64-bit numbers as text. */
+/**
+ * The state of a role as one observer saw it. Prints as JSON, 64-bit numbers as text.
+ *
+ * @interface
+ */
 export type LeadershipStatus = WithJson<StatusFields>
 
 export interface StatusContext {

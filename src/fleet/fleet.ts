@@ -42,7 +42,12 @@ import { defineSet } from './shards/shard-set.js'
 const signalAlone = new Set(['signal'])
 const openOptions = new Set(['signal', 'exclusive'])
 
-/** Entities spread over many processes. Each has one owner at a time; the broker refuses a former owner's writes. */
+/**
+ * Spreads entities over the processes of a service. An entity is a named unit of work, such as a tenant or an account.
+ * Each has one owner at a time, and the broker refuses a former owner's writes.
+ *
+ * `State` is what `start` returns. `Stored` is the state that the option `durable` keeps in Kafka.
+ */
 export class Fleet<State = undefined, Stored = never> implements AsyncDisposable {
   readonly #client: ClientInternals
   readonly #settings: FleetSettings<State>
@@ -51,7 +56,11 @@ export class Fleet<State = undefined, Stored = never> implements AsyncDisposable
   readonly #forwarder: Forwarder
   readonly #operator: Operator
 
-  /** @throws `CONFIG` for a bad option */
+  /**
+   * Creates the fleet without contacting Kafka.
+   *
+   * @throws `CONFIG` for a bad option.
+   */
   constructor(options: FleetOptions<State, Stored>) {
     this.#settings = fleetSettingsOf(options)
     this.#client = internalsOf(options.client)

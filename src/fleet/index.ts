@@ -1,5 +1,13 @@
-/** The exports of `mandate/fleet`. */
+/**
+ * Spreads entities and shards over the replicas of a service, with one fenced owner each, and forwards requests to the
+ * owner.
+ *
+ * Start with {@link Fleet}.
+ *
+ * @module mandate/fleet
+ */
 
+export type { EntityReason } from '../format/fleet/entity.js'
 export type { ConsumedMessage } from '../index.js'
 export type { PlannedMove } from './balance/dry-run.js'
 export type { Change, DurableOptions, StateCodec, Turn, UpdateOptions } from './durable/options.js'

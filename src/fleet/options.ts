@@ -14,6 +14,7 @@ import type { MemberFacts } from './member/member.js'
 import type { Placement } from './placement/placement.js'
 import { originOf } from './routing/trail.js'
 
+/** Options of a `Fleet`. */
 export interface FleetOptions<State, Stored = never> {
   /** The client to use. If this process crashes, its entities wait for `leaseMs`. `client.close()` calls `leave`. */
   readonly client: CoordinationClient
@@ -44,18 +45,26 @@ export interface FleetOptions<State, Stored = never> {
   readonly finish?:
     | ((entity: WithUpdate<OwnedEntity<State>, Stored>) => string | void | Promise<string | undefined> | Promise<void>)
     | undefined
-  /** An entity stays here for this time, in ms, after its last handle was closed. Default 30000. */
+  /**
+   * An entity stays here for this time, in ms, after its last handle was closed. Default 30000; `Infinity` keeps it.
+   */
   readonly idleMs?: number | undefined
   /**
    * After this time, in ms, the fleet forgets that an entity without an owner and without a note did not end cleanly.
    * Its next `start` gets no `last`. Use one value in all processes. Default 7 days; `Infinity` keeps everything.
    */
   readonly forgetAfterMs?: number | undefined
-  /** This member's share of the entities, relative to other members. Weight 2 takes twice as many as 1. Default 1. */
+  /**
+   * This member's share of the entities, relative to other members, from 0.001 to 1000000. Weight 2 takes twice as many
+   * as 1. Default 1.
+   */
   readonly weight?: number | undefined
-  /** Where this member runs, such as a zone. Shown to operators. */
+  /** Where this member runs, such as a zone, in at most 512 bytes. Shown to operators. Default none. */
   readonly location?: string | undefined
-  /** Your program's version. In a deploy, entities prefer the version that joined last, to avoid a second move. */
+  /**
+   * Your program's version, in at most 512 bytes. In a deploy, entities prefer the version that joined last, to avoid a
+   * second move. Default none.
+   */
   readonly version?: string | undefined
   /** How the member for an entity without an owner is chosen. Use one value in all processes. Default `load`. */
   readonly placement?: Placement | undefined

@@ -18,7 +18,10 @@ export type JsonOf<T> = T extends bigint
         : { readonly [K in keyof T]: JsonOf<T[K]> }
 
 /** A value that prints as JSON; `toJSON` is not enumerable, so it shows neither in a loop nor in a comparison. */
-export type WithJson<T> = T & { toJSON(): JsonOf<T> }
+export type WithJson<T> = T & {
+  /** Returns the same fields for `JSON.stringify`, with each `bigint` and token as text. */
+  toJSON(): JsonOf<T>
+}
 
 /**
  * A frozen copy of `value` that prints as JSON, and so does each plain object and array in it, down to the last.

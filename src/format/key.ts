@@ -8,7 +8,7 @@ import { byteReader, byteWriter, expectEnd, formatError, readInt16, writeInt16, 
 import { type MemberId, memberBytes, type Role, readMember, readRole, roleBytes } from './names.js'
 import { formatVersion, readVersion } from './version.js'
 
-/** What a record on the coordination topic is about. */
+/** The decoded key of a record of the coordination topic. */
 export type CoordinationKey =
   | { readonly kind: 'registration'; readonly role: Role; readonly member: MemberId }
   | { readonly kind: 'lease'; readonly role: Role }
@@ -17,7 +17,11 @@ const registrationKind = 0
 const leaseKind = 1
 const noMember = new Uint8Array(0)
 
-/** The bytes of a key. Throws `CONFIG` for a name that was never parsed. */
+/**
+ * Encodes the key of a record of the coordination topic.
+ *
+ * @throws `CONFIG` for an invalid name.
+ */
 export function encodeKey(key: CoordinationKey): Uint8Array {
   const role = roleBytes(key.role)
   const member = key.kind === 'registration' ? memberBytes(key.member) : noMember
@@ -30,9 +34,10 @@ export function encodeKey(key: CoordinationKey): Uint8Array {
 }
 
 /**
- * The key that `bytes` hold.
+ * Decodes the key of a record of the coordination topic.
  *
- * @throws `FORMAT` for anything else, with one of the parts `key.version`, `key.kind`, `key.role`, `key.member`, `key.end`.
+ * @throws `FORMAT` for other bytes, with one of the parts `key.version`, `key.kind`, `key.role`, `key.member`,
+ * `key.end`.
  */
 export function decodeKey(bytes: Uint8Array): CoordinationKey {
   const reader = byteReader('key', bytes)

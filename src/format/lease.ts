@@ -23,7 +23,7 @@ import { type MemberId, memberBytes, readMember } from './names.js'
 import { FencingToken } from './token.js'
 import { formatVersion, readVersion } from './version.js'
 
-/** Who holds a role, and until when the others hold back. */
+/** The value of a lease record of the coordination topic: who holds a role, and until when the others wait. */
 export interface Lease {
   readonly member: MemberId
   readonly token: FencingToken
@@ -33,7 +33,11 @@ export interface Lease {
   readonly deadline: bigint
 }
 
-/** The bytes of a lease. Throws `CONFIG` for a name never parsed, a time outside int64, or `FencingToken.NO_EPOCH`. */
+/**
+ * Encodes the value of a lease record.
+ *
+ * @throws `CONFIG` for an invalid name, a time outside int64, or `FencingToken.NO_EPOCH`.
+ */
 export function encodeLease(lease: Lease): Uint8Array {
   const { token } = lease
   if (token.producerId < 0n || token.producerEpoch < 0) {
@@ -53,10 +57,10 @@ export function encodeLease(lease: Lease): Uint8Array {
 }
 
 /**
- * The lease that `bytes` hold. Ask `isTombstone` first.
+ * Decodes the value of a lease record. Call `isTombstone` first.
  *
- * @throws `FORMAT` for anything else, with one of the parts `lease.version`, `.member`, `.producer_id`, `.producer_epoch`,
- * `.granted_at`, `.deadline`, `.end`.
+ * @throws `FORMAT` for other bytes, with one of the parts `lease.version`, `.member`, `.producer_id`,
+ * `.producer_epoch`, `.granted_at`, `.deadline`, `.end`.
  */
 export function decodeLease(bytes: Uint8Array): Lease {
   const reader = byteReader('lease', bytes)

@@ -14,14 +14,14 @@ declare const memberBrand: unique symbol
 /** The name of what one member leads at a time. It is the `transactional.id` of the role's guarded writes, verbatim. */
 export type Role = string & { readonly [roleBrand]: true }
 
-/** The name by which a contender is known. */
+/** The name of a member: a process that takes part in elections. It is a string that `parseMemberId` has checked. */
 export type MemberId = string & { readonly [memberBrand]: true }
 
 /** The greatest length of a name, in bytes of UTF-8. */
 export const maxNameBytes: number = 249
 
 /**
- * `text` as the name of a role.
+ * Checks that `text` is a valid name of a role.
  *
  * @throws `CONFIG` for an empty name, one above 249 bytes of UTF-8, or one with a lone surrogate.
  */
@@ -31,7 +31,7 @@ export function parseRole(text: string): Role {
 }
 
 /**
- * `text` as the name of a member.
+ * Checks that `text` is a valid member id.
  *
  * @throws `CONFIG` for an empty name, one above 249 bytes of UTF-8, or one with a lone surrogate.
  */

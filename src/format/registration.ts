@@ -8,14 +8,18 @@ import { byteReader, byteWriter, expectEnd, readInt64, writeInt16, writeInt64, w
 import { type MemberId, memberBytes, readMember } from './names.js'
 import { formatVersion, readVersion } from './version.js'
 
-/** By what a member joins the queue for a role. */
+/** The value of a registration record of the coordination topic, by which a member joins the queue for a role. */
 export interface Registration {
   readonly member: MemberId
   /** Milliseconds since 1970 by the member's wall clock; any int64 is legal and none is trusted. */
   readonly registeredAt: bigint
 }
 
-/** The bytes of a registration. Throws `CONFIG` for a name never parsed or a time outside int64. */
+/**
+ * Encodes the value of a registration record.
+ *
+ * @throws `CONFIG` for an invalid name or a time outside int64.
+ */
 export function encodeRegistration(registration: Registration): Uint8Array {
   const member = memberBytes(registration.member)
   const writer = byteWriter(12 + member.byteLength)
@@ -26,9 +30,9 @@ export function encodeRegistration(registration: Registration): Uint8Array {
 }
 
 /**
- * The registration that `bytes` hold. Ask `isTombstone` first.
+ * Decodes the value of a registration record. Call `isTombstone` first.
  *
- * @throws `FORMAT` for anything else, with one of the parts `registration.version`, `.member`, `.registered_at`, `.end`.
+ * @throws `FORMAT` for other bytes, with one of the parts `registration.version`, `.member`, `.registered_at`, `.end`.
  */
 export function decodeRegistration(bytes: Uint8Array): Registration {
   const reader = byteReader('registration', bytes)

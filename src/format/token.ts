@@ -9,7 +9,11 @@ import { maxInt16, maxInt64 } from './bytes.js'
 
 const tokenText = /^(0|[1-9]\d{0,18}):(0|[1-9]\d{0,4})$/
 
-/** A minted producer id and epoch. Immutable, and equal to another by its two numbers. */
+/**
+ * The producer id and epoch by which the broker fences a leader. Each term gets a new token by a mint (an epoch bump by
+ * InitProducerId). A token is immutable. Tokens are not ordered in time: give `Leadership.term` to a fence outside
+ * Kafka.
+ */
 export class FencingToken {
   /** Ranks below every minted token and is equal to none; stands for "no token yet". No lease can carry it. */
   static readonly NO_EPOCH: FencingToken = new FencingToken(-1n, -1)
@@ -24,7 +28,7 @@ export class FencingToken {
   }
 
   /**
-   * The token of a pair that the broker answered.
+   * Creates a token from a producer id and an epoch.
    *
    * @throws `CONFIG` for a producer id outside 0..2^63-1 or an epoch outside 0..32767.
    */

@@ -15,11 +15,13 @@ import { type Table, tombstone } from './table/table.js'
 import { Tables } from './table/tables.js'
 import { type LeaseEntry, rowName } from './table/view.js'
 
+/** Options of a `LeaseStore`. */
 export interface LeaseStoreOptions {
   /** Gives the store its connection, its topic and its timeouts. Closing the client closes the store. */
   readonly client: CoordinationClient
 }
 
+/** The result of `LeaseStore.health`. */
 export interface LeaseStoreHealth {
   /** For an alert, not for a probe: false if calls have failed for the client's `leaseMs`, or the store is closed. */
   readonly isHealthy: boolean

@@ -1,4 +1,5 @@
 /** Connects clients to a registry. A registry takes each name once, so its clients share the metrics. */
+import type { Registry, RegistryContentType } from 'prom-client'
 import { badValueError } from '../base/config-errors.js'
 import { coordinationError } from '../base/errors.js'
 import { whenAborted } from '../base/linked-signal.js'
@@ -15,7 +16,7 @@ import { zeroFleet, zeroRole } from './zeros.js'
 export interface MetricsOptions {
   readonly client: CoordinationClient
   /** The application's `Registry` of prom-client. */
-  readonly registry: AnyRegistry
+  readonly registry: Registry<RegistryContentType>
   /** Gives many roles one label, such as `tenant` for every `tenant-N`. Default: the role's name. */
   readonly roleLabel?: ((role: string) => string) | undefined
 }

@@ -1,3 +1,8 @@
-/** `mandate/metrics`: Prometheus metrics on the application's prom-client registry. */
+/**
+ * Prometheus metrics of a client and its fleets, on the application's registry. Needs the package `prom-client`.
+ *
+ * @module mandate/metrics
+ */
+
 export type { MetricsOptions } from './collect.js'
 export { collectMetrics } from './collect.js'

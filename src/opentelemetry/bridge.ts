@@ -27,7 +27,7 @@ export interface TracingOptions {
   readonly scheduledRenewals?: boolean | undefined
 }
 
-/** A running bridge. */
+/** The handle by which tracing is stopped. */
 export interface Tracing extends Disposable {
   /** Starts no more spans. Open spans still end with their operations. */
   stop(): void

@@ -16,7 +16,11 @@ const getter: TextMapGetter<NonNullable<TracedMessage['headers']>> = {
   },
 }
 
-/** The context in which the message was sent; the root context if its headers name none. */
+/**
+ * Returns the trace context in which the message was sent, or the root context if its headers have none.
+ *
+ * @param message
+ */
 export function contextOf({ headers }: TracedMessage): Context {
   return propagation.extract(ROOT_CONTEXT, headers ?? {}, getter)
 }

@@ -1,4 +1,10 @@
-/** `mandate/opentelemetry`: spans from the tracing channels, and trace context in the headers of guarded records. */
+/**
+ * OpenTelemetry spans of the library's operations, and trace context in the headers of guarded (fenced) records. Needs
+ * the package `@opentelemetry/api`.
+ *
+ * @module mandate/opentelemetry
+ */
+
 export type { Tracing, TracingOptions } from './bridge.js'
 export { startTracing } from './bridge.js'
 export type { TracedMessage } from './extract.js'

@@ -1,4 +1,10 @@
-/** The public list of `mandate/schema-registry`. */
+/**
+ * Codecs for Avro and JSON Schema values whose schemas are in a Confluent-compatible schema registry. Needs the package
+ * `@kafkajs/confluent-schema-registry`.
+ *
+ * @module mandate/schema-registry
+ */
+
 export type { CodecOptions, SchemaRegistryOptions } from './options.js'
 export type { RegistryCodec } from './registry.js'
 export { SchemaRegistry } from './registry.js'

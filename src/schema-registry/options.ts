@@ -8,6 +8,7 @@ import { type Runtime, systemRuntime } from '../base/runtime.js'
 import type { Logger } from '../telemetry/diagnostics.js'
 import { asLogger, isTextLogger } from '../telemetry/text-logger.js'
 
+/** Options of a `SchemaRegistry`. */
 export interface SchemaRegistryOptions {
   /** Where the registry serves Confluent's API, such as `http://registry:8081`. */
   readonly url: string
@@ -36,6 +37,7 @@ export interface SchemaRegistryOptions {
   readonly runtime?: Runtime | undefined
 }
 
+/** Options of `SchemaRegistry.codec`. */
 export interface CodecOptions {
   /** Default: the latest version of the subject at the time of the call. */
   readonly version?: number | undefined

@@ -21,11 +21,17 @@ import { SchemaCache } from './schema-cache.js'
 import type { Schema } from './schemas.js'
 import { decodeValue, encodeValue, type RecordSource, unframe } from './values.js'
 
-/** One version of a subject. `Value` is the caller's type for it. */
+/**
+ * The codec of one version of a subject, for `send` and for durable state. `Value` is the caller's type for its values.
+ */
 export interface RegistryCodec<Value> extends Codec<Value> {
   readonly subject: string
   readonly schemaId: number
-  /** @throws `SCHEMA` with the path of the field that does not fit; `UNSUPPORTED` if a rule wants encryption. */
+  /**
+   * Serialises a value by this version's schema.
+   *
+   * @throws `SCHEMA` with the path of the field that does not fit; `UNSUPPORTED` if a rule wants encryption.
+   */
   encode(value: Value): Buffer
   /** As `SchemaRegistry.decode`, but gives a value of this version, whichever compatible version wrote the bytes. */
   decode(bytes: Uint8Array | null | undefined, source?: RecordSource): Promise<Value | null>
@@ -44,7 +50,11 @@ export class SchemaRegistry {
   readonly #settings: RegistrySettings
   readonly #schemas = new SchemaCache<RegisteredSchema>(maxSchemas)
 
-  /** @throws `CONFIG` */
+  /**
+   * Creates the client without contacting the registry.
+   *
+   * @throws `CONFIG` for a bad option.
+   */
   constructor(options: SchemaRegistryOptions) {
     this.#settings = registrySettingsOf(options)
   }

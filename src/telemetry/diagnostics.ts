@@ -8,19 +8,23 @@ import type { TraceObserver } from './tracing.js'
 
 /** A logger in pino's shape. It never gets the payload of a record. */
 export interface Logger {
+  /** Gets routine events, such as renewals and transactions. */
   debug(fields: object, message: string): void
+  /** Gets the beginning of a term, resignations and runs of jobs. */
   info(fields: object, message: string): void
+  /** Gets lost terms, late renewals and failures. */
   warn(fields: object, message: string): void
+  /** Takes fields and a message, as the other levels do. */
   error(fields: object, message: string): void
 }
 
-/** How long the parts of an acquire took, in ms. */
+/** How long each phase of winning an election took, in ms. */
 export interface AcquireSplit {
-  /** How long this member held back for those in front of it in the queue. */
+  /** How long this member waited for those ahead of it in the queue. */
   readonly staggerMs: number
   /** From the instant at which the rules allowed a challenge to the coordinator's answer that confirmed it. */
   readonly detectMs: number
-  /** Making the token. */
+  /** The mint (epoch bump) that made the token. */
   readonly mintMs: number
   /** Committing the first lease. */
   readonly firstLeaseMs: number
@@ -30,7 +34,7 @@ export interface AcquireSplit {
   readonly failoverMs?: number
 }
 
-/** What names a term in a message. */
+/** The fields of a diagnostic message that identify a term. */
 export interface TermFields {
   readonly role: string
   readonly member: string
@@ -39,8 +43,8 @@ export interface TermFields {
   readonly term: string
 }
 
-/** Names a partition of one of the library's topics. */
-interface PartitionFields {
+/** The fields of a diagnostic message that identify a partition of one of the library's topics. */
+export interface PartitionFields {
   /** Absent for the coordination topic. */
   readonly topic?: string
   /** Of a fleet's log; `/leases` for the lease store. */
@@ -48,19 +52,29 @@ interface PartitionFields {
   readonly partition: number
 }
 
-interface RecordFields extends PartitionFields {
+/** The fields of a diagnostic message about one record. */
+export interface RecordFields extends PartitionFields {
   readonly role?: string
   readonly offset: string
   readonly reason: string
 }
 
-/** The messages by channel name without its prefix `mandate:`. Instants are text or ms; 64-bit numbers are decimal text. */
+/**
+ * The messages on `node:diagnostics_channel`, by channel name without the prefix `mandate:`. 64-bit numbers are decimal
+ * text.
+ */
 export interface DiagnosticMessages {
+  /** A term began. */
   acquired: TermFields & AcquireSplit
+  /** A renewal was confirmed. */
   renewed: TermFields & { readonly durationMs: number; readonly remainingMs: number }
+  /** Half a lease passed without a confirmed renewal. */
   'renewal-late': TermFields & { readonly sinceConfirmedMs: number }
+  /** A term ended, but not by resigning. */
   lost: TermFields & { readonly code: string; readonly error: Error }
+  /** `resign()` has ended. */
   resigned: TermFields & { readonly durationMs: number; readonly outcome: string }
+  /** A member took a step of its campaign, or waits for something. */
   challenge: {
     readonly role: string
     readonly member: string
@@ -69,8 +83,11 @@ export interface DiagnosticMessages {
     /** Details of the outcome. */
     readonly reason?: string
   }
+  /** A record of one of the library's topics is ignored. */
   'foreign-record': RecordFields
+  /** A record of one of the library's topics cannot be decoded. */
   'unreadable-record': RecordFields
+  /** The reader of a shard has been held up for 5 s, or goes on. */
   'shard-waiting': {
     readonly fleet: string
     readonly shard: string
@@ -98,7 +115,9 @@ export interface DiagnosticMessages {
     readonly lastDueAt?: number | undefined
     readonly reason?: string | undefined
   }
+  /** A partition is being read again from its start, or has been. */
   reread: PartitionFields & { readonly state: 'started' | 'caught-up' }
+  /** A transaction of a term ended. */
   transaction: TermFields & {
     /** `committed`, `aborted` or `unknown`. */
     readonly outcome: string
@@ -109,6 +128,7 @@ export interface DiagnosticMessages {
   }
 }
 
+/** The name of a diagnostics channel without the prefix `mandate:`. */
 export type DiagnosticName = keyof DiagnosticMessages
 
 /** The full name of a channel, such as `mandate:acquired`. */

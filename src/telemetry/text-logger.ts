@@ -4,9 +4,13 @@ import type { Logger } from './diagnostics.js'
 
 /** A logger in the shape of NestJS: it has `log` and no `info`. It gets the message and its fields as one text. */
 export interface TextLogger {
+  /** As `Logger.debug`. */
   debug(message: string): unknown
+  /** As `Logger.info`. */
   log(message: string): unknown
+  /** As `Logger.warn`. */
   warn(message: string): unknown
+  /** As `Logger.error`. */
   error(message: string): unknown
 }
 

@@ -18,7 +18,7 @@ export interface TraceSubject {
   readonly isBackground?: boolean
 }
 
-/** The fields of each operation. */
+/** The fields of each operation on the tracing channels of `node:diagnostics_channel`. */
 export interface TraceFields {
   acquire: TraceSubject
   renew: TraceSubject
@@ -35,9 +35,10 @@ export interface TraceFields {
   entity: TraceSubject & { readonly step: 'claim' | 'start' | 'finish' | 'release' | 'load' | 'update' }
 }
 
+/** The name of a tracing channel without the prefix `mandate:`. */
 export type TraceName = keyof TraceFields
 
-/** One object goes to all events of an operation. */
+/** The message of a tracing channel. All events of one operation get the same object. */
 export type TraceMessage<Name extends TraceName = TraceName> = TraceFields[Name] & {
   readonly result?: unknown
   readonly error?: unknown

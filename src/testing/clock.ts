@@ -14,6 +14,7 @@ interface Due {
   isCancelled: boolean
 }
 
+/** Options of a `ManualClock`. */
 export interface ManualClockOptions {
   /** What the wall clock shows first, in milliseconds since 1970; default 2026-01-01. */
   readonly wallMs?: number | undefined
@@ -26,6 +27,10 @@ const newYear2026 = 1_767_225_600_000
 const stepsPerMs = 1_024
 const longestSettleMs = 3_600_000
 
+/**
+ * A clock that stands still until a test moves it. Give it to clients and to a `MemoryCluster` as `runtime`, and a
+ * whole fail-over takes no real time. Its random numbers come from a seed, so a test is repeatable.
+ */
 export class ManualClock implements Runtime {
   readonly #random: () => number
   #wallOffset: number

@@ -24,6 +24,7 @@ import { FakeStorage, fakeStateTopic } from './fake-storage.js'
 import type { CommittedRecord } from './memory/committed-record.js'
 import type { CommittedGroupOffsets } from './recorded-connection.js'
 
+/** Options of `fakeEntity`. */
 export interface FakeEntityOptions<State, Stored = never> {
   readonly name: string
   /** What `start` would have returned. */
@@ -50,7 +51,11 @@ export type FakeEntity<State, Stored = never> = WithUpdate<OwnedEntity<State>, S
 
 const optionNames: ReadonlySet<string> = new Set(['name', 'state', 'durable', 'fleet', 'term'])
 
-/** @throws `CONFIG` naming the option, its value and what is wanted. */
+/**
+ * Creates a handle on an entity, for unit tests of code that takes one. No fleet has to run.
+ *
+ * @throws `CONFIG` for a bad option.
+ */
 export function fakeEntity<State = undefined, Stored = never>(
   options: FakeEntityOptions<State, Stored>,
 ): FakeEntity<State, Stored> {

@@ -33,6 +33,7 @@ import { MemoryCluster } from './memory/cluster.js'
 import type { CommittedRecord } from './memory/committed-record.js'
 import { type CommittedGroupOffsets, RecordedConnection } from './recorded-connection.js'
 
+/** Options of `fakeLeadership`. */
 export interface FakeLeadershipOptions {
   readonly role: string
   /** Default 1. */
@@ -47,9 +48,9 @@ export interface FakeLeadershipOptions {
   readonly partitions?: number | undefined
 }
 
-const lossCodes = ['FENCED', 'LEASE_EXPIRED', 'SUPERSEDED', 'TERM_ENDED'] as const
+const lossCodes: readonly LossCode[] = ['FENCED', 'LEASE_EXPIRED', 'SUPERSEDED', 'TERM_ENDED']
 /** The error codes of a term that ends without `resign()`. */
-export type LossCode = (typeof lossCodes)[number]
+export type LossCode = 'FENCED' | 'LEASE_EXPIRED' | 'SUPERSEDED' | 'TERM_ENDED'
 
 /** A `Leadership` whose term a test can end and whose writes it can read. */
 export type FakeLeadership = Leadership & {
@@ -70,7 +71,12 @@ export type FakeLeadership = Leadership & {
 const optionNames: ReadonlySet<string> = new Set(['role', 'term', 'token', 'memberId', 'remainingMs', 'partitions'])
 const maxPartitions = 1_000
 
-/** @throws `CONFIG` naming the option, its value and what is wanted. */
+/**
+ * Creates a `Leadership` for unit tests of the work that is given to `lead`. It commits and refuses writes as in
+ * production. Its clock stands still, so only the test ends the term.
+ *
+ * @throws `CONFIG` for a bad option.
+ */
 export function fakeLeadership(options: FakeLeadershipOptions): FakeLeadership {
   if (typeof options !== 'object' || options === null)
     throw badValueError('options', options, 'an object with at least role')

@@ -1,5 +1,14 @@
-/** The public list of `mandate/testing`: named exports only. */
+/**
+ * Tests without Kafka: fakes of a leadership and of an entity, a cluster in memory, a manual clock, and a broker for
+ * development.
+ *
+ * Test a function that takes a leadership with {@link fakeLeadership}, and an election with {@link MemoryCluster}.
+ *
+ * @module mandate/testing
+ */
+
 export { coordinationError } from '../base/errors.js'
+export type { Node as BrokerAddress, ProducedBatch, ProducedRecord } from '../cluster/connection.js'
 export type { ManualClockOptions } from './clock.js'
 export { ManualClock } from './clock.js'
 export { type DevBroker, startDevBroker } from './dev-broker/dev-broker.js'
@@ -15,5 +24,8 @@ export type { CommittedHeader, CommittedRecord } from './memory/committed-record
 export type { MemoryLink } from './memory/connection.js'
 export type { ArrivedRequest, Fault, RequestMatch, Rule } from './memory/fault-rules.js'
 export type { CommittedOffset } from './memory/group-offsets.js'
+export type { TakeOver as MoveLeaderOptions } from './memory/partition.js'
+export type { KafkaRequest, ServingCluster, StoredBatch, StoredRecord } from './memory/served.js'
 export type { ClusterTimings, GivenTimings } from './memory/timings.js'
+export type { Pair as ProducerIdAndEpoch, TransactionalState } from './memory/transactional-id.js'
 export type { CommittedGroupOffsets } from './recorded-connection.js'

@@ -13,7 +13,9 @@ import type { MemberId, Role } from '../../format/names.js'
 import type { FencingToken } from '../../format/token.js'
 
 /**
- * - `leading`: this process holds the role.
+ * What this process does in a role.
+ *
+ * - `leading`: it holds the role.
  * - `standing-by`: it campaigns for the role.
  * - `between-terms`: `lead` has lost a term. It campaigns again once the work has settled and a short pause is over.
  * - `stopped`: a term was lost or a campaign failed, and this client does not campaign for the role any more.
@@ -31,7 +33,7 @@ interface RoleHealthFields {
   /** Of the term, while leading. */
   readonly token?: FencingToken
   readonly term?: bigint
-  /** Ms until the own deadline, while leading. */
+  /** The time until this leader's own deadline, while leading. */
   readonly remainingMs?: number
   /** Ms since a renewal was confirmed, while leading. */
   readonly confirmedMsAgo?: number
@@ -41,7 +43,11 @@ interface RoleHealthFields {
   readonly lastError?: { readonly message: string; readonly code?: string; readonly msAgo: number }
 }
 
-/** The health of one role. Prints as JSON, 64-bit numbers as text. */
+/**
+ * The health of one role. Prints as JSON, 64-bit numbers as text.
+ *
+ * @interface
+ */
 export type RoleHealth = WithJson<RoleHealthFields>
 
 interface ClientHealthFields {
@@ -50,7 +56,11 @@ interface ClientHealthFields {
   readonly roles: readonly RoleHealth[]
 }
 
-/** The health of a client. Prints as JSON. */
+/**
+ * The health of a client. Prints as JSON.
+ *
+ * @interface
+ */
 export type ClientHealth = WithJson<ClientHealthFields>
 
 export interface TermHealth {

@@ -14,6 +14,7 @@ export interface DueRun {
   readonly attempt: number
 }
 
+/** A run of a job as `runs` lists it: recorded, or due next. */
 export interface PastRun extends DueRun {
   readonly outcome: 'due' | RunOutcome
   readonly memberId?: string

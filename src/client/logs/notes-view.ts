@@ -13,10 +13,17 @@ import { type DueRow, decodeDueRow, decodeNoteRow, decodeRunRow, type RunRow } f
 import { isTombstone } from '../../format/tombstone.js'
 import type { TableRules } from '../../table/table-view.js'
 
-/** A role's note, and the leader that wrote it. Prints as JSON, the term as text. */
+/**
+ * A role's note, and the leader that wrote it. Prints as JSON, the term as text.
+ *
+ * @interface
+ */
 export type RoleNote = WithJson<{ readonly text: string; readonly memberId: string; readonly term: bigint }>
 
-/** A note outlives its term. It is the present leader's if `note.term` equals `term`. */
+/**
+ * The status of a role, with its note if the option `notes` asked for it. A note outlives its term. It is the present
+ * leader's if `note.term` equals `term`.
+ */
 export type StatusWithNote = LeadershipStatus & { readonly note?: RoleNote }
 
 export interface RoleRows {

@@ -32,7 +32,7 @@ export interface PreparedTopic {
   readonly paddingRecords: number
 }
 
-/** The progress of the padding. */
+/** How many padding records `prepareTopic` has written to reach `aboveTerm`. */
 export interface PaddingProgress {
   readonly writtenRecords: number
   readonly wantedRecords: number

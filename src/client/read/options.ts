@@ -9,7 +9,7 @@ import { checkTopicName } from '../write/records.js'
 
 /** Options of `table`. */
 export interface TableOptions {
-  /** Default: all. */
+  /** The partitions to read. Default: all. */
   readonly partitions?: readonly number[] | undefined
   /** Ends the reading, which rejects with the signal's reason. */
   readonly signal?: AbortSignal | undefined
@@ -38,8 +38,12 @@ export interface ReadOptions extends TableOptions {
 
 /** Options of a `read` whose offsets a consumer group keeps. */
 export interface GroupReadOptions extends Omit<ReadOptions, 'from'> {
+  /** The consumer group whose offsets say where reading begins. */
   readonly groupId: string
-  /** Counts only for partitions in which the group has no offset. With `none`, such a partition is a `CONFIG` error. */
+  /**
+   * Where to begin in partitions for which the group has no offset; default `earliest`. With `none`, such a partition
+   * is a `CONFIG` error.
+   */
   readonly from?: ReadOptions['from'] | 'none'
 }
 

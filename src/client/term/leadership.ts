@@ -27,13 +27,16 @@ export function termOf(leadership: Leadership): Term {
   return term
 }
 
-/** A term that this process leads, until `signal` aborts. */
+/**
+ * The handle with which this process leads a role for one term, until `signal` aborts. Its writes are guarded (fenced):
+ * the broker refuses them once another member leads.
+ */
 export class Leadership implements AsyncDisposable {
   readonly role: Role
   readonly memberId: MemberId
-  /** The pair that the broker checks in every guarded write; the same for the whole term (I4). */
+  /** The producer id and epoch that the broker checks in every guarded write. It stays the same for the whole term. */
   readonly token: FencingToken
-  /** The ordered fencing number of this term: greater than that of every earlier one of the role. */
+  /** The fencing number for systems outside Kafka: it is greater than that of every earlier term. */
   readonly term: bigint
 
   readonly #term: Term
@@ -50,7 +53,7 @@ export class Leadership implements AsyncDisposable {
     terms.set(this, term)
   }
 
-  /** Aborts once, when the term has ended or `lead`'s caller aborts; `signal.reason` is the error. */
+  /** Aborts when the term has ended or the caller of `lead` aborts. `signal.reason` is the error. */
   get signal(): AbortSignal {
     return this.#term.signal
   }
@@ -78,10 +81,11 @@ export class Leadership implements AsyncDisposable {
   }
 
   /**
-   * Runs `work` in one transaction, which is committed when `work` returns and aborted when it throws; its error is rethrown. A transaction in
-   * which `work` wrote nothing carries the lease, so success always means that the broker checked the token (I2).
+   * Runs `work` in one transaction, which is committed when `work` returns and aborted when it throws; its error is
+   * rethrown. If `work` writes nothing, the transaction renews the lease, so success always means that the broker
+   * checked the token.
    *
-   * After `timeoutMs` the transaction is aborted, and sooner where the lease has to be renewed.
+   * The transaction is aborted when the lease has to be renewed, or after `timeoutMs` if that is sooner.
    *
    * @throws as `send`; `TRANSACTION_ABORTED` when its time was up.
    */
@@ -170,7 +174,7 @@ export class Leadership implements AsyncDisposable {
     await this.resign()
   }
 
-  /** The fields that name this term, 64-bit numbers as text. */
+  /** Returns `role`, `memberId`, `token` and `term` as text, for `JSON.stringify`. */
   toJSON(): { role: string; memberId: string; token: string; term: string } {
     return { role: this.role, memberId: this.memberId, token: this.token.toString(), term: this.term.toString() }
   }

@@ -50,7 +50,9 @@ import { TermTransactions } from './term-transactions.js'
 import { WedgeDetector } from './wedge-detector.js'
 import type { WonTerm } from './won-term.js'
 
-/** What `resign` found: `resigned` = the token is dead by this resignation; `already-ended` = the term had ended before it could be. */
+/**
+ * The result of `resign`: `resigned` if this call invalidated the token, `already-ended` if the term had ended before.
+ */
 export type ResignOutcome = 'resigned' | 'already-ended'
 
 export class Term {

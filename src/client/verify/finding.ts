@@ -32,13 +32,15 @@ export type VerifyCode =
   | 'not-checked'
 
 /**
- * - `error`: roles cannot be led, or what the library promises does not hold.
+ * How serious a finding is.
+ *
+ * - `error`: roles cannot be led, or the library's guarantees do not hold.
  * - `warning`: the library works now, and may stop in an outage, an attack or after some months.
  * - `info`: worth knowing, or not checked.
  */
 export type VerifySeverity = 'error' | 'warning' | 'info'
 
-/** Something about the cluster that is not as wanted. Fields that do not apply are absent. */
+/** A problem that `verify` found in the cluster, with its remedy. Fields that do not apply are absent. */
 export interface VerifyFinding {
   readonly code: VerifyCode
   readonly severity: VerifySeverity

@@ -9,6 +9,10 @@ import type { GuardedMessage, GuardedRecord } from './records.js'
 
 /** Turns the value of a message into bytes or text. `mandate/schema-registry` makes codecs; `{ encode: JSON.stringify }` is one too. */
 export interface Codec<Value> {
+  /**
+   * Serialises one value. It must not return a promise. If it throws within `send`, that call rejects with the error
+   * and writes nothing.
+   */
   encode(value: Value): Uint8Array | string
 }
 

@@ -11,7 +11,7 @@ import type { WithJson } from '../../format/json.js'
 import { stampNames } from '../../format/stamp.js'
 import type { EncodedStamp, FieldHeader, RecordFields } from '../../kafka/bytes/record-buffer.js'
 
-/** One message of a record, as kafkajs has it. */
+/** One message of a guarded (fenced) write, in the shape of kafkajs. */
 export interface GuardedMessage {
   readonly key?: string | Uint8Array | null | undefined
   /** Null is a tombstone on a compacted topic. */
@@ -23,22 +23,32 @@ export interface GuardedMessage {
   readonly timestamp?: string | number | undefined
 }
 
+/** The value of a header of a message that is sent. */
 export type HeaderValue = string | Uint8Array | null
 
-/** What `send` takes: kafkajs's shape without `acks`, `timeout` and `compression`, which a transaction decides. */
+/**
+ * The messages for one topic in a guarded (fenced) write. It has the shape of kafkajs without `acks`, `timeout` and
+ * `compression`.
+ */
 export interface GuardedRecord {
   readonly topic: string
   readonly messages: readonly GuardedMessage[]
 }
 
-/** Where one message landed. Prints as JSON, the offset as text. */
+/**
+ * Where one message landed. Prints as JSON, the offset as text.
+ *
+ * @interface
+ */
 export type RecordPosition = WithJson<{
   readonly topic: string
   readonly partition: number
   readonly offset: bigint
 }>
 
-/** Offsets to commit within a transaction, in kafkajs's shape. */
+/**
+ * Consumer offsets to commit within a transaction, in the shape of kafkajs. An offset names the next message to read.
+ */
 export interface GuardedOffsets {
   readonly consumerGroupId: string
   readonly topics: readonly {

@@ -8,6 +8,7 @@ import type { EntityLoad } from '../placement/moves.js'
 import { duePlan, nextPlan } from '../placement/planner.js'
 import { surveyOf } from '../placement/survey.js'
 
+/** A move of an entity between two members that `Fleet.plan` predicts. */
 export interface PlannedMove {
   readonly entity: string
   readonly from: string

@@ -17,6 +17,7 @@ import type { UpdateCaller } from '../durable/update.js'
 export interface Ownership extends Pick<Leadership, 'term' | 'signal' | 'send' | 'renew' | 'remainingMs'> {
   /** The name of the entity. */
   readonly name: string
+  /** Returns the fields that identify this term, for `JSON.stringify`. */
   toJSON(): object
 }
 

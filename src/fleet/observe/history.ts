@@ -22,7 +22,11 @@ interface OwnerFields {
   readonly reason?: EntityReason
 }
 
-/** One owner that an entity has had, with its term. `JSON.stringify` works on it: the bigint term becomes a string. */
+/**
+ * One owner that an entity has had, with its term. `JSON.stringify` works on it: the bigint term becomes a string.
+ *
+ * @interface
+ */
 export type PastOwner = WithJson<OwnerFields>
 
 const maxTerms = 100

@@ -7,6 +7,7 @@ import type { LogSource } from '../log/log-source.js'
 import { memberRoles } from './describe.js'
 import { type EntityStatus, entityStatus } from './status.js'
 
+/** The filters and the page of `Fleet.entities`. */
 export interface EntityFilter {
   /** Only entities that this member owns. */
   readonly owner?: string | undefined
@@ -16,6 +17,7 @@ export interface EntityFilter {
   readonly after?: string | undefined
 }
 
+/** One page of the result of `Fleet.entities`. */
 export interface EntityPage {
   /** The number of matches on all pages. */
   readonly total: number

@@ -22,9 +22,14 @@ interface EntityFields {
   readonly reason?: EntityReason
 }
 
-/** Which member owns an entity, and why. `JSON.stringify` works on it: the bigint term becomes a string. */
+/**
+ * Which member owns an entity, and why. `JSON.stringify` works on it: the bigint term becomes a string.
+ *
+ * @interface
+ */
 export type EntityStatus = WithJson<EntityFields>
 
+/** One member of a fleet, as `Fleet.members` lists it. */
 export interface MemberStatus {
   readonly memberId: string
   /** `unproven`: this process cannot tell yet whether the member is alive. `gone`: its id is decommissioned. */

@@ -5,6 +5,7 @@ import { coordinationError } from '../../base/errors.js'
 import { checkNames } from '../../base/option-checks.js'
 import type { Fields } from './headers.js'
 
+/** Options of `Fleet.forward`. */
 export interface ForwardOptions {
   /** Redirect (307) to the owner instead of proxying. Use it only if clients can reach every member. Default false. */
   readonly redirect?: boolean | undefined
@@ -21,6 +22,7 @@ export interface ForwardOptions {
   readonly body?: unknown
 }
 
+/** Options of `Fleet.forwardUpgrade`. */
 export type ForwardUpgradeOptions = Pick<ForwardOptions, 'headers'>
 
 const known = new Set(['redirect', 'headers', 'body'])

@@ -32,7 +32,10 @@ import {
   textOf,
 } from './tagged-fields.js'
 
-/** Why an owner has an entity. */
+/**
+ * Why an owner has an entity: by `placement` while it was vacant, by a move for `load`, by a `drain`, by an
+ * `operator`'s move, or as its `share` of a set of shards.
+ */
 export type EntityReason = 'placement' | 'load' | 'drain' | 'operator' | 'share'
 
 /** Who serves an entity, and how its last term ended. */

@@ -46,9 +46,13 @@ export interface DueRow extends Author {
   readonly dueAt: number
 }
 
+/**
+ * The state of a recorded run. It is `failed` if the work threw, `interrupted` if it was cut off, as by a crash, and
+ * `skipped` if its due time was left out.
+ */
 export type RunOutcome = 'running' | 'done' | 'failed' | 'interrupted' | 'skipped'
 
-/** Why a due time was missed: nobody led, the run before was still going on, or the leader stood still. */
+/** Why a due time was missed: nobody led, the run before was still going on, or the leader was paused. */
 export type MissReason = 'no-leader' | 'overlap' | 'late'
 
 /** One attempt at a due time, or a stretch of due times that were left out. */

@@ -26,6 +26,7 @@ export interface DevBroker<Cluster extends ServingCluster = MemoryCluster> {
   readonly cluster: Cluster
   /** Ends every connection and stops listening. All data is lost. Calling it again does nothing. */
   close(): Promise<void>
+  /** Calls `close`. */
   [Symbol.asyncDispose](): Promise<void>
 }
 
@@ -35,6 +36,7 @@ export interface DevBroker<Cluster extends ServingCluster = MemoryCluster> {
  * @throws `CONFIG` for a bad option, a port that is in use included.
  */
 export function startDevBroker(options?: DevBrokerOptions): Promise<DevBroker>
+/** Starts a dev broker that serves an existing cluster. */
 export function startDevBroker<Cluster extends ServingCluster>(
   options: ClusterServerOptions<Cluster>,
 ): Promise<DevBroker<Cluster>>

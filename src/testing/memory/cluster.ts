@@ -6,7 +6,7 @@
  * `docs/guides/testing.md`.
  */
 import { backgroundRuntime, type Runtime } from '../../base/runtime.js'
-import type { ClusterConnection, ConnectableCluster, Node, ProducedBatch } from '../../cluster/connection.js'
+import type { ClusterConnection, Node, ProducedBatch } from '../../cluster/connection.js'
 import { BrokerRequests } from './broker-requests.js'
 import { Brokers } from './brokers.js'
 import { checkNames, whole } from './checks.js'
@@ -26,6 +26,7 @@ import { consumerOffsetsTopic, Topics, transactionStateTopic } from './topics.js
 import { TransactionCoordinators } from './transaction-coordinators.js'
 import type { Pair, TransactionalState } from './transactional-id.js'
 
+/** Options of a `MemoryCluster`. */
 export interface MemoryClusterOptions {
   /** Clock and random numbers of the brokers; default this machine's. Give clients the same one. */
   readonly runtime?: Runtime | undefined
@@ -33,7 +34,10 @@ export interface MemoryClusterOptions {
   readonly brokers?: number | undefined
   /** The level of the feature `transaction.version` that the cluster announces; default 2, as in new clusters. */
   readonly transactionVersion?: 0 | 1 | 2 | undefined
-  /** Delays within the cluster, such as replication; default none. */
+  /**
+   * Delays within the cluster, such as replication. Default 0, but 9000 for `sessionTimeoutMs` and 10000 for
+   * `timeoutScanMs`.
+   */
   readonly timings?: GivenTimings | undefined
   /** Partitions of the topics of transaction states and of group offsets; default 50. */
   readonly internalPartitions?: number | undefined
@@ -45,8 +49,12 @@ const mintTimeoutMs = 60_000
 const host = 'memory.invalid'
 const firstPort = 9_092
 
-/** Give it to a `CoordinationClient` as `kafka`. */
-export class MemoryCluster implements ServingCluster, ConnectableCluster {
+/**
+ * A Kafka cluster in memory, whose brokers a test can stop, move and disturb. Give it to a `CoordinationClient` as
+ * `kafka`.
+ */
+export class MemoryCluster implements ServingCluster {
+  /** Every broker, whether it runs or not. Their ids count from 1. */
   readonly nodes: readonly Node[]
   readonly transactionVersion: number
   readonly #runtime: Runtime
@@ -119,7 +127,11 @@ export class MemoryCluster implements ServingCluster, ConnectableCluster {
     return new MemoryLink(this)
   }
 
-  /** Connects one client, over a link that nobody cuts. */
+  /**
+   * Connects one client, over a link that nobody cuts.
+   *
+   * @hidden
+   */
   connectCluster(runtime: Runtime): ClusterConnection {
     return this.link().connectCluster(runtime)
   }
@@ -136,6 +148,7 @@ export class MemoryCluster implements ServingCluster, ConnectableCluster {
     this.#brokers.kill(nodeId)
   }
 
+  /** Starts a broker that was stopped or killed. */
   startBroker(nodeId: number): void {
     this.#producerIds.forget(nodeId)
     this.#brokers.start(nodeId)
@@ -146,10 +159,12 @@ export class MemoryCluster implements ServingCluster, ConnectableCluster {
     this.#brokers.pause(nodeId)
   }
 
+  /** Ends `pauseBroker`. */
   resumeBroker(nodeId: number): void {
     this.#brokers.resume(nodeId)
   }
 
+  /** Whether a connection to the broker can be made. */
   accepts(nodeId: number): boolean {
     return this.#brokers.isUp(nodeId)
   }
@@ -162,6 +177,7 @@ export class MemoryCluster implements ServingCluster, ConnectableCluster {
     return this.#brokers.alive.includes(nodeId)
   }
 
+  /** Calls `listener` whenever a broker goes down or comes up. Returns the function that ends this. */
   onBrokers(listener: (nodeId: number, isUp: boolean) => void): () => void {
     return this.#brokers.onChange(listener)
   }
@@ -228,7 +244,7 @@ export class MemoryCluster implements ServingCluster, ConnectableCluster {
 
   // Topics and logs.
 
-  /** Makes a topic; throws where Kafka would refuse it. */
+  /** Creates a topic, by default with one partition and up to three replicas. Throws if Kafka would refuse it. */
   createTopic(
     topic: string,
     options: {
@@ -248,6 +264,7 @@ export class MemoryCluster implements ServingCluster, ConnectableCluster {
     this.#brokers.place(topic)
   }
 
+  /** Deletes a topic. Throws if it does not exist. */
   deleteTopic(topic: string): void {
     if (this.#requests.deleteTopic(topic) !== code.none) throw new Error(`There is no topic '${topic}' to delete`)
   }
@@ -308,6 +325,11 @@ export class MemoryCluster implements ServingCluster, ConnectableCluster {
 
   // Requests.
 
+  /**
+   * Serves one request of a client or of the dev broker, as `ServingCluster` describes.
+   *
+   * @hidden
+   */
   async serve<A extends ServedName>(
     nodeId: number,
     request: ServedRequest<A>,

@@ -11,7 +11,6 @@ import {
   type ApiResponse,
   type Channel as ChannelName,
   type ClusterConnection,
-  type ConnectableCluster,
   type DecodedRecord,
   type EncodedBatch,
   type Node,
@@ -50,16 +49,18 @@ export interface Network {
 }
 
 /** A client's network to the brokers: whole, cut (connections break) or silent (nothing arrives, and no error is reported). */
-export class MemoryLink implements ConnectableCluster, Network {
+export class MemoryLink {
   readonly #cluster: ServingCluster
   readonly #connections = new Set<MemoryConnection>()
   #state: 'whole' | 'cut' | 'silent' = 'whole'
   #held: (() => void)[] = []
 
+  /** @hidden */
   constructor(cluster: ServingCluster) {
     this.#cluster = cluster
   }
 
+  /** @hidden */
   connectCluster(runtime: Runtime): ClusterConnection {
     const connection = new MemoryConnection({ cluster: this.#cluster, network: this, runtime })
     this.#connections.add(connection)
@@ -77,6 +78,7 @@ export class MemoryLink implements ConnectableCluster, Network {
     this.#state = 'silent'
   }
 
+  /** Ends `cut` or `silence`. */
   heal(): void {
     this.#state = 'whole'
     const held = this.#held
@@ -84,18 +86,21 @@ export class MemoryLink implements ConnectableCluster, Network {
     for (const go of held) go()
   }
 
+  /** @hidden */
   carry(passage: Passage): void {
     if (this.#state === 'whole') passage.arrive()
     else if (this.#state === 'cut') passage.cut()
     else this.#held.push(() => this.carry(passage))
   }
 
+  /** @hidden */
   dial(nodeId: number, connected: () => void, refused: () => void): void {
     if (this.#state === 'silent') this.#held.push(() => this.dial(nodeId, connected, refused))
     else if (this.#state === 'cut' || !this.#cluster.accepts(nodeId)) refused()
     else connected()
   }
 
+  /** @hidden */
   enter(event: () => void): void {
     event()
   }

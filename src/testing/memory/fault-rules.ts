@@ -5,36 +5,39 @@
  */
 import { checkNames } from './checks.js'
 import { servedNames } from './refusal.js'
-import type { ServedName, ServedRequest } from './served.js'
+import type { KafkaRequest } from './served.js'
 
-/** What happens to a request that matches a rule, or to its answer. */
+/**
+ * What happens to a request that matches a rule, or to its answer.
+ *
+ * - `answer`: the broker answers with `errorCode` and applies nothing.
+ * - `delay`, `drop`: the broker receives the request `ms` later, or never.
+ * - `cut`: the connection is closed before the broker receives the request.
+ * - `delayAnswer`, `dropAnswer`: the broker applies the request, and the answer arrives `ms` later, or never.
+ * - `cutAnswer`: the broker applies the request, and the connection is closed in place of an answer.
+ */
 export type Fault =
-  /** The broker answers with this code and applies nothing. */
   | { readonly do: 'answer'; readonly errorCode: number }
-  /** The broker receives the request `ms` later. */
   | { readonly do: 'delay'; readonly ms: number }
-  /** The broker never receives the request. */
   | { readonly do: 'drop' }
-  /** The connection is closed before the broker receives the request. */
   | { readonly do: 'cut' }
-  /** The broker applies the request, and the answer is lost. */
   | { readonly do: 'dropAnswer' }
-  /** The broker applies the request, and the answer arrives `ms` later. */
   | { readonly do: 'delayAnswer'; readonly ms: number }
-  /** The broker applies the request, and the connection is closed in place of an answer. */
   | { readonly do: 'cutAnswer' }
 
 /** A request that reached a broker, and how it came. */
 export interface ArrivedRequest {
   readonly nodeId: number
-  readonly request: ServedRequest
+  readonly request: KafkaRequest
   readonly version: number
   readonly clientId: string | null
 }
 
+/** The requests to which a rule of `MemoryCluster.rule` applies. */
 export interface RequestMatch {
-  /** Default: every API. */
-  readonly api?: ServedName
+  /** The name of a Kafka API, such as `Produce` or `EndTxn`. Default: every API. */
+  readonly api?: KafkaRequest['api']
+  /** A further condition. Default: none. */
   readonly when?: (arrived: ArrivedRequest) => boolean
   /** How many matching requests are left alone first; default 0. */
   readonly skip?: number

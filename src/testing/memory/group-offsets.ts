@@ -8,6 +8,7 @@ import { code } from './codes.js'
 import { ofEachPartition } from './refusal.js'
 import type { ServedResponse } from './served.js'
 
+/** The offset that a consumer group has committed for one partition. */
 export interface CommittedOffset {
   readonly topic: string
   readonly partition: number

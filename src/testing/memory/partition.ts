@@ -17,9 +17,9 @@ export interface PartitionOptions {
   readonly timings: ClusterTimings
 }
 
-/** What happens to the log when a leader takes over. */
+/** Options of `MemoryCluster.moveLeader`. */
 export interface TakeOver {
-  /** Removes the records that were not replicated: the new leader never received them. */
+  /** Removes the records that were not replicated: the new leader never received them. Default false. */
   readonly losesUnreplicated?: boolean
 }
 

@@ -17,7 +17,11 @@ export interface StoredBatch extends FetchedBatch {
   readonly records: readonly StoredRecord[]
 }
 
-/** 0 = everything below the high watermark, 1 = below the last stable offset, with the aborted ranges named. */
+/**
+ * 0 = everything below the high watermark, 1 = below the last stable offset, with the aborted ranges named.
+ *
+ * @inline
+ */
 export type Isolation = 0 | 1
 
 export interface FetchedPartition {
@@ -51,7 +55,12 @@ export interface GroupMember {
   readonly memberId: string
 }
 
-/** A partition assignment strategy that a member supports, with data for the group's leader. The broker does not read that data. */
+/**
+ * A partition assignment strategy that a member supports, with data for the group's leader. The broker does not read
+ * that data.
+ *
+ * @inline
+ */
 export interface GroupProtocol {
   readonly name: string
   readonly metadata: Uint8Array
@@ -266,6 +275,15 @@ export interface ServedTable extends Omit<ApiTable, Widened> {
 }
 
 export type ServedName = keyof ServedTable
+
+/**
+ * A decoded request as a broker in memory gets it. `api` is the name of its Kafka API.
+ *
+ * @useDeclaredType
+ */
+export type KafkaRequest = {
+  [A in ServedName]: { [Field in keyof ServedRequest<A>]: ServedRequest<A>[Field] }
+}[ServedName]
 export type ServedRequest<A extends ServedName = ServedName> = ServedTable[A]['request'] & { readonly api: A }
 export type ServedResponse<A extends ServedName = ServedName> = ServedTable[A]['response']
 
@@ -275,7 +293,7 @@ export type Outcome<A extends ServedName = ServedName> =
   | { readonly kind: 'silence' }
   | { readonly kind: 'close' }
 
-/** The cluster as a transport uses it: `connection.ts` within the process, the dev broker over TCP. */
+/** A cluster that a dev broker can serve over TCP. `MemoryCluster` is the one implementation. */
 export interface ServingCluster {
   /** Every broker, whether it runs or not. */
   readonly nodes: readonly Node[]
@@ -284,7 +302,10 @@ export interface ServingCluster {
   /** Calls `listener` whenever a broker goes down or comes up. Returns the function that ends this. */
   onBrokers(listener: (nodeId: number, isUp: boolean) => void): () => void
   /**
-   * Serves one request; never rejects. A transport gives the next request of a connection only once this one has settled, as a broker does.
+   * Serves one request; never rejects. A transport gives the next request of a connection only once this one has
+   * settled, as a broker does.
+   *
+   * @hidden
    */
   serve<A extends ServedName>(
     nodeId: number,

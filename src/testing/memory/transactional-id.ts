@@ -6,6 +6,7 @@
  */
 import { code } from './codes.js'
 
+/** @inline */
 export type TransactionState =
   | 'Empty'
   | 'Ongoing'
@@ -14,6 +15,7 @@ export type TransactionState =
   | 'CompleteCommit'
   | 'CompleteAbort'
 
+/** @inline */
 export interface EnlistedPartition {
   readonly topic: string
   readonly partition: number
@@ -41,6 +43,7 @@ export interface TransactionalState {
   readonly partitions: ReadonlyMap<string, EnlistedPartition>
 }
 
+/** A producer id with its epoch, as a transaction coordinator hands them out. */
 export interface Pair {
   readonly producerId: bigint
   readonly producerEpoch: number
