@@ -3,13 +3,14 @@ import { existsSync } from 'node:fs'
 import { join, normalize } from 'node:path/posix'
 import { describe, expect, test } from 'vitest'
 import { projectPath } from '../support/project-root.js'
-import { filesBelow, pages, textOf } from './pages.js'
+import { filesBelow, generatedPages, pages, textOf } from './pages.js'
 
 const manifest: { files: readonly string[]; scripts: Record<string, string> } = JSON.parse(textOf('package.json'))
 /** npm puts the last three into every package. */
 const shipped: readonly string[] = [...manifest.files, 'README.md', 'LICENSE', 'package.json']
 /** Errors of released versions print this path, and logs outlive an upgrade. The page only links to the runbooks. */
 const forwardingPage = 'docs/operations.md'
+const apiIndex = 'docs/api/README.md'
 
 interface Link {
   /** From the root of the project. */
@@ -40,7 +41,7 @@ function withoutCode(text: string): string {
   return text.replace(/^```[\s\S]*?^```$/gm, '')
 }
 
-describe.each(pages)('%s', (page) => {
+describe.each([...pages, ...generatedPages])('%s', (page) => {
   test('links to files and headings that exist', () => {
     for (const { path, anchor } of linksOf(page)) {
       expect([path, existsSync(projectPath(path))]).toEqual([path, true])
@@ -56,8 +57,18 @@ describe.each(pages)('%s', (page) => {
 
 test('the README links to every page', () => {
   const linked = linksOf('README.md').map(({ path }) => path)
-  const others = pages.filter((page) => page.startsWith('docs/') || page === 'CHANGELOG.md')
+  const others = [...pages, apiIndex].filter((page) => page.startsWith('docs/') || page === 'CHANGELOG.md')
   expect(others.filter((page) => !linked.includes(page))).toEqual([forwardingPage])
+})
+
+test('the index of the API reference links to its other pages', () => {
+  const linked = linksOf(apiIndex).map(({ path }) => path)
+  expect(generatedPages.filter((page) => !linked.includes(page))).toEqual([apiIndex])
+})
+
+test.each(generatedPages)('no two headings of %s share an anchor', (page) => {
+  const anchors = anchorsOf(page)
+  expect(anchors).toEqual([...new Set(anchors)])
 })
 
 test('the path in the errors of released versions leads to their runbooks', () => {

@@ -2,12 +2,15 @@
 import { readdirSync, readFileSync } from 'node:fs'
 import { projectPath } from '../support/project-root.js'
 
-/** Every page that the package ships, by its path from the root of the project. */
+/** The pages that `npm run api` writes, by their paths from the root of the project. */
+export const generatedPages: readonly string[] = filesBelow('docs/api')
+
+/** Every other page that the package ships. */
 export const pages: readonly string[] = [
   'README.md',
   'CHANGELOG.md',
   ...['docs', 'examples', 'golden-vectors'].flatMap(filesBelow).filter((path) => path.endsWith('.md')),
-]
+].filter((path) => !generatedPages.includes(path))
 
 /** The files of a folder and of its subfolders, by their paths from the root of the project. */
 export function filesBelow(folder: string): readonly string[] {
