@@ -92,11 +92,11 @@ export class Campaign {
       topicChanged: () => this.#wake?.(),
     })
     try {
-      await this.#begin(onePass)
+      await this.#begin()
       for (;;) {
         this.#signal.throwIfAborted()
         this.#log.throwIfTopicChanged()
-        const won = await this.#step(onePass)
+        const won = await this.#step()
         if (won !== 'again') return won
       }
     } finally {
@@ -126,7 +126,7 @@ export class Campaign {
   }
 
   /** Reads the partition to its end and becomes an incarnation. */
-  async #begin(onePass: boolean): Promise<void> {
+  async #begin(): Promise<void> {
     this.#services.minting.prepare(this.#role, this.#shortly())
     for (;;) {
       try {
@@ -136,16 +136,16 @@ export class Campaign {
         this.#self = { memberId, incarnation, ownRegistration: undefined, token: undefined, endedTokens: [] }
         return
       } catch (error) {
-        if (onePass) throw transportError(error)
+        if (this.#isOnePass) throw transportError(error)
         await this.#backOff(error)
       }
     }
   }
 
-  async #step(onePass: boolean): Promise<WonTerm | undefined | 'again'> {
+  async #step(): Promise<WonTerm | undefined | 'again'> {
     const state = this.#log.stateOf(this.#role)
     if (state !== undefined && needsLookup(state)) {
-      await this.#confirmCandidates(onePass)
+      await this.#confirmCandidates()
       return 'again'
     }
     const evaluation = this.#evaluate()
@@ -153,20 +153,20 @@ export class Campaign {
       case 'superseded':
         throw supersededError(this.#role, this.#services.settings.memberId, evaluation.by)
       case 'register':
-        if (onePass && state !== undefined && this.#heldByAnother(state)) return undefined
-        return await this.#watched(this.#join(onePass))
+        if (this.#isOnePass && state !== undefined && this.#heldByAnother(state)) return undefined
+        return await this.#watched(this.#join())
       case 'hold':
       case 'wait': {
-        if (onePass && evaluation.decision === 'wait' && evaluation.until !== undefined) return undefined
+        if (this.#isOnePass && evaluation.decision === 'wait' && evaluation.until !== undefined) return undefined
         if (this.#isLeaseLive()) this.#outage.clear()
-        if (evaluation.reregister) await this.#untilRegistered(this.#register(), onePass)
+        if (evaluation.reregister) await this.#untilRegistered(this.#register())
         else await this.#waitUntil(evaluation.decision === 'wait' ? evaluation.until : undefined)
         return 'again'
       }
       case 'challenge': {
         if (this.#hasSeenLeaseExpire()) this.#outage.noteErrorAt(this.#lastErrorAt())
-        const outcome = this.#outage.mustProbe && !onePass ? this.#probe() : this.#challenge.attempt()
-        return await this.#after(await this.#watched(outcome), onePass)
+        const outcome = this.#outage.mustProbe && !this.#isOnePass ? this.#probe() : this.#challenge.attempt()
+        return await this.#after(await this.#watched(outcome))
       }
     }
   }
@@ -204,7 +204,7 @@ export class Campaign {
   }
 
   /** Registers, and challenges at the same time where nobody is known to stand in front. */
-  async #join(onePass: boolean): Promise<WonTerm | undefined | 'again'> {
+  async #join(): Promise<WonTerm | undefined | 'again'> {
     const isFirst = this.#wouldChallenge()
     const registering = this.#register()
     const settled = registering.catch(() => undefined)
@@ -215,12 +215,12 @@ export class Campaign {
       // Otherwise it could reach the log after its withdrawal.
       await settled
     }
-    if (outcome?.kind === 'led') return await this.#after(outcome, onePass)
-    await this.#untilRegistered(registering, onePass)
-    return outcome === undefined || outcome.kind === 'over' ? 'again' : await this.#after(outcome, onePass)
+    if (outcome?.kind === 'led') return await this.#after(outcome)
+    await this.#untilRegistered(registering)
+    return outcome === undefined || outcome.kind === 'over' ? 'again' : await this.#after(outcome)
   }
 
-  async #after(outcome: ChallengeOutcome, onePass: boolean): Promise<WonTerm | undefined | 'again'> {
+  async #after(outcome: ChallengeOutcome): Promise<WonTerm | undefined | 'again'> {
     if (outcome.kind !== 'busy') this.#busySince = undefined
     if (outcome.kind !== 'failed') this.#failures = 0
     if (outcome.kind !== 'failed' && outcome.kind !== 'busy') this.#health.succeeded()
@@ -229,18 +229,18 @@ export class Campaign {
         return outcome.won
       case 'over':
         this.#say('over', outcome.reason)
-        if (onePass) return undefined
+        if (this.#isOnePass) return undefined
         return 'again'
       case 'wait':
         this.#say('waiting', outcome.reason)
-        if (onePass) return undefined
+        if (this.#isOnePass) return undefined
         await this.#waitUntil(outcome.until)
         return 'again'
       case 'busy':
-        await this.#waitWhileBusy(outcome.lookup, onePass)
+        await this.#waitWhileBusy(outcome.lookup)
         return 'again'
       case 'failed':
-        if (onePass) throw transportError(outcome.cause)
+        if (this.#isOnePass) throw transportError(outcome.cause)
         await this.#backOff(outcome.cause)
         return 'again'
     }
@@ -319,11 +319,11 @@ export class Campaign {
     throw coordinationError('TRANSPORT', outcome.message, { retriable: true }, { cause: outcome.cause })
   }
 
-  async #untilRegistered(registering: Promise<Reading>, onePass: boolean): Promise<void> {
+  async #untilRegistered(registering: Promise<Reading>): Promise<void> {
     try {
       await registering
     } catch (error) {
-      if (onePass) throw transportError(error)
+      if (this.#isOnePass) throw transportError(error)
       await this.#backOff(error)
     }
   }
@@ -335,7 +335,7 @@ export class Campaign {
   }
 
   /** A lease under a producer id that is new to the role counts only once a lookup names that id (I7). */
-  async #confirmCandidates(onePass: boolean): Promise<void> {
+  async #confirmCandidates(): Promise<void> {
     try {
       this.#log.applyLookup(
         this.#role,
@@ -343,13 +343,13 @@ export class Campaign {
       )
       this.#failures = 0
     } catch (error) {
-      if (onePass) throw transportError(error)
+      if (this.#isOnePass) throw transportError(error)
       await this.#backOff(error)
     }
   }
 
   /** The pause before the next lookup: as after CONCURRENT_TRANSACTIONS, or a second once the role is wedged. */
-  async #waitWhileBusy(lookup: TransactionLookup | undefined, onePass: boolean): Promise<void> {
+  async #waitWhileBusy(lookup: TransactionLookup | undefined): Promise<void> {
     const { runtime } = this.#services
     const now = runtime.monotonicNow()
     if (this.#busySince === undefined) {
@@ -359,7 +359,7 @@ export class Campaign {
     }
     this.#outage.noteStep(this.#busySince)
     const error = stuckError(this.#services, this.#role, lookup, this.#busySince)
-    if (error !== undefined && onePass) throw error
+    if (error !== undefined && this.#isOnePass) throw error
     const isWedged = error?.code === 'WEDGED'
     if (isWedged) {
       // The campaign goes on, because a broker's return ends most wedges. The log gets one warning for each wedge.
