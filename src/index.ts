@@ -51,11 +51,12 @@ export type {
   RecordPosition,
 } from './client/write/records.js'
 export type { SendOptions } from './client/write/send-call.js'
-export type { Decoder, Decoders } from './cluster/connection.js'
+export type { Compression, Decoder, Decoders } from './cluster/connection.js'
 export type { Authority } from './election/authority.js'
 export type { PastTerm, TermEnding } from './election/history.js'
 export type { LeasePolicy } from './election/policy.js'
 export type { LeadershipState, LeadershipStatus, WaitingMember } from './election/status.js'
+export type { JsonOf, WithJson } from './format/json.js'
 export type { CoordinationKey } from './format/key.js'
 export { decodeKey, encodeKey } from './format/key.js'
 export type { Lease } from './format/lease.js'

@@ -36,11 +36,7 @@ export type Channel =
   | 'work'
   | 'mint'
 
-/**
- * A record header: its key and its value.
- *
- * @inline
- */
+/** A record header: its key and its value. */
 export type RecordHeader = readonly [key: string, value: Uint8Array | null]
 
 /** One record to be produced. `timestamp` is milliseconds since 1970. */
@@ -51,11 +47,7 @@ export interface ProducedRecord {
   readonly timestamp: bigint
 }
 
-/**
- * How the records of a batch are compressed on the wire.
- *
- * @inline
- */
+/** How the records of a batch are compressed on the wire. */
 export type Compression = 'gzip' | 'zstd'
 
 /**
@@ -122,11 +114,7 @@ export interface FetchedBatch {
   readonly missingCodec?: MissingCodec
 }
 
-/**
- * A codec that this process cannot decompress. `reason` has the way out.
- *
- * @inline
- */
+/** A codec that this process cannot decompress. `reason` has the way out. */
 export interface MissingCodec {
   readonly codec: string
   readonly reason: string

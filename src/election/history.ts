@@ -21,7 +21,12 @@ import { applyRecord, emptyRoleState, forgetBelow, type RoleState } from './role
  */
 export type TermEnding = 'open' | 'vacated' | 'succeeded' | 'unreadable'
 
-interface PastTermFields {
+/**
+ * A term as the log records it. Prints as JSON, 64-bit numbers as text.
+ *
+ * @interface
+ */
+export type PastTerm = WithJson<{
   readonly holder: MemberId
   readonly token: FencingToken
   readonly term: bigint
@@ -36,14 +41,9 @@ interface PastTermFields {
   readonly ending: TermEnding
   /** Time of the record that ended it, by the same clock; undefined while open and where that record is not dated. */
   readonly endedAt?: bigint
-}
+}>
 
-/**
- * A term as the log records it. Prints as JSON, 64-bit numbers as text.
- *
- * @interface
- */
-export type PastTerm = WithJson<PastTermFields>
+type PastTermFields = Omit<PastTerm, 'toJSON'>
 
 type Draft = { -readonly [Field in keyof PastTermFields]: PastTermFields[Field] }
 

@@ -33,7 +33,12 @@ export interface WaitingMember {
   readonly rank: number
 }
 
-interface StatusFields {
+/**
+ * The state of a role as one observer saw it. Prints as JSON, 64-bit numbers as text.
+ *
+ * @interface
+ */
+export type LeadershipStatus = WithJson<{
   readonly role: Role
   readonly state: LeadershipState
   /** The member that the lease names. */
@@ -52,14 +57,9 @@ interface StatusFields {
   readonly roster: readonly WaitingMember[]
   /** The observer's wall clock, in ms since 1970. */
   readonly observedAt: number
-}
+}>
 
-/**
- * The state of a role as one observer saw it. Prints as JSON, 64-bit numbers as text.
- *
- * @interface
- */
-export type LeadershipStatus = WithJson<StatusFields>
+type StatusFields = Omit<LeadershipStatus, 'toJSON'>
 
 export interface StatusContext {
   readonly role: Role

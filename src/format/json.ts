@@ -11,13 +11,13 @@ export type JsonOf<T> = T extends bigint
   ? string
   : T extends string | number | boolean | null | undefined
     ? T
-    : T extends { toJSON(): infer J }
+    : T extends Record<'toJSON', () => infer J>
       ? J
       : T extends readonly (infer E)[]
         ? readonly JsonOf<E>[]
         : { readonly [K in keyof T]: JsonOf<T[K]> }
 
-/** A value that prints as JSON; `toJSON` is not enumerable, so it shows neither in a loop nor in a comparison. */
+/** A value with 64-bit numbers that `JSON.stringify` accepts. `toJSON` is not enumerable, so loops and comparisons skip it. */
 export type WithJson<T> = T & {
   /** Returns the same fields for `JSON.stringify`, with each `bigint` and token as text. */
   toJSON(): JsonOf<T>

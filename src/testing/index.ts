@@ -8,12 +8,20 @@
  */
 
 export { coordinationError } from '../base/errors.js'
-export type { Node as BrokerAddress, ProducedBatch, ProducedRecord } from '../cluster/connection.js'
+export type {
+  FetchedBatch,
+  FetchedRecord,
+  MissingCodec,
+  Node as BrokerAddress,
+  ProducedBatch,
+  ProducedRecord,
+  RecordHeader,
+} from '../cluster/connection.js'
 export type { ManualClockOptions } from './clock.js'
 export { ManualClock } from './clock.js'
 export { type DevBroker, startDevBroker } from './dev-broker/dev-broker.js'
 export type { DevBrokerLogger } from './dev-broker/log.js'
-export type { ClusterServerOptions, DevBrokerOptions } from './dev-broker/options.js'
+export type { ClusterServerOptions, DevBrokerBaseOptions, DevBrokerOptions } from './dev-broker/options.js'
 export type { FakeEntity, FakeEntityOptions } from './fake-entity.js'
 export { fakeEntity } from './fake-entity.js'
 export type { FakeLeadership, FakeLeadershipOptions, LossCode } from './fake-leadership.js'
@@ -27,5 +35,10 @@ export type { CommittedOffset } from './memory/group-offsets.js'
 export type { TakeOver as MoveLeaderOptions } from './memory/partition.js'
 export type { KafkaRequest, ServingCluster, StoredBatch, StoredRecord } from './memory/served.js'
 export type { ClusterTimings, GivenTimings } from './memory/timings.js'
-export type { Pair as ProducerIdAndEpoch, TransactionalState } from './memory/transactional-id.js'
+export type {
+  EnlistedPartition,
+  Pair as ProducerIdAndEpoch,
+  TransactionalState,
+  TransactionState,
+} from './memory/transactional-id.js'
 export type { CommittedGroupOffsets } from './recorded-connection.js'

@@ -19,7 +19,16 @@ import { type CommittedRecord, committedRecord } from './memory/committed-record
 /** Consumer offsets that one transaction committed for a group. */
 export interface CommittedGroupOffsets {
   readonly consumerGroupId: string
-  readonly topics: ApiRequest<'TxnOffsetCommit'>['topics']
+  readonly topics: readonly {
+    readonly topic: string
+    readonly partitions: readonly {
+      readonly partition: number
+      readonly offset: bigint
+      /** The leader epoch of the record before `offset`. */
+      readonly leaderEpoch?: number
+      readonly metadata: string | null
+    }[]
+  }[]
 }
 
 export class RecordedConnection extends ForwardingConnection {

@@ -22,7 +22,12 @@ import type { FencingToken } from '../../format/token.js'
  */
 export type RoleActivity = 'leading' | 'standing-by' | 'between-terms' | 'stopped'
 
-interface RoleHealthFields {
+/**
+ * The health of one role. Prints as JSON, 64-bit numbers as text.
+ *
+ * @interface
+ */
+export type RoleHealth = WithJson<{
   readonly role: Role
   readonly activity: RoleActivity
   readonly isHealthy: boolean
@@ -41,27 +46,22 @@ interface RoleHealthFields {
   readonly heardMsAgo?: number
   /** The newest error, also where the role has recovered since. */
   readonly lastError?: { readonly message: string; readonly code?: string; readonly msAgo: number }
-}
+}>
 
-/**
- * The health of one role. Prints as JSON, 64-bit numbers as text.
- *
- * @interface
- */
-export type RoleHealth = WithJson<RoleHealthFields>
-
-interface ClientHealthFields {
-  /** Every role is healthy, and the client is open. */
-  readonly isHealthy: boolean
-  readonly roles: readonly RoleHealth[]
-}
+type RoleHealthFields = Omit<RoleHealth, 'toJSON'>
 
 /**
  * The health of a client. Prints as JSON.
  *
  * @interface
  */
-export type ClientHealth = WithJson<ClientHealthFields>
+export type ClientHealth = WithJson<{
+  /** Every role is healthy, and the client is open. */
+  readonly isHealthy: boolean
+  readonly roles: readonly RoleHealth[]
+}>
+
+type ClientHealthFields = Omit<ClientHealth, 'toJSON'>
 
 export interface TermHealth {
   readonly memberId: MemberId

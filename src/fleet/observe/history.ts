@@ -14,20 +14,20 @@ import { isTombstone } from '../../format/tombstone.js'
 import { decoded } from '../../table/rows.js'
 import type { LogSource } from '../log/log-source.js'
 
-interface OwnerFields {
-  readonly owner: string
-  readonly term: bigint
-  /** When the owner got the entity, in ms since 1970. */
-  readonly since: number
-  readonly reason?: EntityReason
-}
-
 /**
  * One owner that an entity has had, with its term. `JSON.stringify` works on it: the bigint term becomes a string.
  *
  * @interface
  */
-export type PastOwner = WithJson<OwnerFields>
+export type PastOwner = WithJson<{
+  readonly owner: string
+  readonly term: bigint
+  /** When the owner got the entity, in ms since 1970. */
+  readonly since: number
+  readonly reason?: EntityReason
+}>
+
+type OwnerFields = Omit<PastOwner, 'toJSON'>
 
 const maxTerms = 100
 

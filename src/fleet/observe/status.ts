@@ -9,7 +9,12 @@ import type { MemberId } from '../../format/names.js'
 import { type FleetView, loadOf, ownerOf, sessionOf } from '../log/fleet-view.js'
 import { isBarred, isGone } from '../log/requests.js'
 
-interface EntityFields {
+/**
+ * Which member owns an entity, and why. `JSON.stringify` works on it: the bigint term becomes a string.
+ *
+ * @interface
+ */
+export type EntityStatus = WithJson<{
   readonly entity: string
   /** `vacant` if it has no owner, else the state of the owner's lease. */
   readonly state: LeadershipState
@@ -20,14 +25,9 @@ interface EntityFields {
   readonly since?: number
   /** The reason why this owner has it. */
   readonly reason?: EntityReason
-}
+}>
 
-/**
- * Which member owns an entity, and why. `JSON.stringify` works on it: the bigint term becomes a string.
- *
- * @interface
- */
-export type EntityStatus = WithJson<EntityFields>
+type EntityFields = Omit<EntityStatus, 'toJSON'>
 
 /** One member of a fleet, as `Fleet.members` lists it. */
 export interface MemberStatus {

@@ -3,7 +3,8 @@ import { coordinationError } from '../../base/errors.js'
 import type { ServingCluster } from '../memory/served.js'
 import type { DevBrokerLogger } from './log.js'
 
-interface CommonOptions {
+/** Options of every dev broker. */
+export interface DevBrokerBaseOptions {
   /** Port of the first broker; further brokers get the next ones. Default 0 = free ports. */
   readonly port?: number
   /** Where to log; default nowhere. */
@@ -11,7 +12,7 @@ interface CommonOptions {
 }
 
 /** Options of a dev broker with a cluster of its own. */
-export interface DevBrokerOptions extends CommonOptions {
+export interface DevBrokerOptions extends DevBrokerBaseOptions {
   readonly cluster?: undefined
   /** How many brokers; default 1. */
   readonly brokers?: number | undefined
@@ -20,7 +21,7 @@ export interface DevBrokerOptions extends CommonOptions {
 }
 
 /** Options of a dev broker that serves an existing cluster. */
-export interface ClusterServerOptions<Cluster extends ServingCluster> extends CommonOptions {
+export interface ClusterServerOptions<Cluster extends ServingCluster> extends DevBrokerBaseOptions {
   /** The cluster to serve. Clients reach its brokers at the addresses of this dev broker. */
   readonly cluster: Cluster
 }

@@ -6,7 +6,7 @@
  */
 import { code } from './codes.js'
 
-/** @inline */
+/** The state of a transactional id, by Kafka's name. */
 export type TransactionState =
   | 'Empty'
   | 'Ongoing'
@@ -15,7 +15,7 @@ export type TransactionState =
   | 'CompleteCommit'
   | 'CompleteAbort'
 
-/** @inline */
+/** A partition that was added to the open transaction. */
 export interface EnlistedPartition {
   readonly topic: string
   readonly partition: number
