@@ -36,15 +36,21 @@ const questions = [
   'fleet plan tenants -o json',
   'fleet plan tenants -o ndjson',
 ]
-const watches = ['watch orders -o ndjson', 'fleet watch tenants tenant-1 -o ndjson']
+const watches = ['watch orders -o ndjson', 'fleet watch tenants tenant-1 -o ndjson', 'read commands -o ndjson']
 const changes = [
+  'init --durable wallets -o json',
   'depose billing --yes -o json',
   'fleet weight tenants pod-1 2 -o json',
   'fleet move tenants tenant-1 pod-2 --wait-ms 300000 -o json',
   'fleet move tenants tenant-0 pod-2 --wait-ms 0 -o json',
 ]
-/** After the moves, which a drained member refuses. */
-const drain = 'fleet drain tenants pod-2 --wait-ms 300000 -o json'
+/** These run in turn, and last: a drained member refuses the moves, and a decommissioned id is the leftover to list and prune. */
+const removals = [
+  'fleet drain tenants pod-2 --wait-ms 300000 -o json',
+  'fleet drain tenants pod-9 --for-good -o json',
+  'fleet leftovers tenants -o json',
+  'fleet prune tenants --bars -o json',
+]
 
 /** Whether these appear depends on timing, or on the findings. The types of the library promise them. */
 const unsteady = /^json .*\.expiresInMs$|^json doctor .*\.topic$/
@@ -76,7 +82,7 @@ export async function promisesOfOutput(): Promise<readonly PromiseLine[]> {
     await Promise.all([...questions.map((command) => sample(command, token)), ...watches.map(sampleWatch)])
     lines.push(...variables, ...(await promisesOfConsole(url)))
     await Promise.all(changes.map((command) => sample(command)))
-    await sample(drain)
+    for (const command of removals) await sample(command)
     return lines.filter(({ name }) => !unsteady.test(name))
   } finally {
     await stage.close()

@@ -53,7 +53,9 @@ export class Stage {
     const past = await second.acquire('orders')
     await seen()
     await past.resign()
-    const { token } = await first.acquire('orders')
+    const leadership = await first.acquire('orders')
+    this.#cluster.createTopic('commands')
+    await leadership.send({ topic: 'commands', messages: [{ key: 'pump', value: 'open' }] })
     // It waits until the client is closed.
     second.acquire('orders').catch(() => undefined)
     await first.acquire('billing')
@@ -83,7 +85,7 @@ export class Stage {
     await using account = await accounts.open('acme')
     await account.update((state) => ++state.balance)
     for await (const { roster } of first.watch('orders')) if (roster.length > 0) break
-    return { token: token.toString() }
+    return { token: leadership.token.toString() }
   }
 
   /** Runs `mandate` to its end. */
