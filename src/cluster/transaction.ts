@@ -691,12 +691,15 @@ function refusalsOf(failure: unknown): readonly Refusal[] | undefined {
   return reason?.kind === 'refused' ? reason.refusals : undefined
 }
 
+/** Whether a transaction failed because the broker refused its token. */
+export function isFencedFailure(failure: unknown): boolean {
+  return failure instanceof TransactionFailure && failure.reason.kind === 'fenced'
+}
+
 /** The failure that stands for all: a refused token, then any other that concerns the whole transaction, then all refusals together. */
 function worstOf(failures: readonly unknown[]): unknown {
-  const isFenced = (failure: unknown): boolean =>
-    failure instanceof TransactionFailure && failure.reason.kind === 'fenced'
   return (
-    failures.find(isFenced) ??
+    failures.find(isFencedFailure) ??
     failures.find((failure) => refusalsOf(failure) === undefined) ??
     refused(failures.flatMap((failure) => refusalsOf(failure) ?? []))
   )

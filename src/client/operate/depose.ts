@@ -9,7 +9,7 @@ import { transportError } from '../../cluster/failures.js'
 import { LookupFailure, type ProducerPair, type TransactionLookup } from '../../cluster/mint.js'
 import { type Minted, mintTwice } from '../../cluster/mint-twice.js'
 import { backoffMs, concurrentTransactionsDelayMs } from '../../cluster/retry.js'
-import { missingPermissionIn, TransactionFailure } from '../../cluster/transaction.js'
+import { isFencedFailure, missingPermissionIn } from '../../cluster/transaction.js'
 import { isBeingFinished } from '../../election/lookup.js'
 import type { LeadershipStatus } from '../../election/status.js'
 import { holderOf } from '../../election/succession.js'
@@ -132,7 +132,7 @@ export async function vacateDeposed(
     await vacate(services, log, role, pair, { incarnation: undefined, member }, deadline)
   } catch (error) {
     // The next leader minted before the tombstones were committed.
-    if (error instanceof TransactionFailure && error.reason.kind === 'fenced') return
+    if (isFencedFailure(error)) return
     throw error
   }
 }

@@ -9,6 +9,7 @@ import type { Deadline } from '../../cluster/deadline.js'
 import {
   type Appended,
   type GroupOffsets,
+  isFencedFailure,
   type PartitionBuffers,
   type PartitionRecords,
   Transaction,
@@ -208,7 +209,7 @@ export class TermTransactions {
       try {
         await transaction.end(false, this.#endDeadline)
       } catch (abortError) {
-        if (abortError instanceof TransactionFailure && abortError.reason.kind === 'fenced') {
+        if (isFencedFailure(abortError)) {
           const fenced = await state.fence()
           return error instanceof TransactionFailure ? fenced : error
         }

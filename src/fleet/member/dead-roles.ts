@@ -3,6 +3,7 @@ import { isCoordinationError } from '../../base/errors.js'
 import { maxOf } from '../../base/extremes.js'
 import type { Deadline } from '../../cluster/deadline.js'
 import { describeTransactions } from '../../cluster/describe-transactions.js'
+import { isFencedFailure } from '../../cluster/transaction.js'
 import { expiryOf } from '../../election/lease-entry.js'
 import { needsLookup } from '../../election/role-state.js'
 import { holderOf } from '../../election/succession.js'
@@ -70,5 +71,9 @@ export function removeIfDead(logs: FleetLogs, member: MemberId, seenAt: number, 
   const session = sessionOf(log.view, member)
   const isDead = (): boolean =>
     sessionOf(log.view, member) === session && deadFrom(logs, member, seenAt) <= services.runtime.monotonicNow()
-  return takeDown(logs, member, isDead, deadline)
+  // A refused token means that the member has restarted, or that another process removes it.
+  return takeDown(logs, member, isDead, deadline).catch((error: unknown) => {
+    if (isFencedFailure(error)) return false
+    throw error
+  })
 }

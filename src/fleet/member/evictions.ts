@@ -8,6 +8,7 @@ import { maxOf } from '../../base/extremes.js'
 import type { Timer } from '../../base/runtime.js'
 import type { CoordinationLog, Services, Term } from '../../client/internals.js'
 import { transactionKey } from '../../cluster/coordinator.js'
+import { isFencedFailure } from '../../cluster/transaction.js'
 import { holderHasReturned, maxHeadStarts, stallMs } from '../../election/head-start.js'
 import { expiryOf } from '../../election/lease-entry.js'
 import { needsLookup } from '../../election/role-state.js'
@@ -200,9 +201,11 @@ export class Evictions {
 
   #evict(coordination: CoordinationLog, peer: MemberId, session: bigint): void {
     const eviction = this.#takeDown(coordination, peer, session)
-      .catch((error: unknown) =>
-        this.#warn({ member: peer, err: error }, 'A dead member could not be evicted; trying again'),
-      )
+      .catch((error: unknown) => {
+        // Another process has minted: a member that evicts the peer too, or the restarted peer.
+        if (isFencedFailure(error)) return
+        this.#warn({ member: peer, err: error }, 'A dead member could not be evicted; trying again')
+      })
       .finally(() => this.#inProgress.delete(peer))
     this.#inProgress.set(peer, eviction)
   }

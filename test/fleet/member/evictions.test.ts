@@ -64,6 +64,18 @@ test('a member that comes back while the mint of its eviction is on its way keep
   expect((await clock.settle(back.fleet.open('a'))).term).toBe(back.entity.term)
 })
 
+test('an eviction that another process fences is repeated without a warning', async () => {
+  const [dead, evictor] = [await joinWatched('a'), await joinWatched('b')]
+  dead.link.cut()
+  const commit = cluster.rule({ api: 'EndTxn', when: isOf('a') }, { do: 'delay', ms: 1_000 })
+  await clock.settle(commit.hit())
+  // The mint fences the open transaction, and is told to wait for its abort.
+  await expect(clock.settle(cluster.mint('tenants/a'))).rejects.toThrow('51')
+  await clock.advance(2 * leaseMs)
+  expect(evictions()).toBe(1)
+  expect(evictor.warnings).toEqual([])
+})
+
 test('an eviction that cannot mint does not hold up a member that leaves', async () => {
   const [dead, leaver] = [await joinWatched('a'), await joinWatched('b')]
   await leaver.entity.close()
