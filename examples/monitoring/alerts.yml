@@ -14,6 +14,12 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "{{ $labels.instance }} is unhealthy in {{ $labels.role }}. Its health() names the problem."
+      - alert: MandateFleetUnhealthy
+        expr: mandate_fleet_healthy == 0
+        for: 2m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} is unhealthy in {{ $labels.fleet }}. The fleet's health() names the problem."
       - alert: MandateLeaderFlapping
         expr: sum by (job, role) (increase(mandate_losses_total{reason!="closed"}[15m])) > 3
         labels: { severity: warning }

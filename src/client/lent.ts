@@ -8,6 +8,7 @@ import type { Leadership } from './term/leadership.js'
 
 export interface FleetStats {
   readonly fleet: string
+  readonly isHealthy: boolean
   readonly entities: number
   /** Entities and shards of members whose lease has expired. */
   readonly orphans: number

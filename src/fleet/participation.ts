@@ -43,6 +43,7 @@ export interface FleetHealth {
    * it, while a shard's `work` keeps failing, and while its owner's lease has expired but nobody has evicted the owner.
    */
   readonly unservedMs: number
+  /** Why the fleet is not healthy. It may hold addresses and the messages of your own errors. */
   readonly problem?: string
 }
 
@@ -81,11 +82,13 @@ export class Participation<State> {
   readonly #stats = (): FleetStats => {
     const member = this.#membership?.member
     const entities = member?.session === undefined ? 0 : (member.log.view.owned.get(member.session) ?? 0)
+    const { isHealthy, unservedMs } = this.health()
     return {
       fleet: this.#settings.fleet,
+      isHealthy,
       entities,
       orphans: member?.orphans ?? 0,
-      unservedMs: this.health().unservedMs,
+      unservedMs,
       indexedKeys: this.#membership?.entities.indexedKeys,
       ...this.#membership?.balancer.stats,
     }

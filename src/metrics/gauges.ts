@@ -48,6 +48,12 @@ const ofRoles: readonly Definition<RoleHealth>[] = [
 
 const ofFleets: readonly Definition<FleetStats>[] = [
   {
+    name: 'mandate_fleet_healthy',
+    help: '1 while health() of the fleet finds no problem.',
+    aggregator: 'min',
+    read: ({ isHealthy }) => Number(isHealthy),
+  },
+  {
     name: 'mandate_fleet_entities',
     help: 'Entities and shards that this process owns.',
     aggregator: 'sum',

@@ -178,6 +178,7 @@ test('a fleet shows its entities and the oldest unserved one, and names neither 
   void pod.fleet.open('stuck').catch(() => undefined)
   await clock.advance(5_000)
   expect(await scrape(registry)).toMatchObject({
+    'mandate_fleet_healthy{fleet="tenants"}': 1,
     'mandate_fleet_entities{fleet="tenants"}': 2,
     'mandate_fleet_oldest_unserved_seconds{fleet="tenants"}': expect.closeTo(5, 0),
     'mandate_entity_steps_total{fleet="tenants",step="claim",outcome="won"}': 2,
@@ -185,6 +186,11 @@ test('a fleet shows its entities and the oldest unserved one, and names neither 
     'mandate_guarded_writes_total{role="tenants/*",outcome="committed"}': 1,
   })
   expect(await registry.metrics()).not.toMatch(/pod-7|acme|stuck/)
+  await clock.advance(30_000)
+  expect(await scrape(registry)).toMatchObject({
+    'mandate_fleet_healthy{fleet="tenants"}': 0,
+    'mandate_healthy{role="tenants/*"}': 1,
+  })
   await clock.settle(pod.fleet.leave({ timeoutMs: 1_000 }))
   expect(await registry.metrics()).not.toMatch(/^mandate_fleet/m)
 })

@@ -28,6 +28,7 @@ const captures = (text: string, pattern: RegExp) => new Set([...text.matchAll(pa
 const alerts = [
   ['MandateNoLeader', 'mandate_held{role="r"}', '1x15 0x4', '1x15 0 0 1 1 1'],
   ['MandateUnhealthy', 'mandate_healthy{role="r"}', '1x15 0x4', '1x15 0 0 1 1 1'],
+  ['MandateFleetUnhealthy', 'mandate_fleet_healthy{fleet="tenants"}', '1x15 0x4', '1x15 0 0 1 1 1'],
   ['MandateLeaderFlapping', 'mandate_losses_total{role="r",reason="fenced"}', '0x15 1 2 3 4 4', '9x15 0 1 2 2 2'],
   ['MandateRenewalsLate', 'mandate_late_renewals_total{role="r"}', '0x15 1 2 3 3 3', '0x15 1 2 2 2 2'],
   [
