@@ -195,9 +195,14 @@ describe('TypeScript finds the types of every entry', () => {
       types: ['node'],
       typeRoots: [projectPath('node_modules/@types')],
     })
+    // Without `skipLibCheck`, an error in the package's declarations fails the user's build.
+    const checked = compiled
+      .getSourceFiles()
+      .filter(({ fileName }) => fileName === path || fileName.includes('/node_modules/mandate/dist/'))
+    expect(checked.length).toBeGreaterThan(entries.length)
     const problems = [
       ...compiled.getOptionsDiagnostics(),
-      ...compiled.getSemanticDiagnostics(compiled.getSourceFile(path)),
+      ...checked.flatMap((file) => compiled.getSemanticDiagnostics(file)),
     ]
     expect(problems.map(({ messageText }) => ts.flattenDiagnosticMessageText(messageText, '\n'))).toEqual([])
   })

@@ -11,12 +11,17 @@ import type { Cursor } from './cursor.js'
 import { positionRecords } from './positions.js'
 import { topicMark } from './start.js'
 
+/** After so many batches whose sends had no offsets, and no commit between them, the offsets count as forgotten. */
+const maxBatchesWithoutOffsets = 5
+
 export class Commits {
   readonly #services: Services
   /** A cursor stays after its loop has ended, because the user may commit its last batch later. */
   readonly #cursors = new Map<string, Cursor>()
   readonly #inFlight = new Set<Promise<unknown>>()
   readonly #onProgress: () => void
+  #hasSentWithoutOffsets = false
+  #batchesWithoutOffsets = 0
 
   /** `onProgress` is called when delivered messages have been committed. */
   constructor(services: Services, onProgress: () => void = () => undefined) {
@@ -33,6 +38,17 @@ export class Commits {
     this.#cursors.set(keyOf(cursor.groupId, topic, partition), cursor)
   }
 
+  noteSendWithoutOffsets(): void {
+    this.#hasSentWithoutOffsets = true
+  }
+
+  /** Notes that a loop delivers a batch. Returns true if the user seems to have forgotten the offsets of earlier ones. */
+  noteBatch(): boolean {
+    if (this.#hasSentWithoutOffsets && this.hasUncommitted) this.#batchesWithoutOffsets++
+    this.#hasSentWithoutOffsets = false
+    return this.#batchesWithoutOffsets === maxBatchesWithoutOffsets
+  }
+
   /** Resolves when the calls that are in flight now have settled, and their cursors know it. */
   settled(): Promise<unknown> {
     return Promise.all(this.#inFlight)
@@ -47,12 +63,16 @@ export class Commits {
   ): Promise<T> {
     const carried: (readonly [Cursor, bigint])[] = []
     const result = call((options) => {
+      if (options?.offsets === undefined) this.noteSendWithoutOffsets()
       const offsets = options?.offsets && this.#track(options.offsets, carried)
       return offsets ? { ...options, offsets } : options
     })
     const settle = (failure?: { readonly error: unknown }): void => {
       this.#inFlight.delete(noted)
-      if (failure === undefined && carried.some(([cursor]) => cursor.hasUncommitted)) this.#onProgress()
+      if (failure === undefined && carried.some(([cursor]) => cursor.hasUncommitted)) {
+        this.#batchesWithoutOffsets = 0
+        this.#onProgress()
+      }
       for (const [cursor, offset] of carried) cursor.noteSettled(offset, failure)
     }
     const noted = result.then(

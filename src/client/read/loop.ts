@@ -135,6 +135,11 @@ export class Loop {
     if (feed.isReady) this.#ready.add(partition)
     if (feed.isDone) this.#unfinished.delete(feed.source)
     if (cursor !== undefined) {
+      if (records.length > 0 && this.#owner.writer?.commits.noteBatch()) {
+        this.#owner.warn(
+          `A loop of the group '${cursor.groupId}' sends records without committing its offsets, so a restart repeats them. Pass each batch's offsets: send(records, { offsets })`,
+        )
+      }
       if (feed.position !== position) cursor.noteTaken(records)
       this.#changed.add(cursor)
     }

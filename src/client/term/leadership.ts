@@ -20,7 +20,7 @@ import { type TermReader, termReader } from './term-reader.js'
 
 const terms = new WeakMap<object, Term>()
 
-/** @internal @throws `CONFIG` for anything but a leadership of this copy of the package. */
+/** @throws `CONFIG` for anything but a leadership of this copy of the package. */
 export function termOf(leadership: Leadership): Term {
   const term = terms.get(leadership)
   if (term === undefined) throw badValueError('leadership', leadership, 'the leadership that acquire or lead gave')
@@ -76,8 +76,12 @@ export class Leadership implements AsyncDisposable {
    * `TRANSACTION_ABORTED`, `TRANSPORT` where nothing was committed, as above `maxBacklogBytes`; `COMMIT_UNKNOWN` where nobody can tell.
    */
   send<Value>(records: Sendable<Value>, options: SendOptions = noOptions): Promise<readonly RecordPosition[]> {
-    if (this.#reader === undefined || options?.offsets === undefined) return this.#term.send(records, options)
-    return this.#reader.writer.commits.during((track) => this.#term.send(records, track(options)))
+    const commits = this.#reader?.writer.commits
+    if (commits !== undefined && options?.offsets !== undefined) {
+      return commits.during((track) => this.#term.send(records, track(options)))
+    }
+    commits?.noteSendWithoutOffsets()
+    return this.#term.send(records, options)
   }
 
   /**
@@ -152,7 +156,7 @@ export class Leadership implements AsyncDisposable {
   }
 
   /**
-   * The role's newest note, whoever wrote it.
+   * The role's newest note, whoever wrote it. It includes all that earlier terms committed.
    *
    * @throws the reason of the term's end; `TOPIC`, `UNAUTHORIZED`, `TRANSPORT`.
    */

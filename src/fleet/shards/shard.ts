@@ -10,7 +10,7 @@ import type { Traffic } from '../member/traffic.js'
 import type { ShardReading } from './shard-reading.js'
 
 /** Messages of the shard's partition of one topic, in their order. There is at least one. */
-export interface Batch extends Pick<GroupBatch, 'topic' | 'offsets'> {
+export interface Batch extends Pick<GroupBatch, 'topic' | 'partition' | 'offsets'> {
   readonly messages: readonly ConsumedMessage[]
 }
 
@@ -133,9 +133,9 @@ export function openShard(term: ShardTerm): OpenShard {
         const hold = ({ done, value }: IteratorResult<unknown>): boolean => {
           if (done === true) return false
           const batch = value as Batch
-          const { topic, messages, offsets } = batch
+          const { topic, partition, messages, offsets } = batch
           term.traffic.count(name, messages.length, bytesIn(batch))
-          held.push({ topic, messages, offsets })
+          held.push({ topic, partition, messages, offsets })
           return true
         }
         const next = (): Promise<boolean> => {

@@ -29,6 +29,15 @@ async function successorOf({ client }: Awaited<ReturnType<typeof leader>>) {
   return await leader('b')
 }
 
+test('a leader that forgets the offsets of its batches gets one warning', async () => {
+  createTopics(1)
+  write(0, numbers(40))
+  const { leadership, warnings } = await leader()
+  const batches = leadership.read('in', { ...toEnd, maxMessages: 2 })
+  await valuesOf(batches, ({ messages }) => leadership.send({ topic: 'out', messages }))
+  expect(warnings).toEqual([expect.stringContaining('without committing its offsets')])
+})
+
 test('a successor goes on behind the last committed batch, and its table has what was sent', async () => {
   createTopics(3)
   for (const partition of [0, 1, 2]) write(partition, numbers(4, 4 * partition))

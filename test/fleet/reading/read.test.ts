@@ -48,6 +48,7 @@ describe('messages', () => {
     await until(() => batches.length === 2)
     expect(batches).toContainEqual({
       topic: 'in',
+      partition: 1,
       messages: [
         {
           key: Buffer.from('key'),

@@ -66,6 +66,25 @@ test('a write to another partition of a table gets one warning', async () => {
   expect(a.warnings).toEqual([expect.stringContaining("read 'out' by table(), and wrote to another partition")])
 })
 
+test.each([
+  ['never', 1],
+  ['with the records', 0],
+  ['after the records', 0],
+])('a shard that sends its offsets %s gets %i warnings', async (when, warnings) => {
+  createTopics(1)
+  write(0, numbers(40))
+  const a = lead('a', 1, async (shard) => {
+    for await (const batch of shard.read('in', { ...group, from: 'earliest', maxMessages: 2 })) {
+      const { partition, messages, offsets } = batch
+      expect(partition).toBe(shard.number)
+      await shard.send({ topic: 'out', messages }, when === 'with the records' ? { offsets } : {})
+      if (when === 'after the records') await shard.send([], { offsets })
+    }
+  })
+  await until(() => copied().length === 40)
+  expect(a.warnings).toEqual(Array(warnings).fill(expect.stringContaining('without committing its offsets')))
+})
+
 test('health names a shard that never gets through its batch, and smaller batches get through', async () => {
   createTopics(1)
   write(0, numbers(5_000))
