@@ -22,6 +22,7 @@ export async function showFleet(name: string, entity: string | undefined, flags:
     if (status === undefined) {
       const lines = members.map((member) => ({ fleet: name, ...member }))
       output.print({ document: { fleet: name, members }, lines, text: membersTable(members) })
+      if (members.length === 0) printMessage(noMemberHint(name))
     } else output.print({ document: { fleet: name, ...status }, text: entityTable(status) })
     const isServed = live.some(({ memberId }) => status === undefined || status.owner === memberId)
     return isServed ? exitCodes.ok : exitCodes.notHeld
@@ -44,11 +45,15 @@ export async function planFleet(name: string, flags: FleetShowFlags): Promise<nu
   return await withFleet(name, flags, async (fleet) => {
     const moves = await fleet.plan({ timeoutMs: flags.timeoutMs })
     const isEmpty = moves.length === 0 && (await fleet.members({ timeoutMs: flags.timeoutMs })).length === 0
-    if (isEmpty) printMessage(`The fleet ${JSON.stringify(name)} has no member`)
+    if (isEmpty) printMessage(noMemberHint(name))
     const lines = moves.map((move) => ({ fleet: name, ...move }))
     output.print({ document: { fleet: name, moves }, lines, text: planTable(moves) })
     return exitCodes.ok
   })
+}
+
+function noMemberHint(name: string): string {
+  return `The fleet ${JSON.stringify(name)} has no member. If its clients set the option topic, give the same --topic`
 }
 
 export function withFleet(name: string, flags: ClusterFlags, use: (fleet: Fleet) => Promise<number>): Promise<number> {

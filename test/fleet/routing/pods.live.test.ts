@@ -81,6 +81,7 @@ describe.each(kindsByTurn())('on $name', ({ kind }) => {
       expect(await show(fleet, '--topic', fleet, '-o', 'table')).toMatchObject({
         code: 3,
         stdout: 'The fleet has no member.\n',
+        stderr: expect.stringContaining('give the same --topic'),
       })
 
       const watch = startMandate(['fleet', 'watch', fleet], { environment })
