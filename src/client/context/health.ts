@@ -37,6 +37,7 @@ export type RoleHealth = WithJson<{
   readonly holder?: MemberId
   /** Of the term, while leading. */
   readonly token?: FencingToken
+  /** While leading. */
   readonly term?: bigint
   /** The time until this leader's own deadline, while leading. */
   readonly remainingMs?: number
