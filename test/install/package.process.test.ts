@@ -194,6 +194,11 @@ describe('TypeScript finds the types of every entry', () => {
       noEmit: true,
       types: ['node'],
       typeRoots: [projectPath('node_modules/@types')],
+      // Users of these entries install their optional peers, which this project lacks.
+      paths: {
+        'prom-client': [projectPath('node_modules/prom-client/index.d.ts')],
+        '@opentelemetry/api': [projectPath('node_modules/@opentelemetry/api/build/src/index.d.ts')],
+      },
     })
     // Without `skipLibCheck`, an error in the package's declarations fails the user's build.
     const checked = compiled
