@@ -1,4 +1,4 @@
-/** What reading keeps in memory, measured in a process of its own. The long form reads more, and prints the sizes. */
+/** The memory use of `read` and `table`, measured in a process of its own. The long form reads more, and prints the sizes. */
 import { expect, test } from 'vitest'
 import { type BacklogShape, makeBacklog } from '../bench/backlog.js'
 import { describeWithKafka } from '../brokers/suites.js'

@@ -13,7 +13,7 @@ import type { MemberId, Role } from '../../format/names.js'
 import type { FencingToken } from '../../format/token.js'
 
 /**
- * What this process does in a role.
+ * The activity of this process in a role.
  *
  * - `leading`: it holds the role.
  * - `standing-by`: it campaigns for the role.

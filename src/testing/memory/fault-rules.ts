@@ -8,7 +8,7 @@ import { servedNames } from './refusal.js'
 import type { KafkaRequest } from './served.js'
 
 /**
- * What happens to a request that matches a rule, or to its answer.
+ * The fault that a rule injects into a matching request, or into its answer.
  *
  * - `answer`: the broker answers with `errorCode` and applies nothing.
  * - `delay`, `drop`: the broker receives the request `ms` later, or never.
