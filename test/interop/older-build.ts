@@ -34,6 +34,13 @@ export const fleetRelease: Release = {
   memberProgram: 'test/support/programs/member',
 }
 
+/** The first release of entity state, remembered ids and positions. */
+export const durableRelease: Release = {
+  version: '0.3.0',
+  commit: '7ee88bc80469636eb2f9a2369a8c26aad12ac392',
+  memberProgram: 'test/support/programs/member',
+}
+
 /** A compiled file of the release, as the path below `build/` that `Child.start` takes. */
 export function olderPath({ commit }: Release, path: string): string {
   return `older/${commit}/compiled/${path}`

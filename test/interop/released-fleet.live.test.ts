@@ -1,5 +1,5 @@
 /**
- * The first release with fleets and the current build, each as processes: they work in one fleet, and the current build
+ * Each release with fleets and the current build, each as processes: they work in one fleet, and the current build
  * opens what the release stored.
  */
 import { Kafka, logLevel, Partitioners } from 'kafkajs'
@@ -8,7 +8,10 @@ import { describeWithKafka, freshName } from '../brokers/suites.js'
 import { kindsOfReleases } from '../support/kinds.js'
 import { committedRecords, guardedTopic } from '../support/live-member.js'
 import { headerText } from '../support/raw-log.js'
-import { prepareServices, Service, type Version } from './service.js'
+import { durableRelease, fleetRelease } from './older-build.js'
+import { prepareServices, Service } from './service.js'
+
+type Version = 'released' | 'current'
 
 /** A member that is killed costs its test one lease. */
 const leaseMs = 12_000
@@ -23,16 +26,25 @@ function expectRising(terms: readonly unknown[]): void {
   expect(numbers).toEqual([...new Set(numbers)].sort((a, b) => (a < b ? -1 : 1)))
 }
 
-describe.each(kindsOfReleases())('$name', ({ kind }) => {
-  describeWithKafka('release 0.2.0 and this version', kind, (cluster) => {
-    beforeAll(prepareServices)
+const cases = kindsOfReleases().flatMap((named) =>
+  [fleetRelease, durableRelease].map((release) => ({ ...named, release })),
+)
+
+describe.each(cases)('$name', ({ kind, release }) => {
+  describeWithKafka(`release ${release.version} and this version`, kind, (cluster) => {
+    beforeAll(() => prepareServices(release))
 
     async function freshFleet(context: TestContext) {
       const brokers = cluster().bootstrap
       const setup = { brokers, leaseMs, fleet: freshName('versions'), output: await guardedTopic(brokers) }
       return {
         // The lease store's transactional id has the member id in it, and all suites share the cluster.
-        start: (version: Version) => Service.start(version, { ...setup, memberId: freshName(version) }, context),
+        start: (version: Version) =>
+          Service.start(
+            version === 'released' ? release : version,
+            { ...setup, memberId: freshName(version) },
+            context,
+          ),
         written: () => committedRecords(brokers, setup.output),
       }
     }

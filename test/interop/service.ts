@@ -1,22 +1,21 @@
-/** Drives `programs/service.ts` as a process, on the current build or on that of the first release with fleets. */
+/** Drives `programs/service.ts` as a process, on the current build or on that of a release with fleets. */
 import { cpSync, renameSync } from 'node:fs'
 import { pathToFileURL } from 'node:url'
 import { expect, type TestContext } from 'vitest'
 import { Child } from '../support/child.js'
 import { projectPath } from '../support/project-root.js'
-import { buildOlder, fleetRelease, olderPath } from './older-build.js'
+import { buildOlder, olderPath, type Release } from './older-build.js'
 import type { ServiceSetup, Targets } from './programs/service.js'
 
-export type Version = 'released' | 'current'
+export type Build = Release | 'current'
 
 const program = 'test/interop/programs/service.js'
-const pathIn = (version: Version, path: string): string =>
-  version === 'current' ? path : olderPath(fleetRelease, path)
+const pathIn = (build: Build, path: string): string => (build === 'current' ? path : olderPath(build, path))
 
 /** Builds the release, and puts today's program beside it, where its imports lead to the release. */
-export async function prepareServices(): Promise<void> {
-  await buildOlder(fleetRelease)
-  const target = projectPath('build', pathIn('released', program))
+export async function prepareServices(release: Release): Promise<void> {
+  await buildOlder(release)
+  const target = projectPath('build', pathIn(release, program))
   // Another suite may be starting the program just now.
   cpSync(projectPath('build', program), `${target}.${process.pid}`)
   renameSync(`${target}.${process.pid}`, target)
@@ -28,17 +27,17 @@ export class Service {
   readonly child: Child
   readonly memberId: string
 
-  private constructor(version: Version, setup: ServiceSetup) {
-    this.child = Child.start(pathIn(version, program), { arguments: [JSON.stringify(setup)] })
+  private constructor(build: Build, setup: ServiceSetup) {
+    this.child = Child.start(pathIn(build, program), { arguments: [JSON.stringify(setup)] })
     this.memberId = setup.memberId
   }
 
-  /** Resolves when the process has loaded the library of that version. It is killed at the end of the test. */
-  static async start(version: Version, setup: ServiceSetup, { onTestFinished }: TestContext): Promise<Service> {
-    const service = new Service(version, setup)
+  /** Resolves when the process has loaded the library of that build. It is killed at the end of the test. */
+  static async start(build: Build, setup: ServiceSetup, { onTestFinished }: TestContext): Promise<Service> {
+    const service = new Service(build, setup)
     onTestFinished(async () => void (await service.child.kill()))
     const { library } = await service.child.next('ready')
-    expect(library).toBe(pathToFileURL(projectPath('build', pathIn(version, 'src/index.js'))).href)
+    expect(library).toBe(pathToFileURL(projectPath('build', pathIn(build, 'src/index.js'))).href)
     return service
   }
 

@@ -16,7 +16,7 @@ import {
   type TermText,
 } from '../support/live-member.js'
 import { headerText, readCommittedLog } from '../support/raw-log.js'
-import { buildOlder, firstRelease, fleetRelease, olderPath } from './older-build.js'
+import { buildOlder, durableRelease, firstRelease, fleetRelease, olderPath } from './older-build.js'
 
 type Version = 'old' | 'new'
 type Ending = 'resigns' | 'is killed' | 'is stopped and wakes'
@@ -32,7 +32,7 @@ const orders: readonly (readonly [Version, Version])[] = [
 ]
 const endings: readonly Ending[] = ['resigns', 'is killed', 'is stopped and wakes']
 
-describe.each([firstRelease, fleetRelease])('release $version and this version', (release) => {
+describe.each([firstRelease, fleetRelease, durableRelease])('release $version and this version', (release) => {
   const programs: Readonly<Record<Version, string>> = {
     old: olderPath(release, `${release.memberProgram}.js`),
     new: memberProgram,
