@@ -421,10 +421,11 @@ export interface ApiTable {
     request: { readonly api: 'ConsumerGroupDescribe'; readonly groupId: string }
     response: { readonly errorCode: number; readonly members: readonly { readonly memberId: string }[] }
   }
-  /** Isolation 0: `latest` is the high watermark. */
+  /** `latest` is the high watermark, or with isolation 1 the last stable offset. */
   ListOffsets: {
     request: {
       readonly api: 'ListOffsets'
+      readonly isolation?: 0 | 1
       readonly topic: string
       readonly partitions: readonly {
         readonly partition: number

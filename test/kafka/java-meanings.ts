@@ -289,6 +289,7 @@ export const meanings: { readonly [A in ApiName]: Meaning<A> } = {
   ListOffsets: {
     isAboutOne: true,
     requests: fc.record({
+      isolation: fc.constantFrom(0 as const, 1 as const),
       topic: text,
       partitions: few(
         fc.record({
@@ -298,9 +299,9 @@ export const meanings: { readonly [A in ApiName]: Meaning<A> } = {
         }),
       ),
     }),
-    request: ({ topic, partitions }) => ({
+    request: ({ isolation, topic, partitions }) => ({
       replicaId: -1,
-      isolationLevel: 0,
+      isolationLevel: isolation,
       topics: [
         {
           name: topic,

@@ -29,18 +29,24 @@ export function readingOf({ topic }: { readonly topic: string }): Attempted {
 }
 
 /**
- * `latest` is the high watermark, so it lies behind the records of open transactions. A time gives the first record at or
- * after it, or -1. Pass a failure to `checkRetriable`.
+ * `latest` is the high watermark, so it lies behind the records of open transactions, and `stable` lies before them. A
+ * time gives the first record at or after it, or -1. Pass a failure to `checkRetriable`.
  */
 export function listOffset(
   dependencies: ClusterAccess,
   place: TopicPartition,
-  at: 'earliest' | 'latest' | bigint,
+  at: 'earliest' | 'latest' | 'stable' | bigint,
   deadline: Deadline,
 ): Promise<bigint> {
   const { topic, partition } = place
   return atLeader(dependencies, place, deadline, async ({ node, leaderEpoch: currentLeaderEpoch }, options) => {
-    const request = { api: 'ListOffsets', topic, partitions: [{ partition, currentLeaderEpoch, at }] } as const
+    const partitions = [{ partition, currentLeaderEpoch, at: at === 'stable' ? 'latest' : at }] as const
+    const request = {
+      api: 'ListOffsets',
+      ...(at === 'stable' && { isolation: 1 as const }),
+      topic,
+      partitions,
+    } as const
     const answer = await dependencies.connection.request(node, 'work', request, options)
     const found = answer.partitions.find((candidate) => candidate.partition === partition)
     if (found !== undefined) checkCode(dependencies, place, 'ListOffsets', found.errorCode)

@@ -73,6 +73,10 @@ export function leaderOf(cluster: ClusterAccess, source: Source): Promise<Partit
 }
 
 /** As `listOffset`. */
-export function offsetAt(cluster: ClusterAccess, source: Source, at: 'earliest' | 'latest' | bigint): Promise<bigint> {
+export function offsetAt(
+  cluster: ClusterAccess,
+  source: Source,
+  at: 'earliest' | 'latest' | 'stable' | bigint,
+): Promise<bigint> {
   return persist(cluster, source, () => listOffset(cluster, source, at, oneRequest(cluster)))
 }

@@ -1,4 +1,4 @@
-/** ListOffsets at isolation 0: the first offset of a partition, its high watermark, or the offset of a time. */
+/** ListOffsets: the first offset of a partition, its high watermark or last stable offset, or the offset of a time. */
 
 import type { ApiResponse } from '../../cluster/connection.js'
 import type { FieldReader } from '../bytes/fields.js'
@@ -16,7 +16,7 @@ export const listOffsets: Codec<'ListOffsets'> = {
   maxVersion: 7,
   flexibleFrom: 6,
   encodeRequest: (writer, request) => {
-    writer.int32(noReplica).int8(readUncommitted)
+    writer.int32(noReplica).int8(request.isolation ?? readUncommitted)
     writer.array([request.topic], (_, topic) => {
       writer.string(topic).array(request.partitions, (__, { partition, currentLeaderEpoch, at }) => {
         const timestamp = typeof at === 'bigint' ? at : timestampOf[at]

@@ -431,9 +431,9 @@ function adapted(request: ApiRequest<ApiName>): Adapted {
     }
   }
   if (request.api === 'ListOffsets') {
-    const { api, topic, partitions } = request
+    const { api, isolation = 0, topic, partitions } = request
     return {
-      request: { api, isolation: 0, topics: [{ topic, partitions }] },
+      request: { api, isolation, topics: [{ topic, partitions }] },
       adapt: (response) => {
         const { topics } = response as ServedResponse<'ListOffsets'>
         return { partitions: topics[0]?.partitions.map(({ timestamp, ...known }) => known) ?? [] }
