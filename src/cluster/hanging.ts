@@ -50,7 +50,7 @@ export async function asHanging(
   open: OpenTransaction,
   deadline: Deadline,
 ): Promise<{ readonly transactionalId: string | undefined } | undefined> {
-  const transactionalId = await survey.transactionalIdOf(open.producerId, deadline)
+  const transactionalId = (await survey.transactionalIdsOf([open.producerId], deadline)).get(open.producerId)
   if (transactionalId !== undefined) {
     const described = (await survey.transactions([transactionalId], deadline)).get(transactionalId)
     if (described?.kind !== 'answered') return undefined

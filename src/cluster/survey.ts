@@ -136,16 +136,17 @@ export class Survey {
     )
   }
 
-  /** Asks all coordinators. They leave out the ids that this principal may not describe. */
-  async transactionalIdOf(producerId: bigint, deadline: Deadline): Promise<string | undefined> {
+  /** By producer id. Asks all coordinators, which leave out the ids that this principal may not describe. */
+  async transactionalIdsOf(producerIds: readonly bigint[], deadline: Deadline): Promise<ReadonlyMap<bigint, string>> {
     const metadata = await this.metadata([], deadline)
-    if (metadata.kind !== 'answered') return undefined
-    const attempted = { operation: 'Describe', resource: `the transactions of producer ${producerId}` }
-    const request = { api: 'ListTransactions', states: [], producerIds: [producerId], longerThanMs: -1 } as const
+    if (metadata.kind !== 'answered') return new Map()
+    const attempted = { operation: 'Describe', resource: `the transactions of producer ${producerIds[0]}` }
+    const request = { api: 'ListTransactions', states: [], producerIds, longerThanMs: -1 } as const
     const answers = await Promise.all(
       metadata.value.brokers.map((node) => this.#ask(node, request, ({ errorCode }) => errorCode, attempted, deadline)),
     )
-    return answers.flatMap((asked) => (asked.kind === 'answered' ? asked.value.transactions : []))[0]?.transactionalId
+    const listed = answers.flatMap((asked) => (asked.kind === 'answered' ? asked.value.transactions : []))
+    return new Map(listed.map(({ producerId, transactionalId }) => [producerId, transactionalId]))
   }
 
   /** The producers of each partition that the broker leads. */

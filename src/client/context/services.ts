@@ -109,7 +109,7 @@ export function openServices(settings: Settings, cluster: ClusterConnection, dia
       facts.deleteRetentionMs === undefined ? defaultLongestSilenceMs : Math.max(1_000, facts.deleteRetentionMs / 4)
     const identity = { partitionCount: facts.partitions, topicId: facts.topicId }
     const options = { connection, channel, metadata, runtime, topic, identity, requestTimeoutMs, longestSilenceMs }
-    const follower = new Follower({ ...options, needsKeysOnly })
+    const follower = new Follower({ ...options, coordinators, needsKeysOnly })
     if (isClosed) follower.close()
     for (const other of followers) if (other.isClosed) followers.delete(other)
     followers.add(follower)

@@ -7,7 +7,6 @@ import { coordinationError } from '../../base/errors.js'
 import type { Deadline } from '../../cluster/deadline.js'
 import { transportError } from '../../cluster/failures.js'
 import { scanPartition } from '../../cluster/read/scan.js'
-import { codecError } from '../../cluster/topic.js'
 import { type PastTerm, TermHistory } from '../../election/history.js'
 import { readRecord } from '../../election/record.js'
 import type { Role } from '../../format/names.js'
@@ -25,7 +24,7 @@ export async function historyOf(services: Services, role: Role, deadline: Deadli
     // The lookup names the role's producer id. Leases under an id that nobody has named do not count (I7).
     log.applyLookup(role, await lookups.lookUp(role, deadline))
     const history = new TermHistory(role, log.stateOf(role)?.named ?? [], maxTerms)
-    const { problem, missingCodec } = await scanPartition(
+    const { problem, refusal } = await scanPartition(
       transactions,
       { topic: settings.topic, partition: log.partitionOf(role) },
       (records, settledBelow) => {
@@ -33,7 +32,7 @@ export async function historyOf(services: Services, role: Role, deadline: Deadli
       },
       deadline,
     )
-    if (missingCodec !== undefined) throw codecError(settings.topic, missingCodec)
+    if (refusal !== undefined) throw refusal
     if (problem === undefined) return history.terms()
     const message = `The history of role '${role}' was not read to its end: ${problem}`
     throw coordinationError('TRANSPORT', message, { retriable: true })

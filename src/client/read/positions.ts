@@ -8,14 +8,13 @@
 import { coordinationError, isCoordinationError, isPermanent } from '../../base/errors.js'
 import { type Runtime, wallNow } from '../../base/runtime.js'
 import { OperatingFailure } from '../../cluster/failures.js'
-import type { ClusterAccess } from '../../cluster/metadata.js'
 import type { TopicPartition } from '../../cluster/read/at-leader.js'
 import type { SettledRecord } from '../../cluster/read/markers.js'
 import { scanPartition } from '../../cluster/read/scan.js'
 import { nameOf, type ReadPosition } from '../../cluster/read/source.js'
 import { untilAborted } from '../../cluster/retry.js'
 import { operations, Survey } from '../../cluster/survey.js'
-import { codecError, ensureTopic } from '../../cluster/topic.js'
+import { ensureTopic } from '../../cluster/topic.js'
 import { utf8 } from '../../format/bytes.js'
 import { notesPartitions } from '../../format/notes/topic.js'
 import { keyPartition } from '../../format/partition.js'
@@ -78,16 +77,16 @@ export async function notesTopicForPositions(services: Services, role: string): 
 
 /** Reads stored positions. That is needed only at a start where the group may have lost an offset, so it scans and keeps nothing. */
 export class PositionLookups {
-  readonly #cluster: ClusterAccess
+  readonly #cluster: Services['transactions']
   /** The scans that have not begun. One in progress is not shared, because it may end before the newest position. */
   readonly #waiting = new Map<string, Promise<Positions>>()
   #last: Promise<unknown> = Promise.resolve()
 
-  constructor(cluster: ClusterAccess) {
+  constructor(cluster: Services['transactions']) {
     this.#cluster = cluster
   }
 
-  /** @throws OperatingFailure if the positions could not be read to their end; `TOPIC` for a missing codec. */
+  /** @throws OperatingFailure if the positions could not be read to their end; `TOPIC` as `scanPartition` refuses. */
   async find(topic: string, group: string, source: TopicPartition): Promise<ReadPosition | undefined> {
     const key = `${topic} ${group}`
     let scan = this.#waiting.get(key)
@@ -111,8 +110,8 @@ export class PositionLookups {
       }
     }
     const place = { topic, partition: partitionOf(group) }
-    const { problem, missingCodec } = await scanPartition(this.#cluster, place, take, untilAborted(undefined))
-    if (missingCodec !== undefined) throw codecError(topic, missingCodec)
+    const { problem, refusal } = await scanPartition(this.#cluster, place, take, untilAborted(undefined))
+    if (refusal !== undefined) throw refusal
     if (problem !== undefined) throw new OperatingFailure(`The positions in ${nameOf(place)} were not read: ${problem}`)
     return new Map([...newest.newest].flatMap(([name, { row }]) => (row === undefined ? [] : [[name, row]])))
   }

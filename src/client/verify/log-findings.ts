@@ -153,8 +153,16 @@ function judgeScan(scan: PartitionScan, { topic, now }: LogContext): readonly Ju
   const where = { topic, partition }
   const findings: Judgement[] = []
   const [first] = undecodable
-  if (problem !== undefined && scan.missingCodec === undefined) {
+  if (problem !== undefined && scan.refusal === undefined) {
     findings.push(notChecked('the rest of the partition', { kind: 'unanswered', reason: problem }, where))
+  }
+  if (scan.refusal !== undefined && scan.missingCodec === undefined) {
+    const texts = {
+      found: 'cleared transactional bits',
+      wanted: 'batches as they were written',
+      remedy: scan.refusal.message,
+    }
+    findings.push({ code: 'topic-setting', severity: 'error', ...texts, ...where })
   }
   if (first !== undefined) {
     findings.push({

@@ -15,8 +15,11 @@ import { checkRetriable, OperatingFailure } from '../failures.js'
 import type { ClusterAccess, PartitionLeader } from '../metadata.js'
 import { backoffMs } from '../retry.js'
 import { SharedRequests } from '../shared-requests.js'
+import type { SurveyDependencies } from '../survey.js'
 import { codecError } from '../topic.js'
 import { listOffset, readingOf } from './at-leader.js'
+import { ClearedBits } from './cleared-bits.js'
+import { hasHoles } from './holes.js'
 import { isDisplaced, type Landmark, landmarkOf, needsLandmark, unseenAfterMs } from './landmark.js'
 import { type OpenBatch, type OpenTransactions, oldestOpenOffset, type SettledRecord, settleBatch } from './markers.js'
 import { type TopicChange, TopicIdentityCheck, type TopicIdentityOptions } from './topic-identity.js'
@@ -29,7 +32,7 @@ export interface PartitionReader {
   records(records: readonly SettledRecord[], settledBelow: bigint): void
   /** The read has reached the end of the partition, which was asked for after `started`. */
   caughtUp(): void
-  /** The topic is no longer the one that was read, or needs a missing codec. The follower has stopped; `error` is `TOPIC`. */
+  /** The topic is no longer the one that was read, or cannot be read here. The follower has stopped; `error` is `TOPIC`. */
   topicChanged(error: CoordinationError): void
   /** Bytes of a batch could not be read. */
   undecodable(offset: bigint, reason: string): void
@@ -76,6 +79,13 @@ interface Followed {
   /** No batch has been taken since the partition was placed, or since a long gap between two answers. */
   isAfterBreak: boolean
   open: OpenTransactions
+  clearedBits: ClearedBits
+  /** The records that have replaced those in the holes so far lie below this offset. */
+  holesEnd: bigint
+  /** All records that the log had at this instant were read. */
+  readAsOf: Instant
+  /** A high watermark that was not reached yet, and when it was received. */
+  milestone: { readonly end: bigint; readonly at: Instant } | undefined
   lastAnswerAt: Instant
   lastErrorAt: number | undefined
   lastError: string | undefined
@@ -107,10 +117,10 @@ interface Poll {
   endRest: (() => void) | undefined
 }
 
-export interface FollowerOptions extends ClusterAccess, TopicIdentityOptions {
+export interface FollowerOptions extends ClusterAccess, SurveyDependencies, TopicIdentityOptions {
   /** The channel of the long polls, which no other follower of the connection may use; default `poll`. */
   readonly channel?: Channel
-  /** A partition whose last answer is older than this may have missed tombstones and is read again. */
+  /** A partition that is silent or lags for longer than this may have missed tombstones and is read again. */
   readonly longestSilenceMs: number
   /** The readers need only offsets, keys, and whether a record is a tombstone. */
   readonly needsKeysOnly?: boolean
@@ -172,6 +182,10 @@ export class Follower {
       landmark: undefined,
       isAfterBreak: false,
       open: new Map(),
+      clearedBits: new ClearedBits(this.#options, { topic: this.topic, partition }),
+      holesEnd: 0n,
+      readAsOf: instantOf(this.#options.runtime),
+      milestone: undefined,
       lastAnswerAt: instantOf(this.#options.runtime),
       lastErrorAt: undefined,
       lastError: undefined,
@@ -337,6 +351,8 @@ export class Follower {
       followed.position = earliest
       followed.lastFetchedEpoch = -1
       followed.open = new Map()
+      followed.clearedBits = new ClearedBits(this.#options, { topic: this.topic, partition: followed.partition })
+      followed.holesEnd = 0n
       this.#noteProgress(followed)
       // `#noteProgress` starts the read again when it took too long.
       if (followed.position === undefined) return false
@@ -452,6 +468,11 @@ export class Follower {
         poll.asked = undefined
         const doubted = this.#doubtedIn(response)
         if (doubted.length > 0) await Promise.all(doubted.map((followed) => this.#keepIfSameLog(followed, asked)))
+        for (const { partition, batches } of response.partitions) {
+          const checked = this.#followed.get(partition)?.clearedBits.check(batches, this.#soon())
+          const refusal = checked instanceof Promise ? await checked : checked
+          if (refusal !== undefined) this.#stopWith(refusal)
+        }
         if (this.#closed.signal.aborted) break
         this.#take(response, asked)
         await this.#rest(poll, response)
@@ -595,7 +616,12 @@ export class Follower {
     const answers =
       dispositionOf('Fetch', response.errorCode) === 'ok'
         ? response.partitions
-        : [...asked.keys()].map((partition) => ({ partition, errorCode: response.errorCode, batches: [] }))
+        : [...asked.keys()].map((partition) => ({
+            partition,
+            errorCode: response.errorCode,
+            highWatermark: -1n,
+            batches: [],
+          }))
     for (const answer of answers) {
       const followed = this.#followed.get(answer.partition)
       if (followed?.position === undefined || followed.position !== asked.get(answer.partition)) continue
@@ -620,13 +646,16 @@ export class Follower {
           failWaiters(followed, refusalError('Fetch', answer.errorCode, readingOf(this)))
         }
         this.#assign(followed)
-      } else if (longestSince(runtime, followed.lastAnswerAt) > longestSilenceMs && followed.reading === undefined) {
+      } else if (longestSince(runtime, followed.readAsOf) > longestSilenceMs && followed.reading === undefined) {
         this.#readAgain(followed)
       } else {
         followed.lastAnswerAt = instantOf(runtime)
         followed.attempts = 0
         followed.lastError = undefined
+        if (answer.highWatermark > followed.holesEnd && hasHoles(followed.position, answer.batches))
+          followed.holesEnd = answer.highWatermark
         this.#apply(followed, answer.batches, now)
+        noteHighWatermark(followed, answer.highWatermark)
       }
     }
   }
@@ -659,8 +688,15 @@ export class Follower {
     const { position, reading } = followed
     if (position === undefined) return
     let caughtUp: EndReached | undefined
-    if (reading?.end !== undefined && reading.endAskedAt !== undefined && position >= reading.end) {
+    if (
+      reading?.end !== undefined &&
+      reading.endAskedAt !== undefined &&
+      position >= reading.end &&
+      position >= followed.holesEnd
+    ) {
       followed.lastAnswerAt = instantOf(runtime)
+      followed.readAsOf = followed.lastAnswerAt
+      followed.milestone = undefined
       // During a read this long, the cleaner may have removed a tombstone that the read had not reached.
       if (longestSince(runtime, reading.startedAt) > longestSilenceMs) {
         this.#readAgain(followed)
@@ -685,8 +721,26 @@ export class Follower {
   }
 }
 
-function hasReached({ position, reading, open }: Followed, end: bigint, producerId: bigint | undefined): boolean {
-  if (position === undefined || reading !== undefined || position < end) return false
+/** A reader that gets answers can still fall so far behind that the cleaner removes tombstones in front of it. */
+function noteHighWatermark(followed: Followed, end: bigint): void {
+  const { position, milestone, lastAnswerAt } = followed
+  if (position === undefined) return
+  if (position >= end) {
+    followed.readAsOf = lastAnswerAt
+    followed.milestone = undefined
+    followed.clearedBits.forgetSuspects()
+  } else if (milestone === undefined || position >= milestone.end) {
+    followed.readAsOf = milestone?.at ?? followed.readAsOf
+    followed.milestone = { end, at: lastAnswerAt }
+  }
+}
+
+function hasReached(
+  { position, reading, open, holesEnd }: Followed,
+  end: bigint,
+  producerId: bigint | undefined,
+): boolean {
+  if (position === undefined || reading !== undefined || position < end || position < holesEnd) return false
   const batches = producerId === undefined ? undefined : open.get(producerId)
   return batches === undefined || batches.every(({ baseOffset }) => baseOffset >= end)
 }

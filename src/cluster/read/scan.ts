@@ -4,13 +4,17 @@
  * Unlike the follower it also reads a topic with wrong settings. It uses the `work` channel, in steps small enough for the other requests
  * there.
  */
-import { isCoordinationError } from '../../base/errors.js'
+import { type CoordinationError, isCoordinationError } from '../../base/errors.js'
 import { type FetchedBatch, type MissingCodec, RequestFailure } from '../connection.js'
 import { type Deadline, isPast, withinTime } from '../deadline.js'
 import { checkRetriable, isOperatingFailure, OperatingFailure } from '../failures.js'
 import type { ClusterAccess } from '../metadata.js'
 import { retry } from '../retry.js'
+import type { SurveyDependencies } from '../survey.js'
+import { codecError } from '../topic.js'
 import { fetchAt, listOffset, readingOf, type TopicPartition } from './at-leader.js'
+import { ClearedBits } from './cleared-bits.js'
+import { hasHoles } from './holes.js'
 import { type OpenTransactions, oldestOpenOffset, type SettledRecord, settleBatch } from './markers.js'
 
 export interface PartitionScan {
@@ -19,6 +23,8 @@ export interface PartitionScan {
   readonly end: bigint | undefined
   /** Why it was not read to its end; undefined where it was. */
   readonly problem: string | undefined
+  /** `TOPIC`, where the read stopped at a batch from which no view may be built. */
+  readonly refusal?: CoordinationError
   /** Set where the read stopped at a batch that this process cannot decompress. */
   readonly missingCodec?: MissingCodec
   readonly undecodable: readonly { readonly offset: bigint; readonly reason: string }[]
@@ -30,15 +36,16 @@ export interface PartitionScan {
 
 const maxAttempts = 4
 
-/** Reads to the end that was asked for first; `take` gets the settled records, step by step. */
+/** Reads to an end that is asked for after the call; `take` gets the settled records, step by step. */
 export async function scanPartition(
-  dependencies: ClusterAccess,
+  dependencies: ClusterAccess & SurveyDependencies,
   place: TopicPartition,
   take: (records: readonly SettledRecord[], settledBelow: bigint) => void,
   deadline: Deadline,
 ): Promise<PartitionScan> {
   const { runtime } = dependencies
   const log = new Log(place.partition)
+  const clearedBits = new ClearedBits(dependencies, place)
   const check = (error: unknown, attempt: number): void => {
     checkRetriable(error, readingOf(place))
     // Each timeout resets the socket that this client's leaders share.
@@ -49,18 +56,29 @@ export async function scanPartition(
     return retry(runtime, deadline, { check }, () => withinTime(runtime, request(), deadline))
   }
   try {
-    const firstOffset = await ask(() => listOffset(dependencies, place, 'earliest', deadline))
-    const end = await ask(() => listOffset(dependencies, place, 'latest', deadline))
-    log.begin(firstOffset, end)
-    while (log.position < end) {
-      if (isPast(runtime, deadline)) throw new OperatingFailure(`the time ended at offset ${log.position} of ${end}`)
+    const askEnd = (): Promise<bigint> => ask(() => listOffset(dependencies, place, 'latest', deadline))
+    log.begin(await ask(() => listOffset(dependencies, place, 'earliest', deadline)))
+    log.end = await askEnd()
+    let hasMetHole = false
+    while (log.position < log.end) {
+      if (isPast(runtime, deadline))
+        throw new OperatingFailure(`the time ended at offset ${log.position} of ${log.end}`)
       const batches = await ask(() => fetchAt(dependencies, place, log.position, deadline))
       const missingCodec = batches.find((batch) => batch.missingCodec !== undefined)?.missingCodec
-      if (missingCodec !== undefined) return { ...log.result(missingCodec.reason), missingCodec }
+      if (missingCodec !== undefined) {
+        return { ...log.result(missingCodec.reason), missingCodec, refusal: codecError(place.topic, missingCodec) }
+      }
+      const refusal = await clearedBits.check(batches, deadline)
+      if (refusal !== undefined) return { ...log.result(refusal.message), refusal }
       const before = log.position
+      hasMetHole ||= hasHoles(before, batches)
       const settled = log.append(batches, runtime.monotonicNow())
       take(settled, log.settledBelow)
       if (log.position === before) throw new OperatingFailure(`nothing was read at offset ${before}`)
+      if (hasMetHole && log.position >= log.end) {
+        log.end = await askEnd()
+        hasMetHole = false
+      }
     }
     return log.result(undefined)
   } catch (error) {
@@ -72,11 +90,11 @@ export async function scanPartition(
 
 class Log {
   position = 0n
+  end: bigint | undefined
   readonly #partition: number
   readonly #open: OpenTransactions = new Map()
   readonly #undecodable: { readonly offset: bigint; readonly reason: string }[] = []
   #firstOffset: bigint | undefined
-  #end: bigint | undefined
   #widestStepBack: PartitionScan['widestStepBack']
   #lastAppendTime: bigint | undefined
   #newestAppendTime: bigint | undefined
@@ -89,9 +107,8 @@ class Log {
     return oldestOpenOffset(this.#open) ?? this.position
   }
 
-  begin(firstOffset: bigint, end: bigint): void {
+  begin(firstOffset: bigint): void {
     this.#firstOffset = firstOffset
-    this.#end = end
     this.position = firstOffset
   }
 
@@ -113,7 +130,7 @@ class Log {
     return {
       partition: this.#partition,
       firstOffset: this.#firstOffset,
-      end: this.#end,
+      end: this.end,
       problem,
       undecodable: this.#undecodable,
       widestStepBack: this.#widestStepBack,

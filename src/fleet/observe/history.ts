@@ -4,7 +4,6 @@ import type { ClientInternals } from '../../client/internals.js'
 import type { Deadline } from '../../cluster/deadline.js'
 import type { SettledRecord } from '../../cluster/read/markers.js'
 import { scanPartition } from '../../cluster/read/scan.js'
-import { codecError } from '../../cluster/topic.js'
 import { isSameBytes } from '../../format/bytes.js'
 import { decodeEntityRow, type EntityReason } from '../../format/fleet/entity.js'
 import { encodeFleetKey } from '../../format/fleet/key.js'
@@ -48,8 +47,8 @@ export async function ownersOverTime(
       if (owners.length > maxTerms) owners.shift()
     }
   }
-  const { problem, missingCodec } = await scanPartition(services.transactions, log, take, deadline)
-  if (missingCodec !== undefined) throw codecError(log.topic, missingCodec)
+  const { problem, refusal } = await scanPartition(services.transactions, log, take, deadline)
+  if (refusal !== undefined) throw refusal
   if (problem === undefined) return owners
   const message = `The history of '${entity}' was not read to its end: ${problem}`
   throw coordinationError('TRANSPORT', message, { retriable: true })

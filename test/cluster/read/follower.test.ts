@@ -9,7 +9,7 @@ import { LongPolls } from '../../support/long-polls.js'
 import type { SeenRequest, Step } from '../../support/scripted-connection.js'
 import { lost, unreachable } from '../../support/scripted-connection.js'
 import type { World } from '../support.js'
-import { metadataOf, node, otherNode, requestTimeoutMs, topicOf, watched, world } from '../support.js'
+import { metadataOf, node, otherNode, topicOf, watched, world } from '../support.js'
 
 const topic = 'states'
 const longPollMs = 5_000
@@ -124,14 +124,10 @@ function begin(
 ): World & { follower: Follower; broker: Broker } {
   const cluster = world()
   const broker = new Broker(cluster)
-  const { connection, metadata, runtime } = cluster
   const follower = new Follower({
-    connection,
-    metadata,
-    runtime,
+    ...cluster.dependencies,
     topic,
     identity: { partitionCount: 4, topicId: undefined, ...identity },
-    requestTimeoutMs,
     longestSilenceMs: silenceMs,
   })
   return { ...cluster, broker, follower }
@@ -659,6 +655,23 @@ describe('reading again from earliest', () => {
     broker.append(0, batch(1n))
     await runtime.advance(longPollMs + 2_000)
     expect(events.slice(3)).toEqual(['started', 'records 0,1', 'caught up'])
+  })
+
+  test.each([
+    { lagMs: 500, rereads: 0 },
+    { lagMs: 1_500, rereads: 1 },
+  ])('follows a lag beyond the silence, although answers keep coming: $lagMs ms', async ({ lagMs, rereads }) => {
+    const cluster = begin(1_000)
+    const { events, reader } = log()
+    cluster.connection.always('Fetch', async ({ request }) => {
+      await new Promise<void>((resolve) => cluster.runtime.setTimer(100, resolve))
+      const offset = request.partitions[0]?.offset ?? 0n
+      const highWatermark = offset + BigInt(lagMs / 100)
+      return { errorCode: 0, partitions: [{ ...fetched(0, [batch(offset)]), highWatermark }] }
+    })
+    cluster.follower.follow(0, reader)
+    await cluster.runtime.advance(10_000)
+    expect(events.filter((event) => event === 'started')).toHaveLength(1 + rereads)
   })
 
   test('does not follow a quiet log, however short the silence that may be', async () => {

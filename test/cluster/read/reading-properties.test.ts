@@ -13,7 +13,7 @@ import { oldestOpenOffset, settleBatch } from '../../../src/cluster/read/markers
 import { rounds, tell } from '../../support/form.js'
 import type { SeenRequest } from '../../support/scripted-connection.js'
 import type { World } from '../support.js'
-import { requestTimeoutMs, world } from '../support.js'
+import { world } from '../support.js'
 import { batchesOf, drafts, endOf, fatesOf, oldestOpen, settledOffsets } from './random-log.js'
 
 const topic = 'states'
@@ -163,19 +163,11 @@ test('the follower hands on what the reference reader sees, and says that it is 
       const batches = batchesOf(all)
       const fates = fatesOf(batches)
       const cluster = world()
-      const { connection, metadata, runtime } = cluster
+      const { runtime } = cluster
       const broker = new FickleBroker(cluster, chance)
       const identity = { partitionCount: 4, topicId: undefined }
       const longestSilenceMs = 900_000
-      const follower = new Follower({
-        connection,
-        metadata,
-        runtime,
-        topic,
-        identity,
-        requestTimeoutMs,
-        longestSilenceMs,
-      })
+      const follower = new Follower({ ...cluster.dependencies, topic, identity, longestSilenceMs })
       let handed: bigint[] = []
       let handedBefore: readonly bigint[] = []
       let caughtUp = 0
