@@ -54,6 +54,34 @@ jobs:
           npm run test:mutants
           npx vitest run --config test/config/vitest.config.ts --project measures test/fleet test/chaos
 
+  # CI always runs the same seeds.
+  seeds:
+    name: New seeds of ${{ matrix.world }}
+    runs-on: ubuntu-latest
+    timeout-minutes: 90
+    strategy:
+      fail-fast: false
+      matrix:
+        include:
+          - { world: roles, runs: 5000 }
+          - { world: fleet, runs: 1000 }
+          - { world: durable, runs: 1000 }
+          - { world: outage, runs: 1000 }
+    container:
+      image: node:24-trixie
+      options: --init
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          persist-credentials: false
+      - run: npm ci
+      # The output begins with the command for all these seeds, and has one for each seed that fails.
+      - run: SEED=$(shuf -i 1000000-2000000000 -n 1) npm run test:sim
+        env:
+          WORLD: ${{ matrix.world }}
+          RUNS: ${{ matrix.runs }}
+          KEEP_GOING: 1
+
   coverage:
     name: Coverage by folder
     runs-on: ubuntu-latest

@@ -35,6 +35,8 @@ const fewestToCount = 250
 const counts = new Counts()
 const startedAt = performance.now()
 let failed = 0
+// Before the first seed, so that a run that crashes or hangs can be repeated too.
+if (runs > 1) console.log(`WORLD=${world} SEED=${first} RUNS=${runs} npm run test:sim`)
 for (let seed = first; seed < first + runs; seed += 1) {
   const verdict = await run(seed)
   counts.add(verdict.counts)
