@@ -60,6 +60,7 @@ export const minimumsOfRoles: Minimums = {
   'state: a port led': 30,
   'state: a port adopted an epoch': 10,
   'state: a stranger minted': 10,
+  'state: stamped by another clock': 30,
   'state: compacted': 80,
   'state: high watermark went back': 20,
   'state: unreplicated records lost': 10,
@@ -117,6 +118,7 @@ export const minimumsOfDurable: Minimums = {
 
 export const minimumsOfOutages: Minimums = {
   'broker killed': 120,
+  "brokers' clocks differ": 400,
   'broker frozen': 120,
   'broker stalling': 50,
   'broker killed, leader dead': 40,

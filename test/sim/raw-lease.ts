@@ -14,7 +14,7 @@ export interface CommittedLease {
   readonly lengthMs: number
   /** Milliseconds since 1970 by its writer's clock. */
   readonly deadline: number
-  /** Milliseconds since 1970 by the brokers' clock. */
+  /** Milliseconds since 1970 by the log's stamps, which are true in a `LogCopy`. */
   readonly appendedAt: number
   readonly decidedAt: number
 }

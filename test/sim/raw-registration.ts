@@ -25,7 +25,7 @@ export function registeredBelow(
   return standing
 }
 
-/** The members whose registrations stood at an instant of the brokers' clock, each with its place in the queue. */
+/** The members whose registrations stood at an instant by the log's stamps, each with its place in the queue. */
 export function queueAt(batches: readonly StoredBatch[], role: string, at: number): ReadonlyMap<string, bigint> {
   const places = new Map<string, bigint>()
   for (const { batch, marker } of decided(batches)) {

@@ -6,7 +6,7 @@
 import { violationsOf } from './checkers.js'
 import type { Counts } from './counts.js'
 import { faults } from './faults.js'
-import { groupId } from './names.js'
+import { coordinationTopic, groupId } from './names.js'
 import { World } from './world.js'
 
 export interface Verdict {
@@ -24,6 +24,7 @@ export async function runSeed(seed: number): Promise<Verdict> {
   const world = new World(seed)
   const { setting, clock, random, counts, history } = world
   world.tell(JSON.stringify(setting))
+  world.tell(String(world.brokerClocks))
   await world.warmUp()
   for (let member = 1; member <= setting.members; member += 1) world.bear(`m${member}`)
   const watcher = world.bear('watcher', [])
@@ -76,6 +77,12 @@ export async function runSeed(seed: number): Promise<Verdict> {
     for (const call of unsettled) history.violations.push(`a ${call} of ${process.name} never settled`)
   }
   if (world.cluster.committedOffsets(groupId).length > 0) counts.note('state: offsets committed')
+  for (const role of setting.roles) {
+    counts.note(
+      'state: stamped by another clock',
+      world.logs.clockChangesIn(coordinationTopic, world.partitionOf(role)),
+    )
+  }
   const violations = violationsOf(world)
   for (const violation of violations) world.tell(`VIOLATION ${violation}`)
   for (const life of world.lives) life.process.kill()

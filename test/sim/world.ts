@@ -12,6 +12,7 @@ import { MemoryCluster } from '../../src/testing/memory/cluster.js'
 import type { Outcome, ServedName, ServedRequest, ServingCluster } from '../../src/testing/memory/served.js'
 import type { TransactionalState } from '../../src/testing/memory/transactional-id.js'
 import { seededRandom } from '../../src/testing/seeded-random.js'
+import { BrokerClocks } from './broker-clocks.js'
 import { Counts } from './counts.js'
 import { History } from './history.js'
 import { LogCopy } from './log-copy.js'
@@ -37,6 +38,7 @@ export class World {
   readonly random: () => number
   readonly clock: ManualClock
   readonly cluster: MemoryCluster
+  readonly brokerClocks: BrokerClocks
   readonly history: History = new History()
   readonly counts: Counts = new Counts()
   readonly logs: LogCopy
@@ -69,6 +71,7 @@ export class World {
         timeoutScanMs: () => 1_000,
       },
     })
+    this.brokerClocks = new BrokerClocks(this.cluster, seed)
     this.cluster.createTopic(coordinationTopic, {
       partitions: this.setting.coordinationPartitions,
       configs: {
@@ -87,7 +90,7 @@ export class World {
       },
     })
     this.cluster.createTopic('inputs')
-    this.logs = new LogCopy(this.cluster, [
+    this.logs = new LogCopy(this.cluster, this.brokerClocks, [
       { topic: coordinationTopic, partitions: this.setting.coordinationPartitions },
       { topic: guardedTopic, partitions: this.setting.guardedPartitions },
     ])

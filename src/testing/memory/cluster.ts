@@ -164,6 +164,16 @@ export class MemoryCluster implements ServingCluster {
     this.#brokers.resume(nodeId)
   }
 
+  /**
+   * Sets the clock by which a broker stamps records and markers ahead of the runtime's, or behind it. Timeouts and
+   * compaction keep the runtime's clock.
+   *
+   * @hidden
+   */
+  setBrokerClock(nodeId: number, aheadMs: number): void {
+    this.#topics.setBrokerClock(whole('nodeId', nodeId, 1, this.nodes.length), aheadMs)
+  }
+
   /** Whether a connection to the broker can be made. */
   accepts(nodeId: number): boolean {
     return this.#brokers.isUp(nodeId)
@@ -304,6 +314,15 @@ export class MemoryCluster implements ServingCluster {
     const found = this.#partition(topic, partition)
     const { leaderId, leaderEpoch, highWatermark, lastStableOffset, log } = found
     return { leaderId, leaderEpoch, highWatermark, lastStableOffset, endOffset: log.endOffset }
+  }
+
+  /**
+   * The broker that led a partition in a leader epoch; -1 for an epoch that has not begun.
+   *
+   * @hidden
+   */
+  leaderIn(topic: string, partition: number, leaderEpoch: number): number {
+    return this.#partition(topic, partition).leaderIn(leaderEpoch)
   }
 
   /** The records that a consumer at `read_committed` sees, partition by partition in offset order. */

@@ -31,7 +31,7 @@ export class Partition {
   readonly #runtime: Runtime
   readonly #timings: ClusterTimings
   readonly #listeners = new Set<() => void>()
-  readonly #epochStarts: { readonly epoch: number; readonly startOffset: bigint }[] = []
+  readonly #epochStarts: { readonly epoch: number; readonly startOffset: bigint; readonly leaderId: number }[] = []
   #inSyncReplicas: readonly number[]
   #leaderId: number
   #leaderEpoch = 0
@@ -49,7 +49,7 @@ export class Partition {
     this.#timings = options.timings
     this.#inSyncReplicas = options.replicas
     this.#leaderId = options.replicas[0] ?? noLeader
-    this.#epochStarts.push({ epoch: 0, startOffset: 0n })
+    this.#epochStarts.push({ epoch: 0, startOffset: 0n, leaderId: this.#leaderId })
   }
 
   get leaderId(): number {
@@ -77,6 +77,11 @@ export class Partition {
     return (this.#epochStarts.at(-1)?.startOffset ?? 0n) > this.#highWatermark
   }
 
+  /** The broker that led in an epoch; `noLeader` for an epoch that has not begun. */
+  leaderIn(leaderEpoch: number): number {
+    return this.#epochStarts[leaderEpoch]?.leaderId ?? noLeader
+  }
+
   /** Replicates the log up to its current end, at once or after the cluster's delay. To be called after each append. */
   replicate(): void {
     const delayMs = this.#inSyncReplicas.length > 1 ? this.#timings.replicationMs() : 0
@@ -100,7 +105,7 @@ export class Partition {
     }
     if (takeOver.losesUnreplicated === true) this.log.truncate(this.#replicatedEnd)
     this.#leaderEpoch += 1
-    this.#epochStarts.push({ epoch: this.#leaderEpoch, startOffset: this.log.endOffset })
+    this.#epochStarts.push({ epoch: this.#leaderEpoch, startOffset: this.log.endOffset, leaderId })
     if (this.#inSyncReplicas.length > 1 && this.#timings.replicationMs() > 0) {
       this.#highWatermark = this.#followersHighWatermark
     }

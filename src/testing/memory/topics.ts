@@ -46,6 +46,8 @@ const tooManyPartitions = `A cluster in memory has at most ${maxPartitions} part
 export class Topics {
   readonly #options: TopicsOptions
   readonly #topics = new Map<string, Topic>()
+  /** By node id. */
+  readonly #clocksAheadMs = new Map<number, number>()
   #made = 0
 
   constructor(options: TopicsOptions) {
@@ -68,11 +70,17 @@ export class Topics {
     return this.#topics.get(name)?.configs.get(setting)
   }
 
+  setBrokerClock(nodeId: number, aheadMs: number): void {
+    this.#clocksAheadMs.set(nodeId, aheadMs)
+  }
+
   /** What the broker adds to a batch that it appends to the partition now. */
-  stamp({ topic, leaderEpoch }: Partition): Stamp {
+  stamp(partition: Partition): Stamp {
+    const { topic, leaderEpoch } = partition
+    const aheadMs = this.#clocksAheadMs.get(partition.leaderIn(leaderEpoch)) ?? 0
     return {
       leaderEpoch,
-      wallMs: Math.trunc(this.#options.runtime.wallNow()),
+      wallMs: Math.trunc(this.#options.runtime.wallNow() + aheadMs),
       logAppendTime: this.config(topic, 'message.timestamp.type') === 'LogAppendTime',
     }
   }

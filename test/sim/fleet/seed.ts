@@ -10,6 +10,7 @@ export async function runFleetSeed(seed: number, isDurable = false): Promise<Ver
   const world = new FleetWorld(seed, isDurable)
   const { setting, clock, counts } = world
   world.tell(JSON.stringify(setting))
+  world.tell(String(world.brokerClocks))
   for (let member = 1; member <= setting.members; member += 1) world.bear(`m${member}`)
   const endings = schedule(world)
   await clock.advance(setting.faultMs)

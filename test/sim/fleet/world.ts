@@ -9,6 +9,7 @@ import { ManualClock } from '../../../src/testing/clock.js'
 import { MemoryCluster } from '../../../src/testing/memory/cluster.js'
 import { MemoryConnection } from '../../../src/testing/memory/connection.js'
 import { seededRandom } from '../../../src/testing/seeded-random.js'
+import { BrokerClocks } from '../broker-clocks.js'
 import { Counts } from '../counts.js'
 import { LogCopy } from '../log-copy.js'
 import { SimulatedNetwork } from '../simulated-network.js'
@@ -49,6 +50,7 @@ export class FleetWorld {
   readonly random: () => number
   readonly clock: ManualClock
   readonly cluster: MemoryCluster
+  readonly brokerClocks: BrokerClocks
   readonly counts: Counts = new Counts()
   readonly logs: LogCopy
   readonly entities: readonly string[]
@@ -106,6 +108,7 @@ export class FleetWorld {
         timeoutScanMs: () => 1_000,
       },
     })
+    this.brokerClocks = new BrokerClocks(this.cluster, seed)
     const configs = {
       'cleanup.policy': 'compact',
       'message.timestamp.type': 'LogAppendTime',
@@ -121,7 +124,7 @@ export class FleetWorld {
         ]
       : []
     for (const { topic, ...shape } of ofState) this.cluster.createTopic(topic, shape)
-    this.logs = new LogCopy(this.cluster, [
+    this.logs = new LogCopy(this.cluster, this.brokerClocks, [
       ...ofState,
       { topic: fleetTopic, partitions: fleetPartitions },
       { topic: dataTopic, partitions: entities },

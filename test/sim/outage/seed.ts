@@ -7,6 +7,7 @@ import { sleep } from '../../../src/base/runtime.js'
 import { ManualClock } from '../../../src/testing/clock.js'
 import { MemoryCluster } from '../../../src/testing/memory/cluster.js'
 import { seededRandom } from '../../../src/testing/seeded-random.js'
+import { BrokerClocks } from '../broker-clocks.js'
 import { Counts } from '../counts.js'
 import type { Verdict } from '../seed.js'
 import { outputTopic, type Seen, Service } from './service.js'
@@ -52,7 +53,9 @@ export async function runOutageSeed(seed: number): Promise<Verdict> {
   })
   cluster.createTopic(outputTopic, { partitions: 3 })
   const counts = new Counts()
-  const story = [JSON.stringify(setting)]
+  const brokerClocks = new BrokerClocks(cluster, seed)
+  if (brokerClocks.differ) counts.note("brokers' clocks differ")
+  const story = [JSON.stringify(setting), String(brokerClocks)]
   const seen: Seen = { commits: [], owners: new Map(), tell: (line) => story.push(`${clock.monotonicNow()} ${line}`) }
   const services = Array.from(
     { length: setting.members },

@@ -196,3 +196,21 @@ test('what a cluster cannot be is refused with the value and the way out', () =>
   expect(() => cluster.deleteTopic('nothing')).toThrow("There is no topic 'nothing' to delete")
   expect(() => cluster.committed('nothing')).toThrow("There is no topic 'nothing' to read")
 })
+
+test('the leader of a partition stamps records by its own clock', () => {
+  const { clock, cluster } = modelOf({ brokers: 3 })
+  cluster.createTopic(topic, { configs: { 'message.timestamp.type': 'LogAppendTime' } })
+  cluster.setBrokerClock(2, -5_000)
+  for (const leader of [2, 3]) {
+    cluster.moveLeader(topic, 0, leader)
+    cluster.append(topic, 0, { records: [{ key: null, value: null, headers: [], timestamp: 0n }] })
+  }
+  const stamps = cluster.batches(topic, 0).map(({ maxTimestamp, partitionLeaderEpoch }) => ({
+    leader: cluster.leaderIn(topic, 0, partitionLeaderEpoch),
+    aheadMs: Number(maxTimestamp) - clock.wallNow(),
+  }))
+  expect(stamps).toEqual([
+    { leader: 2, aheadMs: -5_000 },
+    { leader: 3, aheadMs: 0 },
+  ])
+})
