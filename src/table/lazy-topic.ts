@@ -51,7 +51,8 @@ export class LazyTopic<Reader> {
     const expiresAt = runtime.monotonicNow() + requestTimeoutMs
     // Ignore a failure here: `open` asks again, and reports any permanent error.
     const lookup = await metadata.fetchMetadata(topic(), { expiresAt }).catch(() => undefined)
-    return lookup?.kind === 'absent'
+    // Metadata does not remember the answer of a broker that may not have heard of any topic yet.
+    return lookup?.kind === 'absent' && metadata.latestLookup(topic())?.found === 'absent'
   }
 
   #open(create: boolean): Promise<Reader> {

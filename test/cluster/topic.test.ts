@@ -2,6 +2,7 @@
 import { describe, expect, test } from 'vitest'
 import type { TopicSpec } from '../../src/cluster/topic.js'
 import { ensureTopic } from '../../src/cluster/topic.js'
+import { LazyTopic } from '../../src/table/lazy-topic.js'
 import { lost, unreachable } from '../support/scripted-connection.js'
 import type { World } from './support.js'
 import { metadataOf, topicOf, watched, world } from './support.js'
@@ -89,6 +90,18 @@ describe('a topic that exists', () => {
     expect(ensured.now().state).toBe('pending')
     await cluster.runtime.advance(8_000)
     expect(ensured.now().error).toMatchObject({ code: 'TOPIC', setting: 'existence' })
+  })
+
+  test('is not called missing to an observer while a controller with ZooKeeper may not have told of it', async () => {
+    const cluster = world()
+    const apis = [{ apiKey: 6, minVersion: 0, maxVersion: 7 }]
+    cluster.connection.always('ApiVersions', { errorCode: 0, apis, features: new Map() })
+    cluster.connection.next('Metadata', { ...absent(topic), brokers: [], controllerId: -1 })
+    const expiresAt = cluster.runtime.monotonicNow() + 1_000
+    await cluster.runtime.settle(cluster.metadata.fetchMetadata(topic, { expiresAt }))
+    cluster.connection.next('Metadata', absent(topic))
+    const lazy = new LazyTopic({ ...cluster.dependencies, topic: () => topic, open: async () => 'reader' })
+    expect(await cluster.runtime.settle(lazy.find(undefined))).toBe('reader')
   })
 
   test('and fits is taken as it is, and nothing is made', async () => {
