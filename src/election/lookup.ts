@@ -118,8 +118,8 @@ export function referenceOf(
 }
 
 /**
- * Whether `lookup` shows that the last transaction under `pair` was aborted by timeout, which raises the epoch once.
- * The first step of a challenger, which aborts that transaction, looks the same.
+ * Whether the last transaction under `pair` may have been aborted by timeout, which raises the epoch once. It is no
+ * proof: a challenger's first step looks the same, and so does another client that minted and then aborted.
  */
 export function isTimeoutAbort(lookup: Lookup, pair: HeaderPair): boolean {
   return (
@@ -132,20 +132,15 @@ export function isTimeoutAbort(lookup: Lookup, pair: HeaderPair): boolean {
 
 /**
  * Whether the pair minted after `lookup` must be minted once more (I3). A deposed client that sends EndTxn 5 is handed
- * the epoch after its own. So one mint is enough only if the epoch before belongs to nobody, or to a member of this
- * library, which never uses that version. `lease` is what the lease key held at the lookup.
+ * the epoch after its own. So one mint is enough only if there is no epoch before, or if a committed record shows that
+ * it belongs to this library, which never uses that version. `lease` is what the lease key held at the lookup.
  */
 export function needsSecondMint(lease: LeaseEntry | undefined, lookup: Lookup, minted: HeaderPair): boolean {
   // The coordinator begins a new producer id for a role that it does not know.
   if (!lookup.found) return minted.producerEpoch !== 0
   if (lease === undefined || lease.kind === 'unreadable' || lease.incarnation === undefined) return true
   const { pair } = referenceOf(lease, 0)
-  const isOurs = isSamePair(lookup, pair) || isTimeoutAbort(lookup, pair)
-  return !isOurs || !isSamePair(minted, { ...lookup, producerEpoch: lookup.producerEpoch + 1 })
-}
-
-function isSamePair(a: HeaderPair, b: HeaderPair): boolean {
-  return a.producerId === b.producerId && a.producerEpoch === b.producerEpoch
+  return minted.producerId !== pair.producerId || minted.producerEpoch !== pair.producerEpoch + 1
 }
 
 /** Whether an epoch one above the lease comes from the holder's own commit. After another member's mint the state is Empty. */

@@ -122,6 +122,35 @@ describe.each(kinds())('$name', ({ kind }) => {
       }
     })
 
+    test.each(knowsTransactionVersion2 ? ['resigned', 'led'] : [])(
+      'that aborted its first transaction, after ours %s, is not handed the next token',
+      async (before) => {
+        const { bootstrap } = cluster()
+        const [role, guarded] = [freshName('aborted'), await guardedTopic(bootstrap)]
+        const client = clientOf('ours')
+        const port = await HandMade.open(bootstrap, role)
+        try {
+          const first = await client.acquire(role)
+          if (before === 'resigned') await first.resign()
+          // The coordinator then shows what it shows after a timeout of our own transaction: an abort, one epoch later.
+          const old = await untilIdle(() => port.mint())
+          expect(await untilIdle(() => port.addPartition(old, guarded))).toBe(0)
+          expect((await untilIdle(() => port.endTransaction(old, false))).errorCode).toBe(0)
+          if (before === 'led') await expect(first.renew()).rejects.toMatchObject({ code: 'FENCED' })
+
+          const leadership = await client.acquire(role)
+          await lookWhenFinished(bootstrap, role)
+          const late = await untilIdle(() => port.endTransaction(old, true, 5))
+          expect(fencedCodes).toContain(late.errorCode)
+          expect(leadership.token.producerEpoch).toBe(old.producerEpoch + 2)
+          await leadership.send(oneRecord(guarded, 'of ours'))
+        } finally {
+          port.close()
+          await client.close()
+        }
+      },
+    )
+
     if (kind.transactionVersion === 2) {
       test('would be handed the token of a successor that minted once, and its write would be there', async () => {
         const { bootstrap } = cluster()

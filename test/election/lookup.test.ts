@@ -63,13 +63,8 @@ const unknown: Lookup = { ...lookup('0:0', ''), found: false }
 describe('needsSecondMint', () => {
   it.each([
     ['after our lease', ours, lookup('100:5', 'CompleteCommit'), '100:6', false],
-    [
-      'after our lease, whose open transaction the broker aborted',
-      ours,
-      lookup('100:6', 'CompleteAbort'),
-      '100:7',
-      false,
-    ],
+    ["after our lease and an abort, which may be a port's", ours, lookup('100:6', 'CompleteAbort'), '100:7', true],
+    ['after our resignation and such an abort', resigned, lookup('100:7', 'CompleteAbort'), '100:8', true],
     ['after our resignation', resigned, lookup('100:6', 'CompleteCommit'), '100:7', false],
     ['of a role that the coordinator did not know', nothing, unknown, '200:0', false],
     [

@@ -95,6 +95,14 @@ export class PortMember {
       }
       await this.#produce(pair, coordinationTopic, this.#world.partitionOf(this.#role), lease)
       await this.#guard(pair)
+      if (setting.portsStumble) {
+        await this.#ask({ api: 'EndTxn', transactionalId: this.#role, ...pair, committed: false }, pinned.EndTxn)
+        // Without this pause, its own late abort would raise the epoch before anybody took over.
+        const isCurrent = (): boolean =>
+          this.#world.cluster.transactionalId(this.#role)?.producerEpoch === minted.producerEpoch
+        while (!this.#isOver && isCurrent()) await this.#sleep(100)
+        break
+      }
       // A long pause in the middle of a transaction: its end comes when others may lead.
       if (random() < 0.25) await this.#sleep(random() * 3 * setting.leaseMs)
       const ended = await this.#ask(
@@ -127,7 +135,8 @@ export class PortMember {
    */
   async #abortLate(pair: Pair): Promise<Pair | undefined> {
     for (let moment = 0; moment < momentsToAbort; moment += 1) {
-      const request = { api: 'EndTxn', transactionalId: this.#role, ...pair, committed: false } as const
+      const committed = this.#world.setting.portsStumble && moment % 2 === 1
+      const request = { api: 'EndTxn', transactionalId: this.#role, ...pair, committed } as const
       const late = await this.#ask(request, bumpingEndTxn)
       if (late?.errorCode === code.none) return { producerId: late.producerId, producerEpoch: late.producerEpoch }
       await this.#sleep(this.#world.random() * 1_000)

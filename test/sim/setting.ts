@@ -18,6 +18,8 @@ export interface Setting {
   readonly fetchesOneBatch: boolean
   /** With the small limit, large records that were planned and encoded as one batch are refused, and planned again as several. */
   readonly maxMessageBytes: number
+  /** Other ports abort their first transaction and stand still, so they hold an epoch of which the log shows nothing. */
+  readonly portsStumble: boolean
 }
 
 export function settingOf(seed: number, random: () => number): Setting {
@@ -39,5 +41,6 @@ export function settingOf(seed: number, random: () => number): Setting {
     fetchesOneBatch: pick(false, false, true),
     // Not drawn, so that the seeds of `seeds.txt` keep their stories.
     maxMessageBytes: seed % 7 === 1 ? 10_000 : 1_000_000,
+    portsStumble: seed % 9 === 4,
   }
 }
