@@ -37,6 +37,10 @@ export class FakeStorage implements EntityStorage {
     return value ? { value, ids: noIds } : undefined
   }
 
+  clocks(): undefined {
+    return undefined
+  }
+
   prepare(records: Sendable): readonly PreparedSend[] {
     const { runtime } = termOf(this.#leadership).services
     return kept(prepareCall(records, noOptions, this.#stamp, (record) => prepareSend(record, this.#stamp, runtime)))

@@ -11,7 +11,7 @@ const vectors: {
   places: { entity: EntityName; partitions: number; partition: number; idsKey: string; number: number }[]
   partitions: { partitions: number; text: string }[]
   headers: { fields: codec.IdsHeader; text: string }[]
-  records: { ids: codec.StoredId[]; text: string }[]
+  records: (codec.StoredIds & { text: string })[]
   invalid: { thing: keyof typeof decoders; text: string }[]
 } = JSON.parse(readFileSync(projectPath('golden-vectors', 'state-v0', 'vectors.json'), 'utf8'))
 
@@ -27,8 +27,9 @@ test.each(vectors.headers)('the header $text', ({ fields, text }) => {
   expect([codec.encodeIdsHeader(fields), codec.decodeIdsHeader(Buffer.from(text))]).toEqual([text, fields])
 })
 
-test.each(vectors.records)('the id record $text', ({ ids, text }) => {
-  expect([codec.encodeIdsRecord(ids), codec.decodeIdsRecord(Buffer.from(text))]).toEqual([text, ids])
+test.each(vectors.records)('the id record $text', ({ ids, clocks, text }) => {
+  const fields = { ids, clocks }
+  expect([codec.encodeIdsRecord(fields), codec.decodeIdsRecord(Buffer.from(text))]).toEqual([text, fields])
 })
 
 test.each(vectors.invalid)('$text is refused', ({ thing, text }) => {
@@ -36,7 +37,7 @@ test.each(vectors.invalid)('$text is refused', ({ thing, text }) => {
 })
 
 test('a field of a later release is skipped', () => {
-  expect(codec.decodeIdsRecord(Buffer.from('{"version":0,"later":1,"ids":[["a",1,2,"later"]]}'))).toEqual([
+  expect(codec.decodeIdsRecord(Buffer.from('{"version":0,"later":1,"ids":[["a",1,2,"later"]]}')).ids).toEqual([
     { id: 'a', ageMs: 1, answer: '2' },
   ])
 })

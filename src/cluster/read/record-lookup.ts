@@ -18,6 +18,8 @@ import { nameOf, oneRequest } from './source.js'
 export interface FoundRecord extends FetchedRecord {
   /** The newest timestamp of its batch, in ms since 1970. */
   readonly timestamp: number
+  /** That of its transaction's marker, or its own if it needs none. Undefined if the answer ended before the marker. */
+  readonly markerTimestamp: number | undefined
 }
 
 interface Lookup extends Deferred<FoundRecord | undefined> {
@@ -158,7 +160,7 @@ export class RecordLookup {
 function settle(lookups: Lookups, asked: number, batches: readonly FetchedBatch[]): number {
   const { pass } = lookups
   let settled = 0
-  for (const { baseOffset, lastOffset, records, maxTimestamp, undecodable } of batches) {
+  for (const [index, { baseOffset, lastOffset, records, maxTimestamp, undecodable }] of batches.entries()) {
     for (
       let next = pass.at(-1);
       settled < asked && next !== undefined && next.offset <= lastOffset;
@@ -177,10 +179,20 @@ function settle(lookups: Lookups, asked: number, batches: readonly FetchedBatch[
           value: record.value,
           headers: record.headers,
           timestamp: Number(maxTimestamp),
+          markerTimestamp: markerTimestampOf(batches, index),
         })
       pass.pop()
       settled += 1
     }
   }
   return settled
+}
+
+function markerTimestampOf(batches: readonly FetchedBatch[], index: number): number | undefined {
+  const producerId = batches[index]?.producerId
+  for (let at = index, batch = batches[at]; batch !== undefined; batch = batches[++at]) {
+    if (batch.producerId !== producerId) continue
+    if (!batch.transactional || batch.control !== undefined) return Number(batch.maxTimestamp)
+  }
+  return undefined
 }

@@ -5,6 +5,7 @@ import { encodedValue } from '../../client/internals.js'
 import { utf8Text } from '../../format/bytes.js'
 import { jsonFaultIn } from './json-faults.js'
 import type { DurableSettings } from './options.js'
+import { matches, snapshotOf } from './snapshot.js'
 
 /** State is kept encoded. Each function gets a copy of its own, so that neither a throw nor an answer can change it. */
 export type Encoded = string | Uint8Array
@@ -23,7 +24,7 @@ export function named({ fleet, entity }: EntityNames): string {
 }
 
 /** @throws what the codec throws; `SCHEMA`, `CONFIG` */
-export function encodeState({ codec }: DurableSettings, names: EntityNames, state: unknown): Encoded {
+function encodeState({ codec }: DurableSettings, names: EntityNames, state: unknown): Encoded {
   return withinLimit(names, 'state', codec === undefined ? jsonOf(names, 'state', state) : encodedValue(state, codec))
 }
 
@@ -45,7 +46,34 @@ export function encodedOf({ codec }: DurableSettings, value: Uint8Array): Encode
   return (codec === undefined ? utf8Text(value) : undefined) ?? new Uint8Array(value)
 }
 
-export function isSame(a: Encoded, b: Encoded): boolean {
+/**
+ * Call it before a function gets `state`, which was decoded from `before`. The result encodes what the function left,
+ * and gives `before` itself if that is unchanged. Encoding it again could drop fields that this version does not know.
+ *
+ * The result throws as `encodeState`.
+ */
+export function encoderOfChange(
+  settings: DurableSettings,
+  names: EntityNames,
+  { state, before, isLoaded }: { readonly state: object; readonly before: Encoded; readonly isLoaded: boolean },
+): () => Encoded {
+  // JSON that this process wrote encodes to the same text again.
+  const isStable = settings.codec === undefined && !isLoaded
+  const snapshot = isStable ? undefined : snapshotOf(state)
+  let unchanged = before
+  try {
+    if (!isStable && snapshot === undefined) unchanged = encodeState(settings, names, state)
+  } catch {
+    // The function may yet repair the state.
+  }
+  return () => {
+    if (snapshot !== undefined && matches(snapshot, state)) return before
+    const after = encodeState(settings, names, state)
+    return isSame(after, unchanged) ? before : after
+  }
+}
+
+function isSame(a: Encoded, b: Encoded): boolean {
   return typeof a === 'string' && typeof b === 'string' ? a === b : Buffer.compare(bytesOf(a), bytesOf(b)) === 0
 }
 

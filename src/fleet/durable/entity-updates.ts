@@ -10,8 +10,7 @@ import {
   encodeAnswer,
   encodedOf,
   encodeInitial,
-  encodeState,
-  isSame,
+  encoderOfChange,
   isThenable,
   named,
 } from './encoding.js'
@@ -55,6 +54,7 @@ export class EntityUpdates {
     this.#writes = new EntityWrites({
       storage,
       now: () => context.runtime.monotonicNow(),
+      oldestCall: () => this.#waiting.values().next().value?.calledAt ?? context.runtime.monotonicNow(),
       gathered: () => gathered(context),
       settled: (failure) => {
         if (failure === undefined) return context.failures.succeeded(() => this.#subject)
@@ -79,7 +79,8 @@ export class EntityUpdates {
     }
     if (this.#pending?.overdue !== undefined) return this.#refuse(this.#pending.overdue)
     if (this.#waiting.size + this.#writes.count >= maxWaiting) return this.#refuse(this.#tooManyError())
-    const update = new Update(this.#bound(change as Update['change']), options.id, caller)
+    const calledAt = this.#context.runtime.monotonicNow()
+    const update = new Update(this.#bound(change as Update['change']), options.id, caller, calledAt)
     const { signal } = options
     if (signal !== undefined) {
       update.unlink = whenAborted(signal, () => {
@@ -160,7 +161,7 @@ export class EntityUpdates {
         characters = 0
       }
       while (this.#writes.isFull) await this.#writes.progress()
-      if (this.#writes.committed === undefined && this.#waiting.has(update)) await this.#load()
+      if (this.#writes.committed === undefined && this.#waiting.has(update)) await this.#load(update)
       const { state } = this.#writes
       if (!this.#waiting.delete(update) || state === undefined) continue
       characters += state.length + 500
@@ -173,12 +174,13 @@ export class EntityUpdates {
   }
 
   /** Never rejects. A failure rejects all waiting updates. */
-  async #load(): Promise<void> {
+  async #load({ calledAt }: Update): Promise<void> {
     const { settings } = this.#context
     try {
-      const loaded = await this.#storage.load()
+      const loaded = await this.#storage.load(calledAt)
       const state = loaded ? encodedOf(settings, loaded.value) : encodeInitial(settings, this.#storage.names)
-      this.#writes.committed = { state, ids: new RememberedIds(loaded?.ids ?? noIds, settings.idMs) }
+      const ids = new RememberedIds(loaded?.ids ?? noIds, settings.idMs)
+      this.#writes.committed = { state, ids, isLoaded: loaded !== undefined }
     } catch (error) {
       this.#noteFailure(error)
       this.#failUnreturned(error)
@@ -204,13 +206,13 @@ export class EntityUpdates {
 
   /** True if the id is known, or is refused as one too many. */
   #answersById(update: Update, id: string): boolean {
-    const known = this.#writes.findId(id)
+    const known = this.#writes.findId(id, update.calledAt)
     if (known !== undefined) {
       this.#end(update, { kind: 'repeat', result: known.answer === undefined ? undefined : JSON.parse(known.answer) })
       return true
     }
     const { maxIds, idMs } = this.#context.settings
-    const { count, characters } = this.#writes.idsSize
+    const { count, characters } = this.#writes.idsSize(update.calledAt)
     if (count < maxIds && characters < maxIdCharacters) return false
     const remedy = count < maxIds ? 'return smaller answers' : 'raise durable.maxIds'
     const message = `An update of ${named(this.#storage.names)} was refused: the entity remembers ${count} ids of ${characters} characters with their answers, each for ${idMs} ms; repeat it later, shorten durable.idMs, or ${remedy}`
@@ -229,10 +231,13 @@ export class EntityUpdates {
 
   #call(update: Update, before: Encoded, state: object): Promise<void> | undefined {
     const threw = (error: unknown): void => this.#end(update, { kind: 'threw', result: error })
-    const returned = (answer: unknown): void => this.#end(update, this.#outcomeOf(update, before, state, answer))
+    const returned = (answer: unknown): void => this.#end(update, this.#outcomeOf(update, before, encode, answer))
+    let encode: () => Encoded
     let answer: unknown
     this.#isCalling = true
     try {
+      const isLoaded = this.#writes.isAsLoaded
+      encode = encoderOfChange(this.#context.settings, this.#storage.names, { state, before, isLoaded })
       answer = update.change(state, update.beginTurn(this.#storage))
     } catch (error) {
       return void threw(error)
@@ -244,20 +249,14 @@ export class EntityUpdates {
     return Promise.resolve(answer).then(returned, threw)
   }
 
-  #outcomeOf({ id, sends }: Update, before: Encoded, changed: object, answer: unknown): Outcome {
-    const { settings, runtime } = this.#context
+  #outcomeOf({ id, sends }: Update, before: Encoded, encode: () => Encoded, answer: unknown): Outcome {
     const { names } = this.#storage
     try {
-      const state = encodeState(settings, names, changed)
+      const state = encode()
       if (id !== undefined) {
-        return {
-          kind: 'wrote',
-          result: answer,
-          state,
-          id: { id, answer: encodeAnswer(names, answer), at: runtime.monotonicNow() },
-        }
+        return { kind: 'wrote', result: answer, state, id: { id, answer: encodeAnswer(names, answer) } }
       }
-      if (!isSame(state, before)) return { kind: 'wrote', result: answer, state }
+      if (state !== before) return { kind: 'wrote', result: answer, state }
       return { kind: sends.length > 0 ? 'wrote' : 'read', result: answer }
     } catch (error) {
       return { kind: 'threw', result: error }

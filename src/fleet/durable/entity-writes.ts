@@ -9,13 +9,15 @@ import { coordinationError, isCoordinationError } from '../../base/errors.js'
 import { callOfKept, noStamp, type PreparedSend } from '../../client/internals.js'
 import { blameFor, type Part } from './blame.js'
 import { type Encoded, named } from './encoding.js'
-import { charactersOf, type RememberedId, type RememberedIds } from './remembered-ids.js'
+import { charactersOf, type NewId, type RememberedIds } from './remembered-ids.js'
 import type { EntityStorage, StateRecord } from './storage.js'
 import type { Update } from './update.js'
 
 export interface Committed {
   readonly state: Encoded
   readonly ids: RememberedIds
+  /** The state is as it was read from the topic, so another program may have encoded it. */
+  readonly isLoaded: boolean
 }
 
 /** How the function of an update ended. */
@@ -25,12 +27,14 @@ export interface Outcome {
   readonly result: unknown
   /** Set if it changed, or has to be written for the sake of `id`. */
   readonly state?: Encoded
-  readonly id?: RememberedId
+  readonly id?: NewId
 }
 
 export interface WritesOptions {
   readonly storage: EntityStorage
   now(): number
+  /** When the oldest waiting update was called, or now. */
+  oldestCall(): number
   /** Resolves when the calls that are ready have run. Entities share it, so that their writes share a transaction. */
   gathered(): Promise<void>
   /** Called after each write. With `failure`, no update that has begun may go on, because its state is void. */
@@ -41,7 +45,7 @@ interface Write {
   readonly parts: (Part & { readonly update: Update; readonly result: unknown })[]
   readonly sends: PreparedSend[]
   state: Encoded | undefined
-  ids: Map<string, RememberedId> | undefined
+  ids: Map<string, NewId> | undefined
   idCharacters: number
   bytes: number
 }
@@ -71,6 +75,11 @@ export class EntityWrites {
     return this.#next?.state ?? this.#inFlight?.state ?? this.committed?.state
   }
 
+  /** Whether `state` has the bytes that were read from the topic. */
+  get isAsLoaded(): boolean {
+    return this.committed?.isLoaded === true && this.state === this.committed.state
+  }
+
   /** How many updates wait for a commit. */
   get count(): number {
     return (this.#inFlight?.parts.length ?? 0) + (this.#next?.parts.length ?? 0)
@@ -85,18 +94,18 @@ export class EntityWrites {
     return this.#isWriting
   }
 
-  /** The size of all ids, committed or not. */
-  get idsSize(): { readonly count: number; readonly characters: number } {
+  /** The size of all ids, committed or not. No waiting update may be older than `calledAt`. */
+  idsSize(calledAt: number): { readonly count: number; readonly characters: number } {
     const ids = this.committed?.ids
-    ids?.expire(this.#options.now())
+    ids?.expire(calledAt)
     return {
       count: (ids?.count ?? 0) + (this.#inFlight?.ids?.size ?? 0) + (this.#next?.ids?.size ?? 0),
       characters: (ids?.characters ?? 0) + (this.#inFlight?.idCharacters ?? 0) + (this.#next?.idCharacters ?? 0),
     }
   }
 
-  findId(id: string): RememberedId | undefined {
-    return this.#next?.ids?.get(id) ?? this.#inFlight?.ids?.get(id) ?? this.committed?.ids.find(id, this.#options.now())
+  findId(id: string, calledAt: number): NewId | undefined {
+    return this.#next?.ids?.get(id) ?? this.#inFlight?.ids?.get(id) ?? this.committed?.ids.find(id, calledAt)
   }
 
   /** Resolves when a write begins or settles. Call it only while `isWriting`. */
@@ -162,19 +171,23 @@ export class EntityWrites {
   }
 
   async #commit({ state, ids: added, sends }: Write): Promise<Committed> {
-    const { storage, now } = this.#options
+    const { storage, now, oldestCall } = this.#options
     const { committed } = this
     if (committed === undefined) throw new Error(`${named(storage.names)} writes before it is loaded`)
     if (state === undefined) {
       await storage.commit([], sends)
       return committed
     }
-    const idsWrite = committed.ids.write([...(added?.values() ?? [])], now())
+    const idsWrite = committed.ids.write(added?.values() ?? [], {
+      now: now(),
+      oldestCall: oldestCall(),
+      clocks: storage.clocks(),
+    })
     const records: StateRecord[] = idsWrite.records.map(([number, value]) => ({ number, value }))
     records.push({ value: state, idsHeader: idsWrite.header })
     await storage.commit(records, sends)
-    idsWrite.committed()
-    return { state, ids: committed.ids }
+    idsWrite.committed(now())
+    return { state, ids: committed.ids, isLoaded: committed.isLoaded && state === committed.state }
   }
 
   #fail(write: Write, error: unknown): void {

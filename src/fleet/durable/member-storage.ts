@@ -2,6 +2,7 @@
 import { coordinationError, isCoordinationError } from '../../base/errors.js'
 import { uncharged } from '../../base/loop-time.js'
 import { type Runtime, wallNow } from '../../base/runtime.js'
+import { workTimeoutMs } from '../../base/work-timeout.js'
 import type { PreparedSend } from '../../client/internals.js'
 import { type Deadline, waitWithin } from '../../cluster/deadline.js'
 import type { FoundRecord } from '../../cluster/read/record-lookup.js'
@@ -11,7 +12,8 @@ import {
   type IdsHeader,
   idsHeader,
   idsKey,
-  type StoredId,
+  type StoredIds,
+  type WriteClocks,
 } from '../../format/fleet/state.js'
 import { headerValue } from '../../format/headers.js'
 import { keyPartition } from '../../format/partition.js'
@@ -19,6 +21,7 @@ import type { Sendable } from '../../index.js'
 import type { EntityTerm, Membership } from '../member/membership.js'
 import { tracedStep, withTraceHeaders } from '../member/traced-steps.js'
 import { type EntityNames, named, undecodable } from './encoding.js'
+import { type Dating, datesOf } from './id-dates.js'
 import type { DurableSettings } from './options.js'
 import { type LoadedIds, noIds, type RememberedId } from './remembered-ids.js'
 import { type StatePlace, stateSend } from './state-records.js'
@@ -47,10 +50,16 @@ export class MemberStorage implements EntityStorage {
     this.#place = { topic: store.topic, partition: keyPartition(key, store.partitionCount), entity: term.name, key }
   }
 
-  load(): Promise<LoadedEntity | undefined> {
+  load(calledAt: number): Promise<LoadedEntity | undefined> {
     return this.#reading(async (record, deadline) =>
-      record?.value ? { value: record.value, ids: await this.#idsOf(record, deadline) } : undefined,
+      record?.value ? { value: record.value, ids: await this.#idsOf(record, calledAt, deadline) } : undefined,
     )
+  }
+
+  clocks(): WriteClocks {
+    const { member, broker } = this.#dating()
+    const stored = (ms: number): number => Math.max(0, Math.floor(ms))
+    return { member: stored(member), broker: stored(broker) }
   }
 
   prepare(records: Sendable): readonly PreparedSend[] {
@@ -116,35 +125,43 @@ export class MemberStorage implements EntityStorage {
     return tracedStep(membership, this.#term, { step: 'load', isBackground: false }, () => uncharged(load))
   }
 
-  async #idsOf(record: FoundRecord, deadline: Deadline): Promise<LoadedIds> {
-    const { store, runtime, settings } = this.#context
+  async #idsOf(record: FoundRecord, calledAt: number, deadline: Deadline): Promise<LoadedIds> {
+    const { store } = this.#context
     const header = headerOf(record)
     if (header === undefined) return noIds
     const { first, next } = header
-    if (runtime.monotonicNow() - this.#appendedAt(record) > settings.idMs) return { ...noIds, first, next }
+    const now = this.#dating()
+    if (calledAt - datesOf(record, header.clocks, now)(0) > now.idMs) return { ...noIds, first, next }
     const { partition, entity } = this.#place
     const numbers = Array.from({ length: next - first }, (_, index) => first + index)
     const records = await Promise.all(
       numbers.map(async (number) => {
         const key = idsKey(entity, number)
         const found = await store.committed(partition, Buffer.from(key), deadline)
-        if (found?.value) return this.#dated(decodeIdsRecord(found.value), found)
+        if (found?.value) return dated(decodeIdsRecord(found.value), found, now)
         throw undecodable(this.names, new Error(`the record '${key}' is missing`), 'list of ids')
       }),
     )
-    return { first, next, records, newest: this.#dated(header.ids, record) }
+    return { first, next, records, newest: dated(header, record, now) }
   }
 
-  #dated(ids: readonly StoredId[], record: FoundRecord): readonly RememberedId[] {
-    const appendedAt = this.#appendedAt(record)
-    return ids.map(({ id, answer, ageMs }) => ({ id, answer, at: appendedAt - ageMs }))
+  #dating(): Dating {
+    const { membership, runtime, settings } = this.#context
+    const monotonic = runtime.monotonicNow()
+    return {
+      monotonic,
+      member: runtime.wallNow(),
+      broker: monotonic + membership.log.view.brokerClockAheadMs,
+      idMs: settings.idMs,
+      // A write waits for one transaction of its member, and then takes its own.
+      slowestWriteMs: 2 * workTimeoutMs(membership.leaseMs),
+    }
   }
+}
 
-  /** In monotonic ms, and never too early. It uses the brokers' clocks alone, so a pod's wrong clock expires no id. */
-  #appendedAt({ timestamp }: FoundRecord): number {
-    const { membership, runtime } = this.#context
-    return Math.min(timestamp - membership.log.view.brokerClockAheadMs, runtime.monotonicNow())
-  }
+function dated({ ids, clocks }: StoredIds, record: FoundRecord, now: Dating): readonly RememberedId[] {
+  const dateOf = datesOf(record, clocks, now)
+  return ids.map(({ id, answer, ageMs }) => ({ id, answer, at: dateOf(ageMs) }))
 }
 
 /** @throws `FORMAT` */

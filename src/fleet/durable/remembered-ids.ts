@@ -4,14 +4,25 @@
  * The newest ids are in a header of the state's record. When they outgrow it, they move into an id record, which is never
  * written again. So a write costs what is new, however many ids there are.
  */
-import { encodeIdsHeader, encodeIdsRecord, type StoredId } from '../../format/fleet/state.js'
+import { encodeIdsHeader, encodeIdsRecord, type StoredId, type WriteClocks } from '../../format/fleet/state.js'
 
-export interface RememberedId {
+export interface NewId {
   readonly id: string
   /** JSON; undefined if the update returned undefined. */
   readonly answer: string | undefined
-  /** When the update's function returned, in monotonic ms. */
+}
+
+export interface RememberedId extends NewId {
+  /** When it was committed at the latest, in monotonic ms. */
   readonly at: number
+}
+
+/** The monotonic times of a write, and what it stores of other clocks. */
+export interface WriteTimes {
+  readonly now: number
+  /** When the oldest waiting update was called. Ids that had not expired then are kept for it. */
+  readonly oldestCall: number
+  readonly clocks: WriteClocks | undefined
 }
 
 /** The ids as the topic has them. `records` are the last id records; those from `first` up to them have expired. */
@@ -27,8 +38,8 @@ export interface IdsWrite {
   readonly header: string | undefined
   /** Id records by their number. Null deletes one. */
   readonly records: readonly (readonly [number: number, value: string | null])[]
-  /** Call it when the write is committed. */
-  committed(): void
+  /** Call it when the write is committed, with the monotonic time. */
+  committed(at: number): void
 }
 
 export const noIds: LoadedIds = { first: 0, next: 0, records: [], newest: [] }
@@ -37,7 +48,7 @@ const maxHeaderCharacters = 512
 const maxRecordCharacters = 64 * 1024
 const maxTombstonesAtOnce = 1_000
 
-export function charactersOf({ id, answer = '' }: RememberedId): number {
+export function charactersOf({ id, answer = '' }: NewId): number {
   return id.length + answer.length + 12
 }
 
@@ -64,12 +75,12 @@ export class RememberedIds {
     return this.#byId.size
   }
 
-  find(id: string, now: number): RememberedId | undefined {
+  find(id: string, calledAt: number): RememberedId | undefined {
     const found = this.#byId.get(id)
-    return found === undefined || this.#isExpired(found, now) ? undefined : found
+    return found === undefined || this.#isExpired(found, calledAt) ? undefined : found
   }
 
-  /** Frees the memory of expired ids. The next write deletes their records. */
+  /** Frees the memory of ids that had expired at `now`. The next write deletes their records. */
   expire(now: number): void {
     const isExpired = (one: RememberedId | undefined): boolean => one === undefined || this.#isExpired(one, now)
     let expired = 0
@@ -85,9 +96,10 @@ export class RememberedIds {
   }
 
   /** Plans the write that adds `added`. Nothing is remembered until it is committed. */
-  write(added: readonly RememberedId[], now: number): IdsWrite {
-    this.expire(now)
-    const all = this.#newest.concat(added)
+  write(added: Iterable<NewId>, { now, oldestCall, clocks }: WriteTimes): IdsWrite {
+    this.expire(oldestCall)
+    const dated = Array.from(added, ({ id, answer }) => ({ id, answer, at: now }))
+    const all = this.#newest.concat(dated)
     const fits = all.reduce((sum, one) => sum + charactersOf(one), 0) <= maxHeaderCharacters
     const [newest, groups] = fits ? [all, []] : [[], groupsOf(all)]
     const first = Math.min(this.#next - this.#records.length, this.#first + maxTombstonesAtOnce)
@@ -95,19 +107,22 @@ export class RememberedIds {
     const stored = ({ id, answer, at }: RememberedId): StoredId => ({ id, answer, ageMs: Math.floor(now - at) })
     const records: [number, string | null][] = groups.map((ids, index) => [
       this.#next + index,
-      encodeIdsRecord(ids.map(stored)),
+      encodeIdsRecord({ ids: ids.map(stored), clocks }),
     ])
     for (let number = this.#first; number < first; number++) records.push([number, null])
     const hasIds = first < next || newest.length > 0
     return {
-      header: hasIds ? encodeIdsHeader({ first, next, ids: newest.map(stored) }) : undefined,
+      header: hasIds ? encodeIdsHeader({ first, next, ids: newest.map(stored), clocks }) : undefined,
       records,
-      committed: () => {
+      committed: (at) => {
         this.#first = first
         this.#next = next
         this.#newest = newest
         for (const ids of groups) this.#records.push(ids)
-        for (const one of added) this.#remember(one)
+        for (const one of dated) {
+          one.at = at
+          this.#remember(one)
+        }
       },
     }
   }

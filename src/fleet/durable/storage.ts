@@ -1,5 +1,6 @@
 /** What the updates of an entity need from Kafka. A member of a fleet provides it, and so does `fakeEntity`. */
 import type { PreparedSend } from '../../client/internals.js'
+import type { WriteClocks } from '../../format/fleet/state.js'
 import type { Sendable } from '../../index.js'
 import type { EntityNames } from './encoding.js'
 import type { LoadedIds } from './remembered-ids.js'
@@ -20,8 +21,13 @@ export interface StateRecord {
 /** It serves one entity for one term. */
 export interface EntityStorage {
   readonly names: EntityNames
-  /** Reads what earlier terms and this one have committed. Undefined if the entity has no state. */
-  load(): Promise<LoadedEntity | undefined>
+  /**
+   * Reads what earlier terms and this one have committed. Undefined if the entity has no state. It may leave out ids
+   * that had expired at `calledAt`, in monotonic ms.
+   */
+  load(calledAt: number): Promise<LoadedEntity | undefined>
+  /** What a write stores with its ids, so that a later owner can date them. */
+  clocks(): WriteClocks | undefined
   /** Checks and copies records of the user. @throws `CONFIG` */
   prepare(records: Sendable): readonly PreparedSend[]
   /** Commits all records in one transaction, which begins after this call. Without any, it only checks the token. */

@@ -17,6 +17,8 @@ export class Update {
   readonly change: Change<unknown, unknown>
   readonly id: string | undefined
   readonly caller: UpdateCaller
+  /** In monotonic ms. An id counts as known if it was at this time, however long the update waits. */
+  readonly calledAt: number
   readonly answer: Promise<unknown>
   readonly sends: PreparedSend[] = []
   isSettled = false
@@ -27,10 +29,11 @@ export class Update {
   #isTurnOpen = false
   #givenUp: AbortController | undefined
 
-  constructor(change: Update['change'], id: string | undefined, caller: UpdateCaller) {
+  constructor(change: Update['change'], id: string | undefined, caller: UpdateCaller, calledAt: number) {
     this.change = change
     this.id = id
     this.caller = caller
+    this.calledAt = calledAt
     this.answer = new Promise((resolve, reject) => {
       this.#resolve = resolve
       this.#reject = reject

@@ -18,17 +18,30 @@ export const partitionsKey = '/partitions'
 /** The id of an update. */
 export interface StoredId {
   readonly id: string
-  /** How old the id was when the broker appended its record. */
+  /** How old the id was when the write of its record began. 0 if that write is the id's own. */
   readonly ageMs: number
   /** JSON; undefined if the update returned undefined. */
   readonly answer: string | undefined
 }
 
+/** What two clocks showed when a write began, in ms since 1970. */
+export interface WriteClocks {
+  /** The writer's own. */
+  readonly member: number
+  /** That of the fleet topic's broker. */
+  readonly broker: number
+}
+
+export interface StoredIds {
+  readonly ids: readonly StoredId[]
+  /** Release 0.3.0 stores none. */
+  readonly clocks?: WriteClocks | undefined
+}
+
 /** The entity's id records have the numbers from `first` to `next - 1`. `ids` are newer than theirs. */
-export interface IdsHeader {
+export interface IdsHeader extends StoredIds {
   readonly first: number
   readonly next: number
-  readonly ids: readonly StoredId[]
 }
 
 /** Limits the work of a load. An entity with the most ids allowed has fewer id records. */
@@ -61,32 +74,38 @@ export function decodePartitions(bytes: Uint8Array): number {
   return integerIn(document, 'partitions', 1, maxInt32)
 }
 
-export function encodeIdsHeader({ first, next, ids }: IdsHeader): string {
-  return `{"version":${formatVersion},"first":${first},"next":${next},"ids":${idsText(ids)}}`
+export function encodeIdsHeader({ first, next, ids, clocks }: IdsHeader): string {
+  return `{"version":${formatVersion},"first":${first},"next":${next},${idsText(ids, clocks)}}`
 }
 
 /** @throws `FORMAT` */
 export function decodeIdsHeader(bytes: Uint8Array): IdsHeader {
   const document = documentIn('ids-header', bytes)
   const first = integerIn(document, 'first', 0, Number.MAX_SAFE_INTEGER - maxIdRecords)
-  return { first, next: integerIn(document, 'next', first, first + maxIdRecords), ids: idsIn(document) }
+  return {
+    first,
+    next: integerIn(document, 'next', first, first + maxIdRecords),
+    ids: idsIn(document),
+    ...clocksIn(document),
+  }
 }
 
-export function encodeIdsRecord(ids: readonly StoredId[]): string {
-  return `{"version":${formatVersion},"ids":${idsText(ids)}}`
+export function encodeIdsRecord({ ids, clocks }: StoredIds): string {
+  return `{"version":${formatVersion},${idsText(ids, clocks)}}`
 }
 
 /** @throws `FORMAT` */
-export function decodeIdsRecord(bytes: Uint8Array): readonly StoredId[] {
-  return idsIn(documentIn('ids', bytes))
+export function decodeIdsRecord(bytes: Uint8Array): StoredIds {
+  const document = documentIn('ids', bytes)
+  return { ids: idsIn(document), ...clocksIn(document) }
 }
 
-function idsText(ids: readonly StoredId[]): string {
+function idsText(ids: readonly StoredId[], clocks: WriteClocks | undefined): string {
   let text = ''
   for (const { id, ageMs, answer } of ids) {
     text += `${text === '' ? '' : ','}[${JSON.stringify(id)},${ageMs}${answer === undefined ? '' : `,${answer}`}]`
   }
-  return `[${text}]`
+  return `"ids":[${text}]${clocks === undefined ? '' : `,"clocks":[${clocks.member},${clocks.broker}]`}`
 }
 
 interface Document {
@@ -125,6 +144,14 @@ function idsIn({ fields: { ids }, refusal }: Document): readonly StoredId[] {
       throw refusal('ids', 'an answer is nested too deeply')
     }
   })
+}
+
+function clocksIn({ fields: { clocks }, refusal }: Document): Pick<StoredIds, 'clocks'> {
+  if (clocks === undefined) return {}
+  const [member, broker]: readonly unknown[] = Array.isArray(clocks) ? clocks : []
+  const isTime = (value: unknown): value is number => isWithin(value, 0, Number.MAX_SAFE_INTEGER)
+  if (isTime(member) && isTime(broker)) return { clocks: { member, broker } }
+  throw refusal('clocks', 'it is no list of two times')
 }
 
 function isWithin(value: unknown, min: number, max: number): value is number {

@@ -103,13 +103,13 @@ test('ids that are read back from their records are those of a plain list, which
         const added = numbers
           .map((number) => ({ id: `"${number}`, answer: size === 0 ? undefined : `"${'x'.repeat(size)}"`, at: now }))
           .filter(({ id }) => ids.find(id, now) === undefined)
-        const { header, records, committed } = ids.write(added, now)
+        const { header, records, committed } = ids.write(added, { now, oldestCall: now, clocks: undefined })
         if (fate === 'aborted') continue
         for (const [key, text] of [...records, ['header', header ?? null] as const]) {
           if (text === null) topic.delete(key)
           else topic.set(key, { text, at: now })
         }
-        committed()
+        committed(now)
         for (const one of added) model.set(one.id, one)
         if (fate !== 'committed') ids = new RememberedIds(loadedFrom(topic), idMs)
         for (const [id, one] of model) expect(ids.find(id, now)).toEqual(now - one.at > idMs ? undefined : one)
@@ -125,7 +125,7 @@ function loadedFrom(topic: ReadonlyMap<number | 'header', { readonly text: strin
     ids.map(({ id, answer, ageMs }) => ({ id, answer, at: writtenAt - ageMs }))
   const { first, next, ids } = decodeIdsHeader(Buffer.from(text))
   const records = Array.from({ length: next - first }, (_, index) => topic.get(first + index)).map((record) =>
-    dated(decodeIdsRecord(Buffer.from(record?.text ?? '')), record?.at ?? 0),
+    dated(decodeIdsRecord(Buffer.from(record?.text ?? '')).ids, record?.at ?? 0),
   )
   return { first, next, records, newest: dated(ids, at) }
 }
