@@ -124,8 +124,10 @@ export interface MissingCodec {
 export interface EncodedBatch
   extends Pick<
     FetchedBatch,
-    'lastOffset' | 'partitionLeaderEpoch' | 'producerId' | 'transactional' | 'maxTimestamp' | 'control'
+    'baseOffset' | 'lastOffset' | 'partitionLeaderEpoch' | 'producerId' | 'transactional' | 'maxTimestamp' | 'control'
   > {
+  /** Lower than the number of its offsets if compaction has removed records. */
+  readonly recordCount: number
   readonly bytes: number
   /**
    * Checks the checksum and decompresses.
@@ -430,11 +432,16 @@ export interface ApiTable {
       readonly partitions: readonly {
         readonly partition: number
         readonly currentLeaderEpoch: number
-        /** A time, in ms since 1970, asks for the first record at or after it. The offset is -1 if there is none. */
-        readonly at: 'earliest' | 'latest' | bigint
+        /**
+         * A time, in ms since 1970, asks for the first record at or after it. The offset is -1 if there is none.
+         * `earliest-local` is the first offset that the leader has on its own disk, and not only in tiered storage.
+         */
+        readonly at: 'earliest' | 'earliest-local' | 'latest' | bigint
       }[]
     }
     response: {
+      /** Set below ListOffsets 7, which no Kafka from 3.0 on answers. There `earliest-local` may lie in tiered storage. */
+      readonly ignoresTiers?: true
       readonly partitions: readonly {
         readonly partition: number
         readonly errorCode: number

@@ -388,7 +388,7 @@ const cases: { readonly [A in ApiName]: Case<A> } = {
     },
   },
   ListOffsets: {
-    version: 7,
+    version: 8,
     request: {
       api: 'ListOffsets',
       topic: 'a',
@@ -396,6 +396,7 @@ const cases: { readonly [A in ApiName]: Case<A> } = {
         { partition: 0, currentLeaderEpoch: -1, at: 'latest' },
         { partition: 1, currentLeaderEpoch: 4, at: 'earliest' },
         { partition: 2, currentLeaderEpoch: 4, at: 1_700_000_000_000n },
+        { partition: 3, currentLeaderEpoch: 4, at: 'earliest-local' },
       ],
     },
     body: body()
@@ -408,6 +409,7 @@ const cases: { readonly [A in ApiName]: Case<A> } = {
             [0, -1, -1n],
             [1, 4, -2n],
             [2, 4, 1_700_000_000_000n],
+            [3, 4, -4n],
           ] as const,
           (partition, [index, epoch, timestamp]) => {
             partition.int32(index).int32(epoch).int64(timestamp).tags()

@@ -308,12 +308,13 @@ export const meanings: { readonly [A in ApiName]: Meaning<A> } = {
           partitions: partitions.map(({ partition, currentLeaderEpoch, at }) => ({
             partitionIndex: partition,
             currentLeaderEpoch,
-            timestamp: typeof at === 'bigint' ? at : { latest: -1, earliest: -2 }[at],
+            timestamp: typeof at === 'bigint' ? at : { latest: -1, earliest: -2, 'earliest-local': -4 }[at],
           })),
         },
       ],
     }),
-    answer: ({ topics: [{ partitions }] }) => ({
+    answer: ({ topics: [{ partitions }] }, version) => ({
+      ...(version < 7 && { ignoresTiers: true }),
       partitions: each(partitions, ({ partitionIndex, timestamp, ...rest }) => ({
         partition: partitionIndex,
         ...rest,

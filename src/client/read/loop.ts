@@ -62,6 +62,8 @@ export class Loop {
   readonly #unfinished = new Set<Source>()
   #chosen: Promise<readonly Chosen[]> | undefined
   #change = deferred<void>()
+  /** Called with each feed before its first Fetch. */
+  onFeed: (feed: Feed) => void = () => undefined
   /** Hears that a partition's log is no longer the one that was read. By default that is logged. */
   onJump: (text: string, change: LogChange) => void = (text, { to }) => {
     const prefix = this.#group === undefined ? 'The' : `Group '${this.#group.id}':`
@@ -235,6 +237,7 @@ export class Loop {
     const { decoders } = this.#owner.services.settings
     const feed = new Feed(source, position, await end, fetcher.budget, () => this.#markReady(partition), decoders)
     const partition: OpenPartition = { feed, mustCommitStart: stored === undefined && start === 'latest' }
+    this.onFeed(feed)
     source.noteStall(undefined)
     if (group !== undefined) {
       const cursor: Cursor = new Cursor(feed, group.id, positionsTopic, () => {

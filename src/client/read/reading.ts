@@ -42,7 +42,7 @@ export class Reading {
     this.#warn = (text) => diagnostics.warn({}, text)
     this.#cluster = cluster
     this.#transactions = new OldTransactions(cluster)
-    this.fetcher = new Fetcher(cluster, this.#transactions, isClockStill)
+    this.fetcher = new Fetcher(cluster, this.#transactions, isClockStill, this.#warn)
     this.positions = new PositionLookups(cluster)
   }
 

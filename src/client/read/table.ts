@@ -1,8 +1,12 @@
 /** `table`: folds the committed records of a topic into the newest value of each key. */
 
 import { coordinationError } from '../../base/errors.js'
+import { withSignal } from '../../base/linked-signal.js'
 import type { Feed, ReadRecord } from '../../cluster/read/feed.js'
-import { nameOf } from '../../cluster/read/source.js'
+import { HoleChase } from '../../cluster/read/hole-chase.js'
+import { nameOf, oneRequest } from '../../cluster/read/source.js'
+import { readSettings } from '../../cluster/topic.js'
+import type { Services } from '../context/services.js'
 import { Loop } from './loop.js'
 import type { ReadPlan } from './options.js'
 import type { ReadOwner } from './owner.js'
@@ -26,26 +30,38 @@ interface PartitionRows {
 const notText = '\udc00'
 const noBytes = Buffer.alloc(0)
 
-// Compaction may remove a key's record during a slow pass, after the key was written again behind the end of that pass.
-// So a slow pass is followed by another, over what was written meanwhile. The limit keeps fast writers from holding it up.
-const slowPassMs = 1_000
-const maxPasses = 3
+const defaultTombstoneMs = 24 * 60 * 60_000
+/** Topics whose settings a client may not read. Each further question would only be logged by the broker as denied. */
+const undescribed = new WeakMap<Services, Set<string>>()
 
 /** @throws `FORMAT` for a key that has a value and is not UTF-8: as text, different keys would become one. */
 export async function tableOf(owner: ReadOwner, plan: ReadPlan): Promise<Map<string, Buffer>> {
   const { runtime } = owner.services
-  const partitions = new Map<number, PartitionRows>()
-  const startOf: ReadPlan['startOf'] = (_, partition) => partitions.get(partition)?.feed.position ?? 'earliest'
-  for (let pass = 1; pass <= maxPasses; pass++) {
-    const startedAt = runtime.monotonicNow()
-    await readPass(owner, { ...plan, startOf }, partitions)
-    if (runtime.monotonicNow() - startedAt < slowPassMs) break
+  const startedAt = runtime.monotonicNow()
+  const partitions = await readRows(owner, plan)
+  const ms = runtime.monotonicNow() - startedAt
+  const overtaken = partitions.find(({ feed }) => feed.chase?.isOvertaken)?.feed.source.topic
+  if (overtaken !== undefined) {
+    owner.warn(
+      `The table of '${overtaken}' may lack a key that was rewritten during the call, or have an older value of it, because compaction kept overtaking the reading. Raise min.compaction.lag.ms of the topic above the time that table takes`,
+    )
   }
-  return merged([...partitions.values()].sort((a, b) => a.feed.source.partition - b.feed.source.partition))
+  const holed = partitions.find(({ feed }) => feed.chase?.hasLateHole)?.feed.source.topic
+  if (holed !== undefined && ms >= (await tombstoneMs(owner, plan, holed))) {
+    owner.warn(
+      `The table of '${holed}' may have a key that was deleted, because reading it took longer than the topic keeps tombstones. Raise delete.retention.ms of the topic above the time that table takes`,
+    )
+  }
+  return merged(partitions)
 }
 
-async function readPass(owner: ReadOwner, plan: ReadPlan, partitions: Map<number, PartitionRows>): Promise<void> {
-  const loop = new Loop(owner, plan)
+/** In the order of the partitions. */
+async function readRows(owner: ReadOwner, plan: ReadPlan): Promise<readonly PartitionRows[]> {
+  const partitions = new Map<Feed, PartitionRows>()
+  const loop = new Loop(owner, { ...plan, startOf: () => 'earliest' })
+  loop.onFeed = (feed) => {
+    feed.chase = new HoleChase()
+  }
   loop.onJump = (text, { kind }) => {
     if (kind === 'replaced')
       loop.end(coordinationError('TRANSPORT', `The table cannot be read: ${text}`, { retriable: true }))
@@ -56,16 +72,32 @@ async function readPass(owner: ReadOwner, plan: ReadPlan, partitions: Map<number
     await loop.open()
     for (let taken = await loop.next(); taken !== undefined; taken = await loop.next()) {
       const { feed, records } = taken
-      const known = partitions.get(feed.source.partition)
-      const rows = known?.rows ?? new Map<string, Row>()
-      // Retention has deleted what was read so far, and perhaps the tombstones of those keys.
-      if (feed.jumps !== (known?.feed === feed ? known.jumps : 0)) rows.clear()
-      partitions.set(feed.source.partition, { feed, jumps: feed.jumps, rows })
+      const known = partitions.get(feed)
+      // After a jump, retention has deleted what was read so far, and perhaps the tombstones of those keys.
+      const rows = known?.jumps === feed.jumps ? known.rows : new Map<string, Row>()
+      partitions.set(feed, { feed, jumps: feed.jumps, rows })
       for (const record of records) put(rows, record, keepsDeleted)
     }
   } finally {
     loop.end()
   }
+  return [...partitions.values()].sort((a, b) => a.feed.source.partition - b.feed.source.partition)
+}
+
+/** How long the topic keeps a tombstone after the cleaner has removed the older records of its key. */
+async function tombstoneMs({ services, signal }: ReadOwner, plan: ReadPlan, topic: string): Promise<number> {
+  const refused = undescribed.get(services) ?? new Set()
+  undescribed.set(services, refused)
+  if (refused.has(topic)) return defaultTombstoneMs
+  const { transactions: cluster } = services
+  const asking = readSettings(cluster, topic, oneRequest(cluster)).then(
+    (settings) => {
+      if (settings === undefined) refused.add(topic)
+      return Number(settings?.get('delete.retention.ms') ?? defaultTombstoneMs)
+    },
+    () => defaultTombstoneMs,
+  )
+  return await withSignal(withSignal(asking, signal), plan.signal)
 }
 
 function put(rows: Map<string, Row>, { key, value, timestamp }: ReadRecord, keepsDeleted: boolean): void {

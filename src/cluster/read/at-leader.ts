@@ -23,6 +23,16 @@ export interface TopicPartition {
 
 /** Small, because the writes of this process wait behind the Fetch on the same socket. */
 const stepBytes = 128 * 1024
+/** How long those writes may wait behind a read from tiered storage. It is the limit of Kafka from 3.8 on. */
+const remoteReadMs = 500
+
+/**
+ * Makes a Fetch wait for tiered storage, but not for new records. With `minBytes: 0` a broker answers for a local log at
+ * once. Kafka 3.6 and 3.7 interrupt a remote read after `maxWaitMs`, which can break its index files for other consumers.
+ */
+export function waitingForStorage(maxWaitMs: number): { readonly maxWaitMs: number; readonly minBytes: number } {
+  return { maxWaitMs, minBytes: 0 }
+}
 
 export function readingOf({ topic }: { readonly topic: string }): Attempted {
   return { operation: 'Read', resource: `topic '${topic}'` }
@@ -56,50 +66,104 @@ export function listOffset(
   })
 }
 
-/** The next batches at isolation 0; none at the end of the log. Pass a failure to `checkRetriable`. */
+/** The next batches at isolation 0. An empty list does not prove the end of the log. Pass a failure to `checkRetriable`. */
 export async function fetchAt(
   dependencies: ClusterAccess,
   place: TopicPartition,
   offset: bigint,
   deadline: Deadline,
 ): Promise<readonly FetchedBatch[]> {
-  const { errorCode, batches } = await fetchOnce(dependencies, place, offset, stepBytes, deadline)
+  const { errorCode, batches } = await atLeader(dependencies, place, deadline, (leader, options) =>
+    fetchOnce(dependencies, place, leader, offset, stepBytes, options),
+  )
   checkCode(dependencies, place, 'Fetch', errorCode)
   return batches
 }
 
-/** The batch that holds `offset`; undefined if the log has none. Pass a failure to `checkRetriable`. */
-export async function batchAt(
+/** What a log has at an offset, or next behind it. */
+export type NextBatch =
+  | { readonly kind: 'found'; readonly batch: FetchedBatch }
+  | { readonly kind: 'out-of-range' }
+  /** No batch up to `end`. Without `isProven`, the server may instead have held back batches from tiered storage. */
+  | { readonly kind: 'none'; readonly end: bigint; readonly isProven: boolean }
+  /** The broker gave no batch, although it may have one. */
+  | { readonly kind: 'withheld' }
+
+/**
+ * A Fetch of one partition from a local log gives the next batch whole, however few bytes it asks for. So an empty answer
+ * proves a gap up to the high watermark, but only from a local log: a remote read that is slow or over its quota is empty too.
+ * Pass a failure to `checkRetriable`.
+ */
+export function nextBatchAt(
   dependencies: ClusterAccess,
   place: TopicPartition,
   offset: bigint,
   deadline: Deadline,
-): Promise<FetchedBatch | undefined> {
-  // A broker sends the first batch whole, however few bytes are asked for.
-  const { errorCode, batches } = await fetchOnce(dependencies, place, offset, 1, deadline)
-  if (dispositionOf('Fetch', errorCode) === 're-read') return undefined
-  checkCode(dependencies, place, 'Fetch', errorCode)
-  return batches.find(({ baseOffset, lastOffset }) => baseOffset <= offset && offset <= lastOffset)
+): Promise<NextBatch> {
+  return atLeader(dependencies, place, deadline, async (leader, options): Promise<NextBatch> => {
+    const fetchFrom = (from: bigint) => fetchOnce(dependencies, place, leader, from, 1, options)
+    const { errorCode, batches, highWatermark: end } = await fetchFrom(offset)
+    if (dispositionOf('Fetch', errorCode) === 're-read') return { kind: 'out-of-range' }
+    checkCode(dependencies, place, 'Fetch', errorCode)
+    const [batch] = batches
+    if (batch !== undefined) return { kind: 'found', batch }
+    if (offset >= end) return { kind: 'none', end, isProven: true }
+    // The local log of one leader only shrinks at its start, so an offset that is local now was local for the Fetch.
+    const start = await localStartOf(dependencies, place, leader, options)
+    if (start !== undefined && offset < start) return { kind: 'withheld' }
+    // Other servers have tiers of their own, of which ListOffsets may say nothing. Their newest batch is the last to move there.
+    const last = await fetchFrom(end - 1n)
+    checkCode(dependencies, place, 'Fetch', last.errorCode)
+    if (last.batches.some(({ baseOffset }) => baseOffset < end)) return { kind: 'withheld' }
+    return { kind: 'none', end, isProven: start !== undefined }
+  })
 }
 
-function fetchOnce(
+/** The first offset on the leader's own disk; undefined if the server cannot say. Pass a failure to `checkRetriable`. */
+export function localStartAt(
   dependencies: ClusterAccess,
   place: TopicPartition,
+  deadline: Deadline,
+): Promise<bigint | undefined> {
+  return atLeader(dependencies, place, deadline, (leader, options) =>
+    localStartOf(dependencies, place, leader, options),
+  )
+}
+
+async function localStartOf(
+  dependencies: ClusterAccess,
+  place: TopicPartition,
+  { node, leaderEpoch: currentLeaderEpoch }: PartitionLeader,
+  options: RequestOptions,
+): Promise<bigint | undefined> {
+  const { topic, partition } = place
+  const partitions = [{ partition, currentLeaderEpoch, at: 'earliest-local' }] as const
+  const answer = await dependencies.connection.request(node, 'work', { api: 'ListOffsets', topic, partitions }, options)
+  const found = answer.partitions.find((candidate) => candidate.partition === partition)
+  if (found === undefined) throw new OperatingFailure('ListOffsets answered no offset')
+  if (dispositionOf('ListOffsets', found.errorCode) === 'permanent') return undefined
+  checkCode(dependencies, place, 'ListOffsets', found.errorCode)
+  return answer.ignoresTiers === true || found.offset < 0n ? undefined : found.offset
+}
+
+async function fetchOnce(
+  dependencies: ClusterAccess,
+  place: TopicPartition,
+  { node, leaderEpoch: currentLeaderEpoch }: PartitionLeader,
   offset: bigint,
   maxBytes: number,
-  deadline: Deadline,
+  options: RequestOptions,
 ): Promise<ApiResponse<'Fetch'>['partitions'][number]> {
   const { topic, partition } = place
-  return atLeader(dependencies, place, deadline, async ({ node, leaderEpoch: currentLeaderEpoch }, options) => {
-    const partitions = [{ partition, currentLeaderEpoch, offset, lastFetchedEpoch: -1 }]
-    const sizes = { maxWaitMs: 0, minBytes: 1, maxBytes, partitionMaxBytes: maxBytes }
-    const request = { api: 'Fetch', ...sizes, topic, partitions } as const
-    const answer = await dependencies.connection.request(node, 'work', request, options)
-    checkCode(dependencies, place, 'Fetch', answer.errorCode)
-    const found = answer.partitions.find((candidate) => candidate.partition === partition)
-    if (found === undefined) throw new OperatingFailure('Fetch did not answer for the partition')
-    return found
-  })
+  const partitions = [{ partition, currentLeaderEpoch, offset, lastFetchedEpoch: -1 }]
+  const sizes = { ...waitingForStorage(remoteReadMs), maxBytes, partitionMaxBytes: maxBytes }
+  const request = { api: 'Fetch', ...sizes, topic, partitions } as const
+  const answer = await dependencies.connection.request(node, 'work', request, options)
+  checkCode(dependencies, place, 'Fetch', answer.errorCode)
+  const found = answer.partitions.find((candidate) => candidate.partition === partition)
+  // A broker leaves the partitions out while this client is over its quota.
+  if (found === undefined) throw new OperatingFailure('Fetch did not answer for the partition')
+  return found
 }
 
 export function checkCode({ metadata }: ClusterAccess, place: TopicPartition, api: ApiName, errorCode: number): void {

@@ -3,6 +3,8 @@
  *
  * A feed that is added, or has room again, must wait until the Fetch in flight returns. To keep that wait short,
  * `maxWaitMs` is small just after a feed was added or became full. It grows while neither happens.
+ *
+ * A feed that is behind the end of its log may need tiered storage. Its Fetch waits for that, and not for new records.
  */
 import { type Deferred, deferred } from '../../base/deferred.js'
 import { withSignal } from '../../base/linked-signal.js'
@@ -10,6 +12,7 @@ import type { ApiRequest, ApiResponse, CommittedPartition, Node } from '../conne
 import { dispositionOf } from '../error-table.js'
 import { checkAnswer } from '../failures.js'
 import type { ClusterAccess } from '../metadata.js'
+import { waitingForStorage } from './at-leader.js'
 import type { Feed } from './feed.js'
 import { isDisplaced, needsLandmark, unseenAfterMs } from './landmark.js'
 import { isOtherTopic } from './log-change.js'
@@ -31,6 +34,10 @@ interface Polled {
   seenAt: number
   /** No batch has been taken since the feed was added, or since a long gap between two answers. */
   isAfterBreak: boolean
+  /** The feed is behind, but the broker answers without waiting for its records: over a quota, or before a gap. */
+  isDeclined: boolean
+  /** Monotonic ms of the last answer, if that left the feed at the last stable offset or declined. */
+  idleAt: number | undefined
 }
 
 interface Selection {
@@ -44,6 +51,8 @@ const shortestWaitMs = 2
 const longestWaitMs = 500
 /** If a new feed would wait longer than this for the Fetch in flight, the connection is reset to cancel it. */
 const longestJoinMs = 30
+/** The share of the request timeout that Kafka 3.6 and 3.7 get for a remote read. Later ones have their own limit. */
+const remoteReadShare = 0.8
 
 export class BrokerPoll {
   readonly #cluster: ClusterAccess
@@ -73,7 +82,9 @@ export class BrokerPoll {
   async fill(feed: Feed, leaderEpoch: number, answered: Answered): Promise<CommittedPartition> {
     const { metadata, runtime } = this.#cluster
     const seenAt = metadata.latestLookup(feed.source.topic)?.askedAt ?? Number.NEGATIVE_INFINITY
-    const polled = { feed, leaderEpoch, answered, seenAt, isAfterBreak: true, refusal: deferred<CommittedPartition>() }
+    const refusal = deferred<CommittedPartition>()
+    const unknown = { isAfterBreak: true, isDeclined: false, idleAt: undefined }
+    const polled = { feed, leaderEpoch, answered, seenAt, refusal, ...unknown }
     this.#polled.add(polled)
     this.#changedAt = runtime.monotonicNow()
     feed.onRoom = () => this.#wake(false)
@@ -125,16 +136,19 @@ export class BrokerPoll {
   }
 
   async #fetch({ wanted, mayWait }: Selection): Promise<void> {
-    const { connection, runtime } = this.#cluster
+    const { connection, runtime, requestTimeoutMs } = this.#cluster
     const now = runtime.monotonicNow()
     const waitMs = Math.min(Math.max(Math.round((now - this.#changedAt) / 2), shortestWaitMs), longestWaitMs)
-    const maxWaitMs = mayWait ? waitMs : 0
-    const inFlight = { waitsUntil: now + maxWaitMs, isCancelled: false }
+    const isLongPoll = mayWait && [...wanted.values()].every((polled) => isKnownIdle(polled, now))
+    const pollMs = isLongPoll ? waitMs : 0
+    const remoteReadMs = Math.floor(requestTimeoutMs * remoteReadShare)
+    const wait = isLongPoll ? { maxWaitMs: pollMs, minBytes: 1 } : waitingForStorage(remoteReadMs)
+    const inFlight = { waitsUntil: now + pollMs, isCancelled: false }
     this.#inFlight = inFlight
     try {
-      const sizes = { minBytes: 1, maxBytes, partitionMaxBytes: this.#budget.bytes }
-      const request = { api: 'FetchCommitted', ...sizes, maxWaitMs, topics: topicsOf(wanted.values()) } as const
-      const expiresAt = oneRequest(this.#cluster).expiresAt + maxWaitMs
+      const sizes = { ...wait, maxBytes, partitionMaxBytes: this.#budget.bytes }
+      const request = { api: 'FetchCommitted', ...sizes, topics: topicsOf(wanted.values()) } as const
+      const expiresAt = oneRequest(this.#cluster).expiresAt + pollMs
       const { errorCode, topics } = await connection.request(this.#node, channel, request, { expiresAt })
       this.#inFlight = undefined
       inFlight.isCancelled = false
@@ -142,6 +156,9 @@ export class BrokerPoll {
       const answeredAt = runtime.monotonicNow()
       await this.#refreshTopicIds(wanted.values(), answeredAt)
       await this.#checkLandmarks(wanted, topics)
+      // Such an answer ran no remote read out of time, so to ask again at once would only spin.
+      const isDeclined = (isLongPoll || answeredAt - now < remoteReadMs) && topics.every(hasNothing)
+      let firstBehind: Polled | undefined
       // Busy feeds move to the end of the request, so they cannot keep a quiet one from ever being idle.
       let isIdle = true
       for (const { topic, partitions } of topics) {
@@ -151,8 +168,15 @@ export class BrokerPoll {
           if (polled === undefined || !this.#polled.has(polled)) continue
           polled.seenAt = answeredAt
           this.#deliver(polled, answer, isIdle)
+          const isBehind = polled.feed.fetchFrom.offset < answer.lastStableOffset
+          const staysDeclined = polled.isDeclined && answer.batches.length === 0
+          polled.isDeclined = isBehind && (isDeclined || staysDeclined)
+          polled.idleAt = isBehind && !polled.isDeclined ? undefined : answeredAt
+          if (isBehind && isIdle) firstBehind ??= polled
         }
       }
+      // Many brokers read only the first remote partition of a Fetch, so one that gets nothing must not stay first.
+      if (firstBehind !== undefined && this.#polled.has(firstBehind)) this.#moveToEnd(firstBehind)
     } catch (error) {
       if (inFlight.isCancelled) return
       for (const polled of wanted.values()) if (this.#polled.delete(polled)) polled.refusal.reject(error)
@@ -215,6 +239,15 @@ export class BrokerPoll {
     this.#polled.delete(polled)
     this.#polled.add(polled)
   }
+}
+
+/** After a break the log may have grown, and the feed's offset may have moved to tiered storage. */
+function isKnownIdle({ idleAt }: Polled, now: number): boolean {
+  return idleAt !== undefined && now - idleAt <= unseenAfterMs
+}
+
+function hasNothing({ partitions }: ApiResponse<'FetchCommitted'>['topics'][number]): boolean {
+  return partitions.every(({ batches, errorCode }) => batches.length === 0 && errorCode === 0)
 }
 
 function keyOf(topic: string, partition: number): string {

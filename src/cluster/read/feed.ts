@@ -4,6 +4,8 @@ import { coordinationError, isCoordinationError } from '../../base/errors.js'
 import { whenAborted } from '../../base/linked-signal.js'
 import type { CommittedPartition, DecodedBatch, Decoders, EncodedBatch, FetchedRecord } from '../connection.js'
 import { committedBatches } from './committed.js'
+import type { HoleChase } from './hole-chase.js'
+import { hasHoles } from './holes.js'
 import { landmarkOf } from './landmark.js'
 import type { ReadBudget } from './read-budget.js'
 import { nameOf, type ReadPosition, type Source } from './source.js'
@@ -27,6 +29,8 @@ export class Feed {
   readonly source: Source
   /** Called after `take` if the buffer has room for another fetch. */
   onRoom: () => void = () => undefined
+  /** Set it before the first Fetch. It moves the end on while compaction may have moved keys behind that. */
+  chase: HoleChase | undefined
   readonly #budget: ReadBudget
   readonly #decoders: Decoders
   readonly #onReady: () => void
@@ -121,6 +125,9 @@ export class Feed {
       this.#steps.push({ batch, to: behind(batch) })
       this.#bytes += batch.bytes
     }
+    if (this.chase !== undefined && hasHoles(this.#fetchFrom.offset, fetched.batches)) {
+      this.chase.noteHole(fetched.lastStableOffset)
+    }
     this.moveTo(behind(last))
     // Ignore decoding errors here: `take` throws them when it reaches the batch.
     this.#decodeAhead().catch(() => undefined)
@@ -133,9 +140,16 @@ export class Feed {
     this.#append({ to })
   }
 
+  /** Steps over a gap that reaches the last stable offset. */
+  skipGap(lastStableOffset: bigint): void {
+    this.chase?.noteHole(lastStableOffset)
+    this.moveTo({ ...this.#fetchFrom, offset: lastStableOffset, leaderEpoch: -1 })
+  }
+
   /** Goes on at another place of a log that now ends at `logEnd`. */
   jumpTo(to: ReadPosition, logEnd: bigint): void {
     if (this.#end !== undefined && logEnd < this.#end) this.#end = logEnd
+    this.chase?.noteJump(logEnd)
     this.#append({ to, isJump: true })
   }
 
@@ -220,6 +234,7 @@ export class Feed {
   #append(step: Step): void {
     this.#steps.push(step)
     this.#fetchFrom = step.to
+    if (this.chase !== undefined && this.#end !== undefined) this.#end = this.chase.endAt(step.to.offset, this.#end)
     this.#onReady()
   }
 

@@ -6,35 +6,52 @@ import { dispositionOf } from '../error-table.js'
 import { checkAnswer, checkRetriable } from '../failures.js'
 import type { ClusterAccess } from '../metadata.js'
 import { backoffMs } from '../retry.js'
-import { readSettings } from '../topic.js'
-import { fetchAt, readingOf } from './at-leader.js'
+import { localStartAt, nextBatchAt, readingOf } from './at-leader.js'
 import { BrokerPoll } from './broker-poll.js'
 import type { Feed } from './feed.js'
 import { isDisplaced } from './landmark.js'
 import { changeOf, isOtherTopic, type LogChange } from './log-change.js'
 import type { OldTransactions } from './old-transactions.js'
 import { ReadBudget } from './read-budget.js'
-import { leaderOf, nameOf, offsetAt, oneRequest, persist, type StallCause, topicIdOf, unavailable } from './source.js'
+import {
+  leaderOf,
+  nameOf,
+  offsetAt,
+  oneRequest,
+  persist,
+  type StallCause,
+  topicIdOf,
+  unavailable,
+  withheld,
+} from './source.js'
 
 /** Called when a feed's offset is reset. `text` names the partition, the old offset and the reason. */
 type OnJump = (text: string, change: LogChange) => void
-
-/** A broker that gives up on a read from tiered storage answers without records, by default after 500 ms. */
-const localReadMs = 250
 
 export class Fetcher {
   readonly budget: ReadBudget = new ReadBudget()
   readonly #cluster: ClusterAccess
   readonly #transactions: OldTransactions
   readonly #isClockStill: boolean
+  readonly #warn: (text: string) => void
   readonly #polls = new Map<string, BrokerPoll>()
   readonly #probing = new Set<Feed>()
+  /** The start of the leader's local log, as last asked. An empty answer below it needs no further question. */
+  readonly #localStarts = new WeakMap<Feed, bigint>()
+  /** Partitions and offsets whose gap was warned of, because each `table` would meet it again. */
+  readonly #warnedGaps = new Map<string, bigint>()
 
   /** `isClockStill` is for tests whose time never passes, so that a long poll never ends by itself. */
-  constructor(cluster: ClusterAccess, transactions: OldTransactions, isClockStill: boolean) {
+  constructor(
+    cluster: ClusterAccess,
+    transactions: OldTransactions,
+    isClockStill: boolean,
+    warn: (text: string) => void,
+  ) {
     this.#cluster = cluster
     this.#transactions = transactions
     this.#isClockStill = isClockStill
+    this.#warn = warn
   }
 
   /** Fills the feed until the signal of its source aborts or a permanent error comes. The feed then fails with that. */
@@ -50,13 +67,15 @@ export class Fetcher {
       const { node, leaderEpoch } = await leaderOf(this.#cluster, source)
       const isNewTopic = isOtherTopic(feed.fetchFrom.topicId, topicIdOf(this.#cluster, source.topic))
       if (isNewTopic || refusal !== undefined) await this.checkPosition(feed, refusal, onJump)
+      this.#localStarts.delete(feed)
       // A full feed gets no answer that would clear an earlier report.
       if (feed.isFull) source.noteStall(undefined)
       try {
         refusal = await this.#pollAt(node).fill(feed, leaderEpoch, (answer, isIdle) => {
           attempt = 0
-          source.noteStall(this.#openTransactionIn(answer, feed))
-          if (isIdle) void this.#stepOverGap(feed, answer)
+          const isWithheld = isIdle && !feed.isFull && feed.fetchFrom.offset < answer.lastStableOffset
+          source.noteStall(isWithheld ? withheld(source) : this.#openTransactionIn(answer, feed))
+          if (isWithheld) void this.#stepOverGap(feed, answer)
         })
         const isOutOfRange = dispositionOf('Fetch', refusal.errorCode) === 're-read'
         if (!isOutOfRange) checkAnswer('Fetch', refusal.errorCode, readingOf(source))
@@ -96,29 +115,38 @@ export class Fetcher {
 
   /**
    * Compaction can remove the last batches of a log, and a reading up to its end would then wait for ever. An empty
-   * answer alone does not prove that (I12), so the partition is fetched once more by itself.
+   * answer alone does not prove that (I12): see `nextBatchAt`.
    */
   async #stepOverGap(feed: Feed, { lastStableOffset }: CommittedPartition): Promise<void> {
-    const { fetchFrom, source, end } = feed
-    if (end === undefined || fetchFrom.offset >= lastStableOffset || this.#probing.has(feed)) return
-    const { runtime } = this.#cluster
+    const { fetchFrom, source } = feed
+    const isRemote = (): boolean => fetchFrom.offset < (this.#localStarts.get(feed) ?? 0n)
+    if (isRemote() || this.#probing.has(feed)) return
     this.#probing.add(feed)
     try {
-      const settings = await readSettings(this.#cluster, source.topic, oneRequest(this.#cluster))
-      const sentAt = runtime.monotonicNow()
-      const batches = await fetchAt(this.#cluster, source, fetchFrom.offset, oneRequest(this.#cluster))
-      const isLocal =
-        settings === undefined
-          ? runtime.monotonicNow() - sentAt < localReadMs
-          : settings.get('remote.storage.enable') !== 'true'
-      if (isLocal && batches.length === 0 && feed.fetchFrom === fetchFrom) {
-        feed.moveTo({ ...fetchFrom, offset: lastStableOffset, leaderEpoch: -1 })
-      }
+      // Asked first, so that no second Fetch spends the quota of tiered storage.
+      this.#localStarts.set(feed, (await localStartAt(this.#cluster, source, oneRequest(this.#cluster))) ?? 0n)
+      if (isRemote()) return
+      const next = await nextBatchAt(this.#cluster, source, fetchFrom.offset, oneRequest(this.#cluster))
+      if (feed.fetchFrom !== fetchFrom || (next.kind !== 'found' && next.kind !== 'none')) return
+      const gapEnd = next.kind === 'found' ? next.batch.baseOffset : next.end
+      // Otherwise the next Fetch brings a batch, or the leader has changed and has another end.
+      if (gapEnd < lastStableOffset) return
+      if (next.kind === 'none' && !next.isProven) this.#warnOfGap(feed, lastStableOffset)
+      feed.skipGap(lastStableOffset)
+      source.noteStall(undefined)
     } catch {
       // The next empty answer tries again.
     } finally {
       this.#probing.delete(feed)
     }
+  }
+
+  #warnOfGap({ source, fetchFrom }: Feed, end: bigint): void {
+    if (this.#warnedGaps.get(nameOf(source)) === end) return
+    this.#warnedGaps.set(nameOf(source), end)
+    this.#warn(
+      `The server gives no records for the offsets ${fetchFrom.offset} to ${end - 1n} of ${nameOf(source)}, so reading goes on at ${end}. Compaction leaves such gaps. This server cannot say whether they are in tiered storage instead: if the topic is not compacted, read them again`,
+    )
   }
 
   #openTransactionIn(

@@ -6,8 +6,9 @@
  */
 import type { FetchedBatch } from '../connection.js'
 import type { Deadline } from '../deadline.js'
+import { OperatingFailure } from '../failures.js'
 import type { ClusterAccess } from '../metadata.js'
-import { batchAt, type TopicPartition } from './at-leader.js'
+import { nextBatchAt, type TopicPartition } from './at-leader.js'
 
 export type Landmark = Pick<FetchedBatch, 'lastOffset' | 'producerId' | 'maxTimestamp'>
 
@@ -41,8 +42,10 @@ export async function isDisplaced(
   { lastOffset, producerId, maxTimestamp }: Landmark,
   deadline: Deadline,
 ): Promise<boolean> {
-  const found = await batchAt(cluster, place, lastOffset, deadline)
-  if (found === undefined) return false
+  const next = await nextBatchAt(cluster, place, lastOffset, deadline)
+  if (next.kind === 'withheld') throw new OperatingFailure(`Fetch gave no batch for offset ${lastOffset}`)
+  if (next.kind !== 'found' || next.batch.baseOffset > lastOffset) return false
+  const found = next.batch
   // Compaction keeps the last offset and the producer of a batch, but may remove its newest record.
   return found.lastOffset !== lastOffset || found.producerId !== producerId || found.maxTimestamp > maxTimestamp
 }

@@ -44,6 +44,11 @@ export function unavailable({ topic }: Source): StallCause {
   return { reason: 'unavailable', text: `Kafka does not answer for a partition of '${topic}', or the topic is gone` }
 }
 
+export function withheld({ topic }: Source): StallCause {
+  const text = `Kafka gives no records for a partition of '${topic}' that has more, as when tiered storage is slow or over its quota`
+  return { reason: 'unavailable', text }
+}
+
 export function oneRequest({ runtime, requestTimeoutMs }: ClusterAccess): { readonly expiresAt: number } {
   return { expiresAt: runtime.monotonicNow() + requestTimeoutMs }
 }

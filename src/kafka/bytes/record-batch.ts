@@ -231,11 +231,15 @@ function encodedBatch(
   const own = Buffer.from(bytes.subarray(at, end))
   const decode = (decoders?: Decoders): Promise<DecodedBatch> => decodeBatchRecords(own, decoders)
   const hasHeader = own.length >= headerLength && own.readInt8(magicAt) === currentMagic
+  const recordCount = hasHeader ? view.getInt32(at + 57) : 1
   if (!hasHeader || (own.readInt16BE(attributesAt) & controlBit) !== 0) {
-    return { ...decodeBatch(bytes, view, at, end, decompressed), bytes: own.length, decode }
+    return { ...decodeBatch(bytes, view, at, end, decompressed), recordCount, bytes: own.length, decode }
   }
+  const baseOffset = view.getBigInt64(at)
   return {
-    lastOffset: view.getBigInt64(at) + BigInt(view.getInt32(at + 23)),
+    baseOffset,
+    lastOffset: baseOffset + BigInt(view.getInt32(at + 23)),
+    recordCount,
     partitionLeaderEpoch: view.getInt32(at + 12),
     producerId: view.getBigInt64(at + 43),
     transactional: (own.readInt16BE(attributesAt) & transactionalBit) !== 0,

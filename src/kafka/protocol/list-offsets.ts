@@ -7,30 +7,34 @@ import { readPartitionsOfOneTopic } from './topics.js'
 
 const noReplica = -1
 const readUncommitted = 0
-const timestampOf = { latest: -1n, earliest: -2n } as const
+const timestampOf = { latest: -1n, earliest: -2n, 'earliest-local': -4n } as const
+/** Kafka has this version from 3.5 on, and tiered storage from 3.6 on. So an older Kafka has its whole log on its disk. */
+const tiersFrom = 8
+const versionOfKafka30 = 7
 
 export const listOffsets: Codec<'ListOffsets'> = {
   name: 'ListOffsets',
   apiKey: 2,
   minVersion: 4,
-  maxVersion: 7,
+  maxVersion: 8,
   flexibleFrom: 6,
-  encodeRequest: (writer, request) => {
+  encodeRequest: (writer, request, version) => {
     writer.int32(noReplica).int8(request.isolation ?? readUncommitted)
     writer.array([request.topic], (_, topic) => {
       writer.string(topic).array(request.partitions, (__, { partition, currentLeaderEpoch, at }) => {
-        const timestamp = typeof at === 'bigint' ? at : timestampOf[at]
+        const asked = at === 'earliest-local' && version < tiersFrom ? 'earliest' : at
+        const timestamp = typeof asked === 'bigint' ? asked : timestampOf[asked]
         writer.int32(partition).int32(currentLeaderEpoch).int64(timestamp).end()
       })
       writer.end()
     })
     writer.end()
   },
-  decodeResponse: (reader) => {
+  decodeResponse: (reader, version) => {
     const throttleMs = reader.int32()
     const partitions = readPartitionsOfOneTopic(reader, readPartition)
     reader.end()
-    return { throttleMs, response: { partitions } }
+    return { throttleMs, response: version < versionOfKafka30 ? { partitions, ignoresTiers: true } : { partitions } }
   },
 }
 

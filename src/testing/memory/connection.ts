@@ -431,7 +431,12 @@ function adapted(request: ApiRequest<ApiName>): Adapted {
     }
   }
   if (request.api === 'ListOffsets') {
-    const { api, isolation = 0, topic, partitions } = request
+    const { api, isolation = 0, topic } = request
+    // This cluster has no tiered storage.
+    const partitions = request.partitions.map(({ at, ...partition }) => ({
+      ...partition,
+      at: at === 'earliest-local' ? ('earliest' as const) : at,
+    }))
     return {
       request: { api, isolation, topics: [{ topic, partitions }] },
       adapt: (response) => {
@@ -454,7 +459,8 @@ function asItIs(request: ServedRequest): Adapted {
 
 function encoded(batch: StoredBatch): EncodedBatch {
   const bytes = bytesOf(batch)
-  return { ...batch, bytes, decode: async () => ({ records: copiedRecords(batch), bytes }) }
+  const recordCount = batch.records.length
+  return { ...batch, recordCount, bytes, decode: async () => ({ records: copiedRecords(batch), bytes }) }
 }
 
 /** Copies each record when it is asked for, so that a reader that changes a message does not change the log. */

@@ -8,7 +8,7 @@ export const seamVersions: { readonly [A in ApiName]: { readonly apiKey: number;
   Produce: { apiKey: 0, version: 9 },
   Fetch: { apiKey: 1, version: 12 },
   FetchCommitted: { apiKey: 1, version: 12 },
-  ListOffsets: { apiKey: 2, version: 7 },
+  ListOffsets: { apiKey: 2, version: 8 },
   Metadata: { apiKey: 3, version: 12 },
   OffsetFetch: { apiKey: 9, version: 7 },
   FindCoordinator: { apiKey: 10, version: 4 },

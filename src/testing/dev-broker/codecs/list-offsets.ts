@@ -1,4 +1,4 @@
-/** ListOffsets 1 to 7: the first offset of a partition, its end, or the first one at or after a timestamp. */
+/** ListOffsets 1 to 8: the first offset of a partition, its end, or the first one at or after a timestamp. */
 import type { ServedRequest, ServedResponse } from '../../memory/served.js'
 import { NoAnswer, type ServerCodec } from '../server-codec.js'
 import { noThrottle } from './throttle.js'
@@ -7,13 +7,14 @@ type Position = ServedRequest<'ListOffsets'>['topics'][number]['partitions'][num
 
 const latest = -1n
 const earliest = -2n
+const earliestLocal = -4n
 const noLeaderEpoch = -1
 
 export const listOffsets: ServerCodec<ServedRequest<'ListOffsets'>, ServedResponse<'ListOffsets'>> = {
   name: 'ListOffsets',
   apiKey: 2,
   minVersion: 1,
-  maxVersion: 7,
+  maxVersion: 8,
   flexibleFrom: 6,
   decodeRequest: (fields, version) => {
     fields.int32() // Replica.
@@ -23,7 +24,7 @@ export const listOffsets: ServerCodec<ServedRequest<'ListOffsets'>, ServedRespon
       const partitions = topicFields.array((partitionFields) => {
         const partition = partitionFields.int32()
         const currentLeaderEpoch = version >= 4 ? partitionFields.int32() : noLeaderEpoch
-        const at = positionOf(partitionFields.int64())
+        const at = positionOf(partitionFields.int64(), version)
         partitionFields.end()
         return { partition, currentLeaderEpoch, at }
       })
@@ -48,9 +49,9 @@ export const listOffsets: ServerCodec<ServedRequest<'ListOffsets'>, ServedRespon
   },
 }
 
-function positionOf(timestamp: bigint): Position {
+function positionOf(timestamp: bigint, version: number): Position {
   if (timestamp === latest) return 'latest'
-  if (timestamp === earliest) return 'earliest'
+  if (timestamp === earliest || (timestamp === earliestLocal && version >= 8)) return 'earliest'
   if (timestamp >= 0n) return timestamp
   throw new NoAnswer('close', `ListOffsets at ${timestamp} is not served, only at -1 (end), -2 (begin) and timestamps`)
 }
