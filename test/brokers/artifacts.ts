@@ -96,11 +96,24 @@ function keptClasspath(folder: string): string | undefined {
 }
 
 async function resolveClasspath(version: string, output: string): Promise<string> {
-  const goals = ['-q', '-B', '-f', pomPath, `-Dkafka.version=${version}`]
+  await maven(version, ['dependency:build-classpath', `-Dmdep.outputFile=${output}`])
+  return readFileSync(output, 'utf8').trim()
+}
+
+/** The path of the tests of kafka-storage, which hold `LocalTieredStorage`. */
+export async function storageTestJar(version: string): Promise<string> {
+  const folder = projectPath('build', 'kafka')
+  const jar = join(folder, `kafka-storage-${version}-test.jar`)
+  const artifact = `-Dartifact=org.apache.kafka:kafka-storage:${version}:jar:test`
+  if (!existsSync(jar)) await maven(version, ['dependency:copy', artifact, `-DoutputDirectory=${folder}`])
+  return jar
+}
+
+async function maven(version: string, goals: readonly string[]): Promise<void> {
   for (let attempt = 1; ; attempt += 1) {
     try {
-      await run(required('mvn'), [...goals, 'dependency:build-classpath', `-Dmdep.outputFile=${output}`])
-      return readFileSync(output, 'utf8').trim()
+      await run(required('mvn'), ['-q', '-B', '-f', pomPath, `-Dkafka.version=${version}`, ...goals])
+      return
     } catch (error) {
       if (attempt === downloadTries) {
         const said = error instanceof Error && 'stdout' in error ? String(error.stdout) : ''

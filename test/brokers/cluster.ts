@@ -45,6 +45,8 @@ export interface KafkaNode {
   readonly saslPort: number | undefined
   /** Of the running process, or of the last one. */
   readonly pid: number
+  /** All that it has logged. */
+  log(): string
   /** SIGKILL; resolves when the process is gone. */
   kill(): Promise<void>
   /** SIGSTOP; resolves when the process stands still. */

@@ -109,6 +109,10 @@ export class ServerProcess {
     this.#child?.kill(signal)
   }
 
+  log(): string {
+    return readFileSync(this.#logPath, 'utf8')
+  }
+
   #logTail(): string {
     return readFileSync(this.#logPath, 'utf8').trimEnd().split('\n').slice(-logTailLines).join('\n')
   }

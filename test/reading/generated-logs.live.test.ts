@@ -2,10 +2,12 @@
 import { Kafka, logLevel } from 'kafkajs'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { CoordinationClient } from '../../src/index.js'
-import { tell } from '../support/form.js'
+import type { KafkaCluster } from '../brokers/cluster.js'
+import { isLongForm, tell } from '../support/form.js'
 import { generateLogs, type Log, openTransactions, quickCleaner, topics } from './generated-logs.js'
 import { bytesOf, comparable, type PlainRecord, ReferenceReader } from './reference-reader.js'
 import { describeWithDisk } from './segments.js'
+import { asReader, describeWithTiers, moveToTier, tieredKinds } from './tiers.js'
 
 const seed = Number(process.env.SEED ?? 1)
 
@@ -62,7 +64,14 @@ const features: Readonly<Record<string, Feature>> = {
   },
 }
 
-describeWithDisk(`200 logs of seed ${seed}`, quickCleaner, (cluster, folder) => {
+describeWithDisk(`200 logs of seed ${seed}`, quickCleaner, (cluster, folder) => suite(cluster, folder, false))
+
+for (const kind of isLongForm ? tieredKinds(1_000_000) : []) {
+  describeWithTiers(`200 logs of seed ${seed}`, kind, (cluster, folder) => suite(cluster, folder, true))
+}
+
+/** With `isTiered`, the topic `kept` is read from tiered storage, and both with the documented ACLs alone. */
+function suite(cluster: () => KafkaCluster, folder: string, isTiered: boolean): void {
   let logs: readonly Log[]
   let java: ReferenceReader
   let client: CoordinationClient
@@ -73,10 +82,12 @@ describeWithDisk(`200 logs of seed ${seed}`, quickCleaner, (cluster, folder) => 
 
   beforeAll(async () => {
     const { bootstrap } = cluster()
-    client = new CoordinationClient({ kafka: new Kafka({ brokers: [...bootstrap], logLevel: logLevel.NOTHING }) })
     java = await ReferenceReader.start(bootstrap)
     logs = await generateLogs(bootstrap, folder, seed)
     for (const topic of topics) committed.set(topic, await java.read(topic))
+    if (isTiered) await moveToTier(cluster(), folder, 'kept')
+    const config = isTiered ? await asReader(cluster(), topics) : { brokers: [...bootstrap] }
+    client = new CoordinationClient({ kafka: new Kafka({ ...config, logLevel: logLevel.NOTHING }) })
   })
   afterAll(() => Promise.all([client.close(), java[Symbol.asyncDispose]()]))
 
@@ -152,4 +163,4 @@ describeWithDisk(`200 logs of seed ${seed}`, quickCleaner, (cluster, folder) => 
       expect(inHex(table), `partition ${log.partition}`).toEqual(inHex(wanted))
     }
   })
-})
+}
