@@ -230,6 +230,8 @@ export interface TransactionDescription {
 export interface ActiveProducer {
   readonly producerId: bigint
   readonly producerEpoch: number
+  /** Of its last record under this epoch; -1 when there is none. */
+  readonly lastSequence: number
   /** Milliseconds since 1970, by the timestamps of its last batch. */
   readonly lastTimestamp: bigint
   /** First offset of its open transaction; -1 when none is open. */

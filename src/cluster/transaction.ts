@@ -20,6 +20,7 @@ import {
 } from './error-table.js'
 import { OperatingFailure, transportError, Unanswered } from './failures.js'
 import { fenceGroups, type MintingAccess, raiseEpoch } from './late-writes.js'
+import type { LostMarkers } from './lost-markers.js'
 import type { ProducerPair } from './mint.js'
 import { type PartitionBatch, type ProduceOutcome, produceUntilAnswered } from './produce.js'
 
@@ -142,6 +143,7 @@ export class Transaction {
   readonly #dependencies: TransactionDependencies
   readonly #epoch: ProducerEpoch
   readonly #key: CoordinatorKey
+  readonly #lostMarkers: LostMarkers | undefined
   readonly #enlistedAt = new Map<string, Instant>()
   readonly #lastOffsets = new Map<string, bigint>()
   readonly #groups = new Set<string>()
@@ -152,10 +154,11 @@ export class Transaction {
   #hasLateWrite = false
 
   /** @throws Error when the epoch is tainted: the caller must have ended the term (I9). */
-  constructor(dependencies: TransactionDependencies, epoch: ProducerEpoch) {
+  constructor(dependencies: TransactionDependencies, epoch: ProducerEpoch, lostMarkers?: LostMarkers) {
     if (epoch.taint !== undefined) throw new Error(`a tainted epoch begins no transaction: ${epoch.taint}`)
     this.#dependencies = dependencies
     this.#epoch = epoch
+    this.#lostMarkers = lostMarkers
     this.#key = { keyType: 'transaction', key: epoch.transactionalId }
   }
 
@@ -220,11 +223,38 @@ export class Transaction {
 
   /** Resolves with the batches of each entry when they may be produced (I11). They are made while the coordinator works. */
   async #enlistAndPlan(entries: readonly Entry[], deadline: Deadline): Promise<PartitionBatch[][]> {
+    const doubted = entries.filter((entry) => this.#mayHaveLostMarker(entry))
     const enlisting = this.#enlist(entries, deadline)
     const planned = entries.map((entry) => this.#plan(entry))
     if (entries.some(({ topic, partition }) => this.enlistedAt(topic, partition) === undefined)) this.#expect(planned)
     await enlisting
+    if (doubted.length > 0) await this.#abortOlderRecords(doubted, entries, deadline)
     return planned
+  }
+
+  #mayHaveLostMarker(entry: Entry): boolean {
+    const name = nameOf(entry.topic, entry.partition)
+    if (this.#lostMarkers === undefined || this.#lastOffsets.has(name)) return false
+    return this.#lostMarkers.isInDoubt(entry, 'buffers' in entry, this.#epoch.sequences.get(name) ?? 0)
+  }
+
+  /** Aborts what earlier transactions have left open. A transaction that holds nothing yet begins again; another one fails. */
+  async #abortOlderRecords(doubted: readonly Entry[], entries: readonly Entry[], deadline: Deadline): Promise<void> {
+    const failure = (message: string, cause?: unknown): Error =>
+      new TransactionFailure({ kind: 'failed' }, message, cause)
+    const isFound = await this.#lostMarkers?.areFoundIn(doubted, deadline).catch((error: unknown) => {
+      throw error instanceof OperatingFailure ? failure(error.message, transportError(error)) : asFailure(error)
+    })
+    if (isFound !== true) return
+    if (this.#recordCount > 0 || this.#groups.size > 0 || this.#epoch.taint !== undefined) {
+      throw failure('its commit would have included older records that Kafka had left without a marker')
+    }
+    await this.#sendEnd(false, deadline)
+    if (this.#epoch.taint !== undefined) throw failure(this.#epoch.taint)
+    this.#enlistedAt.clear()
+    await this.#enlist(entries, deadline)
+    // That abort may have lost its marker too.
+    await this.#abortOlderRecords(doubted, entries, deadline)
   }
 
   #expect(waiting: readonly (readonly PartitionBatch[])[]): void {
@@ -352,6 +382,7 @@ export class Transaction {
   async end(committed: boolean, deadline: Deadline): Promise<void> {
     if (this.#hasLateWrite) await this.#endBeforeLateWrite(committed, deadline)
     else if (this.#begun) await this.#sendEnd(committed, deadline)
+    if (committed) this.#lostMarkers?.committed(this.#lastOffsets.keys(), this.#epoch.sequences)
   }
 
   /** Leaves a marker of the next epoch wherever a late write may arrive (I9). */

@@ -94,9 +94,9 @@ export async function use({ fleet }: Process, count: number): Promise<readonly O
 }
 
 /** The member's next commit meets the fault, and its repetition an answer that tells nothing. */
-export function leaveInDoubt(fault: 'drop' | 'dropAnswer', memberId: string): Rule {
+export function leaveInDoubt(fault: 'drop' | 'dropAnswer', memberId: string, fleet = 'tenants'): Rule {
   const when = ({ request }: ArrivedRequest) =>
-    request.api === 'EndTxn' && request.transactionalId === `tenants/${memberId}`
+    request.api === 'EndTxn' && request.transactionalId === `${fleet}/${memberId}`
   cluster.rule({ when }, { do: fault })
   return cluster.rule({ when }, { do: 'answer', errorCode: 90 })
 }

@@ -577,7 +577,9 @@ const cases: { readonly [A in ApiName]: Case<A> } = {
         {
           partition: 5,
           errorCode: 0,
-          producers: [{ producerId: 4242n, producerEpoch: 7, lastTimestamp: 1_000n, transactionStart: 33n }],
+          producers: [
+            { producerId: 4242n, producerEpoch: 7, lastSequence: 12, lastTimestamp: 1_000n, transactionStart: 33n },
+          ],
         },
       ],
     },

@@ -398,12 +398,16 @@ export const meanings: { readonly [A in ApiName]: Meaning<A> } = {
       partitions: each(partitions, ({ partitionIndex, errorCode, activeProducers }) => ({
         partition: partitionIndex,
         errorCode,
-        producers: each(activeProducers, ({ producerId, producerEpoch, lastTimestamp, currentTxnStartOffset }) => ({
-          producerId,
-          producerEpoch,
-          lastTimestamp,
-          transactionStart: currentTxnStartOffset,
-        })),
+        producers: each(
+          activeProducers,
+          ({ producerId, producerEpoch, lastSequence, lastTimestamp, currentTxnStartOffset }) => ({
+            producerId,
+            producerEpoch,
+            lastSequence,
+            lastTimestamp,
+            transactionStart: currentTxnStartOffset,
+          }),
+        ),
       })),
     }),
   },

@@ -1,9 +1,10 @@
 /**
- * What a client remembers of each role from one campaign to the next: the tokens that it lost, and its newest incarnation.
+ * What a client remembers of each role from one campaign to the next: the tokens that it lost, its newest incarnation and its last commits.
  *
  * It must not decide anything: the rules of succession and the judgement of lookups do.
  */
 import { type Runtime, wallNow } from '../../base/runtime.js'
+import type { LastCommits } from '../../cluster/lost-markers.js'
 import type { Incarnation } from '../../format/headers.js'
 import type { Role } from '../../format/names.js'
 import type { FencingToken } from '../../format/token.js'
@@ -12,12 +13,13 @@ export interface RoleMemory {
   /** Tokens of terms that ended otherwise than by resigning. A lease under one of them is this process's own (I9). */
   readonly endedTokens: Map<Role, readonly FencingToken[]>
   readonly incarnations: Map<Role, Incarnation>
+  readonly lastCommits: Map<Role, LastCommits>
 }
 
 const maxEndedTokens = 16
 
 export function emptyRoleMemory(): RoleMemory {
-  return { endedTokens: new Map(), incarnations: new Map() }
+  return { endedTokens: new Map(), incarnations: new Map(), lastCommits: new Map() }
 }
 
 /** Remembers that a token of this process no longer leads; the newest tokens of each role are kept. */

@@ -2,7 +2,7 @@
  * A leader's reads and writes of its role's rows in the notes topic.
  *
  * The mint of a term is answered only after the last transaction of the term before has its markers. So a read to the end has all that earlier
- * leaders committed, and they can add nothing.
+ * leaders committed, and they can add nothing. Rows of theirs that are still open have lost their marker.
  */
 import { wallNow } from '../../base/runtime.js'
 import { recordBytes } from '../../cluster/batches.js'
@@ -71,6 +71,17 @@ export function termNotes(
     async read() {
       const table = await notes.open(role, signal)
       await table.readToEnd(soon())
+      const unmarked = [...table.openRows()].findLast(
+        ({ producerId, producerEpoch }) => producerId === token.producerId && producerEpoch < token.producerEpoch,
+      )
+      if (unmarked !== undefined) {
+        // This term's next marker decides such rows. So it comes first, or the leader would act on rows that then change.
+        const { topic, partition } = table
+        await writer.transact((transaction, deadline) =>
+          transaction.send([{ topic, partition, records: [] }], deadline),
+        )
+        await table.readMarker(token.producerId, unmarked.offset, soon())
+      }
       // The commit of a `send` with a note is answered before its marker is in the log.
       const offset = writer.lastOffset()
       if (offset !== undefined) await table.readMarker(token.producerId, offset, soon())

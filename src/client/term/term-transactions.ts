@@ -6,6 +6,7 @@
  */
 import { coordinationError, isPermanent } from '../../base/errors.js'
 import type { Deadline } from '../../cluster/deadline.js'
+import type { LostMarkers } from '../../cluster/lost-markers.js'
 import {
   type Appended,
   type GroupOffsets,
@@ -15,12 +16,13 @@ import {
   Transaction,
   TransactionFailure,
 } from '../../cluster/transaction.js'
-import type { Services } from '../context/services.js'
+import type { ClientServices } from '../context/services.js'
 import { leaseRecord } from '../logs/coordination-records.js'
 import { endTimeoutMs, replicationTimeoutMs } from '../timeouts.js'
 import { refusedError } from '../write/group-commit.js'
 import { ownTopics } from '../write/own-topics.js'
 import type { LeaseClock } from './lease-clock.js'
+import { lostMarkersOf } from './term-markers.js'
 import { notesPlace } from './term-notes.js'
 import type { TermState } from './term-state.js'
 import type { WedgeDetector } from './wedge-detector.js'
@@ -29,7 +31,7 @@ import type { WonTerm } from './won-term.js'
 type Fill<T> = (transaction: Transaction, deadline: Deadline) => Promise<T>
 
 export class TermTransactions {
-  readonly #services: Services
+  readonly #services: ClientServices
   readonly #won: WonTerm
   /** For failures that came when the transaction's time was up. */
   readonly #advice = new WeakMap<TransactionFailure, string>()
@@ -40,9 +42,10 @@ export class TermTransactions {
   readonly #partition: number
   readonly #ownTopics: readonly string[]
   readonly #notes: { readonly topic: string; readonly partition: number }
+  readonly #lostMarkers: LostMarkers
   #lastNotesOffset: bigint | undefined
 
-  constructor(services: Services, won: WonTerm, clock: LeaseClock, wedge: WedgeDetector, state: TermState) {
+  constructor(services: ClientServices, won: WonTerm, clock: LeaseClock, wedge: WedgeDetector, state: TermState) {
     this.#services = services
     this.#won = won
     this.#clock = clock
@@ -51,6 +54,7 @@ export class TermTransactions {
     this.#partition = won.log.partitionOf(won.role)
     this.#ownTopics = ownTopics(services.settings.topic)
     this.#notes = notesPlace(services.settings.topic, won.role)
+    this.#lostMarkers = lostMarkersOf(services, won)
   }
 
   /** The offset of the last record that this term has committed to its role's partition of the notes topic. */
@@ -122,7 +126,7 @@ export class TermTransactions {
     // Named one by one, because a spread with further fields is slow.
     const { role, member, token, term } = this.#state.fields
     const startedAt = runtime.monotonicNow()
-    const transaction = new Transaction(transactions, epoch)
+    const transaction = new Transaction(transactions, epoch, this.#lostMarkers)
     const partition = this.#partition
     let outcome = 'aborted'
     try {

@@ -25,7 +25,6 @@ export interface SettledRecord {
 /** A batch of a transaction whose marker has not been read yet. */
 export interface OpenBatch {
   readonly baseOffset: bigint
-  readonly producerEpoch: number
   readonly records: readonly SettledRecord[]
 }
 
@@ -35,9 +34,9 @@ export type OpenTransactions = Map<bigint, OpenBatch[]>
 /**
  * Takes the next batch of the log and returns the records that it settles, in offset order.
  *
- * A COMMIT of epoch m settles the open batches of epochs m and m-1 of its producer id: on transaction version 2 the marker carries the
- * epoch after that of the records (KIP-890). It drops the batches of older epochs, which nothing can commit any more. An ABORT of epoch m
- * drops the batches up to m. Compaction may leave a marker without its batches; it settles nothing.
+ * A marker commits or aborts all that its producer id has open, of any epoch. That includes an earlier transaction whose own marker was
+ * lost. Brokers, their cleaner and committed readers go by this rule, so a view with another one would rely on records that compaction
+ * removes. Compaction may leave a marker without its batches; it settles nothing.
  */
 export function settleBatch(open: OpenTransactions, batch: FetchedBatch, receivedAt: number): readonly SettledRecord[] {
   if (batch.control === undefined) {
@@ -45,21 +44,17 @@ export function settleBatch(open: OpenTransactions, batch: FetchedBatch, receive
     if (!batch.transactional || batch.producerId < 0n) return records
     if (records.length > 0) {
       const batches = open.get(batch.producerId) ?? []
-      batches.push({ baseOffset: batch.baseOffset, producerEpoch: batch.producerEpoch, records })
+      batches.push({ baseOffset: batch.baseOffset, records })
       open.set(batch.producerId, batches)
     }
     return []
   }
   const batches = open.get(batch.producerId)
   if (batches === undefined || batch.control === 'other') return []
-  const marker = batch.producerEpoch
-  const remaining = batches.filter((candidate) => candidate.producerEpoch > marker)
-  if (remaining.length > 0) open.set(batch.producerId, remaining)
-  else open.delete(batch.producerId)
+  open.delete(batch.producerId)
   if (batch.control === 'abort') return []
-  const committed = batches.filter(({ producerEpoch }) => producerEpoch === marker || producerEpoch === marker - 1)
   // Most transactions have one batch, and `flatMap` copies slowly.
-  return committed.length === 1 ? (committed[0]?.records ?? []) : committed.flatMap(({ records }) => records)
+  return batches.length === 1 ? (batches[0]?.records ?? []) : batches.flatMap(({ records }) => records)
 }
 
 /** The lowest offset that a later marker can still settle, or undefined when nothing is open. */

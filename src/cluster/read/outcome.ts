@@ -19,7 +19,7 @@ export interface AppendedRecord extends TopicPartition {
 
 export type Outcome = 'committed' | 'aborted'
 
-/** @throws `UNAUTHORIZED` without READ on the topic; the signal's reason; OperatingFailure if the marker was not read in time. */
+/** @throws `UNAUTHORIZED` without READ on the topic; the signal's reason; OperatingFailure if the marker is lost, or was not read in time. */
 export async function outcomeOf(
   dependencies: ClusterAccess,
   record: AppendedRecord,
@@ -35,7 +35,7 @@ export async function outcomeOf(
     for (const batch of batches) {
       const isMarker = batch.control === 'commit' || batch.control === 'abort'
       if (isMarker && batch.producerId === record.producerId && batch.lastOffset >= position) {
-        return isCommitOf(record, batch) ? 'committed' : 'aborted'
+        return outcomeBy(batch, record)
       }
       if (batch.lastOffset >= position) position = batch.lastOffset + 1n
     }
@@ -46,7 +46,11 @@ export async function outcomeOf(
   throw new OperatingFailure(`the marker behind offset ${offset} of ${topic}-${partition} was not read in time`)
 }
 
-/** On transaction version 2 the marker of a commit carries the epoch after that of the records (KIP-890). */
-function isCommitOf({ producerEpoch }: AppendedRecord, { control, producerEpoch: marker }: FetchedBatch): boolean {
-  return control === 'commit' && marker <= producerEpoch + 1
+/**
+ * A transaction's own marker has the epoch of its records or the next one (KIP-890, or an abort by a mint). A later marker decides the
+ * records of this partition too, but the transaction may have ended the other way in its other partitions.
+ */
+function outcomeBy(marker: FetchedBatch, { topic, partition, offset, producerEpoch }: AppendedRecord): Outcome {
+  if (marker.producerEpoch <= producerEpoch + 1) return marker.control === 'commit' ? 'committed' : 'aborted'
+  throw new OperatingFailure(`the transaction at offset ${offset} of ${topic}-${partition} has no marker of its own`)
 }

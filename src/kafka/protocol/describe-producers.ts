@@ -35,10 +35,10 @@ function readPartition(reader: FieldReader): ApiResponse<'DescribeProducers'>['p
 function readProducer(reader: FieldReader): ActiveProducer {
   const producerId = reader.int64()
   const producerEpoch = reader.int32()
-  reader.int32() // Last sequence.
+  const lastSequence = reader.int32()
   const lastTimestamp = reader.int64()
   reader.int32() // Coordinator epoch.
   const transactionStart = reader.int64()
   reader.end()
-  return { producerId, producerEpoch, lastTimestamp, transactionStart }
+  return { producerId, producerEpoch, lastSequence, lastTimestamp, transactionStart }
 }

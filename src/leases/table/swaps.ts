@@ -126,7 +126,7 @@ export class Swaps {
       try {
         await sleep(runtime, pauseMs, signal)
         const rows = this.#rowsInTheWay(swaps, runtime.monotonicNow() - patienceMs)
-        await Promise.all(rows.map((row) => this.#writer.abortTransactionOf(row)))
+        await Promise.all(rows.map((row) => this.#writer.abortTransactionOf(row, this.#log)))
       } catch (err) {
         pauseMs = patienceMs
         if (!signal.aborted)

@@ -11,8 +11,10 @@ import type { ProducedRecord } from '../../cluster/connection.js'
 import type { Deadline } from '../../cluster/deadline.js'
 import { isUnknownTopic, refusalError } from '../../cluster/error-table.js'
 import { OperatingFailure, transportError } from '../../cluster/failures.js'
+import { abortHanging } from '../../cluster/hanging.js'
 import type { TransactionLookup, Turn } from '../../cluster/mint.js'
 import { mintTwice } from '../../cluster/mint-twice.js'
+import type { TopicPartition } from '../../cluster/read/at-leader.js'
 import type { SettledRecord } from '../../cluster/read/markers.js'
 import { type ProducerEpoch, producerEpoch, Transaction, TransactionFailure } from '../../cluster/transaction.js'
 import { storeTransactionalId, writerHeader } from '../../format/fleet/store-rows.js'
@@ -66,24 +68,38 @@ export class Writer {
   }
 
   /** Aborts the open transaction of another process's lease store by bumping its producer epoch. */
-  async abortTransactionOf({ headers, producerId, producerEpoch }: SettledRecord): Promise<void> {
+  async abortTransactionOf(row: SettledRecord, place: TopicPartition): Promise<void> {
+    const { headers, producerId, producerEpoch } = row
     const member = memberOfBytes(headers.find(([name]) => name === writerHeader)?.[1] ?? new Uint8Array(0))
     if (member === undefined) return
-    const { coordinators, diagnostics } = this.#services
+    const { coordinators, diagnostics, transactions } = this.#services
     const transactionalId = storeTransactionalId(member)
     const deadline = this.deadline()
-    await this.#afterLookup(transactionalId, deadline, async (turn, lookup) => {
-      if (lookup.state !== 'Ongoing' || lookup.producerId !== producerId || lookup.producerEpoch !== producerEpoch)
-        return
+    const name = `${place.topic}-${place.partition}`
+    const isMarkerLost = await this.#afterLookup(transactionalId, deadline, async (turn, lookup) => {
+      if (lookup.producerId !== producerId) {
+        const message = `The transaction at offset ${row.offset} of ${name} has no marker, and '${transactionalId}' no longer has its producer id; use \`kafka-transactions.sh abort\``
+        throw coordinationError('TRANSPORT', message, { retriable: true })
+      }
+      // The coordinator lists a partition until it has written the marker there, or has given that up.
+      if (!lookup.partitions.includes(name)) return true
+      if (lookup.state !== 'Ongoing' || lookup.producerEpoch !== producerEpoch) return false
       diagnostics.warn({ transactionalId }, `Aborting a transaction that '${member}' has left open in the lease store`)
       await turn.mint(this.#timeoutMs, coordinators.requestDeadline(deadline))
+      return false
     })
+    if (!isMarkerLost) return
+    const message = `Aborting a transaction of '${member}' in the lease store, because Kafka has left it without a marker`
+    diagnostics.warn({ transactionalId, offset: String(row.offset) }, message)
+    const { pair } = await this.#mint(transactionalId, deadline)
+    await abortHanging(transactions, transactionalId, pair, [place], deadline)
   }
 
   async #run<T>(job: (transaction: Transaction, deadline: Deadline) => Promise<T>, deadline: Deadline): Promise<T> {
     // Lets the other calls of this turn of the event loop join the transaction.
     await sleep(this.#services.runtime, 0, deadline.signal)
-    if (this.#epoch === undefined || this.#epoch.taint !== undefined) this.#epoch = await this.#mint(deadline)
+    if (this.#epoch === undefined || this.#epoch.taint !== undefined)
+      this.#epoch = await this.#mint(this.transactionalId, deadline)
     const epoch = this.#epoch
     const transaction = new Transaction(this.#services.transactions, epoch)
     const end = (committed: boolean): Promise<void> =>
@@ -102,8 +118,7 @@ export class Writer {
 
   // Gets a new producer epoch, which fences earlier processes with this member id. It bumps twice, because Kafka can
   // hand out the next epoch when a transaction ends, so an earlier process may hold the result of the first bump.
-  #mint(deadline: Deadline): Promise<ProducerEpoch> {
-    const id = this.transactionalId
+  #mint(id: string, deadline: Deadline): Promise<ProducerEpoch> {
     return this.#afterLookup(id, deadline, async (turn) => {
       const minted = await mintTwice(this.#services, turn, id, this.#timeoutMs, deadline, () => deadline)
       if (minted.kind === 'minted') return producerEpoch(id, minted.pair)

@@ -267,17 +267,16 @@ export class PartitionLog {
     for (const offset of this.#deleteHorizons.keys()) if (!offsets.has(offset)) this.#deleteHorizons.delete(offset)
   }
 
-  /** Whether a batch of the transaction that the marker ends is still in the log. */
+  /** Whether a batch of the transaction that the marker ends is still in the log, even an emptied one. */
   #hasData(marker: StoredBatch): boolean {
     const ended = this.#ended.find(({ markerOffset }) => markerOffset === marker.baseOffset)
     if (ended === undefined) return false
     return this.#batches.some(
-      ({ control, producerId, baseOffset, records }) =>
+      ({ control, producerId, baseOffset }) =>
         control === undefined &&
         producerId === ended.producerId &&
         baseOffset >= ended.firstOffset &&
-        baseOffset < ended.markerOffset &&
-        records.length > 0,
+        baseOffset < ended.markerOffset,
     )
   }
 

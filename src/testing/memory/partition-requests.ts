@@ -303,9 +303,10 @@ export function describeProducers(
       if (found === undefined) return { partition, errorCode: code.unknownTopicOrPartition, producers: [] }
       if (!isReplica(nodeId, found)) return { partition, errorCode: code.notLeaderOrFollower, producers: [] }
       const producers = [...found.log.producers.values()].map(
-        ({ producerId, epoch, lastTimestamp, transactionStart }) => ({
+        ({ producerId, epoch, lastSequence, lastTimestamp, transactionStart }) => ({
           producerId,
           producerEpoch: epoch,
+          lastSequence,
           lastTimestamp,
           transactionStart,
         }),

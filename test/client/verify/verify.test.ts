@@ -372,6 +372,7 @@ describe('transactions', () => {
     const producer = (transactionStart: bigint, ageMs: number) => ({
       producerId: 4n,
       producerEpoch: 2,
+      lastSequence: 0,
       lastTimestamp: now - BigInt(ageMs),
       transactionStart,
     })

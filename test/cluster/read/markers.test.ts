@@ -49,25 +49,16 @@ describe('a marker', () => {
     expect(run(data(0n, 5), marker(1n, 'commit', 6)).settledBy).toEqual([[], [0n]])
   })
 
-  test('of a commit drops what hangs from two epochs before', () => {
-    const { settledBy, open } = run(data(0n, 4), data(1n, 6), marker(2n, 'commit', 6))
-    expect(settledBy).toEqual([[], [], [1n]])
+  test('of a commit settles what hangs from earlier epochs too', () => {
+    const { settledBy, open } = run(data(0n, 0), data(1n, 4), data(2n, 6), marker(3n, 'commit', 6))
+    expect(settledBy).toEqual([[], [], [], [0n, 1n, 2n]])
     expect(oldestOpenOffset(open)).toBeUndefined()
   })
 
-  test('of an abort drops every batch up to its epoch', () => {
+  test('of an abort drops the batches of every epoch', () => {
     const { settledBy, open } = run(data(0n, 4), data(1n, 5), data(2n, 6), marker(3n, 'abort', 6))
     expect(settledBy.flat()).toEqual([])
     expect(open.size).toBe(0)
-  })
-
-  test('leaves batches of later epochs open', () => {
-    const { settledBy, open } = run(data(0n, 5), data(1n, 7), marker(2n, 'abort', 6), marker(3n, 'commit', 7))
-    expect(settledBy).toEqual([[], [], [], [1n]])
-    expect(open.size).toBe(0)
-    const left = run(data(0n, 5), data(1n, 7), marker(2n, 'commit', 5))
-    expect(left.settledBy.at(-1)).toEqual([0n])
-    expect(oldestOpenOffset(left.open)).toBe(1n)
   })
 
   test('without open batches settles nothing: compaction left it, or it came twice', () => {

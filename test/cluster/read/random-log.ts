@@ -85,16 +85,12 @@ export function fatesOf(batches: readonly FetchedBatch[]): readonly Fate[] {
     if (batch.control !== undefined) return { batch, settledBy: undefined, decidedBy: index }
     if (!batch.transactional) return { batch, settledBy: index, decidedBy: index }
     const decidedBy = batches.findIndex(
-      ({ control, producerId, producerEpoch }, at) =>
-        at > index &&
-        (control === 'commit' || control === 'abort') &&
-        producerId === batch.producerId &&
-        producerEpoch >= batch.producerEpoch,
+      ({ control, producerId }, at) =>
+        at > index && (control === 'commit' || control === 'abort') && producerId === batch.producerId,
     )
     const marker = batches[decidedBy]
     if (marker === undefined) return { batch, settledBy: undefined, decidedBy: undefined }
-    const isCommitted = marker.control === 'commit' && marker.producerEpoch <= batch.producerEpoch + 1
-    return { batch, settledBy: isCommitted ? decidedBy : undefined, decidedBy }
+    return { batch, settledBy: marker.control === 'commit' ? decidedBy : undefined, decidedBy }
   })
 }
 

@@ -130,7 +130,7 @@ export const sequenceCases: readonly ContractCase[] = [
       expect(await producers()).toEqual({ partition: 0, errorCode: 0, producers: [] })
       await client.begin(id, pair, topic)
       expect(await put(client, { id, pair, topic }, 0)).toEqual([0, 1n])
-      const one = { ...pair, lastTimestamp: expect.any(BigInt), transactionStart: 1n }
+      const one = { ...pair, lastSequence: 0, lastTimestamp: expect.any(BigInt), transactionStart: 1n }
       expect(await producers()).toEqual({ partition: 0, errorCode: 0, producers: [one] })
       await client.ended(id, pair, true)
       expect(await producers()).toMatchObject({ producers: [{ ...pair, transactionStart: -1n }] })

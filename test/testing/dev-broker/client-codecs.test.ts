@@ -270,7 +270,9 @@ const exchanges: { readonly [A in Exclude<ApiName, 'ConsumerGroupDescribe'>]: Ex
         {
           partition: 0,
           errorCode: 0,
-          producers: [{ producerId: 2n ** 62n, producerEpoch: 3, lastTimestamp: 5n, transactionStart: -1n }],
+          producers: [
+            { producerId: 2n ** 62n, producerEpoch: 3, lastSequence: 9, lastTimestamp: 5n, transactionStart: -1n },
+          ],
         },
       ],
     },

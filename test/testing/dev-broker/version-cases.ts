@@ -1106,7 +1106,9 @@ export const cases: readonly Case[] = [
           {
             partition: 2,
             errorCode: 0,
-            producers: [{ producerId: 7n, producerEpoch: 3, lastTimestamp: 5n, transactionStart: 40n }],
+            producers: [
+              { producerId: 7n, producerEpoch: 3, lastSequence: 9, lastTimestamp: 5n, transactionStart: 40n },
+            ],
           },
         ],
       },
@@ -1131,7 +1133,7 @@ export const cases: readonly Case[] = [
       body.tags()
       return topics
     },
-    said: () => ['t', 'u'].map((topic) => [topic, [[2, 0, null, [[7n, 3, -1, 5n, -1, 40n]]]]]),
+    said: () => ['t', 'u'].map((topic) => [topic, [[2, 0, null, [[7n, 3, 9, 5n, -1, 40n]]]]]),
   },
   {
     api: 'DescribeTransactions',

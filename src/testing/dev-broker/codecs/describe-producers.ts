@@ -10,7 +10,6 @@ export interface ProducersOfTopic {
   readonly partitions: ServedResponse<'DescribeProducers'>['partitions']
 }
 
-const unknownSequence = -1
 const unknownCoordinatorEpoch = -1
 
 export const describeProducers: ServerCodec<readonly TopicPartitions[], readonly ProducersOfTopic[]> = {
@@ -36,7 +35,7 @@ export const describeProducers: ServerCodec<readonly TopicPartitions[], readonly
       topicFields.string(topic).array(partitions, (partitionFields, { partition, errorCode, producers }) => {
         partitionFields.int32(partition).int16(errorCode).string(null) // No message.
         partitionFields.array(producers, (writer, producer) => {
-          writer.int64(producer.producerId).int32(producer.producerEpoch).int32(unknownSequence)
+          writer.int64(producer.producerId).int32(producer.producerEpoch).int32(producer.lastSequence)
           writer.int64(producer.lastTimestamp).int32(unknownCoordinatorEpoch).int64(producer.transactionStart).end()
         })
         partitionFields.end()
