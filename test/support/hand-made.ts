@@ -170,14 +170,20 @@ export class HandMade {
       : { errorCode, producerId: answer.int64(), producerEpoch: answer.int16() }
   }
 
-  /** WriteTxnMarkers v1, as only a coordinator sends it: a marker in partition 0 of the topic, whatever the coordinator knows. */
-  async writeMarker(pair: Pair, topic: string, committed: boolean, coordinatorEpoch: number = 0): Promise<number> {
+  /** WriteTxnMarkers v1, as only a coordinator sends it: a marker in a partition of the topic, whatever the coordinator knows. */
+  async writeMarker(
+    pair: Pair,
+    topic: string,
+    committed: boolean,
+    coordinatorEpoch: number = 0,
+    partition: number = 0,
+  ): Promise<number> {
     const body = new WireWriter().compactArray([topic], (writer, name) => {
       writer.int64(pair.producerId).int16(pair.producerEpoch).boolean(committed)
       writer.compactArray([name], (inner) =>
         inner
           .compactString(name)
-          .compactArray([0], (index, partition) => index.int32(partition))
+          .compactArray([partition], (index, number) => index.int32(number))
           .tags(),
       )
       writer.int32(coordinatorEpoch).tags()
