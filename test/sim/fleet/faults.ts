@@ -1,6 +1,6 @@
 /** What may happen to a fleet: each fault begins, and ends by itself, so that the world is whole afterwards. */
 import type { ArrivedRequest } from '../../../src/testing/memory/fault-rules.js'
-import { effectsTopic, fleetName } from './names.js'
+import { effectsTopic, fleetName, fleetPartition, fleetTopic, statePartitions, stateTopic } from './names.js'
 import type { FleetWorld } from './world.js'
 
 /** Begins a fault that lasts about `ms`; returns how it ends, or undefined where nothing could happen. */
@@ -152,6 +152,27 @@ const brokerDown: Fault = (world, ms) => {
   return () => world.cluster.startBroker(node)
 }
 
+/** Another broker, and so another clock, stamps the fleet's log or a partition of the state topic. */
+const moveLeader: Fault = (world) => {
+  const { cluster, setting } = world
+  const ofState = Array.from({ length: setting.isDurable ? statePartitions : 0 }, (_, partition) => ({
+    topic: stateTopic,
+    partition,
+  }))
+  const place = oneOf(world, [{ topic: fleetTopic, partition: fleetPartition }, ...ofState])
+  if (place === undefined) return undefined
+  const { topic, partition } = place
+  const { leaderId } = cluster.position(topic, partition)
+  const node = oneOf(
+    world,
+    cluster.nodes.filter(({ id }) => id !== leaderId && cluster.isAlive(id)),
+  )?.id
+  if (node === undefined || leaderId < 0) return undefined
+  world.tell(`broker ${node} leads ${topic}-${partition}`)
+  cluster.moveLeader(topic, partition, node)
+  return nothing
+}
+
 const refusedEffects: Fault = (world) => {
   const when = ({ request }: ArrivedRequest): boolean =>
     request.api === 'Produce' && request.topics.some(({ topic }) => topic === effectsTopic)
@@ -191,6 +212,7 @@ export const faults: readonly {
   { name: 'wall clock set', weight: 3, begin: stepClock },
   { name: 'log compacted', weight: 2, begin: compact },
   { name: 'broker away', weight: 1, begin: brokerDown },
+  { name: 'leader moved', weight: 8, begin: moveLeader },
 ]
 
 export const durableFaults: typeof faults = [

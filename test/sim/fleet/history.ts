@@ -28,10 +28,15 @@ export interface Finish extends KnownTerm {
 /** A call of `update`. `began` and `ended` are numbers of events. */
 export interface UpdateCall {
   readonly entity: string
-  readonly kind: 'change' | 'read' | 'throw'
+  readonly life: string
+  /** `keep` changes nothing, and forces a write by an id or a record. */
+  readonly kind: 'change' | 'read' | 'keep' | 'throw'
   readonly id: string | undefined
   readonly began: number
   ended?: number
+  /** True wall times. */
+  readonly calledAt: number
+  endedAt?: number
   outcome: 'unknown' | 'answered' | 'rejected'
   /** How often its function has run. */
   runs: number
@@ -55,6 +60,8 @@ export interface FleetHistory {
   readonly starts: Start[]
   readonly finishes: Finish[]
   readonly forgets: Forget[]
+  /** By producer id, the true wall times at which brokers were done with its EndTxn requests. */
+  readonly transactionEnds: Map<bigint, number[]>
   /** Found while the seed runs. */
   readonly violations: string[]
 }

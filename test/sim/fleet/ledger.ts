@@ -10,15 +10,26 @@ import { decodeMemberRow } from '../../../src/format/fleet/member.js'
 import type { StoredBatch } from '../../../src/testing/memory/served.js'
 import { Counts } from '../counts.js'
 
-export type Committed = StoredBatch['records'][number] & { readonly producerId: bigint; readonly marker: bigint }
+export type Committed = StoredBatch['records'][number] & {
+  readonly producerId: bigint
+  readonly marker: bigint
+  /** The times of its batch and of its marker. */
+  readonly appendedAt: number
+  readonly markedAt: number
+}
 
 /** The committed records of a log in the order of their markers. */
 export function committedIn(batches: readonly StoredBatch[]): readonly Committed[] {
-  const open = new Map<bigint, StoredBatch['records']>()
-  return batches.flatMap(({ producerId, control, records, baseOffset: marker }) => {
+  const open = new Map<bigint, readonly StoredBatch[]>()
+  return batches.flatMap((batch) => {
+    const { producerId, control, baseOffset: marker } = batch
     const earlier = open.get(producerId) ?? []
-    open.set(producerId, control === undefined ? [...earlier, ...records] : [])
-    return control === 'commit' ? earlier.map((record) => ({ ...record, producerId, marker })) : []
+    open.set(producerId, control === undefined ? [...earlier, batch] : [])
+    if (control !== 'commit') return []
+    const markedAt = Number(batch.maxTimestamp)
+    return earlier.flatMap(({ records, maxTimestamp }) =>
+      records.map((record) => ({ ...record, producerId, marker, appendedAt: Number(maxTimestamp), markedAt })),
+    )
   })
 }
 

@@ -12,9 +12,10 @@ import { isCoordinationError } from '../../../src/index.js'
 import { aborted } from '../../support/aborted.js'
 import type { SimulatedNetwork } from '../simulated-network.js'
 import type { SimulatedProcess } from '../simulated-process.js'
+import { type Applied, codecs, type Version } from './codecs.js'
 import type { Forget, Write } from './history.js'
 import { dataTopic, fleetName } from './names.js'
-import { type Applied, Updater } from './updates.js'
+import { Updater } from './updates.js'
 import type { FleetWorld } from './world.js'
 
 type Owned = Ownership & Updatable<Applied>
@@ -26,6 +27,7 @@ export class FleetLife {
   readonly client: CoordinationClient
   readonly process: SimulatedProcess
   readonly network: SimulatedNetwork
+  readonly version: Version
   readonly fleet: Fleet<undefined, Applied>
   /** Calls of the API that have no answer yet. */
   readonly unsettled: Set<{ readonly subcommand: string }> = new Set()
@@ -37,17 +39,25 @@ export class FleetLife {
   readonly #inHook = new Set<string>()
   readonly #exclusive = new Map<string, Ownership>()
 
-  constructor(world: FleetWorld, client: CoordinationClient, process: SimulatedProcess, network: SimulatedNetwork) {
+  constructor(
+    world: FleetWorld,
+    client: CoordinationClient,
+    process: SimulatedProcess,
+    network: SimulatedNetwork,
+    version: Version,
+  ) {
     this.#world = world
     this.client = client
     this.process = process
     this.network = network
-    this.#updater = new Updater(world, process)
+    this.version = version
+    this.#updater = new Updater(world, process, version)
+    const { isDurable, idMs } = world.setting
     this.fleet = new Fleet<undefined, Applied>({
       client,
       name: fleetName,
       address: `http://${client.memberId}.invalid`,
-      durable: world.setting.isDurable ? { initial: () => ({ calls: [] }) } : undefined,
+      durable: isDurable ? { initial: () => ({ calls: [] }), codec: codecs[version], idMs } : undefined,
       idleMs: world.setting.idleMs,
       placement: world.setting.placement,
       start: (entity, last) => this.#alone(entity, () => this.#start(entity, last)),

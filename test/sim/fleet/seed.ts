@@ -3,6 +3,7 @@ import type { Verdict } from '../seed.js'
 import { comeToRest } from './calm.js'
 import { violationsOf } from './checkers.js'
 import { durableFaults, faults } from './faults.js'
+import { fleetPartition, fleetTopic } from './names.js'
 import { violationsOfState } from './state-checkers.js'
 import { FleetWorld } from './world.js'
 
@@ -23,6 +24,7 @@ export async function runFleetSeed(seed: number, isDurable = false): Promise<Ver
   await clock.advance(2_000)
   const ledger = world.ledger()
   counts.add(ledger.counts)
+  counts.note('log: stamped by another clock', world.logs.clockChangesIn(fleetTopic, fleetPartition))
   const violations = [...violationsOf(world, ledger), ...violationsOfState(world)]
   for (const violation of violations) world.tell(`VIOLATION ${violation}`)
   for (const { process } of world.lives) process.kill()

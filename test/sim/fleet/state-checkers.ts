@@ -1,17 +1,21 @@
 /** Holds the raw state topic against the records of updates, and against what their callers were told. */
+import type { Applied } from './codecs.js'
 import type { FleetHistory, UpdateCall } from './history.js'
-import { committedIn } from './ledger.js'
+import { type Committed, committedIn } from './ledger.js'
 import { effectsTopic, statePartitions, stateTopic } from './names.js'
-import type { Applied } from './updates.js'
 import type { FleetWorld } from './world.js'
 
 /** The calls that changed an entity between two tombstones, in their order. */
 type Generation = readonly number[]
 
+/** Append times and the ages of stored ids are whole ms. */
+const roundingMs = 2
+
 const textOf = (bytes: Uint8Array | null): string => new TextDecoder().decode(bytes ?? undefined)
 const beginsWith = (list: Generation, start: Generation): boolean => start.every((one, index) => list[index] === one)
 
-export function violationsOfState({ entities, logs, history }: FleetWorld): readonly string[] {
+export function violationsOfState(world: FleetWorld): readonly string[] {
+  const { entities, logs, history } = world
   const records = Array.from({ length: statePartitions }, (_, partition) => committedIn(logs.of(stateTopic, partition)))
     .flat()
     .sort((one, next) => Number(one.offset - next.offset))
@@ -19,23 +23,29 @@ export function violationsOfState({ entities, logs, history }: FleetWorld): read
   return entities.flatMap((entity) => {
     const violations: string[] = []
     const generations: Generation[] = [[]]
-    for (const { value, offset } of records.filter(({ key }) => textOf(key) === entity)) {
+    const ofEntity = records.filter(({ key }) => textOf(key) === entity)
+    const committedAt = new Map<number, number>()
+    for (const record of ofEntity) {
+      const { value, offset } = record
       if (value === null) generations.push([])
       else {
         const { calls }: Applied = JSON.parse(textOf(value))
         if (!beginsWith(calls, generations.pop() ?? []))
           violations.push(`the state of ${entity} at ${offset} loses updates`)
         generations.push(calls)
+        for (const call of calls) if (!committedAt.has(call)) committedAt.set(call, commitTimeOf(record, history))
       }
     }
     const calls = [...history.updates.entries()].filter(([, call]) => call.entity === entity)
+    for (const [, call] of calls) countRepeat(call, committedAt, world)
     return [
       ...violations,
+      ...rewritten(entity, ofEntity),
       ...calls.flatMap(([number, call]) => [
         ...wronglyCommitted(number, call, generations.flat(), effects),
         ...wronglyAnswered(number, call, generations, history),
       ]),
-      ...generations.flatMap((generation) => repeatedIds(generation, history)),
+      ...generations.flatMap((generation) => repeatedIds(generation, committedAt, world)),
     ]
   })
 }
@@ -83,11 +93,54 @@ function wronglyAnswered(
   return missed === undefined ? [] : [`the answer to update ${number} is stale: it lacks ${missed}`]
 }
 
-function repeatedIds(generation: Generation, { updates }: FleetHistory): readonly string[] {
-  const ids = generation.map((number) => updates[number]?.id)
-  return generation.flatMap((number, index) =>
-    ids[index] !== undefined && ids.indexOf(ids[index]) < index
-      ? [`update ${number} ran for an id that was known`]
-      : [],
-  )
+/** No later than the coordinator's decision: the first EndTxn behind the record may have been lost, and the marker follows it. */
+function commitTimeOf({ producerId, appendedAt, markedAt }: Committed, { transactionEnds }: FleetHistory): number {
+  return Math.min(markedAt, transactionEnds.get(producerId)?.find((at) => at >= appendedAt) ?? appendedAt)
+}
+
+/** A repeat that is called within `idMs` of the first one's commit runs nothing, however late its turn comes. */
+function repeatedIds(
+  generation: Generation,
+  committedAt: ReadonlyMap<number, number>,
+  { history, setting, counts }: FleetWorld,
+): readonly string[] {
+  const ids = generation.map((number) => history.updates[number]?.id)
+  return generation.flatMap((number, index) => {
+    const call = history.updates[number]
+    const first = generation[ids.slice(0, index).lastIndexOf(call?.id)]
+    if (call?.id === undefined || first === undefined) return []
+    const afterMs = call.calledAt - (committedAt.get(first) ?? 0)
+    if (afterMs <= setting.idMs - roundingMs) {
+      return [`update ${number} ran for the id of ${first}, though called ${afterMs.toFixed(0)} ms after its commit`]
+    }
+    counts.note('id: ran again after idMs')
+    return []
+  })
+}
+
+/** Counts the repeats that were hard to recognise, and ran nothing. */
+function countRepeat(
+  { runs, saw, life, calledAt, endedAt = 0 }: UpdateCall,
+  committedAt: ReadonlyMap<number, number>,
+  { history, setting, counts, brokerClocks }: FleetWorld,
+): void {
+  const first = runs === 0 ? saw?.at(-1) : undefined
+  if (first === undefined) return
+  const expiresAt = (committedAt.get(first) ?? 0) + setting.idMs
+  if (calledAt > expiresAt) return
+  if (endedAt > expiresAt) counts.note('id: a repeat waited past idMs')
+  if (brokerClocks.differ && history.updates[first]?.life !== life) counts.note('id: loaded under differing clocks')
+}
+
+/** A state that no update has changed keeps its bytes, and so the fields that its writer's codec does not know. */
+function rewritten(entity: string, records: readonly Committed[]): readonly string[] {
+  return records.flatMap(({ value, offset }, index) => {
+    const earlier = records[index - 1]?.value
+    if (!earlier || !value) return []
+    const [before, after] = [textOf(earlier), textOf(value)]
+    const [was, is]: [Applied, Applied] = [JSON.parse(before), JSON.parse(after)]
+    if (before === after || was.calls.length !== is.calls.length) return []
+    const harm = typeof was.last === 'number' && was.last !== is.last ? 'lost a field' : 'got other bytes'
+    return [`the state of ${entity} at ${offset} ${harm}, and no update had changed it`]
+  })
 }

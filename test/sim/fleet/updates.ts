@@ -6,13 +6,10 @@ import { sleep } from '../../../src/base/runtime.js'
 import type { Turn, Updatable } from '../../../src/fleet/index.js'
 import { isCoordinationError } from '../../../src/index.js'
 import type { SimulatedProcess } from '../simulated-process.js'
+import { type Applied, truncated, type Version } from './codecs.js'
 import type { UpdateCall } from './history.js'
 import { effectsTopic } from './names.js'
 import type { FleetWorld } from './world.js'
-
-export interface Applied {
-  readonly calls: number[]
-}
 
 type Entity = Updatable<Applied> & { readonly name: string; readonly term: bigint }
 
@@ -28,29 +25,43 @@ class Declined extends Error {
 export class Updater {
   readonly #world: FleetWorld
   readonly #process: SimulatedProcess
+  readonly #version: Version
   /** By term, the last call whose function has begun. */
   readonly #last = new Map<bigint, { readonly number: number; isRunning: boolean }>()
 
-  constructor(world: FleetWorld, process: SimulatedProcess) {
+  constructor(world: FleetWorld, process: SimulatedProcess, version: Version) {
     this.#world = world
     this.#process = process
+    this.#version = version
   }
 
   /** Resolves with whether it was answered. Once the world is whole, it is a plain change. */
   async update(entity: Entity): Promise<boolean> {
-    const { history, counts } = this.#world
-    const kind = this.#happens(0.25) ? 'read' : this.#happens(0.15) ? 'throw' : 'change'
-    const id = kind === 'change' ? this.#idFor(entity.name) : undefined
-    const call: UpdateCall = { entity: entity.name, kind, id, began: history.events++, outcome: 'unknown', runs: 0 }
+    const { history, counts, clock } = this.#world
+    const kind = this.#kind()
+    const id = this.#idFor(entity.name, kind)
+    const call: UpdateCall = {
+      entity: entity.name,
+      life: this.#process.name,
+      kind,
+      id,
+      began: history.events++,
+      calledAt: clock.wallNow(),
+      outcome: 'unknown',
+      runs: 0,
+    }
     const number = history.updates.push(call) - 1
     const pauseMs = this.#happens(0.03) ? 3_000 : this.#happens(0.2) ? 50 : 0
     const change = (state: Applied, turn: Turn): number[] | Promise<number[]> => {
       const end = this.#begin(entity.term, number, call)
       const apply = (): number[] => {
         end()
-        if (kind === 'read') return state.calls
+        if (truncated.has(state)) counts.note(`codec: ${kind} without a stored field`)
+        if (kind === 'keep' && id === undefined) turn.send({ topic: effectsTopic, messages: [{ value: 'kept' }] })
+        if (kind === 'read' || kind === 'keep') return state.calls
         const saw = [...state.calls]
         state.calls.push(number)
+        if (this.#version !== 'old') state.last = number
         turn.send({ topic: effectsTopic, messages: [{ value: String(number) }] })
         if (kind === 'throw') throw new Declined(saw)
         return state.calls
@@ -59,6 +70,7 @@ export class Updater {
     }
     const answer = await entity.update(change, { id }).catch((error: unknown) => error as Error)
     call.ended = history.events++
+    call.endedAt = clock.wallNow()
     if (Array.isArray(answer) || answer instanceof Declined) {
       call.saw = answer instanceof Declined ? answer.saw : answer
       call.outcome = 'answered'
@@ -71,9 +83,15 @@ export class Updater {
     return call.outcome === 'answered'
   }
 
-  #idFor(entity: string): string | undefined {
+  #kind(): UpdateCall['kind'] {
+    if (this.#happens(0.3)) return this.#happens(0.25) ? 'keep' : 'read'
+    return this.#happens(0.15) ? 'throw' : 'change'
+  }
+
+  #idFor(entity: string, kind: UpdateCall['kind']): string | undefined {
     const { updates } = this.#world.history
-    const earlier = updates.filter((call) => call.entity === entity && call.id !== undefined)
+    if (kind !== 'change') return kind === 'keep' && this.#happens(0.5) ? `kept ${updates.length}` : undefined
+    const earlier = updates.filter((call) => call.entity === entity && call.kind === kind && call.id !== undefined)
     if (this.#happens(0.3)) return earlier[Math.floor(this.#process.random() ** 0.3 * earlier.length)]?.id
     // Long ids soon need records of their own.
     return this.#happens(0.6) ? String(updates.length).padEnd(150, '.') : undefined

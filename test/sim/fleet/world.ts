@@ -8,18 +8,24 @@ import { CoordinationClient } from '../../../src/index.js'
 import { ManualClock } from '../../../src/testing/clock.js'
 import { MemoryCluster } from '../../../src/testing/memory/cluster.js'
 import { MemoryConnection } from '../../../src/testing/memory/connection.js'
+import type { ServedRequest, ServingCluster } from '../../../src/testing/memory/served.js'
 import { seededRandom } from '../../../src/testing/seeded-random.js'
 import { BrokerClocks } from '../broker-clocks.js'
 import { Counts } from '../counts.js'
 import { LogCopy } from '../log-copy.js'
 import { SimulatedNetwork } from '../simulated-network.js'
 import { SimulatedProcess } from '../simulated-process.js'
+import type { Version } from './codecs.js'
 import type { FleetHistory } from './history.js'
 import { Ledger } from './ledger.js'
 import { FleetLife } from './life.js'
 import { dataTopic, effectsTopic, fleetPartition, fleetTopic, statePartitions, stateTopic } from './names.js'
 
 const ignore = (): void => undefined
+
+function pickerOf(random: () => number): <T>(...choices: readonly T[]) => T {
+  return <T>(...choices: readonly T[]): T => choices[Math.floor(random() * choices.length)] as T
+}
 
 export interface FleetSetting {
   readonly seed: number
@@ -43,6 +49,10 @@ export interface FleetSetting {
   readonly requestMs: number
   /** The longest time for which a request keeps its handle after a write. */
   readonly holdMs: number
+  /** The short ones end while an update waits for a slow function, a load or a commit. */
+  readonly idMs: number
+  /** Each process runs one of these. */
+  readonly versions: readonly Version[]
 }
 
 export class FleetWorld {
@@ -61,6 +71,7 @@ export class FleetWorld {
     starts: [],
     finishes: [],
     forgets: [],
+    transactionEnds: new Map(),
     violations: [],
   }
   readonly lives: FleetLife[] = []
@@ -70,12 +81,14 @@ export class FleetWorld {
 
   constructor(seed: number, isDurable: boolean) {
     const random = seededRandom(seed)
-    const pick = <T>(...choices: readonly T[]): T => choices[Math.floor(random() * choices.length)] as T
+    const pick = pickerOf(random)
+    // A stream of its own, so that the world without `update` does not depend on these draws.
+    const pickDurable = pickerOf(seededRandom(seed ^ 0x68e31da4))
     this.random = random
     this.setting = {
       seed,
       isDurable,
-      brokers: pick(1, 1, 3),
+      brokers: pick(1, isDurable ? 3 : 1, 3),
       transactionVersion: pick(0, 2, 2),
       members: pick(2, 3, 3),
       entities: pick(1, 2, 4),
@@ -89,6 +102,8 @@ export class FleetWorld {
       idleMs: pick(0, 100, 2_000),
       requestMs: pick(500, 1_000),
       holdMs: pick(10, 300, 1_000),
+      idMs: pickDurable(500, 2_000, 5_000, 600_000, 600_000),
+      versions: pickDurable<readonly Version[]>(['plain'], ['old', 'new'], ['new', 'old', 'plain']),
     }
     const { brokers, transactionVersion, markerMs, entities } = this.setting
     const upTo = (most: number) => () => random() * most
@@ -170,17 +185,37 @@ export class FleetWorld {
     const network = new SimulatedNetwork({ clock, cluster, process, random, counts, weather: { ...weather } })
     if (born === 0) network.weather.fleetPollMs = this.setting.lateReaderMs
     const warn = (_fields: object, message: string): void => this.tell(`${process.name} warns: ${message}`)
-    const { leaseMs, requestTimeoutMs } = this.setting
+    const { leaseMs, requestTimeoutMs, versions } = this.setting
     const client = new CoordinationClient({
-      kafka: { connectCluster: () => new MemoryConnection({ cluster, network, runtime: process }) },
+      kafka: { connectCluster: () => new MemoryConnection({ cluster: this.#observed(), network, runtime: process }) },
       runtime: process,
       logger: { debug: ignore, info: ignore, warn, error: warn },
       ...{ memberId, leaseMs, requestTimeoutMs },
     })
-    const life = new FleetLife(this, client, process, network)
+    const life = new FleetLife(this, client, process, network, versions[born % versions.length] ?? 'plain')
     this.lives.push(life)
-    this.tell(`${life.name} is born`)
+    this.tell(`${life.name} is born${this.setting.isDurable ? ` with the ${life.version} codec` : ''}`)
     void life.live()
     return life
+  }
+
+  /** The cluster, with the ends of transactions noted. No log tells when a coordinator decided one. */
+  #observed(): ServingCluster {
+    const { cluster, clock } = this
+    const { transactionEnds } = this.history
+    const note = (request: ServedRequest): void => {
+      if (request.api !== 'EndTxn') return
+      transactionEnds.set(request.producerId, [...(transactionEnds.get(request.producerId) ?? []), clock.wallNow()])
+    }
+    return {
+      nodes: cluster.nodes,
+      accepts: (nodeId) => cluster.accepts(nodeId),
+      onBrokers: (listener) => cluster.onBrokers(listener),
+      serve: (nodeId, request, context) => {
+        const served = cluster.serve(nodeId, request, context)
+        served.then(() => note(request as ServedRequest), ignore)
+        return served
+      },
+    }
   }
 }
