@@ -10,12 +10,13 @@ const maxMinutes = 120
 const shortestLeaseMs = 1_000
 const maxSeed = 2 ** 32 - 1
 
-export const usage: string = `Usage: npm run chaos -- [--minutes N] [--seed S] [--lease-ms N] [--transaction-version 0|2]
+export const usage: string = `Usage: npm run chaos -- [--minutes N] [--seed S] [--lease-ms N] [--transaction-version 0|2] [--eager-cleaner]
        npm run chaos -- --check FOLDER
   --minutes              for how long faults begin, at most ${maxMinutes} (default 10)
   --seed                 chooses the schedule of faults (default: random)
   --lease-ms             the lease of all clients, from ${shortestLeaseMs} to ${longestLeaseMs} (default ${longestLeaseMs})
   --transaction-version  level of the feature transaction.version (default 2; before Kafka 4.0 there is only 0)
+  --eager-cleaner        compacts the coordination topic and the fleet topic within seconds, like the state topic
   --check                checks the evidence of an earlier run again, without brokers
 MANDATE_KAFKA_VERSION and MANDATE_KAFKA_ZOOKEEPER choose the Kafka.`
 
@@ -30,6 +31,7 @@ export function readArguments(args: string[]): Request {
       seed: { type: 'string', default: String(randomInt(maxSeed)) },
       'transaction-version': { type: 'string', default: isKafkaBefore('4.0') ? '0' : '2' },
       'lease-ms': { type: 'string', default: String(longestLeaseMs) },
+      'eager-cleaner': { type: 'boolean', default: false },
       check: { type: 'string' },
       help: { type: 'boolean' },
     },
@@ -51,5 +53,6 @@ export function readArguments(args: string[]): Request {
     seed: Number(seed),
     leaseMs: Number(lease),
     transactionVersion: version === '0' ? 0 : 2,
+    hasEagerCleaner: values['eager-cleaner'],
   }
 }

@@ -11,19 +11,20 @@ import { startFrameProxy } from '../support/frame-proxy.js'
 import { freePorts } from '../support/free-ports.js'
 import { holdsWithin } from '../support/holds-within.js'
 import { readByJava } from '../support/java.js'
-import { headerText, type RawRecord, readCommittedLog } from '../support/raw-log.js'
+import { headerText, type RawRecord } from '../support/raw-log.js'
 import { makeTopics } from '../support/topics.js'
-import type { LogRecord, RunOptions } from './checker/evidence.js'
+import { entriesOf, type LogRecord, type RunOptions } from './checker/evidence.js'
 import { historyOf } from './checker/history.js'
 import { servedSince, violationsOf } from './checker/rules.js'
 import { unservedWallets } from './checker/wallet-rules.js'
 import { saveEvidence } from './evidence-file.js'
 import { injectionOf, type Stage } from './faults.js'
 import { type Journal, openJournal, readJournals } from './journal.js'
+import { LogCopy } from './log-copy.js'
 import { Pod, type PodOptions } from './pod.js'
 import { type Fault, faultsOf, type Lane, lanes } from './schedule.js'
 import { makeWalletTopics, stateSampler } from './wallets/state-topic.js'
-import { repeatMs, walletFleet, wallets, walletTopics } from './wallets/workload.js'
+import { compactedTopics, repeatMs, walletFleet, wallets, walletTopics } from './wallets/workload.js'
 import { allTopics, consumingRoles, fleetName, longestLeaseMs, shardCount, streams, topics } from './workload.js'
 
 const recoveryMs = 8 * longestLeaseMs
@@ -40,6 +41,18 @@ const brokerSettings = {
   'log.message.timestamp.type': 'LogAppendTime',
   // Kafka would move leaders outside the schedule, also while the logs are read.
   'auto.leader.rebalance.enable': 'false',
+}
+
+const dayMs = String(24 * 3_600_000)
+/** The cleaner never touches a segment that has not been rolled. */
+const neverCleaned = { 'segment.ms': dayMs, 'max.compaction.lag.ms': dayMs, 'segment.bytes': String(2 ** 30) }
+const eagerlyCleaned = {
+  'segment.ms': '3000',
+  'min.cleanable.dirty.ratio': '0',
+  // The time that `LogCopy` has to find a new leader.
+  'min.compaction.lag.ms': '10000',
+  // Tombstones and markers go while a pod is frozen.
+  'delete.retention.ms': '20000',
 }
 
 /** Leaves the journals and the evidence in `folder`. */
@@ -60,17 +73,23 @@ export async function runChaos(options: RunOptions, folder: string): Promise<voi
 
 async function runOn(cluster: KafkaCluster, options: RunOptions, folder: string): Promise<void> {
   const { bootstrap } = cluster
-  const { leaseMs } = options
+  const { leaseMs, hasEagerCleaner } = options
   const kafka = new Kafka({ brokers: [...bootstrap], logLevel: logLevel.NOTHING })
+  {
+    await using preparing = new CoordinationClient({ kafka, leaseMs })
+    await preparing.prepareTopic({ fleet: true, timeoutMs: recoveryMs })
+  }
+  const judged = [topics.coordination, topics.fleet]
+  await configure(kafka, judged, hasEagerCleaner ? eagerlyCleaned : neverCleaned)
+  // A client reads `delete.retention.ms` once, so this one begins after the change.
   await using client = new CoordinationClient({ kafka, leaseMs })
-  await client.prepareTopic({ fleet: true, timeoutMs: recoveryMs })
-  await keepEveryRecord(kafka, [topics.coordination, topics.fleet])
   await makeWalletTopics(bootstrap, stateSegmentMs)
   await makeTopics(bootstrap, [
     { topic: topics.events, numPartitions: shardCount },
     { topic: topics.results, numPartitions: cluster.nodes.length },
     ...consumingRoles.map((topic) => ({ topic, numPartitions: 1 })),
   ])
+  await using copy = await LogCopy.of(bootstrap, hasEagerCleaner ? judged : [])
   const note = openJournal(folder, 'run')
   const podPorts = await freePorts(3)
   const start = async (program: PodOptions['program'], name: string, port = 0): Promise<Pod> =>
@@ -93,6 +112,7 @@ async function runOn(cluster: KafkaCluster, options: RunOptions, folder: string)
   }
 
   const healedAt = await disturb(stage, options, folder, note)
+  if (hasEagerCleaner) await noteCleaned(copy, folder, note)
 
   progress('reading the logs')
   for (const pod of [...stage.members, callers]) pod.send({ do: 'rest' })
@@ -102,7 +122,7 @@ async function runOn(cluster: KafkaCluster, options: RunOptions, folder: string)
   await holdsWithin(restingMs, async () => {
     const consumed = await readByJava(bootstrap, Object.values(walletTopics))
     const readAt = Date.now()
-    const logs = await Promise.all(allTopics.map((topic) => readCommittedLog(bootstrap, topic)))
+    const logs = await Promise.all(allTopics.map((topic) => copy.read(topic)))
     const evidence = {
       ...options,
       streams,
@@ -201,10 +221,19 @@ function sample(bootstrap: readonly string[], note: Journal): AsyncDisposable {
   }
 }
 
-/** The checker needs every record of these topics, and the cleaner never touches a segment that has not been rolled. */
-async function keepEveryRecord(kafka: Kafka, names: readonly string[]): Promise<void> {
-  const day = String(24 * 3_600_000)
-  const unrolled = { 'segment.ms': day, 'max.compaction.lag.ms': day, 'segment.bytes': String(2 ** 30) }
+/** The state topic has no copy, because only Java's consumer judges it. Its samples tell what was removed. */
+async function noteCleaned(copy: LogCopy, folder: string, note: Journal): Promise<void> {
+  const sampled = entriesOf(readJournals(folder), 'sampled').reduce((sum, { removed }) => sum + removed, 0)
+  for (const topic of compactedTopics) {
+    note({ event: 'cleaned', topic, removed: topic === walletTopics.state ? sampled : await copy.removedFrom(topic) })
+  }
+}
+
+async function configure(
+  kafka: Kafka,
+  names: readonly string[],
+  changes: Readonly<Record<string, string>>,
+): Promise<void> {
   const type = kafkajs.ConfigResourceTypes.TOPIC
   const admin = kafka.admin()
   try {
@@ -214,7 +243,7 @@ async function keepEveryRecord(kafka: Kafka, names: readonly string[]): Promise<
       const own = resources
         .flatMap(({ configEntries }) => configEntries)
         .filter(({ configSource }) => configSource === kafkajs.ConfigSource.TOPIC_CONFIG)
-      const settings = { ...Object.fromEntries(own.map((one) => [one.configName, one.configValue])), ...unrolled }
+      const settings = { ...Object.fromEntries(own.map((one) => [one.configName, one.configValue])), ...changes }
       const configEntries = Object.entries(settings).map(([setting, value]) => ({ name: setting, value }))
       await admin.alterConfigs({ resources: [{ type, name, configEntries }], validateOnly: false })
     }

@@ -12,7 +12,15 @@ async function chaos(...args: string[]): Promise<readonly string[]> {
 
 describeWithBrokers('a minute of chaos', () => {
   test('is clean, and its evidence gives the same report again', async () => {
-    const [first = '', ...report] = await chaos('--minutes', '1', '--seed', '3', '--transaction-version', '0')
+    const [first = '', ...report] = await chaos(
+      '--minutes',
+      '1',
+      '--seed',
+      '3',
+      '--transaction-version',
+      '0',
+      '--eager-cleaner',
+    )
     for (const line of report) tell(line)
     expect(report).toContainEqual(expect.stringMatching(/^faults: [1-9]/))
     expect(await chaos('--check', first.replace('evidence: ', ''))).toEqual(report)

@@ -92,7 +92,7 @@ interface Leader {
 }
 
 /** Asks the first broker that answers. */
-async function findLeaders(bootstrap: readonly string[], topic: string): Promise<readonly Leader[]> {
+export async function findLeaders(bootstrap: readonly string[], topic: string): Promise<readonly Leader[]> {
   const failures: string[] = []
   for (const address of bootstrap) {
     try {
@@ -190,7 +190,7 @@ async function listEnd(
 type Unsettled = Omit<RawRecord, 'outcome'>
 
 /** What a partition's log consists of: records, and the markers that end transactions. */
-type Entry =
+export type Entry =
   | { readonly kind: 'record'; readonly record: Unsettled }
   | { readonly kind: 'marker'; readonly producerId: bigint; readonly outcome: 'committed' | 'aborted' }
 
@@ -217,8 +217,13 @@ interface Fetched {
   readonly records: Buffer
 }
 
-async function fetch(connection: WireConnection, topic: string, partition: number, position: bigint): Promise<Fetched> {
-  const maxWaitMs = 100
+export async function fetch(
+  connection: WireConnection,
+  topic: string,
+  partition: number,
+  position: bigint,
+  maxWaitMs = 100,
+): Promise<Fetched> {
   const minBytes = 1
   const maxBytes = 8 * 1024 * 1024
   const body = new WireWriter()
@@ -261,7 +266,7 @@ const commitMarker = 1
  * Appends what the batches (message format 2) hold to `entries` and answers the offset behind the last whole batch, or
  * undefined where there is none. A batch cut off at the end is left to the next Fetch.
  */
-function decodeBatches(bytes: Buffer, topic: string, partition: number, entries: Entry[]): bigint | undefined {
+export function decodeBatches(bytes: Buffer, topic: string, partition: number, entries: Entry[]): bigint | undefined {
   let next: bigint | undefined
   for (let at = 0; at + batchStart <= bytes.length; ) {
     const end = at + batchStart + bytes.readInt32BE(at + lengthAt)
@@ -352,7 +357,7 @@ function nullableBytes(reader: WireReader): Buffer | null {
  * Kafka's own rule: a producer id has one transaction at a time in a partition, and the next marker of that id, of whatever
  * epoch, ends it.
  */
-function settled(entries: readonly Entry[]): readonly RawRecord[] {
+export function settled(entries: readonly Entry[]): readonly RawRecord[] {
   const outcomes: Outcome[] = []
   const open = new Map<bigint, number[]>()
   const records: Unsettled[] = []

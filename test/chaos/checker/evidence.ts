@@ -9,6 +9,7 @@ export interface RunOptions {
   readonly seed: number
   readonly leaseMs: number
   readonly transactionVersion: 0 | 2
+  readonly hasEagerCleaner: boolean
 }
 
 export interface Evidence extends RunOptions {
@@ -76,6 +77,7 @@ export type Note =
   | ({ readonly event: 'called' } & Attempt)
   | ({ readonly event: 'answered' } & Pick<Attempt, 'id' | 'attempt' | 'wallet'> & Answer)
   | ({ readonly event: 'sampled' } & Sample)
+  | { readonly event: 'cleaned'; readonly topic: string; readonly removed: number }
   | { readonly event: 'crashed'; readonly message: string }
   | { readonly event: 'logged'; readonly message: string }
 

@@ -20,7 +20,7 @@ export function reportOf(history: History, violations: readonly Violation[]): st
     ({ cause, kind }) => `${cause}, ${kind}`,
   )
   return [
-    `${minutes} min, seed ${seed}, lease ${leaseMs} ms, transaction.version ${transactionVersion}`,
+    `${minutes} min, seed ${seed}, lease ${leaseMs} ms, transaction.version ${transactionVersion}${history.hasEagerCleaner ? ', eager cleaner' : ''}`,
     tally(
       'faults',
       faults.flatMap(({ kind, failure }) => (failure === undefined ? kind : [])),
@@ -52,6 +52,7 @@ export function reportOf(history: History, violations: readonly Violation[]): st
       failovers.map(({ kind }) => kind),
     ),
     `reports of the watcher: ${entriesOf(journal, 'watched').length}`,
+    ...entriesOf(journal, 'cleaned').map(({ topic, removed }) => `records cleaned from ${topic}: ${removed}`),
     '',
     tally(
       'attempts on wallets',
@@ -67,7 +68,7 @@ export function reportOf(history: History, violations: readonly Violation[]): st
       return row(name, [runs, min, median, p99, times.reduce((a, b) => Math.max(a, b))])
     }).sort(),
     '',
-    ...[linearizable, ...Object.keys(rulesFor(minutes))].flatMap((name) => {
+    ...[linearizable, ...Object.keys(rulesFor(history))].flatMap((name) => {
       const found = violations.filter(({ rule }) => rule === name).map(({ message }) => `  ${message}`)
       return [`${name}: ${found.length === 0 ? 'holds' : `FAILED (${found.length})`}`, ...found.slice(0, shownPerRule)]
     }),

@@ -4,6 +4,7 @@ import { join } from 'node:path'
 import { describe, expect, onTestFinished, test } from 'vitest'
 import { projectPath } from '../../support/project-root.js'
 import { loadEvidence, saveEvidence } from '../evidence-file.js'
+import { compactedTopics } from '../wallets/workload.js'
 import type { Consumed, Entry, Evidence, LogRecord } from './evidence.js'
 import { failoversOf } from './failovers.js'
 import { historyOf } from './history.js'
@@ -26,6 +27,12 @@ const read = (record: Consumed): Doctored => ({ consumed: [...consumed, record] 
 const firstBooking = (...others: Consumed[]): Doctored => ({ consumed: [...others, ...consumed.slice(1)] })
 const without = (kind: Entry['event']): Doctored => ({ journal: journal.filter((entry) => entry.event !== kind) })
 const handling = (...inputs: number[]): Doctored => changed(41, result(41, tokens.memberB, 32, 'second result', inputs))
+const cleaned = (...counts: number[]): Doctored =>
+  noted(
+    ...compactedTopics.map(
+      (topic, index): Entry => ({ event: 'cleaned', process: 'run', at: 26, topic, removed: counts[index] ?? 0 }),
+    ),
+  )
 const drain = { event: 'fault', process: 'run', kind: 'drain', member: 'b', beganAt: 1, at: 2 } as const
 
 const cases: Record<string, [message: string, doctored: Doctored][]> = {
@@ -107,6 +114,11 @@ const cases: Record<string, [message: string, doctored: Doctored][]> = {
     ['state-0@7 is still open', changed(7, { outcome: 'open' })],
     ['never answered', noted({ event: 'tried', process: 'b', at: 50, id: 'hanging', stream: 'role' })],
   ],
+  'cleaner ran': [
+    ['no record of __coordination_state', { hasEagerCleaner: true }],
+    ['no record of __coordination_fleet', { hasEagerCleaner: true, ...cleaned(5, 0, 5) }],
+    ['no record of __coordination_fleet-wallets', { hasEagerCleaner: true, ...cleaned(5, 5, 0) }],
+  ],
   coverage: [
     ['"kill before EndTxn" never happened', { minutes: 10 }],
     ['there were no records removed by compaction', { minutes: 10 }],
@@ -122,16 +134,20 @@ const cases: Record<string, [message: string, doctored: Doctored][]> = {
 
 test('the sample run is clean', () => {
   expect(violationsOf(historyOf(sampleRun))).toEqual([])
+  expect(violationsOf(historyOf({ ...sampleRun, hasEagerCleaner: true, ...cleaned(1, 1, 1) }))).toEqual([])
 })
 
-describe.each(Object.keys(rulesFor(10)))('the rule "%s" finds in a doctored run', (rule) => {
-  test.each(cases[rule] ?? [])('%s', (message, doctored) => {
-    const history = historyOf({ ...sampleRun, ...doctored })
-    const violations = violationsOf(history)
-    expect(violations).toContainEqual({ rule, message: expect.stringContaining(message) })
-    expect(reportOf(history, violations)).toContain(`${rule}: FAILED`)
-  })
-})
+describe.each(Object.keys(rulesFor({ minutes: 10, hasEagerCleaner: true })))(
+  'the rule "%s" finds in a doctored run',
+  (rule) => {
+    test.each(cases[rule] ?? [])('%s', (message, doctored) => {
+      const history = historyOf({ ...sampleRun, ...doctored })
+      const violations = violationsOf(history)
+      expect(violations).toContainEqual({ rule, message: expect.stringContaining(message) })
+      expect(reportOf(history, violations)).toContain(`${rule}: FAILED`)
+    })
+  },
+)
 
 test('coverage counts what the wallets met', () => {
   const sample = { event: 'sampled', process: 'run', at: 1, removed: 5, idRecords: 3, idTombstones: 2 } as const

@@ -1,7 +1,8 @@
 /** The rules of a clean run. Each one yields a sentence for each of its violations. */
 import { type FaultKind, lanes } from '../schedule.js'
+import { compactedTopics } from '../wallets/workload.js'
 import { longestLeaseMs, topics } from '../workload.js'
-import { type Entry, entriesOf, groupBy, type LogRecord, neighbours } from './evidence.js'
+import { type Entry, entriesOf, groupBy, type LogRecord, neighbours, type RunOptions } from './evidence.js'
 import { failoversOf } from './failovers.js'
 import { type History, isGuarded, isVisible, termOf } from './history.js'
 import { changedAnswers, unservedWallets, walletCoverage, wrongBookings, wrongSums } from './wallet-rules.js'
@@ -30,12 +31,16 @@ const always: Rules = {
 export const linearizable = 'linearizable'
 
 /** A run below ten minutes may end before each fault has had its turn. */
-export function rulesFor(minutes: number): Rules {
-  return minutes < 10 ? always : { ...always, coverage: omissions }
+export function rulesFor({ minutes, hasEagerCleaner }: Pick<RunOptions, 'minutes' | 'hasEagerCleaner'>): Rules {
+  return {
+    ...always,
+    ...(hasEagerCleaner && { 'cleaner ran': uncleanedTopics }),
+    ...(minutes >= 10 && { coverage: omissions }),
+  }
 }
 
 export function violationsOf(history: History): readonly Violation[] {
-  return Object.entries(rulesFor(history.minutes)).flatMap(([rule, find]) =>
+  return Object.entries(rulesFor(history)).flatMap(([rule, find]) =>
     Array.from(find(history), (message) => ({ rule, message })),
   )
 }
@@ -180,6 +185,11 @@ function* failedRecoveries({ streams, wallets, journal, records, healedAt, readA
   for (const { id, process } of entriesOf(journal, 'tried')) {
     if (living.has(process) && !answered.has(id)) yield `${id} was never answered`
   }
+}
+
+function* uncleanedTopics({ journal }: History): Iterable<string> {
+  const cleaned = entriesOf(journal, 'cleaned').flatMap(({ topic, removed }) => (removed > 0 ? topic : []))
+  for (const topic of compactedTopics) if (!cleaned.includes(topic)) yield `the cleaner removed no record of ${topic}`
 }
 
 const endingTerms: readonly FaultKind[] = [

@@ -82,6 +82,7 @@ export const sampleRun: Evidence = {
   wallets: [wallet],
   consumed: walletRecords,
   transactionVersion: 2,
+  hasEagerCleaner: false,
   healedAt: 25,
   readAt: 100_000,
   streams: [

@@ -10,6 +10,9 @@ export const walletTopics: { readonly state: string; readonly ledger: string } =
   ledger: 'ledger',
 }
 
+/** The library's topics in a run of chaos. */
+export const compactedTopics: readonly string[] = [topics.coordination, topics.fleet, walletTopics.state]
+
 export const idMs = 60_000
 /** No function of a call runs later than this after the first attempt, so no repeat meets an id that may have expired. */
 export const repeatMs: number = idMs - 5_000
