@@ -85,6 +85,8 @@ export const minimumsOfFleets: Minimums = {
   'fault: twin born': 40,
   'fault: wall clock set': 80,
   'fault: log compacted': 40,
+  'fault: leader moved': 50,
+  'log: stamped by another clock': 30,
   'log: claimed': 6_000,
   'log: released': 6_000,
   'log: handed off': 300,
@@ -108,12 +110,18 @@ export const minimumsOfDurable: Minimums = {
   'forget: done': 200,
   'update: change': 10_000,
   'update: read': 5_000,
+  'update: keep': 2_000,
   'update: throw': 2_000,
   'update: repeat': 2_000,
   'update: CLOSED': 500,
   'update: COMMIT_UNKNOWN': 3,
   'update: REFUSED': 100,
   'update: TRANSACTION_ABORTED': 100,
+  'id: a repeat waited past idMs': 80,
+  'id: ran again after idMs': 300,
+  'id: loaded under differing clocks': 60,
+  'codec: read without a stored field': 60,
+  'codec: keep without a stored field': 15,
 }
 
 export const minimumsOfOutages: Minimums = {

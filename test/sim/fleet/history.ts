@@ -37,6 +37,8 @@ export interface UpdateCall {
   /** True wall times. */
   readonly calledAt: number
   endedAt?: number
+  /** When its function ran, the clocks of brokers differed, and so did those of members. */
+  hadNoClock?: boolean
   outcome: 'unknown' | 'answered' | 'rejected'
   /** How often its function has run. */
   runs: number

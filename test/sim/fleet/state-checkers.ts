@@ -109,6 +109,7 @@ function repeatedIds(
     const call = history.updates[number]
     const first = generation[ids.slice(0, index).lastIndexOf(call?.id)]
     if (call?.id === undefined || first === undefined) return []
+    if (call.hadNoClock === true && history.updates[first]?.life !== call.life) return []
     const afterMs = call.calledAt - (committedAt.get(first) ?? 0)
     if (afterMs <= setting.idMs - roundingMs) {
       return [`update ${number} ran for the id of ${first}, though called ${afterMs.toFixed(0)} ms after its commit`]

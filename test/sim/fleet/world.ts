@@ -157,6 +157,12 @@ export class FleetWorld {
     return this.running.filter(({ isRetired }) => !isRetired)
   }
 
+  /** Neither the brokers nor the members agree on the time, so nothing tells a new owner how old a record is. */
+  get hasNoClock(): boolean {
+    const now = this.clock.wallNow()
+    return this.brokerClocks.differ && this.lives.some(({ process }) => Math.abs(process.wallNow() - now) > 1)
+  }
+
   ledger(): Ledger {
     this.logs.gather()
     return new Ledger(this.logs.of(fleetTopic, fleetPartition))
