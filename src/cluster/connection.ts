@@ -415,7 +415,7 @@ export interface ApiTable {
       }[]
     }
   }
-  /** A group with `group.protocol=consumer` has the state `Dead` here, like a group that does not exist. */
+  /** A group of any protocol but the classic one has the state `Dead` here, like a group that does not exist. */
   DescribeGroups: {
     request: { readonly api: 'DescribeGroups'; readonly groupId: string }
     response: ApiTable['ConsumerGroupDescribe']['response'] & { readonly state: string }
@@ -424,6 +424,19 @@ export interface ApiTable {
   ConsumerGroupDescribe: {
     request: { readonly api: 'ConsumerGroupDescribe'; readonly groupId: string }
     response: { readonly errorCode: number; readonly members: readonly { readonly memberId: string }[] }
+  }
+  /** A group with `group.protocol=streams` (KIP-1071). Optional, as ConsumerGroupDescribe. */
+  StreamsGroupDescribe: {
+    request: { readonly api: 'StreamsGroupDescribe'; readonly groupId: string }
+    response: { readonly errorCode: number; readonly state: string }
+  }
+  /** The groups of one type that the asked broker coordinates. Optional, as ConsumerGroupDescribe. */
+  ListGroups: {
+    request: { readonly api: 'ListGroups'; readonly type: 'streams' | 'share' }
+    response: {
+      readonly errorCode: number
+      readonly groups: readonly { readonly groupId: string; readonly state: string; readonly type: string }[]
+    }
   }
   /** `latest` is the high watermark, or with isolation 1 the last stable offset. */
   ListOffsets: {

@@ -42,6 +42,9 @@ const find = (name: string): CodeRow => ({ name, disposition: 'find-again' })
 const permanent = (name: string): CodeRow => ({ name, disposition: 'permanent' })
 const refuse = (name: string): CodeRow => ({ name, disposition: 'permanent', byApi: { Produce: 'refuse' } })
 
+/** The broker has no such group of the request's protocol, or has that protocol switched off. */
+const noSuchGroup = { ConsumerGroupDescribe: 'absent', StreamsGroupDescribe: 'absent' } as const
+
 const table: ReadonlyMap<number, CodeRow> = new Map<number, CodeRow>([
   [-1, later('UNKNOWN_SERVER_ERROR')],
   [0, { name: 'NONE', disposition: 'ok' }],
@@ -113,7 +116,7 @@ const table: ReadonlyMap<number, CodeRow> = new Map<number, CodeRow>([
   [32, refuse('INVALID_TIMESTAMP')],
   [33, permanent('UNSUPPORTED_SASL_MECHANISM')],
   [34, permanent('ILLEGAL_SASL_STATE')],
-  [35, { name: 'UNSUPPORTED_VERSION', disposition: 'permanent', byApi: { ConsumerGroupDescribe: 'absent' } }],
+  [35, { name: 'UNSUPPORTED_VERSION', disposition: 'permanent', byApi: noSuchGroup }],
   [36, { name: 'TOPIC_ALREADY_EXISTS', disposition: 'permanent', byApi: { CreateTopics: 'ok' } }],
   [37, permanent('INVALID_PARTITIONS')],
   [38, permanent('INVALID_REPLICATION_FACTOR')],
@@ -155,7 +158,7 @@ const table: ReadonlyMap<number, CodeRow> = new Map<number, CodeRow>([
   [66, permanent('DELEGATION_TOKEN_EXPIRED')],
   [67, permanent('INVALID_PRINCIPAL_TYPE')],
   [68, permanent('NON_EMPTY_GROUP')],
-  [69, { name: 'GROUP_ID_NOT_FOUND', disposition: 'permanent', byApi: { ConsumerGroupDescribe: 'absent' } }],
+  [69, { name: 'GROUP_ID_NOT_FOUND', disposition: 'permanent', byApi: noSuchGroup }],
   [70, later('FETCH_SESSION_ID_NOT_FOUND')],
   [71, later('INVALID_FETCH_SESSION_EPOCH')],
   [72, find('LISTENER_NOT_FOUND')],

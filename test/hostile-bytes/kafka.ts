@@ -69,6 +69,35 @@ function oneConsumer(): Buffer {
   return writer.unsignedVarint(1).tags().tags().int32(0).tags().tags().toBuffer()
 }
 
+function oneStreamsMember(): Buffer {
+  const writer = new WireWriter().tags().int32(0).unsignedVarint(2).int16(0).compactString(null)
+  const one = (): WireWriter => writer.unsignedVarint(2)
+  const none = (): WireWriter => writer.unsignedVarint(1)
+  writer.compactString('readers').compactString('Stable').int32(1).int32(1).int8(1).int32(0)
+  one().compactString('0').unsignedVarint(2).compactString('orders').unsignedVarint(1)
+  one()
+    .compactString('changelog')
+    .int32(1)
+    .int16(1)
+    .unsignedVarint(2)
+    .compactString('k')
+    .compactString('v')
+    .tags()
+    .tags()
+  none().tags().tags()
+  one().compactString('member').int32(1).compactString(null).compactString(null).compactString('client')
+  writer.compactString('host').int32(0).compactString('process').int8(1).compactString('host').int16(80).tags()
+  none().unsignedVarint(2).compactString('0').int32(0).int64(7n).tags().unsignedVarint(1)
+  one().compactString('0').unsignedVarint(2).int32(0).tags().unsignedVarint(1).unsignedVarint(1).tags()
+  none().unsignedVarint(1).unsignedVarint(1).tags()
+  return writer.boolean(false).tags().int32(0).tags().tags().toBuffer()
+}
+
+function oneListedGroup(): Buffer {
+  const writer = new WireWriter().tags().int32(0).int16(0).unsignedVarint(2).compactString('readers')
+  return writer.compactString('streams').compactString('Empty').compactString('streams').tags().tags().toBuffer()
+}
+
 function refusedRecord(): Buffer {
   const writer = new WireWriter().tags().unsignedVarint(2).compactString('orders')
   writer.unsignedVarint(2).int32(0).int16(87).int64(-1n).int64(-1n).int64(0n)
@@ -78,6 +107,8 @@ function refusedRecord(): Buffer {
 
 function answersTo(api: ApiName): readonly Buffer[] {
   if (api === 'ConsumerGroupDescribe') return [oneConsumer()]
+  if (api === 'StreamsGroupDescribe') return [oneStreamsMember()]
+  if (api === 'ListGroups') return [oneListedGroup()]
   if (api === 'Produce') return [...recorded(api), refusedRecord()]
   return api === 'DescribeAcls' ? [...recorded(api), oneAcl()] : recorded(api)
 }

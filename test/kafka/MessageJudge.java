@@ -16,6 +16,7 @@ import org.apache.kafka.common.protocol.ByteBufferAccessor;
 import org.apache.kafka.common.protocol.Message;
 import org.apache.kafka.common.protocol.MessageUtil;
 import org.apache.kafka.common.protocol.types.BoundField;
+import org.apache.kafka.common.protocol.types.CompactArrayOf;
 import org.apache.kafka.common.protocol.types.Schema;
 import org.apache.kafka.common.protocol.types.Struct;
 import org.apache.kafka.common.protocol.types.TaggedFields;
@@ -23,6 +24,7 @@ import org.apache.kafka.common.protocol.types.Type;
 import org.apache.kafka.common.record.MemoryRecords;
 import org.apache.kafka.common.record.SimpleRecord;
 import org.apache.kafka.common.requests.RequestHeader;
+import org.apache.kafka.common.utils.ByteUtils;
 
 /**
  * For java-messages.live.test.ts: reads each request with Kafka's message classes, and makes up an answer from Kafka's schema of that
@@ -30,6 +32,7 @@ import org.apache.kafka.common.requests.RequestHeader;
  */
 public final class MessageJudge {
   private static final List<String> TEXTS = List.of("", "orders", "größe", "鍵", "x".repeat(200));
+  private static final List<String> NULLABLE_STRUCTS = List.of("topology", "user_endpoint");
   private static final HexFormat HEX = HexFormat.of();
 
   public static void main(String[] arguments) throws Exception {
@@ -48,8 +51,8 @@ public final class MessageJudge {
       request.read(new ByteBufferAccessor(frame), version);
 
       Struct made = struct(type.responseSchemas()[version], asked.get("isAboutOne").asBoolean(), random);
-      ByteBuffer bytes = ByteBuffer.allocate(made.sizeOf());
-      made.writeTo(bytes);
+      ByteBuffer bytes = ByteBuffer.allocate(2 * made.sizeOf());
+      write(made, bytes, random);
       ApiMessage answer = type.newResponse();
       answer.read(new ByteBufferAccessor(bytes.flip()), version);
 
@@ -62,6 +65,21 @@ public final class MessageJudge {
       verdict.set("answer", json(answer, version));
     }
     mapper.writeValue(file, verdicts);
+  }
+
+  /** Kafka's schemas lack the byte before a structure that may be null, which its message classes read. */
+  private static void write(Struct struct, ByteBuffer bytes, Random random) {
+    for (BoundField field : struct.schema().fields()) {
+      Object value = struct.get(field);
+      if (NULLABLE_STRUCTS.contains(field.def.name)) {
+        boolean isNull = random.nextInt(4) == 0;
+        bytes.put((byte) (isNull ? -1 : 1));
+        if (!isNull) write((Struct) value, bytes, random);
+      } else if (field.def.type instanceof CompactArrayOf && value instanceof Object[] all && all.length > 0 && all[0] instanceof Struct) {
+        ByteUtils.writeUnsignedVarint(all.length + 1, bytes);
+        for (Object element : all) write((Struct) element, bytes, random);
+      } else field.def.type.write(bytes, value);
+    }
   }
 
   private static Struct struct(Schema schema, boolean isAboutOne, Random random) {
@@ -94,6 +112,7 @@ public final class MessageJudge {
       case "BOOLEAN" -> random.nextBoolean();
       case "INT8" -> (byte) random.nextInt(5);
       case "INT16" -> (short) random.nextInt();
+      case "UINT16" -> random.nextInt(65536);
       case "INT32" -> random.nextInt();
       // JSON holds 53 bits.
       case "INT64" -> random.nextLong() >> 11;

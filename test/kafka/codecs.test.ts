@@ -711,6 +711,30 @@ const cases: { readonly [A in ApiName]: Case<A> } = {
       .tags(),
     response: { errorCode: 0, members: [{ memberId: 'm' }, { memberId: 'n' }] },
   },
+  StreamsGroupDescribe: {
+    version: 0,
+    request: { api: 'StreamsGroupDescribe', groupId: 'g' },
+    body: body().unsignedVarint(2).compactString('g').boolean(false).tags(),
+    answer: throttled()
+      .compactArray(['g'], (writer, group) => {
+        writer.int16(0).compactString(null).compactString(group).compactString('Empty').int32(3).int32(2)
+        writer.int8(-1).unsignedVarint(1).int32(0).tags()
+      })
+      .tags(),
+    response: { errorCode: 0, state: 'Empty' },
+  },
+  ListGroups: {
+    version: 5,
+    request: { api: 'ListGroups', type: 'share' },
+    body: body().unsignedVarint(1).unsignedVarint(2).compactString('share').tags(),
+    answer: throttled()
+      .int16(0)
+      .compactArray(['g'], (writer, group) => {
+        writer.compactString(group).compactString('protocol').compactString('Stable').compactString('share').tags()
+      })
+      .tags(),
+    response: { errorCode: 0, groups: [{ groupId: 'g', state: 'Stable', type: 'share' }] },
+  },
   DeleteTopics: {
     version: 4,
     request: { api: 'DeleteTopics', topic: 'a', timeoutMs: 7 },
@@ -850,6 +874,7 @@ test.each([
   'DescribeConfigs',
   'DescribeBrokerConfigs',
   'ConsumerGroupDescribe',
+  'StreamsGroupDescribe',
 ] as const)('%s needs exactly one answer', (name) => {
   const none = new FieldReader(new Reader(body().int32(0).unsignedVarint(1).tags().toBuffer()), true)
   expect(() => codecs[name].decodeResponse(none, codecs[name].maxVersion)).toThrow(MalformedError)

@@ -286,6 +286,20 @@ export const meanings: { readonly [A in ApiName]: Meaning<A> } = {
     request: ({ groupId }) => ({ groupIds: [groupId], includeAuthorizedOperations: false }),
     answer: ({ groups: [group] }) => ({ ...onlyCode(group), members: membersOf(group) }),
   },
+  StreamsGroupDescribe: {
+    isAboutOne: true,
+    requests: fc.record({ groupId: text }),
+    request: ({ groupId }) => ({ groupIds: [groupId], includeAuthorizedOperations: false }),
+    answer: ({ groups: [group] }) => ({ ...onlyCode(group), state: group.groupState }),
+  },
+  ListGroups: {
+    requests: fc.record({ type: fc.constantFrom('streams' as const, 'share' as const) }),
+    request: ({ type }) => ({ statesFilter: [], typesFilter: [type] }),
+    answer: ({ errorCode, groups }) => ({
+      errorCode,
+      groups: each(groups, ({ groupId, groupState, groupType }) => ({ groupId, state: groupState, type: groupType })),
+    }),
+  },
   ListOffsets: {
     isAboutOne: true,
     requests: fc.record({

@@ -18,7 +18,7 @@ public final class GroupMember {
         "auto.offset.reset", "earliest",
         "enable.auto.commit", false);
     try (var consumer = new KafkaConsumer<>(config, new StringDeserializer(), new StringDeserializer())) {
-      consumer.subscribe(List.of(setup.get("topic").asText()));
+      consumer.subscribe(List.of(setup.get("topic").asText().split(",")));
       while (System.in.available() == 0) {
         var records = consumer.poll(Duration.ofMillis(100));
         if (!records.isEmpty()) consumer.commitSync();

@@ -45,7 +45,10 @@ export function bearer(user: string, lifetimeSeconds = 3_600): SASLOptions {
   return { mechanism: 'oauthbearer', oauthBearerProvider: () => tokenOf(user, lifetimeSeconds) }
 }
 
-export async function startSecuredBroker(kind: KafkaKind): Promise<SecuredBroker> {
+export async function startSecuredBroker(
+  kind: KafkaKind,
+  overrides: Readonly<Record<string, string>> = {},
+): Promise<SecuredBroker> {
   const folder = mkdtempSync(join(tmpdir(), 'mandate-security-'))
   const [own, app] = [selfSignedCertificate('broker'), selfSignedCertificate('app')]
   const [keystore, truststore] = [join(folder, 'keystore.pem'), join(folder, 'truststore.pem')]
@@ -68,6 +71,7 @@ export async function startSecuredBroker(kind: KafkaKind): Promise<SecuredBroker
       ...keystoreSettings('ssl', keystore),
       'listener.name.ssl.ssl.truststore.type': 'PEM',
       'listener.name.ssl.ssl.truststore.location': truststore,
+      ...overrides,
     },
   }).finally(() => rmSync(folder, { recursive: true }))
   const { bootstrap, nodes } = cluster

@@ -58,12 +58,15 @@ describe.each(ways)('a request that %s', (_, without) => {
     expect(like(warnings, /has consumers could not be checked.*DescribeGroups/)).toHaveLength(1)
   })
 
-  test('ConsumerGroupDescribe: a leader reads with its group', async () => {
-    createTopics(1)
-    write(0, numbers(3))
-    const leadership = await clock.settle(connectTo(without('ConsumerGroupDescribe')).client.acquire('role'))
-    expect(await valuesOf(leadership.read('in', { ...group, from: 'earliest', until: 'end' }))).toEqual(numbers(3))
-  })
+  test.each(['ConsumerGroupDescribe', 'StreamsGroupDescribe', 'ListGroups'] as const)(
+    '%s: a leader reads with its group',
+    async (api) => {
+      createTopics(1)
+      write(0, numbers(3))
+      const leadership = await clock.settle(connectTo(without(api)).client.acquire('role'))
+      expect(await valuesOf(leadership.read('in', { ...group, from: 'earliest', until: 'end' }))).toEqual(numbers(3))
+    },
+  )
 
   test('DescribeProducers: a fleet serves, and warns once', async () => {
     const { client, warnings } = connectTo(without('DescribeProducers'))

@@ -47,6 +47,7 @@ export const apiKeys = {
   DescribeTransactions: 65,
   ListTransactions: 66,
   ConsumerGroupDescribe: 69,
+  StreamsGroupDescribe: 89,
 } as const
 
 export type ApiKeyName = keyof typeof apiKeys
@@ -91,6 +92,7 @@ const firstFlexibleVersion: Readonly<Partial<Record<ApiKeyName, number>>> = {
   DescribeTransactions: 0,
   ListTransactions: 0,
   ConsumerGroupDescribe: 0,
+  StreamsGroupDescribe: 0,
 }
 
 const nameByKey: ReadonlyMap<number, ApiKeyName> = new Map(

@@ -70,8 +70,8 @@ const optionalApis: ReadonlySet<string> = new Set([
 /** Every API of Kafka that the library uses, with the versions that it can send, and whether leading works without it. */
 export const sentVersions: readonly (ApiRange & { readonly api: string; readonly isOptional: boolean })[] =
   Object.values(codecs)
-    // A broker without this request has no groups for it to describe, so `verify` has nothing to report.
-    .filter(({ name }) => name !== 'ConsumerGroupDescribe')
+    // A broker without these requests has no groups for them to describe, so `verify` has nothing to report.
+    .filter(({ name }) => name !== 'ConsumerGroupDescribe' && name !== 'StreamsGroupDescribe' && name !== 'ListGroups')
     // Only `doctor --prove` sends this request, and it reports a topic that it could not delete.
     .filter(({ name }) => name !== 'DeleteTopics')
     .filter(({ apiKey }, index, all) => all.findIndex((other) => other.apiKey === apiKey) === index)

@@ -16,11 +16,13 @@ import { endTxn } from './end-txn.js'
 import { fetch, fetchCommitted } from './fetch.js'
 import { findCoordinator, findCoordinators } from './find-coordinator.js'
 import { initProducerId } from './init-producer-id.js'
+import { listGroups } from './list-groups.js'
 import { listOffsets } from './list-offsets.js'
 import { listTransactions } from './list-transactions.js'
 import { metadata } from './metadata.js'
 import { offsetFetch } from './offset-fetch.js'
 import { produce } from './produce.js'
+import { streamsGroupDescribe } from './streams-group-describe.js'
 import { txnOffsetCommit } from './txn-offset-commit.js'
 
 export const codecs: { readonly [A in ApiName]: Codec<A> } = {
@@ -48,4 +50,6 @@ export const codecs: { readonly [A in ApiName]: Codec<A> } = {
   OffsetFetch: offsetFetch,
   DescribeGroups: describeGroups,
   ConsumerGroupDescribe: consumerGroupDescribe,
+  StreamsGroupDescribe: streamsGroupDescribe,
+  ListGroups: listGroups,
 }

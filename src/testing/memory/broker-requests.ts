@@ -139,7 +139,8 @@ export class BrokerRequests {
     LeaveGroup: (nodeId, request) => ({ errorCode: this.#parts.groups.leave(nodeId, request) }),
     OffsetCommit: (nodeId, request) => this.#parts.groups.commit(nodeId, request),
     DescribeGroups: (nodeId, request) => this.#parts.groups.describe(nodeId, request),
-    ConsumerGroupDescribe: (nodeId, request) => this.#parts.groups.describeConsumerProtocol(nodeId, request),
+    ConsumerGroupDescribe: (nodeId, request) => this.#parts.groups.describeNewerProtocol(nodeId, request),
+    StreamsGroupDescribe: (nodeId, request) => this.#parts.groups.describeNewerProtocol(nodeId, request),
     ListGroups: (nodeId) => this.#parts.groups.list(nodeId),
     DeleteGroups: (nodeId, { groupId }) => ({ errorCode: this.#parts.groups.delete(nodeId, groupId) }),
     OffsetFetch: (_, { groupId }) => ({

@@ -430,6 +430,10 @@ function adapted(request: ApiRequest<ApiName>): Adapted {
       adapt: (response) => offsetsOfPartitions(response as ServedResponse<'OffsetFetch'>, topics, true),
     }
   }
+  if (request.api === 'ListGroups') {
+    // Every group in memory is a classic one, and so of no type that the client asks for.
+    return { request: { api: 'ListGroups' }, adapt: (response) => ({ ...response, groups: [] }) }
+  }
   if (request.api === 'ListOffsets') {
     const { api, isolation = 0, topic } = request
     // This cluster has no tiered storage.

@@ -116,12 +116,12 @@ export class GroupCoordinators {
     return { ...refusalOf(request, refusal), state: isThere ? 'Empty' : 'Dead' }
   }
 
-  /** Every group in memory is a classic one, which Kafka does not find by this request. */
-  describeConsumerProtocol(
+  /** Every group in memory is a classic one, which Kafka does not find by these requests. */
+  describeNewerProtocol<A extends 'ConsumerGroupDescribe' | 'StreamsGroupDescribe'>(
     nodeId: number,
-    request: ServedRequest<'ConsumerGroupDescribe'>,
-  ): ServedResponse<'ConsumerGroupDescribe'> {
-    return refusalOf(request, this.#refusal(nodeId, request.groupId) || code.groupIdNotFound)
+    request: ServedRequest<A>,
+  ): ServedResponse<A> {
+    return refusalOf<A>(request, this.#refusal(nodeId, request.groupId) || code.groupIdNotFound)
   }
 
   list(nodeId: number): ServedResponse<'ListGroups'> {

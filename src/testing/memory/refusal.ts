@@ -99,6 +99,7 @@ const refusals: { readonly [A in ServedName]: (request: ServedRequest<A>, errorC
   }),
   DescribeGroups: (_, errorCode) => ({ errorCode, state: 'Dead', protocolType: '', protocolName: '', members: [] }),
   ConsumerGroupDescribe: (_, errorCode) => ({ errorCode, members: [] }),
+  StreamsGroupDescribe: (_, errorCode) => ({ errorCode, state: '' }),
   ListGroups: (_, errorCode) => ({ errorCode, groups: [] }),
   DeleteGroups: (_, errorCode) => ({ errorCode }),
   OffsetFetch: (_, errorCode) => ({ errorCode, offsets: [] }),

@@ -14,6 +14,7 @@ export const seamVersions: { readonly [A in ApiName]: { readonly apiKey: number;
   FindCoordinator: { apiKey: 10, version: 4 },
   FindCoordinators: { apiKey: 10, version: 4 },
   DescribeGroups: { apiKey: 15, version: 5 },
+  ListGroups: { apiKey: 16, version: 5 },
   ApiVersions: { apiKey: 18, version: 3 },
   CreateTopics: { apiKey: 19, version: 5 },
   DeleteTopics: { apiKey: 20, version: 4 },
@@ -29,4 +30,5 @@ export const seamVersions: { readonly [A in ApiName]: { readonly apiKey: number;
   DescribeTransactions: { apiKey: 65, version: 0 },
   ListTransactions: { apiKey: 66, version: 1 },
   ConsumerGroupDescribe: { apiKey: 69, version: 0 },
+  StreamsGroupDescribe: { apiKey: 89, version: 0 },
 }

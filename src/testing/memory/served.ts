@@ -46,6 +46,7 @@ type Widened =
   | 'ListOffsets'
   | 'OffsetFetch'
   | 'DescribeGroups'
+  | 'ListGroups'
   | 'DeleteTopics'
 
 /** A member of a consumer group; a client outside the group sends generation -1 and an empty member id. */

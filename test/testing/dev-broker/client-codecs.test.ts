@@ -63,8 +63,11 @@ interface Exchange<A extends ApiName> {
   readonly told?: object
 }
 
+/** Requests about groups of the newer protocols, which the dev broker does not have. */
+type Unserved = 'ConsumerGroupDescribe' | 'StreamsGroupDescribe' | 'ListGroups'
+
 /** The addresses that clients are told are those where the dev broker listens; an id that it does not know is left as it is. */
-const exchanges: { readonly [A in Exclude<ApiName, 'ConsumerGroupDescribe'>]: Exchange<A> } = {
+const exchanges: { readonly [A in Exclude<ApiName, Unserved>]: Exchange<A> } = {
   ApiVersions: {
     request: { api: 'ApiVersions' },
     answered: { errorCode: 0, apis: [], features: new Map([['transaction.version', 2]]) },
@@ -369,17 +372,21 @@ afterAll(async () => {
   await broker.close()
 })
 
-test('ConsumerGroupDescribe is not served, and fails alone', async () => {
+test.each<ApiRequest<Unserved>>([
+  { api: 'ConsumerGroupDescribe', groupId: 'g' },
+  { api: 'StreamsGroupDescribe', groupId: 'g' },
+  { api: 'ListGroups', type: 'share' },
+])('$api is not served, and fails alone', async (request) => {
   const options = { expiresAt: systemRuntime.monotonicNow() + 15_000 }
   const [refused, answered] = await Promise.allSettled([
-    connection.request('seed', 'work', { api: 'ConsumerGroupDescribe', groupId: 'g' }, options),
+    connection.request('seed', 'work', request, options),
     connection.request('seed', 'work', { api: 'DescribeGroups', groupId: 'g' }, options),
   ])
   expect(refused).toMatchObject({ reason: { name: 'RequestFailure', kind: 'unsupported', written: false } })
   expect(answered).toMatchObject({ value: { state: 'Stable' } })
 })
 
-const names = (Object.keys(codecs) as ApiName[]).filter((name) => name !== 'ConsumerGroupDescribe')
+const names = Object.keys(exchanges) as (keyof typeof exchanges)[]
 
 test.each(names)('%s', async (name) => {
   const { request, asked, answered, told }: Exchange<ApiName> = exchanges[name]

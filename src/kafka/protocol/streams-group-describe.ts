@@ -1,0 +1,112 @@
+/** StreamsGroupDescribe: the state of one group of Kafka Streams with `group.protocol=streams` (KIP-1071). */
+import type { FieldReader } from '../bytes/fields.js'
+import { MalformedError } from '../bytes/reader.js'
+import type { Codec } from './codec.js'
+
+const withoutAuthorizedOperations = 0
+
+export const streamsGroupDescribe: Codec<'StreamsGroupDescribe'> = {
+  name: 'StreamsGroupDescribe',
+  apiKey: 89,
+  minVersion: 0,
+  maxVersion: 0,
+  flexibleFrom: 0,
+  encodeRequest: (writer, { groupId }) => {
+    writer.array([groupId], () => writer.string(groupId))
+    writer.int8(withoutAuthorizedOperations).end()
+  },
+  decodeResponse: (reader) => {
+    const throttleMs = reader.int32()
+    const [response] = reader.array(() => {
+      const errorCode = reader.int16()
+      reader.nullableString() // Error message.
+      reader.string() // Group id.
+      const state = reader.string()
+      reader.int32() // Group epoch.
+      reader.int32() // Assignment epoch.
+      if (isPresent(reader)) skipTopology(reader)
+      reader.array(skipMember)
+      reader.int32() // Authorized operations.
+      reader.end()
+      return { errorCode, state }
+    })
+    if (response === undefined) throw new MalformedError('one group was asked for, none was answered')
+    reader.end()
+    return { throttleMs, response }
+  },
+}
+
+/** Reads the byte before a structure that may be null. */
+function isPresent(reader: FieldReader): boolean {
+  return reader.int8() >= 0
+}
+
+function skipTopology(reader: FieldReader): void {
+  reader.int32() // Epoch.
+  reader.nullableArray(() => {
+    reader.string() // Subtopology.
+    reader.array(() => reader.string()) // Source topics.
+    reader.array(() => reader.string()) // Repartition sinks.
+    reader.array(skipTopic) // Changelogs.
+    reader.array(skipTopic) // Repartition sources.
+    reader.end()
+  })
+  reader.end()
+}
+
+function skipTopic(reader: FieldReader): void {
+  reader.string() // Name.
+  reader.int32() // Partitions.
+  reader.int16() // Replicas.
+  reader.array(skipPair) // Settings.
+  reader.end()
+}
+
+function skipMember(reader: FieldReader): void {
+  reader.string() // Member id.
+  reader.int32() // Member epoch.
+  reader.nullableString() // Instance id.
+  reader.nullableString() // Rack.
+  reader.string() // Client id.
+  reader.string() // Host.
+  reader.int32() // Topology epoch.
+  reader.string() // Process id.
+  if (isPresent(reader)) {
+    reader.string() // Host of its endpoint.
+    reader.int16() // Port.
+    reader.end()
+  }
+  reader.array(skipPair) // Client tags.
+  reader.array(skipTaskOffset)
+  reader.array(skipTaskOffset) // End offsets.
+  skipAssignment(reader)
+  skipAssignment(reader) // Target assignment.
+  reader.boolean() // Whether it uses the classic protocol.
+  reader.end()
+}
+
+function skipPair(reader: FieldReader): void {
+  reader.string() // Key.
+  reader.string() // Value.
+  reader.end()
+}
+
+function skipTaskOffset(reader: FieldReader): void {
+  reader.string() // Subtopology.
+  reader.int32() // Partition.
+  reader.int64() // Offset.
+  reader.end()
+}
+
+function skipAssignment(reader: FieldReader): void {
+  reader.array(skipTasks) // Active.
+  reader.array(skipTasks) // Standby.
+  reader.array(skipTasks) // Warm-up.
+  reader.end()
+}
+
+function skipTasks(reader: FieldReader): void {
+  reader.string() // Subtopology.
+  reader.array(() => reader.int32()) // Partitions.
+  reader.end()
+}
