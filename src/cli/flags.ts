@@ -66,15 +66,17 @@ export function duration(help: string): Flag<number> {
   return { placeholder: '<period>', help, parse }
 }
 
+export type StartOfReading = 'earliest' | 'latest' | number | ReturnType<typeof dateOf>
+
 /** An end of the log, or a time in ms since 1970. A time of day needs its zone, so that it means the same everywhere. */
-export function startOfReading(help: string): Flag<'earliest' | 'latest' | number> {
-  const parse = (value: string): 'earliest' | 'latest' | number => {
+export function startOfReading(help: string): Flag<StartOfReading> {
+  const parse = (value: string): StartOfReading => {
     if (value === 'earliest' || value === 'latest') return value
     if (/^\d{1,15}$/.test(value)) return Number(value)
     const [, day = ''] = /^(\d{4}-\d\d-\d\d)(?:T[\d:.]+(?:Z|[+-]\d\d:\d\d))?$/.exec(value) ?? []
     const ms = parseTime(value)
     // `Date` takes 30 February for a day in March.
-    if (ms >= 0 && dateOf(parseTime(day)).getUTCDate() === Number(day.slice(-2))) return ms
+    if (ms >= 0 && dateOf(parseTime(day)).getUTCDate() === Number(day.slice(-2))) return dateOf(ms)
     throw new InvalidArgumentError('Wanted earliest, latest, ms since 1970, or a time such as 2026-01-31T08:00Z.')
   }
   return { placeholder: '<start>', help, parse }

@@ -4,6 +4,7 @@
  *
  * Key: `version i16 = 0 | kind i16 = 9 | group string | topic string | partition i32`.
  * Value: `version i16 = 0 | offset i64 | leader_epoch i32 | topic_id string | tagged fields`.
+ * Tags: 0 `landmark` text, 1 `first_partitions i32`.
  */
 import {
   type ByteReader,
@@ -22,7 +23,7 @@ import {
   writeInt64,
   writeString,
 } from './bytes.js'
-import { atLeast, encodeTaggedFields, readTaggedFields, textOf } from './fleet/tagged-fields.js'
+import { atLeast, contentOf, encodeTaggedFields, int32Field, readTaggedFields, textOf } from './fleet/tagged-fields.js'
 import { formatVersion, readVersion } from './version.js'
 
 export interface PositionKey {
@@ -45,6 +46,8 @@ export interface PositionRow {
   readonly topicId: string | undefined
   /** The last batch that was read. Stored only in place of a topic id. */
   readonly landmark?: Landmark | undefined
+  /** How many partitions the topic had when the group began to read it. Release 0.3.0 stores none. */
+  readonly firstPartitions?: number | undefined
 }
 
 const positionKind = 9
@@ -73,9 +76,13 @@ export function decodePositionKey(bytes: Uint8Array): PositionKey | undefined {
   return { group, topic, partition }
 }
 
-export function encodePositionRow({ offset, leaderEpoch, topicId = '', landmark }: PositionRow): Uint8Array {
+export function encodePositionRow(row: PositionRow): Uint8Array {
+  const { offset, leaderEpoch, topicId = '', landmark, firstPartitions } = row
   const id = utf8(topicId)
-  const tagged = encodeTaggedFields([topicId === '' && landmark ? utf8(landmarkText(landmark)) : undefined])
+  const tagged = encodeTaggedFields([
+    topicId === '' && landmark ? utf8(landmarkText(landmark)) : undefined,
+    firstPartitions === undefined ? undefined : int32Field(firstPartitions),
+  ])
   const writer = byteWriter(16 + id.length + tagged.length)
   writeInt16(writer, formatVersion)
   writeInt64(writer, 'offset', offset)
@@ -92,8 +99,16 @@ export function decodePositionRow(bytes: Uint8Array): PositionRow {
   const offset = atLeast<bigint>(0n, readInt64)(reader, 'offset')
   const leaderEpoch = atLeast<number>(-1, readInt32)(reader, 'leader_epoch')
   const topicId = readText(reader, 'topic_id')
-  const landmark = landmarkIn(textOf(readTaggedFields(reader, ['landmark']), 'landmark'))
-  return { offset, leaderEpoch, topicId: topicId === '' ? undefined : topicId, ...(landmark && { landmark }) }
+  const fields = readTaggedFields(reader, ['landmark', 'first_partitions'])
+  const landmark = landmarkIn(textOf(fields, 'landmark'))
+  const firstPartitions = contentOf(fields, 'first_partitions', atLeast<number>(1, readInt32))
+  return {
+    offset,
+    leaderEpoch,
+    topicId: topicId === '' ? undefined : topicId,
+    ...(landmark && { landmark }),
+    ...(firstPartitions && { firstPartitions }),
+  }
 }
 
 export function landmarkText({ lastOffset, producerId, maxTimestamp }: Landmark): string {

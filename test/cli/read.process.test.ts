@@ -74,10 +74,16 @@ test('prints one line of text for each record, without control characters', asyn
 test.each([
   ['--partition 1', [2_000, 3_000]],
   ['--partition 1 --limit 1 --follow', [2_000]],
-  ['--partition 1 --from 2500', [3_000]],
+  ['--partition 1 --from 0', [2_000, 3_000]],
   ['--partition 1 --from 1970-01-01T01:00:02.500+01:00', [3_000]],
 ])('%s chooses records', async (flags, timestamps) => {
   expect((await read('commands', ...flags.split(' '))).map(({ timestamp }) => timestamp)).toEqual(timestamps)
+})
+
+test('--from takes a small number as a time, with a warning', async () => {
+  const { code, stdout, stderr } = await mandate(words('commands', '--partition', '1', '--from', '2500'))
+  expect({ code, timestamp: JSON.parse(stdout).timestamp }).toEqual({ code: 0, timestamp: 3_000 })
+  expect(stderr).toContain('from is 2500, which is taken as milliseconds')
 })
 
 test.each([

@@ -30,3 +30,10 @@ test('a landmark is stored only in place of a topic id', () => {
   expect(codec.decodePositionRow(bytes)).toEqual(row)
   expect(codec.decodePositionRow(codec.encodePositionRow({ ...row, topicId: 'id' })).landmark).toBeUndefined()
 })
+
+test('the partition count is tag 1', () => {
+  const row = { offset: 8n, leaderEpoch: 0, topicId: undefined, firstPartitions: 3 }
+  const bytes = codec.encodePositionRow(row)
+  expect(Buffer.from(bytes).toString('hex')).toBe('0000000000000000000800000000000000010001000400000003')
+  expect(codec.decodePositionRow(bytes)).toEqual(row)
+})

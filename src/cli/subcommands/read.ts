@@ -1,6 +1,7 @@
 /** `mandate read`: prints the committed records of a topic, with the role and term that wrote them. */
 import type { CoordinationClient } from '../../index.js'
 import { exitCodes, usageError } from '../exit-codes.js'
+import type { StartOfReading } from '../flags.js'
 import { recordJson, recordLine, type TopicRecord } from '../output/record-text.js'
 import { openOutput, streamUntilUnread } from '../output/results.js'
 import { outputWritten } from '../output/standard-output.js'
@@ -8,7 +9,7 @@ import { type ClusterFlags, withSession } from '../session.js'
 
 export interface ReadFlags extends ClusterFlags {
   /** A number is a time in ms since 1970. */
-  readonly from: 'earliest' | 'latest' | number
+  readonly from: StartOfReading
   readonly follow?: boolean
   readonly partition?: number
   readonly limit?: number

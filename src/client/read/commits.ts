@@ -1,8 +1,8 @@
 /** Follows the sends of one leader or shard that carry offsets: adds to them what its loops know, and reports the outcome. */
 
 import type { TopicPartition } from '../../cluster/read/at-leader.js'
-import type { ReadPosition } from '../../cluster/read/source.js'
 import type { GroupOffsets } from '../../cluster/transaction.js'
+import type { PositionRow } from '../../format/position.js'
 import type { Services } from '../context/services.js'
 import { type GuardedOffsets, prepareOffsets } from '../write/records.js'
 import type { SendOptions } from '../write/send-call.js'
@@ -94,14 +94,14 @@ export class Commits {
     }
     const { runtime, metadata } = this.#services
     const { consumerGroupId } = offsets
-    const positions: (readonly [TopicPartition, ReadPosition])[] = []
+    const positions: (readonly [TopicPartition, PositionRow])[] = []
     let positionsTopic: string | undefined
     const topics = offsets.topics.map(({ topic, partitions }) => ({
       topic,
       partitions: partitions.map((one) => {
         const cursor = this.#cursors.get(keyOf(consumerGroupId, topic, one.partition))
         if (cursor === undefined) return one
-        const position = cursor.feed.positionAt(one.offset)
+        const position = { ...cursor.feed.positionAt(one.offset), firstPartitions: cursor.firstPartitions }
         carried.push([cursor, one.offset])
         positions.push([cursor.feed.source, position])
         positionsTopic = cursor.positionsTopic

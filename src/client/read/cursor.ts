@@ -12,6 +12,8 @@ export class Cursor {
   readonly groupId: string
   /** The library's topic that keeps a copy of the offset, if this reader may use one. */
   readonly positionsTopic: string | undefined
+  /** How many partitions the topic had when the group began to read it. Each commit passes it on to later loops. */
+  readonly firstPartitions: number
   /** Called when the loop may have to commit or to throw. */
   readonly #onChange: () => void
   /** The offset that the user must commit to cover all delivered messages. Undefined once it is committed. */
@@ -19,10 +21,17 @@ export class Cursor {
   #failedSend: { readonly offset: bigint; readonly error: unknown } | undefined
   #isCommitDue = false
 
-  constructor(feed: Feed, groupId: string, positionsTopic: string | undefined, onChange: () => void) {
+  constructor(
+    feed: Feed,
+    groupId: string,
+    positionsTopic: string | undefined,
+    firstPartitions: number,
+    onChange: () => void,
+  ) {
     this.feed = feed
     this.groupId = groupId
     this.positionsTopic = positionsTopic
+    this.firstPartitions = firstPartitions
     this.#onChange = onChange
   }
 

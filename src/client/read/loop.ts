@@ -17,7 +17,7 @@ import { Cursor, offsetsOf } from './cursor.js'
 import type { ReadPlan, Start } from './options.js'
 import type { ReadOwner } from './owner.js'
 import { type Reading, sharedReading } from './reading.js'
-import { chosenStart, noOffsetError, type StoredStart, storedStart } from './start.js'
+import { chosenStart, firstStart, noOffsetError, type StoredStart, storedStart } from './start.js'
 
 export interface Taken {
   readonly feed: Feed
@@ -53,7 +53,10 @@ export class Loop {
   readonly #ending = new AbortController()
   // Cleanup listens to this signal, because a generator's `finally` never runs if the user just stops calling `next`.
   readonly #signal: AbortSignal
+  /** The partitions of each topic when the loop began. */
   readonly #counts = new Map<string, number>()
+  /** The same, with the partitions that were added and opened since. */
+  readonly #grownCounts = new Map<string, number>()
   readonly #cursors: Cursor[] = []
   /** In the order of their turns. */
   readonly #ready = new Set<OpenPartition>()
@@ -81,6 +84,7 @@ export class Loop {
       unlink()
       this.#wake()
     })
+    if (plan.warning !== undefined) owner.warn(plan.warning)
     // Ends and `latest` count from the call, although the user may begin to iterate later.
     if (plan.stopsAtEnd || plan.startOf('', 0) === 'latest') this.#chosen = handled(this.#choose())
   }
@@ -217,15 +221,25 @@ export class Loop {
     const { services, writer, warn } = this.#owner
     const { transactions: cluster } = services
     const group = this.#group
+    const context = { cluster, reading: this.#reading, warn }
+    const count = this.#counts.get(source.topic) ?? 0
     let positionsTopic: string | undefined
     let stored: StoredStart | undefined
     if (group !== undefined) {
       this.#atEnd(group.reserve(source))
       positionsTopic = await writer?.positionsTopic()
-      stored = await storedStart({ cluster, reading: this.#reading, warn }, source, group, positionsTopic)
+      stored = await storedStart(context, source, group, positionsTopic)
+      if (stored === undefined) group.noteFirstStart(source)
     }
     if (start === 'none' && stored === undefined) throw noOffsetError(source, group?.id ?? '')
-    const position = stored ?? (await (latest ?? chosenStart(cluster, source, start === 'none' ? undefined : start)))
+    let position: StoredStart =
+      stored ?? (await (latest ?? chosenStart(cluster, source, start === 'none' ? undefined : start)))
+    // A time is often taken from the clock, and then moves on between terms as `latest` does.
+    const mustCommitStart =
+      stored === undefined && (start === 'latest' || (typeof start === 'object' && 'time' in start))
+    if (group !== undefined && mustCommitStart) {
+      position = await firstStart(context, source, group, positionsTopic, count, position)
+    }
     if (group !== undefined && stored === undefined && start === undefined) {
       if (position.offset < (await offsetAt(cluster, source, 'latest'))) {
         warn(
@@ -236,11 +250,12 @@ export class Loop {
     const { fetcher } = this.#reading
     const { decoders } = this.#owner.services.settings
     const feed = new Feed(source, position, await end, fetcher.budget, () => this.#markReady(partition), decoders)
-    const partition: OpenPartition = { feed, mustCommitStart: stored === undefined && start === 'latest' }
+    const partition: OpenPartition = { feed, mustCommitStart }
     this.onFeed(feed)
     source.noteStall(undefined)
     if (group !== undefined) {
-      const cursor: Cursor = new Cursor(feed, group.id, positionsTopic, () => {
+      const firstPartitions = Math.min(position.firstPartitions ?? count, count)
+      const cursor: Cursor = new Cursor(feed, group.id, positionsTopic, firstPartitions, () => {
         this.#changed.add(cursor)
         this.#wake()
       })
@@ -248,7 +263,8 @@ export class Loop {
       this.#cursors.push(cursor)
       writer?.commits.add(cursor)
       // An offset that other consumers left may expire before the next message comes, so it gets its position now.
-      if (stored?.isOurs !== true) cursor.refresh()
+      // One that release 0.3.0 left gets its partition count.
+      if (stored?.isOurs !== true || stored.firstPartitions === undefined) cursor.refresh()
     }
     // A position at or behind the end needs no fetch, unless it belongs to a log that is gone.
     if (feed.isDone) await fetcher.checkPosition(feed, undefined, this.onJump)
@@ -267,8 +283,9 @@ export class Loop {
     }
     this.#owner.counted?.(topic, partitions, false)
     if (stopsAtEnd || this.#plan.partitions !== undefined) return
-    for (let partition = this.#counts.get(topic) ?? 0; partition < partitions; partition++) {
-      this.#counts.set(topic, partition + 1)
+    const opened = this.#grownCounts.get(topic) ?? this.#counts.get(topic) ?? 0
+    for (let partition = opened; partition < partitions; partition++) {
+      this.#grownCounts.set(topic, partition + 1)
       this.#open(this.#chosenOf(topic, partition, 'earliest'))
     }
   }

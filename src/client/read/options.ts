@@ -26,7 +26,8 @@ export interface StartOffset {
 export interface ReadOptions extends TableOptions {
   /**
    * Where to begin; default `earliest`. A `Date`, or milliseconds since 1970, begins at the first message of that time or
-   * later. Partitions that a list leaves out, and those that are added later, begin at their oldest message.
+   * later. Like `latest`, it begins before the messages of a transaction that is still open. Partitions that a list leaves
+   * out, and those that are added later, begin at their oldest message.
    */
   // biome-ignore lint/style/noRestrictedGlobals: only the type is used, and no clock is read.
   readonly from?: 'earliest' | 'latest' | Date | number | readonly StartOffset[] | undefined
@@ -69,7 +70,12 @@ export interface ReadPlan {
   /** False for shards, whose messages promise that each header has a value. */
   readonly keepsNullHeaders: boolean
   readonly signal: AbortSignal | undefined
+  /** Why an option is probably not what the caller meant. */
+  readonly warning: string | undefined
 }
+
+/** Times in ms, from 1973 to 2286. Seconds lie below, and microseconds above. */
+const likelyTimes = { from: 1e11, to: 1e13 }
 
 const tableNames = ['partitions', 'signal']
 const readNames = [...tableNames, 'from', 'until', 'maxMessages']
@@ -114,7 +120,16 @@ export function readPlanOf(
     maxMessages: integerOption('maxMessages', options.maxMessages, maxInt32, 1, maxInt32),
     keepsNullHeaders: call !== 'shard.read',
     signal,
+    warning: typeof from === 'number' ? unlikelyTimeWarning(from) : undefined,
   }
+}
+
+function unlikelyTimeWarning(ms: number): string | undefined {
+  if (ms === 0 || (ms >= likelyTimes.from && ms < likelyTimes.to)) return undefined
+  const meaning = `from is ${ms}, which is taken as milliseconds since 1970`
+  return ms < likelyTimes.from
+    ? `${meaning} and so lies before 1974: reading probably begins at the oldest message. Multiply seconds by 1000. To begin at an offset, give read() a list of { partition, offset }`
+    : `${meaning} and so lies after 2285: reading probably skips all stored messages. Divide microseconds by 1000`
 }
 
 function isIndex(value: unknown): boolean {

@@ -11,20 +11,27 @@ import { OperatingFailure } from '../../cluster/failures.js'
 import type { TopicPartition } from '../../cluster/read/at-leader.js'
 import type { SettledRecord } from '../../cluster/read/markers.js'
 import { scanPartition } from '../../cluster/read/scan.js'
-import { nameOf, type ReadPosition } from '../../cluster/read/source.js'
+import { nameOf } from '../../cluster/read/source.js'
 import { untilAborted } from '../../cluster/retry.js'
 import { operations, Survey } from '../../cluster/survey.js'
 import { ensureTopic } from '../../cluster/topic.js'
 import { utf8 } from '../../format/bytes.js'
 import { notesPartitions } from '../../format/notes/topic.js'
 import { keyPartition } from '../../format/partition.js'
-import { decodePositionKey, decodePositionRow, encodePositionKey, encodePositionRow } from '../../format/position.js'
+import {
+  decodePositionKey,
+  decodePositionRow,
+  encodePositionKey,
+  encodePositionRow,
+  type PositionRow,
+} from '../../format/position.js'
 import { decoded, emptyRows, takeRow } from '../../table/rows.js'
 import type { Services } from '../context/services.js'
 import { notesTopicSpec } from '../logs/topic-specs.js'
 import type { PreparedSend } from '../write/records.js'
 
-type Positions = ReadonlyMap<string, ReadPosition>
+/** By the name of the partition. */
+type Positions = ReadonlyMap<string, PositionRow>
 
 /** The notes topic and the fleet topic have the same number of partitions. */
 function partitionOf(group: string): number {
@@ -36,7 +43,7 @@ export function positionRecords(
   runtime: Runtime,
   topic: string,
   group: string,
-  positions: readonly (readonly [TopicPartition, ReadPosition])[],
+  positions: readonly (readonly [TopicPartition, PositionRow])[],
 ): PreparedSend {
   const partition = partitionOf(group)
   const timestamp = wallNow(runtime)
@@ -87,7 +94,7 @@ export class PositionLookups {
   }
 
   /** @throws OperatingFailure if the positions could not be read to their end; `TOPIC` as `scanPartition` refuses. */
-  async find(topic: string, group: string, source: TopicPartition): Promise<ReadPosition | undefined> {
+  ofGroup(topic: string, group: string): Promise<Positions> {
     const key = `${topic} ${group}`
     let scan = this.#waiting.get(key)
     if (scan === undefined) {
@@ -98,11 +105,11 @@ export class PositionLookups {
       this.#waiting.set(key, scan)
       this.#last = scan.catch(() => undefined)
     }
-    return (await scan).get(nameOf(source))
+    return scan
   }
 
   async #scan(topic: string, group: string): Promise<Positions> {
-    const newest = emptyRows<string, ReadPosition>()
+    const newest = emptyRows<string, PositionRow>()
     const take = (records: readonly SettledRecord[]): void => {
       for (const record of records) {
         const key = record.transactional && record.key ? decoded(record.key, decodePositionKey).value : undefined
