@@ -28,7 +28,7 @@ app.post('/debits', async (request, response) => {
     return { balance: state.balance }
   }
   try {
-    response.json(await account.update(debit, { id }))
+    response.json(await account.update(debit, { id, fingerprint: `debit ${amount}` }))
   } finally {
     await account.close()
   }
@@ -37,7 +37,10 @@ app.get('/ready', (_request, response) => response.sendStatus(accounts.health().
 
 // As from `forward`, 503 means "no effect" and 502 "unknown". After both the caller repeats with the same key.
 const passing = ['TRANSACTION_ABORTED', 'TRANSPORT', 'CLOSED', 'LEASE_EXPIRED', 'FENCED', 'SUPERSEDED', 'NOT_OWNER']
-const statusOf = ({ code }) => (code === 'COMMIT_UNKNOWN' ? 502 : passing.includes(code) ? 503 : 500)
+function statusOf({ code, option }) {
+  if (code === 'CONFIG' && option === 'fingerprint') return 422 // The key was used for another request.
+  return code === 'COMMIT_UNKNOWN' ? 502 : passing.includes(code) ? 503 : 500
+}
 app.use((error, _request, response, _next) => {
   const status = isCoordinationError(error) ? statusOf(error) : (error.status ?? 500)
   if (status === 500) console.error(error)

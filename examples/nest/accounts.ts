@@ -40,7 +40,7 @@ export class Accounts implements BeforeApplicationShutdown, OnApplicationShutdow
         turn.send({ topic: 'debits', messages: [{ key: name, value: JSON.stringify({ id, amount }) }] })
         return { balance: state.balance }
       },
-      { id },
+      { id, fingerprint: `debit ${amount}` },
     )
   }
 

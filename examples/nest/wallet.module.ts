@@ -12,6 +12,8 @@ const passing = ['TRANSACTION_ABORTED', 'TRANSPORT', 'CLOSED', 'LEASE_EXPIRED', 
 @Catch()
 class CoordinationFilter extends BaseExceptionFilter {
   override catch(error: unknown, host: ArgumentsHost) {
+    if (isCoordinationError(error, 'CONFIG') && error.option === 'fingerprint')
+      return super.catch(new HttpException('The Idempotency-Key was used for another request', 422), host)
     if (isCoordinationError(error, 'COMMIT_UNKNOWN')) return super.catch(new HttpException(error.code, 502), host)
     if (!isCoordinationError(error) || !passing.includes(error.code)) return super.catch(error, host)
     host.switchToHttp().getResponse<Response>().set('Retry-After', '1')

@@ -85,7 +85,7 @@ export interface ErrorDetails {
   REGISTRY: { readonly url: string; readonly retriable: boolean; readonly status?: number }
   /** A decoder got bytes outside its format. */
   FORMAT: { readonly part: string; readonly offset: number }
-  /** A bad option, name, relation or record field, found before any I/O: fix the call. */
+  /** A bad option, name, relation or record field, found before any I/O, or an `id` with another `fingerprint`: fix the call. */
   CONFIG: { readonly option?: string }
   /** One of the library's topics is missing, has wrong settings, or lost records: fix the topic. */
   TOPIC: { readonly topic: string; readonly setting?: string; readonly found?: string; readonly wanted?: string }

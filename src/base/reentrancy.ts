@@ -49,10 +49,15 @@ export function isCalledWithin(owner: object): boolean {
 
 /** Whether the running code was called from a callback of any instance of `kind` that has not ended. */
 export function isCalledWithinAny(kind: new (...given: never[]) => object): boolean {
+  return innermostOwner(kind) !== undefined
+}
+
+/** The instance of `kind` whose callback has not ended and is nearest to the running code. */
+export function innermostOwner<Owner extends object>(kind: new (...given: never[]) => Owner): Owner | undefined {
   for (let tracked = callbacks.getStore(); tracked !== undefined; tracked = tracked.outer) {
-    if (tracked.owner instanceof kind && tracked.isOpen) return true
+    if (tracked.owner instanceof kind && tracked.isOpen) return tracked.owner
   }
-  return false
+  return undefined
 }
 
 /** The innermost callback that has not ended. Ended ones are left out, so that callbacks which start each other make no endless chain. */

@@ -267,7 +267,7 @@ export class Participation<State> {
       membership: member,
       runtime,
       hooks: isStartTimed ? { ...hooks, start } : hooks,
-      durables: store && new Durables(member, store, runtime, durable),
+      durables: store && new Durables(member, store, runtime, durable, diagnostics.alert),
       idleMs,
       maxHandles: capacity.maxHandles,
       lingering: this.#lingering,

@@ -19,6 +19,7 @@ import {
   type WithUpdate,
 } from '../fleet/entities/handle.js'
 import { entityRole, parseEntityName, parseFleetName } from '../format/fleet/names.js'
+import { diagnosticsTo } from '../telemetry/diagnostics.js'
 import { type FakeLeadership, fakeLeadership, type LossCode } from './fake-leadership.js'
 import { FakeStorage, fakeStateTopic } from './fake-storage.js'
 import type { CommittedRecord } from './memory/committed-record.js'
@@ -70,9 +71,10 @@ export function fakeEntity<State = undefined, Stored = never>(
   const leadership = fakeLeadership({ role: entityRole(fleet, name), term: options.term })
   const settings = options.durable === undefined ? undefined : durableSettingsOf(options.durable)
   const failures = new FailingCalls(systemRuntime, leadership.remainingMs())
+  const { alert: warn } = diagnosticsTo(undefined)
   const updates =
     settings &&
-    new EntityUpdates({ settings, runtime: systemRuntime, failures }, new FakeStorage(fleet, name, leadership))
+    new EntityUpdates({ settings, runtime: systemRuntime, failures, warn }, new FakeStorage(fleet, name, leadership))
   const handle: FakeEntity<State> = new FakeHandle(name, options.state as State, leadership, updates)
   return handle as FakeEntity<State, Stored>
 }

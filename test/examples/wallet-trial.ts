@@ -152,6 +152,7 @@ export async function tryWallet(path: string): Promise<string> {
   const answered = { status: 200, body: '{"balance":30}' }
   for (const pod of [a, b]) {
     expect(await post(pod, first)).toEqual(answered)
+    expect(await post(pod, { ...first, amount: 1 })).toMatchObject({ status: 422 })
     expect(await post(pod, { ...first, id: 'too much' })).toMatchObject({ status: 402 })
     for (const bad of [{ id: '' }, { id: 'x'.repeat(256) }, { amount: -1 }, { account: 7 }, { account: '' }])
       expect(await post(pod, { ...first, ...bad })).toMatchObject({ status: 400 })

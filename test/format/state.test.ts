@@ -12,6 +12,7 @@ const vectors: {
   partitions: { partitions: number; text: string }[]
   headers: { fields: codec.IdsHeader; text: string }[]
   records: (codec.StoredIds & { text: string })[]
+  fingerprints: { text: string; digest: string }[]
   invalid: { thing: keyof typeof decoders; text: string }[]
 } = JSON.parse(readFileSync(projectPath('golden-vectors', 'state-v0', 'vectors.json'), 'utf8'))
 
@@ -30,6 +31,10 @@ test.each(vectors.headers)('the header $text', ({ fields, text }) => {
 test.each(vectors.records)('the id record $text', ({ ids, clocks, text }) => {
   const fields = { ids, clocks }
   expect([codec.encodeIdsRecord(fields), codec.decodeIdsRecord(Buffer.from(text))]).toEqual([text, fields])
+})
+
+test.each(vectors.fingerprints)('the digest of the fingerprint $text', ({ text, digest }) => {
+  expect(codec.fingerprintDigest(text)).toBe(digest)
 })
 
 test.each(vectors.invalid)('$text is refused', ({ thing, text }) => {

@@ -175,6 +175,49 @@ describe.each(cases)('$name', ({ kind, release }) => {
       })
     }
 
+    test
+      .runIf(release === durableRelease)
+      .concurrent('each version reads the state and the ids of the other', async (context) => {
+        const { start } = await freshFleet(context)
+        const [old, young, oldAgain, youngAgain] = await Promise.all([
+          start('released'),
+          start('current'),
+          start('released'),
+          start('current'),
+        ])
+        // A long answer moves its id from the header into an id record.
+        const debit = async (service: Service, id: string, fingerprint?: string): Promise<number> =>
+          Number(
+            await service.call(
+              'work',
+              'debit',
+              { id, ...(fingerprint && { fingerprint }) },
+              id.endsWith('long') ? 600 : 1,
+            ),
+          )
+        const refused = { code: 'CONFIG', option: 'fingerprint' }
+
+        expect([await debit(old, 'old long'), await debit(old, 'old')]).toEqual([99, 98])
+        await old.end()
+
+        expect([await debit(young, 'old long', 'any'), await debit(young, 'old', 'any')]).toEqual([99, 98])
+        expect([await debit(young, 'new long', 'hold'), await debit(young, 'new', 'hold')]).toEqual([97, 96])
+        await expect(debit(young, 'new', 'capture')).rejects.toMatchObject(refused)
+        await young.end()
+
+        expect([
+          await debit(oldAgain, 'new long'),
+          await debit(oldAgain, 'new'),
+          await debit(oldAgain, 'last'),
+        ]).toEqual([97, 96, 95])
+        await oldAgain.end()
+
+        // The release has written the header again, without its fingerprints.
+        await expect(debit(youngAgain, 'new long', 'capture')).rejects.toMatchObject(refused)
+        expect([await debit(youngAgain, 'new', 'capture'), await debit(youngAgain, 'last', 'any')]).toEqual([96, 95])
+        await youngAgain.end()
+      })
+
     test.concurrent('this version opens the fleet that the release left behind', async (context) => {
       const { start } = await freshFleet(context)
       const [old, barred] = await Promise.all([start('released'), start('current')])

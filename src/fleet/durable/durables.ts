@@ -10,8 +10,15 @@ import type { StateStore } from './state-store.js'
 export class Durables {
   readonly #context: StorageContext & UpdatesContext
 
-  constructor(membership: Membership, store: StateStore, runtime: Runtime, settings: DurableSettings) {
-    this.#context = { membership, store, runtime, settings, failures: new FailingCalls(runtime, membership.leaseMs) }
+  constructor(
+    membership: Membership,
+    store: StateStore,
+    runtime: Runtime,
+    settings: DurableSettings,
+    warn: UpdatesContext['warn'],
+  ) {
+    const failures = new FailingCalls(runtime, membership.leaseMs)
+    this.#context = { membership, store, runtime, settings, failures, warn }
   }
 
   get problem(): string | undefined {

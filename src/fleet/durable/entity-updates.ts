@@ -2,7 +2,7 @@
 import { coordinationError } from '../../base/errors.js'
 import { type FailingCalls, isCallersDoing } from '../../base/failing-calls.js'
 import { whenAborted } from '../../base/linked-signal.js'
-import { inCallersContext, isCalledWithin, trackCallback } from '../../base/reentrancy.js'
+import { inCallersContext, innermostOwner, isCalledWithin, trackCallback } from '../../base/reentrancy.js'
 import { nextTurn, type Runtime, sleep, systemRuntime, type Timer } from '../../base/runtime.js'
 import {
   decodeState,
@@ -16,7 +16,8 @@ import {
 } from './encoding.js'
 import { EntityWrites, type Outcome } from './entity-writes.js'
 import { type Change, checkUpdate, type DurableSettings, type UpdateOptions } from './options.js'
-import { noIds, RememberedIds } from './remembered-ids.js'
+import { type NewId, noIds, RememberedIds } from './remembered-ids.js'
+import { looksLikeNewState } from './returned-state.js'
 import type { EntityStorage } from './storage.js'
 import { Update, type UpdateCaller } from './update.js'
 
@@ -25,15 +26,29 @@ export interface UpdatesContext {
   readonly settings: DurableSettings
   readonly runtime: Runtime
   readonly failures: FailingCalls
+  warn(fields: { readonly fleet: string }, message: string): void
+  hasWarnedOfNewState?: boolean
   /** Set once a function has returned a promise. */
   hasSeenPromise?: boolean
   gathering?: Promise<void> | undefined
+}
+
+/** The state that a function got. */
+interface GivenState {
+  readonly before: Encoded
+  readonly decoded: object
+  encode(): Encoded
 }
 
 const maxWaiting = 10_000
 const maxIdCharacters = 128 * 1024 * 1024
 /** After copying so much state, a queue lets the event loop run. An update counts as 500 more. */
 const charactersInTurn = 1_000_000
+
+/** The innermost entity whose function is on the stack. It covers functions whose async context is not followed. */
+let onStack: EntityUpdates | undefined
+/** For an update that was called inside the function of another one. */
+const outers = new WeakMap<Update, { readonly entity: EntityUpdates; readonly outer: Update; cancel(): void }>()
 
 export class EntityUpdates {
   readonly #context: UpdatesContext
@@ -80,7 +95,7 @@ export class EntityUpdates {
     if (this.#pending?.overdue !== undefined) return this.#refuse(this.#pending.overdue)
     if (this.#waiting.size + this.#writes.count >= maxWaiting) return this.#refuse(this.#tooManyError())
     const calledAt = this.#context.runtime.monotonicNow()
-    const update = new Update(this.#bound(change as Update['change']), options.id, caller, calledAt)
+    const update = new Update(this.#bound(change as Update['change']), options, caller, calledAt)
     const { signal } = options
     if (signal !== undefined) {
       update.unlink = whenAborted(signal, () => {
@@ -89,6 +104,7 @@ export class EntityUpdates {
       })
     }
     this.#waiting.add(update)
+    this.#cancelWithOuter(update)
     if (this.#isRunning) this.#startTimer()
     else void this.#runAll()
     return update.answer
@@ -125,11 +141,44 @@ export class EntityUpdates {
     throw coordinationError('CONFIG', message, { option: 'update' })
   }
 
-  /** Rejects in the next turn, so that a caller that repeats at once does not block the event loop. */
-  async #refuse(error: Error): Promise<never> {
+  /** The caller of an update that is given up hears that it has no effect. So what it has asked for must not begin. */
+  #cancelWithOuter(update: Update): void {
+    const entity = onStack ?? innermostOwner(EntityUpdates)
+    const outer = entity === undefined ? undefined : entity.#current
+    if (entity === undefined || outer === undefined) return
+    const cancel = (): void => {
+      const { names } = this.#storage
+      const message = `An update of ${named(names)} had no effect, because it was called inside an update of ${named(entity.#storage.names)}, which was given up or waits for itself`
+      const role = `${names.fleet}/${names.entity}`
+      const error = coordinationError('TRANSACTION_ABORTED', message, { role }, { cause: outer.signal.reason })
+      this.#waiting.delete(update)
+      update.endTurn()
+      update.resolve(rejectedInNextTurn(error))
+    }
+    outers.set(update, { entity, outer, cancel })
+    update.dependOn(outer, cancel)
+  }
+
+  /**
+   * Cancels the inner updates by which entities wait for each other in a ring with `overdue`. Otherwise its end would
+   * let one of them begin just before its own outer update runs out of time. True if this entity is in such a ring.
+   */
+  #cancelRing(overdue: EntityUpdates, seen: Set<EntityUpdates>): boolean {
+    let isInRing = false
+    seen.add(this)
+    for (const update of this.#waiting) {
+      const { entity, outer, cancel } = outers.get(update) ?? {}
+      if (entity === undefined || entity.#current !== outer) continue
+      if (entity !== overdue && (seen.has(entity) || !entity.#cancelRing(overdue, seen))) continue
+      cancel?.()
+      isInRing = true
+    }
+    return isInRing
+  }
+
+  #refuse(error: Error): Promise<never> {
     this.#noteFailure(error)
-    await nextTurn()
-    throw error
+    return rejectedInNextTurn(error)
   }
 
   // A function must run in the async context of its own call, whoever runs it. Following that context past an `await`
@@ -208,7 +257,7 @@ export class EntityUpdates {
   #answersById(update: Update, id: string): boolean {
     const known = this.#writes.findId(id, update.calledAt)
     if (known !== undefined) {
-      this.#end(update, { kind: 'repeat', result: known.answer === undefined ? undefined : JSON.parse(known.answer) })
+      this.#end(update, this.#outcomeOfRepeat(update, known))
       return true
     }
     const { maxIds, idMs } = this.#context.settings
@@ -222,6 +271,14 @@ export class EntityUpdates {
     return true
   }
 
+  #outcomeOfRepeat({ digest }: Update, known: NewId): Outcome {
+    if (digest === undefined || known.digest === undefined || digest === known.digest) {
+      return { kind: 'repeat', result: known.answer === undefined ? undefined : JSON.parse(known.answer) }
+    }
+    const message = `An update of ${named(this.#storage.names)} was refused: its id ${JSON.stringify(known.id)} was used with another fingerprint; give each request an id of its own`
+    return { kind: 'threw', result: coordinationError('CONFIG', message, { option: 'fingerprint' }) }
+  }
+
   #failToDecode(error: unknown): void {
     // The next update reads the record again, because somebody may have repaired it.
     if (!this.#writes.isWriting) this.#writes.committed = undefined
@@ -231,9 +288,12 @@ export class EntityUpdates {
 
   #call(update: Update, before: Encoded, state: object): Promise<void> | undefined {
     const threw = (error: unknown): void => this.#end(update, { kind: 'threw', result: error })
-    const returned = (answer: unknown): void => this.#end(update, this.#outcomeOf(update, before, encode, answer))
+    const returned = (answer: unknown): void =>
+      this.#end(update, this.#outcomeOf(update, { before, decoded: state, encode }, answer))
     let encode: () => Encoded
     let answer: unknown
+    const outer = onStack
+    onStack = this
     this.#isCalling = true
     try {
       const isLoaded = this.#writes.isAsLoaded
@@ -243,24 +303,34 @@ export class EntityUpdates {
       return void threw(error)
     } finally {
       this.#isCalling = false
+      onStack = outer
     }
     if (!isThenable(answer)) return void returned(answer)
     this.#context.hasSeenPromise = true
     return Promise.resolve(answer).then(returned, threw)
   }
 
-  #outcomeOf({ id, sends }: Update, before: Encoded, encode: () => Encoded, answer: unknown): Outcome {
+  #outcomeOf({ id, digest, sends }: Update, { before, decoded, encode }: GivenState, answer: unknown): Outcome {
     const { names } = this.#storage
     try {
       const state = encode()
+      if (state === before) this.#warnOfNewState(decoded, answer)
       if (id !== undefined) {
-        return { kind: 'wrote', result: answer, state, id: { id, answer: encodeAnswer(names, answer) } }
+        return { kind: 'wrote', result: answer, state, id: { id, answer: encodeAnswer(names, answer), digest } }
       }
       if (state !== before) return { kind: 'wrote', result: answer, state }
       return { kind: sends.length > 0 ? 'wrote' : 'read', result: answer }
     } catch (error) {
       return { kind: 'threw', result: error }
     }
+  }
+
+  #warnOfNewState(state: object, answer: unknown): void {
+    if (this.#context.hasWarnedOfNewState === true || !looksLikeNewState(state, answer)) return
+    this.#context.hasWarnedOfNewState = true
+    const { names } = this.#storage
+    const message = `The function of an update of ${named(names)} returned a changed copy of the state. That is only its answer, and is not stored; change the state in place, as with Object.assign(state, changes)`
+    this.#context.warn(names, message)
   }
 
   #end(update: Update, outcome: Outcome): void {
@@ -290,6 +360,7 @@ export class EntityUpdates {
       const message = `The function of an update of ${named(names)} has run for more than ${settings.timeoutMs} ms, and has no effect. The entity refuses updates until that function ends or the entity moves; give turn.signal to what it awaits, or raise durable.timeoutMs`
       pending.overdue = coordinationError('TRANSACTION_ABORTED', message, { role: `${names.fleet}/${names.entity}` })
       this.#noteFailure(pending.overdue, pending.since)
+      this.#cancelRing(this, new Set())
       this.#failUnreturned(pending.overdue)
     })
   }
@@ -315,6 +386,12 @@ export class EntityUpdates {
   #noteFailure(error: unknown, beganAt?: number): void {
     if (!isCallersDoing(error)) this.#context.failures.failed(this.#subject, error, beganAt)
   }
+}
+
+/** A caller that repeats at once then does not block the event loop. */
+async function rejectedInNextTurn(error: Error): Promise<never> {
+  await nextTurn()
+  throw error
 }
 
 function gathered(context: UpdatesContext): Promise<void> {

@@ -161,7 +161,7 @@ export class MemberStorage implements EntityStorage {
 
 function dated({ ids, clocks }: StoredIds, record: FoundRecord, now: Dating): readonly RememberedId[] {
   const dateOf = datesOf(record, clocks, now)
-  return ids.map(({ id, answer, ageMs }) => ({ id, answer, at: dateOf(ageMs) }))
+  return ids.map(({ id, answer, digest, ageMs }) => ({ id, answer, digest, at: dateOf(ageMs) }))
 }
 
 /** @throws `FORMAT` */

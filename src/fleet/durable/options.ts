@@ -40,6 +40,11 @@ export type Change<Stored, Answer> = (state: Stored, turn: Turn) => Answer | Pro
 export interface UpdateOptions {
   /** An idempotency key of 1 to 255 characters. A later update of the entity with this id gets the first one's answer. */
   readonly id?: string | undefined
+  /**
+   * A text that describes the request of `id`, such as its route and body. If the id is known with another fingerprint,
+   * the update runs nothing, and rejects with `CONFIG` whose `option` is `'fingerprint'`.
+   */
+  readonly fingerprint?: string | undefined
   /** Cancels the update, unless its function has returned. */
   readonly signal?: AbortSignal | undefined
 }
@@ -61,7 +66,7 @@ const names: ReadonlySet<string> = new Set([
   'timeoutMs',
   'partitions',
 ] satisfies readonly (keyof DurableOptions<unknown>)[])
-const updateNames: ReadonlySet<string> = new Set(['id', 'signal'])
+const updateNames: ReadonlySet<string> = new Set(['id', 'fingerprint', 'signal'])
 const maxIdLength = 255
 const longestMs = 2 ** 31 - 1
 
@@ -93,9 +98,14 @@ export function durableSettingsOf<Stored>(options: DurableOptions<Stored>): Dura
 export function checkUpdate(change: unknown, options: UpdateOptions): void {
   if (typeof change !== 'function') throw badValueError('change', change, 'a function that changes the state')
   checkNames('update', options, updateNames)
-  const { id, signal } = options
+  const { id, fingerprint, signal } = options
   if (id !== undefined && (typeof id !== 'string' || id === '' || id.length > maxIdLength)) {
     throw badValueError('id', id, `a text of 1 to ${maxIdLength} characters`)
   }
+  // Neither error has the option `fingerprint`, by which a service recognises the fault of its caller.
+  if (fingerprint !== undefined && typeof fingerprint !== 'string') {
+    throw badValueError('update.fingerprint', fingerprint, 'a text, such as JSON.stringify(request)')
+  }
+  if (fingerprint !== undefined && id === undefined) throw badValueError('id', id, 'a text, because fingerprint is set')
   checkSignal(signal)
 }

@@ -10,6 +10,8 @@ export interface NewId {
   readonly id: string
   /** JSON; undefined if the update returned undefined. */
   readonly answer: string | undefined
+  /** Of the update's fingerprint. */
+  readonly digest?: string | undefined
 }
 
 export interface RememberedId extends NewId {
@@ -48,8 +50,8 @@ const maxHeaderCharacters = 512
 const maxRecordCharacters = 64 * 1024
 const maxTombstonesAtOnce = 1_000
 
-export function charactersOf({ id, answer = '' }: NewId): number {
-  return id.length + answer.length + 12
+export function charactersOf({ id, answer = '', digest = '' }: NewId): number {
+  return id.length + answer.length + digest.length + 12
 }
 
 export class RememberedIds {
@@ -98,13 +100,18 @@ export class RememberedIds {
   /** Plans the write that adds `added`. Nothing is remembered until it is committed. */
   write(added: Iterable<NewId>, { now, oldestCall, clocks }: WriteTimes): IdsWrite {
     this.expire(oldestCall)
-    const dated = Array.from(added, ({ id, answer }) => ({ id, answer, at: now }))
+    const dated = Array.from(added, ({ id, answer, digest }) => ({ id, answer, digest, at: now }))
     const all = this.#newest.concat(dated)
     const fits = all.reduce((sum, one) => sum + charactersOf(one), 0) <= maxHeaderCharacters
     const [newest, groups] = fits ? [all, []] : [[], groupsOf(all)]
     const first = Math.min(this.#next - this.#records.length, this.#first + maxTombstonesAtOnce)
     const next = this.#next + groups.length
-    const stored = ({ id, answer, at }: RememberedId): StoredId => ({ id, answer, ageMs: Math.floor(now - at) })
+    const stored = ({ id, answer, digest, at }: RememberedId): StoredId => ({
+      id,
+      answer,
+      digest,
+      ageMs: Math.floor(now - at),
+    })
     const records: [number, string | null][] = groups.map((ids, index) => [
       this.#next + index,
       encodeIdsRecord({ ids: ids.map(stored), clocks }),

@@ -1,10 +1,12 @@
 /** One call of `update`, from the call until its caller has an answer. It is also the `turn` of its function. */
 import { rejectedWithCallerLines } from '../../base/caller-lines.js'
 import { coordinationError } from '../../base/errors.js'
+import { whenAborted } from '../../base/linked-signal.js'
 import type { PreparedSend } from '../../client/internals.js'
+import { fingerprintDigest } from '../../format/fleet/state.js'
 import type { Sendable } from '../../index.js'
 import { named } from './encoding.js'
-import type { Change, Turn } from './options.js'
+import type { Change, Turn, UpdateOptions } from './options.js'
 import type { EntityStorage } from './storage.js'
 
 /** The handle through which an update was called. */
@@ -16,6 +18,7 @@ export interface UpdateCaller {
 export class Update {
   readonly change: Change<unknown, unknown>
   readonly id: string | undefined
+  readonly digest: string | undefined
   readonly caller: UpdateCaller
   /** In monotonic ms. An id counts as known if it was at this time, however long the update waits. */
   readonly calledAt: number
@@ -26,12 +29,14 @@ export class Update {
   unlink: (() => void) | undefined
   #resolve!: (answer: unknown) => void
   #reject!: (error: unknown) => void
+  #unlinkOuter: (() => void) | undefined
   #isTurnOpen = false
   #givenUp: AbortController | undefined
 
-  constructor(change: Update['change'], id: string | undefined, caller: UpdateCaller, calledAt: number) {
+  constructor(change: Update['change'], { id, fingerprint }: UpdateOptions, caller: UpdateCaller, calledAt: number) {
     this.change = change
     this.id = id
+    this.digest = fingerprint === undefined ? undefined : fingerprintDigest(fingerprint)
     this.caller = caller
     this.calledAt = calledAt
     this.answer = new Promise((resolve, reject) => {
@@ -40,9 +45,16 @@ export class Update {
     })
   }
 
+  /** Calls `cancel` if `outer` is given up before the function of this update begins. */
+  dependOn(outer: Update, cancel: () => void): void {
+    if (outer.signal.aborted) cancel()
+    else this.#unlinkOuter = whenAborted(outer.signal, cancel)
+  }
+
   /** The second argument of the function. It takes records until `endTurn`. */
   beginTurn(storage: EntityStorage): Turn {
     this.#isTurnOpen = true
+    this.#unlinkOuter?.()
     const send = (records: Sendable): void => {
       if (!this.#isTurnOpen) {
         const message = `turn.send() was called after the function of an update of ${named(storage.names)} had ended; await all work inside the function`
@@ -56,7 +68,7 @@ export class Update {
   /** From here on the caller's signal no longer cancels the update. */
   endTurn(): void {
     this.#isTurnOpen = false
-    this.unlink?.()
+    this.#unlinkAll()
   }
 
   get signal(): AbortSignal {
@@ -72,7 +84,7 @@ export class Update {
   /** Rejects with `error` itself: callers recognise a signal's reason and their own errors by identity. */
   reject(error: unknown): void {
     this.isSettled = true
-    this.unlink?.()
+    this.#unlinkAll()
     this.#reject(error)
     if (!this.#isTurnOpen) return
     this.#givenUp ??= new AbortController()
@@ -81,9 +93,14 @@ export class Update {
 
   /** Rejects with a copy of the library's error whose stack names the caller. */
   fail(error: unknown): void {
-    this.unlink?.()
+    this.#unlinkAll()
     if (this.#isTurnOpen) this.reject(error)
     else if (!this.isSettled) this.resolve(rejectedWithCallerLines(error))
+  }
+
+  #unlinkAll(): void {
+    this.unlink?.()
+    this.#unlinkOuter?.()
   }
 }
 

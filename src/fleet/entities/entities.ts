@@ -105,8 +105,6 @@ export class Entities<State> {
     const deadline = { expiresAt: Number.POSITIVE_INFINITY, signal }
     const hasRow = (): boolean => membership.log.view.entities.newest.has(entity)
     if (this.#terms.get(entity) === undefined) await membership.log.readToEnd(deadline)
-    // Repeat until the entity's row is gone. If a waiting `open` claims the entity right after the deletion, the loop
-    // still ends: that claim is not in the log yet, so the new term is not forgotten too.
     do {
       signal.throwIfAborted()
       const owner = membership.log.ownerOf(entity)
@@ -117,6 +115,8 @@ export class Entities<State> {
       const served = this.#terms.forget(entity, mayHaveState)
       await served.changed(deadline, () => undefined)
       mayHaveState &&= !served.isErased
+      // A row that the log shows now is that of a new term, which must not be forgotten too.
+      if (served.isRowDeleted && !mayHaveState) return
     } while (hasRow() || mayHaveState)
   }
 

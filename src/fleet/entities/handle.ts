@@ -36,6 +36,7 @@ export interface Updatable<Stored> {
    * the remembered answer are committed in one transaction. Resolves after that with what `change` returned.
    *
    * @throws what `change` threw; the errors of `send`; `SCHEMA` if the state or the answer cannot be stored or decoded;
+   * `CONFIG` with the option `fingerprint` if the `id` is known with another one;
    * `TRANSACTION_ABORTED` or a retriable `TRANSPORT`, after which it may be repeated. Only after `COMMIT_UNKNOWN` may
    * the update have taken effect.
    */

@@ -108,6 +108,7 @@ export class ServedEntity<State> implements HandleTools {
   #sends = 0
   #updates: EntityUpdates | undefined
   #isErased = false
+  #isRowDeleted = false
   /** Resolved when the last handle closes or the last send settles. An ending term waits on it for both events. */
   #quiet: Deferred<void> | undefined
   #over: Deferred<void> | undefined
@@ -171,6 +172,11 @@ export class ServedEntity<State> implements HandleTools {
   /** Whether this term has deleted the entity's durable state. */
   get isErased(): boolean {
     return this.#isErased
+  }
+
+  /** Whether this term has ended with the deletion of the entity's row. */
+  get isRowDeleted(): boolean {
+    return this.#isRowDeleted
   }
 
   get isTurnedDown(): boolean {
@@ -509,6 +515,7 @@ export class ServedEntity<State> implements HandleTools {
       )
       return row
     })
+    this.#isRowDeleted = row === undefined
     return row?.owner === undefined ? 'vacated' : 'handed-off'
   }
 

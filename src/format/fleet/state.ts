@@ -4,6 +4,7 @@
  * An entity's record has the entity's name as its key, and the bytes of the fleet's codec as its value. The keys of all
  * other records begin with a slash, which no entity's name does. Their values are JSON.
  */
+import { createHash } from 'node:crypto'
 import { coordinationError } from '../../base/errors.js'
 import { byteReader, formatError, maxInt32, utf8Text } from '../bytes.js'
 import { formatVersion } from '../version.js'
@@ -22,6 +23,8 @@ export interface StoredId {
   readonly ageMs: number
   /** JSON; undefined if the update returned undefined. */
   readonly answer: string | undefined
+  /** From `fingerprintDigest`, if the update had a fingerprint. */
+  readonly digest?: string | undefined
 }
 
 /** What two clocks showed when a write began, in ms since 1970. */
@@ -62,6 +65,11 @@ export function stateTopicPrefix(coordinationTopic: string): string {
 /** The key of an id record. It lies in the partition of its entity. */
 export function idsKey(entity: EntityName, number: number): string {
   return `/ids/${number}/${entity}`
+}
+
+/** What is stored of a fingerprint. It has a fixed size, and does not show the request. */
+export function fingerprintDigest(fingerprint: string): string {
+  return createHash('sha256').update(fingerprint).digest().toString('base64url', 0, 16)
 }
 
 export function encodePartitions(partitions: number): string {
@@ -105,7 +113,10 @@ function idsText(ids: readonly StoredId[], clocks: WriteClocks | undefined): str
   for (const { id, ageMs, answer } of ids) {
     text += `${text === '' ? '' : ','}[${JSON.stringify(id)},${ageMs}${answer === undefined ? '' : `,${answer}`}]`
   }
-  return `"ids":[${text}]${clocks === undefined ? '' : `,"clocks":[${clocks.member},${clocks.broker}]`}`
+  const digests = ids.some(({ digest }) => digest !== undefined)
+    ? `,"fingerprints":${JSON.stringify(ids.map(({ digest }) => digest ?? null))}`
+    : ''
+  return `"ids":[${text}]${digests}${clocks === undefined ? '' : `,"clocks":[${clocks.member},${clocks.broker}]`}`
 }
 
 interface Document {
@@ -131,15 +142,24 @@ function integerIn({ fields, refusal }: Document, field: string, min: number, ma
   throw refusal(field, `it is no whole number from ${min} to ${max}`)
 }
 
-function idsIn({ fields: { ids }, refusal }: Document): readonly StoredId[] {
+function idsIn({ fields: { ids, fingerprints }, refusal }: Document): readonly StoredId[] {
   if (!Array.isArray(ids)) throw refusal('ids', 'it is no list')
-  return ids.map((entry: unknown) => {
+  const isDigest = (digest: unknown): boolean => digest === null || typeof digest === 'string'
+  const digests = fingerprints === undefined ? [] : fingerprints
+  if (
+    !Array.isArray(digests) ||
+    !digests.every(isDigest) ||
+    (digests === fingerprints && digests.length !== ids.length)
+  ) {
+    throw refusal('fingerprints', 'it is no list with a text or null for each id')
+  }
+  return ids.map((entry: unknown, index) => {
     const [id, ageMs, answer]: readonly unknown[] = Array.isArray(entry) ? entry : []
     if (typeof id !== 'string' || !isWithin(ageMs, 0, Number.MAX_SAFE_INTEGER)) {
       throw refusal('ids', 'an entry is no list of an id and its age')
     }
     try {
-      return { id, ageMs, answer: JSON.stringify(answer) }
+      return { id, ageMs, answer: JSON.stringify(answer), digest: digests[index] ?? undefined }
     } catch {
       throw refusal('ids', 'an answer is nested too deeply')
     }

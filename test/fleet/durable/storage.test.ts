@@ -166,6 +166,23 @@ describe('forget', () => {
     expect(await outcomes([(await wallet(a)).update(debit(5), { id: 'x' })])).toEqual([95])
   })
 
+  test("resolves if another member's claim is read together with the deletion", async () => {
+    const link = cluster.link()
+    const [a, b] = [await joined('a', { client: { kafka: link } }), await joined('b')]
+    await clock.settle((await wallet(a)).update(debit(1)))
+    // The first commit erases the state, and the second one deletes the row.
+    const deletion = cluster.rule({ when: commitsOf('a'), skip: 1 }, { do: 'delay', ms: 1 })
+    const forgotten = a.fleet.forget('acme').catch((error: unknown) => error)
+    await clock.settle(deletion.hit())
+    link.silence()
+    await clock.advance(100)
+    const acme = await wallet(b)
+    expect(await outcomes([acme.update(debit(5))])).toEqual([95])
+    link.heal()
+    expect(await clock.settle(forgotten)).toBeUndefined()
+    expect(await balanceOf(acme)).toBe(95)
+  })
+
   test('deletes state that cannot be decoded', async () => {
     const a = await joined('a')
     await overwrite('acme', 'no JSON')

@@ -4,7 +4,7 @@
  */
 import { createInterface } from 'node:readline'
 import { Kafka, logLevel } from 'kafkajs'
-import { Fleet } from '../../../src/fleet/index.js'
+import { Fleet, type UpdateOptions } from '../../../src/fleet/index.js'
 import { CoordinationClient, isCoordinationError } from '../../../src/index.js'
 import { LeaseStore } from '../../../src/leases/index.js'
 
@@ -21,6 +21,8 @@ export interface ServiceSetup {
 export interface Work {
   /** Opens the entity, and writes one record under its term. */
   write(entity: string): Promise<void>
+  /** Takes 1 from the account of a durable fleet, which it joins for that. Resolves with the balance as padded text. */
+  debit(options: UpdateOptions, answerLength: number): Promise<string>
   /** Copies each message of `input` to the output. Resolves when the process has left the fleet. */
   copy(input: string, shards: number): Promise<void>
   /** Acquires the role and leaves a note. Resolves with the leadership and the note that it found. */
@@ -50,12 +52,23 @@ const fleet = new Fleet({
   finish: ({ name: entity }) => `${entity} from ${memberId}`,
 })
 
+let accounts: Fleet<undefined, { balance: number }> | undefined
+
 function say(event: string, fields: object): void {
   const line = { event, ...fields }
   console.log(JSON.stringify(line, (_key, value: unknown) => (typeof value === 'bigint' ? value.toString() : value)))
 }
 
 const work: Work = {
+  async debit(options, answerLength) {
+    const durable = { initial: () => ({ balance: 100 }), partitions: 1 }
+    accounts ??= new Fleet({ client, name: `${name}-accounts`, durable })
+    await accounts.join()
+    const account = await accounts.open('acme')
+    return await account
+      .update((state) => String(--state.balance).padEnd(answerLength), options)
+      .finally(() => account.close())
+  },
   async write(entity) {
     const handle = await fleet.open(entity)
     try {

@@ -1,0 +1,110 @@
+/** Functions that await each other's entities, or return a new state. */
+import { describe, expect, test } from 'vitest'
+import type { Change, DurableEntity } from '../../../src/fleet/index.js'
+import { clock, pause, stageEachTest } from '../memory-stage.js'
+import { balanceOf, debit, joined, outcomes, type Wallet, wallet } from './stage.js'
+
+stageEachTest()
+
+type Account = DurableEntity<Wallet>
+
+async function accounts(): Promise<readonly [Account, Account, Account]> {
+  const a = await joined('a', { timeoutMs: 5_000 })
+  const all = [await wallet(a, 'x'), await wallet(a, 'y'), await wallet(a, 'z')] as const
+  for (const one of all) await balanceOf(one)
+  return all
+}
+
+async function balances(all: readonly Account[]): Promise<unknown[]> {
+  await clock.advance(10_000)
+  return await outcomes(all.map((one) => one.update(({ balance }) => balance)))
+}
+
+describe('an inner update', () => {
+  test.each([2, 3])('does not run when %i entities await each other', async (count) => {
+    const ring = (await accounts()).slice(0, count)
+    const transfers = ring.map((from, index) =>
+      from.update(async (state) => {
+        state.balance -= 10
+        await pause(1 + index)
+        await ring[(index + 1) % count]?.update(debit(-10))
+      }),
+    )
+    expect(await outcomes(transfers)).toEqual(ring.map(() => 'TRANSACTION_ABORTED'))
+    expect(await balances(ring)).toEqual(ring.map(() => 100))
+  })
+
+  test('is cancelled with a first function that is not async', async () => {
+    const [x] = await accounts()
+    const y = await wallet(await joined('b'), 'unloaded')
+    const caller = new AbortController()
+    const outer = x.update(() => y.update(debit(-10)), { signal: caller.signal })
+    caller.abort(new Error('given up'))
+    expect(await outcomes([outer])).toEqual(['given up'])
+    expect(await balances([y])).toEqual([100])
+  })
+
+  test('goes on once it has begun, and is refused after the outer one was given up', async () => {
+    const [x, y, z] = await accounts()
+    let late: unknown
+    const outer = x.update(
+      async () => {
+        await y.update(async (state, turn) => debit(1)(state, await pause(3_000).then(() => turn)))
+        late = await z.update(debit(1)).catch((error: unknown) => error)
+      },
+      { signal: abortedAfter(1_000) },
+    )
+    expect(await outcomes([outer])).toEqual(['given up'])
+    expect(await balances([y, z])).toEqual([99, 100])
+    expect(late).toMatchObject({ code: 'TRANSACTION_ABORTED', message: expect.stringMatching(/'z'.*inside.*'x'/) })
+  })
+
+  test('that is not awaited outlives an outer one that returns', async () => {
+    const [x, y] = await accounts()
+    await outcomes([y.update(() => pause(1_000)), x.update(async () => void y.update(debit(1)))])
+    expect(await balances([y])).toEqual([99])
+  })
+})
+
+function abortedAfter(ms: number): AbortSignal {
+  const caller = new AbortController()
+  clock.setTimer(ms, () => caller.abort(new Error('given up')))
+  return caller.signal
+}
+
+describe('a returned state', () => {
+  type State = Wallet & { items: number[] }
+  async function warningsOf(change: Change<never, unknown>, state: object): Promise<readonly string[]> {
+    const a = await joined('a', { initial: () => state as Wallet })
+    for (const [name, id] of [['acme'], ['acme', 'x'], ['other']]) {
+      await clock.settle((await wallet(a, name)).update(change as Change<Wallet, unknown>, { id }))
+    }
+    return a.warnings
+  }
+  const once = [expect.stringMatching(/'acme' of 'wallets' returned a changed copy/)]
+
+  test.each<Change<State, unknown>>([
+    (state) => ({ ...state, balance: 5 }),
+    async (state) => ({ ...state, balance: 5, more: 1 }),
+    ({ items, balance }) => ({ items: [...items, 2], balance }),
+  ])('%s warns once', async (change) => {
+    expect(await warningsOf(change, { balance: 1, items: [1] })).toEqual(once)
+  })
+
+  test('a longer list warns once', async () => {
+    expect(await warningsOf((list: number[]) => [...list, 2], [1])).toEqual(once)
+  })
+
+  test.each<Change<State, unknown>>([
+    (state) => state,
+    (state) => ({ ...state }),
+    (state) => structuredClone(state),
+    (state) => ({ ...state, status: 200 }),
+    ({ balance }) => ({ status: 402, balance }),
+    ({ balance, items }) => ({ balance, items: items.length }),
+    ({ items }) => items,
+    (state) => ({ ...state, balance: state.balance++ }),
+  ])('%s is an answer', async (change) => {
+    expect(await warningsOf(change, { balance: 1, items: [1] })).toEqual([])
+  })
+})
