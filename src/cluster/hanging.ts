@@ -3,6 +3,7 @@
  *
  * Kafka 4.3 and 4.4 leave one behind in a partition that has no leader when its marker is due.
  */
+import type { ActiveProducer } from './connection.js'
 import type { Deadline } from './deadline.js'
 import type { ProducerPair } from './mint.js'
 import { byLeader, mayRead, type Survey } from './survey.js'
@@ -18,25 +19,37 @@ export interface OpenTransaction {
   readonly lastTimestamp: bigint
 }
 
-/** The open transactions, by a key that names partition and first offset. Topics that may not be read and silent brokers are left out. */
+/** The producers that each partition remembers. Topics that may not be read and silent brokers are left out. */
+export async function producersIn(
+  survey: Survey,
+  topics: readonly string[],
+  deadline: Deadline,
+): Promise<readonly (ActiveProducer & { readonly topic: string; readonly partition: number })[]> {
+  const found = []
+  const metadata = await survey.metadata(topics, deadline)
+  if (metadata.kind !== 'answered') return []
+  // One topic after the other, because guarded writes use the same sockets.
+  for (const { topic, partitions } of metadata.value.topics.filter(mayRead)) {
+    const leaders = [...byLeader(partitions, metadata.value.brokers)]
+    const answers = await Promise.all(leaders.map(([leader, led]) => survey.producers(leader, topic, led, deadline)))
+    for (const [partition, producers] of answers.flatMap((one) => (one.kind === 'answered' ? [...one.value] : []))) {
+      for (const producer of producers) found.push({ ...producer, topic, partition })
+    }
+  }
+  return found
+}
+
+/** The open transactions of `producersIn`, by a key that names partition and first offset. */
 export async function openTransactionsIn(
   survey: Survey,
   topics: readonly string[],
   deadline: Deadline,
 ): Promise<ReadonlyMap<string, OpenTransaction>> {
   const open = new Map<string, OpenTransaction>()
-  const metadata = await survey.metadata(topics, deadline)
-  if (metadata.kind !== 'answered') return open
-  // One topic after the other, because guarded writes use the same sockets.
-  for (const { topic, partitions } of metadata.value.topics.filter(mayRead)) {
-    const leaders = [...byLeader(partitions, metadata.value.brokers)]
-    const answers = await Promise.all(leaders.map(([leader, led]) => survey.producers(leader, topic, led, deadline)))
-    for (const [partition, producers] of answers.flatMap((one) => (one.kind === 'answered' ? [...one.value] : []))) {
-      for (const { producerId, transactionStart: firstOffset, lastTimestamp } of producers) {
-        if (firstOffset < 0n) continue
-        open.set(keyOf({ topic, partition, firstOffset }), { topic, partition, producerId, firstOffset, lastTimestamp })
-      }
-    }
+  for (const producer of await producersIn(survey, topics, deadline)) {
+    const { topic, partition, producerId, transactionStart: firstOffset, lastTimestamp } = producer
+    if (firstOffset < 0n) continue
+    open.set(keyOf({ topic, partition, firstOffset }), { topic, partition, producerId, firstOffset, lastTimestamp })
   }
   return open
 }

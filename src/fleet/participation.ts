@@ -16,6 +16,7 @@ import type { OwnedEntity } from './entities/handle.js'
 import type { TermControl } from './entities/served-entity.js'
 import { atSameAddress } from './log/fleet-view.js'
 import type { LogSource } from './log/log-source.js'
+import { fenceFormerMembers } from './member/former-members.js'
 import { LeaveDeadline } from './member/leave-deadline.js'
 import { leftError, Member } from './member/member.js'
 import { checkPermissions } from './member/permissions.js'
@@ -258,6 +259,10 @@ export class Participation<State> {
     await checkPermissions(services, fleet, { expiresAt: runtime.monotonicNow() + settings.requestTimeoutMs, signal })
     const log = await this.#source.create(signal)
     const store = durable && (await openStateStore(services, fleet, durable, untilAborted(signal)))
+    await fenceFormerMembers(services, log, store?.topic, signal).catch((error: unknown) => {
+      store?.close()
+      throw error
+    })
     const member = new Member(this.#client, log, fleet, { ...facts, isJoined }, this.#settings.forgetAfterMs)
     this.#lastMember = member
     const isStartTimed = hasStart && cost === undefined && runtime.usage !== undefined

@@ -111,9 +111,18 @@ export class TableView<View, Key> {
     return this.#place.follower.readToEnd(this.partition, deadline)
   }
 
-  /** Resolves when the log has been read up to `offset`, including uncommitted rows. Throws as `readToEnd`. */
-  readTo(offset: bigint, deadline: Deadline): Promise<void> {
-    return this.#place.follower.readTo(this.partition, offset, deadline)
+  /** Resolves when the log has been read up to the caller's own uncommitted row at `offset`. Throws as `readToEnd`. */
+  async readTo(offset: bigint, deadline: Deadline): Promise<void> {
+    const { follower } = this.#place
+    await follower.readTo(this.partition, offset, deadline)
+    // A row that was not read back may lie in a new topic of this name, where this view must not justify a commit.
+    const isReadBack = [...this.openRows()].some((row) => row.offset === offset)
+    if (!isReadBack || follower.isTopicInDoubt) await this.confirmTopic(deadline)
+  }
+
+  /** Resolves when Kafka has shown that the topic was not deleted before this call. Throws as `readToEnd`. */
+  confirmTopic(deadline: Deadline): Promise<void> {
+    return this.#place.follower.confirmTopic(this.partition, deadline)
   }
 
   /**

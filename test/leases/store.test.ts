@@ -21,6 +21,22 @@ async function signalOf(store: LeaseStore, partition = 0, owner = 'a'): Promise<
   return lease.signal
 }
 
+test(
+  'a holder from a deleted topic does not overwrite the owner in the new one',
+  inWorld(async (world) => {
+    const [a, b] = [world.start('a'), world.start('b')]
+    const signal = await signalOf(a.store)
+    for (const _ of upTo(5)) await a.store.renew('g', [0], 'a', ttl)
+    a.link.silence()
+    world.cluster.deleteTopic(topic)
+    await signalOf(b.store, 0, 'b')
+    a.link.heal()
+    await expect(a.store.renew('g', [0], 'a', ttl)).rejects.toMatchObject({ code: 'TOPIC' })
+    expect(signal.aborted).toBe(true)
+    expect(await b.store.renew('g', [0], 'b', ttl)).toHaveLength(1)
+  }),
+)
+
 describe('the signal of a lease', () => {
   test(
     'lasts across renewals, and aborts before another owner begins',

@@ -163,6 +163,11 @@ export class Follower {
     return this.#closed.signal.aborted
   }
 
+  /** Whether the newest Metadata answer shows another topic, or none. */
+  get isTopicInDoubt(): boolean {
+    return !this.#identity.isSame()
+  }
+
   get #channel(): Channel {
     return this.#options.channel ?? 'poll'
   }
@@ -259,6 +264,11 @@ export class Follower {
     if (followed === undefined) throw new Error(`partition ${partition} is not followed`)
     const end = { end: offset + 1n, askedAt: this.#options.runtime.monotonicNow() }
     await this.#reached(followed, { end, producerId }, deadline)
+  }
+
+  /** Resolves when the partition's leader has shown that the topic is still the one that was read. Rejects as `readToEnd`. */
+  confirmTopic(partition: number, deadline: Deadline): Promise<void> {
+    return this.#identity.confirm(partition, deadline, this.#closed.signal)
   }
 
   /** The batches of a partition whose markers were not read yet, by producer id. They change with what is read. */

@@ -7,7 +7,11 @@
 import { isCoordinationError } from '../../base/errors.js'
 import type { Timer } from '../../base/runtime.js'
 import { RequestFailure } from '../connection.js'
+import type { Deadline } from '../deadline.js'
+import { OperatingFailure } from '../failures.js'
 import { type ClusterAccess, metadataLagMs, type TopicIdentity } from '../metadata.js'
+import { retryRequest } from '../retry.js'
+import { atLeader, readingOf } from './at-leader.js'
 
 /** A fact of the topic that is not what it was. */
 export interface TopicChange {
@@ -16,7 +20,7 @@ export interface TopicChange {
   readonly wanted: string
 }
 
-export interface TopicIdentityOptions extends Omit<ClusterAccess, 'connection'> {
+export interface TopicIdentityOptions extends ClusterAccess {
   readonly topic: string
   /** What the topic was when it was first checked. */
   readonly identity: TopicIdentity
@@ -65,6 +69,29 @@ export class TopicIdentityCheck {
       this.#changed(change)
     }
     return false
+  }
+
+  /**
+   * Resolves when the partition's leader, asked after this call, shows the topic's id. Requests name a topic without its
+   * id, so nothing else proves that they reached the log that was read. Without topic ids it proves nothing.
+   *
+   * @throws the reason of `stopped` or of the deadline's signal; `TRANSPORT` at the deadline.
+   */
+  async confirm(partition: number, deadline: Deadline, stopped: AbortSignal): Promise<void> {
+    const { connection, metadata, runtime, topic, identity } = this.#options
+    if (identity.topicId === undefined) return
+    await retryRequest(runtime, readingOf({ topic }), deadline, async () => {
+      // The answers of earlier attempts count towards the report of a change, which aborts `stopped`.
+      this.isSame()
+      stopped.throwIfAborted()
+      const { topics } = await atLeader(this.#options, { topic, partition }, deadline, ({ node }, options) =>
+        connection.request(node, 'work', { api: 'Metadata', topics: [topic] }, options),
+      )
+      if (topics.some(({ errorCode, topicId = identity.topicId }) => errorCode === 0 && topicId === identity.topicId))
+        return
+      metadata.forget(topic, partition)
+      throw new OperatingFailure(`the leader of partition ${partition} does not show the topic id ${identity.topicId}`)
+    })
   }
 
   #checkIn(delayMs: number): Timer {

@@ -338,7 +338,8 @@ export class Member implements Membership {
     const { runtime, settings } = this.#client.services
     const deadline = { expiresAt: runtime.monotonicNow() + 2 * settings.requestTimeoutMs, signal: roleTerm.signal }
     // Others may have evicted this member before it got the new token, so read the log to its end before any write.
-    await this.log.readToEnd(deadline)
+    // The members of a new fleet topic fence only the tokens that they find, so this one must not serve the old topic.
+    await Promise.all([this.log.readToEnd(deadline), this.log.confirmTopic(deadline)])
     if (this.log.view.members.newest.get(this.member)?.row?.isGone === true)
       throw decommissionedError(this.fleet, this.member)
     if (this.#isOver) return

@@ -1,0 +1,125 @@
+/**
+ * Fences the members of a fleet topic that was deleted. Their tokens are still valid, and the new log shows neither them
+ * nor their entities.
+ *
+ * Nobody writes the row of a member or an entity before this is done. So one such row proves that it is, and only the
+ * first members of an empty log look for former ones.
+ */
+import { isCoordinationError, isPermanent } from '../../base/errors.js'
+import { sleep } from '../../base/runtime.js'
+import type { Services } from '../../client/internals.js'
+import type { Deadline } from '../../cluster/deadline.js'
+import { isOperatingFailure } from '../../cluster/failures.js'
+import { producersIn } from '../../cluster/hanging.js'
+import { retry, untilAborted } from '../../cluster/retry.js'
+import { Survey } from '../../cluster/survey.js'
+import { isFencedFailure, missingPermissionIn } from '../../cluster/transaction.js'
+import { type FleetName, memberRole } from '../../format/fleet/names.js'
+import { type MemberId, parseMemberId } from '../../format/names.js'
+import type { FleetLog } from '../log/fleet-log.js'
+import { confirmNewTokens } from './dead-roles.js'
+import { type FleetLogs, takeDown } from './take-down.js'
+
+/** A member that joins right now has a lease and no row too. It gets this time to write its row. */
+const joiningMs = 1_000
+const checkIntervalMs = 10
+/** The search for writers of state only adds to the coordination topic, so a silent broker must not hold up the join. */
+const writersSearchMs = 2_000
+
+/**
+ * Resolves when no member of an earlier fleet topic can commit. Call it before this process campaigns for its role, or
+ * two that start together would each wait for the other's row.
+ *
+ * @throws the signal's reason; `TOPIC`, `UNAUTHORIZED`, `UNSUPPORTED`, `CLOSED`.
+ */
+export async function fenceFormerMembers(
+  services: Services,
+  log: FleetLog,
+  stateTopic: string | undefined,
+  signal: AbortSignal,
+): Promise<void> {
+  const { runtime, settings, diagnostics } = services
+  const { fleet } = log.view
+  const patience = (): Deadline => ({ expiresAt: runtime.monotonicNow() + 2 * settings.requestTimeoutMs, signal })
+  const check = (error: unknown): void => {
+    const mayPass = isCoordinationError(error) ? !isPermanent(error) : isOperatingFailure(error)
+    if (signal.aborted || !mayPass) throw error
+    diagnostics.warn({ fleet, err: error }, 'The check for members of a deleted fleet topic failed; trying again')
+  }
+  await retry(runtime, untilAborted(signal), { check }, async () => {
+    if (isInUse(log)) return
+    const logs = { services, log, coordination: await services.log(patience()) }
+    const members = await findTokenHolders(logs, stateTopic, patience())
+    if (members.length === 0) return
+    const dueAt = runtime.monotonicNow() + joiningMs
+    while (!isInUse(log) && runtime.monotonicNow() < dueAt) await sleep(runtime, checkIntervalMs, signal)
+    if (isInUse(log)) return
+    await Promise.all(members.map((member) => fence(logs, member, patience())))
+  })
+}
+
+function isInUse({ view: { members, entities } }: FleetLog): boolean {
+  // An eviction writes a `gone` row without reading it back, so that row may be a former member's.
+  return entities.newest.size > 0 || [...members.newest.values()].some(({ row }) => row?.isGone !== true)
+}
+
+/** The other members that may have a valid token. This process fences its own predecessor when it takes its role. */
+async function findTokenHolders(
+  logs: FleetLogs,
+  stateTopic: string | undefined,
+  deadline: Deadline,
+): Promise<readonly MemberId[]> {
+  const { services, log, coordination } = logs
+  const { fleet } = log.view
+  const [writers]: readonly [readonly string[], unknown] = await Promise.all([
+    stateTopic === undefined ? [] : writersOf(services, stateTopic, deadline),
+    coordination.readAllToEnd(undefined, deadline),
+  ])
+  const members = [...new Set([...coordination.knownRoles(), ...writers])]
+    .flatMap((role) => memberOf(fleet, role) ?? [])
+    .filter((member) => member !== services.settings.memberId)
+  await confirmNewTokens(logs, members, deadline)
+  return members.filter((member) => {
+    const role = memberRole(fleet, member)
+    const { lease, registrations } = coordination.stateOf(role) ?? { registrations: [] }
+    // A user's own role with the fleet's prefix has members of other ids than its name gives.
+    if (lease?.kind === 'lease') return lease.member === member
+    if (registrations.some((registration) => registration.member !== member)) return false
+    const newest = coordination.newestLeaseOffset(role)
+    if (lease?.kind === 'tombstone') return newest !== lease.offset
+    return newest !== -1n || writers.includes(role)
+  })
+}
+
+/** The transactional ids that have written to the topic. They outlast a coordination topic that was deleted too. */
+async function writersOf(services: Services, topic: string, patience: Deadline): Promise<readonly string[]> {
+  const survey = new Survey(services.transactions)
+  const deadline = { ...patience, expiresAt: services.runtime.monotonicNow() + writersSearchMs }
+  const producerIds = new Set((await producersIn(survey, [topic], deadline)).map(({ producerId }) => producerId))
+  return producerIds.size === 0 ? [] : [...(await survey.transactionalIdsOf([...producerIds], deadline)).values()]
+}
+
+function memberOf(fleet: FleetName, transactionalId: string): MemberId | undefined {
+  if (!transactionalId.startsWith(`${fleet}/`)) return undefined
+  try {
+    const member = parseMemberId(transactionalId.slice(fleet.length + 1))
+    memberRole(fleet, member)
+    return member
+  } catch (error) {
+    if (isCoordinationError(error, 'CONFIG')) return undefined
+    throw error
+  }
+}
+
+async function fence(logs: FleetLogs, member: MemberId, patience: Deadline): Promise<void> {
+  const { services, log } = logs
+  try {
+    if (!(await takeDown(logs, member, () => !isInUse(log), patience))) return
+  } catch (error) {
+    // Somebody else has minted after this process, so the old token is dead all the same.
+    if (isFencedFailure(error)) return
+    throw missingPermissionIn(error) ?? error
+  }
+  const message = `The member '${member}' was fenced, because it had a token and '${log.topic}' has no row of it; if that topic was deleted, see docs/operations/runbooks.md#a-deleted-topic`
+  services.diagnostics.warn({ fleet: log.view.fleet, member }, message)
+}
