@@ -27,11 +27,13 @@ test(
     const [a, b] = [world.start('a'), world.start('b')]
     const signal = await signalOf(a.store)
     for (const _ of upTo(5)) await a.store.renew('g', [0], 'a', ttl)
-    a.link.silence()
+    const held = a.holdNext('Produce')
+    const renewal = a.store.renew('g', [0], 'a', ttl).catch((error: unknown) => error)
+    const go = await held
     world.cluster.deleteTopic(topic)
     await signalOf(b.store, 0, 'b')
-    a.link.heal()
-    await expect(a.store.renew('g', [0], 'a', ttl)).rejects.toMatchObject({ code: 'TOPIC' })
+    go()
+    expect(await renewal).toMatchObject({ code: 'TOPIC' })
     expect(signal.aborted).toBe(true)
     expect(await b.store.renew('g', [0], 'b', ttl)).toHaveLength(1)
   }),

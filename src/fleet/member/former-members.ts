@@ -20,8 +20,8 @@ import type { FleetLog } from '../log/fleet-log.js'
 import { confirmNewTokens } from './dead-roles.js'
 import { type FleetLogs, takeDown } from './take-down.js'
 
-/** A member that joins right now has a lease and no row too. It gets this time to write its row. */
-const joiningMs = 1_000
+/** A member that joins or leaves right now has a lease and no row too. It gets this time to finish. */
+const graceMs = 1_000
 const checkIntervalMs = 10
 /** The search for writers of state only adds to the coordination topic, so a silent broker must not hold up the join. */
 const writersSearchMs = 2_000
@@ -49,12 +49,11 @@ export async function fenceFormerMembers(
   await retry(runtime, untilAborted(signal), { check }, async () => {
     if (isInUse(log)) return
     const logs = { services, log, coordination: await services.log(patience()) }
-    const members = await findTokenHolders(logs, stateTopic, patience())
-    if (members.length === 0) return
-    const dueAt = runtime.monotonicNow() + joiningMs
-    while (!isInUse(log) && runtime.monotonicNow() < dueAt) await sleep(runtime, checkIntervalMs, signal)
-    if (isInUse(log)) return
-    await Promise.all(members.map((member) => fence(logs, member, patience())))
+    const { members, writers } = await findOthers(logs, stateTopic, patience())
+    const isFormer = (member: MemberId): boolean => !isInUse(log) && mayHaveToken(logs, member, writers)
+    const dueAt = runtime.monotonicNow() + graceMs
+    while (members.some(isFormer) && runtime.monotonicNow() < dueAt) await sleep(runtime, checkIntervalMs, signal)
+    await Promise.all(members.filter(isFormer).map((member) => fence(logs, member, () => isFormer(member), patience())))
   })
 }
 
@@ -63,32 +62,34 @@ function isInUse({ view: { members, entities } }: FleetLog): boolean {
   return entities.newest.size > 0 || [...members.newest.values()].some(({ row }) => row?.isGone !== true)
 }
 
-/** The other members that may have a valid token. This process fences its own predecessor when it takes its role. */
-async function findTokenHolders(
+/** The other member ids of which Kafka has a trace. This process fences its own predecessor when it takes its role. */
+async function findOthers(
   logs: FleetLogs,
   stateTopic: string | undefined,
   deadline: Deadline,
-): Promise<readonly MemberId[]> {
+): Promise<{ readonly members: readonly MemberId[]; readonly writers: readonly string[] }> {
   const { services, log, coordination } = logs
-  const { fleet } = log.view
-  const [writers]: readonly [readonly string[], unknown] = await Promise.all([
+  const [writers] = await Promise.all([
     stateTopic === undefined ? [] : writersOf(services, stateTopic, deadline),
     coordination.readAllToEnd(undefined, deadline),
   ])
   const members = [...new Set([...coordination.knownRoles(), ...writers])]
-    .flatMap((role) => memberOf(fleet, role) ?? [])
+    .flatMap((role) => memberOf(log.view.fleet, role) ?? [])
     .filter((member) => member !== services.settings.memberId)
   await confirmNewTokens(logs, members, deadline)
-  return members.filter((member) => {
-    const role = memberRole(fleet, member)
-    const { lease, registrations } = coordination.stateOf(role) ?? { registrations: [] }
-    // A user's own role with the fleet's prefix has members of other ids than its name gives.
-    if (lease?.kind === 'lease') return lease.member === member
-    if (registrations.some((registration) => registration.member !== member)) return false
-    const newest = coordination.newestLeaseOffset(role)
-    if (lease?.kind === 'tombstone') return newest !== lease.offset
-    return newest !== -1n || writers.includes(role)
-  })
+  return { members, writers }
+}
+
+function mayHaveToken({ log, coordination }: FleetLogs, member: MemberId, writers: readonly string[]): boolean {
+  const role = memberRole(log.view.fleet, member)
+  const state = coordination.stateOf(role)
+  if (state === undefined) return true
+  const { lease, registrations } = state
+  // A user's own role with the fleet's prefix has members of other ids than its name gives.
+  if (lease?.kind === 'lease') return lease.member === member
+  if (registrations.some((registration) => registration.member !== member)) return false
+  const newest = coordination.newestLeaseOffset(role)
+  return lease?.kind === 'tombstone' ? newest !== lease.offset : newest !== -1n || writers.includes(role)
 }
 
 /** The transactional ids that have written to the topic. They outlast a coordination topic that was deleted too. */
@@ -111,10 +112,10 @@ function memberOf(fleet: FleetName, transactionalId: string): MemberId | undefin
   }
 }
 
-async function fence(logs: FleetLogs, member: MemberId, patience: Deadline): Promise<void> {
+async function fence(logs: FleetLogs, member: MemberId, isFormer: () => boolean, patience: Deadline): Promise<void> {
   const { services, log } = logs
   try {
-    if (!(await takeDown(logs, member, () => !isInUse(log), patience))) return
+    if (!(await takeDown(logs, member, isFormer, patience))) return
   } catch (error) {
     // Somebody else has minted after this process, so the old token is dead all the same.
     if (isFencedFailure(error)) return

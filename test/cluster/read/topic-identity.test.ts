@@ -11,8 +11,9 @@ function watch() {
   connection.always('ApiVersions', { errorCode: 0, apis: [], features: new Map() })
   const changes: string[] = []
   const identity = { partitionCount: 4, topicId: undefined }
-  const check = new TopicIdentityCheck({ metadata, runtime, topic: 'jobs', identity, requestTimeoutMs }, ({ found }) =>
-    changes.push(found),
+  const check = new TopicIdentityCheck(
+    { connection, metadata, runtime, topic: 'jobs', identity, requestTimeoutMs },
+    ({ found }) => changes.push(found),
   )
   check.start()
   return { connection, runtime, changes, check }

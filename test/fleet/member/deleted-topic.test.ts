@@ -41,7 +41,6 @@ async function heldMember(): Promise<{ old: Pod; hold(...apis: string[]): void; 
 describe.each([
   ['the fleet topic', [fleetTopic]],
   ['the fleet topic and the coordination topic', [fleetTopic, coordinationTopic]],
-  ['the coordination topic', [coordinationTopic]],
 ])('after %s was deleted', (_, topics) => {
   test.each([
     ['runs', []],
@@ -57,7 +56,7 @@ describe.each([
           (balance) => answers.push(balance),
           () => undefined,
         )
-        await pause(20)
+        await pause(50)
       }
     }
     const before = await wallet(old)
@@ -75,7 +74,6 @@ describe.each([
           }),
       ),
     )
-    if (!topics.includes(fleetTopic)) await clock.advance(60_000)
     const after = await wallet(others[0] as Pod)
     loops.push(keepCrediting(after))
     await clock.advance(300)
@@ -84,11 +82,21 @@ describe.each([
     isOver = true
     await clock.advanceUntil(() => before.signal.aborted, 60_000)
     await clock.settle(Promise.all(loops))
-    expect(answers.length).toBeGreaterThan(20)
+    expect(answers.length).toBeGreaterThan(10)
     expect(new Set(answers).size).toBe(answers.length)
     expect(await balanceOf(after)).toBe(Math.max(...answers))
     expect(old.fleet.health().isReady).toBe(false)
   })
+})
+
+test('after the coordination topic was deleted, an entity stays with its owner until that is fenced', async () => {
+  const { old, hold } = await heldMember()
+  const before = await wallet(old)
+  await clock.settle(credit(before))
+  hold('Fetch')
+  cluster.deleteTopic(coordinationTopic)
+  const next = await joined('next')
+  expect(await outcomes([next.fleet.open('acme'), credit(before)])).toEqual(['NOT_OWNER', 102])
 })
 
 describe('a member of a deleted fleet topic', () => {
