@@ -73,9 +73,13 @@ export class Fetcher {
       try {
         refusal = await this.#pollAt(node).fill(feed, leaderEpoch, (answer, isIdle) => {
           attempt = 0
-          const isWithheld = isIdle && !feed.isFull && feed.fetchFrom.offset < answer.lastStableOffset
-          source.noteStall(isWithheld ? withheld(source) : this.#openTransactionIn(answer, feed))
-          if (isWithheld) void this.#stepOverGap(feed, answer)
+          const lacksRecords = answer.batches.length === 0 && feed.fetchFrom.offset < answer.lastStableOffset
+          if (feed.isFull || !lacksRecords) source.noteStall(this.#openTransactionIn(answer, feed))
+          // An answer that other partitions have filled neither begins a stall nor ends one.
+          else if (isIdle) {
+            source.noteStall(withheld(source))
+            void this.#stepOverGap(feed, answer)
+          }
         })
         const isOutOfRange = dispositionOf('Fetch', refusal.errorCode) === 're-read'
         if (!isOutOfRange) checkAnswer('Fetch', refusal.errorCode, readingOf(source))

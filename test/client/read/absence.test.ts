@@ -125,6 +125,17 @@ describe('tiered storage', () => {
     expect(values).toEqual(numbers(4, 4))
   })
 
+  test('a wait is reported beside a busy partition', async () => {
+    fill(2)
+    const { client, warnings } = behind({ localStart: 3n, isDeclined: () => true })
+    follow(client.read('in', { from: [{ partition: 1, offset: 4 }] }))
+    for (let ms = 0; ms < 6_000; ms += 20) {
+      write(1, ['busy'])
+      await clock.advance(20)
+    }
+    expect(warnings).toEqual([expect.stringContaining('tiered storage')])
+  })
+
   test('a reader at the end of a local log still long-polls', async () => {
     fill(1)
     const { client, seen } = behind({ localStart: 0n })
