@@ -100,11 +100,11 @@ async function resolveClasspath(version: string, output: string): Promise<string
   return readFileSync(output, 'utf8').trim()
 }
 
-/** The path of the tests of kafka-storage, which hold `LocalTieredStorage`. */
-export async function storageTestJar(version: string): Promise<string> {
+/** The path of a jar of kafka-storage with classes of its tests. */
+export async function storageTestJar(version: string, classifier: 'test' | 'test-fixtures'): Promise<string> {
   const folder = projectPath('build', 'kafka')
-  const jar = join(folder, `kafka-storage-${version}-test.jar`)
-  const artifact = `-Dartifact=org.apache.kafka:kafka-storage:${version}:jar:test`
+  const jar = join(folder, `kafka-storage-${version}-${classifier}.jar`)
+  const artifact = `-Dartifact=org.apache.kafka:kafka-storage:${version}:jar:${classifier}`
   if (!existsSync(jar)) await maven(version, ['dependency:copy', artifact, `-DoutputDirectory=${folder}`])
   return jar
 }

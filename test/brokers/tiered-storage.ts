@@ -1,5 +1,6 @@
 /** The settings of a broker with `LocalTieredStorage`, the remote storage of Kafka's own tests, which keeps segments in a folder. */
 import { storageTestJar } from './artifacts.js'
+import { isKafkaBefore } from './versions.js'
 
 /** Topics with these settings keep only their active segment on the broker's disk. */
 export const tieredTopic: Readonly<Record<string, string>> = {
@@ -9,10 +10,11 @@ export const tieredTopic: Readonly<Record<string, string>> = {
 
 /** For one broker from Kafka 3.6 on. `folder` gets the remote segments. */
 export async function tieredStorage(kafkaVersion: string, folder: string): Promise<Record<string, string>> {
+  const classifier = isKafkaBefore('4.4', kafkaVersion) ? 'test' : 'test-fixtures'
   return {
     'remote.log.storage.system.enable': 'true',
     'remote.log.storage.manager.class.name': 'org.apache.kafka.server.log.remote.storage.LocalTieredStorage',
-    'remote.log.storage.manager.class.path': await storageTestJar(kafkaVersion),
+    'remote.log.storage.manager.class.path': await storageTestJar(kafkaVersion, classifier),
     'remote.log.storage.manager.impl.prefix': 'rsm.config.',
     'rsm.config.dir': folder,
     'remote.log.metadata.manager.listener.name': 'PLAINTEXT',

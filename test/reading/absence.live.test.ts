@@ -58,7 +58,7 @@ for (const kind of tieredKinds(100_000)) {
           .map((key) => ({ key, value: 'x'.repeat(30), timestamp, partition: step % 2 }))
         await producer.send({ topic: 'cold', messages })
       }
-      await moveToTier(cluster(), folder, 'cold')
+      await moveToTier(cluster(), folder, 'cold', [0, 1])
       const config = await asReader(cluster(), ['cold'])
       const read = await keysOf(connect(config), 'cold')
       expect(read.length).toBe(keys.length)

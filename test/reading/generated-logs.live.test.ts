@@ -85,11 +85,12 @@ function suite(cluster: () => KafkaCluster, folder: string, isTiered: boolean): 
     java = await ReferenceReader.start(bootstrap)
     logs = await generateLogs(bootstrap, folder, seed)
     for (const topic of topics) committed.set(topic, await java.read(topic))
-    if (isTiered) await moveToTier(cluster(), folder, 'kept')
+    const filled = logsOf('kept').flatMap(({ partition, start, end }) => (start < end ? [partition] : []))
+    if (isTiered) await moveToTier(cluster(), folder, 'kept', filled)
     const config = isTiered ? await asReader(cluster(), topics) : { brokers: [...bootstrap] }
     client = new CoordinationClient({ kafka: new Kafka({ ...config, logLevel: logLevel.NOTHING }) })
   })
-  afterAll(() => Promise.all([client.close(), java[Symbol.asyncDispose]()]))
+  afterAll(() => Promise.all([client?.close(), java?.[Symbol.asyncDispose]()]))
 
   async function read(
     topic: string,

@@ -36,7 +36,7 @@ const compaction = {
 export async function generateLogs(brokers: readonly string[], folder: string, seed: number): Promise<readonly Log[]> {
   const configEntries = Object.entries(compaction).map(([name, value]) => ({ name, value }))
   await makeTopics(brokers, [
-    { topic: 'kept', numPartitions: partitionCounts.kept, configEntries: [{ name: 'segment.ms', value: '2000' }] },
+    { topic: 'kept', numPartitions: partitionCounts.kept },
     { topic: 'compacted', numPartitions: partitionCounts.compacted, configEntries },
   ])
   const all = Object.entries(partitionCounts).flatMap(([topic, length]) =>

@@ -1,5 +1,5 @@
 /** A broker with tiered storage and ACLs, and a reader that has only the documented permissions. */
-import { mkdtempSync, readdirSync, rmSync } from 'node:fs'
+import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { AclPermissionTypes, type Admin, ConfigResourceTypes, Kafka, type KafkaConfig, logLevel } from 'kafkajs'
@@ -13,7 +13,7 @@ import { eventually } from '../support/eventually.js'
 import { isLongForm } from '../support/form.js'
 import { kafkaHas } from '../support/kinds.js'
 import { quickCleaner } from './generated-logs.js'
-import { segmentsIn } from './segments.js'
+import { batchesIn } from './segments.js'
 
 export interface TieredKind {
   readonly kafkaVersion: string
@@ -26,7 +26,7 @@ const password = 'reader-password'
 /** Kafka has the quota from 3.9 on. 3.7 is the last release that limits a remote read by the wait of its Fetch. */
 export function tieredKinds(bytesPerSecond: number): readonly TieredKind[] {
   if (isLongForm) return [{ kafkaVersion: '4.4.0', bytesPerSecond }, { kafkaVersion: '3.7.2' }]
-  if (!kafkaHas('tiered storage', '3.6')) return []
+  if (!kafkaHas('tiered storage of a whole log', '3.7')) return []
   return [{ kafkaVersion: chosenKafkaVersion, ...(!isKafkaBefore('3.9') && { bytesPerSecond }) }]
 }
 
@@ -82,13 +82,17 @@ export async function asReader(cluster: KafkaCluster, topics: readonly string[])
   return { brokers, sasl: { mechanism: 'plain', username: 'reader', password } }
 }
 
-/** Resolves when each partition has only its newest segment on the broker's disk. */
-export async function moveToTier(cluster: KafkaCluster, folder: string, topic: string): Promise<void> {
+/** Resolves when the broker's disk has no batch of the partitions. Kafka moves the active segment too from 3.7 on. */
+export async function moveToTier(
+  cluster: KafkaCluster,
+  folder: string,
+  topic: string,
+  partitions: readonly number[],
+): Promise<void> {
   const configEntries = Object.entries(tieredTopic).map(([name, value]) => ({ name, value }))
   const resources = [{ type: ConfigResourceTypes.TOPIC, name: topic, configEntries }]
   await withAdmin(cluster, (admin) => admin.alterConfigs({ validateOnly: false, resources }))
-  const partitions = readdirSync(folder).filter((name) => name.startsWith(`${topic}-`))
-  await eventually(() => partitions.every((name) => segmentsIn(join(folder, name)).length === 1))
+  await eventually(() => partitions.every((partition) => batchesIn(join(folder, `${topic}-${partition}`)).length === 0))
 }
 
 async function withAdmin(cluster: KafkaCluster, use: (admin: Admin) => Promise<unknown>): Promise<void> {
