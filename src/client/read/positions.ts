@@ -85,11 +85,13 @@ export async function notesTopicForPositions(services: Services, role: string): 
 /** Reads stored positions. That is needed only at a start where the group may have lost an offset, so it scans and keeps nothing. */
 export class PositionLookups {
   readonly #cluster: Services['transactions']
+  readonly #warn: (text: string) => void
   /** The scans that have not begun. One in progress is not shared, because it may end before the newest position. */
   readonly #waiting = new Map<string, Promise<Positions>>()
   #last: Promise<unknown> = Promise.resolve()
 
-  constructor(cluster: Services['transactions']) {
+  constructor(cluster: Services['transactions'], warn: (text: string) => void) {
+    this.#warn = warn
     this.#cluster = cluster
   }
 
@@ -117,9 +119,15 @@ export class PositionLookups {
       }
     }
     const place = { topic, partition: partitionOf(group) }
-    const { problem, refusal } = await scanPartition(this.#cluster, place, take, untilAborted(undefined))
+    const { problem, refusal, undecodable } = await scanPartition(this.#cluster, place, take, untilAborted(undefined))
     if (refusal !== undefined) throw refusal
     if (problem !== undefined) throw new OperatingFailure(`The positions in ${nameOf(place)} were not read: ${problem}`)
+    const [unreadable] = [...undecodable, ...[...newest.newest.values()].filter(({ row }) => row === undefined)]
+    if (unreadable !== undefined) {
+      this.#warn(
+        `The record at offset ${unreadable.offset} of ${nameOf(place)} cannot be decoded, so a position of the group '${group}' may be missing. A partition without an offset can then begin too early or too late; check the group's offsets`,
+      )
+    }
     return new Map([...newest.newest].flatMap(([name, { row }]) => (row === undefined ? [] : [[name, row]])))
   }
 }

@@ -39,11 +39,11 @@ export class Reading {
   #nextCheck: Timer | undefined
 
   constructor({ transactions: cluster, diagnostics }: Services, isClockStill: boolean) {
-    this.#warn = (text) => diagnostics.warn({}, text)
+    this.#warn = (text) => diagnostics.alert({}, text)
     this.#cluster = cluster
     this.#transactions = new OldTransactions(cluster)
     this.fetcher = new Fetcher(cluster, this.#transactions, isClockStill, this.#warn)
-    this.positions = new PositionLookups(cluster)
+    this.positions = new PositionLookups(cluster, this.#warn)
   }
 
   group(id: string): Group {

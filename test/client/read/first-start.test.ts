@@ -1,6 +1,9 @@
 /** Where a partition without an offset begins if `from` is `latest` or a time, on the cluster in memory. */
 import { describe, expect, test } from 'vitest'
 import type { Shard } from '../../../src/fleet/index.js'
+import { notesPartitions } from '../../../src/format/notes/topic.js'
+import { keyPartition } from '../../../src/format/partition.js'
+import { encodePositionKey } from '../../../src/format/position.js'
 import type { GroupReadOptions } from '../../../src/index.js'
 import { clock, cluster, stageEachTest } from '../../fleet/memory-stage.js'
 import {
@@ -128,6 +131,23 @@ describe.each([
     await clock.advance(1_000)
     expect(values).toEqual(expected)
   })
+})
+
+test('a position that cannot be decoded gives a warning', async () => {
+  createTopics(1)
+  await term({ from: 'latest' })
+  await ask({ api: 'DeleteGroups', ...group })
+  const topic = '__coordination_notes'
+  const partition = keyPartition(Buffer.from(group.groupId), notesPartitions)
+  const key = encodePositionKey({ group: group.groupId, topic: 'in', partition: 0 })
+  const pair = await clock.settle(cluster.mint('later'))
+  const identity = { transactionalId: 'later', ...pair }
+  await ask({ api: 'AddPartitionsToTxn', ...identity, topics: [{ topic, partitions: [partition] }] })
+  const records = [{ key, value: Buffer.of(0, 9), headers: [], timestamp: 0n }]
+  cluster.append(topic, partition, { ...pair, baseSequence: 0, transactional: true, records })
+  await ask({ api: 'EndTxn', ...identity, committed: true })
+  const { warnings } = await term({ from: 'latest' })
+  expect(warnings).toEqual([expect.stringContaining('cannot be decoded, so a position')])
 })
 
 test.each<[string, number | Date, RegExp | undefined]>([
