@@ -110,9 +110,8 @@ export const ownViews: Readonly<Record<string, OwnView>> = {
     open:
       ({ transactions }, { topic }) =>
       (partition) => {
-        const lookups = new PositionLookups(transactions)
-        return async (name) =>
-          numberOf((await lookups.find(topic, roleIn(partition), { topic: 'in', partition: name }))?.offset)
+        const lookups = new PositionLookups(transactions, () => undefined)
+        return async (name) => numberOf((await lookups.ofGroup(topic, roleIn(partition))).get(`in-${name}`)?.offset)
       },
   },
   fleet: {

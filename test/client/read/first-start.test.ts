@@ -146,6 +146,7 @@ test('a position that cannot be decoded gives a warning', async () => {
   const records = [{ key, value: Buffer.of(0, 9), headers: [], timestamp: 0n }]
   cluster.append(topic, partition, { ...pair, baseSequence: 0, transactional: true, records })
   await ask({ api: 'EndTxn', ...identity, committed: true })
+  await clock.advance(50)
   const { warnings } = await term({ from: 'latest' })
   expect(warnings).toEqual([expect.stringContaining('cannot be decoded, so a position')])
 })
