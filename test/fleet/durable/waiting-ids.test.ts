@@ -44,7 +44,8 @@ describe.each([
   test('waits for a slow load on the next owner', async () => {
     const a = await joined('a', { idMs })
     const acme = await wallet(a)
-    await clock.settle(acme.update(pay, { id: 'x' }).finally(() => acme.close()))
+    await clock.settle(acme.update(pay, { id: 'x' }))
+    await acme.close()
     await clock.settle(a.client.close())
     const later = await wallet(await joined('c', { idMs }))
     cluster.rule({ when: isOfState('ListOffsets') }, { do: 'delay', ms: 7_000 })
@@ -85,7 +86,9 @@ describe.each([
         await using entity = await fleet.open(name)
         return await entity.update(pay, { id: 'x' })
       }
-      return await outcomes(names.map(payOne)).finally(() => clock.settle(client.close()))
+      const answers = await outcomes(names.map(payOne))
+      await clock.settle(client.close())
+      return answers
     }
     await payAll('a', before)
     expect(await payAll('b', after)).toEqual(names.map(() => first))

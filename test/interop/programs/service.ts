@@ -65,9 +65,11 @@ const work: Work = {
     accounts ??= new Fleet({ client, name: `${name}-accounts`, durable })
     await accounts.join()
     const account = await accounts.open('acme')
-    return await account
-      .update((state) => String(--state.balance).padEnd(answerLength), options)
-      .finally(() => account.close())
+    try {
+      return await account.update((state) => String(--state.balance).padEnd(answerLength), options)
+    } finally {
+      await account.close()
+    }
   },
   async write(entity) {
     const handle = await fleet.open(entity)
