@@ -11,9 +11,13 @@ import type { Deadline } from './deadline.js'
 import { checkRetriable, OperatingFailure } from './failures.js'
 import type { ClusterAccess } from './metadata.js'
 import type { ProducerPair } from './mint.js'
-import { readingOf, type TopicPartition } from './read/at-leader.js'
 import { retry } from './retry.js'
 import { Survey, type SurveyDependencies } from './survey.js'
+
+interface Place {
+  readonly topic: string
+  readonly partition: number
+}
 
 /** How far a producer has written in a partition. */
 export interface WritePosition extends ProducerPair {
@@ -30,7 +34,7 @@ export interface LostMarkersOptions {
   /** Whether a write to the topic is checked. `isGuarded` tells guarded records from rows that the library appends. */
   covers(topic: string, isGuarded: boolean): boolean
   /** Called for open records whose outcome is unknown. They are aborted next. */
-  found(place: TopicPartition, firstOffset: bigint): void
+  found(place: Place, firstOffset: bigint): void
 }
 
 export class LostMarkers {
@@ -41,7 +45,7 @@ export class LostMarkers {
   }
 
   /** Whether the partition may hold open records that no commit has covered. */
-  isInDoubt({ topic, partition }: TopicPartition, isGuarded: boolean, sequence: number): boolean {
+  isInDoubt({ topic, partition }: Place, isGuarded: boolean, sequence: number): boolean {
     const { covers, pair, lastCommits } = this.#options
     return covers(topic, isGuarded) && !isAt(lastCommits.get(`${topic}-${partition}`), pair, sequence)
   }
@@ -62,12 +66,12 @@ export class LostMarkers {
    *
    * @throws OperatingFailure if a leader has not answered by the deadline.
    */
-  async areFoundIn(places: readonly TopicPartition[], deadline: Deadline): Promise<boolean> {
+  async areFoundIn(places: readonly Place[], deadline: Deadline): Promise<boolean> {
     const { cluster, lastCommits, found } = this.#options
     let isFound = false
     for (const topic of new Set(places.map((place) => place.topic))) {
       const partitions = places.filter((place) => place.topic === topic).map(({ partition }) => partition)
-      const check = (error: unknown): void => checkRetriable(error, readingOf({ topic }))
+      const check = (error: unknown): void => checkRetriable(error, { operation: 'Read', resource: `topic '${topic}'` })
       const open = await retry(cluster.runtime, deadline, { check }, () => this.#openIn(topic, partitions, deadline))
       for (const [partition, producer] of open) {
         if (isAt(lastCommits.get(`${topic}-${partition}`), producer, nextSequence(producer.lastSequence, 1))) continue
