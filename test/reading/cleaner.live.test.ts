@@ -53,7 +53,9 @@ async function openView(services: Services, view: OwnView, topic: string, logs: 
   const lookups = logs.map((log) => ({ log, lookup: inPartition(log.partition) }))
   const rowsOf = ({ log, lookup }: (typeof lookups)[number]) =>
     Promise.all(
-      names.map((name) => (view.waitsForMarkers && log.openNames.includes(name) ? -1 : lookup(name, soon(services)))),
+      names.map(async (name) =>
+        view.waitsForMarkers && log.openNames.includes(name) ? -1 : await lookup(name, soon(services)),
+      ),
     )
   return { read: (): Promise<Rows> => Promise.all(lookups.map(rowsOf)), [Symbol.dispose]: () => follower.close() }
 }
