@@ -48,7 +48,7 @@ const charactersInTurn = 1_000_000
 /** The innermost entity whose function is on the stack. It covers functions whose async context is not followed. */
 let onStack: EntityUpdates | undefined
 /** For an update that was called inside the function of another one. */
-const outers = new WeakMap<Update, { readonly entity: EntityUpdates; readonly outer: Update; cancel(): void }>()
+const outers = new WeakMap<Update, { readonly entity: EntityUpdates; readonly outer: Update }>()
 
 export class EntityUpdates {
   readonly #context: UpdatesContext
@@ -60,6 +60,8 @@ export class EntityUpdates {
   #current: Update | undefined
   /** A function is on the stack. */
   #isCalling = false
+  /** The update whose function returned the fleet's first promise, so that its async context is not followed. */
+  #unfollowed: Update | undefined
   /** Set while the promise of a function is pending. Its timer runs only while somebody waits, so the process can exit. */
   #pending: { readonly since: number; timer: Timer | undefined; overdue?: Error } | undefined
 
@@ -95,7 +97,8 @@ export class EntityUpdates {
     if (this.#pending?.overdue !== undefined) return this.#refuse(this.#pending.overdue)
     if (this.#waiting.size + this.#writes.count >= maxWaiting) return this.#refuse(this.#tooManyError())
     const calledAt = this.#context.runtime.monotonicNow()
-    const update = new Update(this.#bound(change as Update['change']), options, caller, calledAt)
+    const given = change as Update['change']
+    const update = new Update(given, this.#bound(given), options, caller, calledAt)
     const { signal } = options
     if (signal !== undefined) {
       update.unlink = whenAborted(signal, () => {
@@ -146,17 +149,19 @@ export class EntityUpdates {
     const entity = onStack ?? innermostOwner(EntityUpdates)
     const outer = entity === undefined ? undefined : entity.#current
     if (entity === undefined || outer === undefined) return
-    const cancel = (): void => {
-      const { names } = this.#storage
-      const message = `An update of ${named(names)} had no effect, because it was called inside an update of ${named(entity.#storage.names)}, which was given up or waits for itself`
-      const role = `${names.fleet}/${names.entity}`
-      const error = coordinationError('TRANSACTION_ABORTED', message, { role }, { cause: outer.signal.reason })
-      this.#waiting.delete(update)
-      update.endTurn()
-      update.resolve(rejectedInNextTurn(error))
-    }
-    outers.set(update, { entity, outer, cancel })
-    update.dependOn(outer, cancel)
+    outers.set(update, { entity, outer })
+    update.dependOn(outer, () => this.#cancel(update, entity, outer))
+  }
+
+  #cancel(update: Update, entity: EntityUpdates, outer: Update): void {
+    const { names } = this.#storage
+    const called = outers.has(update) ? 'was called' : 'may have been called'
+    const message = `An update of ${named(names)} had no effect, because it ${called} inside an update of ${named(entity.#storage.names)}, which was given up or waits for itself`
+    const role = `${names.fleet}/${names.entity}`
+    const error = coordinationError('TRANSACTION_ABORTED', message, { role }, { cause: outer.signal.reason })
+    this.#waiting.delete(update)
+    update.endTurn()
+    update.resolve(rejectedInNextTurn(error))
   }
 
   /**
@@ -167,13 +172,21 @@ export class EntityUpdates {
     let isInRing = false
     seen.add(this)
     for (const update of this.#waiting) {
-      const { entity, outer, cancel } = outers.get(update) ?? {}
-      if (entity === undefined || entity.#current !== outer) continue
+      const { entity, outer } = outers.get(update) ?? {
+        entity: overdue,
+        outer: this === overdue ? undefined : overdue.#possibleOuterOf(update),
+      }
+      if (outer === undefined || entity.#current !== outer) continue
       if (entity !== overdue && (seen.has(entity) || !entity.#cancelRing(overdue, seen))) continue
-      cancel?.()
+      this.#cancel(update, entity, outer)
       isInRing = true
     }
     return isInRing
+  }
+
+  /** A function whose context is not followed may have called any update since it began. */
+  #possibleOuterOf({ calledAt }: Update): Update | undefined {
+    return this.#pending !== undefined && calledAt >= this.#pending.since ? this.#unfollowed : undefined
   }
 
   #refuse(error: Error): Promise<never> {
@@ -186,7 +199,16 @@ export class EntityUpdates {
   #bound(change: Update['change']): Update['change'] {
     const mayAwait =
       this.#context.hasSeenPromise === true || Reflect.get(change, Symbol.toStringTag) === 'AsyncFunction'
-    if (!mayAwait) return inCallersContext(change)
+    if (mayAwait) return this.#followed(change)
+    return inCallersContext((state, turn) => {
+      if (this.#context.hasSeenPromise === true) return this.#followed(change)(state, turn)
+      const answer = change(state, turn)
+      if (isThenable(answer)) this.#unfollowed = this.#current
+      return answer
+    })
+  }
+
+  #followed(change: Update['change']): Update['change'] {
     const { run, end } = trackCallback(this, change)
     return (state, turn) => {
       let isPending = false
@@ -310,11 +332,12 @@ export class EntityUpdates {
     return Promise.resolve(answer).then(returned, threw)
   }
 
-  #outcomeOf({ id, digest, sends }: Update, { before, decoded, encode }: GivenState, answer: unknown): Outcome {
+  #outcomeOf(update: Update, { before, decoded, encode }: GivenState, answer: unknown): Outcome {
+    const { id, digest, sends } = update
     const { names } = this.#storage
     try {
       const state = encode()
-      if (state === before) this.#warnOfNewState(decoded, answer)
+      if (state === before) this.#warnOfNewState(update, decoded, answer)
       if (id !== undefined) {
         return { kind: 'wrote', result: answer, state, id: { id, answer: encodeAnswer(names, answer), digest } }
       }
@@ -325,11 +348,11 @@ export class EntityUpdates {
     }
   }
 
-  #warnOfNewState(state: object, answer: unknown): void {
-    if (this.#context.hasWarnedOfNewState === true || !looksLikeNewState(state, answer)) return
+  #warnOfNewState({ given }: Update, state: object, answer: unknown): void {
+    if (this.#context.hasWarnedOfNewState === true || !looksLikeNewState(state, answer, given)) return
     this.#context.hasWarnedOfNewState = true
     const { names } = this.#storage
-    const message = `The function of an update of ${named(names)} returned a changed copy of the state. That is only its answer, and is not stored; change the state in place, as with Object.assign(state, changes)`
+    const message = `The function of an update of ${named(names)} returned a changed copy of the state. That is only its answer, and is not stored; change the state in place, as with Object.assign(state, changes). If it is meant as an answer, put another field first`
     this.#context.warn(names, message)
   }
 

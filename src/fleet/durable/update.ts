@@ -16,6 +16,9 @@ export interface UpdateCaller {
 }
 
 export class Update {
+  /** The function as the caller gave it. */
+  readonly given: Change<unknown, unknown>
+  /** The same, bound to the async context of the call. */
   readonly change: Change<unknown, unknown>
   readonly id: string | undefined
   readonly digest: string | undefined
@@ -33,7 +36,14 @@ export class Update {
   #isTurnOpen = false
   #givenUp: AbortController | undefined
 
-  constructor(change: Update['change'], { id, fingerprint }: UpdateOptions, caller: UpdateCaller, calledAt: number) {
+  constructor(
+    given: Update['change'],
+    change: Update['change'],
+    { id, fingerprint }: UpdateOptions,
+    caller: UpdateCaller,
+    calledAt: number,
+  ) {
+    this.given = given
     this.change = change
     this.id = id
     this.digest = fingerprint === undefined ? undefined : fingerprintDigest(fingerprint)

@@ -34,6 +34,28 @@ describe('an inner update', () => {
     expect(await balances(ring)).toEqual(ring.map(() => 100))
   })
 
+  test.each([2, 3])('nor when the first functions of %i entities only return a promise', async (count) => {
+    const ring = (await accounts()).slice(0, count)
+    const transfer = async (state: Wallet, index: number): Promise<void> => {
+      state.balance -= 10
+      await pause(1 + index)
+      await ring[(index + 1) % count]?.update(debit(-10))
+    }
+    const transfers = ring.map((from, index) => from.update((state) => transfer(state, index)))
+    expect(await outcomes(transfers)).toEqual(ring.map(() => 'TRANSACTION_ABORTED'))
+    expect(await balances(ring)).toEqual(ring.map(() => 100))
+  })
+
+  test('nor when such functions were all called before their entities were loaded', async () => {
+    const a = await joined('a', { timeoutMs: 5_000 })
+    const ring = [await wallet(a, 'x'), await wallet(a, 'y')]
+    const transfers = ring.map((from, index) =>
+      from.update(() => pause(1_000).then(() => ring[1 - index]?.update(debit(-10)))),
+    )
+    expect(await outcomes(transfers)).toEqual(['TRANSACTION_ABORTED', 'TRANSACTION_ABORTED'])
+    expect(await balances(ring)).toEqual([100, 100])
+  })
+
   test('is cancelled with a first function that is not async', async () => {
     const [x] = await accounts()
     const y = await wallet(await joined('b'), 'unloaded')
@@ -91,6 +113,26 @@ describe('a returned state', () => {
     expect(await warningsOf(change, { balance: 1, items: [1] })).toEqual(once)
   })
 
+  test('a field that is set to null warns once', async () => {
+    expect(await warningsOf((state: object) => ({ ...state, holder: null }), { holder: 'a' })).toEqual(once)
+  })
+
+  test.each([{}, { balance: 1 }])('a field that %j lacks warns once', async (initial) => {
+    expect(await warningsOf((state: object) => ({ ...state, n: 5 }), initial)).toEqual(once)
+  })
+
+  test('an answer is not walked if it is no copy, and its getters are not called', async () => {
+    const acme = await wallet(await joined('a'))
+    const touch = (): never => {
+      throw new Error('touched')
+    }
+    const answers = [
+      new Proxy(new Uint8Array(1), { ownKeys: touch }),
+      Object.defineProperty({}, 'balance', { enumerable: true, get: touch }),
+    ]
+    for (const answer of answers) expect(await clock.settle(acme.update(() => answer).then(() => true))).toBe(true)
+  })
+
   test('a longer list warns once', async () => {
     expect(await warningsOf((list: number[]) => [...list, 2], [1])).toEqual(once)
   })
@@ -99,7 +141,8 @@ describe('a returned state', () => {
     (state) => state,
     (state) => ({ ...state }),
     (state) => structuredClone(state),
-    (state) => ({ ...state, status: 200 }),
+    (state) => ({ status: 200, ...state }),
+    ({ balance, items }) => ({ balance, items, ok: false }),
     ({ balance }) => ({ status: 402, balance }),
     ({ balance, items }) => ({ balance, items: items.length }),
     ({ items }) => items,
