@@ -47,7 +47,7 @@ const charactersInTurn = 1_000_000
 
 /** The innermost entity whose function is on the stack. It covers functions whose async context is not followed. */
 let onStack: EntityUpdates | undefined
-/** For an update that was called inside the function of another one. */
+/** For an update that was called inside the function of another one, until it begins. A chain of them may be endless. */
 const outers = new WeakMap<Update, { readonly entity: EntityUpdates; readonly outer: Update }>()
 
 export class EntityUpdates {
@@ -315,6 +315,7 @@ export class EntityUpdates {
     let encode: () => Encoded
     let answer: unknown
     const outer = onStack
+    outers.delete(update)
     onStack = this
     this.#isCalling = true
     try {

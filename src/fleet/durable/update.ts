@@ -65,6 +65,7 @@ export class Update {
   beginTurn(storage: EntityStorage): Turn {
     this.#isTurnOpen = true
     this.#unlinkOuter?.()
+    this.#unlinkOuter = undefined
     const send = (records: Sendable): void => {
       if (!this.#isTurnOpen) {
         const message = `turn.send() was called after the function of an update of ${named(storage.names)} had ended; await all work inside the function`

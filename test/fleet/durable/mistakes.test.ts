@@ -1,4 +1,6 @@
 /** Functions that await each other's entities, or return a new state. */
+import { setFlagsFromString } from 'node:v8'
+import { runInNewContext } from 'node:vm'
 import { describe, expect, test } from 'vitest'
 import type { Change, DurableEntity } from '../../../src/fleet/index.js'
 import { clock, pause, stageEachTest } from '../memory-stage.js'
@@ -85,6 +87,28 @@ describe('an inner update', () => {
     const [x, y] = await accounts()
     await outcomes([y.update(() => pause(1_000)), x.update(async () => void y.update(debit(1)))])
     expect(await balances([y])).toEqual([99])
+  })
+
+  test('that has begun lets go of the outer one, so that an endless chain of updates does not grow', async () => {
+    const all = await accounts()
+    const answers: WeakRef<object>[] = []
+    const link = (index: number): void =>
+      void all[index % 3]?.update(async () => {
+        await pause(index < 30 ? 50 : 4_000)
+        if (index < 30) link(index + 1)
+        const answer = {}
+        answers.push(new WeakRef(answer))
+        return answer
+      })
+    link(0)
+    await clock.advance(3_000)
+    setFlagsFromString('--expose-gc')
+    await new Promise(setImmediate)
+    runInNewContext('gc')()
+    const kept = answers.filter((answer) => answer.deref() !== undefined).length
+    await clock.advance(4_000)
+    expect(answers).toHaveLength(31)
+    expect(kept).toBeLessThan(10)
   })
 })
 
