@@ -105,7 +105,7 @@ export function nextBatchAt(
     const { errorCode, batches, highWatermark: end } = await fetchFrom(offset)
     if (dispositionOf('Fetch', errorCode) === 're-read') return { kind: 'out-of-range' }
     checkCode(dependencies, place, 'Fetch', errorCode)
-    const [batch] = batches
+    const batch = batches.find(({ lastOffset }) => lastOffset >= offset)
     if (batch !== undefined) return { kind: 'found', batch }
     if (offset >= end) return { kind: 'none', end, isProven: true }
     // The local log of one leader only shrinks at its start, so an offset that is local now was local for the Fetch.
