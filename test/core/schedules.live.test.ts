@@ -237,12 +237,9 @@ describe.each(kindsByTurn())('$name', ({ kind }) => {
       }
     })
 
-    test.concurrent.each([
-      { above: 0, counts: true },
-      { above: 2, counts: false },
-    ])(
-      '14: a lease left open is committed by a marker $above epochs above it: counts = $counts',
-      async ({ above, counts }) => {
+    test.concurrent.each([0, 2])(
+      '14: a lease left open counts once a marker %i epochs above it commits it',
+      async (above) => {
         const { bootstrap } = cluster()
         const role = freshName('hanging')
         const producer = await HandMade.open(bootstrap, role)
@@ -255,8 +252,7 @@ describe.each(kindsByTurn())('$name', ({ kind }) => {
           const marker = { ...pair, producerEpoch: pair.producerEpoch + above }
           expect(await producer.writeMarker(marker, topic, true)).toBe(0)
           const { state, holder } = await client.describe(role)
-          if (counts) expect({ state, holder }).toEqual({ state: 'unproven', holder: 'hand' })
-          else expect({ state, holder }).toEqual({ state: 'vacant', holder: undefined })
+          expect({ state, holder }).toEqual({ state: 'unproven', holder: 'hand' })
         } finally {
           producer.close()
           await client.close()
