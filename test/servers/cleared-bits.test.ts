@@ -85,17 +85,32 @@ describe.each(views)('$name', ({ topic, write, read }) => {
   })
 })
 
-test('a member does not join, and so claims nothing, whichever batch has lost its bit', async () => {
+test('a member does not join, and so claims nothing, however far the compaction has come', async () => {
   await own()
   await clock.advance(50)
   const batches = Array.from({ length: 16 }, (_, partition) => cluster.batches(fleets, partition)).flat()
   const written = batches.filter(({ control }) => control === undefined)
   expect(written.length).toBeGreaterThan(1)
   for (const { baseOffset } of written) {
-    const covers = (topic: string, batch: { baseOffset: bigint }) => topic === fleets && batch.baseOffset === baseOffset
+    const covers = (topic: string, batch: { baseOffset: bigint }) => topic === fleets && batch.baseOffset <= baseOffset
     const client = clientOf(`b${baseOffset}`, clearingBits(cluster, { covers, removesMarkers: false }))
     expect(await failure(fleetOf(client).join())).toMatchObject({ code: 'TOPIC', setting: 'transactional bit' })
   }
+})
+
+test('a reader that stood still during a compaction stops, although it knows the producer with its bit', async () => {
+  const leadership = await lead()
+  let isCompacted = false
+  const link = cluster.link()
+  const client = clientOf('b', clearingBits(link, { covers: () => isCompacted, removesMarkers: false }))
+  expect(await clock.settle(client.describe('billing'))).toMatchObject({ holder: 'a' })
+  link.silence()
+  await clock.advance(20_000)
+  await clock.settle(leadership.renew())
+  isCompacted = true
+  link.heal()
+  await clock.advance(20_000)
+  expect(await failure(client.describe('billing'))).toMatchObject({ code: 'TOPIC', setting: 'transactional bit' })
 })
 
 test('verify names the cleared bits as an error', async () => {

@@ -11,20 +11,17 @@ import { Survey, type SurveyDependencies } from '../survey.js'
 import type { TopicPartition } from './at-leader.js'
 import { nameOf } from './source.js'
 
-/** A batch that has a producer id and no transactional bit. */
-interface Suspect {
-  readonly offset: bigint
-  /** Compaction begins with the oldest batches. A suspect behind a batch that has kept its bit is more likely forged. */
-  readonly isAmongOldest: boolean
-}
+/** Limits the memory of a reader that sees producers come and go for months. */
+const maxProducers = 10_000
 
 /** The check of one read of a partition from its earliest offset. */
 export class ClearedBits {
   readonly #cluster: SurveyDependencies
   readonly #place: TopicPartition
-  /** By producer id. */
-  readonly #suspects = new Map<bigint, Suspect>()
-  #hasSeenBit = false
+  /** By producer id, the offset of a batch without the bit. */
+  readonly #suspects = new Map<bigint, bigint>()
+  /** Producers with a batch that has kept the bit. Compaction begins with the oldest, so a later one without it is forged. */
+  readonly #withBit = new Set<bigint>()
 
   constructor(cluster: SurveyDependencies, place: TopicPartition) {
     this.#cluster = cluster
@@ -42,22 +39,26 @@ export class ClearedBits {
     const unexplained: bigint[] = []
     for (const { producerId, baseOffset, transactional, control, records } of batches) {
       if (transactional || control !== undefined) {
-        this.#hasSeenBit ||= records.length > 0
-        const suspect = this.#suspects.size === 0 ? undefined : this.#suspects.get(producerId)
-        if (suspect === undefined) continue
-        if (control === 'commit' || suspect.isAmongOldest) return this.#errorFor(producerId)
-        this.#suspects.delete(producerId)
-      } else if (producerId >= 0n && records.length > 0 && !this.#suspects.has(producerId)) {
-        this.#suspects.set(producerId, { offset: baseOffset, isAmongOldest: !this.#hasSeenBit })
-        if (!this.#hasSeenBit) unexplained.push(producerId)
+        if (this.#suspects.size > 0 && this.#suspects.has(producerId)) return this.#errorFor(producerId)
+        if (records.length > 0) this.#withBit.add(producerId)
+      } else if (producerId >= 0n && records.length > 0) {
+        if (this.#withBit.has(producerId) || this.#suspects.has(producerId)) continue
+        this.#suspects.set(producerId, baseOffset)
+        if (this.#withBit.size === 0) unexplained.push(producerId)
       }
     }
+    if (this.#withBit.size > maxProducers) this.forgetProducers()
     return unexplained.length === 0 ? undefined : this.#askCoordinators(unexplained, deadline)
   }
 
   /** Call it at the end of the log: a batch is compacted only after its marker was written. */
   forgetSuspects(): void {
     this.#suspects.clear()
+  }
+
+  /** Call it after a break in the reading, in which the batches that were read may have been compacted too. */
+  forgetProducers(): void {
+    this.#withBit.clear()
   }
 
   async #askCoordinators(producerIds: readonly bigint[], deadline: Deadline): Promise<CoordinationError | undefined> {
@@ -68,7 +69,7 @@ export class ClearedBits {
   #errorFor(producerId: bigint): CoordinationError {
     return coordinationError(
       'TOPIC',
-      `The batch at offset ${this.#suspects.get(producerId)?.offset} of ${nameOf(this.#place)} has no transactional bit, although its producer ${producerId} is transactional: the server's compaction has cleared the bit, so committed records cannot be told from stray ones; use a server that keeps it (docs/operations/cluster.md#cleared-transactional-bits)`,
+      `The batch at offset ${this.#suspects.get(producerId)} of ${nameOf(this.#place)} has no transactional bit, although its producer ${producerId} is transactional: the server's compaction has cleared the bit, so committed records cannot be told from stray ones; use a server that keeps it (docs/operations/cluster.md#cleared-transactional-bits)`,
       { topic: this.#place.topic, setting: 'transactional bit', found: 'cleared', wanted: 'kept' },
     )
   }

@@ -8,7 +8,7 @@
 
 import { type CoordinationError, coordinationError } from '../../base/errors.js'
 import { type Instant, instantOf, longestSince, sleep } from '../../base/runtime.js'
-import { type ApiResponse, type Channel, type Node, RequestFailure } from '../connection.js'
+import { type ApiResponse, type Channel, type FetchedBatch, type Node, RequestFailure } from '../connection.js'
 import { type Deadline, isPast, pause, type Waiting, waitWithin } from '../deadline.js'
 import { dispositionOf, refusalError } from '../error-table.js'
 import { checkRetriable, OperatingFailure } from '../failures.js'
@@ -479,7 +479,7 @@ export class Follower {
         const doubted = this.#doubtedIn(response)
         if (doubted.length > 0) await Promise.all(doubted.map((followed) => this.#keepIfSameLog(followed, asked)))
         for (const { partition, batches } of response.partitions) {
-          const checked = this.#followed.get(partition)?.clearedBits.check(batches, this.#soon())
+          const checked = this.#checkBits(partition, batches)
           const refusal = checked instanceof Promise ? await checked : checked
           if (refusal !== undefined) this.#stopWith(refusal)
         }
@@ -496,6 +496,15 @@ export class Follower {
       }
     }
     this.#polls.delete(poll.node.id)
+  }
+
+  #checkBits(partition: number, batches: readonly FetchedBatch[]): ReturnType<ClearedBits['check']> {
+    const followed = this.#followed.get(partition)
+    if (followed === undefined) return undefined
+    const { clearedBits, readAsOf, reading } = followed
+    if (reading === undefined && longestSince(this.#options.runtime, readAsOf) > 2 * longPollMs)
+      clearedBits.forgetProducers()
+    return clearedBits.check(batches, this.#soon())
   }
 
   /** The partitions whose batches in the answer may be of another log. */
