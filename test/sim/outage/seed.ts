@@ -10,8 +10,9 @@ import { seededRandom } from '../../../src/testing/seeded-random.js'
 import { BrokerClocks } from '../broker-clocks.js'
 import { Counts } from '../counts.js'
 import type { Verdict } from '../seed.js'
-import { outputTopic, type Seen, Service } from './service.js'
+import { leaseMs, outputTopic, type Seen, Service } from './service.js'
 
+const staggerMs = leaseMs / 6
 const failoverMs = 2_500
 /** From the end of an outage. */
 const comebackMs = 2_000
@@ -84,7 +85,10 @@ export async function runOutageSeed(seed: number): Promise<Verdict> {
   const other = after.find(({ member }) => member !== before)
   // If only a part of the cluster stalls, a challenge in its last second looks like any other.
   const mayMiss = isCrash && setting.stalls.length < 2
-  if (!dies && other !== undefined && !mayMiss)
+  // A standby whose slot comes after a stall has sent nothing during it, so it gives no head start.
+  const isBeforeLastSlot =
+    setting.fault === 'stalling' && setting.sessionMs < leaseMs + (setting.members - 2) * staggerMs
+  if (!dies && other !== undefined && !mayMiss && !isBeforeLastSlot)
     violations.push(`${other.member} took the role from ${before}, who was alive`)
   for (const [entity, owners] of seen.owners) {
     if (owners.size === 1 || (dies && owners.has(before ?? ''))) continue

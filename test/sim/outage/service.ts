@@ -10,6 +10,7 @@ import { SimulatedNetwork } from '../simulated-network.js'
 import { SimulatedProcess } from '../simulated-process.js'
 
 export const outputTopic = 'output'
+export const leaseMs = 2_000
 
 export interface Seen {
   readonly commits: { readonly member: string; readonly term: bigint; readonly at: number }[]
@@ -51,7 +52,7 @@ export class Service {
       runtime: process,
       logger: { debug: tell, info: tell, warn: tell, error: tell },
       memberId: name,
-      leaseMs: 2_000,
+      leaseMs,
     })
     void client.lead('dispatcher', (leadership) => this.#write(leadership))
     void this.#serve(client)
