@@ -24,6 +24,10 @@ describe('the simulation', () => {
     for (const seed of seeds) expect((await runSeed(seed)).violations, `seed ${seed}`).toEqual([])
   })
 
+  test('lets no `forget` resolve by an erasure from before its call', async () => {
+    expect((await runFleetSeed(199323417, true)).violations).toEqual([])
+  })
+
   test('replays a seed of a fleet byte for byte', async () => {
     const [first, again] = [await runFleetSeed(7), await runFleetSeed(7)]
     expect(again.story).toEqual(first.story)

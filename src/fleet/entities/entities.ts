@@ -113,7 +113,13 @@ export class Entities<State> {
         if (!hasRow() && !mayHaveState) return
       }
       const served = this.#terms.forget(entity, mayHaveState)
+      // Others may have served the entity since that row was committed, so the end of this term is too early to count.
+      const isTooLate = served.hasBegunLastRow
       await served.changed(deadline, () => undefined)
+      if (isTooLate) {
+        await membership.log.readToEnd(deadline)
+        continue
+      }
       mayHaveState &&= !served.isErased
       // A row that the log shows now is that of a new term, which must not be forgotten too.
       if (served.isRowDeleted && !mayHaveState) return

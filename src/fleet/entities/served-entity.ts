@@ -108,6 +108,7 @@ export class ServedEntity<State> implements HandleTools {
   #sends = 0
   #updates: EntityUpdates | undefined
   #isErased = false
+  #hasBegunLastRow = false
   #isRowDeleted = false
   /** Resolved when the last handle closes or the last send settles. An ending term waits on it for both events. */
   #quiet: Deferred<void> | undefined
@@ -172,6 +173,11 @@ export class ServedEntity<State> implements HandleTools {
   /** Whether this term has deleted the entity's durable state. */
   get isErased(): boolean {
     return this.#isErased
+  }
+
+  /** Whether the row that ends this term may be committed already. */
+  get hasBegunLastRow(): boolean {
+    return this.#hasBegunLastRow
   }
 
   /** Whether this term has ended with the deletion of the entity's row. */
@@ -506,6 +512,7 @@ export class ServedEntity<State> implements HandleTools {
   async #writeLastRow(): Promise<'handed-off' | 'vacated'> {
     const { membership, runtime } = this.#keeper
     let row: EntityRow | undefined
+    this.#hasBegunLastRow = true
     await membership.change(this.name, () => {
       const turnedDown = this.isTurnedDown ? this.#handoffReason : undefined
       row = lastRowOf(
