@@ -85,9 +85,8 @@ export async function runOutageSeed(seed: number): Promise<Verdict> {
   const other = after.find(({ member }) => member !== before)
   // If only a part of the cluster stalls, a challenge in its last second looks like any other.
   const mayMiss = isCrash && setting.stalls.length < 2
-  // A standby whose slot comes after a stall has sent nothing during it, so it gives no head start.
-  const isBeforeLastSlot =
-    setting.fault === 'stalling' && setting.sessionMs < leaseMs + (setting.members - 2) * staggerMs
+  // A standby whose slot comes after the outage may have noticed nothing, and then gives no head start.
+  const isBeforeLastSlot = isCrash && setting.sessionMs < leaseMs + (setting.members - 2) * staggerMs
   if (!dies && other !== undefined && !mayMiss && !isBeforeLastSlot)
     violations.push(`${other.member} took the role from ${before}, who was alive`)
   for (const [entity, owners] of seen.owners) {
