@@ -20,7 +20,7 @@ public final class ReferenceReader {
         "bootstrap.servers", json.readTree(arguments[0]).get("bootstrap").asText(),
         "isolation.level", "read_committed",
         "auto.offset.reset", "none",
-        "fetch.max.wait.ms", 20);
+        "fetch.max.wait.ms", json.readTree(arguments[0]).get("maxWaitMs").asInt());
     BufferedReader commands = new BufferedReader(new InputStreamReader(System.in));
     for (String line; (line = commands.readLine()) != null; ) {
       JsonNode command = json.readTree(line);

@@ -3,11 +3,12 @@ import { Kafka, logLevel } from 'kafkajs'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { CoordinationClient } from '../../src/index.js'
 import type { KafkaCluster } from '../brokers/cluster.js'
+import { isKafkaBefore } from '../brokers/versions.js'
 import { isLongForm, tell } from '../support/form.js'
 import { generateLogs, type Log, openTransactions, quickCleaner, topics } from './generated-logs.js'
 import { bytesOf, comparable, type PlainRecord, ReferenceReader } from './reference-reader.js'
 import { describeWithDisk } from './segments.js'
-import { asReader, describeWithTiers, moveToTier, tieredKinds } from './tiers.js'
+import { asReader, describeWithTiers, moveToTier, type TieredKind, tieredKinds } from './tiers.js'
 
 const seed = Number(process.env.SEED ?? 1)
 
@@ -64,14 +65,16 @@ const features: Readonly<Record<string, Feature>> = {
   },
 }
 
-describeWithDisk(`200 logs of seed ${seed}`, quickCleaner, (cluster, folder) => suite(cluster, folder, false))
+describeWithDisk(`200 logs of seed ${seed}`, quickCleaner, (cluster, folder) => suite(cluster, folder))
 
 for (const kind of isLongForm ? tieredKinds(1_000_000) : []) {
-  describeWithTiers(`200 logs of seed ${seed}`, kind, (cluster, folder) => suite(cluster, folder, true))
+  describeWithTiers(`200 logs of seed ${seed}`, kind, (cluster, folder) => suite(cluster, folder, kind))
 }
 
-/** With `isTiered`, the topic `kept` is read from tiered storage, and both with the documented ACLs alone. */
-function suite(cluster: () => KafkaCluster, folder: string, isTiered: boolean): void {
+/** With `tiers`, the topic `kept` is read from tiered storage, and both with the documented ACLs alone. */
+function suite(cluster: () => KafkaCluster, folder: string, tiers?: TieredKind): void {
+  const isTiered = tiers !== undefined
+  const hasOldTiers = isTiered && isKafkaBefore('3.8', tiers.kafkaVersion)
   let logs: readonly Log[]
   let java: ReferenceReader
   let client: CoordinationClient
@@ -82,11 +85,14 @@ function suite(cluster: () => KafkaCluster, folder: string, isTiered: boolean): 
 
   beforeAll(async () => {
     const { bootstrap } = cluster()
-    java = await ReferenceReader.start(bootstrap)
+    // The end of a short wait would interrupt the remote read, and break the broker's index for all readers.
+    java = await ReferenceReader.start(bootstrap, hasOldTiers ? 1_500 : undefined)
     logs = await generateLogs(bootstrap, folder, seed)
     for (const topic of topics) committed.set(topic, await java.read(topic))
     const filled = logsOf('kept').flatMap(({ partition, start, end }) => (start < end ? [partition] : []))
     if (isTiered) await moveToTier(cluster(), folder, 'kept', filled)
+    // Such a broker leaves out some aborted transactions for tiered records, also for Java's consumer.
+    if (hasOldTiers) committed.set('kept', await java.read('kept'))
     const config = isTiered ? await asReader(cluster(), topics) : { brokers: [...bootstrap] }
     client = new CoordinationClient({ kafka: new Kafka({ ...config, logLevel: logLevel.NOTHING }) })
   })

@@ -22,8 +22,8 @@ type Row = [number, string, string, Base64, Base64, [string, Base64][]]
 export class ReferenceReader implements AsyncDisposable {
   readonly #child: Child
 
-  static async start(brokers: readonly string[]): Promise<ReferenceReader> {
-    return new ReferenceReader(await startJava('reading/ReferenceReader', { bootstrap: brokers.join() }))
+  static async start(brokers: readonly string[], maxWaitMs = 20): Promise<ReferenceReader> {
+    return new ReferenceReader(await startJava('reading/ReferenceReader', { bootstrap: brokers.join(), maxWaitMs }))
   }
 
   private constructor(child: Child) {
