@@ -253,7 +253,7 @@ export class Transaction {
     if (this.#epoch.taint !== undefined) throw failure(this.#epoch.taint)
     this.#enlistedAt.clear()
     await this.#enlist(entries, deadline)
-    // That abort may have lost its marker too.
+    // The abort above may have lost its marker too.
     await this.#abortOlderRecords(doubted, entries, deadline)
   }
 

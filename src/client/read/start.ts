@@ -32,7 +32,7 @@ export function topicMark(
     : `mandate-landmark ${clusterId} ${landmarkText(landmark)}${rest}`
 }
 
-/** What a mark of this cluster says of the topic's partitions. */
+/** The partition count in an offset's metadata; undefined if it has none, or names another cluster. */
 function firstPartitionsIn({ metadata }: ClusterAccess, mark: string | null): number | undefined {
   const [, clusterId, count] = /^mandate\S* (\S+) (?:.* )?partitions=([1-9]\d{0,8})(?: |$)/.exec(mark ?? '') ?? []
   return count !== undefined && clusterId === metadata.clusterId ? Number(count) : undefined

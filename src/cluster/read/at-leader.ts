@@ -80,7 +80,7 @@ export async function fetchAt(
   return batches
 }
 
-/** What a log has at an offset, or next behind it. */
+/** The first batch at or behind an offset, or the reason why the broker gave none. */
 export type NextBatch =
   | { readonly kind: 'found'; readonly batch: FetchedBatch }
   | { readonly kind: 'out-of-range' }

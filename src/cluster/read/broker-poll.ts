@@ -156,7 +156,7 @@ export class BrokerPoll {
       const answeredAt = runtime.monotonicNow()
       await this.#refreshTopicIds(wanted.values(), answeredAt)
       await this.#checkLandmarks(wanted, topics)
-      // Such an answer ran no remote read out of time, so to ask again at once would only spin.
+      // An empty answer that is no timeout of a remote read would come again at once, so the next Fetch must wait.
       const isDeclined = (isLongPoll || answeredAt - now < remoteReadMs) && topics.every(hasNothing)
       let firstBehind: Polled | undefined
       // Busy feeds move to the end of the request, so they cannot keep a quiet one from ever being idle.

@@ -18,7 +18,7 @@ import { nameOf, oneRequest } from './source.js'
 export interface FoundRecord extends FetchedRecord {
   /** The newest timestamp of its batch, in ms since 1970. */
   readonly timestamp: number
-  /** That of its transaction's marker, or its own if it needs none. Undefined if the answer ended before the marker. */
+  /** The timestamp of the record's marker, or of the record outside a transaction. Undefined if the answer ended before the marker. */
   readonly markerTimestamp: number | undefined
 }
 

@@ -12,7 +12,7 @@ export interface RecordTimes {
   readonly markerTimestamp: number | undefined
 }
 
-/** What the loading member's clocks show at one instant. */
+/** The times of the loading member's clocks at one instant. */
 export interface Dating extends WriteClocks {
   readonly monotonic: number
   readonly idMs: number

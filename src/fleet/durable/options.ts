@@ -102,7 +102,7 @@ export function checkUpdate(change: unknown, options: UpdateOptions): void {
   if (id !== undefined && (typeof id !== 'string' || id === '' || id.length > maxIdLength)) {
     throw badValueError('id', id, `a text of 1 to ${maxIdLength} characters`)
   }
-  // Neither error has the option `fingerprint`, by which a service recognises the fault of its caller.
+  // These errors must not have the option `fingerprint`, because a service answers that one with 422.
   if (fingerprint !== undefined && typeof fingerprint !== 'string') {
     throw badValueError('update.fingerprint', fingerprint, 'a text, such as JSON.stringify(request)')
   }

@@ -26,7 +26,7 @@ export interface EntityStorage {
    * that had expired at `calledAt`, in monotonic ms.
    */
   load(calledAt: number): Promise<LoadedEntity | undefined>
-  /** What a write stores with its ids, so that a later owner can date them. */
+  /** The times that a write stores with its ids, so that a later owner can date them. */
   clocks(): WriteClocks | undefined
   /** Checks and copies records of the user. @throws `CONFIG` */
   prepare(records: Sendable): readonly PreparedSend[]

@@ -2,7 +2,7 @@
  * Fences the members of a fleet topic that was deleted. Their tokens are still valid, and the new log shows neither them
  * nor their entities.
  *
- * Nobody writes the row of a member or an entity before this is done. So one such row proves that it is, and only the
+ * Rows of members and entities are written only after this fencing. So any such row proves that it is done, and only the
  * first members of an empty log look for former ones.
  */
 import { isCoordinationError, isPermanent } from '../../base/errors.js'

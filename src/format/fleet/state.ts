@@ -27,7 +27,7 @@ export interface StoredId {
   readonly digest?: string | undefined
 }
 
-/** What two clocks showed when a write began, in ms since 1970. */
+/** The times of two clocks at the beginning of a write, in ms since 1970. */
 export interface WriteClocks {
   /** The writer's own. */
   readonly member: number
