@@ -109,6 +109,8 @@ export interface FetchedBatch {
   readonly control: 'commit' | 'abort' | 'other' | undefined
   /** Empty for a control batch, and for one whose records cannot be read (then `undecodable` says why). */
   readonly records: readonly FetchedRecord[]
+  /** Its size in the log, with that of the markers that were left out before it. Set if the Fetch had `skipsMarkers`. */
+  readonly bytes?: number | undefined
   readonly undecodable?: string
   /** The batch is undecodable only in this process. Other members read it, so it must not be skipped. */
   readonly missingCodec?: MissingCodec
@@ -364,6 +366,11 @@ export interface ApiTable {
       readonly minBytes: number
       readonly maxBytes: number
       readonly partitionMaxBytes: number
+      /**
+       * The answer may leave out a marker that decides nothing, because its producer's previous batch is a marker too. The
+       * last marker of a run is always given.
+       */
+      readonly skipsMarkers?: boolean
       readonly topic: string
       readonly partitions: readonly {
         readonly partition: number

@@ -22,7 +22,7 @@ export interface TopicPartition {
 }
 
 /** Small, because the writes of this process wait behind the Fetch on the same socket. */
-const stepBytes = 128 * 1024
+export const stepBytes: number = 128 * 1024
 /** How long those writes may wait behind a read from tiered storage. It is the limit of Kafka from 3.8 on. */
 const remoteReadMs = 500
 
@@ -72,9 +72,10 @@ export async function fetchAt(
   place: TopicPartition,
   offset: bigint,
   deadline: Deadline,
+  maxBytes: number = stepBytes,
 ): Promise<readonly FetchedBatch[]> {
   const { errorCode, batches } = await atLeader(dependencies, place, deadline, (leader, options) =>
-    fetchOnce(dependencies, place, leader, offset, stepBytes, options),
+    fetchOnce(dependencies, place, leader, offset, maxBytes, options),
   )
   checkCode(dependencies, place, 'Fetch', errorCode)
   return batches
@@ -156,7 +157,7 @@ async function fetchOnce(
 ): Promise<ApiResponse<'Fetch'>['partitions'][number]> {
   const { topic, partition } = place
   const partitions = [{ partition, currentLeaderEpoch, offset, lastFetchedEpoch: -1 }]
-  const sizes = { ...waitingForStorage(remoteReadMs), maxBytes, partitionMaxBytes: maxBytes }
+  const sizes = { ...waitingForStorage(remoteReadMs), maxBytes, partitionMaxBytes: maxBytes, skipsMarkers: true }
   const request = { api: 'Fetch', ...sizes, topic, partitions } as const
   const answer = await dependencies.connection.request(node, 'work', request, options)
   checkCode(dependencies, place, 'Fetch', answer.errorCode)

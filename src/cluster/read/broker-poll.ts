@@ -147,7 +147,12 @@ export class BrokerPoll {
     this.#inFlight = inFlight
     try {
       const sizes = { ...wait, maxBytes, partitionMaxBytes: this.#budget.bytes }
-      const request = { api: 'FetchCommitted', ...sizes, topics: topicsOf(wanted.values()) } as const
+      const request = {
+        api: 'FetchCommitted',
+        ...sizes,
+        skipsMarkers: true,
+        topics: topicsOf(wanted.values()),
+      } as const
       const expiresAt = oneRequest(this.#cluster).expiresAt + pollMs
       const { errorCode, topics } = await connection.request(this.#node, channel, request, { expiresAt })
       this.#inFlight = undefined

@@ -30,6 +30,7 @@ import {
   memoryOf,
   withoutChunk,
 } from './decompression.js'
+import { looksLikeMarker, markerAt, producerOf } from './marker.js'
 import { MalformedError, Reader } from './reader.js'
 import { bufferOf, headerLength } from './record-buffer.js'
 import { readRecordAt, readRecordContent, readRecordEnd, readRecordKey } from './record-reading.js'
@@ -85,33 +86,73 @@ export function decodeBatches(
   bytes: Buffer,
   decompressed: Decompressed = { bytes: 0 },
   needs?: RecordSelection,
+  skipsMarkers = false,
 ): FetchedBatch[] {
-  return splitBatches(bytes, decompressed, (_, view, at, end) => decodeBatch(bytes, view, at, end, decompressed, needs))
+  return splitBatches(bytes, decompressed, skipsMarkers ? anyMarker : noMarker, (view, at, end, from) =>
+    decodeBatch(bytes, view, at, end, decompressed, needs, skipsMarkers ? end - from : undefined),
+  )
 }
 
 /** As `decodeBatches`, but a batch of data is checked and decoded only when its `decode` is called. */
-export function encodedBatches(bytes: Buffer, decompressed: Decompressed = { bytes: 0 }): EncodedBatch[] {
-  return splitBatches(bytes, decompressed, encodedBatch)
+export function encodedBatches(
+  bytes: Buffer,
+  decompressed: Decompressed = { bytes: 0 },
+  skipsMarkers = false,
+): EncodedBatch[] {
+  // Each abort marker ends an entry in the broker's list of aborted transactions, even if its records are gone.
+  return splitBatches(bytes, decompressed, skipsMarkers ? commitMarker : noMarker, (view, at, end) =>
+    encodedBatch(bytes, view, at, end, decompressed),
+  )
 }
 
-function splitBatches<Batch>(
+/** Whether a batch is a marker that may be left out where it decides nothing. */
+type IsSkippable = (view: DataView, at: number, end: number) => boolean
+
+const noMarker: IsSkippable = () => false
+const anyMarker: IsSkippable = (view, at, end) => markerAt(view, at, end) !== undefined
+const commitMarker: IsSkippable = (view, at, end) => markerAt(view, at, end) === 'commit'
+
+/** `read` gets the bounds of a batch, and `from`, where the markers begin that were left out before it. */
+function splitBatches<Batch extends Pick<FetchedBatch, 'control'>>(
   bytes: Buffer,
   decompressed: Decompressed,
-  read: (bytes: Buffer, view: DataView, at: number, end: number, decompressed: Decompressed) => Batch,
+  isSkippable: IsSkippable,
+  read: (view: DataView, at: number, end: number, from: number) => Batch,
 ): Batch[] {
   const batches: Batch[] = []
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length)
+  /** The producers whose last batch in these bytes is a marker, so that they have nothing open. */
+  const ended = new Set<number | undefined>()
+  let from = 0
   let at = 0
-  while (bytes.length - at > magicAt && decompressed.bytes < maxDecompressedAtOnce) {
-    const length = view.getInt32(at + 8)
-    if (length <= magicAt - offsetAndLength) throw new MalformedError(`a record batch claims a length of ${length}`)
-    const end = at + offsetAndLength + length
-    if (end > bytes.length) break
-    batches.push(read(bytes, view, at, end, decompressed))
+  let end = endOfBatch(view, at)
+  while (end !== undefined && decompressed.bytes < maxDecompressedAtOnce) {
+    const producer = end - at < headerLength ? undefined : producerOf(view, at)
+    const nextEnd = endOfBatch(view, end)
+    const isWithinRun = nextEnd !== undefined && looksLikeMarker(view, end, nextEnd)
+    if (!(isWithinRun && ended.has(producer) && isSkippable(view, at, end))) {
+      const batch = read(view, at, end, from)
+      batches.push(batch)
+      from = end
+      if (producer !== undefined && (batch.control === 'commit' || batch.control === 'abort')) ended.add(producer)
+      else ended.delete(producer)
+    }
     at = end
+    end = nextEnd
   }
   return batches
 }
+
+/** Undefined if the batch at `at` is cut off. */
+function endOfBatch(view: DataView, at: number): number | undefined {
+  if (view.byteLength - at <= magicAt) return undefined
+  const length = view.getInt32(at + lengthAt)
+  if (length <= magicAt - offsetAndLength) throw new MalformedError(`a record batch claims a length of ${length}`)
+  const end = at + offsetAndLength + length
+  return end > view.byteLength ? undefined : end
+}
+
+const noRecords: DecodedRecords = { records: [] }
 
 /** Adds the decompressed size of a compressed batch to `decompressed`. */
 function decodeBatch(
@@ -121,6 +162,7 @@ function decodeBatch(
   end: number,
   decompressed: Decompressed,
   needs?: RecordSelection,
+  size?: number,
 ): FetchedBatch {
   const baseOffset = view.getBigInt64(at)
   const magic = view.getInt8(at + magicAt)
@@ -129,18 +171,15 @@ function decodeBatch(
   const lastOffset = baseOffset + BigInt(view.getInt32(at + 23))
   const wanted = typeof needs === 'object' ? deltasOf(needs, baseOffset, lastOffset) : needs
   if (wanted?.length === 0) return unreadBatch(baseOffset, lastOffset)
-  const own = Buffer.allocUnsafe(end - at - checkedFrom)
-  bytes.copy(own, 0, at + checkedFrom, end)
-  if (view.getUint32(at + crcAt) !== crc32c(own)) {
-    throw new MalformedError(`the record batch at offset ${baseOffset} has a wrong checksum`)
-  }
+  const marker = markerAt(view, at, end)
+  const own = marker === undefined ? checkedCopy(bytes, view, at, end) : undefined
   const attributes = view.getInt16(at + attributesAt)
   const isControl = (attributes & controlBit) !== 0
   const {
     records,
     reason,
     decompressedBytes = 0,
-  } = decodeRecords(own, view.getInt32(at + 57), attributes & compressionMask, baseOffset, wanted)
+  } = own ? decodeRecords(own, view.getInt32(at + 57), attributes & compressionMask, baseOffset, wanted) : noRecords
   decompressed.bytes += decompressedBytes
   // One literal without a spread, which is several times slower than all the rest of a small batch together.
   const batch = {
@@ -152,13 +191,22 @@ function decodeBatch(
     transactional: (attributes & transactionalBit) !== 0,
     logAppendTime: (attributes & logAppendTimeBit) !== 0,
     maxTimestamp: view.getBigInt64(at + 35),
-    control: isControl ? controlOf(records) : undefined,
-    records: isControl ? [] : records,
+    control: isControl ? (marker ?? controlOf(records)) : undefined,
+    records: isControl ? noRecords.records : records,
+    bytes: size,
   }
   if (reason === undefined) return batch
   const undecoded = isControl ? batch : { ...batch, undecodable: reason }
-  if ((attributes & compressionMask) > gzip) compressedBytes.set(undecoded, own)
+  if (own && (attributes & compressionMask) > gzip) compressedBytes.set(undecoded, own)
   return undecoded
+}
+
+/** A copy of the bytes of a batch that its checksum covers. */
+function checkedCopy(bytes: Buffer, view: DataView, at: number, end: number): Buffer {
+  const own = Buffer.allocUnsafe(end - at - checkedFrom)
+  bytes.copy(own, 0, at + checkedFrom, end)
+  if (view.getUint32(at + crcAt) === crc32c(own)) return own
+  throw new MalformedError(`the record batch at offset ${view.getBigInt64(at)} has a wrong checksum`)
 }
 
 /** A `RecordSelection` within one batch: `keys`, or offsets minus that of the batch. */
@@ -232,7 +280,8 @@ function encodedBatch(
   const decode = (decoders?: Decoders): Promise<DecodedBatch> => decodeBatchRecords(own, decoders)
   const hasHeader = own.length >= headerLength && own.readInt8(magicAt) === currentMagic
   const recordCount = hasHeader ? view.getInt32(at + 57) : 1
-  if (!hasHeader || (own.readInt16BE(attributesAt) & controlBit) !== 0) {
+  const marker = markerAt(view, at, end)
+  if (!hasHeader || (marker === undefined && (own.readInt16BE(attributesAt) & controlBit) !== 0)) {
     return { ...decodeBatch(bytes, view, at, end, decompressed), recordCount, bytes: own.length, decode }
   }
   const baseOffset = view.getBigInt64(at)
@@ -244,7 +293,7 @@ function encodedBatch(
     producerId: view.getBigInt64(at + 43),
     transactional: (own.readInt16BE(attributesAt) & transactionalBit) !== 0,
     maxTimestamp: view.getBigInt64(at + 35),
-    control: undefined,
+    control: marker,
     bytes: own.length,
     decode,
   }

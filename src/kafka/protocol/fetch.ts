@@ -32,8 +32,10 @@ export const fetch: Codec<'Fetch'> = {
         const { lastStableOffset, abortedTransactions, ...partition } = readPartition(
           reader,
           version,
-          (bytes, number) =>
-            decodeBatches(bytes, decompressed, request?.partitions.find((asked) => asked.partition === number)?.needs),
+          (bytes, number) => {
+            const needs = request?.partitions.find((asked) => asked.partition === number)?.needs
+            return decodeBatches(bytes, decompressed, needs, request?.skipsMarkers)
+          },
         )
         return partition
       }),
@@ -44,9 +46,11 @@ export const fetchCommitted: Codec<'FetchCommitted'> = {
   name: 'FetchCommitted',
   ...api,
   encodeRequest: (writer, request, version) => writeRequest(writer, request, readCommitted, version),
-  decodeResponse: (reader, version) =>
+  decodeResponse: (reader, version, request) =>
     readResponse(reader, (decompressed) => ({
-      topics: readTopics(reader, () => readPartition(reader, version, (bytes) => encodedBatches(bytes, decompressed))),
+      topics: readTopics(reader, () =>
+        readPartition(reader, version, (bytes) => encodedBatches(bytes, decompressed, request?.skipsMarkers)),
+      ),
     })),
 }
 

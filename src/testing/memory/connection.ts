@@ -13,6 +13,7 @@ import {
   type ClusterConnection,
   type DecodedRecord,
   type EncodedBatch,
+  type FetchedBatch,
   type Node,
   type ProducedBatch,
   RequestFailure,
@@ -26,6 +27,8 @@ import { bytesOf } from './log.js'
 import { ofEachPartition } from './refusal.js'
 import { seamVersions } from './seam-versions.js'
 import type { Outcome, ServedName, ServedRequest, ServedResponse, ServingCluster, StoredBatch } from './served.js'
+
+const markerBytes = 78
 
 /** A request or an answer on its way through the network. */
 export interface Passage {
@@ -404,7 +407,9 @@ function adapted(request: ApiRequest<ApiName>): Adapted {
       request: { api, maxWaitMs, minBytes, maxBytes, isolation: 0, topics: [{ topic, partitions: named }] },
       adapt: (response) => {
         const { errorCode, topics } = response as ServedResponse<'Fetch'>
-        const shown = topics[0]?.partitions.map(({ lastStableOffset, abortedTransactions, ...known }) => known)
+        const shown = topics[0]?.partitions.map(({ lastStableOffset, abortedTransactions, ...known }) =>
+          request.skipsMarkers === true ? { ...known, batches: known.batches.map(withSize) } : known,
+        )
         return { errorCode, partitions: shown ?? [] }
       },
     }
@@ -459,6 +464,10 @@ function detached({ encoded: _, ...batch }: ProducedBatch): ProducedBatch {
 
 function asItIs(request: ServedRequest): Adapted {
   return { request, adapt: (response) => response }
+}
+
+function withSize(batch: StoredBatch): FetchedBatch {
+  return { ...batch, bytes: batch.control === undefined ? bytesOf(batch) : markerBytes }
 }
 
 function encoded(batch: StoredBatch): EncodedBatch {
