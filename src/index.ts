@@ -52,6 +52,7 @@ export type {
 } from './client/write/records.js'
 export type { SendOptions } from './client/write/send-call.js'
 export type { Compression, Decoder, Decoders } from './cluster/connection.js'
+export type { ReadProgress } from './cluster/read/first-reads.js'
 export type { Authority } from './election/authority.js'
 export type { PastTerm, TermEnding } from './election/history.js'
 export type { LeasePolicy } from './election/policy.js'

@@ -11,6 +11,8 @@ import { linkedSignal, withSignal } from '../base/linked-signal.js'
 import { checkWork } from '../base/option-checks.js'
 import { sleep } from '../base/runtime.js'
 import type { ClusterConnection } from '../cluster/connection.js'
+import { timerAt } from '../cluster/deadline.js'
+import { progressText } from '../cluster/read/first-reads.js'
 import type { PastTerm } from '../election/history.js'
 import { renewsWithMargin } from '../election/policy.js'
 import type { LeadershipStatus } from '../election/status.js'
@@ -375,7 +377,7 @@ export class CoordinationClient implements AsyncDisposable {
    * - it leads, and its `read` is held up.
    */
   health(): ClientHealth {
-    return this.#services.health.health(!this.#closing.signal.aborted)
+    return this.#services.health.health(!this.#closing.signal.aborted, this.#services.firstReads.slow)
   }
 
   /**
@@ -413,7 +415,7 @@ export class CoordinationClient implements AsyncDisposable {
    * @throws the signal's reason; `CLOSED`; `UNAUTHORIZED` where the credentials are refused; `TRANSPORT` where nothing answers.
    */
   async verify(options: AskOptions = {}): Promise<readonly VerifyFinding[]> {
-    return await this.#ask(options, 'verify()', (deadline) => verifyCluster(this.#services, deadline))
+    return await this.#ask(options, 'verify()', (deadline) => verifyCluster(this.#services, deadline), true)
   }
 
   /**
@@ -438,23 +440,27 @@ export class CoordinationClient implements AsyncDisposable {
   }
 
   /** Answers a question in time. Requests in flight keep their own deadlines, because others share their sockets. */
-  async #ask<T>(options: AskOptions, what: string, question: Question<T>): Promise<T> {
+  /** Unless the caller gives a time or `isFixed` is set, the deadline moves while a first read makes progress. */
+  async #ask<T>(options: AskOptions, what: string, question: Question<T>, isFixed = false): Promise<T> {
     this.#throwIfClosed()
-    const { runtime, settings } = this.#services
+    const { runtime, settings, firstReads } = this.#services
     checkCallOptions('roles, history, runs, depose, checkToken and verify', options)
     const timeoutMs = options.timeoutMs ?? 3 * settings.requestTimeoutMs
     const late = new AbortController()
     const { signal, unlink } = linkedSignal([options.signal, this.#closing.signal, late.signal])
     const startedAt = runtime.monotonicNow()
-    const timer = runtime.setTimer(timeoutMs, () => {
+    const rest = { answersUntil: Number.POSITIVE_INFINITY, signal }
+    const moves = options.timeoutMs === undefined && !isFixed
+    const deadline = moves ? firstReads.deadline(timeoutMs, rest) : { expiresAt: startedAt + timeoutMs, ...rest }
+    const timer = timerAt(runtime, deadline, () => {
       const { failures, coordinators } = this.#services
       const cause = failures.since(startedAt) ?? coordinators.refusalSince(startedAt)
-      const message = `${what} was not answered within ${timeoutMs} ms${cause === undefined ? '' : `: ${cause.message}`}`
+      const why = cause?.message ?? firstReads.slow.map(progressText).join(', ')
+      const message = `${what} was not answered within ${timeoutMs} ms${why === '' ? '' : `: ${why}`}`
       late.abort(coordinationError('TRANSPORT', message, { retriable: true }, { cause }))
     })
-    const expiresAt = startedAt + timeoutMs
     try {
-      return await withSignal(question({ expiresAt, answersUntil: Number.POSITIVE_INFINITY, signal }), signal)
+      return await withSignal(question(deadline), signal)
     } catch (error) {
       throw withCallerLines(error, options.signal?.reason)
     } finally {

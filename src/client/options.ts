@@ -35,7 +35,10 @@ export interface LeadOptions extends AcquireOptions {
 export interface AskOptions {
   /** Ends the call, which rejects with its reason. */
   readonly signal?: AbortSignal | undefined
-  /** How long the answer may take, in ms. Default three times the client's `requestTimeoutMs`. */
+  /**
+   * How long the answer may take, in ms. The default is three times the client's `requestTimeoutMs`, and begins anew
+   * while the client's first read of a topic makes progress.
+   */
   readonly timeoutMs?: number | undefined
 }
 

@@ -1,12 +1,12 @@
 /** The deadline that every wait has, and the waits that honour it. */
 import { deferred } from '../base/deferred.js'
 import { whenAborted } from '../base/linked-signal.js'
-import { type Runtime, sleep } from '../base/runtime.js'
+import { type Runtime, sleep, type Timer } from '../base/runtime.js'
 import { OperatingFailure } from './failures.js'
 
 /** When a wait ends: at a monotonic instant, or earlier by a signal. */
 export interface Deadline {
-  /** Nothing more is sent after this monotonic instant. */
+  /** Nothing more is sent after this monotonic instant. It moves to a later one in a deadline of `FirstReads`. */
   readonly expiresAt: number
   /**
    * Until when a request that was sent before the deadline may still be answered; default: the deadline. A request that times out can reset
@@ -35,6 +35,23 @@ export async function pause(runtime: Runtime, delayMs: number, deadline: Deadlin
   await sleep(runtime, Math.min(delayMs, Math.max(0, deadline.expiresAt - runtime.monotonicNow())), deadline.signal)
 }
 
+/** Calls `expire` at the deadline, also if that has moved meanwhile. */
+export function timerAt(runtime: Runtime, deadline: Deadline, expire: () => void): Pick<Timer, 'cancel'> {
+  const set = (at: number): Timer =>
+    runtime.setTimer(at - runtime.monotonicNow(), () => {
+      if (deadline.expiresAt > at) timer = set(deadline.expiresAt)
+      else expire()
+    })
+  let timer = set(deadline.expiresAt)
+  return { cancel: () => timer.cancel() }
+}
+
+/** The deadline without its signal. Unlike a copy, it moves when the deadline does. */
+export function withoutSignal(deadline: Deadline): Deadline {
+  const { signal: _, ...rest } = deadline
+  return Object.defineProperty(rest, 'expiresAt', { get: () => deadline.expiresAt })
+}
+
 /** A promise that its owner settles, unless its deadline passes first. */
 export interface Waiting<T> {
   readonly ended: Promise<T>
@@ -43,11 +60,11 @@ export interface Waiting<T> {
 }
 
 /** A wait that rejects with the signal's reason on abort, and with the error of `late` at the deadline. */
-export function waitWithin<T>(runtime: Runtime, { expiresAt, signal }: Deadline, late: () => unknown): Waiting<T> {
+export function waitWithin<T>(runtime: Runtime, deadline: Deadline, late: () => unknown): Waiting<T> {
+  const { expiresAt, signal } = deadline
   signal?.throwIfAborted()
   const { promise: settled, resolve, reject } = deferred<T>()
-  const restMs = expiresAt - runtime.monotonicNow()
-  const timer = restMs === Number.POSITIVE_INFINITY ? undefined : runtime.setTimer(restMs, () => reject(late()))
+  const timer = expiresAt === Number.POSITIVE_INFINITY ? undefined : timerAt(runtime, deadline, () => reject(late()))
   const unlink = signal === undefined ? undefined : whenAborted(signal, () => reject(signal.reason))
   const ended = settled.finally(() => {
     timer?.cancel()

@@ -22,8 +22,6 @@ export interface TopicSpec {
   readonly partitionsAreFixed: boolean
   /** Undefined = 3, or as many as there are brokers. */
   readonly replicationFactor: number | undefined
-  /** The `delete.retention.ms` to create it with. Undefined = a day. */
-  readonly deleteRetentionMs?: number | undefined
   /** Refuse a topic whose records do not have the broker's time. Otherwise that is a warning. */
   readonly needsAppendTime?: boolean
   /** Refuse a topic whose settings cannot be read. Otherwise that is a warning. */
@@ -42,45 +40,37 @@ export interface TopicFacts {
   readonly warnings: readonly string[]
 }
 
-/**
- * The `delete.retention.ms` that a coordination topic needs for this lease; undefined where a day does no harm. Each renewal
- * leaves a transaction marker for that long, and a starting process reads them all.
- */
-export function markerRetentionMs(leaseMs: number): number | undefined {
-  return leaseMs < 15_000 ? 3_600_000 : undefined
-}
-
 const policy = 'cleanup.policy'
-/** Without these settings everything works, but a starting process reads more. */
-const timeSavers: ReadonlySet<string> = new Set([
-  'segment.bytes',
-  'segment.ms',
-  'max.compaction.lag.ms',
-  'min.cleanable.dirty.ratio',
-  'delete.retention.ms',
+
+/**
+ * These settings limit what a starting process reads to the stored records and a little over an hour of markers and
+ * tombstones. Without them everything works, but a start reads more. Earlier releases assume a retention of an hour at least.
+ */
+export const growthSettings: ReadonlyMap<string, string> = new Map([
+  ['segment.bytes', String(16 * 1024 * 1024)],
+  ['segment.ms', '60000'],
+  ['max.compaction.lag.ms', '3600000'],
+  ['min.cleanable.dirty.ratio', '0.1'],
+  ['delete.retention.ms', '3600000'],
 ])
+
+/** Some services refuse a lower `segment.ms` than this. */
+const longerSegmentMs = '600000'
 
 /** Without the first, a crash of one broker can lose leases. Fleets, lease stores and notes need the second. */
 const essentials = ['min.insync.replicas', 'message.timestamp.type']
 /** The order in which the other settings are given up. */
 const givenUpInOrder = ['unclean.leader.election.enable', 'compression.type', ...essentials]
 
-/**
- * Small segments that roll soon and are cleaned within the hour keep what a starting process replays to the last hour of renewals
- * and one record per key; `uncompressed` lets every port's producer be read by every other, whatever codec it prefers.
- */
-function settingsFor(replicationFactor: number, deleteRetentionMs = 86_400_000): ReadonlyMap<string, string> {
+/** `uncompressed` lets every port's producer be read by every other, whatever codec it prefers. */
+function settingsFor(replicationFactor: number): ReadonlyMap<string, string> {
   return new Map([
     [policy, 'compact'],
     ['compression.type', 'uncompressed'],
     ['message.timestamp.type', 'LogAppendTime'],
     ['min.insync.replicas', replicationFactor >= 3 ? '2' : '1'],
     ['unclean.leader.election.enable', 'false'],
-    ['segment.bytes', String(16 * 1024 * 1024)],
-    ['segment.ms', '600000'],
-    ['max.compaction.lag.ms', '3600000'],
-    ['min.cleanable.dirty.ratio', '0.1'],
-    ['delete.retention.ms', String(deleteRetentionMs)],
+    ...growthSettings,
   ])
 }
 
@@ -245,15 +235,17 @@ async function findOrCreate(dependencies: ClusterAccess, spec: TopicSpec, deadli
       return await connection.request(controller, 'work', request, { expiresAt })
     }
     const leftOutWarnings: string[] = []
-    let configs = settingsFor(replicationFactor, spec.deleteRetentionMs)
+    let configs = settingsFor(replicationFactor)
     let created = await create(configs)
     let disposition = dispositionOf('CreateTopics', created.errorCode)
     while (disposition === 'refuse' && configs.size > 1) {
       const accepted = withoutRefused(configs, created.errorMessage ?? '')
       const leftOut = [...configs.keys()].filter((setting) => !accepted.has(setting)).join(', ')
-      leftOutWarnings.push(
-        `Topic '${spec.topic}' is made without ${leftOut}, which the cluster refused (${created.errorMessage ?? kafkaErrorName(created.errorCode)}); mandate doctor explains what that means`,
-      )
+      if (leftOut !== '') {
+        leftOutWarnings.push(
+          `Topic '${spec.topic}' is made without ${leftOut}, which the cluster refused (${created.errorMessage ?? kafkaErrorName(created.errorCode)}); mandate doctor explains what that means`,
+        )
+      }
       configs = accepted
       created = await create(configs)
       disposition = dispositionOf('CreateTopics', created.errorCode)
@@ -286,7 +278,7 @@ async function findOrCreate(dependencies: ClusterAccess, spec: TopicSpec, deadli
 
 /**
  * The settings to try after a refusal: without those that the broker names; else without those that only save time;
- * else without the next of `givenUpInOrder`. What is missing then is checked like the settings of any topic.
+ * else without the next of `givenUpInOrder`. A longer `segment.ms` is tried before it is left out. What is missing then is checked like the settings of any topic.
  */
 function withoutRefused(configs: ReadonlyMap<string, string>, message: string): ReadonlyMap<string, string> {
   const given = [...configs.keys()]
@@ -294,10 +286,13 @@ function withoutRefused(configs: ReadonlyMap<string, string>, message: string): 
   const choices = [
     // A text that names several settings may list those that are allowed, or repeat the request.
     named.filter((setting) => setting !== policy && (!essentials.includes(setting) || named.length === 1)),
-    given.filter((setting) => timeSavers.has(setting)),
+    given.filter((setting) => growthSettings.has(setting)),
     givenUpInOrder.filter((setting) => configs.has(setting)).slice(0, 1),
   ]
   const refused = choices.find((settings) => settings.length > 0) ?? []
+  if (refused.includes('segment.ms') && configs.get('segment.ms') !== longerSegmentMs) {
+    return new Map(configs).set('segment.ms', longerSegmentMs)
+  }
   return new Map([...configs].filter(([setting]) => !refused.includes(setting)))
 }
 

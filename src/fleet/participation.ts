@@ -6,6 +6,7 @@ import { workTimeoutMs } from '../base/work-timeout.js'
 import type { ClientInternals, FleetStats } from '../client/internals.js'
 import { withinTime } from '../cluster/deadline.js'
 import { OperatingFailure } from '../cluster/failures.js'
+import type { ReadProgress } from '../cluster/read/first-reads.js'
 import { untilAborted } from '../cluster/retry.js'
 import type { EntityName } from '../format/fleet/names.js'
 import { Balancer } from './balance/balancer.js'
@@ -46,6 +47,8 @@ export interface FleetHealth {
   readonly unservedMs: number
   /** Why the fleet is not healthy. It may hold addresses and the messages of your own errors. */
   readonly problem?: string
+  /** As `ClientHealth.reading`: the topics that are still being read from their start, such as the fleet's state. */
+  readonly reading?: readonly ReadProgress[]
 }
 
 /** What `leave` and `health` need from the manager of a member's entities, and from the manager of its shards. */
@@ -116,16 +119,16 @@ export class Participation<State> {
    */
   async entities(signal: AbortSignal | undefined): Promise<Entities<State>> {
     if (this.#membership !== undefined) return this.#membership.entities
-    const { runtime, settings } = this.#client.services
+    const { runtime, settings, firstReads } = this.#client.services
     const noMember = `This process is no member of the fleet '${this.#settings.fleet}'`
     this.#client.closing.throwIfAborted()
     if (this.#entry === undefined) {
       if (this.#leftEntities !== undefined) return this.#leftEntities
       throw coordinationError('CONFIG', `${noMember}; call join() first`, { option: 'fleet' })
     }
-    const expiresAt = runtime.monotonicNow() + workTimeoutMs(settings.policy.leaseMs)
+    const deadline = firstReads.deadline(workTimeoutMs(settings.policy.leaseMs), { ...(signal && { signal }) })
     try {
-      return (await withinTime(runtime, this.#entry.membership, { expiresAt, ...(signal && { signal }) })).entities
+      return (await withinTime(runtime, this.#entry.membership, deadline)).entities
     } catch (error) {
       if (!(error instanceof OperatingFailure)) throw error
       throw coordinationError('TRANSPORT', `${noMember} yet: join() still waits; try again`, { retriable: true })
@@ -241,7 +244,9 @@ export class Participation<State> {
       (this.#leaving === undefined ? log && problemOfCapacity(log) : undefined) ??
       member?.failingSends ??
       this.calls.problem
-    return { isReady, isHealthy: problem === undefined, unservedMs, ...(problem !== undefined && { problem }) }
+    const reading = this.#client.services.firstReads.slow
+    const details = { ...(problem !== undefined && { problem }), ...(reading.length > 0 && { reading }) }
+    return { isReady, isHealthy: problem === undefined, unservedMs, ...details }
   }
 
   #beginEntry(isJoined: boolean): Entry<State> {

@@ -115,6 +115,8 @@ export interface DiagnosticMessages {
     readonly lastDueAt?: number | undefined
     readonly reason?: string | undefined
   }
+  /** A read of a topic from its start has taken over a second. It is reported every 5 s, and when it is complete. */
+  reading: { readonly topic: string; readonly percent: number; readonly bytes: number; readonly elapsedMs: number }
   /** A partition is being read again from its start, or has been. */
   reread: PartitionFields & { readonly state: 'started' | 'caught-up' }
   /** A transaction of a term ended. */
@@ -148,6 +150,7 @@ const levels: { readonly [Name in DiagnosticName]: keyof Logger } = {
   'shard-waiting': 'debug',
   scheduled: 'info',
   run: 'info',
+  reading: 'info',
   reread: 'debug',
   transaction: 'debug',
 }

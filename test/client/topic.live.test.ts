@@ -35,12 +35,6 @@ describeWithKafka('the coordination topic', { nodes: 1, transactionVersion: 2 },
     return topic
   }
 
-  test('keeps markers for an hour if a client with a short lease makes it', async () => {
-    const topic = freshName('coordination')
-    await stage.clientOf({ topic, leaseMs: 2_000 }).prepareTopic()
-    expect(await settingsOf(topic)).toMatchObject({ 'delete.retention.ms': '3600000' })
-  })
-
   test('is made by the first acquire, with the settings that keep it safe and short', async () => {
     const topic = freshName('coordination')
     const leadership = await stage.clientOf({ topic }).acquire('role')
@@ -52,10 +46,10 @@ describeWithKafka('the coordination topic', { nodes: 1, transactionVersion: 2 },
       'min.insync.replicas': '1',
       'unclean.leader.election.enable': 'false',
       'segment.bytes': '16777216',
-      'segment.ms': '600000',
+      'segment.ms': '60000',
       'max.compaction.lag.ms': '3600000',
       'min.cleanable.dirty.ratio': '0.1',
-      'delete.retention.ms': '86400000',
+      'delete.retention.ms': '3600000',
     })
     const { topics } = await stage.admin.fetchTopicMetadata({ topics: [topic] })
     const partitions = topics[0]?.partitions ?? []

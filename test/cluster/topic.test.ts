@@ -289,17 +289,30 @@ describe('a cluster that refuses settings', () => {
     expect(ensured.now().value?.warnings).toEqual([expect.stringContaining('segment.bytes')])
   })
 
+  test.each(['segment.ms must be at least 600000', null])(
+    'and accepts longer segments gets them: %s',
+    async (message) => {
+      const cluster = missing()
+      cluster.connection.next('CreateTopics', refusal(message))
+      const ensured = ensure(cluster)
+      await cluster.runtime.advance(500)
+      const [first = [], second] = cluster.connection.of('CreateTopics').map(({ request }) => request.configs)
+      expect(second).toEqual(new Map([...first, ['segment.ms', '600000']]))
+      expect(ensured.now().value?.warnings).toEqual([])
+    },
+  )
+
   test.each([
     ['no text', null],
     ['a general text', 'Request parameters do not satisfy the configured policy.'],
     ['a list of what is allowed', 'Only cleanup.policy and message.timestamp.type may be set'],
   ])('with %s: gives up those that save time first, and the append times last', async (_, message) => {
     const cluster = missing()
-    cluster.connection.next('CreateTopics', ...Array.from({ length: 5 }, () => refusal(message)))
+    cluster.connection.next('CreateTopics', ...Array.from({ length: 6 }, () => refusal(message)))
     const ensured = ensure(cluster)
     await cluster.runtime.advance(500)
     const [policy, times] = ['cleanup.policy', 'message.timestamp.type']
-    expect(settingsOf(cluster).slice(1)).toEqual([
+    expect(settingsOf(cluster).slice(2)).toEqual([
       [policy, 'compression.type', times, 'min.insync.replicas', 'unclean.leader.election.enable'],
       [policy, 'compression.type', times, 'min.insync.replicas'],
       [policy, times, 'min.insync.replicas'],
@@ -311,10 +324,8 @@ describe('a cluster that refuses settings', () => {
 
   test('with a text that repeats the request: keeps the append times and the replicas in sync', async () => {
     const cluster = missing()
-    cluster.connection.next(
-      'CreateTopics',
-      refusal('Refused: {message.timestamp.type=LogAppendTime, min.insync.replicas=2, segment.ms=600000}'),
-    )
+    const refused = refusal('Refused: {message.timestamp.type=LogAppendTime, min.insync.replicas=2, segment.ms=60000}')
+    cluster.connection.next('CreateTopics', refused, refused)
     ensure(cluster)
     await cluster.runtime.advance(500)
     expect(settingsOf(cluster).at(-1)).toContain('message.timestamp.type')

@@ -97,6 +97,7 @@ const channelFields: { [Name in DiagnosticName]: Fields<DiagnosticMessages[Name]
     reason: true,
   },
   scheduled: { role: true, cron: true, timeZone: true, next: true },
+  reading: { topic: true, percent: true, bytes: true, elapsedMs: true },
   reread: { topic: true, fleet: true, partition: true, state: true },
 }
 

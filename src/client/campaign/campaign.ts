@@ -421,7 +421,7 @@ export class Campaign {
 
   /** The deadline of one step that asks the cluster. A step that fails is repeated as long as the campaign goes on. */
   #shortly(): Deadline {
-    const { runtime, settings } = this.#services
-    return { expiresAt: runtime.monotonicNow() + 2 * settings.requestTimeoutMs, signal: this.#signal }
+    const { firstReads, settings } = this.#services
+    return firstReads.deadline(2 * settings.requestTimeoutMs, { signal: this.#signal })
   }
 }

@@ -7,6 +7,7 @@
 import { isCoordinationError } from '../../base/errors.js'
 import { FailingCalls } from '../../base/failing-calls.js'
 import type { Runtime } from '../../base/runtime.js'
+import type { ReadProgress } from '../../cluster/read/first-reads.js'
 import type { LeasePolicy } from '../../election/policy.js'
 import { type WithJson, withJson } from '../../format/json.js'
 import type { MemberId, Role } from '../../format/names.js'
@@ -60,6 +61,8 @@ export type ClientHealth = WithJson<{
   /** Every role is healthy, and the client is open. */
   readonly isHealthy: boolean
   readonly roles: readonly RoleHealth[]
+  /** The topics that this client has been reading from their start for over a second. That is no fault. Absent if there is none. */
+  readonly reading?: readonly ReadProgress[]
 }>
 
 type ClientHealthFields = Omit<ClientHealth, 'toJSON'>
@@ -230,9 +233,10 @@ export class HealthRegistry {
   }
 
   /** The health of every role that the client leads or campaigns for, or stopped campaigning for. */
-  health(isOpen: boolean): ClientHealth {
+  health(isOpen: boolean, reading: readonly ReadProgress[] = []): ClientHealth {
     const roles = [...this.#entries].map(([role, entry]) => this.#healthOf(role, entry))
-    return withJson<ClientHealthFields>({ isHealthy: isOpen && roles.every(({ isHealthy }) => isHealthy), roles })
+    const isHealthy = isOpen && roles.every((role) => role.isHealthy)
+    return withJson<ClientHealthFields>({ isHealthy, roles, ...(reading.length > 0 && { reading }) })
   }
 
   #recordIn(records: Map<Role, FailingCalls>, role: Role, leaseMs: number): FailingCalls {

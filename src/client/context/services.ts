@@ -11,10 +11,11 @@ import { SharedLookups } from '../../cluster/describe-transactions.js'
 import { transactionVersionAsker } from '../../cluster/features.js'
 import { Metadata } from '../../cluster/metadata.js'
 import { Minting } from '../../cluster/mint.js'
+import { FirstReads } from '../../cluster/read/first-reads.js'
 import { Follower, longPollMs } from '../../cluster/read/follower.js'
 import { RemovedBrokers } from '../../cluster/removed-brokers.js'
 import { SilentBrokers } from '../../cluster/silent-brokers.js'
-import { ensureTopic, markerRetentionMs, type TopicSpec } from '../../cluster/topic.js'
+import { ensureTopic, type TopicSpec } from '../../cluster/topic.js'
 import type { TransactionDependencies } from '../../cluster/transaction.js'
 import { LazyTopic } from '../../table/lazy-topic.js'
 import type { Diagnostics } from '../../telemetry/diagnostics.js'
@@ -43,6 +44,7 @@ export interface Services {
   readonly transactions: TransactionDependencies
   readonly backlog: Backlog
   readonly notes: NotesLog
+  readonly firstReads: FirstReads
   /** The log of the coordination topic, found, made and checked at first use. */
   log(deadline: Deadline): Promise<CoordinationLog>
   /** Finds a topic, creates it if the spec says so, checks it, and returns a follower that closes with the client. */
@@ -94,6 +96,7 @@ export function openServices(settings: Settings, cluster: ClusterConnection, dia
   const coordinators = new Coordinators(connection, runtime, requestTimeoutMs)
   const minting = new Minting({ connection, coordinators, runtime })
   const followers = new Set<Follower>()
+  const firstReads = new FirstReads(runtime, (progress) => diagnostics.emit('reading', progress))
   let isClosed = false
 
   async function follow(
@@ -109,7 +112,8 @@ export function openServices(settings: Settings, cluster: ClusterConnection, dia
       facts.deleteRetentionMs === undefined ? defaultLongestSilenceMs : Math.max(1_000, facts.deleteRetentionMs / 4)
     const identity = { partitionCount: facts.partitions, topicId: facts.topicId }
     const options = { connection, channel, metadata, runtime, topic, identity, requestTimeoutMs, longestSilenceMs }
-    const follower = new Follower({ ...options, coordinators, needsKeysOnly })
+    const warn = (message: string): void => diagnostics.warn({ topic }, message)
+    const follower = new Follower({ ...options, coordinators, needsKeysOnly, firstReads, warn })
     if (isClosed) follower.close()
     for (const other of followers) if (other.isClosed) followers.delete(other)
     followers.add(follower)
@@ -118,8 +122,7 @@ export function openServices(settings: Settings, cluster: ClusterConnection, dia
 
   async function openLog(): Promise<CoordinationLog> {
     const { createTopic: create, partitions, partitionsAreFixed, replicationFactor } = settings
-    const deleteRetentionMs = markerRetentionMs(settings.policy.leaseMs)
-    const spec = { topic, create, partitions, partitionsAreFixed, replicationFactor, deleteRetentionMs }
+    const spec = { topic, create, partitions, partitionsAreFixed, replicationFactor }
     const follower = await follow(spec, 'poll', { expiresAt: runtime.monotonicNow() + 2 * requestTimeoutMs })
     return new CoordinationLog(follower, runtime, diagnostics)
   }
@@ -151,6 +154,7 @@ export function openServices(settings: Settings, cluster: ClusterConnection, dia
     backlog: new Backlog(runtime, settings.maxBacklogBytes),
     memory: emptyRoleMemory(),
     notes: new NotesLog({ settings, metadata, diagnostics, follow }),
+    firstReads,
     log: ({ signal }) => log.create(signal),
     follow,
     transactionVersion: transactionVersionAsker({ connection, runtime, requestTimeoutMs }),

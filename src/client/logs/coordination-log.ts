@@ -6,7 +6,7 @@
 import { type CoordinationError, coordinationError } from '../../base/errors.js'
 import { withSignal } from '../../base/linked-signal.js'
 import type { Runtime } from '../../base/runtime.js'
-import type { Deadline } from '../../cluster/deadline.js'
+import { type Deadline, withoutSignal } from '../../cluster/deadline.js'
 import type { TransactionLookup } from '../../cluster/mint.js'
 import type { EndReached, Follower, PartitionReader } from '../../cluster/read/follower.js'
 import type { SettledRecord } from '../../cluster/read/markers.js'
@@ -143,14 +143,13 @@ export class CoordinationLog {
   }
 
   /** Follows the partitions of the roles, or all (undefined), asks for their ends now, and resolves when all were read. */
-  async readAllToEnd(roles: Iterable<Role> | undefined, { signal, ...deadline }: Deadline): Promise<void> {
+  async readAllToEnd(roles: Iterable<Role> | undefined, deadline: Deadline): Promise<void> {
     this.throwIfTopicChanged()
     const partitions =
       roles === undefined
         ? Array.from({ length: this.partitions }, (_, partition) => partition)
         : new Set([...roles].map((role) => this.partitionOf(role)))
-    // The signal goes to the wait for all, so that it gets one listener and not one for each partition.
-    await withSignal(Promise.all([...partitions].map((partition) => this.#readToEnd(partition, deadline))), signal)
+    await this.#readEachToEnd([...partitions], deadline)
   }
 
   /**
@@ -159,16 +158,22 @@ export class CoordinationLog {
    *
    * @throws `TOPIC` where that is so.
    */
-  async readElsewhere({ signal, ...deadline }: Deadline): Promise<void> {
+  async readElsewhere(deadline: Deadline): Promise<void> {
     const unread = Array.from({ length: this.partitions }, (_, partition) => partition).filter(
       (partition) => this.#folds.get(partition)?.liveSince === undefined,
     )
-    await withSignal(Promise.all(unread.map((partition) => this.#readToEnd(partition, deadline))), signal)
+    await this.#readEachToEnd(unread, deadline)
   }
 
   /** The roles of which the followed partitions hold anything. */
   knownRoles(): readonly Role[] {
     return [...this.#folds.values()].flatMap(({ roles, before }) => [...(before ?? roles).keys()])
+  }
+
+  async #readEachToEnd(partitions: readonly number[], deadline: Deadline): Promise<void> {
+    // The signal goes to the wait for all, so that it gets one listener and not one for each partition.
+    const ofEach = withoutSignal(deadline)
+    await withSignal(Promise.all(partitions.map((partition) => this.#readToEnd(partition, ofEach))), deadline.signal)
   }
 
   async #readToEnd(partition: number, deadline: Deadline): Promise<EndReached> {

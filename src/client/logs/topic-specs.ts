@@ -63,7 +63,6 @@ function specBeside(
     replicationFactor: settings.replicationFactor,
     needsAppendTime: true,
     needsSettings: false,
-    deleteRetentionMs: undefined,
     remedies: undefined,
   }
 }

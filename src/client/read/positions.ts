@@ -9,6 +9,7 @@ import { coordinationError, isCoordinationError, isPermanent } from '../../base/
 import { type Runtime, wallNow } from '../../base/runtime.js'
 import { OperatingFailure } from '../../cluster/failures.js'
 import type { TopicPartition } from '../../cluster/read/at-leader.js'
+import type { FirstReads } from '../../cluster/read/first-reads.js'
 import type { SettledRecord } from '../../cluster/read/markers.js'
 import { scanPartition } from '../../cluster/read/scan.js'
 import { nameOf } from '../../cluster/read/source.js'
@@ -86,11 +87,13 @@ export async function notesTopicForPositions(services: Services, role: string): 
 export class PositionLookups {
   readonly #cluster: Services['transactions']
   readonly #warn: (text: string) => void
+  readonly #firstReads: FirstReads | undefined
   /** The scans that have not begun. One in progress is not shared, because it may end before the newest position. */
   readonly #waiting = new Map<string, Promise<Positions>>()
   #last: Promise<unknown> = Promise.resolve()
 
-  constructor(cluster: Services['transactions'], warn: (text: string) => void) {
+  constructor(cluster: Services['transactions'], warn: (text: string) => void, firstReads?: FirstReads) {
+    this.#firstReads = firstReads
     this.#warn = warn
     this.#cluster = cluster
   }
@@ -119,7 +122,8 @@ export class PositionLookups {
       }
     }
     const place = { topic, partition: partitionOf(group) }
-    const { problem, refusal, undecodable } = await scanPartition(this.#cluster, place, take, untilAborted(undefined))
+    const scan = await scanPartition(this.#cluster, place, take, untilAborted(undefined), this.#firstReads)
+    const { problem, refusal, undecodable } = scan
     if (refusal !== undefined) throw refusal
     if (problem !== undefined) throw new OperatingFailure(`The positions in ${nameOf(place)} were not read: ${problem}`)
     const [unreadable] = [...undecodable, ...[...newest.newest.values()].filter(({ row }) => row === undefined)]

@@ -38,12 +38,12 @@ export class Reading {
   readonly #watched = new Set<WatchedLoop>()
   #nextCheck: Timer | undefined
 
-  constructor({ transactions: cluster, diagnostics }: Services, isClockStill: boolean) {
+  constructor({ transactions: cluster, diagnostics, firstReads }: Services, isClockStill: boolean) {
     this.#warn = (text) => diagnostics.alert({}, text)
     this.#cluster = cluster
     this.#transactions = new OldTransactions(cluster)
     this.fetcher = new Fetcher(cluster, this.#transactions, isClockStill, this.#warn)
-    this.positions = new PositionLookups(cluster, this.#warn)
+    this.positions = new PositionLookups(cluster, this.#warn, firstReads)
   }
 
   group(id: string): Group {

@@ -57,16 +57,13 @@ export function withNote(
 
 /** `signal` aborts when the term has ended. */
 export function termNotes(
-  { notes, runtime, settings }: Services,
+  { notes, runtime, settings, firstReads }: Services,
   { role, token }: WonTerm,
   writer: NotesWriter,
   signal: AbortSignal,
 ): TermNotes {
-  const soon = (): Deadline => ({
-    expiresAt: runtime.monotonicNow() + 3 * settings.requestTimeoutMs,
-    answersUntil: Number.POSITIVE_INFINITY,
-    signal,
-  })
+  const soon = (): Deadline =>
+    firstReads.deadline(3 * settings.requestTimeoutMs, { answersUntil: Number.POSITIVE_INFINITY, signal })
   return {
     async read() {
       const table = await notes.open(role, signal)

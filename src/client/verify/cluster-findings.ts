@@ -14,7 +14,6 @@ import type {
   TransactionDescription,
 } from '../../cluster/connection.js'
 import { type Asked, operations } from '../../cluster/survey.js'
-import { markerRetentionMs } from '../../cluster/topic.js'
 import { commonVersion, describeVersions, servesUpTo, versionRemedy } from '../../cluster/versions.js'
 import { isBeingFinished } from '../../election/lookup.js'
 import { fleetPartitions } from '../../format/fleet/topic.js'
@@ -200,7 +199,7 @@ export function judgeTopic(check: TopicCheck, wanted: TopicWanted): readonly Jud
   if (settings.kind !== 'answered') {
     return [...findings, notChecked("the coordination topic's settings", settings, { topic: name })]
   }
-  return [...findings, ...judgeTopicSettings(name, settings.value, [...topicRules, ...leaseRules(wanted.leaseMs)])]
+  return [...findings, ...judgeTopicSettings(name, settings.value, topicRules)]
 }
 
 const optionalTopics = {
@@ -378,20 +377,6 @@ const topicRules: readonly SettingRule[] = [
     because: 'the log may go uncleaned for long, and a starting process reads all of it',
   },
 ]
-
-function leaseRules(leaseMs: number): readonly SettingRule[] {
-  const retentionMs = markerRetentionMs(leaseMs)
-  if (retentionMs === undefined) return []
-  return [
-    {
-      setting: 'delete.retention.ms',
-      isFine: atMost(retentionMs),
-      severity: 'info',
-      wanted: String(retentionMs),
-      because: `with leaseMs = ${leaseMs} renewals leave many transaction markers, and a starting process reads all of them`,
-    },
-  ]
-}
 
 const optionalTopicRules: readonly SettingRule[] = topicRules.map((rule) =>
   rule.setting === 'message.timestamp.type'

@@ -19,6 +19,8 @@ import type { SurveyDependencies } from '../survey.js'
 import { codecError } from '../topic.js'
 import { listOffset, readingOf } from './at-leader.js'
 import { ClearedBits } from './cleared-bits.js'
+import { bytesOf, nextFetchBytes } from './fetch-size.js'
+import type { FirstRead, FirstReads } from './first-reads.js'
 import { hasHoles } from './holes.js'
 import { isDisplaced, type Landmark, landmarkOf, needsLandmark, unseenAfterMs } from './landmark.js'
 import { type OpenBatch, type OpenTransactions, oldestOpenOffset, type SettledRecord, settleBatch } from './markers.js'
@@ -61,6 +63,7 @@ interface ReadFromEarliest {
   /** Monotonic instant at which its end was asked for. */
   endAskedAt: number | undefined
   end: bigint | undefined
+  progress: FirstRead | undefined
 }
 
 interface Followed {
@@ -74,6 +77,8 @@ interface Followed {
   readBefore: bigint | undefined
   /** The read from earliest that is in progress; undefined once it has caught up. */
   reading: ReadFromEarliest | undefined
+  /** How many reads from earliest in a row have taken too long without an error. */
+  slowReads: number
   lastFetchedEpoch: number
   landmark: Landmark | undefined
   /** No batch has been taken since the partition was placed, or since a long gap between two answers. */
@@ -115,6 +120,8 @@ interface Poll {
   asked: ReadonlyMap<number, bigint> | undefined
   /** Ends the rest between two Fetches; undefined during a Fetch. */
   endRest: (() => void) | undefined
+  /** The size limit of the next Fetch. */
+  bytes: number
 }
 
 export interface FollowerOptions extends ClusterAccess, SurveyDependencies, TopicIdentityOptions {
@@ -124,16 +131,21 @@ export interface FollowerOptions extends ClusterAccess, SurveyDependencies, Topi
   readonly longestSilenceMs: number
   /** The readers need only offsets, keys, and whether a record is a tombstone. */
   readonly needsKeysOnly?: boolean
+  readonly firstReads?: FirstReads
+  readonly warn?: (message: string) => void
 }
 
 /** How long a broker may hold a Fetch while there is nothing new. */
 export const longPollMs = 5_000
+/** The `setting` of the error with which a follower stops if its first read keeps taking too long. */
+export const retentionSetting = 'delete.retention.ms'
 /** How long a poll rests behind an answer that nobody waits for. */
 export const restMs = 20
 /** Decoded records take several times their bytes. Those of larger answers outlive the young generation, and the heap grows by hundreds of megabytes. */
 const fetchBytes = 256 * 1024
 const keysFetchBytes = 8 * fetchBytes
 const offsetsPerTurn = 10_000n
+const maxSlowReads = 3
 
 export class Follower {
   readonly #options: FollowerOptions
@@ -172,6 +184,10 @@ export class Follower {
     return this.#options.channel ?? 'poll'
   }
 
+  get #usualBytes(): number {
+    return this.#options.needsKeysOnly === true ? keysFetchBytes : fetchBytes
+  }
+
   /** Follows a partition until the follower closes. */
   follow(partition: number, reader: PartitionReader): void {
     if (this.#followed.has(partition)) throw new Error(`partition ${partition} is followed already`)
@@ -183,6 +199,7 @@ export class Follower {
       position: undefined,
       readBefore: undefined,
       reading: this.#readFromEarliest(),
+      slowReads: 0,
       lastFetchedEpoch: -1,
       landmark: undefined,
       isAfterBreak: false,
@@ -290,7 +307,10 @@ export class Follower {
     for (const { endRest } of this.#polls.values()) endRest?.()
     const stopped = [...this.#followed.values()]
     this.#followed.clear()
-    for (const followed of stopped) failWaiters(followed, error)
+    for (const followed of stopped) {
+      followed.reading?.progress?.end()
+      failWaiters(followed, error)
+    }
     return stopped
   }
 
@@ -357,6 +377,7 @@ export class Follower {
         return true
       }
       reading.end = latest
+      if (!this.isClosed) reading.progress = this.#options.firstReads?.begin(this.topic, earliest, latest)
       followed.readBefore = undefined
       followed.position = earliest
       followed.lastFetchedEpoch = -1
@@ -376,7 +397,7 @@ export class Follower {
   }
 
   #readFromEarliest(): ReadFromEarliest {
-    return { startedAt: instantOf(this.#options.runtime), endAskedAt: undefined, end: undefined }
+    return { startedAt: instantOf(this.#options.runtime), endAskedAt: undefined, end: undefined, progress: undefined }
   }
 
   #soon(): Deadline {
@@ -456,7 +477,7 @@ export class Follower {
   #join(node: Node, followed: Followed): void {
     const poll = this.#polls.get(node.id)
     if (poll === undefined) {
-      const started: Poll = { node, asked: undefined, endRest: undefined }
+      const started: Poll = { node, asked: undefined, endRest: undefined, bytes: this.#usualBytes }
       this.#polls.set(node.id, started)
       void this.#run(started)
     } else if (poll.asked !== undefined && poll.asked.get(followed.partition) !== followed.position) {
@@ -474,7 +495,7 @@ export class Follower {
       for (const { followed, position } of targets) asked.set(followed.partition, position)
       poll.asked = asked
       try {
-        const response = await this.#fetch(poll.node, targets)
+        const response = await this.#fetch(poll, targets)
         poll.asked = undefined
         const doubted = this.#doubtedIn(response)
         if (doubted.length > 0) await Promise.all(doubted.map((followed) => this.#keepIfSameLog(followed, asked)))
@@ -575,20 +596,24 @@ export class Follower {
     if (leader !== undefined) this.#polls.get(leader.node.id)?.endRest?.()
   }
 
-  #fetch(node: Node, targets: readonly Target[]): Promise<ApiResponse<'Fetch'>> {
+  async #fetch(poll: Poll, targets: readonly Target[]): Promise<ApiResponse<'Fetch'>> {
     const { connection, runtime, topic, requestTimeoutMs, longestSilenceMs, needsKeysOnly = false } = this.#options
-    const maxBytes = needsKeysOnly ? keysFetchBytes : fetchBytes
+    const askedBytes = poll.bytes
+    const askedAt = runtime.monotonicNow()
+    // After a failure the next Fetch is a small one.
+    poll.bytes = this.#usualBytes
     // Poll at least twice per silence limit, so an idle partition is not treated as stale.
     const maxWaitMs = Math.min(longPollMs, Math.floor(longestSilenceMs / 2))
-    return connection.request(
-      node,
+    const response = await connection.request(
+      poll.node,
       this.#channel,
       {
         api: 'Fetch',
         maxWaitMs,
         minBytes: 1,
-        maxBytes,
-        partitionMaxBytes: maxBytes,
+        maxBytes: askedBytes,
+        partitionMaxBytes: askedBytes,
+        skipsMarkers: true,
         topic,
         partitions: targets.map(({ followed, position, leaderEpoch }) => ({
           partition: followed.partition,
@@ -598,8 +623,11 @@ export class Follower {
           ...(needsKeysOnly && { needs: 'keys' as const }),
         })),
       },
-      { expiresAt: runtime.monotonicNow() + maxWaitMs + requestTimeoutMs },
+      { expiresAt: askedAt + maxWaitMs + requestTimeoutMs },
     )
+    const tookMs = runtime.monotonicNow() - askedAt
+    poll.bytes = nextFetchBytes(this.#usualBytes, { askedBytes, tookMs, partitions: response.partitions })
+    return response
   }
 
   /** Takes the partition out of its poll and looks up its leader again. */
@@ -695,6 +723,7 @@ export class Follower {
       position = batch.lastOffset + 1n
       followed.lastFetchedEpoch = batch.partitionLeaderEpoch
     }
+    followed.reading?.progress?.advance(position, bytesOf([{ batches }]))
     const last = batches.at(-1)
     if (last !== undefined && position > followed.position) followed.landmark = landmarkOf(last)
     followed.position = position
@@ -706,6 +735,11 @@ export class Follower {
     const { runtime, longestSilenceMs } = this.#options
     const { position, reading } = followed
     if (position === undefined) return
+    // During a read this long, the cleaner may have removed a tombstone that the read had not reached.
+    if (reading !== undefined && longestSince(runtime, reading.startedAt) > longestSilenceMs) {
+      this.#abandon(followed, reading)
+      return
+    }
     let caughtUp: EndReached | undefined
     if (
       reading?.end !== undefined &&
@@ -716,12 +750,9 @@ export class Follower {
       followed.lastAnswerAt = instantOf(runtime)
       followed.readAsOf = followed.lastAnswerAt
       followed.milestone = undefined
-      // During a read this long, the cleaner may have removed a tombstone that the read had not reached.
-      if (longestSince(runtime, reading.startedAt) > longestSilenceMs) {
-        this.#readAgain(followed)
-        return
-      }
+      reading.progress?.end()
       followed.reading = undefined
+      followed.slowReads = 0
       caughtUp = { end: reading.end, askedAt: reading.endAskedAt }
       followed.reader.caughtUp()
     }
@@ -730,7 +761,24 @@ export class Follower {
     }
   }
 
+  /** Begins a read anew that has taken too long. Stops if that keeps happening, because then the log is too large. */
+  #abandon(followed: Followed, { startedAt }: ReadFromEarliest): void {
+    const { topic, longestSilenceMs, warn } = this.#options
+    const hadError = (followed.lastErrorAt ?? Number.NEGATIVE_INFINITY) >= startedAt.monotonic
+    if (!hadError) followed.slowReads += 1
+    const problem = `Reading ${topic}-${followed.partition} from its start took longer than ${longestSilenceMs} ms, a quarter of the topic's delete.retention.ms, so compaction may have removed tombstones meanwhile`
+    if (followed.slowReads < maxSlowReads) {
+      warn?.(`${problem}; it is read again`)
+      this.#readAgain(followed)
+      return
+    }
+    const message = `${problem}. That happened ${maxSlowReads} times in a row. Raise delete.retention.ms (it counts as an hour without DESCRIBE_CONFIGS), and restart this process; see docs/operations/cluster.md#growth`
+    const details = { topic, setting: retentionSetting, found: 'too short', wanted: 'four times as long as a read' }
+    this.#stopWith(coordinationError('TOPIC', message, details))
+  }
+
   #readAgain(followed: Followed): void {
+    followed.reading?.progress?.end()
     this.#options.metadata.forget(this.#options.topic, followed.partition)
     followed.readBefore = followed.position
     followed.position = undefined

@@ -12,15 +12,28 @@ import type { ClusterAccess } from '../metadata.js'
 import { retry } from '../retry.js'
 import type { SurveyDependencies } from '../survey.js'
 import { codecError } from '../topic.js'
-import { fetchAt, listOffset, readingOf, type TopicPartition } from './at-leader.js'
+import { fetchAt, listOffset, readingOf, stepBytes, type TopicPartition } from './at-leader.js'
 import { ClearedBits } from './cleared-bits.js'
+import { bytesOf, nextFetchBytes } from './fetch-size.js'
+import type { FirstRead, FirstReads } from './first-reads.js'
 import { hasHoles } from './holes.js'
 import { type OpenTransactions, oldestOpenOffset, type SettledRecord, settleBatch } from './markers.js'
+
+/** The bytes of the part of a log that was read. */
+export interface LogSize {
+  readonly bytes: number
+  readonly markerBytes: number
+  /** The most bytes in a row without a record. */
+  readonly longestMarkerRunBytes: number
+}
 
 export interface PartitionScan {
   readonly partition: number
   readonly firstOffset: bigint | undefined
   readonly end: bigint | undefined
+  /** The offset behind the last batch that was read. */
+  readonly readTo: bigint
+  readonly size: LogSize
   /** Why it was not read to its end; undefined where it was. */
   readonly problem: string | undefined
   /** `TOPIC`, where the read stopped at a batch from which no view may be built. */
@@ -42,6 +55,7 @@ export async function scanPartition(
   place: TopicPartition,
   take: (records: readonly SettledRecord[], settledBelow: bigint) => void,
   deadline: Deadline,
+  firstReads?: FirstReads,
 ): Promise<PartitionScan> {
   const { runtime } = dependencies
   const log = new Log(place.partition)
@@ -55,15 +69,21 @@ export async function scanPartition(
     deadline.signal?.throwIfAborted()
     return retry(runtime, deadline, { check }, () => withinTime(runtime, request(), deadline))
   }
+  let progress: FirstRead | undefined
   try {
     const askEnd = (): Promise<bigint> => ask(() => listOffset(dependencies, place, 'latest', deadline))
     log.begin(await ask(() => listOffset(dependencies, place, 'earliest', deadline)))
     log.end = await askEnd()
+    progress = firstReads?.begin(place.topic, log.position, log.end)
     let hasMetHole = false
+    let askedBytes = stepBytes
     while (log.position < log.end) {
       if (isPast(runtime, deadline))
         throw new OperatingFailure(`the time ended at offset ${log.position} of ${log.end}`)
-      const batches = await ask(() => fetchAt(dependencies, place, log.position, deadline))
+      const askedAt = runtime.monotonicNow()
+      const batches = await ask(() => fetchAt(dependencies, place, log.position, deadline, askedBytes))
+      const tookMs = runtime.monotonicNow() - askedAt
+      askedBytes = nextFetchBytes(stepBytes, { askedBytes, tookMs, partitions: [{ batches }] })
       const missingCodec = batches.find((batch) => batch.missingCodec !== undefined)?.missingCodec
       if (missingCodec !== undefined) {
         return { ...log.result(missingCodec.reason), missingCodec, refusal: codecError(place.topic, missingCodec) }
@@ -75,6 +95,7 @@ export async function scanPartition(
       const settled = log.append(batches, runtime.monotonicNow())
       take(settled, log.settledBelow)
       if (log.position === before) throw new OperatingFailure(`nothing was read at offset ${before}`)
+      progress?.advance(log.position, bytesOf([{ batches }]))
       if (hasMetHole && log.position >= log.end) {
         log.end = await askEnd()
         hasMetHole = false
@@ -85,6 +106,8 @@ export async function scanPartition(
     if (deadline.signal?.aborted) throw deadline.signal.reason
     if (!isOperatingFailure(error) || isCoordinationError(error, 'CLOSED')) throw error
     return log.result(error instanceof Error ? error.message : String(error))
+  } finally {
+    progress?.end()
   }
 }
 
@@ -94,6 +117,8 @@ class Log {
   readonly #partition: number
   readonly #open: OpenTransactions = new Map()
   readonly #undecodable: { readonly offset: bigint; readonly reason: string }[] = []
+  readonly #size = { bytes: 0, markerBytes: 0, longestMarkerRunBytes: 0 }
+  #runBytes = 0
   #firstOffset: bigint | undefined
   #widestStepBack: PartitionScan['widestStepBack']
   #lastAppendTime: bigint | undefined
@@ -116,6 +141,7 @@ class Log {
     const settled: SettledRecord[] = []
     for (const batch of batches) {
       if (batch.lastOffset < this.position) continue
+      this.#noteSize(batch)
       if (batch.undecodable !== undefined) {
         this.#undecodable.push({ offset: batch.baseOffset, reason: batch.undecodable })
       }
@@ -131,11 +157,21 @@ class Log {
       partition: this.#partition,
       firstOffset: this.#firstOffset,
       end: this.end,
+      readTo: this.position,
+      size: { ...this.#size },
       problem,
       undecodable: this.#undecodable,
       widestStepBack: this.#widestStepBack,
       newestAppendTime: this.#newestAppendTime,
     }
+  }
+
+  #noteSize({ bytes = 0, control, records }: FetchedBatch): void {
+    const size = this.#size
+    size.bytes += bytes
+    if (control !== undefined) size.markerBytes += bytes
+    this.#runBytes = records.length === 0 ? this.#runBytes + bytes : 0
+    size.longestMarkerRunBytes = Math.max(size.longestMarkerRunBytes, this.#runBytes)
   }
 
   #noteAppendTime(offset: bigint, time: bigint): void {

@@ -110,11 +110,9 @@ export class MemberStorage implements EntityStorage {
       return isOfStore ? failure(cause.message, cause) : cause
     }
     const load = (): Promise<T> => {
-      const deadline = { expiresAt: runtime.monotonicNow() + settings.timeoutMs }
+      const deadline = store.loadDeadline()
       const late = (): Error =>
-        failure(
-          `after ${settings.timeoutMs} ms Kafka is away, the index is being built, or a write of the entity is open`,
-        )
+        failure(`after ${settings.timeoutMs} ms Kafka is away, or a write of the entity is open`)
       const wait = waitWithin<T>(runtime, deadline, late)
       store
         .newest(partition, key, deadline)

@@ -19,7 +19,10 @@ export interface DurableOptions<Stored> {
   readonly idMs?: number | undefined
   /** While one entity remembers this many ids, it refuses new ones. Default 500000. */
   readonly maxIds?: number | undefined
-  /** The time that the function of an update may take, and also the load of an entity's state, in ms. Default 30000. */
+  /**
+   * The time that the function of an update may take, and also the load of an entity's state, in ms. Default 30000.
+   * A load waits longer while the index of the state makes progress.
+   */
   readonly timeoutMs?: number | undefined
   /** The partitions of the state topic, if it has to be made. Default 16. */
   readonly partitions?: number | undefined

@@ -12,7 +12,8 @@ export interface IndexOptions {
   readonly follower: Follower
   readonly partition: number
   readonly runtime: Runtime
-  readonly timeoutMs: number
+  /** Gives the deadline of one read to the end. */
+  deadline(): Deadline
   ended(error: CoordinationError): void
 }
 
@@ -97,8 +98,8 @@ export class StateIndex {
   }
 
   async #readToEnd(): Promise<OpenRecords> {
-    const { follower, partition, runtime, timeoutMs } = this.#options
-    await follower.readToEnd(partition, { expiresAt: runtime.monotonicNow() + timeoutMs })
+    const { follower, partition, deadline } = this.#options
+    await follower.readToEnd(partition, deadline())
     const open = new Map<string, SettledRecord[]>()
     for (const batches of follower.openTransactions(partition).values()) {
       for (const record of batches.flatMap(({ records }) => records)) {

@@ -2,7 +2,7 @@
 import { type CoordinationError, coordinationError, isCoordinationError } from '../../base/errors.js'
 import { type Services, statePartitions, stateRunbook, stateTopicSpec } from '../../client/internals.js'
 import type { Deadline } from '../../cluster/deadline.js'
-import type { Follower } from '../../cluster/read/follower.js'
+import { type Follower, retentionSetting } from '../../cluster/read/follower.js'
 import { type FoundRecord, RecordLookup } from '../../cluster/read/record-lookup.js'
 import type { FleetName } from '../../format/fleet/names.js'
 import type { DurableSettings } from './options.js'
@@ -59,6 +59,11 @@ export class StateStore {
     return [...this.#indexes.values()].reduce((sum, { size }) => sum + size, 0)
   }
 
+  /** The deadline of a load that begins now. It moves while an index is being built. */
+  loadDeadline(): Deadline {
+    return this.#services.firstReads.deadline(this.#timeoutMs, {})
+  }
+
   /** The key's newest committed record as of this call. Undefined only if a complete index has none. */
   async newest(partition: number, key: Uint8Array, deadline: Deadline): Promise<FoundRecord | undefined> {
     const index = this.#indexOf(partition)
@@ -97,7 +102,7 @@ export class StateStore {
     const ended = (error: CoordinationError): void => this.#end(error)
     const index =
       this.#indexes.get(partition) ??
-      new StateIndex({ follower: this.#follower, partition, runtime, timeoutMs: this.#timeoutMs, ended })
+      new StateIndex({ follower: this.#follower, partition, runtime, deadline: () => this.loadDeadline(), ended })
     this.#indexes.set(partition, index)
     return index
   }
@@ -105,7 +110,8 @@ export class StateStore {
   #end(cause: CoordinationError): void {
     if (this.#ended !== undefined || !isCoordinationError(cause, 'TOPIC')) return
     const { topic, setting = '', found = '', wanted = '' } = cause
-    const message = `The state topic '${topic}' changed while it was used: its ${setting} is ${found}, wanted ${wanted}; ${stateRunbook}`
+    const change = `The state topic '${topic}' changed while it was used: its ${setting} is ${found}, wanted ${wanted}; ${stateRunbook}`
+    const message = setting === retentionSetting ? cause.message : change
     this.#ended = coordinationError('TOPIC', message, { topic, setting, found, wanted }, { cause })
     this.#services.diagnostics.warn({ topic, err: this.#ended }, message)
   }

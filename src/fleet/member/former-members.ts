@@ -40,7 +40,7 @@ export async function fenceFormerMembers(
 ): Promise<void> {
   const { runtime, settings, diagnostics } = services
   const { fleet } = log.view
-  const patience = (): Deadline => ({ expiresAt: runtime.monotonicNow() + 2 * settings.requestTimeoutMs, signal })
+  const patience = (): Deadline => services.firstReads.deadline(2 * settings.requestTimeoutMs, { signal })
   const check = (error: unknown): void => {
     const mayPass = isCoordinationError(error) ? !isPermanent(error) : isOperatingFailure(error)
     if (signal.aborted || !mayPass) throw error

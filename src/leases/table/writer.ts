@@ -51,8 +51,8 @@ export class Writer {
 
   /** A fresh deadline for a step that several callers share, so that one caller's timeout cannot fail the others. */
   deadline(): Deadline {
-    const expiresAt = this.#services.runtime.monotonicNow() + this.#timeoutMs
-    return { expiresAt, answersUntil: Number.POSITIVE_INFINITY, signal: this.#closed }
+    const rest = { answersUntil: Number.POSITIVE_INFINITY, signal: this.#closed }
+    return this.#services.firstReads.deadline(this.#timeoutMs, rest)
   }
 
   /**

@@ -227,15 +227,6 @@ describe('topics', () => {
     expect(told(judgeTopic(check, wanted))).toEqual(expected)
   })
 
-  test('a short lease wants its markers kept for an hour', () => {
-    const short = { ...wanted, leaseMs: 2_000 }
-    expect(judgeTopic(checkOf(three), short)).toMatchObject([
-      { severity: 'info', found: 'delete.retention.ms = 86400000', wanted: 'delete.retention.ms = 3600000' },
-    ])
-    const value = new Map(Object.entries({ ...settings, 'delete.retention.ms': '3600000' }))
-    expect(judgeTopic({ ...checkOf(three), settings: { kind: 'answered', value } }, short)).toEqual([])
-  })
-
   test('where the settings may not be read', () => {
     const findings = judgeTopic({ ...checkOf(three), settings: forbidden }, wanted)
     expect(told(findings)).toEqual([
@@ -419,6 +410,8 @@ describe('records', () => {
     firstOffset: 0n,
     end: 9n,
     problem: undefined,
+    readTo: 0n,
+    size: { bytes: 0, markerBytes: 0, longestMarkerRunBytes: 0 },
     undecodable: [],
     widestStepBack: undefined,
     newestAppendTime: BigInt(now),
