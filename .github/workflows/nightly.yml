@@ -54,6 +54,28 @@ jobs:
           npm run test:mutants
           npx vitest run --config test/config/vitest.config.ts --project measures test/fleet test/chaos
 
+  soak:
+    name: Soak
+    runs-on: ubuntu-latest
+    timeout-minutes: 90
+    container:
+      image: node:24-trixie
+      options: --init
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          persist-credentials: false
+      - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
+      - shell: bash
+        run: |
+          source .ci/install
+          npm run soak -- --minutes 45
+      - if: ${{ !cancelled() }}
+        uses: actions/upload-artifact@v4
+        with:
+          name: soak
+          path: build/soak/
+
   # CI always runs the same seeds.
   seeds:
     name: New seeds of ${{ matrix.world }}

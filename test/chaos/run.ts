@@ -1,6 +1,6 @@
 /** One run: starts brokers and processes, makes the faults, lets everything recover, and collects the evidence. */
 import { setTimeout as delay } from 'node:timers/promises'
-import kafkajs, { Kafka, logLevel, Partitioners } from 'kafkajs'
+import { Kafka, logLevel, Partitioners } from 'kafkajs'
 import { Fleet } from '../../src/fleet/index.js'
 import { CoordinationClient } from '../../src/index.js'
 import { seededRandom } from '../../src/testing/seeded-random.js'
@@ -12,7 +12,7 @@ import { freePorts } from '../support/free-ports.js'
 import { holdsWithin } from '../support/holds-within.js'
 import { readByJava } from '../support/java.js'
 import { headerText, type RawRecord } from '../support/raw-log.js'
-import { makeTopics } from '../support/topics.js'
+import { configureTopics, makeTopics } from '../support/topics.js'
 import { entriesOf, type LogRecord, type RunOptions } from './checker/evidence.js'
 import { historyOf } from './checker/history.js'
 import { servedSince, violationsOf } from './checker/rules.js'
@@ -80,7 +80,7 @@ async function runOn(cluster: KafkaCluster, options: RunOptions, folder: string)
     await preparing.prepareTopic({ fleet: true, timeoutMs: recoveryMs })
   }
   const judged = [topics.coordination, topics.fleet]
-  await configure(kafka, judged, hasEagerCleaner ? eagerlyCleaned : neverCleaned)
+  await configureTopics(kafka, judged, hasEagerCleaner ? eagerlyCleaned : neverCleaned)
   // A client reads `delete.retention.ms` once, so this one begins after the change.
   await using client = new CoordinationClient({ kafka, leaseMs })
   await makeWalletTopics(bootstrap, stateSegmentMs)
@@ -226,29 +226,6 @@ async function noteCleaned(copy: LogCopy, folder: string, note: Journal): Promis
   const sampled = entriesOf(readJournals(folder), 'sampled').reduce((sum, { removed }) => sum + removed, 0)
   for (const topic of compactedTopics) {
     note({ event: 'cleaned', topic, removed: topic === walletTopics.state ? sampled : await copy.removedFrom(topic) })
-  }
-}
-
-async function configure(
-  kafka: Kafka,
-  names: readonly string[],
-  changes: Readonly<Record<string, string>>,
-): Promise<void> {
-  const type = kafkajs.ConfigResourceTypes.TOPIC
-  const admin = kafka.admin()
-  try {
-    for (const name of names) {
-      const { resources } = await admin.describeConfigs({ resources: [{ type, name }], includeSynonyms: false })
-      // AlterConfigs resets whatever it is not given.
-      const own = resources
-        .flatMap(({ configEntries }) => configEntries)
-        .filter(({ configSource }) => configSource === kafkajs.ConfigSource.TOPIC_CONFIG)
-      const settings = { ...Object.fromEntries(own.map((one) => [one.configName, one.configValue])), ...changes }
-      const configEntries = Object.entries(settings).map(([setting, value]) => ({ name: setting, value }))
-      await admin.alterConfigs({ resources: [{ type, name, configEntries }], validateOnly: false })
-    }
-  } finally {
-    await admin.disconnect()
   }
 }
 

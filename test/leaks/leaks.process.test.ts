@@ -5,7 +5,7 @@ import { startDevBroker } from '../../src/testing/index.js'
 import { Child } from '../support/child.js'
 import { percentile, rounds, tell } from '../support/form.js'
 import { compactedCluster } from './compaction.js'
-import type { Holding } from './programs/rounds.js'
+import { gaugedNode, type Holding } from './holding.js'
 
 const samples = 10
 const roundsPerCompaction = 20
@@ -13,15 +13,13 @@ const roundsPerCompaction = 20
 const spareHandles = 10
 /** Between two measurements. Requests in flight and the pool of buffers move the heap both ways. */
 const spareBytes = 32_000
-/** Compiled code and its statistics lie on the heap too. So each function is compiled once, at its first call. */
-const compilingOnce = ['--no-opt', '--always-sparkplug', '--no-lazy-feedback-allocation', '--no-flush-bytecode']
 
 async function holdingsOf(scenario: string, time: 'real' | 'virtual', count: number): Promise<readonly Holding[]> {
   const { cluster, compact } = compactedCluster(backgroundRuntime)
   await using broker = time === 'real' ? await startDevBroker({ cluster }) : undefined
   const child = Child.start('test/leaks/programs/rounds.js', {
     arguments: [scenario, ...(broker?.bootstrap ?? [])],
-    nodeArguments: ['--expose-gc', '--single-threaded', ...compilingOnce],
+    nodeArguments: gaugedNode,
   })
   onTestFinished(async () => void (await child.kill()))
   const holdings: Holding[] = []

@@ -6,6 +6,8 @@
 
 import { test } from 'vitest'
 
+export { percentile } from './percentile.js'
+
 /** Whether this run is the long form. */
 export const isLongForm: boolean = process.env.MANDATE_TEST_FORM === 'long'
 
@@ -22,12 +24,4 @@ export function rounds(short: number, long: number): number {
 /** Prints a result of measurement or counting: durations are told, seldom asserted. */
 export function tell(line: string): void {
   process.stdout.write(`    ${line}\n`)
-}
-
-/** Nearest-rank percentile, `share` in 0..1, of a list that is not empty. */
-export function percentile(values: readonly number[], share: number): number {
-  const sorted = [...values].sort((a, b) => a - b)
-  const value = sorted[Math.max(0, Math.ceil(share * sorted.length) - 1)]
-  if (value === undefined) throw new Error('a percentile of nothing')
-  return value
 }

@@ -2,7 +2,7 @@
  * Creates topics and waits until every broker knows them. kafkajs's own wait fails if one broker does not know them yet.
  */
 import { setTimeout as delay } from 'node:timers/promises'
-import { type ITopicConfig, Kafka, logLevel } from 'kafkajs'
+import kafkajs, { type ITopicConfig, Kafka, logLevel } from 'kafkajs'
 import { WireConnection, WireWriter } from './wire.js'
 
 /** Makes the topics, and resolves when each broker names a leader for each of their partitions. */
@@ -26,6 +26,30 @@ export async function deleteTopics(bootstrap: readonly string[], topics: readonl
   const admin = new Kafka({ brokers: [...bootstrap], logLevel: logLevel.NOTHING }).admin()
   try {
     await admin.deleteTopics({ topics: [...topics], timeout: 30_000 })
+  } finally {
+    await admin.disconnect()
+  }
+}
+
+/** Changes these settings of the topics, and keeps their others. */
+export async function configureTopics(
+  kafka: Kafka,
+  names: readonly string[],
+  changes: Readonly<Record<string, string>>,
+): Promise<void> {
+  const type = kafkajs.ConfigResourceTypes.TOPIC
+  const admin = kafka.admin()
+  try {
+    for (const name of names) {
+      const { resources } = await admin.describeConfigs({ resources: [{ type, name }], includeSynonyms: false })
+      // AlterConfigs resets whatever it is not given.
+      const own = resources
+        .flatMap(({ configEntries }) => configEntries)
+        .filter(({ configSource }) => configSource === kafkajs.ConfigSource.TOPIC_CONFIG)
+      const settings = { ...Object.fromEntries(own.map((one) => [one.configName, one.configValue])), ...changes }
+      const configEntries = Object.entries(settings).map(([setting, value]) => ({ name: setting, value }))
+      await admin.alterConfigs({ resources: [{ type, name, configEntries }], validateOnly: false })
+    }
   } finally {
     await admin.disconnect()
   }

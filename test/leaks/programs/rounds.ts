@@ -5,27 +5,14 @@
  * its input it closes its clients, and must end by itself.
  */
 import assert from 'node:assert/strict'
-import { subscribe } from 'node:diagnostics_channel'
-import type { EventEmitter } from 'node:events'
-import { getEventListeners } from 'node:events'
-import type { Socket } from 'node:net'
 import { createInterface } from 'node:readline'
 import { Kafka, logLevel } from 'kafkajs'
-import { nextTurn } from '../../../src/base/runtime.js'
 import { CoordinationClient } from '../../../src/index.js'
 import { ManualClock } from '../../../src/testing/index.js'
 import { unmeasuredRuntime } from '../../support/unmeasured-runtime.js'
 import { compactedCluster, topic } from '../compaction.js'
+import { ProcessGauge } from '../holding.js'
 import { scenarios } from '../scenarios.js'
-
-export interface Holding {
-  readonly sockets: number
-  readonly timers: number
-  /** On the shared signal, on the process, and on the socket that has most. */
-  readonly listeners: number
-  /** With buffers. */
-  readonly heap: number
-}
 
 const [name = '', broker = ''] = process.argv.slice(2)
 const clock = broker === '' ? new ManualClock() : undefined
@@ -35,31 +22,7 @@ const runtime = clock ?? unmeasuredRuntime
 const settled = <T>(task: Promise<T>): Promise<T> => clock?.settle(task) ?? task
 const shutdown = new AbortController()
 
-const sockets = new Set<Socket>()
-subscribe('net.client.socket', (message) => {
-  const { socket } = message as { socket: Socket }
-  sockets.add(socket.once('close', () => sockets.delete(socket)))
-})
-const listenersOf = (emitter: EventEmitter): number =>
-  emitter.eventNames().reduce((sum: number, event) => sum + emitter.listenerCount(event), 0)
-
-async function holding(): Promise<Holding> {
-  // Closed sockets and freed buffers each take a turn to go.
-  for (let turn = 0; turn < 3; turn++) {
-    await nextTurn()
-    globalThis.gc?.()
-  }
-  const { heapUsed, arrayBuffers } = process.memoryUsage()
-  return {
-    sockets: sockets.size,
-    timers: clock?.pendingTimers ?? process.getActiveResourcesInfo().filter((kind) => kind === 'Timeout').length,
-    listeners:
-      getEventListeners(shutdown.signal, 'abort').length +
-      listenersOf(process) +
-      Math.max(0, ...[...sockets].map(listenersOf)),
-    heap: heapUsed + arrayBuffers,
-  }
-}
+const gauge = new ProcessGauge(shutdown.signal, clock)
 
 const newClient = (memberId: string): CoordinationClient => new CoordinationClient({ kafka, runtime, topic, memberId })
 const stage = { client: newClient('client'), other: newClient('other'), newClient, runtime, signal: shutdown.signal }
@@ -72,7 +35,7 @@ for await (const line of createInterface({ input: process.stdin })) {
   const { id, rounds = 0 } = JSON.parse(line)
   for (const end = round + rounds; round < end; round++) await settled(runRound(round))
   if (rounds > 0) memory?.compact()
-  console.log(JSON.stringify({ event: 'answer', id, holding: rounds > 0 ? undefined : await holding() }))
+  console.log(JSON.stringify({ event: 'answer', id, holding: rounds > 0 ? undefined : await gauge.holding() }))
 }
 await settled(Promise.all([stage.client.close(), stage.other.close()]))
 shutdown.abort()
