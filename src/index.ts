@@ -40,7 +40,7 @@ export type {
 export { StaleTermGuard } from './client/stale-term-guard.js'
 export type { Leadership } from './client/term/leadership.js'
 export type { ResignOutcome } from './client/term/term.js'
-export type { VerifyCode, VerifyFinding, VerifySeverity } from './client/verify/finding.js'
+export type { VerifyCode, VerifyFinding, VerifySeverity, VerifySize } from './client/verify/finding.js'
 export type { Codec, CodecRecord, Sendable } from './client/write/codec.js'
 export type { TransactionScope } from './client/write/guarded-transaction.js'
 export type {

@@ -410,7 +410,8 @@ export class CoordinationClient implements AsyncDisposable {
 
   /**
    * Checks the cluster's settings and permissions and the records of the coordination topic, and returns what is not as wanted, worst first. It
-   * changes nothing. What could not be asked is a finding `not-checked`.
+   * changes nothing. What could not be asked is a finding `not-checked`. Each of the library's topics that may be read has a finding
+   * `topic-size`, with what a starting process would read of it.
    *
    * @throws the signal's reason; `CLOSED`; `UNAUTHORIZED` where the credentials are refused; `TRANSPORT` where nothing answers.
    */

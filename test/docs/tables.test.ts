@@ -124,6 +124,9 @@ const verifyCodes: Record<VerifyCode, true> = {
   'short-lease': true,
   'member-address': true,
   'stamp-clash': true,
+  'topic-size': true,
+  'slow-start': true,
+  'marker-run': true,
   'not-checked': true,
 }
 

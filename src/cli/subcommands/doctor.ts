@@ -1,9 +1,10 @@
 /** `mandate doctor`: checks the settings of the cluster, and prints for each finding why it matters and how to fix it. */
+import { bytesText } from '../../client/internals.js'
 import type { VerifyFinding, VerifySeverity } from '../../index.js'
 import { type ExitStatus, exitCodes, usageError } from '../exit-codes.js'
 import { printable } from '../output/printable.js'
 import { showProgress } from '../output/progress.js'
-import { openOutput } from '../output/results.js'
+import { openOutput, tableText } from '../output/results.js'
 import { type ClusterFlags, withSession } from '../session.js'
 import { runProofs } from './prove.js'
 
@@ -32,20 +33,33 @@ export async function doctor(flags: DoctorFlags): Promise<ExitStatus> {
   return await withSession(flags, options, async ({ client }) => {
     const stop = showProgress(() => 'checking the cluster')
     const findings = await client.verify({ timeoutMs: flags.timeoutMs }).finally(stop)
-    const text = findings.length === 0 ? 'No findings.' : findings.map(findingText).join('\n\n')
-    output.print({ document: { findings }, lines: findings, text })
+    output.print({ document: { findings }, lines: findings, text: reportText(findings) })
     const [worst] = findings
     return worst === undefined ? exitCodes.ok : exitCodeOfSeverity[worst.severity]
   })
 }
 
-function findingText({ severity, code, found, why, wanted, remedy, ...place }: VerifyFinding): string {
+function reportText(findings: readonly VerifyFinding[]): string {
+  const problems = findings.filter(({ size }) => size === undefined).map(findingText)
+  const rows = findings.flatMap(({ topic = '', size }) => {
+    if (size === undefined) return []
+    const { accuracy, largestPartition: largest } = size
+    const cells = [size, largest].flatMap(({ bytes, markerBytes }) => [bytesText(bytes, accuracy), bytesText(markerBytes)])
+    return [[topic, ...cells]]
+  })
+  const columns = ['TOPIC', 'SIZE', 'MARKERS', 'LARGEST PARTITION', 'ITS MARKERS']
+  const sizes = `A start reads single partitions, but up to all of a state topic:\n${tableText({ columns, rows })}`
+  return [...(problems.length === 0 ? ['No findings.'] : problems), ...(rows.length === 0 ? [] : [sizes])].join('\n\n')
+}
+
+function findingText({ severity, code, found, why, wanted, remedy, command, ...place }: VerifyFinding): string {
   const places = Object.entries(place).map(([name, value]) => `${name} ${printable(String(value))}`)
   return [
     `${severity.toUpperCase()} ${[code, ...places].join(', ')}`,
     `  found   ${printable(found)}`,
     `  why     ${why}`,
     `  wanted  ${printable(wanted)}`,
-    `  fix    ${printable(remedy)}`,
+    `  fix     ${printable(remedy)}`,
+    ...(command === undefined ? [] : [`          ${printable(command)}`]),
   ].join('\n')
 }

@@ -29,6 +29,9 @@ export type VerifyCode =
   | 'short-lease'
   | 'member-address'
   | 'stamp-clash'
+  | 'topic-size'
+  | 'slow-start'
+  | 'marker-run'
   | 'not-checked'
 
 /**
@@ -40,7 +43,17 @@ export type VerifyCode =
  */
 export type VerifySeverity = 'error' | 'warning' | 'info'
 
-/** A problem that `verify` found in the cluster, with its remedy. Fields that do not apply are absent. */
+/** What a starting process would read of a topic, in bytes. */
+export interface VerifySize {
+  readonly bytes: number
+  /** The part of `bytes` that is transaction markers. */
+  readonly markerBytes: number
+  /** `estimate`: a large topic was sampled. `at-least`: a part of it could not be read in time. */
+  readonly accuracy: 'exact' | 'estimate' | 'at-least'
+  readonly largestPartition: { readonly partition: number; readonly bytes: number; readonly markerBytes: number }
+}
+
+/** A problem that `verify` found in the cluster, with its remedy, or the size of a topic. Fields that do not apply are absent. */
 export interface VerifyFinding {
   readonly code: VerifyCode
   readonly severity: VerifySeverity
@@ -53,6 +66,10 @@ export interface VerifyFinding {
   readonly partition?: number
   readonly role?: string
   readonly broker?: number
+  /** A command for a POSIX shell, to which `remedy` refers. */
+  readonly command?: string
+  /** Only with the code `topic-size`. */
+  readonly size?: VerifySize
 }
 
 /** A finding whose `why` follows from the code, unless it has one of its own. */
@@ -81,6 +98,10 @@ const whys: Readonly<Record<VerifyCode, string>> = {
   'short-lease': 'a crash of the coordinating broker lasts longer than that',
   'member-address': 'requests for its entities reach another process, or none',
   'stamp-clash': 'a guard that reads the records of both compares their terms, and drops valid records as stale',
+  'topic-size': 'a starting process reads it',
+  'slow-start': 'a process that starts has to read all of it before its first call ends',
+  'marker-run':
+    'the Java port ends its read at 1 MiB of markers in a row: it then finds no holder, and its standby deposes a healthy leader',
   'not-checked': 'what is there may be as wanted or not',
 }
 
@@ -88,7 +109,7 @@ const severities: readonly VerifySeverity[] = ['error', 'warning', 'info']
 /** One cause can show in thousands of roles. */
 const maxOfOneCode = 20
 
-/** The findings with the worst first; of one code and severity no more than twenty, and how many more there were. */
+/** The findings with the worst first; of one code and severity no more than twenty, and how many more there were. All sizes are kept. */
 export function orderedFindings(findings: readonly Judgement[]): readonly VerifyFinding[] {
   const groups = new Map<string, Judgement[]>()
   for (const finding of findings) {
@@ -107,7 +128,7 @@ export function orderedFindings(findings: readonly Judgement[]): readonly Verify
 function shortened(group: readonly Judgement[]): readonly Judgement[] {
   const kept = group.slice(0, maxOfOneCode)
   const last = kept.at(-1)
-  if (last === undefined || group.length <= maxOfOneCode) return group
+  if (last === undefined || last.size !== undefined || group.length <= maxOfOneCode) return group
   return [...kept.slice(0, -1), { ...last, found: `${last.found}; and ${group.length - maxOfOneCode} more like it` }]
 }
 

@@ -96,6 +96,9 @@ export class LogReading {
 
   findings(scans: readonly PartitionScan[], context: LogContext): readonly Judgement[] {
     const states = [...this.#states.values()].map((state) => this.#described(state, context.lookups.get(state.role)))
+    // The start of a log has old registrations without the newer leases, so its roles would seem to have no leader.
+    const unfinished = new Set(scans.filter(({ problem }) => problem !== undefined).map(({ partition }) => partition))
+    const known = states.filter(({ role }) => !unfinished.has(rolePartition(role, this.#partitions)))
     const now = maxOf(
       scans.map(({ newestAppendTime }) => Number(newestAppendTime ?? 0n)),
       context.now,
@@ -103,7 +106,7 @@ export class LogReading {
     return [
       ...scans.flatMap((scan) => judgeScan(scan, context)),
       ...[...this.#counted.values()].map((counted) => this.#judge(counted, context.topic)),
-      ...states.flatMap((state) => judgeRole(state, { ...context, now })),
+      ...known.flatMap((state) => judgeRole(state, { ...context, now })),
       ...judgeOwnLease(context.policy),
     ]
   }

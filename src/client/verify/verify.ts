@@ -1,6 +1,6 @@
 /**
- * Checks a cluster: asks each broker for its versions, settings and transactions, reads the coordination topic and that of fleets, and has the
- * `*-findings.ts` files judge them.
+ * Checks a cluster: asks each broker for its versions, settings and transactions, reads the coordination topic and that of fleets, measures
+ * all our topics, and has the `*-findings.ts` files judge them.
  *
  * A question without an answer becomes a finding. It must not change anything. It reads the topic by itself and not through the client's log,
  * which refuses a topic with wrong settings.
@@ -35,10 +35,12 @@ import {
   type TopicCheck,
 } from './cluster-findings.js'
 import { type Judgement, notChecked, orderedFindings, type VerifyFinding } from './finding.js'
+import { type GrowthFacts, judgeGrowth } from './growth-findings.js'
 import { LogReading, type RoleLookup } from './log-findings.js'
 import { MemberAddresses } from './member-findings.js'
 import { StampClashes } from './stamp-findings.js'
 import { explainedForState, storedCountFindings } from './state-findings.js'
+import { measureTopic, withScans } from './topic-sizes.js'
 
 const transactionLog = '__transaction_state'
 /** Roles mostly share their permissions, and to ask for those of one takes a request. */
@@ -47,6 +49,8 @@ const maxRolesCheckedForPermissions = 50
 const youngestTransactionMs = 5_000
 /** A transaction that is being finished and has not changed for this time is stuck. */
 const finishingMs = 2_000
+/** The most time for measuring all state topics. */
+const stateSizesMs = 10_000
 
 /** What is not as wanted, worst first. */
 export async function verifyCluster(services: Services, deadline: Deadline): Promise<readonly VerifyFinding[]> {
@@ -66,7 +70,8 @@ export async function verifyCluster(services: Services, deadline: Deadline): Pro
   }
   const { brokers } = metadata.value
   const coordination = topicIn(metadata.value, topic)
-  const [facts, topicCheck, logCheck, fleetCheck, notesCheck, permissions, log, unfinished, names, ...writers] =
+  const measure = (name: string) => measureTopic(services.transactions, topicIn(metadata.value, name), brokers, within(0.6))
+  const [facts, topicCheck, logCheck, fleetCheck, notesCheck, permissions, log, unfinished, names, sizes, ...writers] =
     await Promise.all([
       brokerFacts(survey, brokers, within(0.7)),
       topicFacts(survey, coordination, topic, brokers.length, within(0.7)),
@@ -77,19 +82,28 @@ export async function verifyCluster(services: Services, deadline: Deadline): Pro
       readLog(services, coordination, brokers, within(0.6)),
       unfinishedTransactions(survey, brokers, within(0.7)),
       survey.topicNames(within(0.7)),
+      Promise.all([measure(topic), measure(fleets), measure(notes)]),
       ...[fleets, notes].map((name) => rowWriters(survey, topicIn(metadata.value, name), within(0.7))),
     ])
   const producers = await openTransactions(survey, coordination, brokers, facts, services, within(0.8))
   const roles = await roleFacts(services, survey, log, facts, within(0.9))
   const own = new Set<string>(log.reading.roles)
   const hanging = await hangingTransactions(services, survey, unfinished.ids, own, within(0.9))
-  const ofFleets = await fleetFindings(services, topicIn(metadata.value, fleets), brokers, own, within(0.9))
-  const ofState = await stateFindings(services, survey, names, brokers, facts, within(0.95))
+  // Side by side, because an old fleet topic can use up its time.
+  const [ofFleets, ofState] = await Promise.all([
+    fleetFindings(services, topicIn(metadata.value, fleets), brokers, own, within(0.9)),
+    stateFindings(services, survey, names, brokers, facts, within(0.95)),
+  ])
+  const broker = reachableBroker(facts)
+  const growth: readonly GrowthFacts[] = [
+    { kind: 'coordination', check: topicCheck, partitions: withScans(sizes[0], log.scans), broker },
+    { kind: 'fleets', check: fleetCheck, partitions: withScans(sizes[1], ofFleets.scans), broker },
+    { kind: 'notes', check: notesCheck, partitions: sizes[2], broker },
+  ]
   return orderedFindings([
     ...judgeBrokers(facts, sentVersions, settings.policy.transactionTimeoutMs),
     ...judgeTopic(topicCheck, {
       create: settings.createTopic,
-      leaseMs: settings.policy.leaseMs,
       partitions: settings.partitions,
       partitionsAreFixed: settings.partitionsAreFixed,
     }),
@@ -106,8 +120,13 @@ export async function verifyCluster(services: Services, deadline: Deadline): Pro
     ...hanging,
     ...roles,
     ...ofFleets.findings,
+    ...growth.flatMap(judgeGrowth),
     ...ofState,
   ])
+}
+
+function reachableBroker(facts: readonly BrokerFacts[]): Node | undefined {
+  return facts.find(({ versions }) => versions.kind === 'answered')?.node
 }
 
 function unauthorized(asked: Extract<Asked<unknown>, { kind: 'forbidden' }>): Error {
@@ -222,12 +241,14 @@ async function stateFindings(
   if (names.kind !== 'answered') return [notChecked('which state topics exist', names)]
   const prefix = stateTopicPrefix(services.settings.topic)
   const findings: Judgement[] = []
+  const checks: TopicCheck[] = []
   for (const name of names.value.filter((one) => one.startsWith(prefix)).sort()) {
     const metadata = await survey.metadata([name], deadline)
     const topic = metadata.kind === 'answered' ? topicIn(metadata.value, name) : metadata
     const check = await topicFacts(survey, topic, name, brokers.length, deadline)
     findings.push(...judgeStateTopic(check))
     if (topic.kind !== 'answered') continue
+    checks.push(check)
     const ofCodec = await codecFindings(services, check, [])
     const others = await Promise.all([
       ofCodec.length > 0 ? ofCodec : storedCountFindings(services.transactions, topic.value, deadline),
@@ -236,7 +257,17 @@ async function stateFindings(
     ])
     findings.push(...others.flat())
   }
-  return findings.map(explainedForState)
+  // Sizes come last and share what time is left, so that a large topic costs no other topic its checks or figures.
+  const { runtime, transactions } = services
+  const endsAt = Math.min(deadline.expiresAt, runtime.monotonicNow() + stateSizesMs)
+  const growth: Judgement[] = []
+  for (const [index, check] of checks.entries()) {
+    const now = runtime.monotonicNow()
+    const share = { ...deadline, expiresAt: now + (endsAt - now) / (checks.length - index) }
+    const partitions = await measureTopic(transactions, check.topic, brokers, share)
+    growth.push(...judgeGrowth({ kind: 'state', check, partitions, broker: reachableBroker(facts) }))
+  }
+  return [...findings.map(explainedForState), ...growth]
 }
 
 /** A server may compress a topic whose settings do not say so, which only a read shows. */
