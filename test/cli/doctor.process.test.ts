@@ -53,3 +53,11 @@ test.each([
   expect([...new Set(findings.map(({ severity }) => severity))], found.stdout).toEqual(severities)
   expect(found.code).toBe(code)
 })
+
+test('prints the command for a topic of an earlier release, and the size of the topic, and ends with 0', async () => {
+  const brokers = await clusterWith({})
+  const { code, stdout } = await mandate(['doctor', '-b', brokers, '-o', 'table'])
+  expect(stdout).toMatch(/^ +kafka-configs.sh --bootstrap-server \S+ .* --add-config \S*delete.retention.ms=3600000$/m)
+  expect(stdout).toMatch(/^TOPIC +SIZE +MARKERS +LARGEST PARTITION +ITS MARKERS\n__coordination_state( +0 B){4}$/m)
+  expect(code).toBe(0)
+})

@@ -100,8 +100,8 @@ export function aclCases(broker: () => SecuredBroker): void {
       return findings.filter(({ topic }) => topic?.endsWith(stage.names.fleet)).map(({ code }) => code)
     }
     expect(await findingsWith()).toEqual([])
-    expect(await findingsWith('READ', 'DESCRIBE_CONFIGS')).toEqual(['write-held-widely'])
-    expect(await findingsWith('READ')).toEqual(['permission-missing', 'write-held-widely'])
+    expect(await findingsWith('READ', 'DESCRIBE_CONFIGS')).toEqual(['write-held-widely', 'topic-size'])
+    expect(await findingsWith('READ')).toEqual(['permission-missing', 'write-held-widely', 'topic-size'])
     expect(await findingsWith('DESCRIBE_CONFIGS', 'WRITE')).toEqual(['write-held-widely', 'not-checked'])
   })
 

@@ -1,7 +1,8 @@
 /**
  * Judges a cluster by its brokers, settings, permissions and transactions.
  *
- * Pure: facts in, findings out. `log-findings.ts` judges the records of the coordination topic.
+ * Pure: facts in, findings out. `log-findings.ts` judges the records of the coordination topic, and `growth-findings.ts` the sizes
+ * of topics and the settings that limit them.
  */
 import { minOf } from '../../base/extremes.js'
 import type {
@@ -48,7 +49,6 @@ export interface TopicWanted {
   readonly create: boolean
   readonly partitions: number
   readonly partitionsAreFixed: boolean
-  readonly leaseMs: number
 }
 
 /** Longer than a coordinator's default interval between two checks for timed-out transactions (10 s). */
@@ -296,9 +296,6 @@ interface SettingRule {
   readonly because: string
 }
 
-const hourMs = 3_600_000
-const dayMs = 24 * hourMs
-const atMost = (max: number) => (value: string) => Number(value) <= max
 const atLeast = (min: number) => (value: string) => Number(value) >= min
 const oneOf =
   (...values: readonly string[]) =>
@@ -347,34 +344,6 @@ const topicRules: readonly SettingRule[] = [
     severity: 'warning',
     wanted: `at least ${largestBatchBytes}`,
     because: 'batches up to that size are made',
-  },
-  {
-    setting: 'delete.retention.ms',
-    isFine: atLeast(hourMs),
-    severity: 'warning',
-    wanted: `at least ${hourMs}`,
-    because: 'a member that is cut off for a quarter of it reads everything again',
-  },
-  {
-    setting: 'segment.ms',
-    isFine: atMost(dayMs),
-    severity: 'info',
-    wanted: '600000',
-    because: 'what is not rolled is not cleaned, and a starting process reads all of it',
-  },
-  {
-    setting: 'segment.bytes',
-    isFine: atMost(128 * 1024 * 1024),
-    severity: 'info',
-    wanted: '16777216',
-    because: 'what is not rolled is not cleaned, and a starting process reads all of it',
-  },
-  {
-    setting: 'max.compaction.lag.ms',
-    isFine: atMost(dayMs),
-    severity: 'info',
-    wanted: '3600000',
-    because: 'the log may go uncleaned for long, and a starting process reads all of it',
   },
 ]
 

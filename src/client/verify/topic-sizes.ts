@@ -42,7 +42,6 @@ export async function measureTopic(
       }
     }),
   )
-  if (sizes.size === 0) return []
   return partitions.map(({ partition }) => sizes.get(partition) ?? { ...nothing, partition })
 }
 
@@ -61,7 +60,7 @@ export function withScans(sizes: readonly PartitionSize[], scans: readonly Parti
   })
 }
 
-/** Undefined if nothing could be read. */
+/** Undefined if its offsets could not be asked. */
 async function measurePartition(
   cluster: ClusterAccess,
   place: TopicPartition,
@@ -80,7 +79,7 @@ async function measurePartition(
       return await retry(runtime, deadline, { check }, () => withinTime(runtime, request(), deadline))
     } catch (error) {
       deadline.signal?.throwIfAborted()
-      if (isCoordinationError(error, 'CLOSED') || !(isOperatingFailure(error) || isCoordinationError(error))) throw error
+      if (isCoordinationError(error, 'CLOSED') || !isOperatingFailure(error)) throw error
       return undefined
     }
   }
@@ -96,9 +95,7 @@ async function measurePartition(
     estimate.add(from, batches)
     replaced.take(batches)
   }
-  const size = estimate.result()
-  if (size.accuracy === 'at-least' && size.bytes === 0) return undefined
-  return { ...nothing, ...size, partition: place.partition, uncleanedMs: replaced.uncleanedMs }
+  return { ...nothing, ...estimate.result(), partition: place.partition, uncleanedMs: replaced.uncleanedMs }
 }
 
 /** Finds two records of one key. The cleaner would have removed one, so it has not passed the later of them. */

@@ -70,7 +70,7 @@ describeWithKafka('prepareTopic', { nodes: 1, transactionVersion: 2 }, (cluster)
     expect(await client.prepareTopic({ fleet: true, aboveTerm: 100n })).toMatchObject({ paddingRecords: 18 * 101 })
     for (const end of [...(await stage.endsOf(topic)), ...(await stage.endsOf(fleetTopic))]) expect(end).toBe(101)
     const found = (await client.verify()).filter((finding) => finding.topic === fleetTopic)
-    expect(found.map(({ code }) => code)).toEqual(['topic-replication'])
+    expect(found.map(({ code }) => code)).toEqual(['topic-replication', 'topic-size'])
   })
 
   test('refuses a fleet topic that does not fit, and verify names what is wrong', async () => {

@@ -41,7 +41,7 @@ describe('prepareTopic', () => {
     expect((await prepare({ durable: ['wallets'] })).stateTopics).toEqual(stateTopics)
     expect(cluster.committed(stateTopic).map(({ value }) => String(value))).toEqual(['{"version":0,"partitions":2}'])
     expect(await balanceOf(await wallet(await joined('b', { client })))).toBe(100)
-    expect(await findings(['error', 'warning', 'info'])).toEqual([])
+    expect(await findings(['error', 'warning', 'info'])).toEqual([expect.stringContaining('info topic-size')])
   })
 
   test('refuses a wrong setting, and names the runbook', async () => {

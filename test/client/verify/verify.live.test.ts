@@ -160,23 +160,19 @@ describe.each(kindsByTurn())('$name', ({ name, kind }) => {
           'info compression.type = lz4',
           'warning message.timestamp.type = CreateTime',
           'warning max.message.bytes = 100000',
-          'warning delete.retention.ms = 1000',
-          'info segment.ms = 604800000',
-          'info segment.bytes = 1073741824',
-          'info max.compaction.lag.ms = 9223372036854775807',
+          'warning segment.bytes = 1073741824, segment.ms = 604800000, max.compaction.lag.ms = 9223372036854775807, min.cleanable.dirty.ratio = 0.5, delete.retention.ms = 1000',
         ].sort(),
       )
       expect(ofCode(findings, 'topic-replication')).toContainEqual(
         expect.objectContaining({ severity: 'error', found: 'min.insync.replicas = 2 of 1 replicas', topic }),
       )
       expect(ofCode(findings, 'partition-count')).toMatchObject([{ severity: 'error', found: '1 partitions', topic }])
+      const cure = findings.find(({ command }) => command !== undefined)?.command?.split(' ').at(-1) ?? ''
       await alterTopic(bootstrap, topic, {
         'cleanup.policy': 'compact',
         'message.timestamp.type': 'LogAppendTime',
         'compression.type': 'uncompressed',
-        'segment.ms': '600000',
-        'segment.bytes': '16777216',
-        'max.compaction.lag.ms': '3600000',
+        ...Object.fromEntries(cure.split(',').map((setting) => setting.split('='))),
       })
       expect(namesOf(await clientOf({ topic }).verify())).toEqual([...infos, ...warningsOfOneBroker])
     })

@@ -161,7 +161,7 @@ function checkOf(topic: Asked<MetadataTopic>, changes: Record<string, string> = 
 }
 
 describe('topics', () => {
-  const wanted = { create: true, partitions: 16, partitionsAreFixed: false, leaseMs: 30_000 }
+  const wanted = { create: true, partitions: 16, partitionsAreFixed: false }
   const three = answered(topicOf(3))
 
   test.each<[string, TopicCheck, readonly string[]]>([
