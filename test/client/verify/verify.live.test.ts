@@ -75,9 +75,9 @@ async function alterTopic(
   await admin.disconnect()
 }
 
-/** `severity code`, each once. */
+/** `severity code`, each once, without the sizes that every topic has. */
 const namesOf = (findings: readonly VerifyFinding[]): readonly string[] =>
-  [...new Set(findings.map(({ severity, code }) => `${severity} ${code}`))].sort()
+  [...new Set(findings.filter(({ size }) => size === undefined).map(({ severity, code }) => `${severity} ${code}`))].sort()
 const errorsOf = (findings: readonly VerifyFinding[]): readonly VerifyFinding[] =>
   findings.filter(({ severity }) => severity === 'error')
 const ofCode = (findings: readonly VerifyFinding[], code: VerifyFinding['code']): readonly VerifyFinding[] =>
