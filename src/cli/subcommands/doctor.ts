@@ -44,7 +44,10 @@ function reportText(findings: readonly VerifyFinding[]): string {
   const rows = findings.flatMap(({ topic = '', size }) => {
     if (size === undefined) return []
     const { accuracy, largestPartition: largest } = size
-    const cells = [size, largest].flatMap(({ bytes, markerBytes }) => [bytesText(bytes, accuracy), bytesText(markerBytes)])
+    const cells = [size, largest].flatMap(({ bytes, markerBytes }) => [
+      bytesText(bytes, accuracy),
+      bytesText(markerBytes),
+    ])
     return [[topic, ...cells]]
   })
   const columns = ['TOPIC', 'SIZE', 'MARKERS', 'LARGEST PARTITION', 'ITS MARKERS']

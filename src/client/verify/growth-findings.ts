@@ -145,7 +145,8 @@ function judgeSlowStart(facts: GrowthFacts, changes: readonly Change[]): readonl
   const found = [
     `a start reads ${sizeText(worst, worst.accuracy)}`,
     tooLarge.length > 1 && `${tooLarge.length} partitions are too large`,
-    uncleaned && `records that were replaced ${durationText(uncleaned.uncleanedMs)} before the last write are still there`,
+    uncleaned &&
+      `records that were replaced ${durationText(uncleaned.uncleanedMs)} before the last write are still there`,
     hasWrongSettings && foundText(facts, changes),
   ]
   const remedies = [
@@ -176,7 +177,9 @@ function judgeMarkerRun(partitions: readonly PartitionSize[]): readonly Judgemen
   if (worst === undefined) return []
   const { partition, longestMarkerRunBytes: runBytes } = worst
   // A run that was not read to its end may hold all markers of its partition.
-  const longestPossible = affected.map((one) => (one.accuracy === 'exact' ? one.longestMarkerRunBytes : one.markerBytes))
+  const longestPossible = affected.map((one) =>
+    one.accuracy === 'exact' ? one.longestMarkerRunBytes : one.markerBytes,
+  )
   const neededBytes = 2 ** Math.ceil(Math.log2(Math.max(16 * mebibyte, 2 * maxOf(longestPossible))))
   const fetchBytes = Math.min(neededBytes, 1024 * mebibyte)
   const consumer = ['max.partition.fetch.bytes', ...(fetchBytes > javaFetchBytes ? ['fetch.max.bytes'] : [])]
@@ -246,5 +249,8 @@ function durationText(ms: number): string {
 }
 
 function greatest<T>(items: readonly T[], by: (item: T) => number): T | undefined {
-  return items.reduce<T | undefined>((best, item) => (best === undefined || by(item) > by(best) ? item : best), undefined)
+  return items.reduce<T | undefined>(
+    (best, item) => (best === undefined || by(item) > by(best) ? item : best),
+    undefined,
+  )
 }

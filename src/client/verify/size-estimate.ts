@@ -72,7 +72,8 @@ export class SizeEstimate {
     const gaps = isCutShort ? [] : this.#gaps()
     const total = (of: Measure): number => {
       const unread = gaps.map(
-        ({ from, to, before, after = before }) => (Number(to - from) * (densityOf(before, of) + densityOf(after, of))) / 2,
+        ({ from, to, before, after = before }) =>
+          (Number(to - from) * (densityOf(before, of) + densityOf(after, of))) / 2,
       )
       return Math.round([...this.#stretches.map((stretch) => stretch[of]), ...unread].reduce((a, b) => a + b, 0))
     }

@@ -95,7 +95,10 @@ async function measurePartition(
     estimate.add(from, batches)
     replaced.take(batches)
   }
-  return { ...nothing, ...estimate.result(), partition: place.partition, uncleanedMs: replaced.uncleanedMs }
+  const size = estimate.result()
+  // The samples need not include the newest append.
+  if (size.accuracy === 'estimate') replaced.take((await ask(() => fetchAt(cluster, place, end - 1n, deadline))) ?? [])
+  return { ...nothing, ...size, partition: place.partition, uncleanedMs: replaced.uncleanedMs }
 }
 
 /** Finds two records of one key. The cleaner would have removed one, so it has not passed the later of them. */

@@ -70,7 +70,8 @@ export async function verifyCluster(services: Services, deadline: Deadline): Pro
   }
   const { brokers } = metadata.value
   const coordination = topicIn(metadata.value, topic)
-  const measure = (name: string) => measureTopic(services.transactions, topicIn(metadata.value, name), brokers, within(0.6))
+  const measure = (name: string) =>
+    measureTopic(services.transactions, topicIn(metadata.value, name), brokers, within(0.6))
   const [facts, topicCheck, logCheck, fleetCheck, notesCheck, permissions, log, unfinished, names, sizes, ...writers] =
     await Promise.all([
       brokerFacts(survey, brokers, within(0.7)),

@@ -52,7 +52,11 @@ describe('the rules', () => {
     ['no cleaner, and quiet', {}, { bytes: mebibyte, uncleanedMs: 400 * hourMs }, []],
     ['a run near 1 MiB', {}, run(0.8 * mebibyte), ['warning marker-run']],
   ])('%s', (_, changes, size, expected) => {
-    const told = judged(changes, [size]).map(({ severity, code, command }) => [severity, code, command?.split(' ').at(-1)])
+    const told = judged(changes, [size]).map(({ severity, code, command }) => [
+      severity,
+      code,
+      command?.split(' ').at(-1),
+    ])
     expect(told.map((words) => words.join(' ').trim())).toEqual(expected)
   })
 
@@ -107,7 +111,8 @@ test('the estimate of a compacted log is within a quarter of its size, at any ag
       }
     }
     const estimate = new SizeEstimate(0n, BigInt(parts.reduce((sum, { count, step }) => sum + count * step, 0)), 32)
-    for (let at = estimate.next(); at !== undefined; at = estimate.next()) estimate.add(at, [...batchesFrom(Number(at))])
+    for (let at = estimate.next(); at !== undefined; at = estimate.next())
+      estimate.add(at, [...batchesFrom(Number(at))])
     const { bytes, markerBytes, accuracy } = estimate.result()
     const real = parts.reduce((sum, part) => sum + part.count * part.bytes, 0)
     const tolerance = accuracy === 'exact' ? 0 : real / 4
@@ -139,7 +144,8 @@ describe('on a cluster', () => {
     const sizes = await verify('topic-size')
     expect(sizes).toHaveLength(23)
     const batches = Array.from({ length: 16 }, (_, partition) => cluster.batches('__coordination_state', partition))
-    const sum = (those: (typeof batches)[number]): number => those.reduce((all, batch) => all + bytesOf(batch), 0)
+    const sum = (those: (typeof batches)[number]): number =>
+      those.reduce((all, batch) => all + (batch.control ? 78 : bytesOf(batch)), 0)
     const size = { bytes: sum(batches.flat()), markerBytes: sum(batches.flat().filter(({ control }) => control)) }
     expect(size.markerBytes).toBeGreaterThan(0)
     const partition = batches.findIndex(({ length }) => length > 0)
@@ -181,7 +187,9 @@ describe('on a cluster', () => {
   test('a role is not called dead because the time ended before its lease was read', async () => {
     const topic = '__coordination_state'
     await clock.settle(new CoordinationClient({ kafka: cluster, runtime: clock, partitions: 1 }).prepareTopic())
-    cluster.append(topic, 0, { records: [{ headers: [], ...registrationRecord('role', 'm'), timestamp: 0n }] })
+    const registration = registrationRecord('role', 'm')
+    const record = { key: Buffer.from(registration.key ?? ''), value: Buffer.from(registration.value ?? '') }
+    cluster.append(topic, 0, { records: [{ ...record, headers: [], timestamp: 0n }] })
     store(String, 50, topic)
     await clock.advance(hourMs)
     expect(await verify('dead-registration')).toHaveLength(1)

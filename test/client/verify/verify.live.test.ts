@@ -77,7 +77,9 @@ async function alterTopic(
 
 /** `severity code`, each once, without the sizes that every topic has. */
 const namesOf = (findings: readonly VerifyFinding[]): readonly string[] =>
-  [...new Set(findings.filter(({ size }) => size === undefined).map(({ severity, code }) => `${severity} ${code}`))].sort()
+  [
+    ...new Set(findings.filter(({ size }) => size === undefined).map(({ severity, code }) => `${severity} ${code}`)),
+  ].sort()
 const errorsOf = (findings: readonly VerifyFinding[]): readonly VerifyFinding[] =>
   findings.filter(({ severity }) => severity === 'error')
 const ofCode = (findings: readonly VerifyFinding[], code: VerifyFinding['code']): readonly VerifyFinding[] =>
@@ -167,7 +169,11 @@ describe.each(kindsByTurn())('$name', ({ name, kind }) => {
         expect.objectContaining({ severity: 'error', found: 'min.insync.replicas = 2 of 1 replicas', topic }),
       )
       expect(ofCode(findings, 'partition-count')).toMatchObject([{ severity: 'error', found: '1 partitions', topic }])
-      const cure = findings.find(({ command }) => command !== undefined)?.command?.split(' ').at(-1) ?? ''
+      const cure =
+        findings
+          .find(({ command }) => command !== undefined)
+          ?.command?.split(' ')
+          .at(-1) ?? ''
       await alterTopic(bootstrap, topic, {
         'cleanup.policy': 'compact',
         'message.timestamp.type': 'LogAppendTime',
