@@ -120,6 +120,7 @@ export const minimumsOfDurable: Minimums = {
   'id: a repeat waited past idMs': 80,
   'id: ran again after idMs': 300,
   'id: loaded under differing clocks': 60,
+  'log: vacant row written again': 10,
   'codec: read without a stored field': 60,
   'codec: keep without a stored field': 15,
 }

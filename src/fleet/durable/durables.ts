@@ -3,6 +3,7 @@ import { FailingCalls } from '../../base/failing-calls.js'
 import type { Runtime } from '../../base/runtime.js'
 import type { EntityTerm, Membership } from '../member/membership.js'
 import { EntityUpdates, type UpdatesContext } from './entity-updates.js'
+import { IdSweeper, type SweeperHooks } from './id-sweeper.js'
 import { MemberStorage, type StorageContext } from './member-storage.js'
 import type { DurableSettings } from './options.js'
 import type { StateStore } from './state-store.js'
@@ -37,6 +38,11 @@ export class Durables {
   /** Deletes the entity's state. No update of the term may write any more. */
   erase({ name, term }: EntityTerm): Promise<void> {
     return new MemberStorage(this.#context, { name, term }).erase()
+  }
+
+  /** Call it before the member has joined. */
+  sweepIds(hooks: SweeperHooks): IdSweeper {
+    return new IdSweeper({ ...this.#context, ...hooks })
   }
 
   close(): void {

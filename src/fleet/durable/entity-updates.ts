@@ -113,6 +113,28 @@ export class EntityUpdates {
     return update.answer
   }
 
+  /** Deletes expired id records, while `mayWrite` holds. It calls no function and no codec. @throws the error of a write */
+  async deleteExpiredIds(mayWrite: () => boolean): Promise<void> {
+    const writes = this.#writes
+    const mustLoad = writes.committed === undefined
+    if (mustLoad) {
+      if (this.#isRunning) return
+      this.#isRunning = true
+      await this.#load({ calledAt: this.#context.runtime.monotonicNow() })
+      void this.#runAll()
+    }
+    try {
+      while (mayWrite()) {
+        const deletion = writes.deleteExpiredIds()
+        if (deletion === undefined) return
+        await deletion
+      }
+    } finally {
+      // State that no update has decoded may be broken, and must not outlive its repair.
+      if (mustLoad && !this.#isRunning && !writes.isWriting) writes.committed = undefined
+    }
+  }
+
   /** Call it when a handle has ended. Its waiting updates are rejected at their turn. */
   noteEnded(caller: UpdateCaller): void {
     if (this.#current?.caller === caller) this.#current.reject(caller.endError)
@@ -245,7 +267,7 @@ export class EntityUpdates {
   }
 
   /** Never rejects. A failure rejects all waiting updates. */
-  async #load({ calledAt }: Update): Promise<void> {
+  async #load({ calledAt }: Pick<Update, 'calledAt'>): Promise<void> {
     const { settings } = this.#context
     try {
       const loaded = await this.#storage.load(calledAt)

@@ -48,6 +48,7 @@ interface Write {
   ids: Map<string, NewId> | undefined
   idCharacters: number
   bytes: number
+  deletion?: Deferred<void>
 }
 
 /** While the next write is larger, no further function runs. */
@@ -116,8 +117,7 @@ export class EntityWrites {
 
   /** Every outcome waits for a commit that begins later. That proves the token, and the updates on which it rests. */
   add(update: Update, { kind, result, state, id }: Outcome): void {
-    this.#next ??= { parts: [], sends: [], state: undefined, ids: undefined, idCharacters: 0, bytes: 0 }
-    const write = this.#next
+    const write = this.#nextWrite()
     const sends = kind === 'wrote' ? update.sends : []
     write.parts.push({ update, kind, result, sends })
     write.state = state ?? write.state
@@ -132,11 +132,32 @@ export class EntityWrites {
     if (!this.#isWriting) void this.#writeAll()
   }
 
+  /**
+   * If id records have expired, lets the next write store the state, because that deletes them. Returns the commit of
+   * that write, and otherwise undefined.
+   */
+  deleteExpiredIds(): Promise<void> | undefined {
+    const { committed, state } = this
+    committed?.ids.expire(this.#options.oldestCall())
+    if (committed?.ids.hasExpiredRecords !== true) return undefined
+    const write = this.#nextWrite()
+    write.state = state
+    write.deletion ??= deferred()
+    if (!this.#isWriting) void this.#writeAll()
+    return write.deletion.promise
+  }
+
   /** Rejects the updates of the write that has not begun. */
   dropNext(error: unknown): void {
     const next = this.#next
     this.#next = undefined
     for (const { update } of next?.parts ?? []) update.fail(error)
+    next?.deletion?.reject(error)
+  }
+
+  #nextWrite(): Write {
+    this.#next ??= { parts: [], sends: [], state: undefined, ids: undefined, idCharacters: 0, bytes: 0 }
+    return this.#next
   }
 
   async #writeAll(): Promise<void> {
@@ -155,7 +176,9 @@ export class EntityWrites {
           else update.resolve(result)
         }
         this.#options.settled()
+        write.deletion?.resolve()
       } catch (error) {
+        write.deletion?.reject(error)
         this.#fail(write, error)
       }
     }

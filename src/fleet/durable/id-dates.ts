@@ -41,6 +41,12 @@ export function datesOf(
   return (ageMs) => now.monotonic + Math.min(0, ageMs === 0 ? committed : Math.min(0, agesFrom) - ageMs)
 }
 
+/** The times that a write stores with its ids. */
+export function clocksOf({ member, broker }: Dating): WriteClocks {
+  const stored = (ms: number): number => Math.max(0, Math.floor(ms))
+  return { member: stored(member), broker: stored(broker) }
+}
+
 function begunAt({ member, broker }: WriteClocks, now: Dating): number {
   const byBroker = broker - now.broker
   const byMembers = member - now.member

@@ -1,5 +1,5 @@
 /**
- * A map from the bytes of a key to an offset, in typed arrays.
+ * A map from the bytes of a key to an offset, or to another number, in typed arrays.
  *
  * A `Map` would put a string on the heap for each of millions of keys, and each full collection would have to visit them.
  * This is a hash table with linear probing. Keys are compared in full, so equal hashes cost time and never a wrong offset.
@@ -57,6 +57,15 @@ export class KeyOffsets {
     this.#slots[2 * hole + 1] = empty
     this.size -= 1
     this.#deletedBytes += lengthBytes + key.length
+  }
+
+  /** Lists the keys whose number is below `limit`. If the map changes meanwhile, a key may be missed or come twice. */
+  *keysBelow(limit: number): Generator<Uint8Array> {
+    for (let slot = 0; this.size > 0 && slot < this.#offsets.length; slot++) {
+      const place = this.#placeAt(slot)
+      if (place === empty || (this.#offsets[slot] ?? limit) >= limit) continue
+      yield this.#keys.subarray(place + lengthBytes, place + lengthBytes + this.#keys.readUInt32LE(place))
+    }
   }
 
   #placeAt(slot: number): number {

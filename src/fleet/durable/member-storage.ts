@@ -16,15 +16,14 @@ import {
   type WriteClocks,
 } from '../../format/fleet/state.js'
 import { headerValue } from '../../format/headers.js'
-import { keyPartition } from '../../format/partition.js'
 import type { Sendable } from '../../index.js'
 import type { EntityTerm, Membership } from '../member/membership.js'
 import { tracedStep, withTraceHeaders } from '../member/traced-steps.js'
 import { type EntityNames, named, undecodable } from './encoding.js'
-import { type Dating, datesOf } from './id-dates.js'
+import { clocksOf, type Dating, datesOf } from './id-dates.js'
 import type { DurableSettings } from './options.js'
 import { type LoadedIds, noIds, type RememberedId } from './remembered-ids.js'
-import { type StatePlace, stateSend } from './state-records.js'
+import { type StatePlace, statePlace, stateSend } from './state-records.js'
 import type { StateStore } from './state-store.js'
 import type { EntityStorage, LoadedEntity, StateRecord } from './storage.js'
 
@@ -43,11 +42,10 @@ export class MemberStorage implements EntityStorage {
 
   constructor(context: StorageContext, term: EntityTerm) {
     const { membership, store } = context
-    const key = Buffer.from(term.name)
     this.names = { fleet: membership.fleet, entity: term.name }
     this.#context = context
     this.#term = term
-    this.#place = { topic: store.topic, partition: keyPartition(key, store.partitionCount), entity: term.name, key }
+    this.#place = statePlace(store, term.name)
   }
 
   load(calledAt: number): Promise<LoadedEntity | undefined> {
@@ -57,9 +55,7 @@ export class MemberStorage implements EntityStorage {
   }
 
   clocks(): WriteClocks {
-    const { member, broker } = this.#dating()
-    const stored = (ms: number): number => Math.max(0, Math.floor(ms))
-    return { member: stored(member), broker: stored(broker) }
+    return clocksOf(datingOf(this.#context))
   }
 
   prepare(records: Sendable): readonly PreparedSend[] {
@@ -128,7 +124,7 @@ export class MemberStorage implements EntityStorage {
     const header = headerOf(record)
     if (header === undefined) return noIds
     const { first, next } = header
-    const now = this.#dating()
+    const now = datingOf(this.#context)
     if (calledAt - datesOf(record, header.clocks, now)(0) > now.idMs) return { ...noIds, first, next }
     const { partition, entity } = this.#place
     const numbers = Array.from({ length: next - first }, (_, index) => first + index)
@@ -142,28 +138,27 @@ export class MemberStorage implements EntityStorage {
     )
     return { first, next, records, newest: dated(header, record, now) }
   }
+}
 
-  #dating(): Dating {
-    const { membership, runtime, settings } = this.#context
-    const monotonic = runtime.monotonicNow()
-    return {
-      monotonic,
-      member: runtime.wallNow(),
-      broker: monotonic + membership.log.view.brokerClockAheadMs,
-      idMs: settings.idMs,
-      // A write waits for one transaction of its member, and then takes its own.
-      slowestWriteMs: 2 * workTimeoutMs(membership.leaseMs),
-    }
+export function datingOf({ membership, runtime, settings }: StorageContext): Dating {
+  const monotonic = runtime.monotonicNow()
+  return {
+    monotonic,
+    member: runtime.wallNow(),
+    broker: monotonic + membership.log.view.brokerClockAheadMs,
+    idMs: settings.idMs,
+    // A write waits for one transaction of its member, and then takes its own.
+    slowestWriteMs: 2 * workTimeoutMs(membership.leaseMs),
   }
 }
 
-function dated({ ids, clocks }: StoredIds, record: FoundRecord, now: Dating): readonly RememberedId[] {
+export function dated({ ids, clocks }: StoredIds, record: FoundRecord, now: Dating): readonly RememberedId[] {
   const dateOf = datesOf(record, clocks, now)
   return ids.map(({ id, answer, digest, ageMs }) => ({ id, answer, digest, at: dateOf(ageMs) }))
 }
 
 /** @throws `FORMAT` */
-function headerOf({ headers }: FoundRecord): IdsHeader | undefined {
+export function headerOf({ headers }: FoundRecord): IdsHeader | undefined {
   const value = headerValue(headers, idsHeader)
   return value ? decodeIdsHeader(value) : undefined
 }

@@ -48,10 +48,14 @@ export const noIds: LoadedIds = { first: 0, next: 0, records: [], newest: [] }
 
 const maxHeaderCharacters = 512
 const maxRecordCharacters = 64 * 1024
-const maxTombstonesAtOnce = 1_000
+export const maxTombstonesAtOnce = 1_000
 
 export function charactersOf({ id, answer = '', digest = '' }: NewId): number {
   return id.length + answer.length + digest.length + 12
+}
+
+export function storedId({ id, answer, digest, at }: RememberedId, now: number): StoredId {
+  return { id, answer, digest, ageMs: Math.floor(now - at) }
 }
 
 export class RememberedIds {
@@ -75,6 +79,11 @@ export class RememberedIds {
   /** It may include expired ids that share a record with one that is not. */
   get count(): number {
     return this.#byId.size
+  }
+
+  /** Whether the topic still has records whose ids `expire` has dropped. */
+  get hasExpiredRecords(): boolean {
+    return this.#first < this.#next - this.#records.length
   }
 
   find(id: string, calledAt: number): RememberedId | undefined {
@@ -106,12 +115,7 @@ export class RememberedIds {
     const [newest, groups] = fits ? [all, []] : [[], groupsOf(all)]
     const first = Math.min(this.#next - this.#records.length, this.#first + maxTombstonesAtOnce)
     const next = this.#next + groups.length
-    const stored = ({ id, answer, digest, at }: RememberedId): StoredId => ({
-      id,
-      answer,
-      digest,
-      ageMs: Math.floor(now - at),
-    })
+    const stored = (one: RememberedId): StoredId => storedId(one, now)
     const records: [number, string | null][] = groups.map((ids, index) => [
       this.#next + index,
       encodeIdsRecord({ ids: ids.map(stored), clocks }),

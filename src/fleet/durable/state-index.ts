@@ -5,6 +5,7 @@ import type { Deadline } from '../../cluster/deadline.js'
 import type { Follower } from '../../cluster/read/follower.js'
 import type { SettledRecord } from '../../cluster/read/markers.js'
 import { SharedRequests } from '../../cluster/shared-requests.js'
+import { mayBeIdsKey } from '../../format/fleet/state.js'
 import { keyText } from '../../table/judge.js'
 import { KeyOffsets } from './key-offsets.js'
 
@@ -28,6 +29,7 @@ export class StateIndex {
   /** The read to the end that has not begun. A take-over brings thousands of loads in one tick. */
   #next: Promise<OpenRecords> | undefined
   #offsets = new KeyOffsets(0)
+  #idRecordDates = new KeyOffsets(0)
   /** The tombstones that lie above a record whose transaction is still open. */
   readonly #tombstones = new Map<string, number>()
   #highest = -1
@@ -41,7 +43,9 @@ export class StateIndex {
     options.follower.follow(options.partition, {
       started: () => {
         this.#isComplete = false
-        this.#offsets = new KeyOffsets(Math.floor(options.runtime.random() * 2 ** 31))
+        const seed = Math.floor(options.runtime.random() * 2 ** 31)
+        this.#offsets = new KeyOffsets(seed)
+        this.#idRecordDates = new KeyOffsets(seed)
         this.#tombstones.clear()
         this.#highest = -1
         this.#undecodable = undefined
@@ -56,6 +60,11 @@ export class StateIndex {
       },
       isPatient: () => true,
     })
+  }
+
+  /** Roughly when each id record was written, in monotonic ms. Undefined while the index is being built. */
+  get idRecordDates(): Pick<KeyOffsets, 'get' | 'keysBelow'> | undefined {
+    return this.#isComplete ? this.#idRecordDates : undefined
   }
 
   get size(): number {
@@ -119,6 +128,7 @@ export class StateIndex {
       // Records come in the order of their markers. Compaction keeps the highest offset, so the index does too.
       if (offset > this.#highest) this.#highest = offset
       else if (offset < (offsets.get(key) ?? this.#tombstones.get(keyText(key)) ?? -1)) continue
+      if (mayBeIdsKey(key)) this.#date(key, record)
       if (record.value !== null) offsets.set(key, offset)
       else {
         offsets.delete(key)
@@ -126,5 +136,12 @@ export class StateIndex {
       }
     }
     for (const [key, offset] of this.#tombstones) if (offset < settledBelow) this.#tombstones.delete(key)
+  }
+
+  #date(key: Uint8Array, { value, appendTime, receivedAt }: SettledRecord): void {
+    const { runtime } = this.#options
+    const ageMs = appendTime === undefined ? 0 : runtime.wallNow() - Number(appendTime)
+    if (value === null) this.#idRecordDates.delete(key)
+    else this.#idRecordDates.set(key, Math.min(receivedAt, runtime.monotonicNow() - ageMs))
   }
 }

@@ -64,6 +64,14 @@ export class StateStore {
     return this.#services.firstReads.deadline(this.#timeoutMs, {})
   }
 
+  get indexedPartitions(): readonly number[] {
+    return [...this.#indexes.keys()]
+  }
+
+  idRecordDatesOf(partition: number): StateIndex['idRecordDates'] {
+    return this.#indexes.get(partition)?.idRecordDates
+  }
+
   /** The key's newest committed record as of this call. Undefined only if a complete index has none. */
   async newest(partition: number, key: Uint8Array, deadline: Deadline): Promise<FoundRecord | undefined> {
     const index = this.#indexOf(partition)

@@ -5,6 +5,7 @@ import { withSignal } from '../../base/linked-signal.js'
 import { workTimeoutMs } from '../../base/work-timeout.js'
 import { type EntityName, isShard, parseEntityName } from '../../format/fleet/names.js'
 import type { MemberId } from '../../format/names.js'
+import type { IdSweeper } from '../durable/id-sweeper.js'
 import type { EntityOwner } from '../log/fleet-view.js'
 import { type Candidate, type Placement, type PlacementContext, placed } from '../placement/placement.js'
 import type { OwnedEntity } from './handle.js'
@@ -44,6 +45,7 @@ export class Entities<State> {
   readonly #options: EntitiesOptions<State>
   readonly #terms: ServedEntities<State>
   readonly #turnedDown: IdleList<EntityName>
+  readonly #sweeper: IdSweeper | undefined
 
   constructor(options: EntitiesOptions<State>) {
     const { hooks, lingering } = options
@@ -64,6 +66,10 @@ export class Entities<State> {
       ended: (served) => {
         if (served.isTurnedDown && !served.isLost) this.#turnedDown.add(served.name)
       },
+    })
+    this.#sweeper = options.durables?.sweepIds({
+      deleteOwn: (entity) => this.#terms.get(entity)?.deleteExpiredIds(),
+      warn: options.warn,
     })
   }
 
@@ -146,6 +152,7 @@ export class Entities<State> {
 
   /** Hands off the entities in use and releases the others. Resolves when done, or when the signal aborts. */
   async endAll(signal: AbortSignal, graceMs: number, last?: LastDeadlines): Promise<void> {
+    this.#sweeper?.stop()
     const next = this.successors()
     await this.#terms.leave(
       (entity, wasInUse) => (wasInUse ? next(entity) : undefined),
@@ -160,6 +167,7 @@ export class Entities<State> {
     for (const { name, over } of this.#terms.existing(({ isParked }) => !isParked)) this.#linger(name, over)
     this.#terms.close()
     this.#turnedDown.clear()
+    this.#sweeper?.stop()
     this.#options.durables?.close()
   }
 

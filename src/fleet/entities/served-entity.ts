@@ -364,6 +364,14 @@ export class ServedEntity<State> implements HandleTools {
     return this.#traced('update', () => updates.update(change, options, caller), true)
   }
 
+  /** It neither starts the entity nor counts as its use. @throws the error of the write */
+  async deleteExpiredIds(): Promise<void> {
+    const mayWrite = (): boolean => this.#term >= 0n && !this.isEnding
+    if (!mayWrite()) return
+    this.#updates ??= this.#keeper.durables?.updatesOf(this)
+    await this.#updates?.deleteExpiredIds(mayWrite)
+  }
+
   get hasSends(): boolean {
     return this.#sends > 0
   }

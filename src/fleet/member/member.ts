@@ -133,7 +133,7 @@ export class Member implements Membership {
       membership: this,
       runtime,
       rows: this.#rows,
-      commit: (rows) => this.#inSession((roleTerm) => this.#commit(roleTerm, rows)),
+      commit: (rows) => this.commitRows(rows),
     })
     this.#hanging = new HangingTransactions(client.services, log)
     this.#evictions = new Evictions({
@@ -146,7 +146,7 @@ export class Member implements Membership {
       services: client.services,
       membership: this,
       forgetAfterMs,
-      commit: (rows) => this.#inSession((roleTerm) => this.#commit(roleTerm, rows)),
+      commit: (rows) => this.commitRows(rows),
     })
     this.#unlisten = log.listen({
       hidden: (keys) => void this.#repair(keys),
@@ -202,6 +202,10 @@ export class Member implements Membership {
 
   change(entity: EntityName, row: () => EntityRow | undefined): Promise<void> {
     return this.#changes.write(entity, row)
+  }
+
+  commitRows(rows: RowCommit): Promise<unknown> {
+    return this.#inSession((roleTerm) => this.#commit(roleTerm, rows))
   }
 
   termOf(entity: EntityName): bigint | undefined {

@@ -11,6 +11,7 @@ import type { RecordPosition, Sendable, SendOptions } from '../../index.js'
 import type { Observed } from '../../telemetry/tracing.js'
 import type { FleetLog } from '../log/fleet-log.js'
 import type { EntityOwner } from '../log/fleet-view.js'
+import type { RowCommit } from './row-commit.js'
 import type { Traffic } from './traffic.js'
 
 export type MemberFacts = Omit<MemberRow, 'session' | 'isGone'>
@@ -66,6 +67,8 @@ export interface Membership {
    * @throws the error that ended the session or aborted the transaction.
    */
   change(entity: EntityName, row: () => EntityRow | undefined): Promise<void>
+  /** Commits rows that the caller checks itself, and resolves when the log shows them. @throws as `change` */
+  commitRows(rows: RowCommit): Promise<unknown>
   /** The entity's term if the log shows that this member's current session owns it, otherwise undefined. */
   termOf(entity: EntityName): bigint | undefined
   /** The session id of `member` if it can receive handoffs: it is another member, and not gone, expired or draining. */

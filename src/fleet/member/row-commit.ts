@@ -1,7 +1,8 @@
-/** Writes rows to a fleet's log in a transaction that holds nothing else. */
+/** Writes rows to a fleet's log in a transaction that holds no records of users. */
 import type { Runtime } from '../../base/runtime.js'
 import type { Term } from '../../client/internals.js'
 import type { ProducedRecord } from '../../cluster/connection.js'
+import type { PartitionRecords } from '../../cluster/transaction.js'
 import { Withdrawn } from '../../table/claims.js'
 import { hasHangingRows } from '../../table/judge.js'
 import type { FleetLog } from '../log/fleet-log.js'
@@ -17,6 +18,8 @@ export interface RowCommit {
   records(): readonly ProducedRecord[]
   /** Called after the rows were read back from the log, before the commit. If it throws, the transaction is aborted. */
   check?(producerId: bigint): void
+  /** Builds records for other topics, which commit with the rows. Called when `check` has passed. */
+  guarded?(): readonly PartitionRecords[]
 }
 
 /** Commits rows, and waits until this process has read the commit from the log. Returns the last row's offset. */
@@ -56,6 +59,7 @@ export async function transactRows(
       isBehindHanging = hasHangingRows(log.openRows(), producerId, offsets[0] ?? -1n)
       if (isBehindHanging) throw new Withdrawn()
       rows.check?.(producerId)
+      if (rows.guarded !== undefined) await transaction.send(rows.guarded(), deadline)
       return { producerId, offset }
     })
   } catch (error) {

@@ -8,7 +8,7 @@ import { createHash } from 'node:crypto'
 import { coordinationError } from '../../base/errors.js'
 import { byteReader, formatError, maxInt32, utf8Text } from '../bytes.js'
 import { formatVersion } from '../version.js'
-import type { EntityName, FleetName } from './names.js'
+import { type EntityName, type FleetName, parseEntityName } from './names.js'
 import { fleetTopic } from './topic.js'
 
 /** The header of an entity's record that holds its newest ids, and the numbers of its id records. */
@@ -65,6 +65,24 @@ export function stateTopicPrefix(coordinationTopic: string): string {
 /** The key of an id record. It lies in the partition of its entity. */
 export function idsKey(entity: EntityName, number: number): string {
   return `/ids/${number}/${entity}`
+}
+
+/** Undefined for any key that `idsKey` does not make. */
+export function parseIdsKey(
+  fleet: FleetName,
+  key: Uint8Array,
+): { readonly entity: EntityName; readonly number: number } | undefined {
+  const [, number, name] = /^\/ids\/(0|[1-9]\d{0,14})\/(.+)$/s.exec(utf8Text(key) ?? '') ?? []
+  try {
+    return name === undefined ? undefined : { entity: parseEntityName(fleet, name), number: Number(number) }
+  } catch {
+    return undefined
+  }
+}
+
+/** A quick test for keys that `parseIdsKey` may accept. */
+export function mayBeIdsKey(key: Uint8Array): boolean {
+  return key[0] === 0x2f && key[1] === 0x69
 }
 
 /** What is stored of a fingerprint. It has a fixed size, and does not show the request. */

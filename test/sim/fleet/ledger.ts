@@ -99,6 +99,11 @@ export class Ledger {
       this.violations.push(`${name} was committed below the one at ${known.offset}, which hides it`)
       return
     }
+    if (owner === undefined && row?.owner === undefined && isSameEnd(endIn(row), endBeforeClaim(known?.row))) {
+      this.counts.note('log: vacant row written again')
+      this.#rows.set(entity, { offset, row })
+      return
+    }
     if (writer !== (owner ?? this.#ownerIn(row))) {
       this.violations.push(`${name} changes what ${owner ?? 'nobody'} owns`)
     }
@@ -118,6 +123,10 @@ export class Ledger {
 /** A row without a last member tells as little as a tombstone. */
 function endIn(row: EntityRow | undefined): TermEnd {
   return row?.lastMember === undefined ? { isClean: true } : row
+}
+
+function isSameEnd(one: TermEnd, other: TermEnd): boolean {
+  return one.isClean === other.isClean && one.note === other.note
 }
 
 function endBeforeClaim(replaced: EntityRow | undefined): TermEnd {
