@@ -4,6 +4,7 @@ import { CoordinationClient } from '../../src/index.js'
 import { startCluster } from '../brokers/cluster.js'
 import { brokersAvailability, namedBrokers } from '../brokers/requirements.js'
 import { makeTopics } from '../support/topics.js'
+import type { Bench, Measure } from './measure.js'
 
 export interface WarmCluster extends AsyncDisposable {
   readonly brokers: readonly string[]
@@ -23,6 +24,26 @@ export async function warmCluster(nodes: 1 | 3 | undefined, signal: AbortSignal)
   return cluster
 }
 
+/** Each measure with what its subjects work with. It starts and ends the clusters that measures have for themselves. */
+export async function* withBenches(
+  measures: readonly Measure[],
+  bench: Bench,
+  signal: AbortSignal,
+): AsyncGenerator<readonly [Measure, Bench], void> {
+  let own: WarmCluster | undefined
+  try {
+    for (const [index, measure] of measures.entries()) {
+      if (measure.ownCluster !== measures[index - 1]?.ownCluster) {
+        await own?.[Symbol.asyncDispose]()
+        own = await measure.ownCluster?.(bench, signal)
+      }
+      yield [measure, { ...bench, brokers: own?.brokers ?? bench.brokers }]
+    }
+  } finally {
+    await own?.[Symbol.asyncDispose]()
+  }
+}
+
 async function start(nodes: 1 | 3, signal: AbortSignal): Promise<WarmCluster> {
   const availability = brokersAvailability()
   if (!availability.available) {
@@ -34,7 +55,7 @@ async function start(nodes: 1 | 3, signal: AbortSignal): Promise<WarmCluster> {
   return { brokers: cluster.bootstrap, [Symbol.asyncDispose]: () => cluster.stop() }
 }
 
-async function runTransactions(brokers: readonly string[], count: number, signal: AbortSignal): Promise<void> {
+export async function runTransactions(brokers: readonly string[], count: number, signal: AbortSignal): Promise<void> {
   const topic = 'bench-warm-up'
   await makeTopics(brokers, [{ topic, numPartitions: 1 }])
   const kafka = new Kafka({ brokers: [...brokers], logLevel: logLevel.NOTHING })

@@ -8,7 +8,7 @@ import { join } from 'node:path'
 import { chosenKafkaVersion } from '../brokers/versions.js'
 import { projectPath, projectRoot } from '../support/project-root.js'
 import { type Comparison, compareBuilds } from './against.js'
-import { type WarmCluster, warmCluster } from './cluster.js'
+import { type WarmCluster, warmCluster, withBenches } from './cluster.js'
 import type { Bench } from './measure.js'
 import { measures } from './measures.js'
 import { type Options, readOptions, usageOf } from './options.js'
@@ -85,8 +85,8 @@ function isChosen({ subjects }: Options, name: string): boolean {
 }
 
 /** Measures all subjects of each measure. */
-async function* sideBySide(options: Options, bench: Bench, signal: AbortSignal): AsyncGenerator<Result, void> {
-  for (const measure of options.measures) {
+async function* sideBySide(options: Options, shared: Bench, signal: AbortSignal): AsyncGenerator<Result, void> {
+  for await (const [measure, bench] of withBenches(options.measures, shared, signal)) {
     const contestants = measure.subjects
       .map(({ name }, index) => ({ name, index, bench }))
       .filter(({ name, index }) => index === 0 || isChosen(options, name))
@@ -98,15 +98,15 @@ async function* sideBySide(options: Options, bench: Bench, signal: AbortSignal):
 async function* against(
   older: Revision,
   options: Options,
-  bench: Bench,
+  shared: Bench,
   signal: AbortSignal,
 ): AsyncGenerator<Comparison, void> {
-  const builds = [
-    { name: older.commit, bench: { ...bench, library: older.folder } },
-    { name: 'this checkout', bench },
-  ] as const
   const comparisons: Comparison[] = []
-  for (const measure of options.measures) {
+  for await (const [measure, bench] of withBenches(options.measures, shared, signal)) {
+    const builds = [
+      { name: older.commit, bench: { ...bench, library: older.folder } },
+      { name: 'this checkout', bench },
+    ] as const
     for (const [index, { name, usesLibrary }] of measure.subjects.entries()) {
       if (!usesLibrary || !isChosen(options, name)) continue
       const comparison = await compareBuilds(measure, index, builds, options.rounds, signal)

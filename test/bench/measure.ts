@@ -3,6 +3,7 @@
  */
 import { join } from 'node:path'
 import { pathToFileURL } from 'node:url'
+import type { WarmCluster } from './cluster.js'
 
 /** One question with a number for an answer, put to several subjects in turn. */
 export interface Measure {
@@ -19,6 +20,10 @@ export interface Measure {
   readonly rounds: number
   /** Whether all subjects run at the same time. Only for figures that they cannot change for each other, such as counts. Default false. */
   readonly isConcurrent?: boolean
+  /** Whether each row also has its median less that of the baseline. Default false. */
+  readonly showsDifference?: boolean
+  /** Starts the brokers that the subjects get in place of the shared ones. Measures in a row with the same function share them. */
+  readonly ownCluster?: (bench: Bench, signal: AbortSignal) => Promise<WarmCluster>
   /** The rows of the table. The first is the baseline that the others are compared with. */
   readonly subjects: readonly Subject[]
 }

@@ -1,4 +1,5 @@
 /** The measures of the benchmark, in the order in which they run. */
+import { ageMeasures } from './age.js'
 import { compressionMeasures } from './compression.js'
 import { followingMeasure } from './durable/following.js'
 import { recoveryMeasures } from './durable/recovery.js'
@@ -31,5 +32,6 @@ export const measures: readonly Measure[] = [
   ...compressionMeasures,
   ...routingMeasures,
   ...observingMeasures,
+  ...ageMeasures,
   ...rivalMeasures,
 ]

@@ -15,18 +15,24 @@ export type Row = { readonly subject: string } & (
   | (Summary & {
       /** The median divided by that of the baseline; null if that is 0 or there is none. */
       readonly ratio: number | null
+      /** The median less that of the baseline, if the measure asks for it. */
+      readonly difference?: number
     })
   | { readonly missing: string }
   | { readonly failed: string }
 )
 
 /** A measure's figures. */
-export interface Result extends Omit<Measure, 'subjects' | 'rounds' | 'isConcurrent'> {
+export interface Result
+  extends Omit<Measure, 'subjects' | 'rounds' | 'isConcurrent' | 'showsDifference' | 'ownCluster'> {
   readonly rows: readonly Row[]
 }
 
 /** The first outcome is the baseline. */
-export function resultOf({ name, title, unit, better }: Measure, outcomes: readonly Outcome[]): Result {
+export function resultOf(
+  { name, title, unit, better, showsDifference }: Measure,
+  outcomes: readonly Outcome[],
+): Result {
   const [first] = outcomes
   const baseline = first !== undefined && 'samples' in first ? summarise(first.samples).median : undefined
   const rows = outcomes.map((outcome) => {
@@ -36,6 +42,7 @@ export function resultOf({ name, title, unit, better }: Measure, outcomes: reado
       subject: outcome.subject,
       ...summary,
       ratio: baseline === undefined || baseline === 0 ? null : summary.median / baseline,
+      ...(showsDifference && baseline !== undefined && outcome !== first && { difference: summary.median - baseline }),
     }
   })
   return { name, title, unit, better, rows }

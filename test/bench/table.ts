@@ -53,8 +53,16 @@ export function changesOf(comparisons: readonly Comparison[]): string {
 function cellsOf(row: Row): readonly string[] {
   if ('missing' in row) return [row.subject, '-', '-', '-', '-', '-']
   if ('failed' in row) return [row.subject, 'failed', '-', '-', '-', '-']
-  const { subject, min, median, p99, runs, ratio } = row
-  return [subject, readable(min), readable(median), readable(p99), `${runs}`, ratio === null ? '-' : readable(ratio)]
+  const { subject, min, median, p99, runs, ratio, difference } = row
+  const beside = difference === undefined ? '' : ` (${difference < 0 ? '' : '+'}${readable(difference)})`
+  return [
+    subject,
+    readable(min),
+    readable(median),
+    readable(p99),
+    `${runs}`,
+    ratio === null ? '-' : readable(ratio) + beside,
+  ]
 }
 
 /** Three significant digits, without an exponent. */

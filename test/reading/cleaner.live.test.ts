@@ -18,10 +18,10 @@ import { isLongForm, rounds, tell } from '../support/form.js'
 import { HandMade } from '../support/hand-made.js'
 import { makeTopics } from '../support/topics.js'
 import { CleanedLog, names, segmentMs } from './cleaned-log.js'
+import { describeWithDisk } from './disk-suites.js'
 import { quickCleaner } from './generated-logs.js'
 import { type OwnView, ownViews, partitionCount } from './own-views.js'
 import { type PlainRecord, ReferenceReader } from './reference-reader.js'
-import { describeWithDisk } from './segments.js'
 
 const firstSeed = Number(process.env.SEED ?? (isLongForm ? randomInt(2 ** 30) : 1))
 const seeds = Array.from({ length: process.env.SEED === undefined ? rounds(1, 3) : 1 }, (_, index) => firstSeed + index)

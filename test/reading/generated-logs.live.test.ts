@@ -5,9 +5,9 @@ import { CoordinationClient } from '../../src/index.js'
 import type { KafkaCluster } from '../brokers/cluster.js'
 import { isKafkaBefore } from '../brokers/versions.js'
 import { isLongForm, tell } from '../support/form.js'
+import { describeWithDisk } from './disk-suites.js'
 import { generateLogs, type Log, openTransactions, quickCleaner, topics } from './generated-logs.js'
 import { bytesOf, comparable, type PlainRecord, ReferenceReader } from './reference-reader.js'
-import { describeWithDisk } from './segments.js'
 import { asReader, describeWithTiers, moveToTier, type TieredKind, tieredKinds } from './tiers.js'
 
 const seed = Number(process.env.SEED ?? 1)

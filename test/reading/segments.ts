@@ -1,34 +1,16 @@
 /** What a broker has on its disk, read without a client. */
-import { mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { afterAll } from 'vitest'
-import type { KafkaCluster } from '../brokers/cluster.js'
-import { describeWithOwnKafka } from '../brokers/suites.js'
-import { kindsByTurn } from '../support/kinds.js'
 
 export interface StoredBatch {
   readonly firstOffset: number
   readonly nextOffset: number
+  readonly bytes: number
   readonly records: number
   /** 0 for none, then gzip, snappy, lz4 and zstd. */
   readonly codec: number
   readonly producerId: bigint
   readonly kind: 'plain' | 'transactional' | 'commit' | 'abort' | 'emptied marker'
-}
-
-/** A `describe` with one broker of its own for each transaction version of this turn. `folder` is its `log.dirs`. */
-export function describeWithDisk(
-  name: string,
-  overrides: Readonly<Record<string, string>>,
-  suite: (cluster: () => KafkaCluster, folder: string) => void,
-): void {
-  for (const { name: kindName, kind } of kindsByTurn()) {
-    const folder = mkdtempSync(join(tmpdir(), 'mandate-reading-'))
-    afterAll(() => rmSync(folder, { recursive: true, force: true }))
-    const options = { ...kind, overrides: { ...overrides, 'log.dirs': folder } }
-    describeWithOwnKafka(`${name}, on ${kindName}`, options, (cluster) => suite(cluster, folder))
-  }
 }
 
 /** The names of a partition's segments, oldest first. Each begins with its first offset. */
@@ -47,6 +29,7 @@ export function batchesIn(partitionFolder: string): readonly StoredBatch[] {
     batches.push({
       firstOffset,
       nextOffset: firstOffset + batch.readInt32BE(23) + 1,
+      bytes: batch.length,
       records: batch.readInt32BE(57),
       codec: batch.readInt16BE(21) & 7,
       producerId: batch.readBigInt64BE(43),

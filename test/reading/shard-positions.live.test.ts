@@ -13,7 +13,8 @@ import { startJava } from '../support/java.js'
 import { kafkaHas } from '../support/kinds.js'
 import { reorderReplicas } from '../support/placement.js'
 import { deleteTopics, makeTopics } from '../support/topics.js'
-import { describeWithDisk, segmentsIn } from './segments.js'
+import { describeWithDisk } from './disk-suites.js'
+import { segmentsIn } from './segments.js'
 
 /** Runs a member until the group has reached the end of the input and the output has `count` records or more. */
 async function copyAll(stage: LiveStage, count: number): Promise<readonly string[]> {
