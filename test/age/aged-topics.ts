@@ -59,14 +59,18 @@ export interface AgingBroker extends AsyncDisposable {
   age(traffic: readonly Traffic[]): Promise<readonly AgedLog[]>
 }
 
-export async function startAgingBroker(options: Pick<KafkaClusterOptions, 'overrides' | 'signal'> = {}): Promise<AgingBroker> {
+export async function startAgingBroker(
+  options: Pick<KafkaClusterOptions, 'overrides' | 'signal'> = {},
+): Promise<AgingBroker> {
   const folder = mkdtempSync(join(tmpdir(), 'mandate-age-'))
   const remove = (): void => rmSync(folder, { recursive: true, force: true, maxRetries: 3 })
   const overrides = { 'log.cleaner.enable': 'false', ...options.overrides, 'log.dirs': folder }
-  const cluster = await startCluster({ ...options, nodes: 1, transactionVersion: 2, overrides }).catch((error: unknown) => {
-    remove()
-    throw error
-  })
+  const cluster = await startCluster({ ...options, nodes: 1, transactionVersion: 2, overrides }).catch(
+    (error: unknown) => {
+      remove()
+      throw error
+    },
+  )
   return {
     brokers: cluster.bootstrap,
     folder,

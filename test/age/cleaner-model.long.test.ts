@@ -24,7 +24,8 @@ interface Case {
 }
 
 const cases: readonly Case[] = [
-  { topic: 'by-roll', settings: { 'segment.ms': '5000' } },
+  // If the retention were a multiple of this, chance would decide which pass removes a marker.
+  { topic: 'by-roll', settings: { 'segment.ms': '6000' } },
   { topic: 'by-ratio', settings: { 'min.cleanable.dirty.ratio': '0.5' } },
   { topic: 'by-lag', settings: { 'min.cleanable.dirty.ratio': '0.99', 'max.compaction.lag.ms': '8000' } },
   { topic: 'tombstones', settings: { 'segment.ms': '3000' }, every: 2 },

@@ -13,6 +13,7 @@ import {
   type CoordinationClient,
   encodeKey,
   encodeLease,
+  encodeRegistration,
   FencingToken,
   parseMemberId,
   parseRole,
@@ -50,7 +51,7 @@ const entities = Array.from({ length: 64 }, (_, index) => `order-${index}`)
 
 export const note = 'the last note'
 export const firstMessage = 'the first message'
-/** The holder of `busyRole`, and the count of each entity, in the tail of an aged log. */
+/** The member that is registered for `busyRole`, and the count of each entity, in the tail of an aged log. */
 export const [busyMember, agedCount] = ['busy-member', 1_000]
 
 function firstOf(nameOf: (attempt: number) => string, fits: (name: string) => boolean): string {
@@ -62,7 +63,7 @@ function firstOf(nameOf: (attempt: number) => string, fits: (name: string) => bo
 
 const isBeside = (other: string): boolean => rolePartition(other, partitions) === partition
 const busyRoles = Array.from({ length: producers }, (_, index) => firstOf((n) => `busy-${index}-${n}`, isBeside))
-/** A role in the service's partition that aging gives a lease. */
+/** A role in the service's partition that aging gives a registration. */
 const busyRole = busyRoles[0] ?? ''
 const busyGroup = firstOf((n) => `busy-group-${n}`, isBeside)
 const freshName = (): string => randomUUID().slice(0, 8)
@@ -114,9 +115,15 @@ export function trafficOf(service: Service, markersPerSecond: number): readonly 
   ]
 }
 
+/** No coordinator knows these producers, so a reader folds their leases but believes none. A rare registration shows how far it read. */
 function renewal({ number, producer, at }: Commit): Content {
+  const member = parseMemberId(busyMember)
+  if (number % 50 === 49) {
+    const key = encodeKey({ kind: 'registration', role: parseRole(busyRole), member })
+    return { key, value: encodeRegistration({ member, registeredAt: BigInt(at) }), headers: [] }
+  }
   const token = FencingToken.of(BigInt(producer.id), 0)
-  const lease = { member: parseMemberId(busyMember), token, grantedAt: BigInt(at), deadline: BigInt(at + 30_000) }
+  const lease = { member, token, grantedAt: BigInt(at), deadline: BigInt(at + 30_000) }
   const role = parseRole(busyRoles[number % producers] ?? '')
   return { key: encodeKey({ kind: 'lease', role }), value: encodeLease(lease), headers: [] }
 }
@@ -153,6 +160,13 @@ function fleetOf({ Fleet, service, loadTimeoutMs }: Caller, client: Coordination
   return new Fleet<undefined, { count: number }>({ client, name, placement: 'here', durable })
 }
 
+/** A member that stays. Without one, a `join` also reads the whole coordination topic, to look for former members. */
+export async function standingMember(caller: Caller): Promise<CoordinationClient> {
+  const client = clientOf(caller)
+  await fleetOf(caller, client).join()
+  return client
+}
+
 /** Each makes a fresh client, and resolves with what shows that the call has read the log. They can run side by side. */
 export const starts = {
   /** The term of a new role, which is an offset at the end of the log. */
@@ -162,9 +176,10 @@ export const starts = {
     return BigInt((await timed(() => client.acquire(role))).term)
   },
 
+  /** The first member of the roster. */
   async describe(caller: Caller, timed: Timer): Promise<string | undefined> {
     await using client = clientOf(caller)
-    return (await timed(() => client.describe(busyRole))).holder
+    return (await timed(() => client.describe(busyRole))).roster[0]?.memberId
   },
 
   /** Whether the fleet lists the member. */

@@ -10,6 +10,7 @@ import {
   foundService,
   note,
   type Service,
+  standingMember,
   starts,
   type Timer,
   topicsOf,
@@ -86,14 +87,18 @@ function startAt(start: Start, rate: number): Subject {
       // The process warms up on young topics only, because a real start meets its first marker with cold code.
       await spentOn(start, await callerOf(bench, serviceAt(0)), false, now)
       const caller = await callerOf(bench, serviceAt(rate))
-      return { round: async () => [await spentOn(start, caller, rate > 0, now)], close: async () => {} }
+      const other = start === 'join' ? await standingMember(caller) : undefined
+      return {
+        round: async () => [await spentOn(start, caller, rate > 0, now)],
+        close: async () => await other?.close(),
+      }
     },
   }
 }
 
 function startMeasure(start: Start, name: string, title: string): Measure {
   const subjects = rates.map((rate) => startAt(start, rate))
-  const common = { unit: 'ms', better: 'lower', rounds: 7, showsDifference: true, ownCluster: agedCluster } as const
+  const common = { unit: 'ms', better: 'lower', rounds: 5, showsDifference: true, ownCluster: agedCluster } as const
   return { ...common, name, ...(name !== 'age' && { partOf: 'age' }), title, subjects }
 }
 
@@ -139,7 +144,7 @@ function perMarker(start: 'describe' | 'firstBatch', name: string): Subject {
 
 export const ageMeasures: readonly Measure[] = [
   startMeasure('update', 'age', 'First `update` of 64 entities by a new member'),
-  startMeasure('join', 'age-join', '`join` of a fresh client'),
+  startMeasure('join', 'age-join', '`join` of a fresh client, as the second member'),
   startMeasure('acquire', 'age-acquire', '`acquire` of a fresh client'),
   startMeasure('describe', 'age-describe', '`describe` of a fresh client'),
   startMeasure('lastNote', 'age-note', 'First `lastNote` of a leader'),
