@@ -150,6 +150,11 @@ export class Coordinators {
     this.#known.delete(nameOf(key))
   }
 
+  /** For a key that is no longer in use: also forgets its errors. */
+  forgetAllOf(key: CoordinatorKey): void {
+    for (const byName of [this.#known, this.#lastErrorAt, this.#busySince]) byName.delete(nameOf(key))
+  }
+
   forgetNode(nodeId: number): void {
     for (const [name, { id }] of this.#known) if (id === nodeId) this.#known.delete(name)
   }

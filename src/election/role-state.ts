@@ -111,6 +111,19 @@ export function forgetBelow(state: RoleState, offset: bigint): RoleState {
   return removals === state.removals ? state : { ...state, removals }
 }
 
+/**
+ * Whether compaction will leave nothing of the role, so that an empty state is what a later reader gets. `settledBelow` is
+ * the oldest offset at which a record can still settle.
+ */
+export function isErased(state: RoleState, settledBelow: bigint): boolean {
+  const { lease, registrations, removals, candidates } = state
+  if (registrations.length > 0 || (lease !== undefined && lease.kind !== 'tombstone')) return false
+  const newest = newestLeaseOffset(state)
+  if (higherOffset(newest, removals?.offset ?? -1n) >= settledBelow) return false
+  const entries = [lease, ...candidates.map(({ entry }) => entry)]
+  return newest === -1n || entries.some((entry) => entry?.kind === 'tombstone' && entry.offset === newest)
+}
+
 /** Whether a lookup could change what the lease key holds. */
 export function needsLookup(state: RoleState): boolean {
   return state.candidates.some((candidate) => !candidate.refuted && candidate.entry.offset > offsetOf(state.lease))

@@ -5,7 +5,7 @@
  */
 import type { Runtime } from '../../base/runtime.js'
 import type { Channel, ClusterConnection, Node } from '../../cluster/connection.js'
-import { Coordinators } from '../../cluster/coordinator.js'
+import { Coordinators, transactionKey } from '../../cluster/coordinator.js'
 import type { Deadline } from '../../cluster/deadline.js'
 import { SharedLookups } from '../../cluster/describe-transactions.js'
 import { transactionVersionAsker } from '../../cluster/features.js'
@@ -63,6 +63,7 @@ export interface ClientServices extends Services {
 }
 
 const defaultLongestSilenceMs = 15 * 60_000
+const shortestRoleMemoryMs = 60_000
 
 export function openServices(settings: Settings, cluster: ClusterConnection, diagnostics: Diagnostics): ClientServices {
   const { runtime, requestTimeoutMs, topic } = settings
@@ -95,6 +96,7 @@ export function openServices(settings: Settings, cluster: ClusterConnection, dia
   const metadata = new Metadata(connection, runtime)
   const coordinators = new Coordinators(connection, runtime, requestTimeoutMs)
   const minting = new Minting({ connection, coordinators, runtime })
+  const memory = emptyRoleMemory()
   const followers = new Set<Follower>()
   const firstReads = new FirstReads(runtime, (progress) => diagnostics.emit('reading', progress))
   let isClosed = false
@@ -124,7 +126,15 @@ export function openServices(settings: Settings, cluster: ClusterConnection, dia
     const { createTopic: create, partitions, partitionsAreFixed, replicationFactor } = settings
     const spec = { topic, create, partitions, partitionsAreFixed, replicationFactor }
     const follower = await follow(spec, 'poll', { expiresAt: runtime.monotonicNow() + 2 * requestTimeoutMs })
-    return new CoordinationLog(follower, runtime, diagnostics)
+    return new CoordinationLog(follower, runtime, diagnostics, {
+      afterMs: Math.max(shortestRoleMemoryMs, 10 * settings.policy.leaseMs),
+      // Without its tombstone, the next campaign for a role of this client would need a second mint.
+      keeps: (role) => memory.incarnations.has(role),
+      forgotten: (role) => {
+        coordinators.forgetAllOf(transactionKey(role))
+        minting.unusedPairs.delete(role)
+      },
+    })
   }
 
   const log = new LazyTopic({ metadata, runtime, requestTimeoutMs, topic: () => topic, open: openLog })
@@ -152,7 +162,7 @@ export function openServices(settings: Settings, cluster: ClusterConnection, dia
       transactionTimeoutMs: settings.policy.transactionTimeoutMs,
     },
     backlog: new Backlog(runtime, settings.maxBacklogBytes),
-    memory: emptyRoleMemory(),
+    memory,
     notes: new NotesLog({ settings, metadata, diagnostics, follow }),
     firstReads,
     log: ({ signal }) => log.create(signal),

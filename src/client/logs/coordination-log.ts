@@ -18,6 +18,7 @@ import {
   emptyRoleState,
   type Finding,
   forgetBelow,
+  isErased,
   nameProducer,
   newestLeaseOffset,
   type RoleState,
@@ -38,6 +39,16 @@ interface PartitionFold {
   liveSince: number | undefined
   /** Leases that had been seen as they were written before the partition was read again, and the `liveSince` of then. */
   watched: ReadonlyMap<Role, { readonly offset: bigint; readonly since: number }>
+  /** The states that the last search for erased roles found, and its monotonic instant. */
+  erased: { readonly states: ReadonlySet<RoleState>; readonly at: number }
+}
+
+/** Each process of a fleet has a role of a new name. So the log drops roles of which only tombstones are left. */
+export interface Forgetting {
+  /** For how long such a role must have been unchanged. */
+  readonly afterMs: number
+  keeps(role: Role): boolean
+  forgotten(role: Role): void
 }
 
 interface Listener {
@@ -51,6 +62,8 @@ interface Listener {
 export interface LogListener {
   /** Records of the role were folded, or its state became unknown or known. */
   changed(role: Role): void
+  /** The role has long been vacant, and its state was dropped. */
+  forgotten?(role: Role): void
   topicChanged(error: CoordinationError): void
 }
 
@@ -59,6 +72,7 @@ export class CoordinationLog {
   readonly #follower: Follower
   readonly #runtime: Runtime
   readonly #diagnostics: Diagnostics
+  readonly #forgetting: Forgetting | undefined
   readonly #folds = new Map<number, PartitionFold>()
   readonly #listeners = new Map<Role, Set<Listener>>()
   readonly #listenersToAll = new Set<LogListener>()
@@ -66,7 +80,8 @@ export class CoordinationLog {
   #impatient = 0
   #topicChange: CoordinationError | undefined
 
-  constructor(follower: Follower, runtime: Runtime, diagnostics: Diagnostics) {
+  constructor(follower: Follower, runtime: Runtime, diagnostics: Diagnostics, forgetting?: Forgetting) {
+    this.#forgetting = forgetting
     this.#follower = follower
     this.partitions = follower.partitionCount
     this.#runtime = runtime
@@ -178,7 +193,14 @@ export class CoordinationLog {
 
   async #readToEnd(partition: number, deadline: Deadline): Promise<EndReached> {
     if (!this.#folds.has(partition)) {
-      const fold: PartitionFold = { roles: new Map(), before: undefined, liveSince: undefined, watched: new Map() }
+      const erased = { states: new Set<RoleState>(), at: this.#runtime.monotonicNow() }
+      const fold: PartitionFold = {
+        roles: new Map(),
+        before: undefined,
+        liveSince: undefined,
+        watched: new Map(),
+        erased,
+      }
       this.#folds.set(partition, fold)
       this.#follower.follow(partition, this.#reader(partition, fold))
     }
@@ -336,6 +358,25 @@ export class CoordinationLog {
     }
     if (fold.before !== undefined) return
     for (const role of touched) this.#notify(role)
+    this.#forgetErased(fold, settledBelow)
+  }
+
+  /** A change makes a new state, so one that two searches find was unchanged between them. */
+  #forgetErased(fold: PartitionFold, settledBelow: bigint): void {
+    const forgetting = this.#forgetting
+    const now = this.#runtime.monotonicNow()
+    if (forgetting === undefined || now < fold.erased.at + forgetting.afterMs) return
+    const states = new Set<RoleState>()
+    for (const [role, state] of fold.roles) {
+      if (!isErased(state, settledBelow) || this.#listeners.has(role) || forgetting.keeps(role)) continue
+      if (!fold.erased.states.has(state)) states.add(state)
+      else {
+        fold.roles.delete(role)
+        forgetting.forgotten(role)
+        for (const listener of this.#listenersToAll) listener.forgotten?.(role)
+      }
+    }
+    fold.erased = { states, at: now }
   }
 
   #report(partition: number, { kind, role, offset, reason }: Finding): void {

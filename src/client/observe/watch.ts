@@ -144,6 +144,7 @@ export class Watch implements AsyncIterableIterator<LeadershipStatus> {
     const log = await this.#persist((deadline) => this.#services.log(deadline))
     const unlisten = log.listenToAll({
       changed: (role) => this.#note(log, role),
+      forgotten: (role) => this.#forget(role),
       topicChanged: (error) => this.#own.abort(error),
     })
     this.#finally(unlisten)
@@ -203,6 +204,12 @@ export class Watch implements AsyncIterableIterator<LeadershipStatus> {
       void this.#describeWanted(log)
     }
     this.#wake?.()
+  }
+
+  /** A caller that has not taken the role's last change yet must still get it, so that role stays. */
+  #forget(role: Role): void {
+    if (this.#roles !== undefined || this.#changed.has(role)) return
+    for (const byRole of [this.#reported, this.#highestTerms, this.#authorities]) byRole.delete(role)
   }
 
   #take(log: CoordinationLog): LeadershipStatus | undefined {
