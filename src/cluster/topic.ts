@@ -22,6 +22,8 @@ export interface TopicSpec {
   readonly partitionsAreFixed: boolean
   /** Undefined = 3, or as many as there are brokers. */
   readonly replicationFactor: number | undefined
+  /** The settings that limit its growth, to create it with. Undefined = `growthSettings`. */
+  readonly growth?: ReadonlyMap<string, string> | undefined
   /** Refuse a topic whose records do not have the broker's time. Otherwise that is a warning. */
   readonly needsAppendTime?: boolean
   /** Refuse a topic whose settings cannot be read. Otherwise that is a warning. */
@@ -50,8 +52,14 @@ export const growthSettings: ReadonlyMap<string, string> = new Map([
   ['segment.bytes', String(16 * 1024 * 1024)],
   ['segment.ms', '60000'],
   ['max.compaction.lag.ms', '3600000'],
-  ['min.cleanable.dirty.ratio', '0.1'],
+  ['min.cleanable.dirty.ratio', '0.02'],
   ['delete.retention.ms', '3600000'],
+])
+
+/** Each pass of the cleaner writes a whole partition anew, and one of state may have gigabytes. So it is cleaned less often. */
+export const stateGrowthSettings: ReadonlyMap<string, string> = new Map([
+  ...growthSettings,
+  ['min.cleanable.dirty.ratio', '0.1'],
 ])
 
 /** Some services refuse a lower `segment.ms` than this. */
@@ -63,14 +71,14 @@ const essentials = ['min.insync.replicas', 'message.timestamp.type']
 const givenUpInOrder = ['unclean.leader.election.enable', 'compression.type', ...essentials]
 
 /** `uncompressed` lets every port's producer be read by every other, whatever codec it prefers. */
-function settingsFor(replicationFactor: number): ReadonlyMap<string, string> {
+function settingsFor(replicationFactor: number, growth = growthSettings): ReadonlyMap<string, string> {
   return new Map([
     [policy, 'compact'],
     ['compression.type', 'uncompressed'],
     ['message.timestamp.type', 'LogAppendTime'],
     ['min.insync.replicas', replicationFactor >= 3 ? '2' : '1'],
     ['unclean.leader.election.enable', 'false'],
-    ...growthSettings,
+    ...growth,
   ])
 }
 
@@ -235,7 +243,7 @@ async function findOrCreate(dependencies: ClusterAccess, spec: TopicSpec, deadli
       return await connection.request(controller, 'work', request, { expiresAt })
     }
     const leftOutWarnings: string[] = []
-    let configs = settingsFor(replicationFactor)
+    let configs = settingsFor(replicationFactor, spec.growth)
     let created = await create(configs)
     let disposition = dispositionOf('CreateTopics', created.errorCode)
     while (disposition === 'refuse' && configs.size > 1) {

@@ -48,7 +48,7 @@ describeWithKafka('the coordination topic', { nodes: 1, transactionVersion: 2 },
       'segment.bytes': '16777216',
       'segment.ms': '60000',
       'max.compaction.lag.ms': '3600000',
-      'min.cleanable.dirty.ratio': '0.1',
+      'min.cleanable.dirty.ratio': '0.02',
       'delete.retention.ms': '3600000',
     })
     const { topics } = await stage.admin.fetchTopicMetadata({ topics: [topic] })

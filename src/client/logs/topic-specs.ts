@@ -1,6 +1,6 @@
 /** The specs of the fleet topic, the notes topic and the state topics. */
 import { coordinationError } from '../../base/errors.js'
-import type { TopicSpec } from '../../cluster/topic.js'
+import { stateGrowthSettings, type TopicSpec } from '../../cluster/topic.js'
 import type { FleetName } from '../../format/fleet/names.js'
 import { stateTopic } from '../../format/fleet/state.js'
 import { fleetPartitions, fleetTopic } from '../../format/fleet/topic.js'
@@ -40,7 +40,7 @@ export function stateTopicSpec(
     ...(settings.topic === defaultTopic ? [] : [`--topic ${settings.topic}`]),
   ].join(' ')
   const remedies = { missing: `make it by \`${command}\``, misfit: stateRunbook }
-  return { ...spec, partitionsAreFixed: false, needsSettings: true, remedies }
+  return { ...spec, partitionsAreFixed: false, needsSettings: true, growth: stateGrowthSettings, remedies }
 }
 
 function specBeside(
@@ -63,6 +63,7 @@ function specBeside(
     replicationFactor: settings.replicationFactor,
     needsAppendTime: true,
     needsSettings: false,
+    growth: undefined,
     remedies: undefined,
   }
 }

@@ -6,7 +6,7 @@
  */
 import { maxOf } from '../../base/extremes.js'
 import type { Node } from '../../cluster/connection.js'
-import { growthSettings } from '../../cluster/topic.js'
+import { growthSettings, stateGrowthSettings } from '../../cluster/topic.js'
 import { numberOf, type TopicCheck } from './cluster-findings.js'
 import type { Judgement, VerifySize } from './finding.js'
 
@@ -55,7 +55,7 @@ const nearlyBlindBytes = 0.75 * javaPartitionBytes
 export function judgeGrowth(facts: GrowthFacts): readonly Judgement[] {
   const { kind, check, partitions } = facts
   const size = sizeOf(partitions)
-  const changes = changesOf(check)
+  const changes = changesOf(facts)
   const slow = judgeSlowStart(facts, changes)
   return [
     ...slow,
@@ -91,8 +91,9 @@ function figures(kind: GrowthFacts['kind'], size: VerifySize): Judgement {
 }
 
 /** The settings that differ from ours towards growth, and a retention that is too short. All of ours if none can be read. */
-function changesOf({ settings }: GrowthFacts['check']): readonly Change[] {
-  const ours = [...growthSettings].map(([setting, value]) => ({ setting, found: undefined, wanted: Number(value) }))
+function changesOf({ kind, check: { settings } }: GrowthFacts): readonly Change[] {
+  const made = kind === 'state' ? stateGrowthSettings : growthSettings
+  const ours = [...made].map(([setting, value]) => ({ setting, found: undefined, wanted: Number(value) }))
   if (settings.kind !== 'answered') return ours
   return [...ours, { setting: 'min.compaction.lag.ms', wanted: 0 }].flatMap(({ setting, wanted }) => {
     const found = numberOf(settings.value, setting)

@@ -8,6 +8,7 @@ import { headerLength } from './record-buffer.js'
 
 export type Marker = 'commit' | 'abort'
 
+const lengthAt = 8
 const magicAt = 16
 const crcAt = 17
 const attributesAt = 21
@@ -21,7 +22,7 @@ const longestMarker = 96
 const keyLength = 8
 
 /** Whether the batch from `at` to `end` has the header of a marker. Its checksum is not checked. */
-export function looksLikeMarker(view: DataView, at: number, end: number): boolean {
+function looksLikeMarker(view: DataView, at: number, end: number): boolean {
   return (
     end - at >= shortestMarker &&
     end - at <= longestMarker &&
@@ -40,7 +41,7 @@ export function markerAt(view: DataView, at: number, end: number): Marker | unde
   while (next < end && view.getInt8(next) < 0) next += 1
   const key = next + 3
   if (key + 4 > end || view.getUint8(key - 2) !== 0 || view.getUint8(key - 1) !== keyLength) return undefined
-  if (view.getUint32(at + crcAt) !== crc32cOfShort(view, at + attributesAt, end)) return undefined
+  if (view.getInt32(at + crcAt) !== crc32cOfShort(view, at + attributesAt, end)) return undefined
   const type = view.getInt16(key + 2)
   if (type === 0) return 'abort'
   return type === 1 ? 'commit' : undefined
@@ -49,5 +50,30 @@ export function markerAt(view: DataView, at: number, end: number): Marker | unde
 /** The producer id of a batch as a number, which is much cheaper than a bigint. Undefined if it would not be exact. */
 export function producerOf(view: DataView, at: number): number | undefined {
   const high = view.getUint32(at + producerIdAt)
-  return high < 2 ** 21 ? high * 2 ** 32 + view.getUint32(at + producerIdAt + 4) : undefined
+  const low = view.getUint32(at + producerIdAt + 4)
+  if (high === 0) return low
+  return high < 2 ** 21 ? high * 2 ** 32 + low : undefined
+}
+
+/**
+ * The place of the first batch from `from` on that must be given to the reader. Markers of the producers in `ended` are
+ * passed, but not the last marker of a run, whose offset moves the reader's position.
+ */
+export function passMarkers(
+  view: DataView,
+  from: number,
+  ended: ReadonlySet<number | undefined>,
+  passesAborts: boolean,
+): number {
+  const length = view.byteLength
+  let given = from
+  for (let at = from; at + shortestMarker <= length; ) {
+    const end = at + lengthAt + 4 + view.getInt32(at + lengthAt)
+    const marker = end <= length ? markerAt(view, at, end) : undefined
+    if (marker === undefined) break
+    given = at
+    if (!ended.has(producerOf(view, at)) || (marker === 'abort' && !passesAborts)) break
+    at = end
+  }
+  return given
 }

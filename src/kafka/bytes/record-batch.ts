@@ -30,7 +30,7 @@ import {
   memoryOf,
   withoutChunk,
 } from './decompression.js'
-import { looksLikeMarker, markerAt, producerOf } from './marker.js'
+import { markerAt, passMarkers, producerOf } from './marker.js'
 import { MalformedError, Reader } from './reader.js'
 import { bufferOf, headerLength } from './record-buffer.js'
 import { readRecordAt, readRecordContent, readRecordEnd, readRecordKey } from './record-reading.js'
@@ -88,7 +88,7 @@ export function decodeBatches(
   needs?: RecordSelection,
   skipsMarkers = false,
 ): FetchedBatch[] {
-  return splitBatches(bytes, decompressed, skipsMarkers ? anyMarker : noMarker, (view, at, end, from) =>
+  return splitBatches(bytes, decompressed, skipsMarkers ? 'all' : 'none', (view, at, end, from) =>
     decodeBatch(bytes, view, at, end, decompressed, needs, skipsMarkers ? end - from : undefined),
   )
 }
@@ -100,23 +100,16 @@ export function encodedBatches(
   skipsMarkers = false,
 ): EncodedBatch[] {
   // Each abort marker ends an entry in the broker's list of aborted transactions, even if its records are gone.
-  return splitBatches(bytes, decompressed, skipsMarkers ? commitMarker : noMarker, (view, at, end) =>
+  return splitBatches(bytes, decompressed, skipsMarkers ? 'commits' : 'none', (view, at, end) =>
     encodedBatch(bytes, view, at, end, decompressed),
   )
 }
-
-/** Whether a batch is a marker that may be left out where it decides nothing. */
-type IsSkippable = (view: DataView, at: number, end: number) => boolean
-
-const noMarker: IsSkippable = () => false
-const anyMarker: IsSkippable = (view, at, end) => markerAt(view, at, end) !== undefined
-const commitMarker: IsSkippable = (view, at, end) => markerAt(view, at, end) === 'commit'
 
 /** `read` gets the bounds of a batch, and `from`, where the markers begin that were left out before it. */
 function splitBatches<Batch extends Pick<FetchedBatch, 'control'>>(
   bytes: Buffer,
   decompressed: Decompressed,
-  isSkippable: IsSkippable,
+  skipped: 'none' | 'commits' | 'all',
   read: (view: DataView, at: number, end: number, from: number) => Batch,
 ): Batch[] {
   const batches: Batch[] = []
@@ -124,32 +117,21 @@ function splitBatches<Batch extends Pick<FetchedBatch, 'control'>>(
   /** The producers whose last batch in these bytes is a marker, so that they have nothing open. */
   const ended = new Set<number | undefined>()
   let from = 0
-  let at = 0
-  let end = endOfBatch(view, at)
-  while (end !== undefined && decompressed.bytes < maxDecompressedAtOnce) {
-    const producer = end - at < headerLength ? undefined : producerOf(view, at)
-    const nextEnd = endOfBatch(view, end)
-    const isWithinRun = nextEnd !== undefined && looksLikeMarker(view, end, nextEnd)
-    if (!(isWithinRun && ended.has(producer) && isSkippable(view, at, end))) {
-      const batch = read(view, at, end, from)
-      batches.push(batch)
-      from = end
-      if (producer !== undefined && (batch.control === 'commit' || batch.control === 'abort')) ended.add(producer)
-      else ended.delete(producer)
-    }
-    at = end
-    end = nextEnd
+  while (bytes.length - from > magicAt && decompressed.bytes < maxDecompressedAtOnce) {
+    const isInRun = skipped !== 'none' && batches.at(-1)?.control !== undefined
+    const at = isInRun ? passMarkers(view, from, ended, skipped === 'all') : from
+    const length = view.getInt32(at + lengthAt)
+    if (length <= magicAt - offsetAndLength) throw new MalformedError(`a record batch claims a length of ${length}`)
+    const end = at + offsetAndLength + length
+    if (end > bytes.length) break
+    const batch = read(view, at, end, from)
+    batches.push(batch)
+    const producer = skipped === 'none' || end - at < headerLength ? undefined : producerOf(view, at)
+    if (producer !== undefined && (batch.control === 'commit' || batch.control === 'abort')) ended.add(producer)
+    else ended.delete(producer)
+    from = end
   }
   return batches
-}
-
-/** Undefined if the batch at `at` is cut off. */
-function endOfBatch(view: DataView, at: number): number | undefined {
-  if (view.byteLength - at <= magicAt) return undefined
-  const length = view.getInt32(at + lengthAt)
-  if (length <= magicAt - offsetAndLength) throw new MalformedError(`a record batch claims a length of ${length}`)
-  const end = at + offsetAndLength + length
-  return end > view.byteLength ? undefined : end
 }
 
 const noRecords: DecodedRecords = { records: [] }

@@ -47,7 +47,7 @@ describe('the rules', () => {
     ],
     ['a short retention', { 'delete.retention.ms': '1000' }, {}, ['warning topic-setting delete.retention.ms=3600000']],
     ['a lag', { 'min.compaction.lag.ms': '3000000' }, markers(70), ['warning slow-start min.compaction.lag.ms=0']],
-    ['a ratio', { 'min.cleanable.dirty.ratio': '0.9' }, {}, ['info topic-setting min.cleanable.dirty.ratio=0.1']],
+    ['a ratio', { 'min.cleanable.dirty.ratio': '0.9' }, {}, ['info topic-setting min.cleanable.dirty.ratio=0.02']],
     ['no cleaner', {}, { bytes: 70 * mebibyte, uncleanedMs: 4 * hourMs }, ['warning slow-start']],
     ['no cleaner, and quiet', {}, { bytes: mebibyte, uncleanedMs: 400 * hourMs }, []],
     ['a run near 1 MiB', {}, run(0.8 * mebibyte), ['warning marker-run']],
