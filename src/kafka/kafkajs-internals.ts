@@ -33,6 +33,7 @@ export interface KafkajsRequestQueue {
     readonly requestTimeout: number | null
     readonly sendRequest: () => void
   }): void
+  fulfillRequest(answer: { readonly correlationId: number; readonly payload: Buffer; readonly size: number }): void
   rejectAll(error: Error): void
   destroy(): void
 }
@@ -57,6 +58,8 @@ export interface KafkajsConnection {
   logDebug: (message: string, extra?: object) => void
   logError: (message: string, extra?: object) => void
   processData: (chunk: Buffer) => void
+  /** The bytes of an answer that `processData` has begun. */
+  readonly bytesBuffered: number
   nextCorrelationId(): number
   authenticate: () => Promise<void>
   /** Sends the requests of the dial and of log-ins. Only an answer to SaslAuthenticate has `authBytes`. */
@@ -138,6 +141,7 @@ export function connectionOf(pool: KafkajsConnectionPool): KafkajsConnection {
     logDebug: 'function',
     logError: 'function',
     processData: 'function',
+    bytesBuffered: 'number',
     nextCorrelationId: 'function',
     sessionLifetime: 'object',
     reauthenticationThreshold: 'number',
@@ -147,6 +151,7 @@ export function connectionOf(pool: KafkajsConnectionPool): KafkajsConnection {
   })
   part(connection, 'requestQueue', {
     push: 'function',
+    fulfillRequest: 'function',
     rejectAll: 'function',
     destroy: 'function',
     maybeThrottle: 'function',

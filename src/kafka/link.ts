@@ -18,6 +18,7 @@ import {
   type KafkajsConnection,
   type SocketFactoryArguments,
 } from './kafkajs-internals.js'
+import { LargeFrames } from './large-frames.js'
 import { guardLogIn } from './log-in.js'
 import { nextSeedBroker } from './seed-broker.js'
 
@@ -31,7 +32,7 @@ export interface Sending {
   readonly apiVersion: number
   /** Called with the frame's bytes about to be handed to the socket. */
   readonly onWrite: () => void
-  /** The answer's bytes behind its correlation id. */
+  /** The answer's bytes behind its correlation id. They are valid only during the call. */
   readonly onAnswer: (payload: Buffer) => void
 }
 
@@ -221,11 +222,16 @@ export class Link {
     guardLogIn(connection)
     // Every failure is reported to the caller, who knows which are expected.
     connection.logError = connection.logDebug
+    const largeFrames = new LargeFrames((frame) =>
+      queue.fulfillRequest({ correlationId: frame.readInt32BE(0), payload: frame.subarray(4), size: frame.length }),
+    )
     // kafkajs throws for a frame that is too short for its header. In the socket's handler that would end the process.
     const processData = connection.processData.bind(connection)
     connection.processData = (chunk) => {
       try {
-        processData(chunk)
+        // The answers of the dial are decoded later, by kafkajs, which needs bytes of its own.
+        const rest = largeFrames.take(chunk, this.#connection !== undefined && connection.bytesBuffered === 0)
+        if (rest.length > 0) processData(rest)
       } catch (cause) {
         this.#fail(new Error(`${this.#address} sent bytes that are no answer of Kafka`, { cause }))
       }
