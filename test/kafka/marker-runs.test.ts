@@ -5,7 +5,6 @@ import type { FetchedBatch } from '../../src/cluster/connection.js'
 import { committedBatches } from '../../src/cluster/read/committed.js'
 import { nextFetchBytes } from '../../src/cluster/read/fetch-size.js'
 import { type OpenTransactions, settleBatch } from '../../src/cluster/read/markers.js'
-import { crc32c, crc32cOfShort } from '../../src/kafka/bytes/crc32c.js'
 import { MalformedError } from '../../src/kafka/bytes/reader.js'
 import { decodeBatches, encodeBatch, encodedBatches, sealBatch } from '../../src/kafka/bytes/record-batch.js'
 
@@ -75,17 +74,19 @@ test('a run gives the first marker of each producer, and its last', () => {
   expect(encodedBatches(commits(1_000), { bytes: 0 }, true)).toHaveLength(3)
 })
 
-test('a damaged marker is not skipped', () => {
-  const bytes = commits(10)
-  bytes[5 * 78 + 50] = 0
-  expect(() => decodeBatches(bytes, { bytes: 0 }, undefined, true)).toThrow(MalformedError)
-})
-
-test('the checksum in place is that of the package', () => {
+test('a wrong bit in any marker of a run is found, as it is without skipping', () => {
   fc.assert(
-    fc.property(fc.uint8Array({ maxLength: 100, size: 'max' }), (bytes) => {
-      expect(crc32cOfShort(new DataView(bytes.buffer), 0, bytes.length) >>> 0).toBe(crc32c(bytes))
-    }),
+    fc.property(
+      fc.integer({ min: 1, max: 600 }),
+      fc.nat(),
+      fc.integer({ min: 17 * 8, max: 78 * 8 - 1 }),
+      (count, pick, bit) => {
+        const bytes = commits(count)
+        const at = 78 * (pick % count) + (bit >> 3)
+        bytes.writeUInt8(bytes.readUInt8(at) ^ (1 << (bit % 8)), at)
+        expect(() => decodeBatches(bytes, { bytes: 0 }, undefined, true)).toThrow(MalformedError)
+      },
+    ),
   )
 })
 

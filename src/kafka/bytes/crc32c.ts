@@ -27,29 +27,6 @@ export function crc32c(bytes: Uint8Array): number {
   return crc.buf(bytes.subarray(wholeWords), ofWords) >>> 0
 }
 
-/** Eight tables of 256 entries: what a byte adds to the checksum if 0 to 7 bytes follow it. */
-const tables = Int32Array.from({ length: 8 * 256 }, (_, index) => {
-  let sum = index & 0xff
-  for (let bit = 8 * (1 + (index >> 8)); bit > 0; bit--) sum = (sum >>> 1) ^ (sum & 1 ? 0x82f63b78 : 0)
-  return sum
-})
-
-const entry = (table: number, byte: number): number => tables[(table << 8) | (byte & 0xff)] as number
-
-/** As `crc32c`, but signed, for a few bytes within a view. Making an array of them would cost more than their checksum. */
-export function crc32cOfShort(view: DataView, from: number, end: number): number {
-  let sum = -1
-  let at = from
-  for (; at + 8 <= end; at += 8) {
-    const low = sum ^ view.getInt32(at, true)
-    const high = view.getInt32(at + 4, true)
-    sum = entry(3, high) ^ entry(2, high >> 8) ^ entry(1, high >> 16) ^ entry(0, high >> 24)
-    sum ^= entry(7, low) ^ entry(6, low >> 8) ^ entry(5, low >> 16) ^ entry(4, low >> 24)
-  }
-  for (; at < end; at++) sum = entry(0, sum ^ view.getUint8(at)) ^ (sum >>> 8)
-  return ~sum
-}
-
 /** The remainder of whole words, whose first four bytes count as inverted, as CRC-32C defines. The next call overwrites it. */
 function remainderOf(bytes: Uint8Array): Uint8Array {
   const quotientBytes = bytes.length - remainderBytes
