@@ -67,7 +67,7 @@ beforeEach(() => {
 
 test.each<[string, (client: CoordinationClient) => Promise<unknown>, unknown, string?]>([
   ['describe', async (client) => (await client.describe(name)).state, 'vacant'],
-  ['roles', async (client) => (await client.roles()).map(({ role }) => role).includes(name), true],
+  ['roles', (client) => client.roles(), []],
   ['tryAcquire', async (client) => (await client.tryAcquire(name))?.role, name],
   ['runs', (client) => client.runs(name), []],
   ['lastNote', async (client) => (await (await client.acquire(name)).lastNote())?.text, String(commits)],
