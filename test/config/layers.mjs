@@ -53,7 +53,7 @@ const layers = {
   'fleet/placement/': `${pure} fleet/log/fleet-view.ts`,
   'fleet/observe/': `${sendsRequests} fleet/log/`,
   'fleet/member/': `${sendsRequests} fleet/log/ fleet/placement/rendezvous.ts`,
-  'fleet/durable/': `${sendsRequests} fleet/member/{membership,traced-steps}.ts`,
+  'fleet/durable/': `${sendsRequests} fleet/member/{membership,traced-steps,vacant-writes}.ts`,
   'fleet/durable/returned-state.ts': 'node:util',
   'fleet/entities/': `${sendsNoRequest} fleet/{log,placement,durable}/ fleet/member/{membership,traced-steps}.ts`,
   'fleet/shards/': `${sendsNoRequest} fleet/{log,placement,member,entities}/`,

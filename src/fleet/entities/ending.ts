@@ -2,9 +2,9 @@
 import type { EntityReason, EntityRow } from '../../format/fleet/entity.js'
 import type { EntityName } from '../../format/fleet/names.js'
 import type { MemberId } from '../../format/names.js'
+import { type LastTerm, rowAfter, vacantRow } from '../log/last-term.js'
 import { requestedMove } from '../log/requests.js'
 import type { Membership } from '../member/membership.js'
-import { type LastTerm, rowAfter, vacantRow } from './last-term.js'
 import type { Barrier, Throttle } from './pacing.js'
 
 /** Describes how this member gives up an entity: to another member if `handoff` is set, otherwise to nobody. */

@@ -7,10 +7,10 @@ import { type EntityName, isShard, parseEntityName } from '../../format/fleet/na
 import type { MemberId } from '../../format/names.js'
 import type { IdSweeper } from '../durable/id-sweeper.js'
 import type { EntityOwner } from '../log/fleet-view.js'
+import { isTurnedDown } from '../log/last-term.js'
 import { type Candidate, type Placement, type PlacementContext, placed } from '../placement/placement.js'
 import type { OwnedEntity } from './handle.js'
 import { IdleList } from './idle-list.js'
-import { isTurnedDown } from './last-term.js'
 import { type HandoffOptions, type LastDeadlines, type Move, ServedEntities } from './served-entities.js'
 import type { EntityContext, HandleKind, ServedEntity, TermControl } from './served-entity.js'
 

@@ -22,12 +22,12 @@ import type { Durables } from '../durable/durables.js'
 import type { EntityUpdates } from '../durable/entity-updates.js'
 import type { Change, UpdateOptions } from '../durable/options.js'
 import type { UpdateCaller } from '../durable/update.js'
+import { cleanEnd, type LastTerm, lastTermIn } from '../log/last-term.js'
 import type { Membership } from '../member/membership.js'
 import { type Step, sendOfEntity, tracedStep } from '../member/traced-steps.js'
 import { type Ending, forced, lastRowOf, unused } from './ending.js'
 import type { EndingGate } from './gates.js'
 import { Handle, type HandleTools, notDurableError, type OwnedEntity, type Ownership } from './handle.js'
-import { cleanEnd, type LastTerm, lastTermIn } from './last-term.js'
 import type { Throttle } from './pacing.js'
 
 export interface EntityHooks<State> {

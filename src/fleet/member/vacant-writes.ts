@@ -10,7 +10,7 @@ import type { ProducedRecord } from '../../cluster/connection.js'
 import type { EntityName } from '../../format/fleet/names.js'
 import { Withdrawn } from '../../table/claims.js'
 import { firstOpenOffsets, keyText } from '../../table/judge.js'
-import { lastTermIn, vacantRow } from '../entities/last-term.js'
+import { lastTermIn, vacantRow } from '../log/last-term.js'
 import type { Membership } from './membership.js'
 import { rowWriter } from './rows.js'
 

@@ -35,5 +35,6 @@ test('the roles of former members are dropped with their coordinators, and a for
     expect(services.coordinators.known(transactionKey('tenants/c'))).toBeUndefined()
     expect((await lasting.acquire('resigned')).term).toBeGreaterThan(first.term)
   }
-  await clock.settle(story().finally(() => Promise.all([lasting.close(), other.close()])))
+  await clock.settle(story())
+  await clock.settle(Promise.all([lasting.close(), other.close()]))
 })

@@ -115,7 +115,11 @@ async function withOrder(work: (order: Order) => Promise<void>): Promise<void> {
   stored.add(order.name)
   say({ event: 'stores', names: [...stored] })
   try {
-    await work(order).finally(() => order.close())
+    try {
+      await work(order)
+    } finally {
+      await order.close()
+    }
     await forget(order.name)
   } catch (error) {
     abandoned.add(order.name)
