@@ -16,14 +16,14 @@ import { rowWriter } from './rows.js'
 
 export interface VacantWrite {
   readonly entity: EntityName
-  /** The same for all writes of one commit. */
+  /** All writes of one commit have the same topic and partition. */
   readonly topic: string
   readonly partition: number
   readonly records: readonly ProducedRecord[]
 }
 
 export class VacantWrites {
-  readonly close: () => void
+  readonly #unlisten: () => void
   readonly #membership: Membership
   readonly #runtime: Runtime
   readonly #untouched: Set<EntityName>
@@ -35,13 +35,19 @@ export class VacantWrites {
     this.#runtime = runtime
     this.#untouched = untouched
     // Comparing rows would miss a whole term, because an entity has no row before it and may have none after it.
-    this.close = log.listen({
+    this.#unlisten = log.listen({
       changed: (keys) => {
         if (keys === undefined) untouched.clear()
         else for (const key of keys) if (key.kind === 'entity') untouched.delete(key.entity)
       },
       ended: () => untouched.clear(),
     })
+  }
+
+  /** No entity counts as vacant afterwards, because a claim would go unseen. */
+  close(): void {
+    this.#unlisten()
+    this.#untouched.clear()
   }
 
   /** Whether the entity was vacant when this object was made, and the log has shown no row of it since. */
