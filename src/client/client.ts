@@ -440,8 +440,10 @@ export class CoordinationClient implements AsyncDisposable {
     if (this.#closing.signal.aborted) throw closedError()
   }
 
-  /** Answers a question in time. Requests in flight keep their own deadlines, because others share their sockets. */
-  /** Unless the caller gives a time or `isFixed` is set, the deadline moves while a first read makes progress. */
+  /**
+   * Answers a question in time. Requests in flight keep their own deadlines, because others share their sockets.
+   * Unless the caller gives a time or `isFixed` is set, the deadline moves while a first read makes progress.
+   */
   async #ask<T>(options: AskOptions, what: string, question: Question<T>, isFixed = false): Promise<T> {
     this.#throwIfClosed()
     const { runtime, settings, firstReads } = this.#services

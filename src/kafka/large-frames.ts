@@ -7,7 +7,7 @@
 
 const sizeBytes = 4
 const leastBytes = 64 * 1024
-/** Above the largest answer that a read of markers asks for. */
+/** This limit lies above the largest answer that a read of markers asks for. */
 const mostBytes = 5 * 1024 * 1024
 
 export class LargeFrames {

@@ -1,7 +1,7 @@
 /** A first read that takes longer than every timeout, on a cluster in memory whose link gives one batch in half a second. */
 import { beforeEach, expect, test } from 'vitest'
 import { sleep } from '../../src/base/runtime.js'
-import type { ApiResponse } from '../../src/cluster/connection.js'
+import { type ApiResponse, RequestFailure } from '../../src/cluster/connection.js'
 import { Fleet } from '../../src/fleet/index.js'
 import { CoordinationClient } from '../../src/index.js'
 import { LeaseStore } from '../../src/leases/index.js'
@@ -12,6 +12,12 @@ const name = 'orders'
 const commits = 40
 const stateTopic = `__coordination_fleet-${name}`
 const patiently = { withinMs: 3_600_000 }
+const shortRetention = {
+  'cleanup.policy': 'compact',
+  'compression.type': 'uncompressed',
+  'message.timestamp.type': 'LogAppendTime',
+  'delete.retention.ms': '40000',
+}
 
 let clock: ManualClock
 let cluster: MemoryCluster
@@ -42,7 +48,8 @@ async function fill(): Promise<void> {
 }
 
 function slowClient(slowTopic?: string) {
-  const link = { isFrozen: false }
+  const link = { isFrozen: false, failsEvery: Number.POSITIVE_INFINITY }
+  let slowAnswers = 0
   const logged: { readonly message: string; readonly fields: Record<string, unknown> }[] = []
   const log = (fields: object, message: string) => void logged.push({ message, fields: { ...fields } })
   const kafka = interposed(cluster, async ({ request }, pass) => {
@@ -52,6 +59,7 @@ function slowClient(slowTopic?: string) {
     const { errorCode, partitions } = answer as ApiResponse<'Fetch'>
     if (partitions.every(({ batches }) => batches.length <= 2)) return answer
     await sleep(clock, 500)
+    if (++slowAnswers % link.failsEvery === 0) throw new RequestFailure('closed', 'the link broke', { written: true })
     const cut = partitions.map((one) => ({ ...one, batches: one.batches.slice(0, link.isFrozen ? 0 : 1) }))
     return { errorCode, partitions: cut } as typeof answer
   })
@@ -69,6 +77,8 @@ test.each<[string, (client: CoordinationClient) => Promise<unknown>, unknown, st
   ['describe', async (client) => (await client.describe(name)).state, 'vacant'],
   ['roles', (client) => client.roles(), []],
   ['tryAcquire', async (client) => (await client.tryAcquire(name))?.role, name],
+  ['history', async (client) => (await client.history(name)).length, commits],
+  ['fleet.history', async (client) => (await fleetOf(client).history('acme')).length, 1],
   ['runs', (client) => client.runs(name), []],
   ['lastNote', async (client) => (await (await client.acquire(name)).lastNote())?.text, String(commits)],
   ['fleet.members', (client) => fleetOf(client).members(), []],
@@ -117,13 +127,7 @@ test.each([
   ['__coordination_state', (client: CoordinationClient) => client.acquire(name)],
   [stateTopic, update],
 ])('a read of %s that always outlasts the retention stops, and names the setting', async (topic, call) => {
-  const configs = {
-    'cleanup.policy': 'compact',
-    'compression.type': 'uncompressed',
-    'message.timestamp.type': 'LogAppendTime',
-    'delete.retention.ms': '40000',
-  }
-  cluster.createTopic(topic, { partitions: 1, configs })
+  cluster.createTopic(topic, { partitions: 1, configs: shortRetention })
   await clock.settle(fill())
   const { client, logged } = slowClient(topic)
   await expect(clock.settle<unknown>(call(client), patiently)).rejects.toMatchObject({
@@ -132,5 +136,14 @@ test.each([
     message: expect.stringContaining('Raise delete.retention.ms'),
   })
   expect(logged.filter(({ message }) => message.endsWith('it is read again'))).toHaveLength(2)
+  await clock.settle(client.close())
+})
+
+test('a call times out if errors keep making the read outlast the retention', async () => {
+  cluster.createTopic('__coordination_state', { partitions: 1, configs: shortRetention })
+  await clock.settle(fill())
+  const { client, link } = slowClient()
+  link.failsEvery = 15
+  await expect(clock.settle(client.describe(name), { withinMs: 60_000 })).rejects.toMatchObject({ code: 'TRANSPORT' })
   await clock.settle(client.close())
 })

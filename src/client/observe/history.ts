@@ -31,6 +31,7 @@ export async function historyOf(services: Services, role: Role, deadline: Deadli
         for (const record of records) history.take(readRecord(record), settledBelow)
       },
       deadline,
+      services.firstReads,
     )
     if (refusal !== undefined) throw refusal
     if (problem === undefined) return history.terms()

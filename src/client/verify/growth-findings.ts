@@ -40,16 +40,16 @@ const mebibyte = 1024 * 1024
 const hourMs = 3_600_000
 const manual = 'docs/operations/cluster.md#growth'
 const retention = 'delete.retention.ms'
-/** Above the 42 MB that 100 markers a second leave in 90 minutes. */
+/** This limit lies above the 42 MB that 100 markers a second leave in 90 minutes. */
 const tooManyBytes = 64 * mebibyte
-/** Three times the `max.compaction.lag.ms` of our topics. */
+/** This limit is three times the `max.compaction.lag.ms` of our topics. */
 const longestUncleanedMs = 3 * hourMs
 /** The `segment.ms` that a topic is made with if the cluster refuses a shorter one. */
 const fallbackSegmentMs = 600_000
 /** The default `max.partition.fetch.bytes` and `fetch.max.bytes` of Java's consumer. */
 const javaPartitionBytes = mebibyte
 const javaFetchBytes = 50 * mebibyte
-/** Above the 674 kB that one role at the default lease leaves in a day. */
+/** This limit lies above the 674 kB that one role at the default lease leaves in a day. */
 const nearlyBlindBytes = 0.75 * javaPartitionBytes
 
 export function judgeGrowth(facts: GrowthFacts): readonly Judgement[] {
@@ -221,7 +221,7 @@ function consequences(ofRetention: Change | undefined): string {
   const restart = `Then restart the processes that use the topic, because they read ${retention} only at their start`
   if (found !== undefined && found < wanted) return `${restart}.`
   const old = found === undefined ? 'the old retention' : durationText(found)
-  return `${restart}: until then, one that is cut off for over an hour can miss a deletion. Markers that the cleaner has already given a time of deletion keep it, so the topic takes up to ${old} to shrink, and shrinks only while it is written to.`
+  return `${restart}: until then, one that is cut off for over an hour can miss a deletion. Markers that the cleaner has already given a time of deletion keep it, so the topic takes up to ${old} to shrink, and shrinks only while it is written to. Keep the longer ${retention} if a start still takes ten minutes without the markers.`
 }
 
 function shellWord(text: string): string {

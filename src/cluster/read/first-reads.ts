@@ -36,7 +36,7 @@ interface TopicRead {
   reportedAt: number | undefined
 }
 
-/** A shorter read is not worth a word. */
+/** A read is reported only once it has taken this long. */
 const slowMs = 1_000
 const reportEveryMs = 5_000
 /** Offsets that the cleaner has emptied take no time. A marker and its removed record have two offsets in 80 bytes. */
@@ -46,6 +46,8 @@ export class FirstReads {
   readonly #runtime: Runtime
   readonly #report: (progress: ReadProgress) => void
   readonly #topics = new Map<string, TopicRead>()
+  /** The last progress of the reads that move a single deadline. */
+  readonly #progressOfOne = new WeakMap<Deadline, number>()
   #progressAt = Number.NEGATIVE_INFINITY
 
   /** `report` is called while a slow read goes on, and when it is complete. */
@@ -63,16 +65,18 @@ export class FirstReads {
   /** A deadline `ms` after now, or after the last progress of a first read. A copy of it stays where it is. */
   deadline<Rest extends Omit<Deadline, 'expiresAt'>>(ms: number, rest: Rest): Rest & Deadline {
     const madeAt = this.#runtime.monotonicNow()
-    const expiresAt = (): number => Math.max(madeAt, this.#progressAt) + ms
-    return {
+    const expiresAt = (): number => Math.max(madeAt, this.#progressAt, this.#progressOfOne.get(deadline) ?? madeAt) + ms
+    const deadline: Rest & Deadline = {
       ...rest,
       get expiresAt() {
         return expiresAt()
       },
     }
+    return deadline
   }
 
-  begin(topic: string, firstOffset: bigint, end: bigint): FirstRead {
+  /** The progress of the read `moves` all deadlines of the client, or none, or only that of the read's own caller. */
+  begin(topic: string, firstOffset: bigint, end: bigint, moves: 'all' | 'none' | Deadline): FirstRead {
     const startedAt = this.#runtime.monotonicNow()
     const none = { partitions: 0, bytes: 0, offsetsRead: 0, offsetsLeft: 0, reportedAt: undefined }
     const read = this.#topics.get(topic) ?? { startedAt, ...none }
@@ -91,7 +95,10 @@ export class FirstReads {
         read.bytes += bytes
         read.offsetsLeft -= passed
         read.offsetsRead += Math.min(passed, bytes / leastBytesPerOffset)
-        this.#noteProgress(topic, read)
+        const now = this.#runtime.monotonicNow()
+        if (moves === 'all') this.#progressAt = now
+        else if (moves !== 'none') this.#progressOfOne.set(moves, now)
+        this.#reportIfDue(topic, read, now)
       },
       end: () => {
         if (isOver) return
@@ -105,9 +112,7 @@ export class FirstReads {
     }
   }
 
-  #noteProgress(topic: string, read: TopicRead): void {
-    const now = this.#runtime.monotonicNow()
-    this.#progressAt = now
+  #reportIfDue(topic: string, read: TopicRead, now: number): void {
     const dueAt = read.reportedAt === undefined ? read.startedAt + slowMs : read.reportedAt + reportEveryMs
     if (now < dueAt || read.offsetsLeft === 0) return
     read.reportedAt = now

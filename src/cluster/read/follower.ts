@@ -77,8 +77,8 @@ interface Followed {
   readBefore: bigint | undefined
   /** The read from earliest that is in progress; undefined once it has caught up. */
   reading: ReadFromEarliest | undefined
-  /** How many reads from earliest in a row have taken too long without an error. */
-  slowReads: number
+  /** How many reads from earliest in a row have taken too long, and how many of those had no error. */
+  slowReads: { readonly all: number; readonly errorFree: number }
   lastFetchedEpoch: number
   landmark: Landmark | undefined
   /** No batch has been taken since the partition was placed, or since a long gap between two answers. */
@@ -146,6 +146,7 @@ const fetchBytes = 256 * 1024
 const keysFetchBytes = 8 * fetchBytes
 const offsetsPerTurn = 10_000n
 const maxSlowReads = 3
+const noSlowReads = { all: 0, errorFree: 0 }
 
 export class Follower {
   readonly #options: FollowerOptions
@@ -199,7 +200,7 @@ export class Follower {
       position: undefined,
       readBefore: undefined,
       reading: this.#readFromEarliest(),
-      slowReads: 0,
+      slowReads: noSlowReads,
       lastFetchedEpoch: -1,
       landmark: undefined,
       isAfterBreak: false,
@@ -377,7 +378,9 @@ export class Follower {
         return true
       }
       reading.end = latest
-      if (!this.isClosed) reading.progress = this.#options.firstReads?.begin(this.topic, earliest, latest)
+      // A read that errors slow down is repeated without limit, so its callers must be able to time out.
+      const moves = followed.slowReads.all < maxSlowReads ? 'all' : 'none'
+      if (!this.isClosed) reading.progress = this.#options.firstReads?.begin(this.topic, earliest, latest, moves)
       followed.readBefore = undefined
       followed.position = earliest
       followed.lastFetchedEpoch = -1
@@ -752,7 +755,7 @@ export class Follower {
       followed.milestone = undefined
       reading.progress?.end()
       followed.reading = undefined
-      followed.slowReads = 0
+      followed.slowReads = noSlowReads
       caughtUp = { end: reading.end, askedAt: reading.endAskedAt }
       followed.reader.caughtUp()
     }
@@ -765,9 +768,10 @@ export class Follower {
   #abandon(followed: Followed, { startedAt }: ReadFromEarliest): void {
     const { topic, longestSilenceMs, warn } = this.#options
     const hadError = (followed.lastErrorAt ?? Number.NEGATIVE_INFINITY) >= startedAt.monotonic
-    if (!hadError) followed.slowReads += 1
+    const { all, errorFree } = followed.slowReads
+    followed.slowReads = { all: all + 1, errorFree: errorFree + (hadError ? 0 : 1) }
     const problem = `Reading ${topic}-${followed.partition} from its start took longer than ${longestSilenceMs} ms, a quarter of the topic's delete.retention.ms, so compaction may have removed tombstones meanwhile`
-    if (followed.slowReads < maxSlowReads) {
+    if (followed.slowReads.errorFree < maxSlowReads) {
       warn?.(`${problem}; it is read again`)
       this.#readAgain(followed)
       return

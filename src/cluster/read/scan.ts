@@ -74,7 +74,7 @@ export async function scanPartition(
     const askEnd = (): Promise<bigint> => ask(() => listOffset(dependencies, place, 'latest', deadline))
     log.begin(await ask(() => listOffset(dependencies, place, 'earliest', deadline)))
     log.end = await askEnd()
-    progress = firstReads?.begin(place.topic, log.position, log.end)
+    progress = firstReads?.begin(place.topic, log.position, log.end, deadline)
     let hasMetHole = false
     let askedBytes = stepBytes
     while (log.position < log.end) {

@@ -40,7 +40,7 @@ export class Durables {
     return new MemberStorage(this.#context, { name, term }).erase()
   }
 
-  /** Call it before the member has joined. */
+  /** Makes the sweeper of expired ids. Call this before the member has joined, because the join starts it. */
   sweepIds(hooks: SweeperHooks): IdSweeper {
     return new IdSweeper({ ...this.#context, ...hooks })
   }

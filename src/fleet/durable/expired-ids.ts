@@ -12,9 +12,9 @@ import type { StateRecord } from './storage.js'
 
 export interface Candidate {
   readonly place: StatePlace
-  /** Some of its id records that were written before `writtenBefore`. */
+  /** The numbers of some of the entity's id records that were written before `writtenBefore`. */
   readonly numbers: readonly number[]
-  /** In monotonic ms, by the index's rough dates. */
+  /** A monotonic instant, which is compared with the index's rough dates. */
   readonly writtenBefore: number
 }
 

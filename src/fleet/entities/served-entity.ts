@@ -364,7 +364,7 @@ export class ServedEntity<State> implements HandleTools {
     return this.#traced('update', () => updates.update(change, options, caller), true)
   }
 
-  /** It neither starts the entity nor counts as its use. @throws the error of the write */
+  /** Deletes the entity's expired ids. That neither starts the entity nor counts as its use. @throws the error of the write */
   async deleteExpiredIds(): Promise<void> {
     const mayWrite = (): boolean => this.#term >= 0n && !this.isEnding
     if (!mayWrite()) return
