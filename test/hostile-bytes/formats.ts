@@ -10,7 +10,7 @@ import { decodeLoadRow } from '../../src/format/fleet/load.js'
 import { decodeMemberRow } from '../../src/format/fleet/member.js'
 import { parseFleetName } from '../../src/format/fleet/names.js'
 import { decodeRequestRow } from '../../src/format/fleet/request.js'
-import { decodeIdsHeader, decodeIdsRecord, decodePartitions } from '../../src/format/fleet/state.js'
+import { decodeIdsHeader, decodeIdsRecord, decodePartitions, parseIdsKey } from '../../src/format/fleet/state.js'
 import { decodeStoreKey } from '../../src/format/fleet/store-key.js'
 import { decodeLeaseRow, decodeNodeRow } from '../../src/format/fleet/store-rows.js'
 import { decodeIncarnation } from '../../src/format/headers.js'
@@ -76,6 +76,11 @@ export const decoders: readonly Decoder[] = [
   format(decodePositionKey, positions.keys.map(bytesOf)),
   format(decodePositionRow, positions.values.map(bytesOf)),
   format(decodePartitions, stateVectors('partitions')),
+  {
+    name: 'key of ids',
+    samples: [Buffer.from('/ids/12/größe')],
+    decode: (bytes) => parseIdsKey(parseFleetName('orders'), bytes),
+  },
   format(decodeIdsHeader, stateVectors('headers')),
   {
     ...format(decodeIdsRecord, stateVectors('records')),
