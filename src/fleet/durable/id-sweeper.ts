@@ -150,7 +150,7 @@ export class IdSweeper {
       .map(({ place, records }) => ({ ...place, records: producedRecords(place, records, timestamp) }))
     // An owner deletes only what its header names. The rest waits until the entity is vacant.
     const ofOwn = deletions.filter(({ place, records }) => !vacant.has(place.entity) && records.at(-1)?.value)
-    const writes = [vacant.commit(ofVacant), ...ofOwn.map(({ place }) => deleteOwn(place.entity))]
+    const writes = [vacant.commit(ofVacant), ...ofOwn.flatMap(({ place }) => deleteOwn(place.entity) ?? [])]
     // The sweep goes on only when no write is in flight, also after one has failed.
     await Promise.allSettled(writes)
     await Promise.all(writes)
