@@ -22,6 +22,8 @@ import {
 } from './stage.js'
 
 stageEachTest()
+// Two of these tests take seconds of CPU time, and a busy machine must not fail them.
+vi.setConfig({ testTimeout: 120_000 })
 
 const idMs = 20_000
 const soonIdle: PodOptions = { idMs, fleet: { idleMs: 1_000 } }
