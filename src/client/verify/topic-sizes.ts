@@ -1,7 +1,7 @@
 /**
  * Measures the partitions of a topic with a bounded number of Fetch requests: a small partition is read whole, and a large one is sampled.
  *
- * It needs READ on the topic, and keeps nothing but the keys of one partition's samples for each broker.
+ * The measurement needs READ on the topic. It keeps only the keys of one partition's samples for each broker.
  */
 import { isCoordinationError } from '../../base/errors.js'
 import { type FetchedBatch, type MetadataTopic, type Node, RequestFailure } from '../../cluster/connection.js'
@@ -12,6 +12,7 @@ import { fetchAt, listOffset, readingOf, type TopicPartition } from '../../clust
 import type { PartitionScan } from '../../cluster/read/scan.js'
 import { retry } from '../../cluster/retry.js'
 import { type Asked, byLeader, mayRead } from '../../cluster/survey.js'
+import { keyText } from '../../table/judge.js'
 import type { PartitionSize } from './growth-findings.js'
 import { SizeEstimate } from './size-estimate.js'
 
@@ -119,7 +120,7 @@ class ReplacedRecords {
       this.#newest = Math.max(this.#newest, time)
       for (const { key, offset } of records) {
         if (key === null) continue
-        const text = Buffer.from(key.buffer, key.byteOffset, key.length).toString('latin1')
+        const text = keyText(key)
         const seen = this.#firstSeen.get(text)
         if (seen === undefined) this.#firstSeen.set(text, { offset, time })
         else if (seen.offset !== offset) {

@@ -31,8 +31,6 @@ export interface PartitionScan {
   readonly partition: number
   readonly firstOffset: bigint | undefined
   readonly end: bigint | undefined
-  /** The offset behind the last batch that was read. */
-  readonly readTo: bigint
   readonly size: LogSize
   /** Why it was not read to its end; undefined where it was. */
   readonly problem: string | undefined
@@ -157,7 +155,6 @@ class Log {
       partition: this.#partition,
       firstOffset: this.#firstOffset,
       end: this.end,
-      readTo: this.position,
       size: { ...this.#size },
       problem,
       undecodable: this.#undecodable,
