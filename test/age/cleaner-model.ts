@@ -1,5 +1,5 @@
 /**
- * What Kafka's cleaner leaves of steady commits to one compacted partition. Pure. `cleaner-model.long.test.ts` holds it
+ * Computes the markers and records that Kafka's cleaner leaves of steady commits to one compacted partition. Pure. `cleaner-model.long.test.ts` holds it
  * against the real cleaner.
  *
  * A commit is one batch and its marker. A pass of the cleaner takes each commit outside the active segment one step further:
@@ -23,13 +23,13 @@ export interface Load {
   readonly batchBytes: number
   /** The share of commits that write a tombstone of a key that never comes back, and the size of their batches. */
   readonly tombstones?: { readonly share: number; readonly batchBytes: number } | undefined
-  /** What the partition holds for good. The more it is, the later the cleaner finds the partition dirty enough. */
+  /** The bytes that the partition holds for good. The more they are, the later the cleaner finds the partition dirty enough. */
   readonly storedBytes: number
   /** The broker's `log.cleaner.backoff.ms`. Default Kafka's. */
   readonly cleanerBackoffMs?: number | undefined
 }
 
-/** What is left of a commit. A horizon is in ms since the first commit. */
+/** The parts of a commit that are still in the log. A horizon is in ms since the first commit. */
 export type Remains =
   | { readonly left: 'batch'; readonly horizonMs?: number }
   | { readonly left: 'marker'; readonly horizonMs?: number }

@@ -12,7 +12,7 @@ export interface Producer {
   readonly epoch: number
 }
 
-/** What the broker and its cleaner put into a batch. Times are ms since 1970. */
+/** The fields that the broker and its cleaner put into a batch. Times are ms since 1970. */
 export interface Stamp {
   readonly offset: number
   readonly appendedAt: number
@@ -29,7 +29,7 @@ export function batchOf({ id, epoch }: Producer, record: ProducedRecord): Buffer
   return encodeUnsealed({ ...producer, transactional: true, records: [record] })
 }
 
-/** It writes the indexes too. Without them the broker would check each batch at its start. */
+/** Writes log segments with their indexes. Without the indexes the broker would check each batch at its start. */
 export class SegmentWriter {
   /** The end of the log before the first append. */
   readonly firstOffset: number

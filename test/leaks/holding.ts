@@ -1,4 +1,4 @@
-/** What a process holds after a forced collection, and what it has read from its sockets. */
+/** Measures the resources of a process after a forced collection, and the bytes that it has read from its sockets. */
 import { subscribe } from 'node:diagnostics_channel'
 import { type EventEmitter, getEventListeners } from 'node:events'
 import type { Socket } from 'node:net'

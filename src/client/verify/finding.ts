@@ -43,7 +43,7 @@ export type VerifyCode =
  */
 export type VerifySeverity = 'error' | 'warning' | 'info'
 
-/** What a starting process would read of a topic, in bytes. */
+/** The bytes of a topic that a starting process would read. */
 export interface VerifySize {
   readonly bytes: number
   /** The part of `bytes` that is transaction markers. */

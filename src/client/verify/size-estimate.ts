@@ -15,7 +15,7 @@ interface Stretch {
   readonly markerBytes: number
 }
 
-/** What was not read between two stretches, or behind the last. */
+/** The unread offsets between two stretches, or behind the last one. */
 interface Gap {
   readonly from: bigint
   readonly to: bigint

@@ -1,7 +1,7 @@
 /**
  * Tracks the reads of a client that begin at the earliest offset: how far they are, and when one last made progress.
  *
- * Such a read takes as long as its topic is large, which no timeout can know. So the calls that may wait for one take a
+ * The time of a first read grows with its topic, so no fixed timeout fits. So the calls that may wait for one take a
  * deadline that moves with the progress.
  */
 import type { Runtime } from '../../base/runtime.js'

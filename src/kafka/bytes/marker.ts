@@ -22,7 +22,7 @@ const longestMarker = 96
 /** An offset delta of 0, and the zigzag varint of 4, which is the length of a marker's key. */
 const beforeKey = 0x0008
 
-/** What the batch decides. Undefined unless it is a marker as brokers write it, with a correct checksum. */
+/** Returns whether the batch commits or aborts. Undefined unless the batch is a marker as brokers write it, with a correct checksum. */
 export function markerAt(view: DataView, at: number, end: number): Marker | undefined {
   const marker = uncheckedMarkerAt(view, at, end)
   if (marker === undefined) return undefined

@@ -1,4 +1,4 @@
-/** What `verify` says of the size of topics: its rules, its estimate against logs of a known size, and both on a cluster in memory. */
+/** The findings of `verify` on the size of topics: its rules, its estimate against logs of a known size, and both on a cluster in memory. */
 import { describe, expect, test } from 'vitest'
 import { type GrowthFacts, judgeGrowth, type PartitionSize } from '../../../src/client/verify/growth-findings.js'
 import { SizeEstimate } from '../../../src/client/verify/size-estimate.js'
