@@ -410,7 +410,7 @@ describe('records', () => {
     firstOffset: 0n,
     end: 9n,
     problem: undefined,
-      size: { bytes: 0, markerBytes: 0, longestMarkerRunBytes: 0 },
+    size: { bytes: 0, markerBytes: 0, longestMarkerRunBytes: 0 },
     undecodable: [],
     widestStepBack: undefined,
     newestAppendTime: BigInt(now),
