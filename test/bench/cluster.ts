@@ -49,8 +49,12 @@ async function start(nodes: 1 | 3, signal: AbortSignal): Promise<WarmCluster> {
   if (!availability.available) {
     throw new Error(`Cannot start a Kafka: ${availability.missing}. Or name a cluster for tests in KAFKA_BROKERS`)
   }
-  // The broker retries for the Java client while the last transaction is being finished, by default after 20 ms. The other clients retry by themselves.
-  const overrides = { 'add.partitions.to.txn.retry.backoff.ms': '1' }
+  const overrides = {
+    // The broker retries for the Java client while the last transaction is being finished, by default after 20 ms. The other clients retry by themselves.
+    'add.partitions.to.txn.retry.backoff.ms': '1',
+    // Kafka's default, with which the cleaner handles a million keys in one pass.
+    'log.cleaner.dedupe.buffer.size': '134217728',
+  }
   const cluster = await startCluster({ nodes, transactionVersion: 2, overrides, signal })
   return { brokers: cluster.bootstrap, [Symbol.asyncDispose]: () => cluster.stop() }
 }

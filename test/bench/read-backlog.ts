@@ -1,7 +1,7 @@
 /** Each round reads the same backlog of one partition from its start. Every client has its default settings. */
 import { randomUUID } from 'node:crypto'
 import { deferred } from '../../src/base/deferred.js'
-import { startJava } from '../support/java.js'
+import { startMeasuredJava } from '../support/java.js'
 import { makeBacklog } from './backlog.js'
 import { type Bench, loadLibrary, type Measure, type Subject } from './measure.js'
 import { kafkaOf, missingJava } from './writes.js'
@@ -92,7 +92,7 @@ async function kafkajs({ brokers }: Bench, topic: string): Promise<Reader> {
 }
 
 async function java({ brokers }: Bench, topic: string): Promise<Reader> {
-  const child = await startJava('bench/BacklogReader', { bootstrap: brokers.join(), topic, ...shape })
+  const child = await startMeasuredJava('bench/BacklogReader', { bootstrap: brokers.join(), topic, ...shape })
   return {
     pass: async () => (await child.ask({})).value as Pass,
     close() {

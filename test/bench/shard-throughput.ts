@@ -7,7 +7,7 @@ import type { EachBatchPayload, RetryOptions } from 'kafkajs'
 import { deferred } from '../../src/base/deferred.js'
 import type { Shard } from '../../src/fleet/index.js'
 import { aborted } from '../support/aborted.js'
-import { startJava } from '../support/java.js'
+import { startMeasuredJava } from '../support/java.js'
 import { deleteTopics, makeTopics } from '../support/topics.js'
 import type { Bench, Measure, Subject } from './measure.js'
 import { loadFleet, loadLibrary } from './measure.js'
@@ -158,7 +158,7 @@ async function kafkajs({ brokers, input, output, transactionalId }: Setup, retry
 }
 
 async function java(setup: Setup): Promise<Copier> {
-  const child = await startJava('bench/TransactionalCopier', {
+  const child = await startMeasuredJava('bench/TransactionalCopier', {
     ...setup,
     bootstrap: setup.brokers.join(),
     inputRecords,

@@ -7,7 +7,7 @@ import { randomBytes } from 'node:crypto'
 import { Kafka, logLevel, type RetryOptions } from 'kafkajs'
 import type { GuardedMessage } from '../../src/index.js'
 import { brokersAvailability } from '../brokers/requirements.js'
-import { startJava } from '../support/java.js'
+import { startMeasuredJava } from '../support/java.js'
 import { deleteTopics } from '../support/topics.js'
 import { BareMember } from './floor.js'
 import { type Bench, loadLibrary, type Measure, type OpenSubject, type Subject } from './measure.js'
@@ -147,7 +147,7 @@ function javaClient(load: Load): Subject {
       const stamp = { 'mandate-role': transactionalId, 'mandate-term': '12', 'mandate-token': '12:0' }
       const extras = { headers: load.hasHeaders ? stamp : {}, keys: load.isKeyed ? keys : [] }
       const setup = { bootstrap: brokers.join(), topic, transactionalId, ...load, batchBytes, ...extras }
-      const child = await startJava('bench/TransactionalWriter', setup)
+      const child = await startMeasuredJava('bench/TransactionalWriter', setup)
       const write: Writer = async (ms) => {
         const { value } = await child.ask({ ms })
         if (Array.isArray(value)) return value

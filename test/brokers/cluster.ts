@@ -172,6 +172,8 @@ function commonSettings({ nodes, tlsKeystore }: KafkaClusterOptions, voters: str
     // Kafka looks every 10 s, so a transaction of a 3 s lease would outlive its timeout by three leases.
     'transaction.abort.timed.out.transaction.cleanup.interval.ms': '1000',
     'group.initial.rebalance.delay.ms': '0',
+    // The cleaner clears this buffer for each partition that it cleans. The default of 128 MB is also a quarter of the heap.
+    'log.cleaner.dedupe.buffer.size': '2097152',
   }
 }
 

@@ -36,7 +36,6 @@ const stateSegmentMs = 5_000
 const brokerSettings = {
   'min.insync.replicas': '2',
   'log.cleaner.backoff.ms': '1000',
-  'log.cleaner.dedupe.buffer.size': '2097152',
   // The checker needs times that no stepped clock has made.
   'log.message.timestamp.type': 'LogAppendTime',
   // Kafka would move leaders outside the schedule, also while the logs are read.

@@ -7,7 +7,7 @@ import { type ChildProcess, spawn } from 'node:child_process'
 import { existsSync, readFileSync } from 'node:fs'
 import { createInterface } from 'node:readline'
 import { afterEach } from 'vitest'
-import { Child } from '../support/child.js'
+import { Child, inheritedEnvironment } from '../support/child.js'
 import { projectPath } from '../support/project-root.js'
 
 /** How a command line ended, and all it said. */
@@ -37,7 +37,7 @@ export const allToldMs = 2_000
 
 /** The environment of this process without its `KAFKA_` variables, and with `more`. */
 export function bareEnvironment(more: Readonly<Record<string, string>> = {}): Record<string, string> {
-  const kept = Object.entries(process.env).filter(([name]) => !name.startsWith('KAFKA_'))
+  const kept = Object.entries(inheritedEnvironment()).filter(([name]) => !name.startsWith('KAFKA_'))
   return { ...Object.fromEntries(kept.map(([name, value]) => [name, value ?? ''])), ...more }
 }
 

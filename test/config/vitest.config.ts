@@ -8,6 +8,7 @@ import { availableParallelism } from 'node:os'
 import { defineConfig, type ViteUserConfig } from 'vitest/config'
 import { oldestKafkaVersion } from '../brokers/versions.js'
 import { entries } from '../support/entries.js'
+import { LongestFirst } from './longest-first.js'
 
 const root = new URL('../..', import.meta.url).pathname
 
@@ -36,6 +37,7 @@ const config: ViteUserConfig = defineConfig({
     root,
     pool: 'forks',
     maxWorkers: availableParallelism(),
+    sequence: { sequencer: LongestFirst },
     coverage: { provider: 'v8', include: ['src/**/*.ts'], reporter: ['json-summary', 'html'], reportOnFailure: true },
     projects: [
       {

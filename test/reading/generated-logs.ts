@@ -19,11 +19,8 @@ export interface Log {
 const partitionCounts = { kept: 140, compacted: 60 }
 export const topics: readonly string[] = Object.keys(partitionCounts)
 
-/** The broker needs them to clean 60 small logs within seconds. */
-export const quickCleaner: Readonly<Record<string, string>> = {
-  'log.cleaner.backoff.ms': '200',
-  'log.cleaner.dedupe.buffer.size': '2097152',
-}
+/** The broker needs this to clean 60 small logs within seconds. */
+export const quickCleaner: Readonly<Record<string, string>> = { 'log.cleaner.backoff.ms': '200' }
 
 const compaction = {
   'cleanup.policy': 'compact',

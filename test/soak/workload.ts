@@ -32,7 +32,6 @@ export const topicSettings: Readonly<Record<string, string>> = {
 
 export const brokerSettings: Readonly<Record<string, string>> = {
   'log.cleaner.backoff.ms': '1000',
-  'log.cleaner.dedupe.buffer.size': '2097152',
   'log.index.size.max.bytes': '65536',
   'log.segment.delete.delay.ms': '1000',
   'transactional.id.expiration.ms': '45000',

@@ -16,6 +16,12 @@ import { projectPath } from './project-root.js'
  */
 export const strictNode: readonly string[] = ['--unhandled-rejections=strict', '--disable-warning=MandateWarning']
 
+/** The environment for a program that uses only local servers. Extra root certificates cost each start of Node.js 90 ms. */
+export function inheritedEnvironment(): NodeJS.ProcessEnv {
+  const { NODE_EXTRA_CA_CERTS: _, ...environment } = process.env
+  return environment
+}
+
 /** One line of the program's standard output. */
 export interface ChildEvent {
   readonly event: string
@@ -94,7 +100,7 @@ export class Child {
   ): Child {
     const child = spawn(command, commandArguments, {
       stdio: ['pipe', 'pipe', 'pipe'],
-      env: { ...process.env, ...environment },
+      env: { ...inheritedEnvironment(), ...environment },
     })
     live.add(child)
     endWithThisProcess()

@@ -6,18 +6,29 @@ import { defaultKafkaVersion, kafkaArtifacts } from '../brokers/artifacts.js'
 import { Child } from './child.js'
 import { projectPath } from './project-root.js'
 
+const silent = '-Dorg.slf4j.simpleLogger.defaultLogLevel=warn'
+/** A short program spends most of its CPU time in the JVM's second compiler. */
+const quickStart = ['-XX:TieredStopAtLevel=1', '-XX:+UseSerialGC']
+
 /** `program` is a path below `test/` without `.java`. The program gets `setup` as JSON in its first argument. */
-export async function startJava(program: string, setup: object, moreJars: readonly string[] = []): Promise<Child> {
+export function startJava(program: string, setup: object, moreJars: readonly string[] = []): Promise<Child> {
+  return start(program, setup, quickStart, moreJars)
+}
+
+/** As `startJava`, with the JVM's default settings, for a program whose speed is measured. */
+export function startMeasuredJava(program: string, setup: object): Promise<Child> {
+  return start(program, setup, [], [])
+}
+
+async function start(
+  program: string,
+  setup: object,
+  jvmOptions: readonly string[],
+  moreJars: readonly string[],
+): Promise<Child> {
   const { java, classpath } = await kafkaArtifacts(defaultKafkaVersion)
-  const source = projectPath('test', `${program}.java`)
-  const silent = '-Dorg.slf4j.simpleLogger.defaultLogLevel=warn'
-  return Child.run(basename(program), java, [
-    silent,
-    '-cp',
-    [classpath, ...moreJars].join(delimiter),
-    source,
-    JSON.stringify(setup),
-  ])
+  const options = [silent, ...jvmOptions, '-cp', [classpath, ...moreJars].join(delimiter)]
+  return Child.run(basename(program), java, [...options, projectPath('test', `${program}.java`), JSON.stringify(setup)])
 }
 
 /** As `startJava`, for a program that ends by itself. Rejects with its standard error if it fails. */
@@ -41,7 +52,7 @@ export async function readByJava(
   topics: readonly string[],
 ): Promise<readonly Committed[]> {
   const { java, classpath } = await kafkaArtifacts(defaultKafkaVersion)
-  const options = ['-Dorg.slf4j.simpleLogger.defaultLogLevel=warn', '-XX:TieredStopAtLevel=1', '-cp', classpath]
+  const options = [silent, ...quickStart, '-cp', classpath]
   const reader = [projectPath('test', 'support', 'CommittedTopics.java'), bootstrap.join(), ...topics]
   const { stdout } = await promisify(execFile)(java, [...options, ...reader], { maxBuffer: 2 ** 29 })
   return stdout
