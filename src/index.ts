@@ -13,46 +13,8 @@ export { CoordinationError, isCoordinationError } from './base/errors.js'
 export type { Runtime, Timer } from './base/runtime.js'
 export type { PrepareTopicOptions } from './client/client.js'
 export { CoordinationClient } from './client/client.js'
-export type { ClientHealth, RoleActivity, RoleHealth } from './client/context/health.js'
-export type { OncePerOptions } from './client/jobs/once.js'
-export type { DueRun, PastRun } from './client/jobs/runs.js'
-export type { ScheduleOptions } from './client/jobs/schedule.js'
-export type { RoleNote, StatusWithNote } from './client/logs/notes-view.js'
-export type { PaddingProgress, PreparedTopic } from './client/operate/prepare-topic.js'
-export type {
-  AcquireOptions,
-  AskOptions,
-  DeposeOptions,
-  DescribeOptions,
-  LeadOptions,
-  LeaseOptions,
-} from './client/options.js'
-export type { ConsumedMessage, GroupBatch, ReadBatch, ReadMessage } from './client/read/messages.js'
-export type { GroupReadOptions, ReadOptions, StartOffset, TableOptions } from './client/read/options.js'
-export type { ClientOptions, KafkaOptions, SaslOptions } from './client/settings.js'
-export type {
-  Admission,
-  ConsumedHeaders,
-  ConsumedValue as ConsumedHeaderValue,
-  HeadersByName,
-  SavedTerms,
-} from './client/stale-term-guard.js'
-export { StaleTermGuard } from './client/stale-term-guard.js'
-export type { Leadership } from './client/term/leadership.js'
-export type { ResignOutcome } from './client/term/term.js'
-export type { VerifyCode, VerifyFinding, VerifySeverity, VerifySize } from './client/verify/finding.js'
-export type { Codec, CodecRecord, Sendable } from './client/write/codec.js'
-export type { TransactionScope } from './client/write/guarded-transaction.js'
-export type {
-  GuardedMessage,
-  GuardedOffsets,
-  GuardedRecord,
-  HeaderValue,
-  RecordPosition,
-} from './client/write/records.js'
-export type { SendOptions } from './client/write/send-call.js'
-export type { Compression, Decoder, Decoders } from './cluster/connection.js'
-export type { ReadProgress } from './cluster/read/first-reads.js'
+export type { ConsumedMessage, GroupBatch, ReadBatch, ReadMessage } from './consumer/messages.js'
+export type { GroupReadOptions, ReadOptions, StartOffset, TableOptions } from './consumer/options.js'
 export type { Authority } from './election/authority.js'
 export type { PastTerm, TermEnding } from './election/history.js'
 export type { LeasePolicy } from './election/policy.js'
@@ -70,6 +32,41 @@ export type { Registration } from './format/registration.js'
 export { decodeRegistration, encodeRegistration } from './format/registration.js'
 export { FencingToken } from './format/token.js'
 export { isTombstone } from './format/tombstone.js'
+export type { OncePerOptions } from './jobs/once.js'
+export type { DueRun, PastRun } from './jobs/runs.js'
+export type { ScheduleOptions } from './jobs/schedule.js'
+export type { Compression, Decoder, Decoders } from './kafka/requests/connection.js'
+export type {
+  AcquireOptions,
+  AskOptions,
+  DeposeOptions,
+  DescribeOptions,
+  LeadOptions,
+  LeaseOptions,
+} from './options/call-options.js'
+export type { ClientOptions, KafkaOptions, SaslOptions } from './options/settings.js'
+export type { Codec, CodecRecord, Sendable } from './producer/codec.js'
+export type { TransactionScope } from './producer/guarded-transaction.js'
+export type {
+  GuardedMessage,
+  GuardedOffsets,
+  GuardedRecord,
+  HeaderValue,
+  RecordPosition,
+} from './producer/records.js'
+export type { SendOptions } from './producer/send-call.js'
+export type { PaddingProgress, PreparedTopic } from './roles/operate/prepare-topic.js'
+export type {
+  Admission,
+  ConsumedHeaders,
+  ConsumedValue as ConsumedHeaderValue,
+  HeadersByName,
+  SavedTerms,
+} from './roles/stale-term-guard.js'
+export { StaleTermGuard } from './roles/stale-term-guard.js'
+export type { Leadership } from './roles/term/leadership.js'
+export type { ResignOutcome } from './roles/term/term.js'
+export type { ClientHealth, RoleActivity, RoleHealth } from './services/health.js'
 export type {
   AcquireSplit,
   DiagnosticMessages,
@@ -83,3 +80,6 @@ export { diagnosticChannelName } from './telemetry/diagnostics.js'
 export type { TextLogger } from './telemetry/text-logger.js'
 export type { TraceFields, TraceMessage, TraceName, TraceSubject } from './telemetry/tracing.js'
 export { tracingChannelName } from './telemetry/tracing.js'
+export type { RoleNote, StatusWithNote } from './topics/notes-view.js'
+export type { ReadProgress } from './topics/read/first-reads.js'
+export type { VerifyCode, VerifyFinding, VerifySeverity, VerifySize } from './verify/finding.js'

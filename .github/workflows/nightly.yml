@@ -52,7 +52,7 @@ jobs:
         run: |
           source .ci/install
           npm run test:mutants
-          npx vitest run --config test/config/vitest.config.ts --project measures test/fleet test/chaos
+          npx vitest run --config test/config/vitest.config.ts --project measures test/fleet test/system/chaos
 
   soak:
     name: Soak

@@ -1,12 +1,12 @@
-/** The public `LeaseStore`. Each call computes a new row, which `table/` writes to the log by compare-and-swap. */
+/** The public `LeaseStore`. Each call computes a new row, which `topics/table/` writes to the log by compare-and-swap. */
 import { coordinationError } from '../base/errors.js'
 import { FailingCalls, isCallersDoing } from '../base/failing-calls.js'
 import { longestTimeoutMs, wallNow } from '../base/runtime.js'
 import { type ClientInternals, internalsOf } from '../client/internals.js'
-import type { Deadline } from '../cluster/deadline.js'
 import type { LeaseKey } from '../format/fleet/store-key.js'
 import { encodeLeaseRow, encodeNodeRow } from '../format/fleet/store-rows.js'
 import type { CoordinationClient } from '../index.js'
+import type { Deadline } from '../kafka/requests/deadline.js'
 import { checkHeartbeat, checkIdentifiers, checkInteger, checkStoreOptions, distinctPartitions } from './arguments.js'
 import { HeldLeases } from './held-leases.js'
 import { type HeldLease, type PartitionLease, partitionLease, type ServiceMember, serviceMember } from './results.js'

@@ -1,6 +1,6 @@
 /** Fetches a schema with its references, and compiles it. */
 import { coordinationError, isCoordinationError } from '../base/errors.js'
-import type { Deadline } from '../cluster/deadline.js'
+import type { Deadline } from '../kafka/requests/deadline.js'
 import { compileAvro } from './avro-compile.js'
 import { avroSchema } from './avro-schema.js'
 import { avscOfPackage } from './engines.js'

@@ -2,8 +2,8 @@
 import { get as httpGet, type IncomingMessage } from 'node:http'
 import { get as httpsGet } from 'node:https'
 import { type CoordinationError, coordinationError, isCoordinationError } from '../base/errors.js'
-import { type Deadline, waitWithin } from '../cluster/deadline.js'
-import { retry, untilAborted } from '../cluster/retry.js'
+import { type Deadline, waitWithin } from '../kafka/requests/deadline.js'
+import { retry, untilAborted } from '../kafka/requests/retry.js'
 import type { RegistrySettings } from './options.js'
 
 export interface SchemaAnswer {

@@ -7,8 +7,6 @@ import { badValueError, unknownNameError } from '../base/config-errors.js'
 import { type CoordinationError, coordinationError } from '../base/errors.js'
 import { FailingCalls } from '../base/failing-calls.js'
 import { systemRuntime } from '../base/runtime.js'
-import type { Sendable } from '../client/write/codec.js'
-import { checkNoNote, type SendOptions } from '../client/write/send-call.js'
 import { EntityUpdates } from '../fleet/durable/entity-updates.js'
 import { type DurableOptions, durableSettingsOf } from '../fleet/durable/options.js'
 import {
@@ -19,6 +17,8 @@ import {
   type WithUpdate,
 } from '../fleet/entities/handle.js'
 import { entityRole, parseEntityName, parseFleetName } from '../format/fleet/names.js'
+import type { Sendable } from '../producer/codec.js'
+import { checkNoNote, type SendOptions } from '../producer/send-call.js'
 import { diagnosticsTo } from '../telemetry/diagnostics.js'
 import { type FakeLeadership, fakeLeadership, type LossCode } from './fake-leadership.js'
 import { FakeStorage, fakeStateTopic } from './fake-storage.js'

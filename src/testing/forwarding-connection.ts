@@ -7,7 +7,7 @@ import type {
   ClusterConnection,
   Node,
   RequestOptions,
-} from '../cluster/connection.js'
+} from '../kafka/requests/connection.js'
 
 export class ForwardingConnection implements ClusterConnection {
   readonly #inner: ClusterConnection

@@ -16,7 +16,7 @@ export type {
   ProducedBatch,
   ProducedRecord,
   RecordHeader,
-} from '../cluster/connection.js'
+} from '../kafka/requests/connection.js'
 export type { ManualClockOptions } from './clock.js'
 export { ManualClock } from './clock.js'
 export { type DevBroker, startDevBroker } from './dev-broker/dev-broker.js'

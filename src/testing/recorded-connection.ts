@@ -11,7 +11,7 @@ import type {
   ClusterConnection,
   Node,
   RequestOptions,
-} from '../cluster/connection.js'
+} from '../kafka/requests/connection.js'
 import { ForwardingConnection } from './forwarding-connection.js'
 import type { MemoryCluster } from './memory/cluster.js'
 import { type CommittedRecord, committedRecord } from './memory/committed-record.js'

@@ -5,8 +5,8 @@
 import { afterAll, beforeAll, describe } from 'vitest'
 import type { DevBroker } from '../../src/testing/index.js'
 import { startDevBroker } from '../../src/testing/index.js'
-import { describeWithKafka } from '../brokers/suites.js'
 import { isLongForm } from '../support/form.js'
+import { describeWithKafka } from '../tools/brokers/suites.js'
 
 /** A cluster that several suites share: tests must not stop its brokers. */
 export interface Cluster {

@@ -5,7 +5,7 @@ import { exitCodes } from '../../src/cli/exit-codes.js'
 import type { Subcommands } from '../../src/cli/program.js'
 import { programOf } from '../../src/cli/program.js'
 import { variableNames } from '../../src/cli/settings/setting-sources.js'
-import { tableOf, unquoted } from '../docs/pages.js'
+import { tableOf, unquoted } from '../project/docs/pages.js'
 
 const page = 'docs/reference/command-line.md'
 // No subcommand is called.

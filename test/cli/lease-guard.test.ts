@@ -4,7 +4,7 @@ import { afterEach, describe, expect, test } from 'vitest'
 import type { Ending, GuardedTerm } from '../../src/cli/run/lease-guard.js'
 import { untilEnding } from '../../src/cli/run/lease-guard.js'
 import { ManualClock } from '../../src/testing/clock.js'
-import { watched } from '../cluster/support.js'
+import { watched } from '../kafka/requests/support.js'
 
 const policy = { graceMs: 5_000, marginMs: 1_500 }
 const leaseMs = 30_000

@@ -1,8 +1,8 @@
 /** `mandate doctor --prove` passes on sound clusters. kafkajs judges what it leaves there. */
 import { expect, test } from 'vitest'
-import { describeWithKafka, freshName } from '../brokers/suites.js'
 import { eventually } from '../support/eventually.js'
 import { isLongForm } from '../support/form.js'
+import { describeWithKafka, freshName } from '../tools/brokers/suites.js'
 import { type Cluster, describeOnClusters } from './clusters.js'
 import { endRunningAfterEach } from './mandate.js'
 import { committedKeys, proveOn, topicsOf, withAdmin } from './proofs.js'

@@ -1,10 +1,10 @@
 /** `mandate run` on a dev broker and on Kafka: its command and its role after `kill -9`. */
 import { spawn } from 'node:child_process'
 import { expect, test } from 'vitest'
-import { freshName } from '../brokers/suites.js'
 import type { ChildEvent } from '../support/child.js'
 import { percentile, tell } from '../support/form.js'
 import { monotonicNow } from '../support/live-member.js'
+import { freshName } from '../tools/brokers/suites.js'
 import { describeOnClusters } from './clusters.js'
 import { bareEnvironment, isAlive, program, startRun, worker } from './mandate.js'
 import { useRunStage } from './run-stage.js'

@@ -7,8 +7,8 @@ import { join } from 'node:path'
 import { Kafka, logLevel } from 'kafkajs'
 import { afterAll, afterEach, beforeAll, expect, test } from 'vitest'
 import { CoordinationClient, type Leadership } from '../../src/index.js'
-import { freshName } from '../brokers/suites.js'
 import { makeTopics } from '../support/topics.js'
+import { freshName } from '../tools/brokers/suites.js'
 import { describeOnClusters } from './clusters.js'
 import {
   bareEnvironment,

@@ -1,12 +1,12 @@
 /** What the layers above a client get of it: its internals, and transactions that they may look at before these end. */
 import { beforeEach, describe, expect, test } from 'vitest'
 import { internalsOf } from '../../src/client/internals.js'
-import { termOf } from '../../src/client/term/leadership.js'
-import type { ProducedRecord } from '../../src/cluster/connection.js'
-import type { Deadline } from '../../src/cluster/deadline.js'
-import type { Transaction } from '../../src/cluster/transaction.js'
 import type { Leadership } from '../../src/index.js'
 import { CoordinationClient } from '../../src/index.js'
+import type { ProducedRecord } from '../../src/kafka/requests/connection.js'
+import type { Deadline } from '../../src/kafka/requests/deadline.js'
+import type { Transaction } from '../../src/kafka/requests/transaction.js'
+import { termOf } from '../../src/roles/term/leadership.js'
 import { ManualClock } from '../../src/testing/clock.js'
 import { MemoryCluster } from '../../src/testing/memory/cluster.js'
 

@@ -2,8 +2,8 @@
 import { Kafka, logLevel } from 'kafkajs'
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest'
 import { CoordinationClient } from '../../src/index.js'
-import { brokerPoolOf } from '../../src/kafka/kafkajs-internals.js'
-import { nextSeedBroker } from '../../src/kafka/seed-broker.js'
+import { brokerPoolOf } from '../../src/kafka/wire/kafkajs-internals.js'
+import { nextSeedBroker } from '../../src/kafka/wire/seed-broker.js'
 import { ManualClock } from '../../src/testing/clock.js'
 import { MemoryCluster } from '../../src/testing/memory/cluster.js'
 

@@ -5,11 +5,14 @@
  * `a/` is the files directly in a folder, and `a/**` includes its subfolders. A row of a file replaces that of its folder.
  */
 const pure = 'base/errors.ts format/**'
-const seam = 'cluster/connection.ts'
-const recordBuffer = 'kafka/bytes/record-buffer.ts'
-const waits = 'cluster/deadline.ts cluster/retry.ts'
-const belowClient = 'base/ telemetry/ format/** election/ cluster/** table/'
-const inClient = `${belowClient} client/{settings,options,timeouts,term-errors,stuck-transaction,vacate}.ts client/logs/ client/context/`
+const seam = 'kafka/requests/connection.ts'
+const recordBuffer = 'kafka/wire/bytes/record-buffer.ts'
+const waits = 'kafka/requests/{deadline,retry}.ts'
+const basics = 'base/ telemetry/ format/** election/ kafka/requests/'
+const belowClient = `${basics} topics/{read,table}/`
+const withServices = `${belowClient} options/ topics/ services/`
+const inRoles = `${withServices} roles/`
+const allOfClient = `${withServices} {producer,consumer,roles,jobs,verify,client}/**`
 const clientDoors = 'index.ts client/internals.ts'
 const sendsRequests = `${belowClient} ${clientDoors}`
 const sendsNoRequest = `base/ telemetry/ format/** ${waits} ${clientDoors}`
@@ -29,26 +32,29 @@ const layers = {
   'format/fleet/state.ts': 'format/ format/fleet/ base/errors.ts node:crypto',
   'format/notes/': 'format/ format/fleet/tagged-fields.ts base/errors.ts',
   'election/': pure,
-  'cluster/': 'base/',
-  'cluster/read/': 'base/ cluster/',
-  'table/': 'base/ telemetry/ format/ cluster/**',
-  'kafka/bytes/': `${seam} base/{buffer-pool,errors}.ts npm:crc-32 node:{util,zlib}`,
-  'kafka/protocol/': `${seam} kafka/bytes/ version.ts`,
-  'kafka/': `${seam} cluster/{error-table,versions}.ts base/ kafka/** npm:kafkajs node:{net,tls}`,
-  'client/': inClient,
-  'client/settings.ts': `${inClient} node:{tls,v8}`,
-  'client/logs/': `${belowClient} client/settings.ts`,
-  'client/context/': inClient,
-  'client/context/connect.ts': `${inClient} kafka/** version.ts`,
-  'client/{observe,verify}/': inClient,
-  'client/write/': `${inClient} ${recordBuffer}`,
-  'client/read/': `${inClient} client/write/{records,send-call,tracked-offsets}.ts`,
-  'client/term/': `${inClient} client/{read,write}/ ${recordBuffer}`,
-  'client/campaign/': `${inClient} client/term/{leadership,term,won-term}.ts`,
-  'client/operate/': `${inClient} client/observe/describe.ts`,
-  'client/jobs/': `${inClient} client/observe/describe.ts client/term/{leadership,term,term-notes}.ts npm:croner`,
-  'client/{client,internals,lent}.ts': `${belowClient} client/** ${recordBuffer}`,
-  'index.ts': `${belowClient} client/**`,
+  'kafka/requests/': 'base/',
+  'kafka/wire/bytes/': `${seam} base/{buffer-pool,errors}.ts npm:crc-32 node:{util,zlib}`,
+  'kafka/wire/protocol/': `${seam} kafka/wire/bytes/ version.ts`,
+  'kafka/wire/': `${seam} kafka/requests/{error-table,versions}.ts base/ kafka/wire/** npm:kafkajs node:{net,tls}`,
+  'options/': basics,
+  'options/settings.ts': `${basics} options/ node:{tls,v8}`,
+  'topics/read/': 'base/ kafka/requests/',
+  'topics/table/': 'base/ telemetry/ format/ kafka/requests/ topics/read/',
+  'topics/': `${belowClient} options/settings.ts`,
+  'services/': withServices,
+  'services/connect.ts': `${withServices} kafka/wire/** version.ts`,
+  'producer/': `${withServices} ${recordBuffer}`,
+  'consumer/fetch/': 'base/ kafka/requests/',
+  'consumer/': `${withServices} consumer/fetch/ producer/{records,send-call,tracked-offsets}.ts`,
+  'roles/': withServices,
+  'roles/observe/': inRoles,
+  'roles/term/': `${inRoles} {consumer,producer}/ ${recordBuffer}`,
+  'roles/campaign/': `${inRoles} roles/term/{leadership,term,won-term}.ts`,
+  'roles/operate/': `${inRoles} roles/observe/describe.ts`,
+  'jobs/': `${inRoles} roles/observe/describe.ts roles/term/{leadership,term,term-notes}.ts npm:croner`,
+  'verify/': `${withServices} consumer/fetch/committed.ts`,
+  'client/': `${allOfClient} ${recordBuffer}`,
+  'index.ts': allOfClient,
   'fleet/log/': sendsRequests,
   'fleet/placement/': `${pure} fleet/log/fleet-view.ts`,
   'fleet/observe/': `${sendsRequests} fleet/log/`,
@@ -67,9 +73,9 @@ const layers = {
   'opentelemetry/': `${sendsNoRequest} version.ts npm:@opentelemetry/api node:diagnostics_channel`,
   'schema-registry/': `${sendsNoRequest} npm:@kafkajs/confluent-schema-registry node:{http,https,querystring}`,
   'testing/memory/': `${seam} base/ format/`,
-  'testing/dev-broker/codecs/': `${seam} kafka/bytes/fields.ts testing/{memory,dev-broker}/`,
-  'testing/dev-broker/': `${seam} base/ kafka/bytes/ testing/{memory,dev-broker/codecs}/ node:{net,zlib}`,
-  'testing/': `${belowClient} client/** fleet/durable/ fleet/entities/handle.ts testing/** ${recordBuffer}`,
+  'testing/dev-broker/codecs/': `${seam} kafka/wire/bytes/fields.ts testing/{memory,dev-broker}/`,
+  'testing/dev-broker/': `${seam} base/ kafka/wire/bytes/ testing/{memory,dev-broker/codecs}/ node:{net,zlib}`,
+  'testing/': `${allOfClient} fleet/durable/ fleet/entities/handle.ts testing/** ${recordBuffer}`,
   'cli/console/page/': '',
   'cli/{console,output,run,settings,vectors,subcommands}/': `${inCli} ${nodeOfCli}`,
   'cli/': `${inCli} ${nodeOfCli} npm:{commander,pino}`,

@@ -6,19 +6,19 @@
  */
 import { availableParallelism } from 'node:os'
 import { defineConfig, type ViteUserConfig } from 'vitest/config'
-import { oldestKafkaVersion } from '../brokers/versions.js'
 import { entries } from '../support/entries.js'
+import { oldestKafkaVersion } from '../tools/brokers/versions.js'
 import { LongestFirst } from './longest-first.js'
 
 const root = new URL('../..', import.meta.url).pathname
 
 /** Users rest on these first: fencing, take-over, hand-over, unknown outcomes, fleets, shards, and the last release's surface. */
 const promises = [
-  'test/client/term/{crash,deposed,handover}.live.test.ts',
-  'test/core/{deposed-java,unknown-outcomes}.live.test.ts',
+  'test/roles/term/{crash,deposed,handover}.live.test.ts',
+  'test/system/terms/{deposed-java,unknown-outcomes}.live.test.ts',
   'test/fleet/takeover.live.test.ts',
   'test/fleet/shards/exactly-once.live.test.ts',
-  'test/surface/surface.process.test.ts',
+  'test/project/surface/surface.process.test.ts',
 ]
 const withProcesses = 'test/**/*.process.test.ts'
 const withKafka = 'test/**/*.live.test.ts'
@@ -28,7 +28,7 @@ const measures = 'test/**/*.long.test.ts'
 const patient = { testTimeout: 600_000, hookTimeout: 600_000 }
 
 /** More workers than a small machine has cores: most of these tests wait for leases to run out. */
-const onKafka = { ...patient, globalSetup: ['test/brokers/global-setup.ts'], maxWorkers: 4 }
+const onKafka = { ...patient, globalSetup: ['test/tools/brokers/global-setup.ts'], maxWorkers: 4 }
 
 const config: ViteUserConfig = defineConfig({
   // Examples name the package as its users do.
@@ -76,7 +76,7 @@ const config: ViteUserConfig = defineConfig({
           name: 'oldest',
           include: [
             ...promises.filter((files) => files.endsWith('.live.test.ts')),
-            'test/core/late-writes.live.test.ts',
+            'test/system/terms/late-writes.live.test.ts',
           ],
           env: { MANDATE_KAFKA_VERSION: oldestKafkaVersion },
           ...onKafka,

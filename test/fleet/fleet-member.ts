@@ -5,9 +5,6 @@
  */
 
 import { internalsOf } from '../../src/client/internals.js'
-import { termOf } from '../../src/client/term/leadership.js'
-import type { ProducedRecord } from '../../src/cluster/connection.js'
-import type { Deadline } from '../../src/cluster/deadline.js'
 import type { FleetLog } from '../../src/fleet/log/fleet-log.js'
 import { openFleetLog } from '../../src/fleet/log/fleet-log.js'
 import type { EntityOwner } from '../../src/fleet/log/fleet-view.js'
@@ -19,8 +16,11 @@ import { memberRole, parseFleetName } from '../../src/format/fleet/names.js'
 import type { MemberId } from '../../src/format/names.js'
 import { parseMemberId } from '../../src/format/names.js'
 import type { CoordinationClient, Leadership } from '../../src/index.js'
-import type { ClaimOutcome } from '../../src/table/claims.js'
-import { Claims } from '../../src/table/claims.js'
+import type { ProducedRecord } from '../../src/kafka/requests/connection.js'
+import type { Deadline } from '../../src/kafka/requests/deadline.js'
+import { termOf } from '../../src/roles/term/leadership.js'
+import type { ClaimOutcome } from '../../src/topics/table/claims.js'
+import { Claims } from '../../src/topics/table/claims.js'
 
 export const fleet: FleetName = parseFleetName('tenants')
 

@@ -7,10 +7,10 @@ import { join } from 'node:path'
 import { setTimeout as delay } from 'node:timers/promises'
 import { Kafka, logLevel } from 'kafkajs'
 import { afterAll, afterEach, beforeAll, expect, test } from 'vitest'
-import { type KafkaCluster, type KafkaNode, startCluster } from '../brokers/cluster.js'
-import { describeWithBrokers, freshName } from '../brokers/suites.js'
 import { Child } from '../support/child.js'
 import { rounds, tell } from '../support/form.js'
+import { type KafkaCluster, type KafkaNode, startCluster } from '../tools/brokers/cluster.js'
+import { describeWithBrokers, freshName } from '../tools/brokers/suites.js'
 import type { IdleCommand, IdleSetup } from './programs/idle-members.js'
 
 const restMs = rounds(10_000, 60_000)

@@ -2,9 +2,9 @@
 import { Kafka, logLevel } from 'kafkajs'
 import { expect, test } from 'vitest'
 import { CoordinationClient } from '../../src/index.js'
-import { freshName } from '../brokers/suites.js'
 import { describeOnClusters } from '../cli/clusters.js'
 import { endRunningAfterEach, startMandate } from '../cli/mandate.js'
+import { freshName } from '../tools/brokers/suites.js'
 
 describeOnClusters('notes and jobs', (cluster) => {
   endRunningAfterEach()

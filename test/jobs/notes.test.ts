@@ -3,7 +3,7 @@ import { readableRuns } from '../../src/cli/readable-runs.js'
 import { encodeNotesKey } from '../../src/format/notes/key.js'
 import { rolePartition } from '../../src/index.js'
 import { fakeLeadership } from '../../src/testing/index.js'
-import { Stage } from '../known-failures/stage.js'
+import { Stage } from '../system/known-failures/stage.js'
 
 const topic = '__coordination_notes'
 let stage: Stage

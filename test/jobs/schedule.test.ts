@@ -2,14 +2,14 @@
 import { Registry } from 'prom-client'
 import { afterEach, beforeAll, beforeEach, expect, test, vi } from 'vitest'
 import { sleep } from '../../src/base/runtime.js'
-import { parseCron } from '../../src/client/jobs/cron.js'
-import { planFrom } from '../../src/client/jobs/plan.js'
-import type { DueRun } from '../../src/client/jobs/runs.js'
 import type { Leadership, ScheduleOptions } from '../../src/index.js'
 import { rolePartition } from '../../src/index.js'
+import { parseCron } from '../../src/jobs/cron.js'
+import { planFrom } from '../../src/jobs/plan.js'
+import type { DueRun } from '../../src/jobs/runs.js'
 import { collectMetrics } from '../../src/metrics/index.js'
-import { Stage } from '../known-failures/stage.js'
 import { rounds } from '../support/form.js'
+import { Stage } from '../system/known-failures/stage.js'
 
 vi.setConfig({ testTimeout: 300_000 })
 

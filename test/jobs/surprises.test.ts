@@ -1,9 +1,9 @@
 /** What a job's author is told when it would run at other times than meant: dialects, zones, and a clock that was ahead. */
 import { afterEach, beforeAll, beforeEach, describe, expect, test } from 'vitest'
-import { parseCron } from '../../src/client/jobs/cron.js'
-import { TimeZone } from '../../src/client/jobs/time-zone.js'
 import type { ScheduleOptions } from '../../src/index.js'
-import { Stage } from '../known-failures/stage.js'
+import { parseCron } from '../../src/jobs/cron.js'
+import { TimeZone } from '../../src/jobs/time-zone.js'
+import { Stage } from '../system/known-failures/stage.js'
 
 const minute = 60_000
 const day = 1_440 * minute

@@ -1,8 +1,8 @@
 /** The page of a real prom-client registry, for whole clients on the cluster in memory. */
 import { Gauge, type OpenMetricsContentType, Registry, register } from 'prom-client'
 import { beforeEach, describe, expect, test } from 'vitest'
-import { parseCron } from '../../src/client/jobs/cron.js'
 import { type ClientOptions, CoordinationClient } from '../../src/index.js'
+import { parseCron } from '../../src/jobs/cron.js'
 import { collectMetrics, type MetricsOptions } from '../../src/metrics/index.js'
 import { debit, joined, outcomes, overwrite, wallet } from '../fleet/durable/stage.js'
 import { clock, cluster, failure, join, open, pause, record, stageEachTest } from '../fleet/memory-stage.js'

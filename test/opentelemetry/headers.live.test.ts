@@ -4,10 +4,10 @@ import { expect, test } from 'vitest'
 import { Fleet } from '../../src/fleet/index.js'
 import { fleetTopic } from '../../src/format/fleet/topic.js'
 import { CoordinationClient } from '../../src/index.js'
-import { describeWithKafka, freshName } from '../brokers/suites.js'
 import { kindsByTurn } from '../support/kinds.js'
 import { headerText, readCommittedLog } from '../support/raw-log.js'
 import { makeTopics } from '../support/topics.js'
+import { describeWithKafka, freshName } from '../tools/brokers/suites.js'
 import { inSpan, pathOfHeader, recordEachTest } from './recorded-spans.js'
 
 for (const { name, kind } of kindsByTurn()) {

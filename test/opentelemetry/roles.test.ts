@@ -2,11 +2,11 @@
 import { tracingChannel } from 'node:diagnostics_channel'
 import { SpanKind, SpanStatusCode } from '@opentelemetry/api'
 import { beforeEach, expect, test } from 'vitest'
-import { termOf } from '../../src/client/term/leadership.js'
 import type { GuardedRecord, Leadership } from '../../src/index.js'
 import { CoordinationClient, tracingChannelName } from '../../src/index.js'
 import type { TracingOptions } from '../../src/opentelemetry/index.js'
 import { linksTo, startTracing } from '../../src/opentelemetry/index.js'
+import { termOf } from '../../src/roles/term/leadership.js'
 import { clock, cluster, failure, record, stageEachTest, written } from '../fleet/memory-stage.js'
 import { inSpan, named, pathOfHeader, paths, processor, recordEachTest, spans, tracing } from './recorded-spans.js'
 

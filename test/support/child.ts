@@ -83,7 +83,7 @@ export class Child {
     })
   }
 
-  /** Starts `build/<program>`, such as `test/client/member.js`; `npm run build:all` must have compiled it. */
+  /** Starts `build/<program>`, such as `test/support/programs/member.js`; `npm run build:all` must have compiled it. */
   static start(program: string, options: ChildOptions = {}): Child {
     const path = projectPath('build', program)
     if (!existsSync(path)) throw new Error(`${path} is not there; run: npm run build:all`)

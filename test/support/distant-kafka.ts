@@ -1,5 +1,5 @@
 /** A cluster in memory behind a network in which everything takes its time, for tests that count round trips. */
-import type { ConnectableCluster } from '../../src/cluster/connection.js'
+import type { ConnectableCluster } from '../../src/kafka/requests/connection.js'
 import type { ManualClock } from '../../src/testing/clock.js'
 import type { MemoryCluster } from '../../src/testing/memory/cluster.js'
 import { MemoryConnection, type Network } from '../../src/testing/memory/connection.js'

@@ -1,6 +1,6 @@
 import { Kafka, logLevel, type Producer } from 'kafkajs'
 import { afterEach, beforeEach, describe, expect, test } from 'vitest'
-import { describeWithKafka, freshName } from '../brokers/suites.js'
+import { describeWithKafka, freshName } from '../tools/brokers/suites.js'
 import { redirectAddresses } from './frame-addresses.js'
 import { type FrameProxy, startFrameProxy } from './frame-proxy.js'
 import { makeTopics } from './topics.js'

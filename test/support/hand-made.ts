@@ -5,7 +5,7 @@
  * It checks and repeats nothing: each call answers the broker's error code. For clusters of one broker.
  */
 import { setTimeout as delay } from 'node:timers/promises'
-import { encodeBatch } from '../../src/kafka/bytes/record-batch.js'
+import { encodeBatch } from '../../src/kafka/wire/bytes/record-batch.js'
 import { WireConnection, WireReader, WireWriter } from './wire.js'
 
 /** A producer id with its epoch; -1 and -1 where there is none. */

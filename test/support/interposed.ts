@@ -8,7 +8,7 @@ import type {
   ConnectableCluster,
   Node,
   RequestOptions,
-} from '../../src/cluster/connection.js'
+} from '../../src/kafka/requests/connection.js'
 
 export interface Sent<A extends ApiName> {
   readonly node: Node | 'seed'

@@ -7,7 +7,7 @@
 import { afterEach, expect } from 'vitest'
 import type { GuardedRecord } from '../../src/index.js'
 import { parseRole, rolePartition } from '../../src/index.js'
-import { freshName } from '../brokers/suites.js'
+import { freshName } from '../tools/brokers/suites.js'
 import { Child, type ChildEvent } from './child.js'
 import type { Command, MemberFailure, MemberSetup } from './programs/member.js'
 import { type RawRecord, readCommittedLog } from './raw-log.js'

@@ -3,7 +3,7 @@ import { readdirSync, readFileSync } from 'node:fs'
 import { expect, test } from 'vitest'
 import { projectPath } from './project-root.js'
 
-const patches = ['test/sim/mutants', 'test/model/mutations'].flatMap((folder) =>
+const patches = ['test/system/sim/mutants', 'test/system/model/mutations'].flatMap((folder) =>
   readdirSync(projectPath(folder)).map((file) => `${folder}/${file}`),
 )
 

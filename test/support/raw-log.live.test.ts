@@ -3,7 +3,7 @@
  */
 import { Kafka, logLevel } from 'kafkajs'
 import { expect, test } from 'vitest'
-import { describeWithKafka, freshName } from '../brokers/suites.js'
+import { describeWithKafka, freshName } from '../tools/brokers/suites.js'
 import { headerText, readCommittedLog } from './raw-log.js'
 import { makeTopics } from './topics.js'
 

@@ -15,8 +15,8 @@ import type {
   Node,
   RequestFailureKind,
   RequestOptions,
-} from '../../src/cluster/connection.js'
-import { RequestFailure } from '../../src/cluster/connection.js'
+} from '../../src/kafka/requests/connection.js'
+import { RequestFailure } from '../../src/kafka/requests/connection.js'
 import type { ManualClock } from '../../src/testing/clock.js'
 
 /** A request as it came. */

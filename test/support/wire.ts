@@ -2,7 +2,7 @@
  * Kafka's wire protocol by hand, for tests: a socket that carries one frame and waits for its answer, and a writer and a
  * reader of Kafka's primitive types.
  *
- * It shares nothing with src/kafka, so that a test can check the library against bytes that the library did not make.
+ * It shares nothing with src/kafka/wire, so that a test can check the library against bytes that the library did not make.
  */
 import { connect, type Socket } from 'node:net'
 

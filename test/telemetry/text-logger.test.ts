@@ -1,7 +1,7 @@
-/** What a logger in the shape of NestJS gets. The real one is in test/examples/nest.process.test.ts. */
+/** What a logger in the shape of NestJS gets. The real one is in test/project/examples/nest.process.test.ts. */
 import { expect, test, vi } from 'vitest'
 import { coordinationError } from '../../src/base/errors.js'
-import { settingsOf } from '../../src/client/settings.js'
+import { settingsOf } from '../../src/options/settings.js'
 import { diagnosticsTo } from '../../src/telemetry/diagnostics.js'
 
 const textLogger = () => ({ debug: vi.fn(), log: vi.fn(), warn: vi.fn(), error: vi.fn() })

@@ -1,9 +1,9 @@
 /** Finds out which id records of an entity can be deleted. It reads the state topic, and needs no ownership. */
 import { isCoordinationError } from '../../base/errors.js'
-import type { Deadline } from '../../cluster/deadline.js'
-import type { FoundRecord } from '../../cluster/read/record-lookup.js'
 import type { EntityName } from '../../format/fleet/names.js'
 import { decodeIdsRecord, encodeIdsHeader, type IdsHeader, idsKey } from '../../format/fleet/state.js'
+import type { Deadline } from '../../kafka/requests/deadline.js'
+import type { FoundRecord } from '../../topics/read/record-lookup.js'
 import { clocksOf, datesOf } from './id-dates.js'
 import { dated, datingOf, headerOf, type StorageContext } from './member-storage.js'
 import { maxTombstonesAtOnce, noIds, storedId } from './remembered-ids.js'

@@ -5,9 +5,9 @@
  * index lists its keys in another order, and a record that one has deleted leaves the indexes of all.
  */
 import { sleep, wallNow } from '../../base/runtime.js'
-import { withinTime } from '../../cluster/deadline.js'
 import type { EntityName } from '../../format/fleet/names.js'
 import { parseIdsKey } from '../../format/fleet/state.js'
+import { withinTime } from '../../kafka/requests/deadline.js'
 import { VacantWrites } from '../member/vacant-writes.js'
 import { type Candidate, deletionOf } from './expired-ids.js'
 import type { StorageContext } from './member-storage.js'

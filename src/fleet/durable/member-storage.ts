@@ -4,8 +4,6 @@ import { uncharged } from '../../base/loop-time.js'
 import { type Runtime, wallNow } from '../../base/runtime.js'
 import { workTimeoutMs } from '../../base/work-timeout.js'
 import type { PreparedSend } from '../../client/internals.js'
-import { type Deadline, waitWithin } from '../../cluster/deadline.js'
-import type { FoundRecord } from '../../cluster/read/record-lookup.js'
 import {
   decodeIdsHeader,
   decodeIdsRecord,
@@ -17,6 +15,8 @@ import {
 } from '../../format/fleet/state.js'
 import { headerValue } from '../../format/headers.js'
 import type { Sendable } from '../../index.js'
+import { type Deadline, waitWithin } from '../../kafka/requests/deadline.js'
+import type { FoundRecord } from '../../topics/read/record-lookup.js'
 import type { EntityTerm, Membership } from '../member/membership.js'
 import { tracedStep, withTraceHeaders } from '../member/traced-steps.js'
 import { type EntityNames, named, undecodable } from './encoding.js'

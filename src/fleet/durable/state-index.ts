@@ -1,12 +1,12 @@
 /** Maps each key of one partition of a state topic to the offset of its newest committed record. It keeps no values. */
 import { type CoordinationError, coordinationError } from '../../base/errors.js'
 import type { Runtime } from '../../base/runtime.js'
-import type { Deadline } from '../../cluster/deadline.js'
-import type { Follower } from '../../cluster/read/follower.js'
-import type { SettledRecord } from '../../cluster/read/markers.js'
-import { SharedRequests } from '../../cluster/shared-requests.js'
 import { mayBeIdsKey } from '../../format/fleet/state.js'
-import { keyText } from '../../table/judge.js'
+import type { Deadline } from '../../kafka/requests/deadline.js'
+import { SharedRequests } from '../../kafka/requests/shared-requests.js'
+import type { Follower } from '../../topics/read/follower.js'
+import type { SettledRecord } from '../../topics/read/markers.js'
+import { keyText } from '../../topics/table/judge.js'
 import { KeyOffsets } from './key-offsets.js'
 
 export interface IndexOptions {

@@ -1,9 +1,9 @@
 /** Builds the records that an entity writes to its partition of the state topic. */
 import type { PreparedSend } from '../../client/internals.js'
-import type { ProducedRecord } from '../../cluster/connection.js'
 import type { EntityName } from '../../format/fleet/names.js'
 import { idsHeader, idsKey } from '../../format/fleet/state.js'
 import { keyPartition } from '../../format/partition.js'
+import type { ProducedRecord } from '../../kafka/requests/connection.js'
 import type { StateStore } from './state-store.js'
 import type { StateRecord } from './storage.js'
 

@@ -1,10 +1,10 @@
 /** Reads the records of entities from a fleet's state topic. Each partition is indexed when it is first needed. */
 import { type CoordinationError, coordinationError, isCoordinationError } from '../../base/errors.js'
 import { type Services, statePartitions, stateRunbook, stateTopicSpec } from '../../client/internals.js'
-import type { Deadline } from '../../cluster/deadline.js'
-import { type Follower, retentionSetting } from '../../cluster/read/follower.js'
-import { type FoundRecord, RecordLookup } from '../../cluster/read/record-lookup.js'
 import type { FleetName } from '../../format/fleet/names.js'
+import type { Deadline } from '../../kafka/requests/deadline.js'
+import { type Follower, retentionSetting } from '../../topics/read/follower.js'
+import { type FoundRecord, RecordLookup } from '../../topics/read/record-lookup.js'
 import type { DurableSettings } from './options.js'
 import { StateIndex } from './state-index.js'
 

@@ -2,14 +2,14 @@
 
 import type { Runtime } from '../../base/runtime.js'
 import { fleetTopicSpec, type Services } from '../../client/internals.js'
-import type { Deadline } from '../../cluster/deadline.js'
-import { type EndReached, type Follower, longPollMs } from '../../cluster/read/follower.js'
 import type { FleetKey } from '../../format/fleet/key.js'
 import type { EntityName, FleetName } from '../../format/fleet/names.js'
 import { fleetPartitions } from '../../format/fleet/topic.js'
 import { rolePartition } from '../../format/partition.js'
-import { TableView } from '../../table/table-view.js'
+import type { Deadline } from '../../kafka/requests/deadline.js'
 import type { Diagnostics } from '../../telemetry/diagnostics.js'
+import { type EndReached, type Follower, longPollMs } from '../../topics/read/follower.js'
+import { TableView } from '../../topics/table/table-view.js'
 import {
   type EntityOwner,
   emptyFleetFold,

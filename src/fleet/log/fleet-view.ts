@@ -4,7 +4,7 @@
  * For each key, the row with the highest offset wins, even if its transaction committed earlier. Compaction keeps that
  * same row, so it does not change the state. A view is mutated, because copying 100,000 entities would be slow.
  */
-import type { SettledRecord } from '../../cluster/read/markers.js'
+
 import { isSameBytes } from '../../format/bytes.js'
 import { decodeEntityRow, type EntityRow } from '../../format/fleet/entity.js'
 import { decodeKeyFor, type FleetKey, type KnownFleet, knownFleet } from '../../format/fleet/key.js'
@@ -13,6 +13,7 @@ import { decodeMemberRow, type MemberRow } from '../../format/fleet/member.js'
 import { type EntityName, type FleetName, isShard } from '../../format/fleet/names.js'
 import { decodeRequestRow, type RequestRow } from '../../format/fleet/request.js'
 import type { MemberId } from '../../format/names.js'
+import type { SettledRecord } from '../../topics/read/markers.js'
 import {
   decoded,
   emptyRows,
@@ -22,7 +23,7 @@ import {
   type Rows,
   type TakenRecord,
   takeRow,
-} from '../../table/rows.js'
+} from '../../topics/table/rows.js'
 
 export interface FleetView {
   readonly fleet: FleetName

@@ -5,7 +5,7 @@
 import type { Runtime } from '../../base/runtime.js'
 import { fleetTopicSpec, type Services } from '../../client/internals.js'
 import type { FleetName } from '../../format/fleet/names.js'
-import { LazyTopic } from '../../table/lazy-topic.js'
+import { LazyTopic } from '../../topics/table/lazy-topic.js'
 import { type FleetLog, openFleetLog } from './fleet-log.js'
 
 /** How often to check whether a missing fleet topic has been created. */

@@ -2,7 +2,7 @@
 import type { EntityName } from '../../format/fleet/names.js'
 import type { RequestRow } from '../../format/fleet/request.js'
 import type { MemberId } from '../../format/names.js'
-import type { NewestRow } from '../../table/rows.js'
+import type { NewestRow } from '../../topics/table/rows.js'
 import { type FleetView, ownerOf, sessionOf } from './fleet-view.js'
 
 export function requestedWeight(view: FleetView, member: MemberId): number | undefined {

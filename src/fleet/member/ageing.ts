@@ -4,9 +4,9 @@
  */
 import { type Timer, wallNow } from '../../base/runtime.js'
 import type { Services } from '../../client/internals.js'
-import type { Deadline } from '../../cluster/deadline.js'
 import { memberRole } from '../../format/fleet/names.js'
 import type { MemberId } from '../../format/names.js'
+import type { Deadline } from '../../kafka/requests/deadline.js'
 import { sessionOf } from '../log/fleet-view.js'
 import { removeIfDead, unjoinedIds } from './dead-roles.js'
 import { leftoverRows, rewriteRows } from './leftover-rows.js'

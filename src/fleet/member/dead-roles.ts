@@ -1,14 +1,14 @@
 /** Finds the roles `FLEET/MEMBER` that dead processes have left in the coordination topic, and removes them. */
 import { isCoordinationError } from '../../base/errors.js'
 import { maxOf } from '../../base/extremes.js'
-import type { Deadline } from '../../cluster/deadline.js'
-import { describeTransactions } from '../../cluster/describe-transactions.js'
-import { isFencedFailure } from '../../cluster/transaction.js'
 import { expiryOf } from '../../election/lease-entry.js'
 import { needsLookup } from '../../election/role-state.js'
 import { holderOf } from '../../election/succession.js'
 import { memberRole } from '../../format/fleet/names.js'
 import { type MemberId, parseRole } from '../../format/names.js'
+import type { Deadline } from '../../kafka/requests/deadline.js'
+import { describeTransactions } from '../../kafka/requests/describe-transactions.js'
+import { isFencedFailure } from '../../kafka/requests/transaction.js'
 import { sessionOf } from '../log/fleet-view.js'
 import { type FleetLogs, takeDown } from './take-down.js'
 

@@ -7,10 +7,10 @@
  */
 import { sleep, wallNow } from '../../base/runtime.js'
 import { mintUntilAnswered, type Services, untilVacant, vacateDeposed } from '../../client/internals.js'
-import type { Deadline } from '../../cluster/deadline.js'
-import { abortHanging, asHanging, type OpenTransaction, openTransactionsIn } from '../../cluster/hanging.js'
-import { Survey } from '../../cluster/survey.js'
 import { parseRole, type Role } from '../../format/names.js'
+import type { Deadline } from '../../kafka/requests/deadline.js'
+import { abortHanging, asHanging, type OpenTransaction, openTransactionsIn } from '../../kafka/requests/hanging.js'
+import { Survey } from '../../kafka/requests/survey.js'
 import type { FleetLog } from '../log/fleet-log.js'
 
 /** Every member runs the check. To limit the total load, the pause between checks grows by `leaseMs` per 16 members. */

@@ -5,13 +5,13 @@
  * that lies behind it in the log sees it and waits. So it never hides an owner, and terms, which are offsets, only rise.
  */
 import { type Runtime, sleep } from '../../base/runtime.js'
-import type { ProducedRecord } from '../../cluster/connection.js'
 import type { EntityRow } from '../../format/fleet/entity.js'
 import type { FleetKey } from '../../format/fleet/key.js'
 import type { EntityName } from '../../format/fleet/names.js'
 import type { MemberId } from '../../format/names.js'
-import { Withdrawn } from '../../table/claims.js'
-import { keyText } from '../../table/judge.js'
+import type { ProducedRecord } from '../../kafka/requests/connection.js'
+import { Withdrawn } from '../../topics/table/claims.js'
+import { keyText } from '../../topics/table/judge.js'
 import type { FleetLog } from '../log/fleet-log.js'
 import { type FleetView, ownerOf } from '../log/fleet-view.js'
 import { requestedMove } from '../log/requests.js'

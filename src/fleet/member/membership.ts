@@ -2,12 +2,12 @@
 
 import type { CoordinationError } from '../../base/errors.js'
 import type { PreparedSend } from '../../client/internals.js'
-import type { Deadline } from '../../cluster/deadline.js'
 import type { EntityReason, EntityRow } from '../../format/fleet/entity.js'
 import type { MemberRow } from '../../format/fleet/member.js'
 import type { EntityName, FleetName } from '../../format/fleet/names.js'
 import type { MemberId } from '../../format/names.js'
 import type { RecordPosition, Sendable, SendOptions } from '../../index.js'
+import type { Deadline } from '../../kafka/requests/deadline.js'
 import type { Observed } from '../../telemetry/tracing.js'
 import type { FleetLog } from '../log/fleet-log.js'
 import type { EntityOwner } from '../log/fleet-view.js'

@@ -2,8 +2,8 @@
 
 import { sleep } from '../../base/runtime.js'
 import type { Services, Term } from '../../client/internals.js'
-import { backoffMs } from '../../cluster/retry.js'
 import type { FleetName } from '../../format/fleet/names.js'
+import { backoffMs } from '../../kafka/requests/retry.js'
 import type { MemberFacts } from './membership.js'
 
 export interface OwnRowOptions {

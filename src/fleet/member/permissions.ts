@@ -1,9 +1,9 @@
 /** Checks that this process may evict other members. Otherwise a dead one would keep its entities for ever. */
 import { coordinationError } from '../../base/errors.js'
 import type { Services } from '../../client/internals.js'
-import type { Deadline } from '../../cluster/deadline.js'
-import { Survey } from '../../cluster/survey.js'
 import type { FleetName } from '../../format/fleet/names.js'
+import type { Deadline } from '../../kafka/requests/deadline.js'
+import { Survey } from '../../kafka/requests/survey.js'
 
 /**
  * Evicting a member requires WRITE on its transactional id, `FLEET/MEMBER`. This asks the broker about the id `FLEET/`.

@@ -1,10 +1,10 @@
 /** Writes rows to a fleet's log in a transaction that holds no records of users. */
 import type { Runtime } from '../../base/runtime.js'
 import type { Term } from '../../client/internals.js'
-import type { ProducedRecord } from '../../cluster/connection.js'
-import type { PartitionRecords } from '../../cluster/transaction.js'
-import { Withdrawn } from '../../table/claims.js'
-import { hasHangingRows } from '../../table/judge.js'
+import type { ProducedRecord } from '../../kafka/requests/connection.js'
+import type { PartitionRecords } from '../../kafka/requests/transaction.js'
+import { Withdrawn } from '../../topics/table/claims.js'
+import { hasHangingRows } from '../../topics/table/judge.js'
 import type { FleetLog } from '../log/fleet-log.js'
 
 export interface RowPlace {

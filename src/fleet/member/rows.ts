@@ -1,6 +1,5 @@
 /** Encodes the rows of a fleet as Kafka records. */
 import { type Runtime, wallNow } from '../../base/runtime.js'
-import type { ProducedRecord } from '../../cluster/connection.js'
 import { type EntityRow, encodeEntityRow } from '../../format/fleet/entity.js'
 import { encodeFleetKey, type RequestKey } from '../../format/fleet/key.js'
 import { encodeLoadRow, type LoadRow } from '../../format/fleet/load.js'
@@ -8,6 +7,7 @@ import { encodeMemberRow, type MemberRow } from '../../format/fleet/member.js'
 import type { EntityName, FleetName } from '../../format/fleet/names.js'
 import { encodeRequestRow, type RequestRow } from '../../format/fleet/request.js'
 import type { MemberId } from '../../format/names.js'
+import type { ProducedRecord } from '../../kafka/requests/connection.js'
 import type { FleetView } from '../log/fleet-view.js'
 import { isBarred } from '../log/requests.js'
 

@@ -22,8 +22,8 @@ import {
   type Settle,
   type Term,
 } from '../../client/internals.js'
-import type { AppendedRecord, Outcome } from '../../cluster/read/outcome.js'
 import type { RecordPosition, Sendable, SendOptions } from '../../index.js'
+import type { AppendedRecord, Outcome } from '../../topics/read/outcome.js'
 import type { EntityRecords } from './entity-records.js'
 import type { EntityTerm } from './membership.js'
 import type { RoleTerms } from './role-terms.js'

@@ -1,9 +1,9 @@
 /** Fences a dead member, and then deletes its lease, its registration and its rows in one transaction. */
 import { type CoordinationLog, mintUntilAnswered, type Services, untilVacant, vacate } from '../../client/internals.js'
-import type { Deadline } from '../../cluster/deadline.js'
-import { abortHanging } from '../../cluster/hanging.js'
 import { memberRole } from '../../format/fleet/names.js'
 import type { MemberId } from '../../format/names.js'
+import type { Deadline } from '../../kafka/requests/deadline.js'
+import { abortHanging } from '../../kafka/requests/hanging.js'
 import type { FleetLog } from '../log/fleet-log.js'
 import { lastRowsOf, rowWriter } from './rows.js'
 

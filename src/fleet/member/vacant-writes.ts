@@ -6,10 +6,10 @@
  * object to the commit, and what the caller has read in that time still holds.
  */
 import { type Runtime, wallNow } from '../../base/runtime.js'
-import type { ProducedRecord } from '../../cluster/connection.js'
 import type { EntityName } from '../../format/fleet/names.js'
-import { Withdrawn } from '../../table/claims.js'
-import { firstOpenOffsets, keyText } from '../../table/judge.js'
+import type { ProducedRecord } from '../../kafka/requests/connection.js'
+import { Withdrawn } from '../../topics/table/claims.js'
+import { firstOpenOffsets, keyText } from '../../topics/table/judge.js'
 import { lastTermIn, vacantRow } from '../log/last-term.js'
 import type { Membership } from './membership.js'
 import { rowWriter } from './rows.js'

@@ -1,11 +1,11 @@
 /** Implements `Fleet.describe` and `Fleet.members`. Each call reads the newest rows and leases, and writes nothing. */
 import { isCoordinationError } from '../../base/errors.js'
 import { type ClientInternals, describeRole, statusOf } from '../../client/internals.js'
-import type { Deadline } from '../../cluster/deadline.js'
-import { describeTransactions } from '../../cluster/describe-transactions.js'
 import type { LeadershipStatus } from '../../election/status.js'
 import { type EntityName, type FleetName, memberRole, parseEntityName, shardName } from '../../format/fleet/names.js'
 import { type MemberId, parseRole } from '../../format/names.js'
+import type { Deadline } from '../../kafka/requests/deadline.js'
+import { describeTransactions } from '../../kafka/requests/describe-transactions.js'
 import type { FleetLog } from '../log/fleet-log.js'
 import type { LogSource } from '../log/log-source.js'
 import { isBarred } from '../log/requests.js'

@@ -1,16 +1,16 @@
 /** Finds an entity's earlier owners by scanning the fleet's log, because only the newest row is kept in memory. */
 import { coordinationError } from '../../base/errors.js'
 import type { ClientInternals } from '../../client/internals.js'
-import type { Deadline } from '../../cluster/deadline.js'
-import type { SettledRecord } from '../../cluster/read/markers.js'
-import { scanPartition } from '../../cluster/read/scan.js'
 import { isSameBytes } from '../../format/bytes.js'
 import { decodeEntityRow, type EntityReason } from '../../format/fleet/entity.js'
 import { encodeFleetKey } from '../../format/fleet/key.js'
 import type { EntityName } from '../../format/fleet/names.js'
 import { newWithJson, type WithJson } from '../../format/json.js'
 import { isTombstone } from '../../format/tombstone.js'
-import { decoded } from '../../table/rows.js'
+import type { Deadline } from '../../kafka/requests/deadline.js'
+import type { SettledRecord } from '../../topics/read/markers.js'
+import { scanPartition } from '../../topics/read/scan.js'
+import { decoded } from '../../topics/table/rows.js'
 import type { LogSource } from '../log/log-source.js'
 
 /**

@@ -1,7 +1,7 @@
 /** Lists the entities and shards that have an owner, a page at a time. */
 import type { ClientInternals } from '../../client/internals.js'
-import type { Deadline } from '../../cluster/deadline.js'
 import type { EntityName } from '../../format/fleet/names.js'
+import type { Deadline } from '../../kafka/requests/deadline.js'
 import { type FleetView, ownerOf } from '../log/fleet-view.js'
 import type { LogSource } from '../log/log-source.js'
 import { memberRoles } from './describe.js'

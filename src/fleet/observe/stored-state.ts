@@ -1,11 +1,11 @@
 /** Reads the newest committed record of one durable entity, for a process that is no member. It writes nothing. */
 import { isCoordinationError } from '../../base/errors.js'
 import { internalsOf, placedPartitions, stateTopicSpec } from '../../client/internals.js'
-import { countPartitions } from '../../cluster/topic.js'
 import { parseEntityName, parseFleetName } from '../../format/fleet/names.js'
 import { decodeIdsHeader, idsHeader } from '../../format/fleet/state.js'
 import { keyPartition } from '../../format/partition.js'
 import type { AskOptions, CoordinationClient, ReadMessage, ReadOptions } from '../../index.js'
+import { countPartitions } from '../../kafka/requests/topic.js'
 
 export interface StoredState {
   readonly topic: string

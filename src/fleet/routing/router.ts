@@ -4,10 +4,10 @@
  */
 import { withSignal } from '../../base/linked-signal.js'
 import type { ClientInternals } from '../../client/internals.js'
-import { withinTime } from '../../cluster/deadline.js'
-import { OperatingFailure } from '../../cluster/failures.js'
 import type { EntityName } from '../../format/fleet/names.js'
 import type { MemberId } from '../../format/names.js'
+import { withinTime } from '../../kafka/requests/deadline.js'
+import { OperatingFailure } from '../../kafka/requests/failures.js'
 import { type FleetLog, staleView } from '../log/fleet-log.js'
 import type { LogSource } from '../log/log-source.js'
 import { peersOf } from '../observe/peers.js'

@@ -2,7 +2,7 @@
 import { coordinationError } from '../../base/errors.js'
 import { linkedSignal } from '../../base/linked-signal.js'
 import { sleep } from '../../base/runtime.js'
-import { backoffMs } from '../../cluster/retry.js'
+import { backoffMs } from '../../kafka/requests/retry.js'
 import { openShard, type Shard, type ShardTerm } from './shard.js'
 
 export type Work = (shard: Shard) => Promise<void>

@@ -2,11 +2,11 @@
 import type { CoordinationError } from '../../base/errors.js'
 import { instantOf, type Runtime } from '../../base/runtime.js'
 import type { Services } from '../../client/internals.js'
-import type { Follower } from '../../cluster/read/follower.js'
-import type { SettledRecord } from '../../cluster/read/markers.js'
 import { decodeStoreKey } from '../../format/fleet/store-key.js'
-import { decoded, forgetBelow, type TakenRecord } from '../../table/rows.js'
-import { type TableRules, TableView } from '../../table/table-view.js'
+import type { Follower } from '../../topics/read/follower.js'
+import type { SettledRecord } from '../../topics/read/markers.js'
+import { decoded, forgetBelow, type TakenRecord } from '../../topics/table/rows.js'
+import { type TableRules, TableView } from '../../topics/table/table-view.js'
 import { dateBy, type Entry, emptyStoreView, finishRead, rowName, type StoreView, takeStoreRecord } from './view.js'
 
 /** Tells a lease store of changes in the log. Both methods are called synchronously as the records are read. */

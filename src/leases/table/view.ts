@@ -6,10 +6,10 @@
  * timestamps. The smaller age is used, so that no single wrong clock ends a lease early.
  */
 import type { Instant } from '../../base/runtime.js'
-import type { SettledRecord } from '../../cluster/read/markers.js'
 import { type LeaseKey, type NodeKey, type StoreKey, scopeOf } from '../../format/fleet/store-key.js'
 import { decodeLeaseRow, decodeNodeRow, type LeaseRow, type NodeRow } from '../../format/fleet/store-rows.js'
-import { emptyRows, type MutableRows, takeRow } from '../../table/rows.js'
+import type { SettledRecord } from '../../topics/read/markers.js'
+import { emptyRows, type MutableRows, takeRow } from '../../topics/table/rows.js'
 
 interface Received {
   readonly offset: bigint

@@ -8,8 +8,8 @@
  * A malformed request ends its own connection and no other; the log says why.
  */
 import type { Socket } from 'node:net'
-import type { Node } from '../../cluster/connection.js'
-import { MalformedError } from '../../kafka/bytes/reader.js'
+import type { Node } from '../../kafka/requests/connection.js'
+import { MalformedError } from '../../kafka/wire/bytes/reader.js'
 import type { ServedName, ServedRequest, ServedResponse, ServingCluster } from '../memory/served.js'
 import { FrameSplitter } from './frame-splitter.js'
 import type { DevBrokerLogger } from './log.js'

@@ -6,7 +6,7 @@
  */
 import type { Socket } from 'node:net'
 import { systemRuntime } from '../../base/runtime.js'
-import type { Node } from '../../cluster/connection.js'
+import type { Node } from '../../kafka/requests/connection.js'
 import { MemoryCluster } from '../memory/cluster.js'
 import type { ServingCluster } from '../memory/served.js'
 import { converse } from './conversation.js'

@@ -4,7 +4,7 @@
  * It buffers at most one incomplete frame. The buffer grows with the bytes that have arrived, not with the announced size, and a size
  * above the limit is refused at once.
  */
-import { MalformedError } from '../../kafka/bytes/reader.js'
+import { MalformedError } from '../../kafka/wire/bytes/reader.js'
 
 const sizeLength = 4
 /** The first three bytes that a TLS client sends. Read as a size they are above the limit; the error should name the cause. */

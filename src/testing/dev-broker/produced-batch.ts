@@ -4,16 +4,16 @@
  * A bad batch gives Kafka's error code and never throws. The cluster checks sequence numbers and epochs.
  */
 import zlib from 'node:zlib'
-import type { ProducedBatch, ProducedRecord, RecordHeader } from '../../cluster/connection.js'
-import { crc32c } from '../../kafka/bytes/crc32c.js'
+import type { ProducedBatch, ProducedRecord, RecordHeader } from '../../kafka/requests/connection.js'
+import { crc32c } from '../../kafka/wire/bytes/crc32c.js'
 import {
   type CountEntries,
   type Decompressed,
   entryCounter,
   memoryOf,
   withoutChunk,
-} from '../../kafka/bytes/decompression.js'
-import { MalformedError, Reader } from '../../kafka/bytes/reader.js'
+} from '../../kafka/wire/bytes/decompression.js'
+import { MalformedError, Reader } from '../../kafka/wire/bytes/reader.js'
 import { attributeBits, batchLayout } from './batch-layout.js'
 import { wireCode } from './wire-codes.js'
 

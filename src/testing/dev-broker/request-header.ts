@@ -4,9 +4,9 @@
  * The first three fields of a request are the same in every version of every API, so a request of an unknown version can still be refused.
  */
 
-import { FieldReader, FieldWriter } from '../../kafka/bytes/fields.js'
-import { Reader } from '../../kafka/bytes/reader.js'
-import { Writer } from '../../kafka/bytes/writer.js'
+import { FieldReader, FieldWriter } from '../../kafka/wire/bytes/fields.js'
+import { Reader } from '../../kafka/wire/bytes/reader.js'
+import { Writer } from '../../kafka/wire/bytes/writer.js'
 import type { Range } from './server-codec.js'
 
 export interface RequestStart {

@@ -1,10 +1,10 @@
 /**
  * How the dev broker serves an API: decode the request, ask the cluster, encode the answer, for a range of versions.
  *
- * `codecs/` has one such codec for each API. The client's codecs are in `src/kafka/protocol`.
+ * `codecs/` has one such codec for each API. The client's codecs are in `src/kafka/wire/protocol`.
  */
-import type { Node } from '../../cluster/connection.js'
-import type { FieldReader, FieldWriter } from '../../kafka/bytes/fields.js'
+import type { Node } from '../../kafka/requests/connection.js'
+import type { FieldReader, FieldWriter } from '../../kafka/wire/bytes/fields.js'
 import type { ServedName, ServedRequest, ServedResponse } from '../memory/served.js'
 
 /** Sends one request to the cluster. Rejects with `NoAnswer` if the cluster gives no answer. */

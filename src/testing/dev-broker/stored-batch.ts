@@ -3,9 +3,9 @@
  *
  * A control batch has one record, which says whether the transaction was committed or aborted. A batch that compaction emptied has none.
  */
-import { crc32c } from '../../kafka/bytes/crc32c.js'
-import { contentLength, headerLength, noStamp, RecordBuffer } from '../../kafka/bytes/record-buffer.js'
-import { Writer } from '../../kafka/bytes/writer.js'
+import { crc32c } from '../../kafka/wire/bytes/crc32c.js'
+import { contentLength, headerLength, noStamp, RecordBuffer } from '../../kafka/wire/bytes/record-buffer.js'
+import { Writer } from '../../kafka/wire/bytes/writer.js'
 import type { StoredBatch, StoredRecord } from '../memory/served.js'
 import { attributeBits, batchLayout } from './batch-layout.js'
 

@@ -6,7 +6,7 @@
  * `docs/guides/testing.md`.
  */
 import { backgroundRuntime, type Runtime } from '../../base/runtime.js'
-import type { ClusterConnection, Node, ProducedBatch } from '../../cluster/connection.js'
+import type { ClusterConnection, Node, ProducedBatch } from '../../kafka/requests/connection.js'
 import { BrokerRequests } from './broker-requests.js'
 import { Brokers } from './brokers.js'
 import { checkNames, whole } from './checks.js'

@@ -1,5 +1,5 @@
 /**
- * Connects a client to a cluster in memory, as `src/kafka` connects it to brokers: channels, deadlines, and a network that a test can cut.
+ * Connects a client to a cluster in memory, as `src/kafka/wire` connects it to brokers: channels, deadlines, and a network that a test can cut.
  *
  * It behaves like TCP: requests of one connection are served one at a time and answered in order, a request that was sent before a
  * reset may still arrive, and neither side notices a silent network.
@@ -21,7 +21,7 @@ import {
   type RequestOptions,
   type RequestTimes,
   resetCostsAnother,
-} from '../../cluster/connection.js'
+} from '../../kafka/requests/connection.js'
 import { offsetsOfPartitions } from './group-offsets.js'
 import { bytesOf } from './log.js'
 import { ofEachPartition } from './refusal.js'

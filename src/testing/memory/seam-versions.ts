@@ -1,8 +1,8 @@
 /**
  * The key of each API and the newest version of it that this library sends (I4). Requests in the same process carry no version, and the
- * answer depends on it. A test compares the table with the codecs of `src/kafka`.
+ * answer depends on it. A test compares the table with the codecs of `src/kafka/wire`.
  */
-import type { ApiName } from '../../cluster/connection.js'
+import type { ApiName } from '../../kafka/requests/connection.js'
 
 export const seamVersions: { readonly [A in ApiName]: { readonly apiKey: number; readonly version: number } } = {
   Produce: { apiKey: 0, version: 9 },

@@ -1,9 +1,9 @@
 /**
- * The requests that a broker in memory serves, and their answers: those of `cluster/connection.ts`, and what other clients send.
+ * The requests that a broker in memory serves, and their answers: those of `kafka/requests/connection.ts`, and what other clients send.
  *
  * Types only. The answer can depend on the request's version, which is given beside the request.
  */
-import type { ApiTable, FetchedBatch, FetchedRecord, Node } from '../../cluster/connection.js'
+import type { ApiTable, FetchedBatch, FetchedRecord, Node } from '../../kafka/requests/connection.js'
 
 /** A record of a log, with its own timestamp (milliseconds since 1970). */
 export interface StoredRecord extends FetchedRecord {

@@ -7,12 +7,12 @@
 import { coordinationError } from '../../../src/base/errors.js'
 import { whenAborted } from '../../../src/base/linked-signal.js'
 import type { ConsoleClient } from '../../../src/cli/console/observer.js'
-import type { ClientHealth } from '../../../src/client/context/health.js'
 import type { PastTerm } from '../../../src/election/history.js'
 import type { LeadershipStatus } from '../../../src/election/status.js'
 import { withJson } from '../../../src/format/json.js'
 import { parseMemberId, parseRole } from '../../../src/format/names.js'
 import { FencingToken } from '../../../src/format/token.js'
+import type { ClientHealth } from '../../../src/services/health.js'
 
 /** The fields of a role that a test sets. The others are those of a healthy role. */
 export interface RoleFields {

@@ -2,7 +2,6 @@
 
 import { systemRuntime } from '../../../src/base/runtime.js'
 import { termOf } from '../../../src/client/internals.js'
-import type { ProducedRecord } from '../../../src/cluster/connection.js'
 import { rowWriter } from '../../../src/fleet/member/rows.js'
 import type { EntityReason } from '../../../src/format/fleet/entity.js'
 import { parseEntityName, parseFleetName } from '../../../src/format/fleet/names.js'
@@ -12,6 +11,7 @@ import { parseMemberId } from '../../../src/format/names.js'
 import { rolePartition } from '../../../src/format/partition.js'
 import type { Leadership } from '../../../src/index.js'
 import { CoordinationClient } from '../../../src/index.js'
+import type { ProducedRecord } from '../../../src/kafka/requests/connection.js'
 import { MemoryCluster } from '../../../src/testing/index.js'
 
 export const hottest = '<img src=x> a+b&c#d'

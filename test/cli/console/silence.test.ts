@@ -3,7 +3,7 @@ import { expect, onTestFinished, test } from 'vitest'
 import { FleetRegistry } from '../../../src/cli/console/fleet-registry.js'
 import { roleJson } from '../../../src/cli/console/role-json.js'
 import { Fleet } from '../../../src/fleet/index.js'
-import { Stage } from '../../known-failures/stage.js'
+import { Stage } from '../../system/known-failures/stage.js'
 
 async function start(wallOffsetMs = 0) {
   const stage = new Stage()

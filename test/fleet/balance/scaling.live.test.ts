@@ -1,11 +1,11 @@
 /** Three pods become six and three again on real Kafka, while each tenant's caller writes. Load is the number of tenants, so no speed matters. */
 import { setTimeout as delay } from 'node:timers/promises'
 import { expect, onTestFinished, test } from 'vitest'
-import { describeWithKafka, freshName } from '../../brokers/suites.js'
 import { percentile, rounds, tell } from '../../support/form.js'
 import { kindsByTurn } from '../../support/kinds.js'
 import { readCommittedLog } from '../../support/raw-log.js'
 import { makeTopics } from '../../support/topics.js'
+import { describeWithKafka, freshName } from '../../tools/brokers/suites.js'
 import { ask, ownerOf, startPod } from '../routing/pods.js'
 
 const capacity = rounds(12, 60)

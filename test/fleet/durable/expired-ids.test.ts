@@ -4,8 +4,8 @@ import { expect, test, vi } from 'vitest'
 import type { LastTerm } from '../../../src/fleet/index.js'
 import { fleetTopic } from '../../../src/format/fleet/topic.js'
 import type { ArrivedRequest } from '../../../src/testing/memory/fault-rules.js'
-import { SimulatedProcess } from '../../sim/simulated-process.js'
 import { rounds } from '../../support/form.js'
+import { SimulatedProcess } from '../../system/sim/simulated-process.js'
 import { clock, cluster, stageEachTest } from '../memory-stage.js'
 import {
   balanceOf,

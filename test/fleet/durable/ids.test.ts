@@ -4,7 +4,7 @@ import { expect, test } from 'vitest'
 import type { Runtime } from '../../../src/base/runtime.js'
 import { type LoadedIds, type RememberedId, RememberedIds } from '../../../src/fleet/durable/remembered-ids.js'
 import { decodeIdsHeader, decodeIdsRecord, type StoredId } from '../../../src/format/fleet/state.js'
-import { SimulatedProcess } from '../../sim/simulated-process.js'
+import { SimulatedProcess } from '../../system/sim/simulated-process.js'
 import { clock, cluster, failure, stageEachTest } from '../memory-stage.js'
 import { balanceOf, debit, joined, outcomes, partitionOf, stateTopic, stored, wallet } from './stage.js'
 

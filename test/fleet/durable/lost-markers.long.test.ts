@@ -3,12 +3,12 @@ import { Kafka, logLevel } from 'kafkajs'
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { Fleet } from '../../../src/fleet/index.js'
 import { CoordinationClient } from '../../../src/index.js'
-import { describeWithOwnKafka, freshName } from '../../brokers/suites.js'
-import { quickCleaner } from '../../reading/generated-logs.js'
+import { quickCleaner } from '../../consumer/generated-logs.js'
 import { startFrameProxy } from '../../support/frame-proxy.js'
 import { placedTopic } from '../../support/placement.js'
 import { readCommittedLog } from '../../support/raw-log.js'
 import { unmeasuredRuntime } from '../../support/unmeasured-runtime.js'
+import { describeWithOwnKafka, freshName } from '../../tools/brokers/suites.js'
 
 /** No member looks for hanging transactions within a test. */
 const leaseMs = 300_000

@@ -1,7 +1,6 @@
 /** What the rows of a fleet mean, and that no reader knows anything else than another. */
 import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
-import type { SettledRecord } from '../../../src/cluster/read/markers.js'
 import type { FleetFold } from '../../../src/fleet/log/fleet-view.js'
 import {
   emptyFleetFold,
@@ -17,6 +16,7 @@ import { encodeFleetKey } from '../../../src/format/fleet/key.js'
 import { encodeMemberRow } from '../../../src/format/fleet/member.js'
 import { parseEntityName, parseFleetName } from '../../../src/format/fleet/names.js'
 import { parseMemberId } from '../../../src/format/names.js'
+import type { SettledRecord } from '../../../src/topics/read/markers.js'
 
 const fleet = parseFleetName('tenants')
 const entity = parseEntityName(fleet, 'acme')

@@ -4,11 +4,11 @@ import { expect, test } from 'vitest'
 import { type DurableEntity, Fleet } from '../../../src/fleet/index.js'
 import { fleetTopic } from '../../../src/format/fleet/topic.js'
 import { CoordinationClient } from '../../../src/index.js'
-import { describeWithKafka, freshName } from '../../brokers/suites.js'
 import { startFrameProxy } from '../../support/frame-proxy.js'
 import { kindsByTurn } from '../../support/kinds.js'
 import { deleteTopics } from '../../support/topics.js'
 import { unmeasuredRuntime } from '../../support/unmeasured-runtime.js'
+import { describeWithKafka, freshName } from '../../tools/brokers/suites.js'
 
 for (const { name, kind } of kindsByTurn()) {
   describeWithKafka(`a deleted fleet topic (${name})`, kind, (cluster) => {

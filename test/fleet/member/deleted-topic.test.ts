@@ -1,8 +1,8 @@
 /** Topics are deleted under a running member, and others start at once. On the cluster in memory. */
 import { describe, expect, test } from 'vitest'
-import { longPollMs } from '../../../src/cluster/read/follower.js'
 import type { DurableEntity } from '../../../src/fleet/index.js'
 import { rolePartition } from '../../../src/format/partition.js'
+import { longPollMs } from '../../../src/topics/read/follower.js'
 import { interposed } from '../../support/interposed.js'
 import { balanceOf, joined, outcomes, type Pod, pod, type Wallet, wallet } from '../durable/stage.js'
 import { clock, cluster, join, open, pause, record, stageEachTest, written } from '../memory-stage.js'

@@ -3,13 +3,13 @@ import { Kafka, logLevel } from 'kafkajs'
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { Fleet } from '../../../src/fleet/index.js'
 import { CoordinationClient } from '../../../src/index.js'
-import { describeWithOwnKafka, freshName } from '../../brokers/suites.js'
 import { tell } from '../../support/form.js'
 import { startFrameProxy } from '../../support/frame-proxy.js'
 import { kindsByTurn } from '../../support/kinds.js'
 import { placedTopic } from '../../support/placement.js'
 import { readCommittedLog } from '../../support/raw-log.js'
 import { unmeasuredRuntime } from '../../support/unmeasured-runtime.js'
+import { describeWithOwnKafka, freshName } from '../../tools/brokers/suites.js'
 
 const leaseMs = 15_000
 /** The broker must not abort the transaction while the partition still has a leader. */

@@ -1,11 +1,11 @@
 /** Transactions that are open in a partition and over for their coordinator. The cluster in memory loses no marker, so the tests append the records. */
 import { expect, test } from 'vitest'
 import { sleep, wallNow } from '../../../src/base/runtime.js'
-import type { ProducedRecord } from '../../../src/cluster/connection.js'
 import { parseEntityName } from '../../../src/format/fleet/names.js'
 import { fleetPartitions } from '../../../src/format/fleet/topic.js'
 import { rolePartition } from '../../../src/format/partition.js'
 import { CoordinationClient } from '../../../src/index.js'
+import type { ProducedRecord } from '../../../src/kafka/requests/connection.js'
 import { entityRecord, fleet } from '../fleet-member.js'
 import { clock, cluster, failure, record, stageEachTest, values } from '../memory-stage.js'
 import { joinWatched, leaseMs, removedRows } from './watched-fleet.js'

@@ -1,12 +1,12 @@
 /** Pods in processes of their own on real Kafka: requests while one of them leaves, and what the command line shows of them. */
 import { setTimeout as delay } from 'node:timers/promises'
 import { describe, expect, onTestFinished, test } from 'vitest'
-import { describeWithKafka, freshName } from '../../brokers/suites.js'
 import { endRunningAfterEach, mandate, startMandate } from '../../cli/mandate.js'
 import { tell } from '../../support/form.js'
 import { kindsByTurn } from '../../support/kinds.js'
 import { readCommittedLog } from '../../support/raw-log.js'
 import { makeTopics } from '../../support/topics.js'
+import { describeWithKafka, freshName } from '../../tools/brokers/suites.js'
 import { ask, ownerOf, startPod } from './pods.js'
 
 endRunningAfterEach()

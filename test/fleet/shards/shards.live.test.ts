@@ -1,17 +1,17 @@
-/** Shards beside stock kafkajs, on the dev broker and on real brokers. `test/examples/billing` kills and freezes processes. */
+/** Shards beside stock kafkajs, on the dev broker and on real brokers. `test/project/examples/billing` kills and freezes processes. */
 import { execFile } from 'node:child_process'
 import { delimiter, join } from 'node:path'
 import { promisify } from 'node:util'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import type { Shard } from '../../../src/fleet/index.js'
 import { type DevBroker, startDevBroker } from '../../../src/testing/index.js'
-import { defaultKafkaVersion, kafkaArtifacts } from '../../brokers/artifacts.js'
-import { describeWithKafka, describeWithOwnKafka } from '../../brokers/suites.js'
 import { aborted } from '../../support/aborted.js'
 import { eventually } from '../../support/eventually.js'
 import { isLongForm, rounds, tell, testWhere } from '../../support/form.js'
 import { kindsByTurn } from '../../support/kinds.js'
 import { projectPath } from '../../support/project-root.js'
+import { defaultKafkaVersion, kafkaArtifacts } from '../../tools/brokers/artifacts.js'
+import { describeWithKafka, describeWithOwnKafka } from '../../tools/brokers/suites.js'
 import { LiveStage, underLoad } from './live-stage.js'
 import { numbers } from './stage.js'
 
@@ -155,7 +155,7 @@ async function describeGroup(brokers: readonly string[], groupId: string): Promi
     '-q',
     '-B',
     '-f',
-    projectPath('test', 'brokers', 'pom.xml'),
+    projectPath('test/tools/brokers/pom.xml'),
     'dependency:copy',
     artifact,
     `-DoutputDirectory=${folder}`,

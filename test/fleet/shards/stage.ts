@@ -1,8 +1,9 @@
 /** Processes that lead shards on the cluster in memory of `memory-stage.ts`, and other clients of their topics. */
-import type { ProducedRecord } from '../../../src/cluster/connection.js'
+
 import type { Shard } from '../../../src/fleet/index.js'
 import { Fleet } from '../../../src/fleet/index.js'
 import { CoordinationClient, type Logger } from '../../../src/index.js'
+import type { ProducedRecord } from '../../../src/kafka/requests/connection.js'
 import type { MemoryLink } from '../../../src/testing/memory/connection.js'
 import type { ServedName, ServedRequest, ServedResponse } from '../../../src/testing/memory/served.js'
 import { clock, cluster } from '../memory-stage.js'

@@ -16,7 +16,7 @@ import { decodeStoreKey, encodeStoreKey } from '../../../src/format/fleet/store-
 import type { LeaseRow, NodeRow } from '../../../src/format/fleet/store-rows.js'
 import { decodeLeaseRow, decodeNodeRow, encodeLeaseRow, encodeNodeRow } from '../../../src/format/fleet/store-rows.js'
 import { parseMemberId } from '../../../src/format/names.js'
-import { decoded } from '../../../src/table/rows.js'
+import { decoded } from '../../../src/topics/table/rows.js'
 import { rounds } from '../../support/form.js'
 import { checkRefusal } from '../refusal.js'
 

@@ -6,7 +6,7 @@ import { once } from 'node:events'
 import { connect, type Socket } from 'node:net'
 import fc from 'fast-check'
 import { afterEach, beforeEach, describe, expect, test } from 'vitest'
-import { encodeBatch } from '../../../src/kafka/bytes/record-batch.js'
+import { encodeBatch } from '../../../src/kafka/wire/bytes/record-batch.js'
 import { type DevBroker, startDevBroker } from '../../../src/testing/index.js'
 import type { Outcome } from '../../../src/testing/memory/served.js'
 import {

@@ -8,7 +8,7 @@ import { WireConnection, WireWriter } from '../../support/wire.js'
 import { answer, ScriptedServing } from './scripted-serving.js'
 
 const nothing = Buffer.alloc(0)
-/** Below the ports of the brokers of `test/kafka`, and so of those that machines give to clients: nobody has it by chance. */
+/** Below the ports of the brokers of `test/kafka/wire`, and so of those that machines give to clients: nobody has it by chance. */
 const quietPort = 10_000 + 2 * (process.pid % 2_000)
 const apiVersions = answer({ errorCode: 0, apis: [], features: new Map() })
 

@@ -1,6 +1,6 @@
 /** How much a Fetch brings: whole batches within both limits, and the first one of the answer whatever its size. */
 import { afterAll, beforeAll, expect, test } from 'vitest'
-import { decodeBatches } from '../../../src/kafka/bytes/record-batch.js'
+import { decodeBatches } from '../../../src/kafka/wire/bytes/record-batch.js'
 import { encodeStored } from '../../../src/testing/dev-broker/stored-batch.js'
 import { type DevBroker, startDevBroker } from '../../../src/testing/index.js'
 import type { StoredBatch } from '../../../src/testing/memory/served.js'

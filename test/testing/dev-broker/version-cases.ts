@@ -1,6 +1,6 @@
 /** For each API of the dev broker a request in every version, written by hand, and what must come of it. */
-import type { ProducedBatch } from '../../../src/cluster/connection.js'
-import { decodeBatches, encodeBatch } from '../../../src/kafka/bytes/record-batch.js'
+import type { ProducedBatch } from '../../../src/kafka/requests/connection.js'
+import { decodeBatches, encodeBatch } from '../../../src/kafka/wire/bytes/record-batch.js'
 import { servedApis } from '../../../src/testing/dev-broker/served-apis.js'
 import type { StoredBatch } from '../../../src/testing/memory/served.js'
 import type { ApiKeyName } from '../../support/wire.js'

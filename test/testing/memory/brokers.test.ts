@@ -1,9 +1,9 @@
 /** The life of brokers: clean stops, deaths that are noticed late, pauses, returns, and who leads meanwhile. */
 import { expect, test } from 'vitest'
-import type { Node } from '../../../src/cluster/connection.js'
-import { RequestFailure } from '../../../src/cluster/connection.js'
+import type { Node } from '../../../src/kafka/requests/connection.js'
+import { RequestFailure } from '../../../src/kafka/requests/connection.js'
 import { MemoryCluster } from '../../../src/testing/memory/cluster.js'
-import type { ContractClient } from '../../conformance/client.js'
+import type { ContractClient } from '../../system/conformance/client.js'
 import { modelOf } from './model.js'
 
 const topic = 'topic'

@@ -1,7 +1,7 @@
 /** What a pass of the cleaner leaves: holes, empty batches, tombstones and markers up to their horizon, and nothing moved. */
 import { expect, test } from 'vitest'
 import type { MemoryCluster } from '../../../src/testing/memory/cluster.js'
-import type { Pair } from '../../conformance/client.js'
+import type { Pair } from '../../system/conformance/client.js'
 import { modelOf } from './model.js'
 
 const topic = 'compacted'

@@ -1,6 +1,6 @@
 /** Transaction coordinators beyond the contract: moves with a state on its way, blocks of ids, expiry, and what shows between two steps. */
 import { expect, test } from 'vitest'
-import { later } from '../../conformance/client.js'
+import { later } from '../../system/conformance/client.js'
 import { modelOf } from './model.js'
 
 const topic = 'guarded'

@@ -1,6 +1,6 @@
 /** Faults laid over single requests: each kind, which request it takes, and that it lets the others pass. */
 import { expect, test } from 'vitest'
-import { RequestFailure } from '../../../src/cluster/connection.js'
+import { RequestFailure } from '../../../src/kafka/requests/connection.js'
 import type { Fault } from '../../../src/testing/memory/fault-rules.js'
 import { modelOf } from './model.js'
 

@@ -3,8 +3,8 @@
 import { ManualClock } from '../../../src/testing/clock.js'
 import type { MemoryClusterOptions } from '../../../src/testing/memory/cluster.js'
 import { MemoryCluster } from '../../../src/testing/memory/cluster.js'
-import { ContractClient } from '../../conformance/client.js'
-import { memoryTarget } from '../../conformance/targets.js'
+import { ContractClient } from '../../system/conformance/client.js'
+import { memoryTarget } from '../../system/conformance/targets.js'
 
 export interface Model {
   readonly clock: ManualClock

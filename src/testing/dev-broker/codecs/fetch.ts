@@ -5,7 +5,7 @@
  * otherwise never pass it; further batches are sent only if they fit.
  */
 
-import type { FieldWriter, TaggedField } from '../../../kafka/bytes/fields.js'
+import type { FieldWriter, TaggedField } from '../../../kafka/wire/bytes/fields.js'
 import type { FetchedPartition, ServedRequest, ServedResponse } from '../../memory/served.js'
 import type { ServerCodec } from '../server-codec.js'
 import { encodeStored } from '../stored-batch.js'

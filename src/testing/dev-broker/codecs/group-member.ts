@@ -1,6 +1,6 @@
 /** The fields that requests of consumer groups share: the member, and bytes that only members read. */
 
-import type { FieldReader } from '../../../kafka/bytes/fields.js'
+import type { FieldReader } from '../../../kafka/wire/bytes/fields.js'
 import type { GroupMember } from '../../memory/served.js'
 
 export function readGroupMember(fields: FieldReader): GroupMember {

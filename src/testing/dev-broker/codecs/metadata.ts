@@ -1,6 +1,6 @@
 /** Metadata 0 to 12: brokers, topics and their leaders. It creates no topic, whatever the request allows. */
-import type { MetadataPartition } from '../../../cluster/connection.js'
-import type { FieldWriter } from '../../../kafka/bytes/fields.js'
+import type { MetadataPartition } from '../../../kafka/requests/connection.js'
+import type { FieldWriter } from '../../../kafka/wire/bytes/fields.js'
 import type { ServedRequest, ServedResponse } from '../../memory/served.js'
 import { NoAnswer, type ServerCodec } from '../server-codec.js'
 import { noThrottle } from './throttle.js'

@@ -1,6 +1,6 @@
 /** The offsets of OffsetCommit and TxnOffsetCommit, partition by partition. */
 
-import type { FieldReader } from '../../../kafka/bytes/fields.js'
+import type { FieldReader } from '../../../kafka/wire/bytes/fields.js'
 import type { ServedRequest } from '../../memory/served.js'
 
 const noLeaderEpoch = -1

@@ -1,6 +1,6 @@
 /** The lists of topics, partitions and error codes that several APIs share. */
-import type { TopicErrors, TopicPartitions } from '../../../cluster/connection.js'
-import type { FieldReader, FieldWriter } from '../../../kafka/bytes/fields.js'
+import type { TopicErrors, TopicPartitions } from '../../../kafka/requests/connection.js'
+import type { FieldReader, FieldWriter } from '../../../kafka/wire/bytes/fields.js'
 
 export function readTopicPartitions(fields: FieldReader): TopicPartitions[] {
   return fields.array((topicFields) => {

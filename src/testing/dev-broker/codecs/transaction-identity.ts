@@ -1,5 +1,5 @@
 /** The transactional id and the token that every request of a transaction begins with. */
-import type { FieldReader } from '../../../kafka/bytes/fields.js'
+import type { FieldReader } from '../../../kafka/wire/bytes/fields.js'
 
 export function readTransactionIdentity(fields: FieldReader): {
   transactionalId: string

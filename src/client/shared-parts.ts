@@ -1,0 +1,60 @@
+/** The parts of one client that fleets, lease stores and metrics borrow. They get them through `internals.ts`. */
+
+import { coordinationError } from '../base/errors.js'
+import type { Role } from '../format/names.js'
+import type { AskOptions, Question } from '../options/call-options.js'
+import type { Leadership } from '../roles/term/leadership.js'
+import type { Services } from '../services/services.js'
+
+export interface FleetStats {
+  readonly fleet: string
+  readonly isHealthy: boolean
+  readonly entities: number
+  /** Entities and shards of members whose lease has expired. */
+  readonly orphans: number
+  readonly unservedMs: number
+  /** These are absent until the process has joined. */
+  readonly load?: number
+  readonly isSaturated?: boolean
+  readonly isStranded?: boolean
+  /** Absent unless the fleet is durable. */
+  readonly indexedKeys?: number | undefined
+}
+
+/** Gets the time that it may take in ms, if the caller of `close` named one. It must not reject. */
+export type Closer = (timeoutMs: number | undefined) => Promise<void>
+
+export interface ClientInternals {
+  readonly services: Services
+  /** Aborts with `CLOSED` once the closers have settled. */
+  readonly closing: AbortSignal
+  /** Campaigns for the role until it is won. Throws as `CoordinationClient.acquire`. */
+  acquire(role: Role, signal: AbortSignal): Promise<Leadership>
+  /** Answers a question within the caller's time, as `describe` does. `what` names the call in the error. */
+  ask<T>(options: AskOptions, what: string, question: Question<T>): Promise<T>
+  /** Lets `close` await `closer` before it resigns any role. Returns how to undo that. */
+  onClose(closer: Closer): () => void
+  registerFleet(stats: () => FleetStats): () => void
+  /** The fleets of which the client is a member, for the metrics. */
+  fleets(): readonly FleetStats[]
+}
+
+const internals = new WeakMap<object, ClientInternals>()
+
+/** Called once, by the constructor of the client. */
+export function lendInternals(client: object, lent: ClientInternals): void {
+  internals.set(client, lent)
+}
+
+/** @throws `CONFIG` for anything that the constructor of this copy of the package did not make. */
+export function internalsOf(client: object): ClientInternals {
+  const lent = internals.get(client)
+  if (lent === undefined) {
+    throw coordinationError(
+      'CONFIG',
+      'client is no CoordinationClient of this copy of the package; where two copies are installed, import both classes from one',
+      { option: 'client' },
+    )
+  }
+  return lent
+}

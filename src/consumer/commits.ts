@@ -1,0 +1,121 @@
+/** Follows the sends of one leader or shard that carry offsets: adds to them what its loops know, and reports the outcome. */
+
+import type { PositionRow } from '../format/position.js'
+import type { TopicPartition } from '../kafka/requests/at-leader.js'
+import type { GroupOffsets } from '../kafka/requests/transaction.js'
+import { type GuardedOffsets, prepareOffsets } from '../producer/records.js'
+import type { SendOptions } from '../producer/send-call.js'
+import { TrackedOffsets } from '../producer/tracked-offsets.js'
+import type { Services } from '../services/services.js'
+import type { Cursor } from './cursor.js'
+import { positionRecords } from './positions.js'
+import { topicMark } from './start.js'
+
+/** After so many batches whose sends had no offsets, and no commit between them, the offsets count as forgotten. */
+const maxBatchesWithoutOffsets = 5
+
+export class Commits {
+  readonly #services: Services
+  /** A cursor stays after its loop has ended, because the user may commit its last batch later. */
+  readonly #cursors = new Map<string, Cursor>()
+  readonly #inFlight = new Set<Promise<unknown>>()
+  readonly #onProgress: () => void
+  #hasSentWithoutOffsets = false
+  #batchesWithoutOffsets = 0
+
+  /** `onProgress` is called when delivered messages have been committed. */
+  constructor(services: Services, onProgress: () => void = () => undefined) {
+    this.#services = services
+    this.#onProgress = onProgress
+  }
+
+  get hasUncommitted(): boolean {
+    return [...this.#cursors.values()].some((cursor) => cursor.hasUncommitted)
+  }
+
+  add(cursor: Cursor): void {
+    const { topic, partition } = cursor.feed.source
+    this.#cursors.set(keyOf(cursor.groupId, topic, partition), cursor)
+  }
+
+  noteSendWithoutOffsets(): void {
+    this.#hasSentWithoutOffsets = true
+  }
+
+  /** Notes that a loop delivers a batch. Returns true if the user seems to have forgotten the offsets of earlier ones. */
+  noteBatch(): boolean {
+    if (this.#hasSentWithoutOffsets && this.hasUncommitted) this.#batchesWithoutOffsets++
+    this.#hasSentWithoutOffsets = false
+    return this.#batchesWithoutOffsets === maxBatchesWithoutOffsets
+  }
+
+  /** Resolves when the calls that are in flight now have settled, and their cursors know it. */
+  settled(): Promise<unknown> {
+    return Promise.all(this.#inFlight)
+  }
+
+  /**
+   * Runs a call that commits or fails as a whole. It must pass the options of each of its sends through `track`. No loop
+   * gives a further batch until the call has settled.
+   */
+  during<T>(
+    call: (track: <Options extends SendOptions | undefined>(options: Options) => Options) => Promise<T>,
+  ): Promise<T> {
+    const carried: (readonly [Cursor, bigint])[] = []
+    const result = call((options) => {
+      if (options?.offsets === undefined) this.noteSendWithoutOffsets()
+      const offsets = options?.offsets && this.#track(options.offsets, carried)
+      return offsets ? { ...options, offsets } : options
+    })
+    const settle = (failure?: { readonly error: unknown }): void => {
+      this.#inFlight.delete(noted)
+      if (failure === undefined && carried.some(([cursor]) => cursor.hasUncommitted)) {
+        this.#batchesWithoutOffsets = 0
+        this.#onProgress()
+      }
+      for (const [cursor, offset] of carried) cursor.noteSettled(offset, failure)
+    }
+    const noted = result.then(
+      () => settle(),
+      (error: unknown) => settle({ error }),
+    )
+    this.#inFlight.add(noted)
+    // A new promise, so that a failure which the user ignores is still an unhandled rejection.
+    return noted.then(() => result)
+  }
+
+  /** Undefined for malformed offsets, which the send itself then refuses. */
+  #track(given: GuardedOffsets, carried: (readonly [Cursor, bigint])[]): TrackedOffsets | undefined {
+    let offsets: GroupOffsets
+    try {
+      offsets = prepareOffsets(given)
+    } catch {
+      return undefined
+    }
+    const { runtime, metadata } = this.#services
+    const { consumerGroupId } = offsets
+    const positions: (readonly [TopicPartition, PositionRow])[] = []
+    let positionsTopic: string | undefined
+    const topics = offsets.topics.map(({ topic, partitions }) => ({
+      topic,
+      partitions: partitions.map((one) => {
+        const cursor = this.#cursors.get(keyOf(consumerGroupId, topic, one.partition))
+        if (cursor === undefined) return one
+        const position = { ...cursor.feed.positionAt(one.offset), firstPartitions: cursor.firstPartitions }
+        carried.push([cursor, one.offset])
+        positions.push([cursor.feed.source, position])
+        positionsTopic = cursor.positionsTopic
+        const mark = one.metadata ?? topicMark(metadata.clusterId, position, positionsTopic)
+        return { ...one, leaderEpoch: position.leaderEpoch, metadata: mark }
+      }),
+    }))
+    if (positions.length === 0) return undefined
+    const copies =
+      positionsTopic === undefined ? [] : [positionRecords(runtime, positionsTopic, consumerGroupId, positions)]
+    return new TrackedOffsets({ consumerGroupId, topics }, copies)
+  }
+}
+
+function keyOf(group: string, topic: string, partition: number): string {
+  return `${topic} ${partition} ${group}`
+}

@@ -1,0 +1,83 @@
+/**
+ * Tracks how far a loop with a consumer group has read one partition, and whether the user has committed that offset.
+ *
+ * The user commits offsets by passing them to `send`. The loop also commits by itself, but only while no delivered
+ * message is uncommitted. If a send fails, the loop must stop: committing a later offset would skip its messages.
+ */
+
+import type { GuardedOffsets } from '../producer/records.js'
+import type { Feed, ReadRecord } from './fetch/feed.js'
+
+export class Cursor {
+  readonly feed: Feed
+  readonly groupId: string
+  /** The library's topic that keeps a copy of the offset, if this reader may use one. */
+  readonly positionsTopic: string | undefined
+  /** How many partitions the topic had when the group began to read it. Each commit passes it on to later loops. */
+  readonly firstPartitions: number
+  /** Called when the loop may have to commit or to throw. */
+  readonly #onChange: () => void
+  /** The offset that the user must commit to cover all delivered messages. Undefined once it is committed. */
+  #owed: bigint | undefined
+  #failedSend: { readonly offset: bigint; readonly error: unknown } | undefined
+  #isCommitDue = false
+
+  constructor(
+    feed: Feed,
+    groupId: string,
+    positionsTopic: string | undefined,
+    firstPartitions: number,
+    onChange: () => void,
+  ) {
+    this.feed = feed
+    this.groupId = groupId
+    this.positionsTopic = positionsTopic
+    this.firstPartitions = firstPartitions
+    this.#onChange = onChange
+  }
+
+  /** Whether the loop should commit its position now. */
+  get isCommitDue(): boolean {
+    return this.#isCommitDue && this.#owed === undefined
+  }
+
+  get hasUncommitted(): boolean {
+    return this.#owed !== undefined
+  }
+
+  /** The error of a failed send. It is cleared when a later send commits the offsets that the failed send carried. */
+  get failedSend(): { readonly error: unknown } | undefined {
+    return this.#failedSend
+  }
+
+  /** Notes that the feed's position has moved, and that these records go to the user. */
+  noteTaken(records: readonly ReadRecord[]): void {
+    this.#isCommitDue = true
+    const last = records.at(-1)
+    if (last !== undefined) this.#owed = last.offset + 1n
+  }
+
+  /** Makes the loop commit its offset again, so that Kafka does not expire it. */
+  refresh(): void {
+    this.#isCommitDue = true
+    this.#onChange()
+  }
+
+  noteSettled(offset: bigint, failure?: { readonly error: unknown }): void {
+    if (failure === undefined) {
+      if (offset >= (this.#owed ?? 0n)) this.#owed = undefined
+      if (this.#owed === undefined || offset === this.#failedSend?.offset) this.#failedSend = undefined
+      this.#isCommitDue = offset < this.feed.position.offset
+    } else if (this.#owed !== undefined) this.#failedSend ??= { offset, ...failure }
+    this.#onChange()
+  }
+}
+
+/** The offsets that cover everything that was taken from these feeds. */
+export function offsetsOf(consumerGroupId: string, feeds: readonly Feed[]): GuardedOffsets {
+  const topics = feeds.map(({ source: { topic, partition }, position }) => ({
+    topic,
+    partitions: [{ partition, offset: position.offset.toString() }],
+  }))
+  return { consumerGroupId, topics }
+}

@@ -1,0 +1,274 @@
+/** Buffers one partition's fetched batches for its reader. A record is decoded only when it is taken. */
+
+import { coordinationError, isCoordinationError } from '../../base/errors.js'
+import { whenAborted } from '../../base/linked-signal.js'
+import type {
+  CommittedPartition,
+  DecodedBatch,
+  Decoders,
+  EncodedBatch,
+  FetchedRecord,
+} from '../../kafka/requests/connection.js'
+import { hasHoles } from '../../kafka/requests/holes.js'
+import { landmarkOf } from '../../kafka/requests/landmark.js'
+import { nameOf, type ReadPosition, type Source } from '../../kafka/requests/source.js'
+import { committedBatches } from './committed.js'
+import type { HoleChase } from './hole-chase.js'
+import type { ReadBudget } from './read-budget.js'
+
+export type ReadRecord = FetchedRecord & { readonly timestamp: bigint }
+
+/** A buffer entry. Taking it moves the read position to `to`. Without a `batch`, it only moves the position. */
+interface Step {
+  readonly to: ReadPosition
+  readonly batch?: EncodedBatch
+  /** The position leaves the records before it: they were deleted, or belong to another log. */
+  readonly isJump?: boolean
+  decoding?: Promise<DecodedBatch>
+}
+
+// After each fetch, at most this many buffer entries are decompressed in advance, so that a long buffer is cheap to scan.
+const maxStepsAhead = 100
+const maxEpochsKept = 16
+
+export class Feed {
+  readonly source: Source
+  /** Called after `take` if the buffer has room for another fetch. */
+  onRoom: () => void = () => undefined
+  /** Set it before the first Fetch. It moves the end on while compaction may have moved keys behind that. */
+  chase: HoleChase | undefined
+  readonly #budget: ReadBudget
+  readonly #decoders: Decoders
+  readonly #onReady: () => void
+  #steps: Step[] = []
+  #bytes = 0
+  #position: ReadPosition
+  /** The last position in each earlier leader epoch, oldest first. */
+  #epochEnds: ReadPosition[] = []
+  /** The position before the latest jump. */
+  #jumpedFrom: ReadPosition | undefined
+  #fetchFrom: ReadPosition
+  #end: bigint | undefined
+  #jumps = 0
+  #failure: { readonly error: unknown } | undefined
+
+  /** With an `end`, the feed gives only the records before that offset. It is freed when the source's signal aborts. */
+  constructor(
+    source: Source,
+    start: ReadPosition,
+    end: bigint | undefined,
+    budget: ReadBudget,
+    onReady: () => void,
+    decoders: Decoders = {},
+  ) {
+    source.signal.throwIfAborted()
+    this.source = source
+    this.#position = start
+    this.#fetchFrom = start
+    this.#end = end
+    this.#budget = budget
+    this.#onReady = onReady
+    this.#decoders = decoders
+    const leave = budget.join()
+    whenAborted(source.signal, () => {
+      this.#steps = []
+      leave()
+    })
+  }
+
+  /** Behind the last record that was taken or skipped. */
+  get position(): ReadPosition {
+    return this.#position
+  }
+
+  get fetchFrom(): ReadPosition {
+    return this.#fetchFrom
+  }
+
+  get end(): bigint | undefined {
+    return this.#end
+  }
+
+  /** How often the position has jumped so far. A `take` that jumps gives no record from before the jump. */
+  get jumps(): number {
+    return this.#jumps
+  }
+
+  /** Whether nothing should be fetched now. */
+  get isFull(): boolean {
+    return this.#bytes >= this.#budget.aheadBytes || this.#isBehindEnd(this.#fetchFrom.offset)
+  }
+
+  /** Whether `take` will move the position, or throw. */
+  get isReady(): boolean {
+    return !this.isDone && (this.#steps.length > 0 || this.#failure !== undefined)
+  }
+
+  get isDone(): boolean {
+    return this.#isBehindEnd(this.#position.offset) && !this.#steps.some(({ isJump }) => isJump)
+  }
+
+  /** An offset that the reader has passed, with what is known of its place. */
+  positionAt(offset: bigint): ReadPosition {
+    // An offset that was passed only before a jump back must not be taken for one of the new log.
+    const isOfOldLog = offset > this.#position.offset && offset <= (this.#jumpedFrom?.offset ?? -1n)
+    const known =
+      (isOfOldLog ? this.#jumpedFrom : this.#epochEnds.find((end) => offset <= end.offset)) ?? this.#position
+    return { ...known, offset, leaderEpoch: offset <= known.offset ? known.leaderEpoch : -1 }
+  }
+
+  add(fetched: CommittedPartition): void {
+    const last = fetched.batches.at(-1)
+    if (last === undefined) return
+    const { topicId } = this.#fetchFrom
+    const behind = (batch: EncodedBatch): ReadPosition => ({
+      offset: batch.lastOffset + 1n,
+      leaderEpoch: batch.partitionLeaderEpoch,
+      topicId,
+      landmark: landmarkOf(batch),
+    })
+    for (const batch of committedBatches(fetched)) {
+      this.#steps.push({ batch, to: behind(batch) })
+      this.#bytes += batch.bytes
+    }
+    if (this.chase !== undefined && hasHoles(this.#fetchFrom.offset, fetched.batches)) {
+      this.chase.noteHole(fetched.lastStableOffset)
+    }
+    this.moveTo(behind(last))
+    // Ignore decoding errors here: `take` throws them when it reaches the batch.
+    this.#decodeAhead().catch(() => undefined)
+  }
+
+  /** Steps over offsets without a committed record. */
+  moveTo(to: ReadPosition): void {
+    const last = this.#steps.at(-1)
+    if (last?.batch === undefined && last?.isJump !== true) this.#steps.pop()
+    this.#append({ to })
+  }
+
+  /** Steps over a gap that reaches the last stable offset. */
+  skipGap(lastStableOffset: bigint): void {
+    this.chase?.noteHole(lastStableOffset)
+    this.moveTo({ ...this.#fetchFrom, offset: lastStableOffset, leaderEpoch: -1 })
+  }
+
+  /** Goes on at another place of a log that now ends at `logEnd`. */
+  jumpTo(to: ReadPosition, logEnd: bigint): void {
+    if (this.#end !== undefined && logEnd < this.#end) this.#end = logEnd
+    this.chase?.noteJump(logEnd)
+    this.#append({ to, isJump: true })
+  }
+
+  /** Makes `take` throw the error once the buffered records are consumed. */
+  fail(error: unknown): void {
+    this.#failure = { error }
+    this.#onReady()
+  }
+
+  /** Takes the next committed records. The list is empty if there were only transaction markers or aborted records. */
+  async take(maxRecords: number): Promise<readonly ReadRecord[]> {
+    if (this.#steps.length === 0 && this.#failure !== undefined) throw this.#failure.error
+    const records: ReadRecord[] = []
+    const room = { records: Math.min(maxRecords, this.#budget.records), bytes: this.#budget.bytes }
+    for (let step = this.#steps[0]; step !== undefined && !this.isDone; step = this.#steps[0]) {
+      if (step.isJump === true && records.length > 0) break
+      if (step.batch !== undefined) {
+        if (records.length >= room.records || room.bytes <= 0) break
+        try {
+          step.decoding ??= step.batch.decode(this.#decoders)
+          if (!this.#takeFrom(await step.decoding, step.to, records, room)) break
+        } catch (error) {
+          // An iterator that has thrown is at its end, so the next `take` would otherwise skip the rest of the batch.
+          step.decoding = Promise.reject(error)
+          step.decoding.catch(() => undefined)
+          if (records.length > 0) break
+          throw this.#unreadableError(error, step.to.offset)
+        }
+        this.#bytes -= step.batch.bytes
+      }
+      this.#pass(step)
+    }
+    if (!this.isFull) this.onRoom()
+    return records
+  }
+
+  /** Moves records of the batch into `records` while there is room. Returns whether the batch is used up. */
+  #takeFrom(
+    batch: DecodedBatch,
+    to: ReadPosition,
+    records: ReadRecord[],
+    room: { records: number; bytes: number },
+  ): boolean {
+    const from = this.#position.offset
+    let last: ReadRecord | undefined
+    try {
+      while (records.length < room.records && room.bytes > 0) {
+        const { done, value: record } = batch.records.next()
+        if (done === true || this.#isBehindEnd(record.offset)) return true
+        // Brokers return whole batches, so the first one may hold records from before the offset that was asked for.
+        if (record.offset < from) continue
+        records.push(record)
+        room.bytes -= (record.key?.length ?? 0) + (record.value?.length ?? 0)
+        for (const [, value] of record.headers) room.bytes -= value?.length ?? 0
+        last = record
+      }
+      return last?.offset === to.offset - 1n
+    } finally {
+      if (last !== undefined) this.#advance({ ...to, offset: last.offset + 1n })
+    }
+  }
+
+  #pass({ to, isJump }: Step): void {
+    this.#steps.shift()
+    if (isJump === true) {
+      this.#jumps += 1
+      this.#epochEnds = []
+      this.#jumpedFrom = this.#position
+      this.#position = to
+    } else if (this.#end === undefined || to.offset <= this.#end) this.#advance(to)
+    // The epoch of a batch behind the end says nothing about the record before the end.
+    else if (this.#position.offset < this.#end) this.#advance({ ...this.#position, offset: this.#end, leaderEpoch: -1 })
+  }
+
+  #advance(to: ReadPosition): void {
+    if (to.leaderEpoch !== this.#position.leaderEpoch) {
+      this.#epochEnds = [...this.#epochEnds.slice(-maxEpochsKept), this.#position]
+    }
+    this.#position = to
+  }
+
+  #append(step: Step): void {
+    this.#steps.push(step)
+    this.#fetchFrom = step.to
+    if (this.chase !== undefined && this.#end !== undefined) this.#end = this.chase.endAt(step.to.offset, this.#end)
+    this.#onReady()
+  }
+
+  #isBehindEnd(offset: bigint): boolean {
+    return this.#end !== undefined && offset >= this.#end
+  }
+
+  /** Decompresses buffered batches in advance, so that this overlaps with the reader's work on its previous batch. */
+  async #decodeAhead(): Promise<void> {
+    let bytes = 0
+    for (const step of this.#steps.slice(0, maxStepsAhead)) {
+      if (bytes >= this.#budget.bytes) return
+      if (step.batch === undefined) continue
+      step.decoding ??= step.batch.decode(this.#decoders)
+      bytes += (await step.decoding).bytes
+    }
+  }
+
+  #unreadableError(cause: unknown, behind: bigint): Error {
+    const batch = `The batch at offset ${this.#position.offset} of ${nameOf(this.source)}`
+    const message = `${batch} cannot be read: ${cause instanceof Error ? cause.message : String(cause)}`
+    return isCoordinationError(cause, 'UNSUPPORTED')
+      ? coordinationError('UNSUPPORTED', message, { wanted: cause.wanted }, { cause: cause.cause })
+      : coordinationError(
+          'FORMAT',
+          `${message}; the next batch begins at ${behind}`,
+          { part: 'record batch', offset: 0 },
+          { cause },
+        )
+  }
+}

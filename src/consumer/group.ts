@@ -1,0 +1,263 @@
+/**
+ * The consumer group in which a reader stores its offsets, without joining it.
+ *
+ * Kafka accepts these commits even while an ordinary consumer of the group reads the same partition, so both would
+ * process the same messages. To prevent that, reading begins only when the group has no consumers.
+ */
+import { coordinationError, isCoordinationError } from '../base/errors.js'
+import { sleep } from '../base/runtime.js'
+import { readingOf, type TopicPartition } from '../kafka/requests/at-leader.js'
+import type { ApiRequest, ApiResponse } from '../kafka/requests/connection.js'
+import { dispositionOf, isTopicForbidden, isUndecidedOffset } from '../kafka/requests/error-table.js'
+import { checkAnswer, isUnserved, OperatingFailure } from '../kafka/requests/failures.js'
+import { backoffMs } from '../kafka/requests/retry.js'
+import { nameOf, oneRequest, persist, type Source } from '../kafka/requests/source.js'
+import type { TransactionDependencies } from '../kafka/requests/transaction.js'
+import { servesUpTo } from '../kafka/requests/versions.js'
+import type { OldTransactions } from './fetch/old-transactions.js'
+
+export type StoredOffset = ApiResponse<'OffsetFetch'>['topics'][number]['partitions'][number]
+
+type GroupApi =
+  | 'ApiVersions'
+  | 'DescribeGroups'
+  | 'ConsumerGroupDescribe'
+  | 'StreamsGroupDescribe'
+  | 'ListGroups'
+  | 'OffsetFetch'
+
+const endTxnKey = 26
+
+interface GroupState {
+  readonly hasConsumers: boolean
+  /** By the name of the partition. */
+  readonly offsets: ReadonlyMap<string, StoredOffset>
+}
+
+export class Group {
+  readonly id: string
+  readonly #cluster: TransactionDependencies
+  readonly #transactions: OldTransactions
+  #warn: ((text: string) => void) | undefined
+  readonly #reserved = new Map<string, { readonly isFirstStart: boolean }>()
+  // The offset lookup that will be sent next. All readers that ask before it is sent share it. A reader never uses a
+  // lookup already in flight, because that may have been answered before its predecessor last committed.
+  #nextRequest: { readonly partitions: Map<string, Set<number>>; readonly state: Promise<GroupState> } | undefined
+  #lastRequest: Promise<unknown> = Promise.resolve()
+  #mayForget: Promise<boolean> | undefined
+
+  /** `warn` is called at most once, if the cluster does not say whether the group has consumers. */
+  constructor(
+    cluster: TransactionDependencies,
+    id: string,
+    transactions: OldTransactions,
+    warn: (text: string) => void,
+  ) {
+    this.#warn = warn
+    this.id = id
+    this.#cluster = cluster
+    this.#transactions = transactions
+  }
+
+  /** Reserves the partition for one read loop of this process. Returns a function that frees it. @throws `CONFIG` */
+  reserve(source: Source): () => void {
+    const name = nameOf(source)
+    if (this.#reserved.has(name)) {
+      const message = `Two loops read ${name} with the group '${this.id}', and would get the same messages; end the first, or give each its own groupId`
+      throw coordinationError('CONFIG', message, { option: 'groupId' })
+    }
+    this.#reserved.set(name, { isFirstStart: false })
+    return () => this.#reserved.delete(name)
+  }
+
+  /** Notes that the loop which has reserved the partition found neither an offset nor a position for it. */
+  noteFirstStart(source: Source): void {
+    if (this.#reserved.has(nameOf(source))) this.#reserved.set(nameOf(source), { isFirstStart: true })
+  }
+
+  /** Whether a running loop of this process is the group's first reader of the partition. */
+  isFirstStart(place: TopicPartition): boolean {
+    return this.#reserved.get(nameOf(place))?.isFirstStart === true
+  }
+
+  /** The group's committed offset, which is -1 if it has none. Waits until no consumer or open transaction can change it. */
+  async stableOffset(source: Source): Promise<StoredOffset> {
+    const [offset] = await this.offsetsOf(source, [source.partition], 'wait')
+    return offset as StoredOffset
+  }
+
+  /** As `stableOffset`, for partitions of the source's topic. With `give`, an undecided offset comes with its error code. */
+  async offsetsOf(
+    source: Source,
+    partitions: readonly number[],
+    undecided: 'wait' | 'give',
+  ): Promise<readonly StoredOffset[]> {
+    const { runtime } = this.#cluster
+    const { topic } = source
+    // A decided offset is kept, because busy partitions may never all be decided in one answer.
+    const decided: StoredOffset[] = []
+    let open = partitions
+    for (let attempt = 0; ; attempt++) {
+      const offsets = await persist(this.#cluster, source, async () =>
+        offsetsIn(await this.#fetchState(topic, open), topic, open),
+      )
+      if (offsets === 'consumers') {
+        source.noteStall({ reason: offsets, text: `consumers of the group '${this.id}' run; stop them` })
+      } else {
+        if (undecided === 'give') return offsets
+        decided.push(...offsets.filter(({ errorCode }) => !isUndecidedOffset(errorCode)))
+        open = offsets.filter(({ errorCode }) => isUndecidedOffset(errorCode)).map(({ partition }) => partition)
+        const [partition] = open
+        if (partition === undefined) return decided
+        source.noteStall({
+          reason: 'undecided-offset',
+          text: `an open transaction has an offset of the group '${this.id}' for ${nameOf({ topic, partition })}`,
+          inquire: () => this.#transactions.name('__consumer_offsets'),
+        })
+      }
+      await sleep(runtime, backoffMs(runtime, attempt), source.signal)
+    }
+  }
+
+  /**
+   * Whether the coordinator may answer an older offset than the last committed one, as Kafka before 4.0 does after a
+   * deposed leader's late TxnOffsetCommit. EndTxn 5 and `transaction.version` came with 4.0.
+   */
+  mayForgetOffsets(): Promise<boolean> {
+    this.#mayForget ??= this.#ask<'ApiVersions'>({ api: 'ApiVersions' }).then(
+      ({ apis, features }) => !features.has('transaction.version') && !servesUpTo(apis, endTxnKey, 5),
+      (error: unknown) => {
+        this.#mayForget = undefined
+        throw error
+      },
+    )
+    return this.#mayForget
+  }
+
+  /**
+   * False also where the cluster lacks the request or refuses it for good, unless a permission is missing.
+   *
+   * @throws `CONFIG` for a share group
+   */
+  async hasConsumers(): Promise<boolean> {
+    try {
+      return await this.#askForConsumers()
+    } catch (error) {
+      if (!isUnserved(error)) throw error
+      this.#warn?.(
+        `Whether the group '${this.id}' has consumers could not be checked; see that none runs, because it would get the same messages: ${error.message}`,
+      )
+      this.#warn = undefined
+      return false
+    }
+  }
+
+  async #askForConsumers(): Promise<boolean> {
+    const { members, state } = await this.#ask<'DescribeGroups'>({ api: 'DescribeGroups', groupId: this.id })
+    if (state !== 'Dead') return members.length > 0
+    // DescribeGroups calls a group dead if it does not exist, and also if it is of any protocol but the classic one.
+    const ofConsumers = await this.#describe<'ConsumerGroupDescribe'>({
+      api: 'ConsumerGroupDescribe',
+      groupId: this.id,
+    })
+    // Only the topics that are assigned to members are checked, so a group without members is never hidden.
+    if (ofConsumers !== undefined) return ofConsumers === 'hidden' || ofConsumers.members.length > 0
+    const ofStreams = await this.#describe<'StreamsGroupDescribe'>({ api: 'StreamsGroupDescribe', groupId: this.id })
+    if (ofStreams === undefined) {
+      await this.#refuseShareGroup()
+      return false
+    }
+    // Here the topics of the topology are checked, and the group keeps that after its last member has left.
+    const streamsState = ofStreams === 'hidden' ? await this.#listedState('streams') : ofStreams.state
+    if (streamsState === undefined) throw new OperatingFailure(`ListGroups did not answer for the group '${this.id}'`)
+    return streamsState !== 'Empty' && streamsState !== 'Dead'
+  }
+
+  /** Undefined if the group is not of the request's protocol; `hidden` if it uses a topic that this client may not describe. */
+  async #describe<A extends 'ConsumerGroupDescribe' | 'StreamsGroupDescribe'>(
+    request: ApiRequest<A> & { readonly api: A },
+  ): Promise<ApiResponse<A> | 'hidden' | undefined> {
+    try {
+      const response = await this.#ask<A>(request)
+      return dispositionOf(request.api, response.errorCode) === 'absent' ? undefined : response
+    } catch (error) {
+      if (isCoordinationError(error, 'UNSUPPORTED')) return undefined
+      if (isCoordinationError(error, 'UNAUTHORIZED') && isTopicForbidden(error.kafkaCode ?? 0)) return 'hidden'
+      throw error
+    }
+  }
+
+  /** Waiting would not help: a share group (KIP-932) answers that it has no offsets and takes none, also without members. */
+  async #refuseShareGroup(): Promise<void> {
+    // Without this check the first commit is refused, so a failure of it may pass.
+    if ((await this.#listedState('share').catch(() => undefined)) === undefined) return
+    const message = `The group '${this.id}' is a share group, which keeps no offsets; choose another groupId`
+    throw coordinationError('CONFIG', message, { option: 'groupId' })
+  }
+
+  /** Undefined if the coordinator lists no such group of this type. The list needs no permission on any topic. */
+  async #listedState(type: ApiRequest<'ListGroups'>['type']): Promise<string | undefined> {
+    const { groups } = await this.#ask<'ListGroups'>({ api: 'ListGroups', type })
+    return groups.find((group) => group.groupId === this.id && group.type.toLowerCase() === type)?.state
+  }
+
+  #fetchState(topic: string, wanted: readonly number[]): Promise<GroupState> {
+    if (this.#nextRequest === undefined) {
+      const partitions = new Map<string, Set<number>>()
+      const state = this.#lastRequest.then(() => {
+        this.#nextRequest = undefined
+        return this.#stateOf(partitions)
+      })
+      this.#nextRequest = { partitions, state }
+      this.#lastRequest = state.catch(() => undefined)
+    }
+    const { partitions, state } = this.#nextRequest
+    const ofTopic = partitions.get(topic) ?? new Set<number>()
+    for (const partition of wanted) ofTopic.add(partition)
+    partitions.set(topic, ofTopic)
+    return state
+  }
+
+  // Checks for consumers first and fetches the offsets second. In the other order, a consumer could commit and leave
+  // between the two requests, and the offsets would be stale although the group looks empty.
+  async #stateOf(wanted: ReadonlyMap<string, ReadonlySet<number>>): Promise<GroupState> {
+    if (await this.hasConsumers()) return { hasConsumers: true, offsets: new Map() }
+    const topics = [...wanted].map(([topic, partitions]) => ({ topic, partitions: [...partitions] }))
+    const answer = await this.#ask<'OffsetFetch'>({ api: 'OffsetFetch', groupId: this.id, topics })
+    const offsets = answer.topics.flatMap(({ topic, partitions }) =>
+      partitions.map((stored) => [nameOf({ topic, partition: stored.partition }), stored] as const),
+    )
+    return { hasConsumers: false, offsets: new Map(offsets) }
+  }
+
+  async #ask<A extends GroupApi>(request: ApiRequest<A> & { readonly api: A }): Promise<ApiResponse<A>> {
+    const attempted = { operation: 'Read', resource: `group '${this.id}'` }
+    const key = { keyType: 'group', key: this.id } as const
+    const deadline = oneRequest(this.#cluster)
+    const answer = await this.#cluster.coordinators.ask<A>(
+      key,
+      'work',
+      request,
+      ({ errorCode }) => errorCode,
+      attempted,
+      deadline,
+    )
+    if (answer.disposition !== 'absent') checkAnswer(request.api, answer.errorCode, attempted)
+    return answer.response
+  }
+}
+
+function offsetsIn(
+  { hasConsumers, offsets }: GroupState,
+  topic: string,
+  partitions: readonly number[],
+): readonly StoredOffset[] | 'consumers' {
+  if (hasConsumers) return 'consumers'
+  return partitions.map((partition) => {
+    const name = nameOf({ topic, partition })
+    const stored = offsets.get(name)
+    if (stored === undefined) throw new OperatingFailure(`OffsetFetch did not answer for ${name}`)
+    if (!isUndecidedOffset(stored.errorCode)) checkAnswer('OffsetFetch', stored.errorCode, readingOf({ topic }))
+    return stored
+  })
+}

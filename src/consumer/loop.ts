@@ -1,0 +1,325 @@
+/**
+ * One call of `read` or `table`: opens a feed for each partition, and gives the feeds that have records a turn each.
+ *
+ * Partitions are opened and read independently, so one that is slow or has no leader holds up no other.
+ */
+
+import { deferred } from '../base/deferred.js'
+import { coordinationError, isCoordinationError } from '../base/errors.js'
+import { linkedSignal, whenAborted, withSignal } from '../base/linked-signal.js'
+import { sleep } from '../base/runtime.js'
+import { partitionCountOf } from '../kafka/requests/partition-count.js'
+import { nameOf, offsetAt, oneRequest, type ReadPosition, type Source } from '../kafka/requests/source.js'
+import { Cursor, offsetsOf } from './cursor.js'
+import { Feed, type ReadRecord } from './fetch/feed.js'
+import type { LogChange } from './fetch/log-change.js'
+import type { Group } from './group.js'
+import type { ReadPlan, Start } from './options.js'
+import type { ReadOwner } from './owner.js'
+import { type Reading, sharedReading } from './reading.js'
+import { chosenStart, firstStart, noOffsetError, type StoredStart, storedStart } from './start.js'
+
+export interface Taken {
+  readonly feed: Feed
+  /** Empty if the feed only moved. */
+  readonly records: readonly ReadRecord[]
+}
+
+/** A partition, with the answers that count as of the call. */
+interface Chosen {
+  readonly source: Source
+  readonly start: Start
+  /** Of the start `latest`. */
+  readonly latest: Promise<ReadPosition> | undefined
+  readonly end: Promise<bigint> | undefined
+}
+
+interface OpenPartition {
+  readonly feed: Feed
+  cursor?: Cursor
+  /** The start is not the oldest message, and a successor would choose another one if it were not committed first. */
+  mustCommitStart?: boolean
+}
+
+// By default Kafka deletes an offset 7 days after its commit, so an idle reader commits it again every day. The first
+// repeat comes after a minute, because a reader that is replaced more than once a day would otherwise never get one.
+const refreshMs = { first: 60_000, later: 24 * 60 * 60_000 }
+
+export class Loop {
+  readonly #owner: ReadOwner
+  readonly #plan: ReadPlan
+  readonly #reading: Reading
+  readonly #group: Group | undefined
+  readonly #ending = new AbortController()
+  // Cleanup listens to this signal, because a generator's `finally` never runs if the user just stops calling `next`.
+  readonly #signal: AbortSignal
+  /** The partitions of each topic when the loop began. */
+  readonly #counts = new Map<string, number>()
+  /** The same, with the partitions that were added and opened since. */
+  readonly #grownCounts = new Map<string, number>()
+  readonly #cursors: Cursor[] = []
+  /** In the order of their turns. */
+  readonly #ready = new Set<OpenPartition>()
+  /** Cursors that may have to commit or to throw. */
+  readonly #changed = new Set<Cursor>()
+  readonly #unfinished = new Set<Source>()
+  #chosen: Promise<readonly Chosen[]> | undefined
+  #change = deferred<void>()
+  /** Called with each feed before its first Fetch. */
+  onFeed: (feed: Feed) => void = () => undefined
+  /** Hears that a partition's log is no longer the one that was read. By default that is logged. */
+  onJump: (text: string, change: LogChange) => void = (text, { to }) => {
+    const prefix = this.#group === undefined ? 'The' : `Group '${this.#group.id}':`
+    this.#owner.services.diagnostics.alert(this.#owner.subject, `${prefix} ${text}. Reading goes on at ${to}`)
+  }
+
+  constructor(owner: ReadOwner, plan: ReadPlan) {
+    this.#owner = owner
+    this.#plan = plan
+    this.#reading = sharedReading(owner.services)
+    this.#group = plan.groupId === undefined ? undefined : this.#reading.group(plan.groupId)
+    const { signal, unlink } = linkedSignal([owner.signal, plan.signal, this.#ending.signal])
+    this.#signal = signal
+    this.#atEnd(() => {
+      unlink()
+      this.#wake()
+    })
+    if (plan.warning !== undefined) owner.warn(plan.warning)
+    // Ends and `latest` count from the call, although the user may begin to iterate later.
+    if (plan.stopsAtEnd || plan.startOf('', 0) === 'latest') this.#chosen = handled(this.#choose())
+  }
+
+  /** Ends the loop, which throws `reason`. */
+  end(reason?: unknown): void {
+    if (!this.#signal.aborted) this.#ending.abort(reason)
+  }
+
+  /** Begins to read. Call it once, before `next`. */
+  async open(): Promise<void> {
+    for (const chosen of await (this.#chosen ?? this.#choose())) this.#open(chosen)
+    const { topics } = this.#plan
+    const group = this.#group
+    const consumersCame = (): void => {
+      // A partition that has not been opened waits for the consumers instead.
+      if (this.#cursors.length === 0) return
+      const message = `Consumers have joined the group '${group?.id}', and get the same messages as this reader; stop them`
+      this.end(coordinationError('TRANSPORT', message, { retriable: true }))
+    }
+    const topicChecked = (topic: string, partitions: number | undefined): void => this.#noteTopic(topic, partitions)
+    this.#atEnd(this.#reading.watch({ group, topics, consumersCame, topicChecked }))
+    if (group !== undefined) this.#refresh().catch(() => undefined)
+  }
+
+  /** The next records of any partition. Undefined when all partitions have reached their ends. */
+  async next(): Promise<Taken | undefined> {
+    for (;;) {
+      this.#signal.throwIfAborted()
+      // Without a group no send can move the loop, and a transaction that awaits the loop would wait for itself.
+      if (this.#group !== undefined) await withSignal(this.#owner.sendsSettled(), this.#signal)
+      // The signal may have aborted since, and its wake-up would be missed.
+      this.#signal.throwIfAborted()
+      for (const cursor of this.#changed) this.#throwIfSendFailed(cursor)
+      const [partition] = this.#ready
+      // While batches keep coming, only quiet partitions need a commit of their own.
+      const due = [...this.#changed].filter(({ isCommitDue, feed }) => isCommitDue && !feed.isReady)
+      this.#changed.clear()
+      if (due.length > 0) await this.#commit(due)
+      else if (partition !== undefined) return await this.#take(partition)
+      else if (this.#unfinished.size === 0) return undefined
+      else await this.#change.promise
+    }
+  }
+
+  async #take(partition: OpenPartition): Promise<Taken> {
+    const { feed, cursor } = partition
+    if (partition.mustCommitStart === true && cursor !== undefined) await this.#commit([cursor])
+    partition.mustCommitStart = false
+    const { position } = feed
+    const records = feed.isReady ? await feed.take(this.#plan.maxMessages) : []
+    this.#signal.throwIfAborted()
+    this.#ready.delete(partition)
+    if (feed.isReady) this.#ready.add(partition)
+    if (feed.isDone) this.#unfinished.delete(feed.source)
+    if (cursor !== undefined) {
+      if (records.length > 0 && this.#owner.writer?.commits.noteBatch()) {
+        this.#owner.warn(
+          `A loop of the group '${cursor.groupId}' sends records without committing its offsets, so a restart repeats them. Pass each batch's offsets: send(records, { offsets })`,
+        )
+      }
+      if (feed.position !== position) cursor.noteTaken(records)
+      this.#changed.add(cursor)
+    }
+    return { feed, records }
+  }
+
+  async #commit(cursors: readonly Cursor[]): Promise<void> {
+    const feeds = cursors.map(({ feed }) => feed)
+    await this.#owner.writer?.commit(offsetsOf(this.#group?.id ?? '', feeds)).catch(throwAsReader)
+  }
+
+  #throwIfSendFailed({ failedSend, feed }: Cursor): void {
+    if (failedSend === undefined) return
+    const { error: cause } = failedSend
+    const message =
+      `A send with the offsets of ${nameOf(feed.source)} has failed, so reading on would skip its messages. ` +
+      `To skip them, call send([], { offsets }). The failure: ${cause instanceof Error ? cause.message : String(cause)}`
+    throw coordinationError('TRANSACTION_ABORTED', message, { role: this.#owner.writer?.name ?? '' }, { cause })
+  }
+
+  async #choose(): Promise<readonly Chosen[]> {
+    await withSignal(this.#owner.sendsSettled(), this.#signal)
+    const { topics, partitions, startOf } = this.#plan
+    await Promise.all(topics.map((topic) => this.#count(topic)))
+    // Ignoring a mistyped partition would read the one that was meant from its oldest message.
+    for (const { topic, partition } of this.#plan.listed) {
+      const names = topic === undefined ? topics : [topic]
+      if (names.some((name) => partition < (this.#counts.get(name) ?? 0))) continue
+      const message = `from names the partition ${partition}, which '${names.join("' and '")}' lacks; the first is 0`
+      throw coordinationError('CONFIG', message, { option: 'from' })
+    }
+    return topics.flatMap((topic) =>
+      (partitions ?? [...Array(this.#counts.get(topic)).keys()]).map((partition) =>
+        this.#chosenOf(topic, partition, startOf(topic, partition)),
+      ),
+    )
+  }
+
+  async #count(topic: string): Promise<void> {
+    const { services } = this.#owner
+    const deadline = { ...oneRequest(services.transactions), signal: this.#signal }
+    // A cached partition count is used only if it is at least the number given, so Infinity forces a fresh lookup.
+    const counting = partitionCountOf(services, topic, Number.POSITIVE_INFINITY, deadline, 'Read')
+    const count = await withSignal(counting, this.#signal).catch(throwAsReader)
+    this.#owner.counted?.(topic, count, true)
+    const missing = this.#plan.partitions?.find((partition) => partition >= count)
+    if (missing !== undefined) {
+      const message = `Topic '${topic}' has ${count} partitions, so there is no partition ${missing}; the first is 0`
+      throw coordinationError('CONFIG', message, { option: 'partitions' })
+    }
+    this.#counts.set(topic, count)
+  }
+
+  #chosenOf(topic: string, partition: number, start: Start): Chosen {
+    const cluster = this.#owner.services.transactions
+    const signal = this.#signal
+    const note = this.#owner.trackStalls(topic)
+    this.#atEnd(() => note(undefined))
+    const source: Source = { topic, partition, signal, noteStall: (cause) => note(signal.aborted ? undefined : cause) }
+    // The end includes open transactions. Stopping at the first open one could miss records that a predecessor
+    // committed after that transaction began.
+    const end = this.#plan.stopsAtEnd ? handled(offsetAt(cluster, source, 'latest')) : undefined
+    const latest = start === 'latest' ? handled(chosenStart(cluster, source, start)) : undefined
+    return { source, start, latest, end }
+  }
+
+  #open(chosen: Chosen): void {
+    this.#unfinished.add(chosen.source)
+    this.#openFeed(chosen).catch((error: unknown) => this.end(error))
+  }
+
+  async #openFeed({ source, start, latest, end }: Chosen): Promise<void> {
+    const { services, writer, warn } = this.#owner
+    const { transactions: cluster } = services
+    const group = this.#group
+    const context = { cluster, reading: this.#reading, warn }
+    const count = this.#counts.get(source.topic) ?? 0
+    let positionsTopic: string | undefined
+    let stored: StoredStart | undefined
+    if (group !== undefined) {
+      this.#atEnd(group.reserve(source))
+      positionsTopic = await writer?.positionsTopic()
+      stored = await storedStart(context, source, group, positionsTopic)
+      if (stored === undefined) group.noteFirstStart(source)
+    }
+    if (start === 'none' && stored === undefined) throw noOffsetError(source, group?.id ?? '')
+    let position: StoredStart =
+      stored ?? (await (latest ?? chosenStart(cluster, source, start === 'none' ? undefined : start)))
+    // A time is often taken from the clock, and then moves on between terms as `latest` does.
+    const mustCommitStart =
+      stored === undefined && (start === 'latest' || (typeof start === 'object' && 'time' in start))
+    if (group !== undefined && mustCommitStart) {
+      position = await firstStart(context, source, group, positionsTopic, count, position)
+    }
+    if (group !== undefined && stored === undefined && start === undefined) {
+      if (position.offset < (await offsetAt(cluster, source, 'latest'))) {
+        warn(
+          `The group '${group.id}' has no offset for a partition of '${source.topic}', so that is read from its oldest message. Set from to 'earliest' if that is meant, to 'latest' to skip old messages, or to 'none' to refuse such a start`,
+        )
+      }
+    }
+    const { fetcher } = this.#reading
+    const { decoders } = this.#owner.services.settings
+    const feed = new Feed(source, position, await end, fetcher.budget, () => this.#markReady(partition), decoders)
+    const partition: OpenPartition = { feed, mustCommitStart }
+    this.onFeed(feed)
+    source.noteStall(undefined)
+    if (group !== undefined) {
+      const firstPartitions = Math.min(position.firstPartitions ?? count, count)
+      const cursor: Cursor = new Cursor(feed, group.id, positionsTopic, firstPartitions, () => {
+        this.#changed.add(cursor)
+        this.#wake()
+      })
+      partition.cursor = cursor
+      this.#cursors.push(cursor)
+      writer?.commits.add(cursor)
+      // An offset that other consumers left may expire before the next message comes, so it gets its position now.
+      // An offset of release 0.3.0 has no partition count, so it is committed again with one.
+      if (stored?.isOurs !== true || stored.firstPartitions === undefined) cursor.refresh()
+    }
+    // A position at or behind the end needs no fetch, unless it belongs to a log that is gone.
+    if (feed.isDone) await fetcher.checkPosition(feed, undefined, this.onJump)
+    if (!feed.isDone) fetcher.follow(feed, this.onJump)
+    this.#markReady(partition)
+  }
+
+  /** Opens partitions that were added. A reading up to the ends keeps to those of its call. */
+  #noteTopic(topic: string, partitions: number | undefined): void {
+    if (this.#signal.aborted) return
+    const { stopsAtEnd } = this.#plan
+    if (partitions === undefined) {
+      const message = `Topic '${topic}' was deleted before it was read to its end`
+      if (stopsAtEnd) this.end(coordinationError('REFUSED', message, { topic, partition: -1, kafkaCode: 3 }))
+      return
+    }
+    this.#owner.counted?.(topic, partitions, false)
+    if (stopsAtEnd || this.#plan.partitions !== undefined) return
+    const opened = this.#grownCounts.get(topic) ?? this.#counts.get(topic) ?? 0
+    for (let partition = opened; partition < partitions; partition++) {
+      this.#grownCounts.set(topic, partition + 1)
+      this.#open(this.#chosenOf(topic, partition, 'earliest'))
+    }
+  }
+
+  async #refresh(): Promise<never> {
+    for (let ms = refreshMs.first; ; ms = refreshMs.later) {
+      await sleep(this.#owner.services.runtime, ms, this.#signal)
+      for (const cursor of this.#cursors) cursor.refresh()
+    }
+  }
+
+  #markReady(partition: OpenPartition): void {
+    this.#ready.add(partition)
+    this.#wake()
+  }
+
+  #wake(): void {
+    this.#change.resolve()
+    this.#change = deferred()
+  }
+
+  #atEnd(close: () => void): void {
+    if (this.#signal.aborted) close()
+    else whenAborted(this.#signal, close)
+  }
+}
+
+/** Lookups and commits wrap `UNAUTHORIZED` in `REFUSED`, and fetches do not. Unwraps it, so users see one code. */
+function throwAsReader(error: unknown): never {
+  throw isCoordinationError(error, 'REFUSED') && isCoordinationError(error.cause, 'UNAUTHORIZED') ? error.cause : error
+}
+
+/** The promise is awaited only once the user iterates, and must not be an unhandled rejection until then. */
+function handled<T>(promise: Promise<T>): Promise<T> {
+  promise.catch(() => undefined)
+  return promise
+}

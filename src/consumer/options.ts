@@ -1,0 +1,173 @@
+/** The options of `read` and `table`, and their checks. */
+
+import { badValueError } from '../base/config-errors.js'
+import { coordinationError } from '../base/errors.js'
+import { checkNames, checkSignal, integerOption } from '../base/option-checks.js'
+import { maxInt16, maxInt32 } from '../format/bytes.js'
+import type { ReadPosition } from '../kafka/requests/source.js'
+import { checkTopicName } from '../producer/records.js'
+
+/** Options of `table`. */
+export interface TableOptions {
+  /** The partitions to read. Default: all. */
+  readonly partitions?: readonly number[] | undefined
+  /** Ends the reading, which rejects with the signal's reason. */
+  readonly signal?: AbortSignal | undefined
+}
+
+/** The first offset to read in a partition. Without `topic` it holds for each topic that is read. */
+export interface StartOffset {
+  readonly topic?: string | undefined
+  readonly partition: number
+  readonly offset: string | bigint | number
+}
+
+/** Options of `read`. */
+export interface ReadOptions extends TableOptions {
+  /**
+   * Where to begin; default `earliest`. A `Date`, or milliseconds since 1970, begins at the first message of that time or
+   * later. Like `latest`, it begins before the messages of a transaction that is still open. Partitions that a list leaves
+   * out, and those that are added later, begin at their oldest message.
+   */
+  // biome-ignore lint/style/noRestrictedGlobals: only the type is used, and no clock is read.
+  readonly from?: 'earliest' | 'latest' | Date | number | readonly StartOffset[] | undefined
+  /** `end` stops at the ends that the partitions have when `read` is called. Default: the loop waits for more. */
+  readonly until?: 'end' | undefined
+  /** The most messages in one batch. Default and at most 5000; fewer if the client reads many partitions. */
+  readonly maxMessages?: number | undefined
+}
+
+/** Options of a `read` whose offsets a consumer group keeps. */
+export interface GroupReadOptions extends Omit<ReadOptions, 'from'> {
+  /** The consumer group whose offsets say where reading begins. */
+  readonly groupId: string
+  /**
+   * Where to begin in partitions for which the group has no offset; default `earliest`. With `none`, such a partition
+   * is a `CONFIG` error.
+   */
+  readonly from?: ReadOptions['from'] | 'none'
+}
+
+/** Where a partition without a stored offset begins. Undefined: at its oldest message, because the caller chose nothing. */
+export type Start =
+  | 'earliest'
+  | 'latest'
+  | 'none'
+  | { readonly time: bigint }
+  | (Pick<ReadPosition, 'offset'> & Partial<ReadPosition>)
+  | undefined
+
+/** The arguments of a reading, checked and copied. */
+export interface ReadPlan {
+  readonly topics: readonly string[]
+  readonly partitions: readonly number[] | undefined
+  readonly groupId: string | undefined
+  readonly startOf: (topic: string, partition: number) => Start
+  /** The partitions for which `from` has an offset. */
+  readonly listed: readonly Omit<StartOffset, 'offset'>[]
+  readonly stopsAtEnd: boolean
+  readonly maxMessages: number
+  /** False for shards, whose messages promise that each header has a value. */
+  readonly keepsNullHeaders: boolean
+  readonly signal: AbortSignal | undefined
+  /** Why an option is probably not what the caller meant. */
+  readonly warning: string | undefined
+}
+
+/** Times in ms, from 1973 to 2286. Seconds lie below, and microseconds above. */
+const likelyTimes = { from: 1e11, to: 1e13 }
+
+const tableNames = ['partitions', 'signal']
+const readNames = [...tableNames, 'from', 'until', 'maxMessages']
+const namesByCall = {
+  table: new Set(tableNames),
+  'client.read': new Set(readNames),
+  'leadership.read': new Set([...readNames, 'groupId']),
+  'shard.read': new Set(['groupId', 'from', 'maxMessages']),
+}
+
+/** @throws `CONFIG` */
+export function readPlanOf(
+  call: 'table' | 'client.read' | 'leadership.read' | 'shard.read',
+  given: string | readonly string[],
+  options: Partial<GroupReadOptions> = {},
+): ReadPlan {
+  const topics = typeof given === 'string' || call === 'table' ? [given as string] : given
+  if (!Array.isArray(topics) || topics.length === 0) {
+    throw badValueError('topics', given, 'the name of a topic, or a list of names')
+  }
+  for (const topic of topics) checkTopicName(topic)
+  if (call === 'client.read' && (options?.groupId !== undefined || options?.from === 'none')) {
+    const message =
+      "client.read has no consumer group; for a groupId or from: 'none', use leadership.read or shard.read"
+    throw coordinationError('CONFIG', message, { option: options.groupId === undefined ? 'from' : 'groupId' })
+  }
+  checkNames(call, options, namesByCall[call])
+  const { groupId, from, until, partitions, signal } = options
+  checkSignal(signal)
+  if (groupId !== undefined || call === 'shard.read' || from === 'none') checkGroupId(groupId)
+  if (until !== undefined && until !== 'end') throw badValueError('until', until, "'end', or nothing to keep reading")
+  if (partitions !== undefined && !(Array.isArray(partitions) && partitions.length > 0 && partitions.every(isIndex))) {
+    throw badValueError('partitions', partitions, 'a list of numbers from 0, such as [0, 3]')
+  }
+  return {
+    topics: [...new Set(topics)],
+    partitions: partitions && [...new Set(partitions)],
+    groupId,
+    startOf: startsOf(from, topics),
+    listed: Array.isArray(from) ? from.map(({ topic, partition }: StartOffset) => ({ topic, partition })) : [],
+    stopsAtEnd: until === 'end' || call === 'table',
+    maxMessages: integerOption('maxMessages', options.maxMessages, maxInt32, 1, maxInt32),
+    keepsNullHeaders: call !== 'shard.read',
+    signal,
+    warning: typeof from === 'number' ? unlikelyTimeWarning(from) : undefined,
+  }
+}
+
+function unlikelyTimeWarning(ms: number): string | undefined {
+  if (ms === 0 || (ms >= likelyTimes.from && ms < likelyTimes.to)) return undefined
+  const meaning = `from is ${ms}, which is taken as milliseconds since 1970`
+  return ms < likelyTimes.from
+    ? `${meaning} and so lies before 1974: reading probably begins at the oldest message. Multiply seconds by 1000. To begin at an offset, give read() a list of { partition, offset }`
+    : `${meaning} and so lies after 2285: reading probably skips all stored messages. Divide microseconds by 1000`
+}
+
+function isIndex(value: unknown): boolean {
+  return Number.isSafeInteger(value) && Number(value) >= 0
+}
+
+function checkGroupId(groupId: unknown): void {
+  if (typeof groupId === 'string' && groupId !== '' && Buffer.byteLength(groupId) <= maxInt16) return
+  throw badValueError(
+    'groupId',
+    groupId,
+    `the name of the consumer group that keeps the offsets, 1 to ${maxInt16} bytes`,
+  )
+}
+
+function startsOf(from: GroupReadOptions['from'], topics: readonly string[]): ReadPlan['startOf'] {
+  if (from === undefined || from === 'earliest' || from === 'latest' || from === 'none') return () => from
+  if (Array.isArray(from)) {
+    const offsets = new Map(from.map((start: StartOffset, index) => startOffsetOf(start, `from[${index}]`, topics)))
+    return (topic, partition) => {
+      const offset = offsets.get(`${topic} ${partition}`) ?? offsets.get(` ${partition}`)
+      return offset === undefined ? 'earliest' : { offset }
+    }
+  }
+  const ms = typeof from === 'object' && from !== null && 'getTime' in from ? from.getTime() : from
+  if (typeof ms === 'number' && isIndex(Math.floor(ms))) return () => ({ time: BigInt(Math.ceil(ms)) })
+  throw badValueError(
+    'from',
+    from,
+    "'earliest', 'latest', a Date, milliseconds since 1970, or a list of { partition, offset }",
+  )
+}
+
+function startOffsetOf(start: StartOffset, name: string, topics: readonly string[]): readonly [string, bigint] {
+  if (typeof start !== 'object' || start === null) throw badValueError(name, start, '{ partition, offset }')
+  const { topic, partition, offset } = start
+  if (topic !== undefined && !topics.includes(topic)) throw badValueError(`${name}.topic`, topic, topics.join(' or '))
+  if (!isIndex(partition)) throw badValueError(`${name}.partition`, partition, 'a whole number from 0')
+  if (!/^\d{1,18}$/.test(String(offset))) throw badValueError(`${name}.offset`, offset, 'a whole number from 0')
+  return [`${topic ?? ''} ${partition}`, BigInt(offset)]
+}

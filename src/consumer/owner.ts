@@ -1,0 +1,58 @@
+/** The owner of a read loop (a client, a leader or a shard) gives it a signal, a log and a way to commit. */
+
+import type { NoteStall } from '../kafka/requests/source.js'
+import type { GuardedOffsets } from '../producer/records.js'
+import type { Services } from '../services/services.js'
+import type { Commits } from './commits.js'
+import { Stalls, type Subject } from './stalls.js'
+
+export interface ReadOwner {
+  readonly services: Services
+  /** Names the owner in the log. */
+  readonly subject: Subject
+  /** When it aborts, every loop of the owner throws its reason. */
+  readonly signal: AbortSignal
+  /** Returns the function to which one partition's reader reports why it waits. */
+  trackStalls(topic: string): NoteStall
+  /** Logs each text once, however many partitions give it. */
+  warn(text: string): void
+  /** Resolves when the owner's sends, which may change offsets and tables, have settled. It may throw to end the loop. */
+  sendsSettled(): Promise<unknown>
+  /** Called with the partition count of each topic, at first and then every 10 s. At first it may throw to refuse it. */
+  counted?(topic: string, partitions: number, isFirst: boolean): void
+  /** Only for owners that can write. */
+  readonly writer?: {
+    readonly name: string
+    readonly commits: Commits
+    /** The library's topic for positions; undefined if the owner may not use one. */
+    positionsTopic(): Promise<string | undefined>
+    /** Commits offsets without records, through `commits`. */
+    commit(offsets: GuardedOffsets): Promise<unknown>
+  }
+}
+
+/** A `warn` that logs each text once. */
+export function warnOnce({ diagnostics }: Services, subject: Subject): (text: string) => void {
+  const warned = new Set<string>()
+  return (text) => {
+    if (!warned.has(text)) diagnostics.alert(subject, text)
+    warned.add(text)
+  }
+}
+
+/** The owner of a client's own loops, and the base of a leader's. */
+export function plainOwner(
+  services: Services,
+  subject: Subject,
+  signal: AbortSignal,
+  stalls: Stalls = new Stalls(subject, services.runtime, services.diagnostics),
+): ReadOwner {
+  return {
+    services,
+    subject,
+    signal,
+    trackStalls: (topic) => stalls.track(undefined, topic),
+    warn: warnOnce(services, subject),
+    sendsSettled: () => Promise.resolve(),
+  }
+}

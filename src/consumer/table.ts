@@ -1,0 +1,145 @@
+/** `table`: folds the committed records of a topic into the newest value of each key. */
+
+import { coordinationError } from '../base/errors.js'
+import { withSignal } from '../base/linked-signal.js'
+import { nameOf, oneRequest } from '../kafka/requests/source.js'
+import { readSettings } from '../kafka/requests/topic.js'
+import type { Services } from '../services/services.js'
+import type { Feed, ReadRecord } from './fetch/feed.js'
+import { HoleChase } from './fetch/hole-chase.js'
+import { Loop } from './loop.js'
+import type { ReadPlan } from './options.js'
+import type { ReadOwner } from './owner.js'
+
+interface Row {
+  /** Holds the value from its start. A later value that fits is copied into it, so updates allocate nothing. */
+  readonly bytes: Buffer
+  /** -1 for a key that was deleted. */
+  length: number
+  timestamp: bigint
+}
+
+interface PartitionRows {
+  readonly feed: Feed
+  readonly jumps: number
+  /** In the order of the newest writes. A key that is not UTF-8 stands as `notText` and its bytes in hex. */
+  readonly rows: Map<string, Row>
+}
+
+/** The second half of a surrogate pair, with which no decoded text begins. */
+const notText = '\udc00'
+const noBytes = Buffer.alloc(0)
+
+const defaultTombstoneMs = 24 * 60 * 60_000
+/** Topics whose settings a client may not read. Each further question would only be logged by the broker as denied. */
+const undescribed = new WeakMap<Services, Set<string>>()
+
+/** @throws `FORMAT` for a key that has a value and is not UTF-8: as text, different keys would become one. */
+export async function tableOf(owner: ReadOwner, plan: ReadPlan): Promise<Map<string, Buffer>> {
+  const { runtime } = owner.services
+  const startedAt = runtime.monotonicNow()
+  const partitions = await readRows(owner, plan)
+  const ms = runtime.monotonicNow() - startedAt
+  const overtaken = partitions.find(({ feed }) => feed.chase?.isOvertaken)?.feed.source.topic
+  if (overtaken !== undefined) {
+    owner.warn(
+      `The table of '${overtaken}' may lack a key that was rewritten during the call, or have an older value of it, because compaction kept overtaking the reading. Raise min.compaction.lag.ms of the topic above the time that table takes`,
+    )
+  }
+  const holed = partitions.find(({ feed }) => feed.chase?.hasLateHole)?.feed.source.topic
+  if (holed !== undefined && ms >= (await tombstoneMs(owner, plan, holed))) {
+    owner.warn(
+      `The table of '${holed}' may have a key that was deleted, because reading it took longer than the topic keeps tombstones. Raise delete.retention.ms of the topic above the time that table takes`,
+    )
+  }
+  return merged(partitions)
+}
+
+/** In the order of the partitions. */
+async function readRows(owner: ReadOwner, plan: ReadPlan): Promise<readonly PartitionRows[]> {
+  const partitions = new Map<Feed, PartitionRows>()
+  const loop = new Loop(owner, { ...plan, startOf: () => 'earliest' })
+  loop.onFeed = (feed) => {
+    feed.chase = new HoleChase()
+  }
+  loop.onJump = (text, { kind }) => {
+    if (kind === 'replaced')
+      loop.end(coordinationError('TRANSPORT', `The table cannot be read: ${text}`, { retriable: true }))
+  }
+  // A tombstone must hide the value of its key in another partition, where the key lay before partitions were added.
+  const keepsDeleted = plan.partitions?.length !== 1
+  try {
+    await loop.open()
+    for (let taken = await loop.next(); taken !== undefined; taken = await loop.next()) {
+      const { feed, records } = taken
+      const known = partitions.get(feed)
+      // After a jump, retention has deleted what was read so far, and perhaps the tombstones of those keys.
+      const rows = known?.jumps === feed.jumps ? known.rows : new Map<string, Row>()
+      partitions.set(feed, { feed, jumps: feed.jumps, rows })
+      for (const record of records) put(rows, record, keepsDeleted)
+    }
+  } finally {
+    loop.end()
+  }
+  return [...partitions.values()].sort((a, b) => a.feed.source.partition - b.feed.source.partition)
+}
+
+/** How long the topic keeps a tombstone after the cleaner has removed the older records of its key. */
+async function tombstoneMs({ services, signal }: ReadOwner, plan: ReadPlan, topic: string): Promise<number> {
+  const refused = undescribed.get(services) ?? new Set()
+  undescribed.set(services, refused)
+  if (refused.has(topic)) return defaultTombstoneMs
+  const { transactions: cluster } = services
+  const asking = readSettings(cluster, topic, oneRequest(cluster)).then(
+    (settings) => {
+      if (settings === undefined) refused.add(topic)
+      return Number(settings?.get('delete.retention.ms') ?? defaultTombstoneMs)
+    },
+    () => defaultTombstoneMs,
+  )
+  return await withSignal(withSignal(asking, signal), plan.signal)
+}
+
+function put(rows: Map<string, Row>, { key, value, timestamp }: ReadRecord, keepsDeleted: boolean): void {
+  if (key === null) return
+  const name = nameOfKey(Buffer.isBuffer(key) ? key : Buffer.from(key))
+  let row = rows.get(name)
+  rows.delete(name)
+  if (value === null) {
+    if (keepsDeleted) rows.set(name, { bytes: noBytes, length: -1, timestamp })
+    return
+  }
+  if (row === undefined || value.length > row.bytes.length)
+    row = { bytes: Buffer.allocUnsafe(value.length), length: 0, timestamp }
+  row.bytes.set(value)
+  row.length = value.length
+  row.timestamp = timestamp
+  rows.set(name, row)
+}
+
+function nameOfKey(key: Buffer): string {
+  const text = key.toString()
+  return !text.includes('\ufffd') || key.equals(Buffer.from(text)) ? text : notText + key.toString('hex')
+}
+
+/** Of a key in several partitions, the record with the latest timestamp counts. */
+function merged(partitions: readonly PartitionRows[]): Map<string, Buffer> {
+  const newest = new Map<string, Row>()
+  for (const { feed, rows } of partitions) {
+    for (const [name, row] of rows) {
+      if (name.startsWith(notText) && row.length >= 0) {
+        const message = `The key 0x${name.slice(1)} in ${nameOf(feed.source)} is not UTF-8; write the keys of a table as text, and delete this one`
+        throw coordinationError('FORMAT', message, { part: 'key', offset: 0 })
+      }
+      if (row.timestamp >= (newest.get(name)?.timestamp ?? row.timestamp)) newest.set(name, row)
+    }
+    rows.clear()
+  }
+  const table = new Map<string, Buffer>()
+  for (const [name, { bytes, length }] of newest) {
+    // Copied one after the other, because each scattered value would keep a whole slab of Node's pool of buffers.
+    if (length >= 0) table.set(name, Buffer.from(bytes.subarray(0, length)))
+    newest.delete(name)
+  }
+  return table
+}

@@ -1,0 +1,75 @@
+/** Turns a cron expression into due times. The only file that knows croner, whose timers are not used. */
+
+import type * as Croner from 'croner'
+import { badValueError } from '../base/config-errors.js'
+import { dateOf } from '../base/runtime.js'
+import { dialectHint } from './dialects.js'
+import { TimeZone } from './time-zone.js'
+
+/** The first due time after an instant, both in ms since 1970. Due times are whole seconds. */
+export type NextDue = (after: number) => number
+
+/** node-cron takes whole names, and croner only their first three letters. */
+const longNames =
+  /\b(?:(?:sun|mon|tues|wednes|thurs|fri|satur)day|january|february|march|april|june|july|august|(?:septem|octo|novem|decem)ber)\b/gi
+
+/** Kept, because a ManualClock runs on during an `import()`. */
+let croner: typeof Croner | undefined
+
+/** @throws `CONFIG` for an expression that cannot be read or is never due, and for an unknown time zone. */
+export async function parseCron(cron: string, timeZone = 'UTC'): Promise<NextDue> {
+  const wanted = "five fields such as '0 3 * * *', or six with the seconds first"
+  // croner takes a text with a colon for a single date.
+  if (typeof cron !== 'string' || cron.includes(':')) throw badValueError('cron', cron, wanted)
+  const zone = new TimeZone(timeZone)
+  croner ??= await import('croner')
+  const { Cron } = croner
+  const pattern = cron.trim().replace(longNames, (name) => name.slice(0, 3))
+  // A crontab decides both of its special rules by the first character of a field. `?` and `/5` stand for `*` and `*/5`.
+  const [minute, hour, day, , weekday] = pattern
+    .split(/\s+/)
+    .slice(-5)
+    .map((field) => /^[*?/]/.test(field))
+  const isFixedTime = !minute && !hour && pattern.toLowerCase() !== '@hourly'
+  let times: Croner.Cron
+  try {
+    times = new Cron(pattern, {
+      ...(isFixedTime || zone.name === 'UTC' ? { utcOffset: 0 } : { timezone: zone.name }),
+      domAndDow: day === true || weekday === true,
+      // Allows steps such as 0/15.
+      sloppyRanges: true,
+      mode: '5-or-6-parts',
+    })
+  } catch (error) {
+    const why = dialectHint(cron) ?? (error instanceof Error ? error.message : String(error))
+    throw badValueError('cron', cron, `${wanted} (${why})`)
+  }
+  const nextMatch: NextDue = (after) => {
+    const next = times.nextRun(dateOf(after))
+    if (next === null) throw badValueError('cron', cron, 'a day that the calendar has')
+    return next.getTime()
+  }
+  nextMatch(0)
+  return isFixedTime ? onceEach(nextMatch, zone) : nextMatch
+}
+
+/**
+ * Each local time is due when the zone's clocks first reach it. croner's own rule for fixed times leaves out fields with
+ * a step, and jumps that end at midnight.
+ */
+function onceEach(nextLocal: NextDue, zone: TimeZone): NextDue {
+  return (after) => {
+    for (let local = nextLocal(after + zone.offsetAt(after)); ; local = nextLocal(local)) {
+      const dueAt = zone.firstReaches(local)
+      if (dueAt > after) return dueAt
+    }
+  }
+}
+
+/** The next three due times, in ISO 8601 with the zone's offset. */
+export function previewOf(nextDue: NextDue, now: number, timeZone = 'UTC'): readonly string[] {
+  const zone = new TimeZone(timeZone)
+  const first = nextDue(now)
+  const second = nextDue(first)
+  return [first, second, nextDue(second)].map((dueAt) => zone.textOf(dueAt))
+}

@@ -1,0 +1,130 @@
+/**
+ * The runs of a role as its leader records them during one term, and the broker's clock.
+ *
+ * A run is committed as `running` before its work begins, so only the holder of the newest token can begin one. Time is the append time of the
+ * leader's own records plus monotonic time: no member's wall clock decides anything.
+ */
+import { coordinationError, isCoordinationError } from '../base/errors.js'
+import { runSlots } from '../format/notes/key.js'
+import { type DueRow, encodeDueRow, encodeRunRow, type RunRow } from '../format/notes/rows.js'
+import { notesTopic } from '../format/notes/topic.js'
+import { retry, untilAborted } from '../kafka/requests/retry.js'
+import type { Term } from '../roles/term/term.js'
+import type { NotesRecord } from '../roles/term/term-notes.js'
+import type { Services } from '../services/services.js'
+import { newestRunsFirst, noRows, type RoleRows } from '../topics/notes-view.js'
+
+/** A run before it has its number and author. */
+export type NewRun = Pick<RunRow, 'dueAt' | 'lastDueAt' | 'reason'> & { readonly attempt?: number }
+
+interface JournalOptions {
+  readonly unrecorded?: RunRow | undefined
+  /** Once it has aborted, a read or write that fails is not tried again. */
+  readonly signal?: AbortSignal | undefined
+}
+
+/** The terms that record runs now. Two journals of one term would give their runs the same numbers. */
+const recording = new WeakSet<Term>()
+
+/** Runs `record`, which may open a journal. @throws `CONFIG` while another call records runs of the term. */
+export async function aloneIn<T>(term: Term, record: () => Promise<T>): Promise<T> {
+  if (recording.has(term)) {
+    const message = `A run or schedule of '${term.role}' is in progress; await it, or give each job its own role`
+    throw coordinationError('CONFIG', message, { option: 'leadership' })
+  }
+  recording.add(term)
+  return await record().finally(() => recording.delete(term))
+}
+
+export class Journal {
+  readonly #services: Services
+  readonly #term: Term
+  readonly #signal: AbortSignal | undefined
+  #rows: RoleRows = noRows
+  /** The broker's clock minus the monotonic clock. */
+  #offsetMs = Number.NEGATIVE_INFINITY
+  #nextNumber = 0
+
+  private constructor(services: Services, term: Term, signal: AbortSignal | undefined) {
+    this.#services = services
+    this.#term = term
+    this.#signal = signal
+  }
+
+  /** Reads what earlier leaders left, and ends the run that they left open: as `unrecorded` says if that is its end, else as interrupted. */
+  static async open(services: Services, term: Term, { unrecorded, signal }: JournalOptions): Promise<Journal> {
+    const journal = new Journal(services, term, signal)
+    journal.#rows = await journal.#persist(() => term.notes.read())
+    const { last } = journal
+    journal.#nextNumber = (last?.number ?? -1) + 1
+    // The write also gives the time.
+    if (last?.outcome !== 'running') await journal.record([])
+    else if (unrecorded?.number === last.number && unrecorded.term === last.term) await journal.record([unrecorded])
+    else await journal.record([{ ...last, outcome: 'interrupted' }])
+    return journal
+  }
+
+  get last(): RunRow | undefined {
+    return newestRunsFirst(this.#rows)[0]
+  }
+
+  get due(): DueRow | undefined {
+    return this.#rows.due
+  }
+
+  /** The broker's time, in ms since 1970. */
+  now(): number {
+    return Math.floor(this.#services.runtime.monotonicNow() + this.#offsetMs)
+  }
+
+  /** The next row, which the caller has to record. */
+  newRow(outcome: 'running' | 'skipped', run: NewRun): RunRow {
+    const { memberId, number: term } = this.#term
+    const beganAt = outcome === 'running' ? this.now() : undefined
+    return { attempt: 1, ...run, memberId, term, number: this.#nextNumber++, outcome, beganAt }
+  }
+
+  /** Commits the runs together with the next due time, which by default stays as it is. Tries for as long as the term lasts. */
+  async record(runs: readonly RunRow[], nextDueAt?: number): Promise<void> {
+    const { runtime, diagnostics } = this.#services
+    const { role, memberId, number: term, notes } = this.#term
+    const due = nextDueAt === undefined ? this.due : { memberId, term, dueAt: nextDueAt }
+    const records = runs.map(
+      (run): NotesRecord => [{ kind: 'run', role, slot: run.number % runSlots }, encodeRunRow(run)],
+    )
+    records.push([{ kind: 'due', role }, due === undefined ? null : encodeDueRow(due)])
+    const sentAt = runtime.monotonicNow()
+    this.#rows = await this.#persist(() => notes.write(records))
+    this.#setClock(sentAt)
+    for (const { memberId: member, term: ofTerm, number: _, ...run } of runs) {
+      diagnostics.emit('run', { role, member, term: String(ofTerm), ...run })
+    }
+    // No job may begin in a process that has stood still for its lease since the commit.
+    if (this.#term.remainingMs() === 0) await this.#persist(() => this.#term.renew())
+  }
+
+  /** The newest record was appended between `sentAt` and its receipt. Keep an estimate in that range: answers lag. */
+  #setClock(sentAt: number): void {
+    const { receipt } = this.#rows
+    if (receipt?.appendTime === undefined) {
+      const topic = notesTopic(this.#services.settings.topic)
+      const message = `Records of topic '${topic}' lack the broker's time; set message.timestamp.type = LogAppendTime`
+      throw coordinationError('TOPIC', message, { topic })
+    }
+    const appendedAt = Number(receipt.appendTime)
+    const isAhead = this.#offsetMs > appendedAt + 1 - sentAt
+    const min = appendedAt - receipt.receivedAt
+    this.#offsetMs = isAhead ? min : Math.max(this.#offsetMs, min)
+  }
+
+  /** A row that is written twice replaces itself, so each step may be repeated. */
+  async #persist<T>(step: () => Promise<T>): Promise<T> {
+    const { runtime, diagnostics } = this.#services
+    const { role } = this.#term
+    const check = (error: unknown, attempt: number): void => {
+      if (!isCoordinationError(error, 'TRANSPORT') && !isCoordinationError(error, 'TRANSACTION_ABORTED')) throw error
+      if (attempt === 0) diagnostics.alert({ role, err: error }, `The runs of '${role}' wait for the notes topic`)
+    }
+    return await retry(runtime, untilAborted(this.#signal), { check }, step)
+  }
+}

@@ -1,0 +1,67 @@
+/** Runs a job that an outside scheduler starts on several machines, unless another start in the same period has done it. */
+import { badValueError } from '../base/config-errors.js'
+import { checkWork } from '../base/option-checks.js'
+import { checkCallOptions } from '../options/call-options.js'
+import { type Leadership, termOf } from '../roles/term/leadership.js'
+import type { Services } from '../services/services.js'
+import { clockProblem } from './clock-set-back.js'
+import { Journal } from './journal.js'
+import type { DueRun } from './runs.js'
+
+/** Options of `runOncePer`. */
+export interface OncePerOptions {
+  /** How long this start has waited, as for the role, in ms. The wait must not carry it into the next period. Default 0. */
+  readonly waitedMs?: number | undefined
+  /** A crash may cut off a run. With `run`, the next start in the period runs it again. Default `run`. */
+  readonly interrupted?: 'run' | 'skip' | undefined
+  /** The broker's clock may be set back behind the last run. With `wait`, runs stop until it has passed that run. With `run`, they go on. Default `wait`. */
+  readonly clockSetBack?: 'wait' | 'run' | undefined
+  /** Ends the wait for the notes topic. A work that throws after the abort counts as cut off, and not as failed. */
+  readonly signal?: AbortSignal | undefined
+}
+
+/**
+ * A period counts from the start that ran, because starts around the full hour would fall into two periods of the calendar. It ends a tenth
+ * early, because the next start may come from a machine whose clock is ahead.
+ */
+const periodShare = 0.9
+
+/** Resolves with whether `job` was called. @throws what `job` threw; `CONFIG` for a bad argument */
+export async function runOncePer(
+  services: Services,
+  leadership: Leadership,
+  periodMs: number,
+  job: (leadership: Leadership, run: DueRun) => Promise<void>,
+  options: OncePerOptions,
+): Promise<boolean> {
+  const { runtime, diagnostics } = services
+  checkWork(job)
+  checkCallOptions('runOncePer', options)
+  const { waitedMs = 0, interrupted = 'run', clockSetBack = 'wait', signal } = options
+  if (!(Number.isFinite(periodMs) && periodMs > 0))
+    throw badValueError('periodMs', periodMs, 'a number of milliseconds above 0')
+  const startedAt = runtime.monotonicNow() - waitedMs
+  const journal = await Journal.open(services, termOf(leadership), { signal })
+  const { role } = leadership
+  const problem = clockProblem(role, journal, clockSetBack)
+  if (problem !== undefined) diagnostics.alert({ role }, problem)
+  const last = problem !== undefined && clockSetBack === 'run' ? undefined : journal.last
+  let run: DueRun = { dueAt: journal.now() - Math.floor(runtime.monotonicNow() - startedAt), attempt: 1 }
+  if (last !== undefined && last.outcome !== 'skipped' && run.dueAt - last.dueAt < periodShare * periodMs) {
+    if (last.outcome !== 'interrupted' || interrupted === 'skip') return false
+    run = { dueAt: last.dueAt, attempt: last.attempt + 1 }
+  }
+  signal?.throwIfAborted()
+  const row = journal.newRow('running', run)
+  await journal.record([row])
+  try {
+    await job(leadership, run)
+  } catch (error) {
+    // The next leader recognises a run that was cut off by its missing end.
+    const isCutOff = signal?.aborted === true || leadership.signal.aborted
+    if (!isCutOff) await journal.record([{ ...row, outcome: 'failed', endedAt: journal.now() }])
+    throw error
+  }
+  await journal.record([{ ...row, outcome: 'done', endedAt: journal.now() }])
+  return true
+}

@@ -1,0 +1,60 @@
+/** Decides which due times run and which are left out. Pure: all times are arguments, in ms since 1970 by the broker's clock. */
+import type { DueRow, MissReason, RunRow } from '../format/notes/rows.js'
+import type { NextDue } from './cron.js'
+
+/** Whether a run that was missed or cut off is made up. */
+export type MakeUp = 'run' | 'skip'
+
+export interface Plan {
+  readonly skipped?: { readonly dueAt: number; readonly lastDueAt: number; readonly reason: MissReason }
+  readonly run?: { readonly dueAt: number; readonly reason?: MissReason | undefined }
+  readonly nextDueAt: number
+}
+
+export interface Moment {
+  readonly now: number
+  readonly leadsSince: number
+  /** The end of the last run in this term, or the term's beginning. */
+  readonly idleSince: number
+}
+
+/**
+ * The first due time of a new leader. It lies behind every due time that has a row, whatever `now` is. The leader before may have had another
+ * schedule, so nothing counts as missed before the due time that it waited for.
+ */
+export function firstDueAt(nextDue: NextDue, now: number, due: DueRow | undefined, last: RunRow | undefined): number {
+  const openFrom = due === undefined ? now : Math.min(now, due.dueAt - 1)
+  return nextDue(Math.max(openFrom, last?.lastDueAt ?? last?.dueAt ?? 0))
+}
+
+/** Plans the due times from `dueAt`, which has come, until now. */
+export function planFrom(
+  nextDue: NextDue,
+  dueAt: number,
+  { now, leadsSince, idleSince }: Moment,
+  missed: MakeUp,
+): Plan {
+  const missOf = (at: number): MissReason | undefined => {
+    if (at <= leadsSince) return 'no-leader'
+    return at <= idleSince ? 'overlap' : undefined
+  }
+  const skippedTo = (lastDueAt: number) => ({ dueAt, lastDueAt, reason: missOf(dueAt) ?? 'late' })
+  const newest = lastDueUntil(nextDue, dueAt, now)
+  const nextDueAt = nextDue(newest)
+  const run = { dueAt: newest, reason: missOf(newest) }
+  if (run.reason !== undefined && missed === 'skip') return { skipped: skippedTo(newest), nextDueAt }
+  if (newest === dueAt) return { run, nextDueAt }
+  return { skipped: skippedTo(lastDueUntil(nextDue, dueAt, newest - 1)), run, nextDueAt }
+}
+
+/** Bisects, so that millions of missed due times take some thirty steps. */
+function lastDueUntil(nextDue: NextDue, first: number, until: number): number {
+  let last = first
+  for (let limit = until; limit - last >= 1_000; ) {
+    const middle = Math.floor((last + limit) / 2)
+    const found = nextDue(middle)
+    if (found <= limit) last = found
+    else limit = middle
+  }
+  return last
+}

@@ -1,0 +1,53 @@
+/** The runs of a role as any process can read them. */
+
+import type { Role } from '../format/names.js'
+import type { DueRow, MissReason, RunOutcome, RunRow } from '../format/notes/rows.js'
+import type { Deadline } from '../kafka/requests/deadline.js'
+import { describeRole } from '../roles/observe/describe.js'
+import type { Services } from '../services/services.js'
+import { newestRunsFirst } from '../topics/notes-view.js'
+
+/** The run for which a scheduled job is called. */
+export interface DueRun {
+  /** Milliseconds since 1970 by the broker's clock, as all times of a run. */
+  readonly dueAt: number
+  /** 1, or more if the attempts before were cut off. */
+  readonly attempt: number
+}
+
+/** A run of a job as `runs` lists it: recorded, or due next. */
+export interface PastRun extends DueRun {
+  readonly outcome: 'due' | RunOutcome
+  readonly memberId?: string
+  readonly beganAt?: number
+  readonly endedAt?: number
+  /** Of `skipped`: all due times from `dueAt` to this one were left out. */
+  readonly lastDueAt?: number
+  /** Why the due time was left out, or had to be made up. */
+  readonly reason?: MissReason
+}
+
+/** Newest first. A due time and a running run are believed only while the term that wrote them lasts. */
+export async function runsOf(services: Services, role: Role, deadline: Deadline): Promise<readonly PastRun[]> {
+  const { notes } = services
+  await notes.readIfPresent([role], deadline)
+  const before = notes.rowsOf(role)
+  if (before.due === undefined && before.runs.length === 0) return []
+  const { state, term, authority } = await describeRole(services, role, deadline)
+  // A run may have ended, or a term begun, while the role was described.
+  await notes.readIfPresent([role], deadline)
+  const rows = notes.rowsOf(role)
+  const isHeld = (state === 'held' || state === 'unproven') && authority !== 'superseded'
+  const known = new Set([before.due, ...before.runs])
+  const isLive = (row: DueRow): boolean => (isHeld && row.term === term) || !known.has(row)
+  const past = newestRunsFirst(rows).map((run) =>
+    pastRun(run.outcome === 'running' && !isLive(run) ? { ...run, outcome: 'interrupted' } : run),
+  )
+  const { due } = rows
+  return due !== undefined && isLive(due) ? [{ dueAt: due.dueAt, attempt: 1, outcome: 'due' }, ...past] : past
+}
+
+function pastRun({ dueAt, attempt, outcome, memberId, beganAt, endedAt, lastDueAt, reason }: RunRow): PastRun {
+  const given = Object.entries({ beganAt, endedAt, lastDueAt, reason }).filter(([, value]) => value !== undefined)
+  return { dueAt, attempt, outcome, memberId, ...Object.fromEntries(given) }
+}

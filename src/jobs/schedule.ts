@@ -1,0 +1,132 @@
+/** The work that `schedule` gives to `lead`: waits for each due time, and runs the job between two records of the journal. */
+import { checkWork } from '../base/option-checks.js'
+import { dateOf, sleep } from '../base/runtime.js'
+import type { Role } from '../format/names.js'
+import type { RunRow } from '../format/notes/rows.js'
+import { type AcquireOptions, checkCallOptions } from '../options/call-options.js'
+import { type Leadership, termOf } from '../roles/term/leadership.js'
+import type { ClientServices } from '../services/services.js'
+import { clockProblem } from './clock-set-back.js'
+import { parseCron, previewOf } from './cron.js'
+import { dialectHint } from './dialects.js'
+import { Journal } from './journal.js'
+import { firstDueAt, planFrom } from './plan.js'
+import type { DueRun } from './runs.js'
+import { TimeZone } from './time-zone.js'
+
+/** Options of `schedule`. */
+export interface ScheduleOptions extends AcquireOptions {
+  /** An IANA name, such as `Europe/Berlin`. Default `UTC`. */
+  readonly timeZone?: string | undefined
+  /** Due times may pass while nobody leads, or during a run. With `run`, one run makes up for all of them. With `skip`, they are left out. Default `run`. */
+  readonly missed?: 'run' | 'skip' | undefined
+  /** A crash may cut off a run. With `run`, the next leader runs it again. With `skip`, it is left out. Default `run`. */
+  readonly interrupted?: 'run' | 'skip' | undefined
+  /** The broker's clock may be set back behind the last run. With `wait`, runs stop until it has passed that run. With `run`, they go on. Default `wait`. */
+  readonly clockSetBack?: 'wait' | 'run' | undefined
+}
+
+/** The broker's clock is read again after this time, because the monotonic clock drifts, and stands still while the machine is suspended. */
+const longestWaitMs = 600_000
+
+/** @throws `CONFIG` for a bad argument. */
+export async function scheduledWork(
+  services: ClientServices,
+  role: Role,
+  cron: string,
+  job: (leadership: Leadership, run: DueRun) => Promise<void>,
+  options: ScheduleOptions,
+): Promise<(leadership: Leadership) => Promise<never>> {
+  checkWork(job)
+  checkCallOptions('schedule', options)
+  const { missed = 'run', interrupted = 'run', clockSetBack = 'wait', timeZone = 'UTC' } = options
+  const nextDue = await parseCron(cron, timeZone)
+  const { runtime, diagnostics, health } = services
+  const hint = dialectHint(cron)
+  if (hint !== undefined)
+    diagnostics.alert({ role }, `The schedule '${cron}' is read with the seconds first, but ${hint}`)
+  const { warning } = new TimeZone(timeZone)
+  if (warning !== undefined) diagnostics.alert({ role }, warning)
+  diagnostics.emit('scheduled', { role, cron, timeZone, next: previewOf(nextDue, runtime.wallNow(), timeZone) })
+  /** The term may end while this row is written. If this process leads next, the run is then not repeated. */
+  let lastEnd: RunRow | undefined
+
+  /** Runs the job of a row that is recorded as running. Returns when the job ended. */
+  async function run(leadership: Leadership, journal: Journal, row: RunRow): Promise<number> {
+    const { signal } = leadership
+    let outcome: RunRow['outcome'] = 'done'
+    try {
+      // A job that sees the signal may return at once, and would count as done. With `skip` this call is its only chance.
+      if (interrupted === 'run') signal.throwIfAborted()
+      await job(leadership, { dueAt: row.dueAt, attempt: row.attempt })
+    } catch (error) {
+      outcome = signal.aborted ? 'interrupted' : 'failed'
+      const message = `The run of '${role}' that was due at ${dateOf(row.dueAt).toISOString()} failed`
+      if (outcome === 'failed') diagnostics.alert({ role, err: error }, message)
+    }
+    const { ended: endOfTerm } = termOf(leadership)
+    if (endOfTerm !== undefined) throw endOfTerm
+    const ended = runtime.monotonicNow()
+    lastEnd = { ...row, outcome, endedAt: journal.now() }
+    await journal.record([lastEnd])
+    // The record may have corrected the clock.
+    return journal.now() - (runtime.monotonicNow() - ended)
+  }
+
+  let wasSetBack = false
+  /** The due time to wait for by the broker's clock as it is now. Warns once each time that the clock was set back. */
+  function openDueAt(journal: Journal): number {
+    const problem = clockProblem(role, journal, clockSetBack)
+    if (problem !== undefined && !wasSetBack) diagnostics.alert({ role }, problem)
+    wasSetBack = problem !== undefined
+    const last = wasSetBack && clockSetBack === 'run' ? undefined : journal.last
+    return firstDueAt(nextDue, journal.now(), journal.due, last)
+  }
+
+  async function runAll(leadership: Leadership, journal: Journal): Promise<never> {
+    const { signal } = leadership
+    const { last } = journal
+    let leadsSince = journal.now()
+    let idleSince = leadsSince
+    let dueAt = openDueAt(journal)
+    signal.throwIfAborted()
+    if (last?.outcome === 'interrupted' && interrupted === 'run') {
+      const again = journal.newRow('running', { dueAt: last.dueAt, attempt: last.attempt + 1 })
+      await journal.record([again], dueAt)
+      idleSince = await run(leadership, journal, again)
+    } else await journal.record([], dueAt)
+    for (;;) {
+      signal.throwIfAborted()
+      const now = journal.now()
+      if (now < dueAt) {
+        // These three may stem from a time at which the broker's clock was ahead.
+        leadsSince = Math.min(leadsSince, now)
+        idleSince = Math.min(idleSince, now)
+        const open = openDueAt(journal)
+        if (open < dueAt) {
+          dueAt = open
+          await journal.record([], dueAt)
+          continue
+        }
+        await sleep(runtime, Math.min(dueAt - now, longestWaitMs), signal)
+        if (dueAt - now > longestWaitMs) await journal.record([])
+        continue
+      }
+      const plan = planFrom(nextDue, dueAt, { now, leadsSince, idleSince }, missed)
+      const skipped = plan.skipped && journal.newRow('skipped', plan.skipped)
+      const running = plan.run && journal.newRow('running', plan.run)
+      dueAt = plan.nextDueAt
+      await journal.record(
+        [skipped, running].filter((row) => row !== undefined),
+        dueAt,
+      )
+      if (running !== undefined) idleSince = await run(leadership, journal, running)
+    }
+  }
+
+  return async (leadership) => {
+    const journal = await Journal.open(services, termOf(leadership), { unrecorded: lastEnd })
+    const problem = () => (clockSetBack === 'wait' ? clockProblem(role, journal, clockSetBack) : undefined)
+    return await runAll(leadership, journal).finally(health.watchSchedule(role, problem))
+  }
+}

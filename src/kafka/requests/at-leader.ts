@@ -1,0 +1,184 @@
+/**
+ * Single requests to the leader of a partition, on the `work` channel.
+ *
+ * Each is sent once. A leader that fails or has moved is forgotten, so that the caller's next attempt looks it up again.
+ */
+
+import { type ApiName, type ApiResponse, type FetchedBatch, RequestFailure, type RequestOptions } from './connection.js'
+import { type Deadline, requestDeadline } from './deadline.js'
+import { type Attempted, dispositionOf } from './error-table.js'
+import { checkAnswer, OperatingFailure } from './failures.js'
+import type { ClusterAccess, PartitionLeader } from './metadata.js'
+
+export interface TopicPartition {
+  readonly topic: string
+  readonly partition: number
+}
+
+/** Small, because the writes of this process wait behind the Fetch on the same socket. */
+export const stepBytes: number = 128 * 1024
+/** How long those writes may wait behind a read from tiered storage. It is the limit of Kafka from 3.8 on. */
+const remoteReadMs = 500
+
+/**
+ * Makes a Fetch wait for tiered storage, but not for new records. With `minBytes: 0` a broker answers for a local log at
+ * once. Kafka 3.6 and 3.7 interrupt a remote read after `maxWaitMs`, which can break its index files for other consumers.
+ */
+export function waitingForStorage(maxWaitMs: number): { readonly maxWaitMs: number; readonly minBytes: number } {
+  return { maxWaitMs, minBytes: 0 }
+}
+
+export function readingOf({ topic }: { readonly topic: string }): Attempted {
+  return { operation: 'Read', resource: `topic '${topic}'` }
+}
+
+/**
+ * `latest` is the high watermark, so it lies behind the records of open transactions, and `stable` lies before them. A
+ * time gives the first record at or after it, or -1. Pass a failure to `checkRetriable`.
+ */
+export function listOffset(
+  dependencies: ClusterAccess,
+  place: TopicPartition,
+  at: 'earliest' | 'latest' | 'stable' | bigint,
+  deadline: Deadline,
+): Promise<bigint> {
+  const { topic, partition } = place
+  return atLeader(dependencies, place, deadline, async ({ node, leaderEpoch: currentLeaderEpoch }, options) => {
+    const partitions = [{ partition, currentLeaderEpoch, at: at === 'stable' ? 'latest' : at }] as const
+    const request = {
+      api: 'ListOffsets',
+      ...(at === 'stable' && { isolation: 1 as const }),
+      topic,
+      partitions,
+    } as const
+    const answer = await dependencies.connection.request(node, 'work', request, options)
+    const found = answer.partitions.find((candidate) => candidate.partition === partition)
+    if (found !== undefined) checkCode(dependencies, place, 'ListOffsets', found.errorCode)
+    if (found === undefined || (found.offset < 0n && typeof at === 'string'))
+      throw new OperatingFailure('ListOffsets answered no offset')
+    return found.offset
+  })
+}
+
+/** The next batches at isolation 0. An empty list does not prove the end of the log. Pass a failure to `checkRetriable`. */
+export async function fetchAt(
+  dependencies: ClusterAccess,
+  place: TopicPartition,
+  offset: bigint,
+  deadline: Deadline,
+  maxBytes: number = stepBytes,
+): Promise<readonly FetchedBatch[]> {
+  const { errorCode, batches } = await atLeader(dependencies, place, deadline, (leader, options) =>
+    fetchOnce(dependencies, place, leader, offset, maxBytes, options),
+  )
+  checkCode(dependencies, place, 'Fetch', errorCode)
+  return batches
+}
+
+/** The first batch at or behind an offset, or the reason why the broker gave none. */
+export type NextBatch =
+  | { readonly kind: 'found'; readonly batch: FetchedBatch }
+  | { readonly kind: 'out-of-range' }
+  /** No batch up to `end`. Without `isProven`, the server may instead have held back batches from tiered storage. */
+  | { readonly kind: 'none'; readonly end: bigint; readonly isProven: boolean }
+  /** The broker gave no batch, although it may have one. */
+  | { readonly kind: 'withheld' }
+
+/**
+ * A Fetch of one partition from a local log gives the next batch whole, however few bytes it asks for. So an empty answer
+ * proves a gap up to the high watermark, but only from a local log: a remote read that is slow or over its quota is empty too.
+ * Pass a failure to `checkRetriable`.
+ */
+export function nextBatchAt(
+  dependencies: ClusterAccess,
+  place: TopicPartition,
+  offset: bigint,
+  deadline: Deadline,
+): Promise<NextBatch> {
+  return atLeader(dependencies, place, deadline, async (leader, options): Promise<NextBatch> => {
+    const fetchFrom = (from: bigint) => fetchOnce(dependencies, place, leader, from, 1, options)
+    const { errorCode, batches, highWatermark: end } = await fetchFrom(offset)
+    if (dispositionOf('Fetch', errorCode) === 're-read') return { kind: 'out-of-range' }
+    checkCode(dependencies, place, 'Fetch', errorCode)
+    const batch = batches.find(({ lastOffset }) => lastOffset >= offset)
+    if (batch !== undefined) return { kind: 'found', batch }
+    if (offset >= end) return { kind: 'none', end, isProven: true }
+    // The local log of one leader only shrinks at its start, so an offset that is local now was local for the Fetch.
+    const start = await localStartOf(dependencies, place, leader, options)
+    if (start !== undefined && offset < start) return { kind: 'withheld' }
+    // Other servers have tiers of their own, of which ListOffsets may say nothing. Their newest batch is the last to move there.
+    const last = await fetchFrom(end - 1n)
+    checkCode(dependencies, place, 'Fetch', last.errorCode)
+    if (last.batches.some(({ baseOffset }) => baseOffset < end)) return { kind: 'withheld' }
+    return { kind: 'none', end, isProven: start !== undefined }
+  })
+}
+
+/** The first offset on the leader's own disk; undefined if the server cannot say. Pass a failure to `checkRetriable`. */
+export function localStartAt(
+  dependencies: ClusterAccess,
+  place: TopicPartition,
+  deadline: Deadline,
+): Promise<bigint | undefined> {
+  return atLeader(dependencies, place, deadline, (leader, options) =>
+    localStartOf(dependencies, place, leader, options),
+  )
+}
+
+async function localStartOf(
+  dependencies: ClusterAccess,
+  place: TopicPartition,
+  { node, leaderEpoch: currentLeaderEpoch }: PartitionLeader,
+  options: RequestOptions,
+): Promise<bigint | undefined> {
+  const { topic, partition } = place
+  const partitions = [{ partition, currentLeaderEpoch, at: 'earliest-local' }] as const
+  const answer = await dependencies.connection.request(node, 'work', { api: 'ListOffsets', topic, partitions }, options)
+  const found = answer.partitions.find((candidate) => candidate.partition === partition)
+  if (found === undefined) throw new OperatingFailure('ListOffsets answered no offset')
+  if (dispositionOf('ListOffsets', found.errorCode) === 'permanent') return undefined
+  checkCode(dependencies, place, 'ListOffsets', found.errorCode)
+  return answer.ignoresTiers === true || found.offset < 0n ? undefined : found.offset
+}
+
+async function fetchOnce(
+  dependencies: ClusterAccess,
+  place: TopicPartition,
+  { node, leaderEpoch: currentLeaderEpoch }: PartitionLeader,
+  offset: bigint,
+  maxBytes: number,
+  options: RequestOptions,
+): Promise<ApiResponse<'Fetch'>['partitions'][number]> {
+  const { topic, partition } = place
+  const partitions = [{ partition, currentLeaderEpoch, offset, lastFetchedEpoch: -1 }]
+  const sizes = { ...waitingForStorage(remoteReadMs), maxBytes, partitionMaxBytes: maxBytes, skipsMarkers: true }
+  const request = { api: 'Fetch', ...sizes, topic, partitions } as const
+  const answer = await dependencies.connection.request(node, 'work', request, options)
+  checkCode(dependencies, place, 'Fetch', answer.errorCode)
+  const found = answer.partitions.find((candidate) => candidate.partition === partition)
+  // A broker leaves the partitions out while this client is over its quota.
+  if (found === undefined) throw new OperatingFailure('Fetch did not answer for the partition')
+  return found
+}
+
+export function checkCode({ metadata }: ClusterAccess, place: TopicPartition, api: ApiName, errorCode: number): void {
+  if (dispositionOf(api, errorCode) === 'find-again') metadata.forget(place.topic, place.partition)
+  checkAnswer(api, errorCode, readingOf(place))
+}
+
+export async function atLeader<T>(
+  { metadata, runtime, requestTimeoutMs }: ClusterAccess,
+  { topic, partition }: TopicPartition,
+  deadline: Deadline,
+  ask: (leader: PartitionLeader, options: RequestOptions) => Promise<T>,
+): Promise<T> {
+  const options = { expiresAt: requestDeadline(runtime, requestTimeoutMs, deadline) }
+  try {
+    const leader = await metadata.leaderOf(topic, partition, options)
+    if (leader === undefined) throw new OperatingFailure(`partition ${partition} of topic '${topic}' has no leader`)
+    return await ask(leader, options)
+  } catch (error) {
+    if (error instanceof RequestFailure) metadata.forget(topic, partition)
+    throw error
+  }
+}

@@ -1,0 +1,86 @@
+/** The deadline that every wait has, and the waits that honour it. */
+import { deferred } from '../../base/deferred.js'
+import { whenAborted } from '../../base/linked-signal.js'
+import { type Runtime, sleep, type Timer } from '../../base/runtime.js'
+import { OperatingFailure } from './failures.js'
+
+/** When a wait ends: at a monotonic instant, or earlier by a signal. */
+export interface Deadline {
+  /** Nothing more is sent after this monotonic instant. It moves to a later one in a deadline of `FirstReads`. */
+  readonly expiresAt: number
+  /**
+   * Until when a request that was sent before the deadline may still be answered; default: the deadline. A request that times out can reset
+   * its channel, with the requests of other roles on it, so a caller's short patience must not be the deadline of a request.
+   */
+  readonly answersUntil?: number
+  /** The time for a request that is answered only after its record was replicated; default: that of any other request. */
+  readonly replicationTimeoutMs?: number
+  /** For how long a coordinator is asked again that does not know a topic; default `metadataLagMs`. */
+  readonly unknownTopicMs?: number
+  readonly signal?: AbortSignal
+}
+
+/** When a request that is sent now has to be answered. */
+export function requestDeadline(runtime: Runtime, requestTimeoutMs: number, deadline: Deadline): number {
+  return Math.min(deadline.answersUntil ?? deadline.expiresAt, runtime.monotonicNow() + requestTimeoutMs)
+}
+
+/**
+ * Waits `delayMs`, or until the deadline if earlier; rejects with the signal's reason on abort. A delay of 0 waits
+ * for nothing.
+ */
+export async function pause(runtime: Runtime, delayMs: number, deadline: Deadline): Promise<void> {
+  deadline.signal?.throwIfAborted()
+  if (delayMs <= 0) return
+  await sleep(runtime, Math.min(delayMs, Math.max(0, deadline.expiresAt - runtime.monotonicNow())), deadline.signal)
+}
+
+/** Calls `expire` at the deadline, also if that has moved meanwhile. */
+export function timerAt(runtime: Runtime, deadline: Deadline, expire: () => void): Pick<Timer, 'cancel'> {
+  const set = (at: number): Timer =>
+    runtime.setTimer(at - runtime.monotonicNow(), () => {
+      if (deadline.expiresAt > at) timer = set(deadline.expiresAt)
+      else expire()
+    })
+  let timer = set(deadline.expiresAt)
+  return { cancel: () => timer.cancel() }
+}
+
+/** The deadline without its signal. Unlike a copy, it moves when the deadline does. */
+export function withoutSignal(deadline: Deadline): Deadline {
+  const { signal: _, ...rest } = deadline
+  return Object.defineProperty(rest, 'expiresAt', { get: () => deadline.expiresAt })
+}
+
+/** A promise that its owner settles, unless its deadline passes first. */
+export interface Waiting<T> {
+  readonly ended: Promise<T>
+  resolve(value: T): void
+  reject(error: unknown): void
+}
+
+/** A wait that rejects with the signal's reason on abort, and with the error of `late` at the deadline. */
+export function waitWithin<T>(runtime: Runtime, deadline: Deadline, late: () => unknown): Waiting<T> {
+  const { expiresAt, signal } = deadline
+  signal?.throwIfAborted()
+  const { promise: settled, resolve, reject } = deferred<T>()
+  const timer = expiresAt === Number.POSITIVE_INFINITY ? undefined : timerAt(runtime, deadline, () => reject(late()))
+  const unlink = signal === undefined ? undefined : whenAborted(signal, () => reject(signal.reason))
+  const ended = settled.finally(() => {
+    timer?.cancel()
+    unlink?.()
+  })
+  return { ended, resolve, reject }
+}
+
+/** The answer, unless the deadline comes first. The request keeps its own deadline: others share its channel. */
+export async function withinTime<T>(runtime: Runtime, answer: Promise<T>, deadline: Deadline): Promise<T> {
+  answer.catch(() => undefined)
+  const wait = waitWithin<T>(runtime, deadline, () => new OperatingFailure('it was not answered in time'))
+  answer.then(wait.resolve, wait.reject)
+  return await wait.ended
+}
+
+export function isPast(runtime: Runtime, deadline: Deadline): boolean {
+  return runtime.monotonicNow() >= deadline.expiresAt
+}

@@ -1,0 +1,119 @@
+/**
+ * Looks up many roles with a few requests on the `work` channel, for observers.
+ *
+ * No mint may rest on such a lookup (I10): a challenger uses the `mint` channel, in its turn.
+ */
+import { type CoordinationError, isCoordinationError } from '../../base/errors.js'
+import { type Node, RequestFailure } from './connection.js'
+import { type CoordinatorAccess, transactionKey } from './coordinator.js'
+import { type Deadline, isPast } from './deadline.js'
+import { dispositionOf } from './error-table.js'
+import { isOperatingFailure, throwIfPermanent, unauthorizedError } from './failures.js'
+import { type Minting, type TransactionLookup, transactionLookup } from './mint.js'
+import { maxItemsAtOnce, SharedRequests } from './shared-requests.js'
+import { settleUnknownIds } from './unknown-ids.js'
+
+/** What a role's coordinator showed, or the `UNAUTHORIZED` of a client that may not ask it. */
+export type ObservedLookup = TransactionLookup | CoordinationError
+
+/** Looks up single roles. Callers that come at the same time share requests. */
+export class SharedLookups {
+  readonly #cluster: CoordinatorAccess
+  readonly #minting: Minting
+  readonly #searches: SharedRequests<unknown, string>
+  /** For each broker, so that a dead one delays only its own roles. */
+  readonly #lookups = new Map<string, SharedRequests<ReadonlyMap<string, ObservedLookup>, string>>()
+
+  constructor(cluster: CoordinatorAccess, minting: Minting) {
+    this.#cluster = cluster
+    this.#minting = minting
+    this.#searches = new SharedRequests(cluster.runtime, (ids, deadline) => cluster.coordinators.findAll(ids, deadline))
+  }
+
+  /** A role that the shared request did not answer is asked for alone. @throws as `Minting.describeTransaction`. */
+  async lookUp(role: string, deadline: Deadline): Promise<TransactionLookup> {
+    const lookup = await this.#share(role, deadline).catch((error: unknown) => {
+      if (!isOperatingFailure(error)) throw error
+    })
+    if (lookup !== undefined && !isCoordinationError(lookup)) return lookup
+    return await this.#minting.describeTransaction(role, deadline)
+  }
+
+  async #share(role: string, deadline: Deadline): Promise<ObservedLookup | undefined> {
+    const { coordinators, runtime } = this.#cluster
+    const key = transactionKey(role)
+    if (coordinators.known(key) === undefined) await this.#searches.ask(deadline, role)
+    const node = coordinators.known(key)
+    if (node === undefined) return undefined
+    const broker = `${node.id} ${node.host}:${node.port}`
+    const lookups =
+      this.#lookups.get(broker) ??
+      new SharedRequests(runtime, (ids: readonly string[], within) =>
+        describeAt(this.#cluster, node, ids, within, new Map()),
+      )
+    this.#lookups.set(broker, lookups)
+    return (await lookups.ask(deadline, role)).get(role)
+  }
+}
+
+/**
+ * Looks up each role once. The result lacks those whose coordinator was not found or did not answer in time. A role that
+ * this client may not describe has its `UNAUTHORIZED` there, so that it does not hide the others.
+ *
+ * @throws the signal's reason; CoordinationError where no repetition could succeed.
+ */
+export async function describeTransactions(
+  dependencies: CoordinatorAccess,
+  roles: readonly string[],
+  deadline: Deadline,
+): Promise<ReadonlyMap<string, ObservedLookup>> {
+  const answers = new Map<string, ObservedLookup>()
+  for (let from = 0; from < roles.length; from += maxItemsAtOnce) {
+    deadline.signal?.throwIfAborted()
+    if (from > 0 && isPast(dependencies.runtime, deadline)) break
+    const { groups, refused } = await dependencies.coordinators.findAll(
+      roles.slice(from, from + maxItemsAtOnce),
+      deadline,
+    )
+    for (const [id, error] of refused) answers.set(id, error)
+    await Promise.all(groups.map(({ node, ids }) => describeAt(dependencies, node, ids, deadline, answers)))
+  }
+  return answers
+}
+
+async function describeAt(
+  { connection, coordinators, runtime }: CoordinatorAccess,
+  node: Node,
+  ids: readonly string[],
+  deadline: Deadline,
+  answers: Map<string, ObservedLookup>,
+): Promise<ReadonlyMap<string, ObservedLookup>> {
+  const attempted = { operation: 'Describe', resource: `transactional ids such as '${ids[0]}'` }
+  const forget = (id: string): void => {
+    coordinators.noteError(transactionKey(id))
+    coordinators.forget(transactionKey(id))
+  }
+  const sentAt = runtime.monotonicNow()
+  try {
+    const expiresAt = coordinators.requestDeadline(deadline)
+    const request = { api: 'DescribeTransactions', transactionalIds: ids } as const
+    const response = await connection.request(node, 'work', request, { expiresAt })
+    const { transactions } = await settleUnknownIds({ connection, runtime }, node, 'work', response, { expiresAt })
+    const answeredAt = runtime.monotonicNow()
+    for (const description of transactions) {
+      const { errorCode, transactionalId } = description
+      const disposition = dispositionOf('DescribeTransactions', errorCode)
+      if (disposition === 'ok' || disposition === 'absent') {
+        answers.set(transactionalId, transactionLookup(description, disposition === 'ok', sentAt, answeredAt))
+      } else if (disposition === 'permanent') {
+        const described = { operation: 'Describe', resource: `transactional id '${transactionalId}'` }
+        answers.set(transactionalId, unauthorizedError('DescribeTransactions', errorCode, described))
+      } else forget(transactionalId)
+    }
+  } catch (error) {
+    if (!(error instanceof RequestFailure)) throw error
+    for (const id of ids) forget(id)
+    throwIfPermanent(error, attempted)
+  }
+  return answers
+}

@@ -1,0 +1,102 @@
+/**
+ * The ways in which a request to a cluster can fail, and how each is reported to the caller.
+ *
+ * A cluster or network failure is retried or reported as `TRANSPORT`. A fault of this library is neither: it is thrown
+ * as it is.
+ */
+import { type CoordinationError, coordinationError, isCoordinationError } from '../../base/errors.js'
+import { type ApiName, RequestFailure } from './connection.js'
+import { type Attempted, dispositionOf, kafkaErrorName, refusalError } from './error-table.js'
+
+/** Base of the failures that the files of this folder throw to each other. */
+export class OperatingFailure extends Error {}
+
+/** The deadline of a retried request passed before a final answer came. */
+export class Unanswered extends OperatingFailure {
+  override readonly name = 'Unanswered'
+  /** A sending of the request was written and never answered: a late copy of it may still arrive (I9). */
+  readonly answerLost: boolean
+  /** Whether any sending of the request may have been applied. */
+  readonly mayBeApplied: boolean
+  /** The last Kafka code answered, if any. */
+  readonly lastErrorCode: number | undefined
+
+  constructor(
+    message: string,
+    sendings: { answerLost: boolean; mayBeApplied: boolean; lastErrorCode: number | undefined },
+    cause: unknown,
+  ) {
+    super(message, cause === undefined ? undefined : { cause })
+    this.answerLost = sendings.answerLost
+    this.mayBeApplied = sendings.mayBeApplied
+    this.lastErrorCode = sendings.lastErrorCode
+  }
+}
+
+/** Whether `error` came from the cluster or the network, and not from a fault in this library. */
+export function isOperatingFailure(error: unknown): boolean {
+  return error instanceof OperatingFailure || error instanceof RequestFailure || isCoordinationError(error)
+}
+
+/** Whether a broker lacks the request, or has refused it for good and not for want of a permission. */
+export function isUnserved(error: unknown): error is CoordinationError {
+  if (isCoordinationError(error, 'UNSUPPORTED')) return true
+  return isCoordinationError(error, 'TRANSPORT') && !error.retriable && error.kafkaCode !== undefined
+}
+
+/** Throws the caller's error where no repetition of the request could succeed: `UNAUTHORIZED` or `UNSUPPORTED`. */
+export function throwIfPermanent(failure: RequestFailure, attempted: Attempted): void {
+  const error = permanentError(failure, attempted)
+  if (error !== undefined) throw error
+}
+
+/** Throws unless another attempt may succeed. */
+export function checkRetriable(error: unknown, attempted: Attempted): void {
+  if (error instanceof RequestFailure) throwIfPermanent(error, attempted)
+  else if (!(error instanceof OperatingFailure)) throw error
+}
+
+/** Throws the caller's error for a permanent code, and an `OperatingFailure` for any other code but 0. */
+export function checkAnswer(api: ApiName, errorCode: number, attempted: Attempted): void {
+  const disposition = dispositionOf(api, errorCode)
+  if (disposition === 'permanent') throw refusalError(api, errorCode, attempted)
+  if (disposition !== 'ok') throw new OperatingFailure(`${api} answered ${kafkaErrorName(errorCode)}`)
+}
+
+/** The error that `throwIfPermanent` throws; undefined where a repetition may succeed. */
+export function permanentError(failure: RequestFailure, attempted: Attempted): CoordinationError | undefined {
+  if (isCoordinationError(failure.cause, 'CONFIG')) return failure.cause
+  if (failure.kind === 'authentication') {
+    return coordinationError(
+      'UNAUTHORIZED',
+      `${attempted.operation} on ${attempted.resource}: the broker refused the credentials: ${failure.message}; check the kafkajs sasl options`,
+      attempted,
+      { cause: failure },
+    )
+  }
+  if (failure.kind === 'unsupported') {
+    return coordinationError('UNSUPPORTED', failure.message, { wanted: attempted.operation }, { cause: failure })
+  }
+  return undefined
+}
+
+/** The `UNAUTHORIZED` of an answer that refuses for want of a permission. Throws the error of any other refusal. */
+export function unauthorizedError(api: ApiName, errorCode: number, attempted: Attempted): CoordinationError {
+  const error = refusalError(api, errorCode, attempted)
+  if (!isCoordinationError(error, 'UNAUTHORIZED')) throw error
+  return error
+}
+
+/** What a caller sees of `cause`: the library's own error as it is, `TRANSPORT` for another failure, a fault as it is. */
+export function transportError(cause: unknown): unknown {
+  if (isCoordinationError(cause) || !isOperatingFailure(cause)) return cause
+  if (cause instanceof Unanswered && isCoordinationError(cause.cause)) return cause.cause
+  const message = cause instanceof Error ? cause.message : String(cause)
+  const kafkaCode = cause instanceof Unanswered ? cause.lastErrorCode : undefined
+  return coordinationError(
+    'TRANSPORT',
+    message,
+    kafkaCode === undefined ? { retriable: true } : { retriable: true, kafkaCode },
+    { cause },
+  )
+}

@@ -1,0 +1,19 @@
+/**
+ * Tells whether compaction has removed records from a part of a log.
+ *
+ * The cleaner removes a record in favour of a later one, which may lie behind the end that the reader asked for. A reader
+ * that has met a hole lacks that key until it has read to a high watermark from after the hole was made (I12).
+ */
+import type { EncodedBatch, FetchedBatch } from './connection.js'
+
+/** Whether an offset from `position` to the end of the batches has no record. */
+export function hasHoles(position: bigint, batches: readonly (FetchedBatch | EncodedBatch)[]): boolean {
+  let next = position
+  for (const batch of batches) {
+    const { baseOffset, lastOffset, control } = batch
+    const count = 'recordCount' in batch ? batch.recordCount : batch.records.length
+    if (baseOffset > next || (control === undefined && count <= lastOffset - baseOffset)) return true
+    next = lastOffset + 1n
+  }
+  return false
+}

@@ -1,0 +1,86 @@
+/**
+ * Makes partitions refuse a late copy of a Produce or a TxnOffsetCommit, by a marker of a newer epoch (I9).
+ *
+ * A broker without KIP-890's verification appends such a copy behind a marker of its own epoch. It stops committed
+ * readers there, until the next commit of the producer id in that partition makes it visible.
+ */
+import { instantOf, longestSince } from '../../base/runtime.js'
+import { type Coordinators, transactionKey } from './coordinator.js'
+import { type Deadline, isPast } from './deadline.js'
+import type { ClusterAccess } from './metadata.js'
+import { LookupFailure, type Minting, type MintOutcome, type ProducerPair } from './mint.js'
+import { retry } from './retry.js'
+
+export interface MintingAccess extends ClusterAccess {
+  readonly coordinators: Coordinators
+  readonly minting: Minting
+  readonly transactionTimeoutMs: number
+}
+
+/** A lookup that took longer may have missed a take-over. Challengers have the same limit (I10). */
+const freshLookupMs = 250
+
+/**
+ * Sends a conditional mint with the own pair (I3). It aborts an open transaction with markers of the next epoch.
+ * The mint would also abort a successor's transaction, so it needs a fresh lookup, and a lost one is not repeated.
+ * Undefined = the pair was not current.
+ *
+ * @throws LookupFailure when the deadline passes first.
+ */
+export function raiseEpoch(
+  { runtime, coordinators, minting, transactionTimeoutMs }: MintingAccess,
+  id: string,
+  pair: ProducerPair,
+  deadline: Deadline,
+): Promise<MintOutcome | undefined> {
+  const check = (error: unknown): void => {
+    if (!(error instanceof LookupFailure)) throw error
+  }
+  const notRaised = (cause?: unknown): Error => new LookupFailure(`The epoch of '${id}' was not raised in time`, cause)
+  let outcome: MintOutcome | undefined
+  return retry(runtime, deadline, { check }, async () => {
+    const turn = await minting.takeTurn(id, 'seal', deadline)
+    try {
+      const limitMs = Math.max(freshLookupMs, 2 * (turn.fastestLookupMs ?? 0))
+      const askedAt = instantOf(runtime)
+      const { found, state, producerId, producerEpoch } = await turn.describeTransaction(deadline)
+      // A mint that was answered 15 or 16 may have raised the epoch all the same.
+      if (!found || producerId !== pair.producerId || producerEpoch !== pair.producerEpoch) return outcome
+      const isStale = longestSince(runtime, askedAt) > limitMs
+      if (isStale || state.startsWith('Prepare') || isPast(runtime, deadline)) throw notRaised()
+      outcome = await turn.mint(transactionTimeoutMs, coordinators.requestDeadline(deadline), pair)
+      if (outcome.kind === 'failed' && !outcome.unknown) throw notRaised(outcome.cause)
+      return outcome
+    } finally {
+      turn.release()
+    }
+  })
+}
+
+/** After a commit under `pair`: aborts an empty transaction of the next epoch, which holds the groups' partitions. */
+export async function fenceGroups(
+  access: MintingAccess,
+  transactionalId: string,
+  pair: ProducerPair,
+  groupIds: Iterable<string>,
+  deadline: Deadline,
+): Promise<void> {
+  const next = await raiseEpoch(access, transactionalId, pair, deadline)
+  if (next?.kind !== 'minted') return
+  const identity = { transactionalId, ...next.pair }
+  const attempted = { operation: 'Write', resource: `transactional id '${transactionalId}'` }
+  const requests = [
+    ...[...groupIds].map((groupId) => ({ api: 'AddOffsetsToTxn', ...identity, groupId }) as const),
+    { api: 'EndTxn', ...identity, committed: false } as const,
+  ]
+  for (const request of requests) {
+    await access.coordinators.ask<'AddOffsetsToTxn' | 'EndTxn'>(
+      transactionKey(transactionalId),
+      'work',
+      request,
+      ({ errorCode }) => errorCode,
+      attempted,
+      deadline,
+    )
+  }
+}

@@ -1,0 +1,247 @@
+/**
+ * The leader of each partition, kept until a caller finds it wrong.
+ *
+ * Each request names one topic, so another topic without a leader disturbs nothing, and no request creates a topic. Nothing is repeated
+ * here: a caller that finds a leader wrong calls `forget` and asks again on its own schedule.
+ */
+
+import type { Runtime } from '../../base/runtime.js'
+import { askAnyBroker } from './any-broker.js'
+import type { ClusterConnection, MetadataTopic, Node, RequestOptions } from './connection.js'
+import { dispositionOf } from './error-table.js'
+import { servesUpTo } from './versions.js'
+
+export interface ClusterAccess {
+  readonly connection: ClusterConnection
+  readonly metadata: Metadata
+  readonly runtime: Runtime
+  readonly requestTimeoutMs: number
+}
+
+export interface PartitionLeader {
+  readonly node: Node
+  readonly leaderEpoch: number
+}
+
+/** What identifies a topic. Offsets that were read under one identity mean nothing under another. */
+export interface TopicIdentity {
+  readonly partitionCount: number
+  /** Undefined where the cluster does not say. */
+  readonly topicId: string | undefined
+}
+
+interface KnownTopic extends TopicIdentity {
+  /** Monotonic ms at which it was asked for. */
+  readonly askedAt: number
+  readonly leaders: Map<number, PartitionLeader>
+}
+
+/** What Metadata answered about a topic: its partitions, that it does not exist, or another Kafka code. */
+export type TopicLookup =
+  | { readonly kind: 'found'; readonly topic: MetadataTopic }
+  /** `isCertain` is false while a broker may not have heard yet of a topic that was made just now. */
+  | { readonly kind: 'absent'; readonly isCertain: boolean }
+  | { readonly kind: 'refused'; readonly errorCode: number }
+
+/**
+ * How far the metadata of a broker may lag behind. A missing or changed topic is believed only after answers have shown it for this time: a
+ * broker may not have heard yet of a topic that was made just now.
+ */
+export const metadataLagMs = 2_000
+
+/** A topic may gain partitions, which changes where keys go, so its count is asked for again after this time (kafkajs's own default). */
+const longestCountAgeMs = 300_000
+/** A count that seems too low is asked for again at most this often. */
+const shortestCountAgeMs = 1_000
+
+/** A topic that was missing for certain is so at once within this time, so that repeated writes to it do not delay others each time. */
+const absenceMemoryMs = 60_000
+
+/** Stay this long with a broker of the list: leaving it costs a dial, and while a leader is away every answer names it again. */
+const shortestSeedStayMs = 5_000
+
+/** How long the controller of a cluster with ZooKeeper may take to tell a broker that has just started of the topics. */
+const zooKeeperStartMs = 60_000
+/** Only brokers with ZooKeeper serve UpdateMetadata. */
+const updateMetadataKey = 6
+
+const leaderNotAvailable = 5
+
+export class Metadata {
+  readonly #connection: ClusterConnection
+  readonly #runtime: Runtime
+  readonly #topics = new Map<string, KnownTopic>()
+  /** Topics that do not exist: when the first and the last of consecutive such answers were asked for, in monotonic ms. */
+  readonly #absent = new Map<string, { readonly since: number; readonly askedAt: number }>()
+  /** Leaders that callers found wrong, to compare with the next answer. */
+  readonly #doubted = new Map<string, PartitionLeader>()
+  #clusterId: string | undefined
+  #seedLeftAt = Number.NEGATIVE_INFINITY
+  /** When a request last failed, or reached a broker that knew no brokers. */
+  #outageAt = Number.NEGATIVE_INFINITY
+  /** The newest leader epoch ever answered for each partition. Kept when a broker calls the topic missing, which it may do after an absence. */
+  readonly #leaderEpochs = new Map<
+    string,
+    { readonly topicId: string | undefined; readonly newest: Map<number, number> }
+  >()
+  readonly #inFlight = new Map<string, Promise<TopicLookup>>()
+
+  constructor(connection: ClusterConnection, runtime: Runtime) {
+    this.#connection = connection
+    this.#runtime = runtime
+  }
+
+  get clusterId(): string | undefined {
+    return this.#clusterId
+  }
+
+  /** The topics that this client has asked for and found. */
+  get topics(): readonly string[] {
+    return [...this.#topics.keys()]
+  }
+
+  /** The leader of a partition: known, or asked for once. Undefined when it has none, or does not exist. */
+  async leaderOf(topic: string, partition: number, options: RequestOptions): Promise<PartitionLeader | undefined> {
+    const known = this.#topics.get(topic)?.leaders.get(partition)
+    if (known !== undefined) return known
+    await this.fetchMetadata(topic, options)
+    return this.#topics.get(topic)?.leaders.get(partition)
+  }
+
+  /** What the latest answered lookup of the topic found, and when it was asked; undefined before one. */
+  latestLookup(topic: string): { readonly askedAt: number; readonly found: TopicIdentity | 'absent' } | undefined {
+    const absent = this.#absent.get(topic)
+    if (absent !== undefined) return { askedAt: absent.askedAt, found: 'absent' }
+    const known = this.#topics.get(topic)
+    return known === undefined ? undefined : { askedAt: known.askedAt, found: known }
+  }
+
+  /**
+   * The topic's partition count, or else what the lookup found. Asks if it is unknown, stale or below `atLeast`.
+   */
+  async partitionCountOf(
+    topic: string,
+    atLeast: number,
+    options: RequestOptions,
+  ): Promise<number | Exclude<TopicLookup, { readonly kind: 'found' }>> {
+    const known = this.knownPartitionCount(topic, atLeast)
+    if (known !== undefined) return known
+    const lookup = await this.fetchMetadata(topic, options)
+    return lookup.kind === 'found' ? lookup.topic.partitions.length : lookup
+  }
+
+  /** The topic's partition count from an earlier lookup, unless that is too old. */
+  knownPartitionCount(topic: string, atLeast: number): number | undefined {
+    const known = this.#topics.get(topic)
+    if (known === undefined) return undefined
+    const longestAgeMs = known.partitionCount >= atLeast ? longestCountAgeMs : shortestCountAgeMs
+    return this.#runtime.monotonicNow() - known.askedAt < longestAgeMs ? known.partitionCount : undefined
+  }
+
+  /** Asks the cluster now; callers that come while a request is in flight share it. */
+  fetchMetadata(topic: string, options: RequestOptions): Promise<TopicLookup> {
+    const inFlight = this.#inFlight.get(topic)
+    if (inFlight !== undefined) return inFlight
+    const asked = this.#ask(topic, options).finally(() => this.#inFlight.delete(topic))
+    this.#inFlight.set(topic, asked)
+    return asked
+  }
+
+  forgetNode(nodeId: number): void {
+    for (const [topic, { leaders }] of this.#topics) {
+      for (const [partition, { node }] of leaders) if (node.id === nodeId) this.forget(topic, partition)
+    }
+  }
+
+  /** Drops what is known of one partition's leader, which was found wrong. */
+  forget(topic: string, partition: number): void {
+    const leaders = this.#topics.get(topic)?.leaders
+    const leader = leaders?.get(partition)
+    if (leader === undefined) return
+    leaders?.delete(partition)
+    this.#doubted.set(`${topic}-${partition}`, leader)
+  }
+
+  async #ask(topic: string, options: RequestOptions): Promise<TopicLookup> {
+    const askedAt = this.#runtime.monotonicNow()
+    const request = { api: 'Metadata', topics: [topic] } as const
+    const answer = await askAnyBroker(this.#connection, this.#runtime, request, options).catch((error: unknown) => {
+      this.#outageAt = this.#runtime.monotonicNow()
+      throw error
+    })
+    this.#clusterId = answer.clusterId ?? undefined
+    const found = answer.topics.find((candidate) => candidate.topic === topic)
+    const disposition = found === undefined ? 'absent' : dispositionOf('Metadata', found.errorCode)
+    if (found === undefined || disposition === 'absent') {
+      // With ZooKeeper a broker that has just started knows no broker and no topic until the controller tells it.
+      if (answer.brokers.length === 0) {
+        this.#outageAt = askedAt
+        this.#connection.leaveSeed()
+        return { kind: 'refused', errorCode: leaderNotAvailable }
+      }
+      // A controller that has just started tells of the brokers first, and of the topics later.
+      if (askedAt - this.#outageAt < zooKeeperStartMs && (await this.#hasZooKeeper(options))) {
+        return { kind: 'absent', isCertain: false }
+      }
+      const before = this.#absent.get(topic)
+      const isStill = before !== undefined && askedAt - before.askedAt < absenceMemoryMs
+      const since = isStill ? before.since : askedAt
+      this.#topics.delete(topic)
+      this.#absent.set(topic, { since, askedAt })
+      return { kind: 'absent', isCertain: askedAt - since >= metadataLagMs }
+    }
+    if (disposition !== 'ok') return { kind: 'refused', errorCode: found.errorCode }
+    const leaders = new Map<number, PartitionLeader>()
+    const newest = this.#leaderEpochsOf(topic, found.topicId)
+    for (const { partition, leaderId, leaderEpoch } of found.partitions) {
+      // After an absence a broker names earlier leaders for a while, and the end of their logs is not the partition's (KIP-320).
+      if (leaderEpoch < (newest.get(partition) ?? leaderEpoch)) {
+        const known = this.#topics.get(topic)?.leaders.get(partition)
+        if (known !== undefined) leaders.set(partition, known)
+        continue
+      }
+      newest.set(partition, leaderEpoch)
+      const node = answer.brokers.find(({ id }) => id === leaderId)
+      if (node === undefined) continue
+      leaders.set(partition, { node, leaderEpoch })
+      this.#compareWithDoubted(`${topic}-${partition}`, leaderId, leaderEpoch)
+    }
+    this.#absent.delete(topic)
+    this.#topics.set(topic, {
+      partitionCount: found.partitions.length,
+      topicId: found.topicId,
+      leaders,
+      askedAt,
+    })
+    return { kind: 'found', topic: found }
+  }
+
+  async #hasZooKeeper(options: RequestOptions): Promise<boolean> {
+    const { apis } = await askAnyBroker(this.#connection, this.#runtime, { api: 'ApiVersions' }, options)
+    return servesUpTo(apis, updateMetadataKey, 0)
+  }
+
+  /**
+   * Asks the next broker of the list from now on when this one names a leader that was found wrong: it may be cut off from the others and
+   * name that leader for ever.
+   */
+  #compareWithDoubted(partition: string, leaderId: number, leaderEpoch: number): void {
+    const doubted = this.#doubted.get(partition)
+    if (doubted === undefined) return
+    this.#doubted.delete(partition)
+    const now = this.#runtime.monotonicNow()
+    const isNamedAgain = doubted.node.id === leaderId && doubted.leaderEpoch === leaderEpoch
+    if (!isNamedAgain || now - this.#seedLeftAt < shortestSeedStayMs) return
+    this.#seedLeftAt = now
+    this.#connection.leaveSeed()
+  }
+
+  /** The epochs known of this topic; empty for a topic that was made again, whose epochs begin at 0. */
+  #leaderEpochsOf(topic: string, topicId: string | undefined): Map<number, number> {
+    const known = this.#leaderEpochs.get(topic)
+    if (topicId !== undefined && known?.topicId === topicId) return known.newest
+    const newest = new Map<number, number>()
+    this.#leaderEpochs.set(topic, { topicId, newest })
+    return newest
+  }
+}

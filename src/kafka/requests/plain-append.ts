@@ -1,0 +1,31 @@
+/** Appends records outside a transaction. A lost answer may double them. */
+import { coordinationError } from '../../base/errors.js'
+import type { Deadline } from './deadline.js'
+import type { ClusterAccess } from './metadata.js'
+import { produceUntilAnswered } from './produce.js'
+import type { PartitionRecords } from './transaction.js'
+
+/** Resolves with the first offset in each partition. `what` names the records in an error. @throws `TOPIC`, `UNAUTHORIZED`; `TRANSPORT` at the deadline. */
+export async function appendPlain(
+  dependencies: ClusterAccess,
+  what: string,
+  targets: readonly PartitionRecords[],
+  deadline: Deadline,
+): Promise<readonly bigint[]> {
+  const batches = targets.map(({ topic, partition, records }) => {
+    const batch = { producerId: -1n, producerEpoch: -1, baseSequence: -1, transactional: false, records }
+    return { topic, partition, batch }
+  })
+  const outcomes = await produceUntilAnswered(dependencies, null, batches, deadline)
+  return outcomes.map((outcome, index) => {
+    const { topic = '', partition = 0 } = targets[index] ?? {}
+    if (outcome.kind === 'appended') return outcome.baseOffset
+    if (outcome.kind === 'permanent') throw outcome.error
+    if (outcome.kind === 'unanswered') {
+      throw coordinationError('TRANSPORT', outcome.message, { retriable: true }, { cause: outcome.cause })
+    }
+    if (outcome.kind !== 'refused') throw new Error(`a plain batch was answered '${outcome.kind}'`)
+    const message = `Topic '${topic}' refused ${what} in partition ${partition}: ${outcome.message}`
+    throw coordinationError('TOPIC', message, { topic })
+  })
+}

@@ -1,0 +1,117 @@
+/**
+ * Gives up the requests to a broker that the cluster has removed.
+ *
+ * A frozen broker keeps its connections. Its partitions have new leaders once the controller has removed it, but a request
+ * in flight would still wait for its timeout. So while a caller is held up, this asks which brokers are left.
+ */
+import type { Runtime, Timer } from '../../base/runtime.js'
+import { askAnyBroker } from './any-broker.js'
+import type { Channel, ClusterConnection, Node } from './connection.js'
+
+export interface RemovedBrokersOptions {
+  readonly runtime: Runtime
+  readonly requestTimeoutMs: number
+  connection(): ClusterConnection
+  /** Called before the broker's requests fail, so that their repetitions go elsewhere. */
+  removed(node: Node): void
+}
+
+interface Used {
+  node: Node
+  readonly channels: Set<Channel>
+  /** Checks since its last answer. A broker that answers is kept, because a list may come from one that lags behind. */
+  quietChecks: number
+}
+
+const patienceMs = 1_000
+const intervalMs = 250
+
+export class RemovedBrokers {
+  readonly #options: RemovedBrokersOptions
+  readonly #used = new Map<number, Used>()
+  readonly #asking = new Set<number | 'seed'>()
+  #answering: { readonly node: Node; readonly listed: number; readonly at: number } | undefined
+  #steps = 0
+  #timer: Timer | undefined
+
+  constructor(options: RemovedBrokersOptions) {
+    this.#options = options
+  }
+
+  noteRequest(node: Node, channel: Channel): void {
+    const used = this.#used.get(node.id)
+    if (used === undefined) this.#used.set(node.id, { node, channels: new Set([channel]), quietChecks: 0 })
+    else {
+      used.node = node
+      used.channels.add(channel)
+    }
+  }
+
+  noteAnswer({ id }: Node): void {
+    const used = this.#used.get(id)
+    if (used !== undefined) used.quietChecks = 0
+  }
+
+  /** A broker to ask in place of a seed, which may be the frozen one. Undefined unless one has just answered a check. */
+  get answering(): Node | undefined {
+    const found = this.#answering
+    return found !== undefined && this.#options.runtime.monotonicNow() - found.at < patienceMs ? found.node : undefined
+  }
+
+  /** Watches the brokers from the time at which `step` has taken a second until it settles. */
+  async during<T>(step: Promise<T>): Promise<T> {
+    if (this.#steps++ === 0) this.#checkIn(patienceMs)
+    try {
+      return await step
+    } finally {
+      if (--this.#steps === 0) {
+        this.#timer?.cancel()
+        // The broker may have been removed since the last check, with requests of others still waiting for it.
+        if (this.answering !== undefined) void this.#ask(this.answering)
+      }
+    }
+  }
+
+  #checkIn(delayMs: number): void {
+    this.#timer = this.#options.runtime.setTimer(delayMs, () => {
+      this.#checkIn(intervalMs)
+      for (const used of this.#used.values()) {
+        used.quietChecks += 1
+        void this.#ask(used.node)
+      }
+      if (this.answering === undefined) void this.#ask('seed')
+    })
+  }
+
+  async #ask(asked: Node | 'seed'): Promise<void> {
+    const key = asked === 'seed' ? asked : asked.id
+    if (this.#asking.has(key)) return
+    this.#asking.add(key)
+    const { runtime, requestTimeoutMs } = this.#options
+    const connection = this.#options.connection()
+    const request = { api: 'Metadata', topics: [] } as const
+    const options = { expiresAt: runtime.monotonicNow() + requestTimeoutMs }
+    const answer =
+      asked === 'seed'
+        ? askAnyBroker(connection, runtime, request, options)
+        : connection.request(asked, 'probe', request, options)
+    const { brokers } = await answer.catch(() => ({ brokers: [] }))
+    this.#asking.delete(key)
+    // With ZooKeeper, a broker that has just started lists none.
+    if (brokers.length === 0) return
+    // A broker that is cut off from the others goes on listing all of them.
+    const isBetter = this.answering === undefined || brokers.length <= (this.#answering?.listed ?? 0)
+    if (asked !== 'seed' && isBetter)
+      this.#answering = { node: asked, listed: brokers.length, at: runtime.monotonicNow() }
+    this.#giveUpAllBut(brokers)
+  }
+
+  #giveUpAllBut(brokers: readonly Node[]): void {
+    for (const [id, { node, channels, quietChecks }] of [...this.#used]) {
+      if (quietChecks < 2 || brokers.some((broker) => broker.id === id)) continue
+      this.#used.delete(id)
+      this.#options.removed(node)
+      for (const channel of channels) this.#options.connection().reset(node, channel)
+    }
+  }
+}

@@ -1,0 +1,78 @@
+/**
+ * Retries with back-off.
+ *
+ * Produce and the requests to a coordinator have loops of their own, because they must know whether an answer was lost (I9).
+ */
+
+import { coordinationError } from '../../base/errors.js'
+import type { Runtime } from '../../base/runtime.js'
+import { type Deadline, isPast, pause } from './deadline.js'
+import type { Attempted } from './error-table.js'
+import { checkRetriable } from './failures.js'
+
+export interface RetryRules {
+  /** Called after each failure, with the number of the attempt from 0. Throws if no further attempt should follow. */
+  readonly check: (error: unknown, attempt: number) => void
+  /** The error at the deadline. Default: the last failure. */
+  readonly late?: (last: unknown) => unknown
+}
+
+/** Runs `step` until it succeeds. The first attempt is always made; a later one only before the deadline and the abort. */
+export async function retry<T>(
+  runtime: Runtime,
+  deadline: Deadline,
+  rules: RetryRules,
+  step: () => Promise<T>,
+): Promise<T> {
+  for (let attempt = 0; ; attempt++) {
+    try {
+      return await step()
+    } catch (error) {
+      rules.check(error, attempt)
+      if (!isPast(runtime, deadline)) await pause(runtime, backoffMs(runtime, attempt), deadline)
+      // An attempt at the deadline could only report that the deadline has passed.
+      if (isPast(runtime, deadline)) throw rules.late === undefined ? error : rules.late(error)
+    }
+  }
+}
+
+/** No deadline: only the signal ends the wait. */
+export function untilAborted(signal: AbortSignal | undefined): Deadline {
+  return { expiresAt: Number.POSITIVE_INFINITY, ...(signal && { signal }) }
+}
+
+/**
+ * Retries a step of requests after each `RequestFailure` or `OperatingFailure` that may pass.
+ *
+ * @throws the signal's reason; `UNAUTHORIZED`, `UNSUPPORTED`; `TRANSPORT` with the last failure at the deadline.
+ */
+export function retryRequest<T>(
+  runtime: Runtime,
+  attempted: Attempted,
+  deadline: Deadline,
+  step: () => Promise<T>,
+): Promise<T> {
+  const late = (cause: unknown): Error => {
+    const message = `${attempted.operation} on ${attempted.resource} failed: ${(cause as Error).message}`
+    return coordinationError('TRANSPORT', message, { retriable: true }, { cause })
+  }
+  if (deadline.signal?.aborted) return Promise.reject(deadline.signal.reason)
+  return retry(runtime, deadline, { check: (error) => checkRetriable(error, attempted), late }, step)
+}
+
+/** A timer takes a millisecond longer than it says. In that time a broker finishes most transactions. */
+const concurrentTransactionsDelaysMs = [0, 0, 0, 0, 0, 0, 0, 0, 1, 1, 2, 5, 10, 20] as const
+
+/**
+ * How long to wait before repetition `attempt` (from 0) of a request that was answered CONCURRENT_TRANSACTIONS. Short, because on
+ * a quiet replicated coordinator each request is what moves the transaction on; else it takes 300 to 600 ms.
+ */
+export function concurrentTransactionsDelayMs(attempt: number): number {
+  return concurrentTransactionsDelaysMs[attempt] ?? 20
+}
+
+/** A back-off that doubles from 20 ms to 1 s, with jitter of a half, for repetition `attempt` (from 0). */
+export function backoffMs(runtime: Runtime, attempt: number): number {
+  const ceiling = Math.min(20 * 2 ** Math.min(attempt, 10), 1_000)
+  return ceiling / 2 + runtime.random() * (ceiling / 2)
+}

@@ -1,0 +1,350 @@
+/**
+ * Single questions to a cluster, for checks. Each returns an answer or the reason why there is none.
+ *
+ * A missing permission, a silent broker or an old one is such a reason and never an exception, so that the other questions go on. Nothing
+ * in the cluster is changed, and no answer is judged here.
+ */
+import { isCoordinationError } from '../../base/errors.js'
+import { withSignal } from '../../base/linked-signal.js'
+import { askAnyBroker } from './any-broker.js'
+import {
+  type AclBinding,
+  type ActiveProducer,
+  type ApiName,
+  type ApiRequest,
+  type ApiResponse,
+  type MetadataTopic,
+  type Node,
+  RequestFailure,
+  type TransactionDescription,
+} from './connection.js'
+import { type CoordinatorAccess, type FoundCoordinators, transactionKey } from './coordinator.js'
+import { type Deadline, isPast, pause, requestDeadline, withinTime } from './deadline.js'
+import { type Attempted, dispositionOf, kafkaErrorName, refusalError } from './error-table.js'
+import { isOperatingFailure } from './failures.js'
+import { backoffMs } from './retry.js'
+import { settleUnknownIds } from './unknown-ids.js'
+import { servesUpTo } from './versions.js'
+
+/** The answer to a question, or why there is none. */
+export type Asked<T> =
+  | { readonly kind: 'answered'; readonly value: T }
+  /** What was asked for does not exist. */
+  | { readonly kind: 'absent'; readonly reason: string }
+  /** The principal may not ask. */
+  | { readonly kind: 'forbidden'; readonly operation: string; readonly resource: string; readonly reason: string }
+  /** The broker does not know the question. */
+  | { readonly kind: 'unsupported'; readonly reason: string }
+  /** The broker refused for good, and not for want of a permission. */
+  | { readonly kind: 'refused'; readonly reason: string }
+  | { readonly kind: 'unanswered'; readonly reason: string }
+
+export interface SurveyDependencies extends CoordinatorAccess {
+  readonly requestTimeoutMs: number
+}
+
+/** Kafka's numbers of the operations that matter here. */
+export const operations = { all: 2, read: 3, write: 4, describe: 8, describeConfigs: 10 } as const
+
+const listTransactionsKey = 66
+const maxAttempts = 6
+/** More ids in one request would delay other requests on the channel. */
+const maxIdsAtOnce = 500
+/** No coordinator ever assigns this producer id, so a request under it is refused before it changes anything. */
+const nobodysProducerId = 2n ** 63n - 1n
+
+export class Survey {
+  readonly #dependencies: SurveyDependencies
+  readonly #onUnserved: (reason: string) => void
+
+  /** `onUnserved` hears of each request that a broker lacks, or refuses for good and not for want of a permission. */
+  constructor(dependencies: SurveyDependencies, onUnserved: (reason: string) => void = () => undefined) {
+    this.#dependencies = dependencies
+    this.#onUnserved = onUnserved
+  }
+
+  /** The brokers and the named topics, with what this principal may do with each. */
+  metadata(topics: readonly string[], deadline: Deadline): Promise<Asked<ApiResponse<'Metadata'>>> {
+    const attempted = { operation: 'Describe', resource: 'the cluster' }
+    const request = { api: 'Metadata', topics, withAuthorizedOperations: true } as const
+    return this.#ask('seed', request, () => 0, attempted, deadline)
+  }
+
+  /** The names of all topics that this principal may describe. The request needs no permission. */
+  async topicNames(deadline: Deadline): Promise<Asked<readonly string[]>> {
+    const attempted = { operation: 'Describe', resource: 'the cluster' }
+    const request = { api: 'Metadata', topics: [], withAllTopics: true } as const
+    const asked = await this.#ask('seed', request, () => 0, attempted, deadline)
+    return mapAnswer(asked, ({ topics }) => topics.map(({ topic }) => topic))
+  }
+
+  apiVersions(node: Node, deadline: Deadline): Promise<Asked<ApiResponse<'ApiVersions'>>> {
+    const attempted = { operation: 'Describe', resource: `broker ${node.id}` }
+    return this.#ask(node, { api: 'ApiVersions' }, ({ errorCode }) => errorCode, attempted, deadline)
+  }
+
+  async brokerSettings(node: Node, deadline: Deadline): Promise<Asked<ReadonlyMap<string, string | null>>> {
+    const attempted = { operation: 'DescribeConfigs', resource: 'the cluster' }
+    const request = { api: 'DescribeBrokerConfigs', broker: node.id } as const
+    return mapAnswer(
+      await this.#ask(node, request, ({ errorCode }) => errorCode, attempted, deadline),
+      ({ configs }) => configs,
+    )
+  }
+
+  async topicSettings(topic: string, deadline: Deadline): Promise<Asked<ReadonlyMap<string, string | null>>> {
+    const attempted = { operation: 'DescribeConfigs', resource: `topic '${topic}'` }
+    const request = { api: 'DescribeConfigs', topic } as const
+    return mapAnswer(
+      await this.#ask('seed', request, ({ errorCode }) => errorCode, attempted, deadline),
+      ({ configs }) => configs,
+    )
+  }
+
+  /** The ACLs of the topic; `absent` where the cluster has no authorizer. */
+  async acls(topic: string, deadline: Deadline): Promise<Asked<readonly AclBinding[]>> {
+    const attempted = { operation: 'Describe', resource: 'the cluster' }
+    const request = { api: 'DescribeAcls', topic } as const
+    return mapAnswer(
+      await this.#ask('seed', request, ({ errorCode }) => errorCode, attempted, deadline),
+      ({ bindings }) => bindings,
+    )
+  }
+
+  /** Whether `unfinishedTransactions` leaves out the young ones at this broker. ListTransactions 0 cannot. */
+  async filtersByAge(node: Node, deadline: Deadline): Promise<boolean> {
+    const asked = await this.apiVersions(node, deadline)
+    const apis = asked.kind === 'answered' ? asked.value.apis : []
+    return servesUpTo(apis, listTransactionsKey, 1)
+  }
+
+  /** Ids of transactions at this coordinator that have not ended: at least those that were begun longer ago than that. */
+  async unfinishedTransactions(
+    node: Node,
+    longerThanMs: number,
+    deadline: Deadline,
+  ): Promise<Asked<readonly string[]>> {
+    const attempted = { operation: 'Describe', resource: `the transactions of broker ${node.id}` }
+    const request = {
+      api: 'ListTransactions',
+      states: ['Ongoing', 'PrepareCommit', 'PrepareAbort'],
+      longerThanMs,
+    } as const
+    return mapAnswer(
+      await this.#ask(node, request, ({ errorCode }) => errorCode, attempted, deadline),
+      ({ transactions }) => transactions.map(({ transactionalId }) => transactionalId),
+    )
+  }
+
+  /** By producer id. Asks all coordinators, which leave out the ids that this principal may not describe. */
+  async transactionalIdsOf(producerIds: readonly bigint[], deadline: Deadline): Promise<ReadonlyMap<bigint, string>> {
+    const metadata = await this.metadata([], deadline)
+    if (metadata.kind !== 'answered') return new Map()
+    const attempted = { operation: 'Describe', resource: `the transactions of producer ${producerIds[0]}` }
+    const request = { api: 'ListTransactions', states: [], producerIds, longerThanMs: -1 } as const
+    const answers = await Promise.all(
+      metadata.value.brokers.map((node) => this.#ask(node, request, ({ errorCode }) => errorCode, attempted, deadline)),
+    )
+    const listed = answers.flatMap((asked) => (asked.kind === 'answered' ? asked.value.transactions : []))
+    return new Map(listed.map(({ producerId, transactionalId }) => [producerId, transactionalId]))
+  }
+
+  /** The producers of each partition that the broker leads. */
+  async producers(
+    node: Node,
+    topic: string,
+    partitions: readonly number[],
+    deadline: Deadline,
+  ): Promise<Asked<ReadonlyMap<number, readonly ActiveProducer[]>>> {
+    const attempted = { operation: 'Read', resource: `topic '${topic}'` }
+    const firstError = ({ partitions: answers }: ApiResponse<'DescribeProducers'>): number =>
+      answers.find(({ errorCode }) => dispositionOf('DescribeProducers', errorCode) !== 'ok')?.errorCode ?? 0
+    const request = { api: 'DescribeProducers', topic, partitions } as const
+    return mapAnswer(
+      await this.#ask(node, request, firstError, attempted, deadline),
+      (answer) => new Map(answer.partitions.map(({ partition, producers }) => [partition, producers])),
+    )
+  }
+
+  /** What the coordinators know about each id. */
+  async transactions(
+    ids: readonly string[],
+    deadline: Deadline,
+  ): Promise<ReadonlyMap<string, Asked<TransactionDescription>>> {
+    const answers = new Map<string, Asked<TransactionDescription>>()
+    for (let from = 0; from < ids.length; from += maxIdsAtOnce) {
+      const some = ids.slice(from, from + maxIdsAtOnce)
+      const coordinators = await this.#coordinatorsOf(some, deadline)
+      await Promise.all(
+        coordinators.groups.map(({ node, ids: those }) => this.#describe(node, those, deadline, answers)),
+      )
+      for (const id of some) if (!answers.has(id)) answers.set(id, coordinators.failureOf(id))
+    }
+    return answers
+  }
+
+  /**
+   * Whether this principal may write under the transactional id, asked by ending a transaction that nobody can have begun: the broker
+   * checks the permission first and the producer id next.
+   */
+  async mayWriteUnder(id: string, deadline: Deadline): Promise<Asked<boolean>> {
+    const coordinators = await this.#coordinatorsOf([id], deadline)
+    const [group] = coordinators.groups
+    if (group === undefined) return coordinators.failureOf(id)
+    const asked = await this.#ask(
+      group.node,
+      {
+        api: 'EndTxn',
+        transactionalId: id,
+        producerId: nobodysProducerId,
+        producerEpoch: 0,
+        committed: false,
+      },
+      ({ errorCode }) => errorCode,
+      { operation: 'Write', resource: `transactional id '${id}'` },
+      deadline,
+    )
+    if (asked.kind === 'forbidden') return { kind: 'answered', value: false }
+    // The broker checks the permission first, so a refusal of the producer id proves that the permission is there.
+    if (asked.kind === 'refused') return { kind: 'answered', value: true }
+    return asked.kind === 'answered' ? { kind: 'answered', value: true } : asked
+  }
+
+  async #coordinatorsOf(
+    ids: readonly string[],
+    deadline: Deadline,
+  ): Promise<{ readonly groups: FoundCoordinators['groups']; readonly failureOf: (id: string) => NoAnswer }> {
+    const { coordinators, runtime } = this.#dependencies
+    try {
+      const { groups, refused } = await withinTime(runtime, coordinators.findAll(ids, deadline), deadline)
+      const failureOf = (id: string): NoAnswer => {
+        const error = refused.get(id)
+        if (error !== undefined) return outcomeOf(error, deadline)
+        return { kind: 'unanswered', reason: 'its coordinator could not be found' }
+      }
+      return { groups, failureOf }
+    } catch (error) {
+      const failure = outcomeOf(error, deadline)
+      return { groups: [], failureOf: () => failure }
+    }
+  }
+
+  async #describe(
+    node: Node,
+    ids: readonly string[],
+    deadline: Deadline,
+    answers: Map<string, Asked<TransactionDescription>>,
+  ): Promise<void> {
+    const attempted = { operation: 'Describe', resource: `transactional ids such as '${ids[0]}'` }
+    const request = { api: 'DescribeTransactions', transactionalIds: ids } as const
+    const asked = await this.#ask(node, request, () => 0, attempted, deadline)
+    if (asked.kind !== 'answered') {
+      for (const id of ids) {
+        this.#dependencies.coordinators.forget(transactionKey(id))
+        answers.set(id, asked)
+      }
+      return
+    }
+    const { runtime, requestTimeoutMs } = this.#dependencies
+    const options = { expiresAt: requestDeadline(runtime, requestTimeoutMs, deadline) }
+    const settling = settleUnknownIds(this.#dependencies, node, 'work', asked.value, options)
+    const { transactions } = await withSignal(settling, deadline.signal)
+    for (const description of transactions) {
+      const { errorCode, transactionalId } = description
+      const resource = `transactional id '${transactionalId}'`
+      const outcome = outcomeOfCode('DescribeTransactions', errorCode, { operation: 'Describe', resource })
+      if (outcome?.kind === 'unanswered') this.#dependencies.coordinators.forget(transactionKey(transactionalId))
+      answers.set(transactionalId, outcome ?? { kind: 'answered', value: description })
+    }
+  }
+
+  /** Repeats the question while its answers say that they may change soon. */
+  async #ask<A extends ApiName>(
+    node: Node | 'seed',
+    request: ApiRequest<A> & { readonly api: A },
+    errorCodeOf: (response: ApiResponse<A>) => number,
+    attempted: Attempted,
+    deadline: Deadline,
+  ): Promise<Asked<ApiResponse<A>>> {
+    const { connection, runtime, requestTimeoutMs } = this.#dependencies
+    let last: NoAnswer = { kind: 'unanswered', reason: 'it came too late to be asked' }
+    for (let attempt = 0; attempt < maxAttempts && !isPast(runtime, deadline); attempt++) {
+      deadline.signal?.throwIfAborted()
+      try {
+        const expiresAt = requestDeadline(runtime, requestTimeoutMs, deadline)
+        const asked =
+          node === 'seed'
+            ? askAnyBroker<A>(connection, runtime, request, { expiresAt })
+            : connection.request<A>(node, 'work', request, { expiresAt })
+        const response = await withinTime(runtime, asked, deadline)
+        const errorCode = errorCodeOf(response)
+        const outcome = outcomeOfCode(request.api, errorCode, attempted)
+        if (outcome === undefined) return { kind: 'answered', value: response }
+        if (outcome.kind !== 'unanswered') return this.#noted(outcome)
+        last = outcome
+      } catch (error) {
+        last = outcomeOf(error, deadline, attempted)
+        // Another attempt at `seed` asks the next broker of the list; a named broker would only be asked again.
+        const mayBeAnother = node === 'seed' || (error instanceof RequestFailure && error.kind === 'closed')
+        if (last.kind !== 'unanswered' || !mayBeAnother) return this.#noted(last)
+      }
+      await pause(runtime, backoffMs(runtime, attempt), deadline)
+    }
+    return last
+  }
+
+  #noted(outcome: NoAnswer): NoAnswer {
+    if (outcome.kind === 'unsupported' || outcome.kind === 'refused') this.#onUnserved(outcome.reason)
+    return outcome
+  }
+}
+
+export function mayRead({ authorizedOperations }: MetadataTopic): boolean {
+  return authorizedOperations === undefined || (authorizedOperations & (1 << operations.read)) !== 0
+}
+
+export function byLeader(
+  partitions: MetadataTopic['partitions'],
+  brokers: readonly Node[],
+): ReadonlyMap<Node, readonly number[]> {
+  const led = new Map<Node, number[]>()
+  for (const { partition, leaderId } of partitions) {
+    const leader = brokers.find(({ id }) => id === leaderId)
+    if (leader !== undefined) led.set(leader, [...(led.get(leader) ?? []), partition])
+  }
+  return led
+}
+
+function mapAnswer<T, U>(asked: Asked<T>, convert: (value: T) => U): Asked<U> {
+  return asked.kind === 'answered' ? { kind: 'answered', value: convert(asked.value) } : asked
+}
+
+type NoAnswer = Exclude<Asked<never>, { readonly kind: 'answered' }>
+
+/** Why there is no answer, by the error code; undefined where there is one. */
+function outcomeOfCode(api: ApiName, errorCode: number, attempted: Attempted): NoAnswer | undefined {
+  const disposition = dispositionOf(api, errorCode)
+  if (disposition === 'ok') return undefined
+  const reason = `${api} answered ${kafkaErrorName(errorCode)}`
+  if (disposition === 'absent') return { kind: 'absent', reason }
+  const { code } = refusalError(api, errorCode, attempted)
+  if (code === 'UNAUTHORIZED') return { kind: 'forbidden', ...attempted, reason }
+  if (code === 'UNSUPPORTED') return { kind: 'unsupported', reason }
+  const mayPass = disposition === 'retry-now' || disposition === 'retry-later' || disposition === 'find-again'
+  return { kind: mayPass ? 'unanswered' : 'refused', reason }
+}
+
+/** @throws the signal's reason, `CLOSED`, and faults of this library. */
+function outcomeOf(error: unknown, { signal }: Deadline, attempted?: Attempted): NoAnswer {
+  if (signal?.aborted) throw signal.reason
+  if (!isOperatingFailure(error) || isCoordinationError(error, 'CLOSED')) throw error
+  const reason = error instanceof Error ? error.message : String(error)
+  if (error instanceof RequestFailure && error.kind === 'unsupported') return { kind: 'unsupported', reason }
+  if (isCoordinationError(error, 'UNAUTHORIZED')) {
+    return { kind: 'forbidden', operation: error.operation, resource: error.resource, reason }
+  }
+  if (error instanceof RequestFailure && error.kind === 'authentication' && attempted !== undefined) {
+    return { kind: 'forbidden', ...attempted, reason }
+  }
+  return { kind: 'unanswered', reason }
+}

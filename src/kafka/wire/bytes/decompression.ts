@@ -1,0 +1,178 @@
+/**
+ * Decompresses the records of batches, in each of Kafka's codecs.
+ *
+ * Node.js has gzip, and zstd from 22.15 and 23.8 on. The other codecs come from the user's `decoders`, or from
+ * packages that the user installs. Each package is loaded at its first batch.
+ */
+import { types } from 'node:util'
+import zlib from 'node:zlib'
+import { coordinationError, isCoordinationError } from '../../../base/errors.js'
+import type { Decoders, MissingCodec } from '../../requests/connection.js'
+import { lz4Bound } from './lz4-bound.js'
+import { MalformedError, Reader } from './reader.js'
+
+/** A batch that decompresses to more is refused. */
+export const longestDecompressed: number = 128 * 1024 * 1024
+
+/** Counts records or headers of one batch before they are read. Throws `MalformedError` for too many. */
+export type CountEntries = (count: number) => void
+
+/**
+ * A header takes two decompressed bytes but a hundred on the heap, so `longestDecompressed` is not enough. A batch may
+ * have a million records and headers, or one for each of its compressed bytes.
+ */
+export function entryCounter(compressedLength: number): CountEntries {
+  const max = Math.max(1_000_000, compressedLength)
+  let entries = 0
+  return (count) => {
+    entries += count
+    if (entries > max) throw new MalformedError(`it has more than ${max} records and headers`)
+  }
+}
+
+/** The memory that the compressed batches of one request or answer have taken so far. */
+export interface Decompressed {
+  bytes: number
+}
+
+/** A record or a header takes about 100 bytes on the heap, however short it is. */
+export function memoryOf(
+  records: readonly { readonly headers: readonly unknown[] }[],
+  decompressedLength: number,
+): number {
+  return records.reduce((sum, { headers }) => sum + 100 * (1 + headers.length), decompressedLength)
+}
+
+/** The parts of each package that are used. */
+interface Packages {
+  snappy: { uncompress(bytes: Buffer): Promise<Buffer> }
+  'lz4-napi': { decompressFrame(bytes: Buffer): Promise<Buffer> }
+  zstddec: { ZSTDDecoder: new () => { init(): Promise<void>; decode(bytes: Buffer, room: number): Uint8Array } }
+}
+
+const zlibOptions = { maxOutputLength: longestDecompressed, chunkSize: 64 * 1024 }
+/** Java's clients put this, and two version numbers, in front of blocks of snappy. Others write one bare block. */
+const xerialMagic = Buffer.from('\x82SNAPPY\0', 'latin1')
+const xerialHeaderLength = 16
+/** Each block is a job for a thread. Clients write blocks of 32 KiB, which makes 4,096 for the longest batch. */
+const maxXerialBlocks = 16_384
+
+export const codecNames: readonly string[] = ['none', 'gzip', 'snappy', 'lz4', 'zstd']
+
+/** By their number in the attributes of a batch. */
+const codecs: readonly ((bytes: Buffer, decoders: Decoders) => Promise<Uint8Array>)[] = [
+  async (bytes) => bytes,
+  gzip,
+  snappy,
+  lz4,
+  zstd,
+]
+
+/** @throws `UNSUPPORTED`, naming the missing package; `MalformedError` for bytes that cannot be decompressed. */
+export async function decompress(codec: number, bytes: Buffer, decoders: Decoders = {}): Promise<Buffer> {
+  const decoder = codecs[codec]
+  if (decoder === undefined) throw new MalformedError(`codec ${codec} is unknown`)
+  try {
+    const plain = bytesOnly(await decoder(bytes, decoders))
+    checkLength(plain.length)
+    return Buffer.from(plain.buffer, plain.byteOffset, plain.length)
+  } catch (cause) {
+    if (cause instanceof MalformedError || isCoordinationError(cause)) throw cause
+    throw new MalformedError(`it cannot be decompressed: ${cause instanceof Error ? cause.message : cause}`, { cause })
+  }
+}
+
+/** Loads the package that a topic with this `compression.type` needs, and says why if that fails. */
+export async function missingCodec(codec: string, decoders: Decoders): Promise<MissingCodec | undefined> {
+  try {
+    if (codec === 'snappy' && decoders.snappy === undefined) await load(codec, 'snappy')
+    if (codec === 'lz4' && decoders.lz4 === undefined) await load(codec, 'lz4-napi')
+    if (codec === 'zstd' && decoders.zstd === undefined && !('zstdDecompress' in zlib)) await load(codec, 'zstddec')
+    return undefined
+  } catch (error) {
+    if (!isCoordinationError(error)) throw error
+    return { codec, reason: error.message }
+  }
+}
+
+/** Anything else would be blamed on the batch, and a reader might skip that. */
+function bytesOnly(result: unknown): Uint8Array {
+  if (types.isUint8Array(result)) return result
+  const message = `a function of the option decoders returned ${typeof result}; return a Buffer or a Uint8Array`
+  throw coordinationError('UNSUPPORTED', message, { wanted: 'decoders' })
+}
+
+async function gzip(bytes: Buffer): Promise<Buffer> {
+  return await byZlib(zlib.gunzip, bytes)
+}
+
+async function snappy(bytes: Buffer, decoders: Decoders): Promise<Uint8Array> {
+  const uncompress = decoders.snappy ?? (await load('snappy', 'snappy')).uncompress
+  const blocks = xerialMagic.equals(bytes.subarray(0, xerialMagic.length)) ? xerialBlocks(bytes) : [bytes]
+  // Each block begins with its decompressed length.
+  checkLength(blocks.reduce((sum, block) => sum + new Reader(block).unsignedVarint(), 0))
+  return Buffer.concat(await Promise.all(blocks.map(async (block) => bytesOnly(await uncompress(block)))))
+}
+
+function xerialBlocks(bytes: Buffer): readonly Buffer[] {
+  const reader = new Reader(bytes, xerialHeaderLength)
+  const blocks: Buffer[] = []
+  while (reader.remaining > 0) {
+    if (blocks.length === maxXerialBlocks)
+      throw new MalformedError(`it has more than ${maxXerialBlocks} blocks of snappy`)
+    blocks.push(reader.view(reader.int32()))
+  }
+  return blocks
+}
+
+async function lz4(bytes: Buffer, decoders: Decoders): Promise<Uint8Array> {
+  const decompressFrame = decoders.lz4 ?? (await load('lz4', 'lz4-napi')).decompressFrame
+  checkLength(lz4Bound(bytes))
+  return await decompressFrame(bytes)
+}
+
+async function zstd(bytes: Buffer, decoders: Decoders): Promise<Uint8Array> {
+  if (decoders.zstd !== undefined) return await decoders.zstd(bytes)
+  const { zstdDecompress } = zlib as { readonly zstdDecompress?: typeof zlib.gunzip }
+  if (zstdDecompress !== undefined) return await byZlib(zstdDecompress, bytes)
+  const decoder = new (await load('zstd', 'zstddec')).ZSTDDecoder()
+  await decoder.init()
+  const plain = decoder.decode(bytes, longestDecompressed)
+  // The package answers every failure with no bytes.
+  if (plain.length === 0)
+    throw new MalformedError(`it is damaged, or decompresses to more than ${longestDecompressed} bytes`)
+  return plain
+}
+
+function byZlib(decompress: typeof zlib.gunzip, bytes: Buffer): Promise<Buffer> {
+  return new Promise((resolve, reject) => {
+    decompress(bytes, zlibOptions, (error, decompressed) => {
+      if (error !== null) reject(error)
+      else resolve(withoutChunk(decompressed))
+    })
+  })
+}
+
+/** Copies a short result of zlib. It is a view of a whole chunk, which it would keep in memory. */
+export function withoutChunk(decompressed: Buffer): Buffer {
+  // The copy stays out of the pool of buffers, because on Node.js 24 the chunks lie there too.
+  return decompressed.length < zlibOptions.chunkSize ? Buffer.alloc(decompressed.length, decompressed) : decompressed
+}
+
+function checkLength(length: number): void {
+  if (length > longestDecompressed)
+    throw new MalformedError(`it decompresses to more than ${longestDecompressed} bytes`)
+}
+
+const loaded: Partial<Packages> = {}
+
+async function load<Name extends keyof Packages>(codec: string, name: Name): Promise<Packages[Name]> {
+  try {
+    const found: Packages[Name] = loaded[name] ?? (await import(/* webpackIgnore: true */ name))
+    loaded[name] = found
+    return found
+  } catch (cause) {
+    const message = `it is compressed with ${codec}, which takes the package '${name}'; run: npm install ${name}. In a bundle, give the client a function as decoders.${codec}`
+    throw coordinationError('UNSUPPORTED', message, { wanted: name }, { cause })
+  }
+}

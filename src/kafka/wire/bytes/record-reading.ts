@@ -1,0 +1,72 @@
+/** Reads one record of a batch of magic 2. Its timestamp lies between the two steps, and is left to the caller. */
+import type { FetchedRecord, RecordHeader } from '../../requests/connection.js'
+import type { CountEntries } from './decompression.js'
+import { MalformedError, type Reader } from './reader.js'
+
+/** Reads a record up to its timestamp, and returns where the record ends. */
+export function readRecordEnd(reader: Reader): number {
+  const length = reader.varint()
+  const end = reader.offset + length
+  reader.skip(1) // Attributes: none are defined.
+  return end
+}
+
+/** Reads a record from behind its timestamp. */
+export function readRecordContent(
+  reader: Reader,
+  baseOffset: bigint,
+  end: number,
+  countEntries: CountEntries,
+): FetchedRecord {
+  return readBehindOffset(reader, baseOffset + BigInt(reader.varint()), end, countEntries)
+}
+
+const anyValue = new Uint8Array(0)
+const noHeaders: readonly RecordHeader[] = []
+
+/** As `readRecordContent`, but skips the headers, and all of the value except whether there is one. */
+export function readRecordKey(reader: Reader, baseOffset: bigint, end: number): FetchedRecord {
+  const offset = baseOffset + BigInt(reader.varint())
+  const key = readBytes(reader)
+  const value = reader.varint() === -1 ? null : anyValue
+  reader.skip(end - reader.offset)
+  return { offset, key, value, headers: noHeaders }
+}
+
+/** As `readRecordContent`, but skips the record unless its offset minus `baseOffset` is in `deltas`. */
+export function readRecordAt(
+  reader: Reader,
+  baseOffset: bigint,
+  end: number,
+  deltas: readonly number[],
+  countEntries: CountEntries,
+): FetchedRecord | undefined {
+  const delta = reader.varint()
+  if (deltas.includes(delta)) return readBehindOffset(reader, baseOffset + BigInt(delta), end, countEntries)
+  reader.skip(end - reader.offset)
+  return undefined
+}
+
+function readBehindOffset(reader: Reader, offset: bigint, end: number, countEntries: CountEntries): FetchedRecord {
+  const key = readBytes(reader)
+  const value = readBytes(reader)
+  const headers = readHeaders(reader, countEntries)
+  if (reader.offset !== end)
+    throw new MalformedError(`the record at offset ${offset} has another length than it claims`)
+  return { offset, key, value, headers }
+}
+
+function readHeaders(reader: Reader, countEntries: CountEntries): readonly RecordHeader[] {
+  const count = Math.max(0, reader.varint())
+  if (count > reader.remaining) throw new MalformedError(`${count} headers at ${reader.offset} cannot fit`)
+  countEntries(count)
+  // An array that grows by `push` takes room for 17 elements at once.
+  const headers = new Array<RecordHeader>(count)
+  for (let index = 0; index < count; index += 1) headers[index] = [reader.utf8(reader.varint()), readBytes(reader)]
+  return headers
+}
+
+function readBytes(reader: Reader): Uint8Array | null {
+  const length = reader.varint()
+  return length === -1 ? null : reader.view(length)
+}

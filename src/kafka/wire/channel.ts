@@ -1,0 +1,356 @@
+/**
+ * One channel to one broker: a queue of requests in front of one socket (`Link`).
+ *
+ * Requests are sent in order and settle by their deadlines. The channel opens the link, waits where a quota asks for a pause, renews SASL
+ * credentials, and refuses `onlyIfIdle` requests that would have to wait (I10). Nothing is repeated: after a failure the next request opens
+ * a new link. Every rejection is a `RequestFailure`; its `written` is false only while no byte was handed to the socket (I9).
+ */
+import type { Runtime, Timer } from '../../base/runtime.js'
+import {
+  type ApiName,
+  type ApiRange,
+  type ApiRequest,
+  type ApiResponse,
+  RequestFailure,
+  type RequestFailureKind,
+  type RequestOptions,
+  type RequestTimes,
+  resetCostsAnother,
+} from '../requests/connection.js'
+import { commonVersion, describeVersions, versionRemedy } from '../requests/versions.js'
+import type { KafkajsBrokerPool } from './kafkajs-internals.js'
+import { type Destination, Link } from './link.js'
+import type { Codec } from './protocol/codec.js'
+import { decodePayload, encodeFrame } from './protocol/frame.js'
+
+/** One request between its call and its outcome. */
+interface Exchange extends RequestTimes {
+  readonly label: string
+  readonly api: ApiRange & { readonly name: string }
+  readonly encode: (version: number, correlationId: number, clientId: string | null) => readonly Uint8Array[]
+  /** Decodes the answer and resolves the request; returns the pause that the broker asks for, in ms. */
+  readonly succeed: (version: number, payload: Buffer) => number
+  readonly fail: (error: unknown) => void
+  written: boolean
+  timer: Timer | undefined
+}
+
+export interface ChannelOptions {
+  readonly brokers: KafkajsBrokerPool
+  readonly runtime: Runtime
+  readonly destination: Destination
+  /** The channel's name in messages. */
+  readonly name: string
+  /** Close the link after so long without a request; undefined = never. */
+  readonly idleCloseMs: number | undefined
+  readonly logIns: LogIns
+  readonly onThrottled: OnThrottled
+}
+
+/** Called when a broker asks for a pause of `pauseMs`, because this client has exceeded a quota. */
+export type OnThrottled = (broker: string, pauseMs: number) => void
+
+/** What all channels of one client know of its credentials. */
+export interface LogIns {
+  /** Whether a broker ever accepted them. A later refusal may pass, as while a password is changed. */
+  accepted: boolean
+}
+
+/** A queue of requests in front of one link. */
+export class Channel {
+  readonly #options: ChannelOptions
+  readonly #runtime: Runtime
+  readonly #waiting: Exchange[] = []
+  readonly #inFlight = new Set<Exchange>()
+  #link: Link | undefined
+  /** What the waiting requests wait for; `sendable` = they need not wait. */
+  #state: 'unconnected' | 'dialling' | 'authenticating' | 'throttled' | 'sendable' = 'unconnected'
+  #throttledUntil = Number.NEGATIVE_INFINITY
+  #throttleTimer: Timer | undefined
+  #idleTimer: Timer | undefined
+  /** Called when the channel has closed; set by `closeWhenIdle`. */
+  #onClosed: (() => void) | undefined
+
+  constructor(options: ChannelOptions) {
+    this.#options = options
+    this.#runtime = options.runtime
+  }
+
+  get isConnected(): boolean {
+    return this.#link !== undefined && this.#state !== 'dialling'
+  }
+
+  /** Sends a request, dialling first where there is no link. */
+  request<A extends ApiName>(
+    codec: Codec<A>,
+    request: ApiRequest<A>,
+    { expiresAt, onlyIfIdle }: RequestOptions,
+  ): Promise<ApiResponse<A>> {
+    const label = `${codec.name} to ${this.#target()} on channel ${this.#options.name}`
+    const busy = onlyIfIdle === true ? this.#whyNotIdle() : undefined
+    if (busy !== undefined) return rejected('not-idle', `${label} was not sent: ${busy}`)
+    const startedAt = this.#runtime.monotonicNow()
+    if (expiresAt <= startedAt) return rejected('timeout', `${label} was not sent: its deadline had passed`)
+    return new Promise((resolve, reject) => {
+      const exchange: Exchange = {
+        label,
+        api: codec,
+        startedAt,
+        deadline: expiresAt,
+        encode: (version, correlationId, clientId) => encodeFrame(codec, version, request, correlationId, clientId),
+        succeed: (version, payload) => {
+          const { throttleMs, response } = decodePayload(codec, version, payload, request)
+          resolve(response)
+          return throttleMs
+        },
+        fail: reject,
+        written: false,
+        timer: this.#runtime.setTimer(expiresAt - startedAt, () => this.#expire(exchange)),
+      }
+      this.#idleTimer?.cancel()
+      this.#waiting.push(exchange)
+      this.#advance()
+    })
+  }
+
+  /** Closes the link. All requests in flight reject with `kind` in this tick. */
+  reset(kind: RequestFailureKind, message: string, cause?: unknown): void {
+    const waiting = this.#waiting.splice(0)
+    this.#disconnect(kind, message, cause)
+    for (const exchange of waiting) this.#fail(exchange, kind, message, cause)
+    this.#onClosed?.()
+  }
+
+  /** Closes the link and fails what was sent through it. Requests that wait stay. */
+  #disconnect(kind: RequestFailureKind, message: string, cause?: unknown): void {
+    const link = this.#link
+    const sent = [...this.#inFlight]
+    this.#link = undefined
+    this.#state = 'unconnected'
+    this.#throttledUntil = Number.NEGATIVE_INFINITY
+    this.#throttleTimer?.cancel()
+    this.#idleTimer?.cancel()
+    this.#inFlight.clear()
+    link?.destroy(new Error(message, { cause }))
+    for (const exchange of sent) this.#fail(exchange, kind, message, cause)
+  }
+
+  /** Closes the link, and calls `closed`, as soon as nothing is in flight. Nothing may be sent through it any more. */
+  closeWhenIdle(closed: () => void): void {
+    this.#onClosed = closed
+    this.#closeIfLeft()
+  }
+
+  #closeIfLeft(): void {
+    if (this.#onClosed === undefined || this.#isAwaited) return
+    this.reset('closed', 'the channel was left for another broker')
+  }
+
+  #target(): string {
+    const { destination } = this.#options
+    if (this.#link !== undefined) return this.#link.address
+    if (destination === 'seed') return 'a broker of the list'
+    return `broker ${destination.id} (${destination.host}:${destination.port})`
+  }
+
+  /** Why a request may not be sent in this very tick on a socket where nothing is in its way (I10). */
+  #whyNotIdle(): string | undefined {
+    if (this.#link === undefined || !this.isConnected) return 'it is not connected'
+    if (this.#state !== 'sendable' && this.#state !== 'throttled') return 'it renews its SASL credentials'
+    if (this.#isThrottled()) return 'the broker asked for a pause (quota)'
+    if (this.#inFlight.size > 0 || this.#waiting.length > 0 || !this.#link.isQuiet) return 'a request is in flight'
+    if (this.#link.isAuthenticationDue) return 'its SASL credentials are due for renewal'
+    return undefined
+  }
+
+  #isThrottled(): boolean {
+    return this.#runtime.monotonicNow() < this.#throttledUntil
+  }
+
+  /** Sends what waits, or does the next thing that it waits for. */
+  #advance(): void {
+    if (this.#state === 'dialling' || this.#state === 'authenticating') return
+    const link = this.#link
+    if (link === undefined) {
+      this.#dial()
+      return
+    }
+    while (this.#waiting.length > 0) {
+      if (this.#isThrottled()) {
+        this.#pause()
+        return
+      }
+      if (link.isAuthenticationDue) {
+        this.#authenticate(link)
+        return
+      }
+      this.#state = 'sendable'
+      const exchange = this.#waiting.shift()
+      if (exchange !== undefined) this.#send(link, exchange)
+      if (this.#link !== link) return
+    }
+  }
+
+  #dial(): void {
+    const link: Link = new Link(this.#options.brokers, this.#runtime, this.#options.destination, {
+      onDown: (cause) => this.#onDown(link, cause),
+      onThrottle: (throttleMs) => this.#throttle(throttleMs),
+    })
+    this.#link = link
+    this.#prepare(link, 'dialling', link.open(), (error) => {
+      const { logIns } = this.#options
+      if (!(error instanceof RequestFailure))
+        this.reset('unreachable', `no connection to ${link.address}: ${error}`, error)
+      else if (error.kind === 'authentication' && logIns.accepted) {
+        const message = `${error.message}; the next request tries again, because an earlier log-in was accepted`
+        this.reset('unreachable', message, error.cause)
+      } else this.reset(error.kind, error.message, error.cause)
+    })
+  }
+
+  /**
+   * Renews the credentials of the link's session. After a failure the waiting requests get a new link: a broker may refuse a renewal to a
+   * client that it lets in anew, as under another user.
+   */
+  #authenticate(link: Link): void {
+    this.#prepare(link, 'authenticating', link.reauthenticate(), (error) => {
+      this.#disconnect('closed', `the session with ${link.address} could not be renewed: ${error}`, error)
+      this.#advance()
+    })
+  }
+
+  #prepare(
+    link: Link,
+    state: 'dialling' | 'authenticating',
+    preparation: Promise<void>,
+    onFailure: (error: unknown) => void,
+  ): void {
+    this.#state = state
+    preparation.then(
+      () => {
+        if (this.#link !== link) return
+        this.#options.logIns.accepted = true
+        this.#state = 'sendable'
+        this.#advance()
+      },
+      (error: unknown) => {
+        if (this.#link === link) onFailure(error)
+      },
+    )
+  }
+
+  #onDown(link: Link, cause: Error): void {
+    if (this.#link !== link) return
+    if (this.#state === 'dialling')
+      this.reset('unreachable', `no connection to ${link.address}: ${cause.message}`, cause)
+    else this.reset('closed', `the connection to ${link.address} was lost: ${cause.message}`, cause)
+  }
+
+  #throttle(throttleMs: number): void {
+    if (throttleMs <= 0) return
+    this.#throttledUntil = Math.max(this.#throttledUntil, this.#runtime.monotonicNow() + throttleMs)
+    this.#options.onThrottled(this.#target(), throttleMs)
+  }
+
+  #pause(): void {
+    this.#state = 'throttled'
+    this.#throttleTimer?.cancel()
+    this.#throttleTimer = this.#runtime.setTimer(this.#throttledUntil - this.#runtime.monotonicNow(), () =>
+      this.#advance(),
+    )
+  }
+
+  #send(link: Link, exchange: Exchange): void {
+    // After a suspension the deadline may have passed while its timer has not fired yet.
+    if (exchange.deadline <= this.#runtime.monotonicNow()) {
+      this.#fail(exchange, 'timeout', `${exchange.label} was not sent: its deadline had passed`)
+      return
+    }
+    // Chosen for each link, because a broker that was restarted may be of another release.
+    const { api } = exchange
+    const served = link.served(api.apiKey)
+    const version = commonVersion(api, served)
+    if (version === undefined) {
+      const found =
+        served === undefined ? `does not serve ${api.name}` : `serves ${api.name} in ${describeVersions(served)}`
+      const message = `${link.address} ${found}; mandate sends ${describeVersions(api)}: ${versionRemedy(api, served)}`
+      this.#fail(exchange, 'unsupported', message)
+      return
+    }
+    const correlationId = link.nextCorrelationId()
+    let frame: readonly Uint8Array[]
+    try {
+      frame = exchange.encode(version, correlationId, link.clientId)
+    } catch (error) {
+      exchange.timer?.cancel()
+      exchange.fail(error)
+      return
+    }
+    this.#inFlight.add(exchange)
+    link.send(frame, correlationId, {
+      apiName: api.name,
+      apiKey: api.apiKey,
+      apiVersion: version,
+      onWrite: () => {
+        exchange.written = true
+      },
+      onAnswer: (payload) => this.#onAnswer(exchange, version, payload),
+    })
+  }
+
+  #onAnswer(exchange: Exchange, version: number, payload: Buffer): void {
+    if (!this.#inFlight.delete(exchange)) return
+    exchange.timer?.cancel()
+    try {
+      this.#throttle(exchange.succeed(version, payload))
+    } catch (error) {
+      const message = `the answer of ${exchange.label} cannot be read: ${error instanceof Error ? error.message : error}`
+      this.reset('closed', `the connection was reset: ${message}`, error)
+      this.#fail(exchange, 'malformed', message, error)
+      return
+    }
+    this.#scheduleIdleClose()
+    this.#closeIfLeft()
+  }
+
+  #scheduleIdleClose(): void {
+    const { idleCloseMs } = this.#options
+    if (idleCloseMs === undefined || this.#isAwaited) return
+    this.#idleTimer?.cancel()
+    this.#idleTimer = this.#runtime.setTimer(idleCloseMs, () => this.reset('closed', 'the channel was idle'))
+  }
+
+  #expire(exchange: Exchange): void {
+    const waitedMs = Math.round(this.#runtime.monotonicNow() - exchange.startedAt)
+    const isWaiting = this.#waiting.indexOf(exchange)
+    if (isWaiting >= 0) this.#waiting.splice(isWaiting, 1)
+    else if (!this.#inFlight.has(exchange)) return
+    const outcome = exchange.written ? 'had no answer' : 'could not be sent'
+    const message = `${exchange.label} ${outcome} within ${waitedMs} ms`
+    // Keep it in flight: the broker still has to answer it.
+    if (resetCostsAnother(exchange, this.#inFlight, this.#runtime.monotonicNow())) {
+      this.#fail(exchange, 'timeout', message)
+      return
+    }
+    this.#inFlight.delete(exchange)
+    // A request that only waited for the end of a quota's pause proves nothing against the link.
+    if (this.#state !== 'throttled' || exchange.written) this.reset('closed', `the connection was reset: ${message}`)
+    this.#fail(exchange, 'timeout', message)
+    this.#closeIfLeft()
+  }
+
+  /** Whether a caller still waits for an answer. */
+  get #isAwaited(): boolean {
+    const now = this.#runtime.monotonicNow()
+    return this.#waiting.length > 0 || [...this.#inFlight].some(({ deadline }) => deadline > now)
+  }
+
+  #fail(exchange: Exchange, kind: RequestFailureKind, message: string, cause?: unknown): void {
+    exchange.timer?.cancel()
+    exchange.fail(new RequestFailure(kind, message, { written: exchange.written, cause }))
+  }
+}
+
+function rejected(kind: RequestFailureKind, message: string): Promise<never> {
+  return Promise.reject(new RequestFailure(kind, message, { written: false }))
+}

@@ -1,0 +1,171 @@
+/**
+ * `ClusterConnection` on kafkajs: finds the channel for each request, and opens it at first use.
+ *
+ * `channel.ts` keeps the deadlines and `link.ts` the socket. The user's `Kafka` lends its configuration and nothing else: its own
+ * connections and cluster metadata are not touched.
+ */
+import type { Runtime } from '../../base/runtime.js'
+import {
+  type ApiName,
+  type ApiRequest,
+  type ApiResponse,
+  type Channel as ChannelName,
+  type ClusterConnection,
+  type Decoders,
+  type MissingCodec,
+  type Node,
+  type ProducedBatch,
+  RequestFailure,
+  type RequestOptions,
+} from '../requests/connection.js'
+import { compressBatches, encodeAhead } from './bytes/compression.js'
+import { missingCodec } from './bytes/decompression.js'
+import { decompressBatches, needsDecompressing } from './bytes/record-batch.js'
+import { Channel, type LogIns, type OnThrottled } from './channel.js'
+import { findCoordinatorsByKey } from './coordinators-by-key.js'
+import { kafkajsConfigOf } from './kafka-settings.js'
+import { brokerPoolOf, isSettings, type KafkajsBrokerPool } from './kafkajs-internals.js'
+import type { Destination } from './link.js'
+import { type DebugLog, ownBrokerPool } from './own-kafkajs.js'
+import type { Codec } from './protocol/codec.js'
+import { codecs } from './protocol/codecs.js'
+
+const mintIdleCloseMs = 60_000
+
+/**
+ * Sends requests with the sockets, TLS, SASL and brokers of the option `kafka`. Opens nothing until the first request.
+ *
+ * Throws `CONFIG` or `UNSUPPORTED` when `kafka` is neither valid settings nor a kafkajs 2.2 `Kafka`.
+ */
+export function openKafkaConnection(options: {
+  readonly kafka: unknown
+  readonly runtime: Runtime
+  readonly onThrottled?: OnThrottled
+  readonly decoders?: Decoders
+  /** Gets the log of the kafkajs client that is made for settings. */
+  readonly debug?: DebugLog
+}): ClusterConnection {
+  const { kafka, runtime, decoders = {}, onThrottled = () => undefined, debug = () => undefined } = options
+  const brokers = isSettings(kafka) ? ownBrokerPool(kafkajsConfigOf(kafka), debug) : brokerPoolOf(kafka)
+  return new KafkaConnection(brokers, runtime, onThrottled, decoders)
+}
+
+class KafkaConnection implements ClusterConnection {
+  readonly #brokers: KafkajsBrokerPool
+  readonly #runtime: Runtime
+  readonly #onThrottled: OnThrottled
+  readonly #decoders: Decoders
+  readonly #channels = new Map<string, Channel>()
+  /** Channels that `leaveSeed` replaced and that still have requests in flight. */
+  readonly #left = new Set<Channel>()
+  readonly #logIns: LogIns = { accepted: false }
+  #closed = false
+
+  constructor(brokers: KafkajsBrokerPool, runtime: Runtime, onThrottled: OnThrottled, decoders: Decoders) {
+    this.#decoders = decoders
+    this.#brokers = brokers
+    this.#runtime = runtime
+    this.#onThrottled = onThrottled
+  }
+
+  request<A extends ApiName>(
+    node: Node | 'seed',
+    channel: ChannelName,
+    request: ApiRequest<A> & { readonly api: A },
+    options: RequestOptions,
+  ): Promise<ApiResponse<A>> {
+    if (this.#closed) {
+      const message = `${request.api} was not sent: the connection to the cluster was closed`
+      return Promise.reject(new RequestFailure('closed', message, { written: false }))
+    }
+    const compressing = compressionOf(request)
+    if (compressing !== undefined) return compressing.then(() => this.request<A>(node, channel, request, options))
+    const answer = this.#channel(node, channel).request(codecOf<A>(request), request, options)
+    if (request.api === 'Fetch') {
+      const fetched = answer as Promise<ApiResponse<'Fetch'>>
+      return fetched.then((response) => withRecords(response, this.#decoders)) as Promise<ApiResponse<A>>
+    }
+    const asked: ApiRequest<ApiName> = request
+    if (asked.api !== 'FindCoordinators') return answer
+    return answer.catch((error: unknown) => {
+      if (!(error instanceof RequestFailure) || error.kind !== 'unsupported') throw error
+      const found = findCoordinatorsByKey(asked, (one) => this.request<'FindCoordinator'>(node, channel, one, options))
+      return found as Promise<ApiResponse<A>>
+    })
+  }
+
+  missingCodec(compressionType: string): Promise<MissingCodec | undefined> {
+    return missingCodec(compressionType, this.#decoders)
+  }
+
+  expect(batches: readonly ProducedBatch[]): void {
+    for (const batch of batches) encodeAhead(batch)
+  }
+
+  reset(node: Node, channel: ChannelName): void {
+    this.#channels.get(keyOf(node, channel))?.reset('closed', `channel ${channel} to broker ${node.id} was reset`)
+  }
+
+  leaveSeed(): void {
+    const key = keyOf('seed', 'work')
+    const channel = this.#channels.get(key)
+    // A slow dial is no reason to begin another one: `connectionTimeout` limits it.
+    if (channel === undefined || !channel.isConnected) return
+    this.#channels.delete(key)
+    this.#left.add(channel)
+    channel.closeWhenIdle(() => this.#left.delete(channel))
+  }
+
+  close(): void {
+    this.#closed = true
+    for (const channel of [...this.#channels.values(), ...this.#left]) {
+      channel.reset('closed', 'the connection to the cluster was closed')
+    }
+    this.#channels.clear()
+  }
+
+  #channel(destination: Destination, name: ChannelName): Channel {
+    const key = keyOf(destination, name)
+    const known = this.#channels.get(key)
+    if (known !== undefined) return known
+    const channel = new Channel({
+      brokers: this.#brokers,
+      runtime: this.#runtime,
+      destination,
+      name,
+      idleCloseMs: name === 'mint' ? mintIdleCloseMs : undefined,
+      logIns: this.#logIns,
+      onThrottled: this.#onThrottled,
+    })
+    this.#channels.set(key, channel)
+    return channel
+  }
+}
+
+/** The address belongs to the key: a broker that moved gets new channels, and those to its old address break by themselves. */
+function keyOf(destination: Destination, channel: ChannelName): string {
+  if (destination === 'seed') return `seed ${channel}`
+  return `${destination.id} ${destination.host} ${destination.port} ${channel}`
+}
+
+/** What has to be waited for before the request can be written: its batches are compressed beside the event loop. */
+function compressionOf(request: ApiRequest<ApiName>): Promise<unknown> | undefined {
+  if (request.api !== 'Produce') return undefined
+  return compressBatches(request.topics.flatMap(({ partitions }) => partitions.map(({ batch }) => batch)))
+}
+
+/** A server may compress the library's own topics anew, whatever their producers and their settings say. */
+async function withRecords(response: ApiResponse<'Fetch'>, decoders: Decoders): Promise<ApiResponse<'Fetch'>> {
+  if (!response.partitions.some(({ batches }) => batches.some(needsDecompressing))) return response
+  const decompressed = { bytes: 0 }
+  const partitions = []
+  for (const partition of response.partitions) {
+    partitions.push({ ...partition, batches: await decompressBatches(partition.batches, decoders, decompressed) })
+  }
+  return { ...response, partitions }
+}
+
+/** The request's `api` is its name, which the type system cannot follow through the table. */
+function codecOf<A extends ApiName>(request: { readonly api: ApiName }): Codec<A> {
+  return codecs[request.api] as unknown as Codec<A>
+}

@@ -1,0 +1,299 @@
+/**
+ * One socket to one broker, from the dial until it is down. A link that is down is not used again.
+ *
+ * kafkajs dials (TCP, TLS, ApiVersions, SASL) and matches answers to requests. Frames are written here, because the `send` of kafkajs awaits
+ * several times before it writes (I10), waits for its own throttle, and logs at ERROR what callers expect. The timers of kafkajs are off:
+ * `channel.ts` keeps every deadline, whatever the user's `requestTimeout`, `enforceRequestTimeout` or `retry` say, and `connectionTimeout` runs
+ * on the runtime's clock. The channel decides when to send.
+ */
+import type { Socket } from 'node:net'
+import { TLSSocket } from 'node:tls'
+import { longestTimeoutMs, type Runtime, type Timer } from '../../base/runtime.js'
+import { type ApiRange, type Node, RequestFailure } from '../requests/connection.js'
+import { isLogInRefusal } from '../requests/error-table.js'
+import {
+  connectionOf,
+  type KafkajsBroker,
+  type KafkajsBrokerPool,
+  type KafkajsConnection,
+  type SocketFactoryArguments,
+} from './kafkajs-internals.js'
+import { LargeFrames } from './large-frames.js'
+import { guardLogIn } from './log-in.js'
+import { nextSeedBroker } from './seed-broker.js'
+
+/** A broker, or any broker of the user's list. */
+export type Destination = Node | 'seed'
+
+/** One request on its way through a link. The callbacks must not throw. */
+export interface Sending {
+  readonly apiName: string
+  readonly apiKey: number
+  readonly apiVersion: number
+  /** Called with the frame's bytes about to be handed to the socket. */
+  readonly onWrite: () => void
+  /** The answer's bytes behind its correlation id. They are valid only during the call. */
+  readonly onAnswer: (payload: Buffer) => void
+}
+
+export interface LinkObserver {
+  /** The link went down by itself; called once, also while it is dialled, and before `open` rejects. */
+  readonly onDown: (cause: Error) => void
+  /** The broker asked for a pause of so many milliseconds while the link was dialled. */
+  readonly onThrottle: (throttleMs: number) => void
+}
+
+const metadataApiKey = 3
+
+export class Link {
+  readonly #brokers: KafkajsBrokerPool
+  readonly #runtime: Runtime
+  readonly #destination: Destination
+  readonly #observer: LinkObserver
+  #connection: KafkajsConnection | undefined
+  #queue: KafkajsConnection['requestQueue'] | undefined
+  #versions: NonNullable<KafkajsBroker['versions']> = {}
+  #socket: Socket | undefined
+  #connectTimer: Timer | undefined
+  #address: string
+  #downBecause: Error | undefined
+  /** When the SASL credentials must be renewed, on the monotonic clock. */
+  #authenticationDueAt = Number.POSITIVE_INFINITY
+
+  constructor(brokers: KafkajsBrokerPool, runtime: Runtime, destination: Destination, observer: LinkObserver) {
+    this.#brokers = brokers
+    this.#runtime = runtime
+    this.#destination = destination
+    this.#observer = observer
+    this.#address =
+      destination === 'seed'
+        ? 'a broker of the list'
+        : `broker ${destination.id} (${destination.host}:${destination.port})`
+  }
+
+  /** The broker's name in messages. */
+  get address(): string {
+    return this.#address
+  }
+
+  /** Dials. Rejects with a `RequestFailure` whose `written` is false; the link is down then. */
+  async open(): Promise<void> {
+    try {
+      const destination = this.#destination
+      const pool =
+        destination === 'seed'
+          ? await nextSeedBroker(this.#brokers)
+          : await this.#brokers.connectionPoolBuilder.build({ host: destination.host, port: destination.port })
+      if (destination === 'seed') this.#address = `seed broker ${pool.host}:${pool.port}`
+      const connection = connectionOf(pool)
+      this.#takeOver(connection)
+      const broker = this.#brokers.createBroker({
+        logger: this.#brokers.rootLogger,
+        connectionPool: pool,
+        nodeId: destination === 'seed' ? null : destination.id,
+      })
+      await broker.connect()
+      if (this.#downBecause !== undefined) throw this.#downBecause
+      // `connect` also resolves when its ApiVersions had no answer, and every later call of that broker object fails.
+      if (broker.versions === null) throw new Error('the broker did not say which versions it speaks')
+      if (broker.versions[metadataApiKey] === undefined) throw new NotABrokerError()
+      this.#versions = broker.versions
+      this.#connection = connection
+      this.#noteSession(connection)
+    } catch (error) {
+      const failure = this.#dialFailure(error)
+      this.destroy(failure)
+      throw failure
+    }
+  }
+
+  /** The versions of an API that the broker named when it was dialled; undefined if it lacks the API. */
+  served(apiKey: number): Omit<ApiRange, 'apiKey'> | undefined {
+    return this.#versions[apiKey]
+  }
+
+  /** The `client.id` of the user's configuration. */
+  get clientId(): string | null {
+    return this.#connection?.clientId ?? null
+  }
+
+  /** Whether SASL credentials must be renewed before the next request. */
+  get isAuthenticationDue(): boolean {
+    return this.#runtime.monotonicNow() >= this.#authenticationDueAt
+  }
+
+  /** Renews the SASL credentials. Nothing may be sent before it settled. Rejects with a `RequestFailure`, `written` false. */
+  async reauthenticate(): Promise<void> {
+    try {
+      const connection = this.#connected()
+      await connection.authenticate()
+      this.#noteSession(connection)
+    } catch (error) {
+      throw this.#dialFailure(error)
+    }
+  }
+
+  /** Whether nothing was sent that is not answered, and no byte waits in this process. */
+  get isQuiet(): boolean {
+    const queue = this.#connection?.requestQueue
+    if (queue === undefined || this.#socket === undefined) return false
+    return queue.inflight.size === 0 && queue.pending.length === 0 && this.#socket.writableLength === 0
+  }
+
+  nextCorrelationId(): number {
+    return this.#connected().nextCorrelationId()
+  }
+
+  /** Writes `frame` in this very call. Its answer, if any comes, goes to `sending.onAnswer`. */
+  send(frame: readonly Uint8Array[], correlationId: number, sending: Sending): void {
+    const { apiKey, apiName, apiVersion } = sending
+    const socket = this.#socket
+    if (socket === undefined) throw new Error('a link was sent through before it was open')
+    this.#connected().requestQueue.push({
+      entry: {
+        apiKey,
+        apiName,
+        apiVersion,
+        correlationId,
+        resolve: ({ payload }) => {
+          if (this.#downBecause === undefined) sending.onAnswer(payload)
+        },
+        reject: (error) => this.#fail(error),
+      },
+      expectResponse: true,
+      requestTimeout: null,
+      sendRequest: () => {
+        sending.onWrite()
+        socket.cork()
+        for (const part of frame) socket.write(part)
+        socket.uncork()
+      },
+    })
+  }
+
+  /** Takes the link down at once and for good. Notifies nobody. */
+  destroy(cause: Error): void {
+    if (this.#downBecause !== undefined) return
+    this.#downBecause = cause
+    this.#discard(cause)
+  }
+
+  #fail(cause: Error): void {
+    if (this.#downBecause !== undefined) return
+    this.#downBecause = cause
+    this.#discard(cause)
+    this.#observer.onDown(cause)
+  }
+
+  #discard(cause: Error): void {
+    this.#connectTimer?.cancel()
+    this.#queue?.rejectAll(cause)
+    this.#queue?.destroy()
+    // With an error, so that kafkajs sees it: it has no handler for 'close', and its connection timer would stay.
+    this.#socket?.destroy(cause)
+  }
+
+  /**
+   * kafkajs renews so many milliseconds before a session ends, 10 s by default, which makes a shorter session always due: half
+   * of the session is left then. Never earlier than kafkajs's own instant, before which its `authenticate` does nothing.
+   */
+  #noteSession(connection: KafkajsConnection): void {
+    const lifetimeMs = Number(String(connection.sessionLifetime))
+    const isLimited = Boolean(connection.sasl) && lifetimeMs > 0
+    const usableMs = Math.max(lifetimeMs - connection.reauthenticationThreshold, lifetimeMs / 2)
+    this.#authenticationDueAt = isLimited ? this.#runtime.monotonicNow() + usableMs : Number.POSITIVE_INFINITY
+  }
+
+  #connected(): KafkajsConnection {
+    if (this.#connection === undefined) throw new Error('a link was used before it was open')
+    return this.#connection
+  }
+
+  #takeOver(connection: KafkajsConnection): void {
+    const queue = connection.requestQueue
+    this.#queue = queue
+    queue.enforceRequestTimeout = false
+    // Without a limit in flight and without kafkajs's throttle nothing is ever pending, so there is nothing to check.
+    queue.maxInFlightRequests = null
+    queue.scheduleCheckPendingRequests = () => {}
+    queue.maybeThrottle = (throttleMs) => {
+      if (throttleMs > 0) this.#observer.onThrottle(throttleMs)
+    }
+    guardLogIn(connection)
+    // Every failure is reported to the caller, who knows which are expected.
+    connection.logError = connection.logDebug
+    const largeFrames = new LargeFrames((frame) =>
+      queue.fulfillRequest({ correlationId: frame.readInt32BE(0), payload: frame.subarray(4), size: frame.length }),
+    )
+    // kafkajs throws for a frame that is too short for its header. In the socket's handler that would end the process.
+    const processData = connection.processData.bind(connection)
+    connection.processData = (chunk) => {
+      try {
+        // The answers of the dial are decoded later, by kafkajs, which needs bytes of its own.
+        const rest = largeFrames.take(chunk, this.#connection !== undefined && connection.bytesBuffered === 0)
+        if (rest.length > 0) processData(rest)
+      } catch (cause) {
+        this.#fail(new Error(`${this.#address} sent bytes that are no answer of Kafka`, { cause }))
+      }
+    }
+    const { socketFactory: create, connectionTimeout } = connection
+    connection.connectionTimeout = longestTimeoutMs
+    connection.socketFactory = (options) => this.#createSocket(create, options, connectionTimeout)
+  }
+
+  #createSocket(
+    create: KafkajsConnection['socketFactory'],
+    options: SocketFactoryArguments,
+    connectionTimeout: number,
+  ): Socket {
+    if (this.#downBecause !== undefined) throw this.#downBecause
+    this.#connectTimer = this.#runtime.setTimer(connectionTimeout, () =>
+      this.#fail(new Error(`it was not there within ${connectionTimeout} ms (connectionTimeout)`)),
+    )
+    const onConnect = (): void => {
+      this.#connectTimer?.cancel()
+      options.onConnect()
+    }
+    const socket = create({ ...options, onConnect })
+    this.#socket = socket
+    socket.setNoDelay(true)
+    socket.once('end', () => this.#fail(new Error(`${this.#address} closed the connection${this.#hintFor(socket)}`)))
+    socket.once('close', () => this.#fail(new Error(`the connection to ${this.#address} closed`)))
+    socket.once('error', (error) => this.#fail(error))
+    return socket
+  }
+
+  /** A listener that speaks TLS says nothing to a client that does not. */
+  #hintFor(socket: Socket): string {
+    const isDialling = this.#connection === undefined
+    return isDialling && !(socket instanceof TLSSocket) ? ' while it was being opened; does it speak TLS?' : ''
+  }
+
+  #dialFailure(error: unknown): RequestFailure {
+    if (error instanceof RequestFailure) return error
+    const kind = kindOfDialError(error)
+    const message = `${dialMessage[kind]} ${this.#address}: ${error instanceof Error ? error.message : String(error)}`
+    return new RequestFailure(kind, message, { written: false, cause: error })
+  }
+}
+
+class NotABrokerError extends Error {
+  constructor() {
+    super('it does not serve Metadata, as the listener of a KRaft controller does not: name the brokers instead')
+  }
+}
+
+const dialMessage = {
+  authentication: 'SASL authentication was refused by',
+  unsupported: 'cannot use',
+  unreachable: 'no connection to',
+} as const
+
+function kindOfDialError(error: unknown): 'authentication' | 'unsupported' | 'unreachable' {
+  if (error instanceof NotABrokerError) return 'unsupported'
+  if (typeof error !== 'object' || error === null) return 'unreachable'
+  if ('name' in error && error.name === 'KafkaJSSASLAuthenticationError') return 'authentication'
+  if ('code' in error && isLogInRefusal(error.code)) return 'authentication'
+  if ('code' in error && error.code === 'UNSUPPORTED') return 'unsupported'
+  return 'unreachable'
+}

@@ -1,0 +1,23 @@
+/**
+ * What a codec is: one description of an API for a range of versions, its request written and its answer read.
+ *
+ * Interface only. No version of a range raises the producer epoch (I4).
+ */
+import type { ApiName, ApiRange, ApiRequest, ApiResponse } from '../../requests/connection.js'
+import type { FieldReader, FieldWriter } from '../bytes/fields.js'
+
+/** An answer and for how long the broker asks this connection to send nothing (a quota, KIP-219). */
+export interface Decoded<Response> {
+  readonly throttleMs: number
+  readonly response: Response
+}
+
+export interface Codec<A extends ApiName> extends ApiRange {
+  readonly name: A
+  /** The first flexible version, with compact lengths and tagged fields, in its headers too (KIP-482). */
+  readonly flexibleFrom: number
+  /** Writes the request's body, without its header. */
+  readonly encodeRequest: (writer: FieldWriter, request: ApiRequest<A>, version: number) => void
+  /** Reads the answer's body, without its header. Throws `MalformedError`. */
+  readonly decodeResponse: (reader: FieldReader, version: number, request?: ApiRequest<A>) => Decoded<ApiResponse<A>>
+}

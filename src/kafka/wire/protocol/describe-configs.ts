@@ -1,0 +1,68 @@
+/** DescribeConfigs: the effective configuration of one topic, or of the broker that is asked. */
+
+import type { ApiResponse } from '../../requests/connection.js'
+import type { FieldReader, FieldWriter } from '../bytes/fields.js'
+import { MalformedError } from '../bytes/reader.js'
+import type { Codec, Decoded } from './codec.js'
+
+const layout = { apiKey: 32, minVersion: 3, maxVersion: 4, flexibleFrom: 4 } as const
+const topicResource = 2
+const brokerResource = 4
+
+export const describeConfigs: Codec<'DescribeConfigs'> = {
+  name: 'DescribeConfigs',
+  ...layout,
+  encodeRequest: (writer, { topic }) => encodeResource(writer, topicResource, topic),
+  decodeResponse: decodeResource,
+}
+
+export const describeBrokerConfigs: Codec<'DescribeBrokerConfigs'> = {
+  name: 'DescribeBrokerConfigs',
+  ...layout,
+  encodeRequest: (writer, { broker }) => encodeResource(writer, brokerResource, String(broker)),
+  decodeResponse: decodeResource,
+}
+
+function encodeResource(writer: FieldWriter, type: number, name: string): void {
+  writer.array([name], (_, resource) => {
+    writer.int8(type).string(resource)
+    writer.array(null, () => {}).end() // A null list of names asks for every setting.
+  })
+  const includeSynonyms = false
+  const includeDocumentation = false
+  writer.boolean(includeSynonyms).boolean(includeDocumentation).end()
+}
+
+function decodeResource(reader: FieldReader): Decoded<ApiResponse<'DescribeConfigs'>> {
+  const throttleMs = reader.int32()
+  const results = reader.array((result) => {
+    const errorCode = result.int16()
+    const errorMessage = result.nullableString()
+    result.int8()
+    result.string()
+    const configs = new Map<string, string | null>()
+    result.array((config) => {
+      const name = config.string()
+      configs.set(name, config.nullableString())
+      const readOnlySourceAndSensitive = 3
+      config.skip(readOnlySourceAndSensitive)
+      config.array((synonym) => {
+        synonym.string()
+        synonym.nullableString()
+        synonym.int8()
+        synonym.end()
+      })
+      config.int8()
+      config.nullableString()
+      config.end()
+    })
+    result.end()
+    return { errorCode, errorMessage, configs }
+  })
+  reader.end()
+  const [response] = results
+  if (response === undefined || results.length !== 1) {
+    throw new MalformedError(`one resource was described, ${results.length} were answered`)
+  }
+  return { throttleMs, response }
+}

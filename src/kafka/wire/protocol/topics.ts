@@ -1,0 +1,41 @@
+/** The lists of topics and their partitions that several APIs share. */
+
+import type { TopicErrors, TopicPartitions } from '../../requests/connection.js'
+import type { FieldReader, FieldWriter } from '../bytes/fields.js'
+import { MalformedError } from '../bytes/reader.js'
+
+export function writeTopicPartitions(writer: FieldWriter, topics: readonly TopicPartitions[]): void {
+  writer.array(topics, (_, { topic, partitions }) => {
+    writer.string(topic).array(partitions, (__, partition) => writer.int32(partition))
+    writer.end()
+  })
+}
+
+export function readTopics<Partition>(
+  reader: FieldReader,
+  readPartition: (reader: FieldReader) => Partition,
+): { topic: string; partitions: Partition[] }[] {
+  return reader.array(() => {
+    const topic = { topic: reader.string(), partitions: reader.array(readPartition) }
+    reader.end()
+    return topic
+  })
+}
+
+export function readTopicErrors(reader: FieldReader): TopicErrors[] {
+  return readTopics(reader, () => {
+    const partition = { partition: reader.int32(), errorCode: reader.int16() }
+    reader.end()
+    return partition
+  })
+}
+
+/** The partitions in an answer about one topic: none where the broker left the topic out. */
+export function readPartitionsOfOneTopic<Partition>(
+  reader: FieldReader,
+  readPartition: (reader: FieldReader) => Partition,
+): Partition[] {
+  const topics = readTopics(reader, readPartition)
+  if (topics.length > 1) throw new MalformedError(`one topic was asked for, ${topics.length} were answered`)
+  return topics[0]?.partitions ?? []
+}

@@ -1,0 +1,253 @@
+/**
+ * Checks messages in kafkajs's shape and turns them into records.
+ *
+ * Nothing is copied here. Before `send` returns, the records are encoded or copied, so that the caller may use its buffers again.
+ */
+
+import { badValueError, unknownNameError } from '../base/config-errors.js'
+import { type Runtime, wallNow } from '../base/runtime.js'
+import type { WithJson } from '../format/json.js'
+import { stampNames } from '../format/stamp.js'
+import type { GroupOffsets } from '../kafka/requests/transaction.js'
+import type { EncodedStamp, FieldHeader, RecordFields } from '../kafka/wire/bytes/record-buffer.js'
+
+/** One message of a guarded (fenced) write, in the shape of kafkajs. */
+export interface GuardedMessage {
+  readonly key?: string | Uint8Array | null | undefined
+  /** Null is a tombstone on a compacted topic. */
+  readonly value: string | Uint8Array | null
+  /** Default: chosen by the key as Java's clients do (murmur2); messages without a key all go to one partition, another one for each call. */
+  readonly partition?: number | undefined
+  readonly headers?: { readonly [name: string]: HeaderValue | readonly HeaderValue[] | undefined } | undefined
+  /** Milliseconds since 1970; default now. A negative one, which is how Kafka says "none", is now too. */
+  readonly timestamp?: string | number | undefined
+}
+
+/** The value of a header of a message that is sent. */
+export type HeaderValue = string | Uint8Array | null
+
+/**
+ * The messages for one topic in a guarded (fenced) write. It has the shape of kafkajs without `acks`, `timeout` and
+ * `compression`.
+ */
+export interface GuardedRecord {
+  readonly topic: string
+  readonly messages: readonly GuardedMessage[]
+}
+
+/**
+ * Where one message landed. Prints as JSON, the offset as text.
+ *
+ * @interface
+ */
+export type RecordPosition = WithJson<{
+  readonly topic: string
+  readonly partition: number
+  readonly offset: bigint
+}>
+
+/**
+ * Consumer offsets to commit within a transaction, in the shape of kafkajs. An offset names the next message to read.
+ */
+export interface GuardedOffsets {
+  readonly consumerGroupId: string
+  readonly topics: readonly {
+    readonly topic: string
+    readonly partitions: readonly {
+      readonly partition: number
+      readonly offset: string | bigint
+      readonly metadata?: string | null
+    }[]
+  }[]
+}
+
+/** A checked message. Its headers do not include the stamp. */
+export interface PreparedMessage extends RecordFields {
+  readonly partition: number | undefined
+}
+
+/** A call's messages, checked, before their partitions are known. */
+export interface PreparedSend {
+  readonly topic: string
+  readonly messages: readonly PreparedMessage[]
+  /** The highest partition that a message names, plus one: the topic must have as many. */
+  readonly partitionsNamed: number
+}
+
+const topicName = /^[a-zA-Z0-9._-]{1,249}$/
+const messageFields: ReadonlySet<string> = new Set(['key', 'value', 'partition', 'headers', 'timestamp'])
+/** What `read` and the consumers of kafkajs add to a message. `send` ignores these, so that it takes a message as it was read. */
+const consumedFields: ReadonlySet<string> = new Set([
+  'offset',
+  'attributes',
+  'size',
+  'crc',
+  'magicByte',
+  'batchContext',
+  'isControlRecord',
+  'leaderEpoch',
+])
+const recordFields: ReadonlySet<string> = new Set(['topic', 'messages', 'codec'])
+const largestInt64 = 2n ** 63n - 1n
+/** Most calls name the topic of the call before. */
+let lastValidTopic = 'topic'
+const noHeaders: readonly FieldHeader[] = []
+
+/** @throws `CONFIG` */
+export function checkTopicName(topic: unknown): void {
+  if (topic === lastValidTopic) return
+  if (typeof topic !== 'string' || !topicName.test(topic))
+    throw badValueError('topic', topic, '1 to 249 of a-z A-Z 0-9 . _ -')
+  lastValidTopic = topic
+}
+
+/** @throws `CONFIG` naming the field and its value. */
+export function prepareSend(record: GuardedRecord, stamp: EncodedStamp, runtime: Runtime): PreparedSend {
+  checkFields('record', record, recordFields)
+  const { topic, messages } = record
+  checkTopicName(topic)
+  // As with kafkajs, an empty list is no mistake. Its transaction carries the lease, so the broker checks the token all the same.
+  if (!Array.isArray(messages)) throw badValueError('messages', messages, 'a list of messages')
+  const now = wallNow(runtime)
+  let partitionsNamed = 0
+  const prepared = new Array<PreparedMessage>(messages.length)
+  for (let index = 0; index < prepared.length; index++) {
+    const message: GuardedMessage = messages[index]
+    checkFields(index, message, messageFields, consumedFields)
+    const { key = null, value, partition, headers, timestamp } = message
+    if (partition !== undefined) {
+      if (!isPartition(partition)) throw badValueError(`${nameOf(index)}.partition`, partition, 'a whole number from 0')
+      partitionsNamed = Math.max(partitionsNamed, partition + 1)
+    }
+    prepared[index] = {
+      partition,
+      key: typeof key === 'string' ? Buffer.from(key) : bytesOf(index, 'key', key),
+      value: typeof value === 'string' ? value : bytesOf(index, 'value', value),
+      headers: headers === undefined ? noHeaders : headersOf(index, headers, stamp),
+      timestamp: timestamp === undefined ? now : timestampOf(`${nameOf(index)}.timestamp`, timestamp, now),
+    }
+  }
+  return { topic, messages: prepared, partitionsNamed }
+}
+
+/** @throws `CONFIG` naming the field and its value. */
+export function prepareOffsets(offsets: GuardedOffsets): GroupOffsets {
+  checkFields('offsets', offsets, new Set(['consumerGroupId', 'topics']))
+  const { consumerGroupId, topics } = offsets
+  if (typeof consumerGroupId !== 'string' || consumerGroupId === '') {
+    throw badValueError('consumerGroupId', consumerGroupId, 'the name of a consumer group')
+  }
+  if (!Array.isArray(topics)) throw badValueError('topics', topics, 'a list of topics')
+  return { consumerGroupId, topics: topics.map(preparedOffsetsOf) }
+}
+
+function preparedOffsetsOf(given: GuardedOffsets['topics'][number], index: number): GroupOffsets['topics'][number] {
+  checkFields(`topics[${index}]`, given, new Set(['topic', 'partitions']))
+  const { topic, partitions } = given
+  if (typeof topic !== 'string' || !topicName.test(topic)) throw badValueError('topic', topic, 'the name of a topic')
+  if (!Array.isArray(partitions) || partitions.length === 0) {
+    throw badValueError(`partitions of ${topic}`, partitions, 'a list of at least one partition')
+  }
+  return {
+    topic,
+    partitions: partitions.map((one: GuardedOffsets['topics'][number]['partitions'][number]) => {
+      checkFields(`a partition of ${topic}`, one, new Set(['partition', 'offset', 'metadata']))
+      const { offset, metadata } = one
+      const partition = numberOf(one.partition)
+      if (!isPartition(partition)) throw badValueError(`partition of ${topic}`, partition, 'a whole number from 0')
+      if (metadata !== undefined && metadata !== null && typeof metadata !== 'string') {
+        throw badValueError(`metadata of ${topic}-${partition}`, metadata, 'text or null')
+      }
+      return { partition, offset: int64Of(`offset of ${topic}-${partition}`, offset), metadata: metadata ?? null }
+    }),
+  }
+}
+
+/** `uncommittedOffsets()` of kafkajs gives partitions as text, whatever its types say. */
+function numberOf(partition: unknown): unknown {
+  return typeof partition === 'string' && /^\d+$/.test(partition) ? Number(partition) : partition
+}
+
+function isPartition(value: unknown): value is number {
+  return Number.isSafeInteger(value) && Number(value) >= 0 && Number(value) <= 2 ** 31 - 1
+}
+
+type NamedHeaders = NonNullable<GuardedMessage['headers']>
+
+/** Callers without types may give a `Map` or the `Headers` of a request, whose entries are no properties. */
+export function plainHeaders(headers: NamedHeaders): NamedHeaders {
+  const kind: unknown = Reflect.get(headers, Symbol.toStringTag)
+  if (kind !== 'Map' && kind !== 'Headers') return headers
+  return Object.fromEntries(headers as NamedHeaders & Iterable<[string, HeaderValue]>)
+}
+
+/** Leaves out the headers that `stamp` replaces: a message that is passed on has the stamp of its last writer. */
+function headersOf(message: number, headers: NamedHeaders, stamp: EncodedStamp): readonly FieldHeader[] {
+  if (typeof headers !== 'object' || headers === null || Array.isArray(headers)) {
+    throw badValueError(`${nameOf(message)}.headers`, headers, 'an object of names and values')
+  }
+  const list: FieldHeader[] = []
+  for (const [name, value] of Object.entries(plainHeaders(headers))) {
+    if (value === undefined || (stamp.count > 0 && stampNames.has(name))) continue
+    for (const one of isList(value) ? withoutInherited(name, value) : [value]) {
+      list.push([name, typeof one === 'string' ? one : bytesOf(message, `headers.${name}`, one)])
+    }
+  }
+  return list
+}
+
+/** kafkajs reads a header named `constructor` or `__proto__` as a list that begins with what every object inherits. */
+function withoutInherited(name: string, values: readonly HeaderValue[]): readonly HeaderValue[] {
+  return name in Object.prototype && values[0] === Reflect.get({}, name) ? values.slice(1) : values
+}
+
+function isList(value: HeaderValue | readonly HeaderValue[]): value is readonly HeaderValue[] {
+  return Array.isArray(value)
+}
+
+function bytesOf(message: number, field: string, value: unknown): Uint8Array | null {
+  if (value === null || (value instanceof Uint8Array && !isDetached(value))) return value
+  const wanted = value instanceof Uint8Array ? 'bytes whose buffer was not transferred' : 'text, bytes or null'
+  throw badValueError(`${nameOf(message)}.${field}`, value, wanted)
+}
+
+/** Bytes whose buffer was transferred, as to a worker, look empty and throw when they are copied. */
+function isDetached(bytes: Uint8Array): boolean {
+  try {
+    if (bytes.length === 0) bytes.at(0)
+    return false
+  } catch {
+    return true
+  }
+}
+
+/** A message is named by its index until an error needs the text. */
+function nameOf(where: string | number): string {
+  return typeof where === 'string' ? where : `messages[${where}]`
+}
+
+function timestampOf(where: string, value: unknown, now: bigint): bigint {
+  const text = Number.isSafeInteger(value) ? String(value) : value
+  if (typeof text !== 'string') throw badValueError(where, value, 'whole milliseconds since 1970, as text or a number')
+  return /^-\d+$/.test(text) ? now : int64Of(where, text)
+}
+
+function int64Of(where: string, value: unknown): bigint {
+  if (typeof value === 'bigint' && value >= 0n && value <= largestInt64) return value
+  if (typeof value === 'string' && /^\d{1,19}$/.test(value) && BigInt(value) <= largestInt64) return BigInt(value)
+  throw badValueError(where, value, 'a whole number from 0 to 2^63-1 as text or bigint')
+}
+
+function checkFields(
+  where: string | number,
+  value: unknown,
+  known: ReadonlySet<string>,
+  ignored?: ReadonlySet<string>,
+): void {
+  if (typeof value !== 'object' || value === null) throw badValueError(nameOf(where), value, 'an object')
+  // `Object.keys` would make a list for each message.
+  for (const field in value) {
+    if (known.has(field) || ignored?.has(field) === true || !Object.hasOwn(value, field)) continue
+    throw unknownNameError(field, nameOf(where), known)
+  }
+}

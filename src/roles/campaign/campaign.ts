@@ -1,0 +1,427 @@
+/**
+ * One member's campaign for a role: register, wait for the slot that the rules of succession give, challenge, and again until it has won.
+ *
+ * The rules are in `src/election`, the steps of a challenge in `challenge.ts`. It must not lead: `term/leadership.ts` does.
+ */
+import { coordinationError } from '../../base/errors.js'
+import { instantOf, wallNow } from '../../base/runtime.js'
+import { expiryOf } from '../../election/lease-entry.js'
+import type { LeasePolicy } from '../../election/policy.js'
+import type { Receipt } from '../../election/receipt.js'
+import { needsLookup, type RoleState, registrationOf } from '../../election/role-state.js'
+import { type Evaluation, evaluate, type Self } from '../../election/succession.js'
+import { maxInt64 } from '../../format/bytes.js'
+import { compareIncarnations } from '../../format/headers.js'
+import type { Role } from '../../format/names.js'
+import type { ProducedRecord } from '../../kafka/requests/connection.js'
+import { type Deadline, pause } from '../../kafka/requests/deadline.js'
+import { transportError } from '../../kafka/requests/failures.js'
+import type { TransactionLookup } from '../../kafka/requests/mint.js'
+import { type PartitionBatch, produceUntilAnswered } from '../../kafka/requests/produce.js'
+import { backoffMs, concurrentTransactionsDelayMs } from '../../kafka/requests/retry.js'
+import type { CampaignHealth } from '../../services/health.js'
+import { nextIncarnation } from '../../services/role-memory.js'
+import type { ClientServices } from '../../services/services.js'
+import type { CoordinationLog } from '../../topics/coordination-log.js'
+import { registrationRecord, registrationTombstone } from '../../topics/coordination-records.js'
+import { stuckError } from '../stuck-transaction.js'
+import type { WonTerm } from '../term/won-term.js'
+import { supersededError } from '../term-errors.js'
+import { Challenge, type ChallengeOutcome, failedOrThrow, type Reading } from './challenge.js'
+import { Outage } from './outage.js'
+
+/** The longest time that `acquire` or `close` waits for the tombstone of a registration. */
+const withdrawMs = 2_000
+/** A former leader backs off for no more than `backoffMs` gives for this attempt, 160 ms, or it would miss its head start. */
+const maxAttemptOfFormerLeader = 3
+
+/** A campaign ends when the role is won, the signal aborts, or an error is permanent. */
+export class Campaign {
+  readonly #services: ClientServices
+  readonly #role: Role
+  readonly #policy: LeasePolicy
+  readonly #log: CoordinationLog
+  readonly #signal: AbortSignal
+  readonly #challenge: Challenge
+  readonly #outage: Outage
+  readonly #health: Pick<CampaignHealth, 'failed' | 'succeeded'>
+  #self: Self | undefined
+  #wake: (() => void) | undefined
+  #isOnePass = false
+  #failures = 0
+  #busyLookups = 0
+  #busySince: number | undefined
+  #warnedOfWedge = false
+  #saidAt: number
+
+  constructor(
+    services: ClientServices,
+    log: CoordinationLog,
+    role: Role,
+    policy: LeasePolicy,
+    signal: AbortSignal,
+    health: Pick<CampaignHealth, 'failed' | 'succeeded'>,
+  ) {
+    this.#services = services
+    this.#health = health
+    this.#log = log
+    this.#role = role
+    this.#policy = policy
+    this.#signal = signal
+    this.#outage = new Outage(services, log, role, policy)
+    this.#challenge = new Challenge(services, log, role, policy, signal, {
+      self: () => this.#me(),
+      evaluate: () => this.#evaluate(),
+      mustYield: (beganAt) => {
+        this.#outage.noteStep(beganAt)
+        return !this.#isOnePass && this.#outage.mustProbe
+      },
+    })
+    this.#saidAt = services.runtime.monotonicNow()
+  }
+
+  /**
+   * Campaigns until the role is won. With `onePass`, gives undefined as soon as the rules say to wait for another member.
+   *
+   * @throws the signal's reason; a permanent error; with `onePass` any failure of the cluster.
+   */
+  async run(onePass: boolean): Promise<WonTerm | undefined> {
+    this.#isOnePass = onePass
+    const unlisten = this.#log.listen(this.#role, {
+      changed: () => this.#changed(),
+      topicChanged: () => this.#wake?.(),
+    })
+    try {
+      await this.#begin()
+      for (;;) {
+        this.#signal.throwIfAborted()
+        this.#log.throwIfTopicChanged()
+        const won = await this.#step()
+        if (won !== 'again') return won
+      }
+    } finally {
+      unlisten()
+    }
+  }
+
+  /**
+   * Removes this campaign's registration if the broker answers in time. It reads to the end first, so as not to remove the registration of a
+   * later process with the same id. Never throws.
+   */
+  async withdraw(): Promise<void> {
+    const self = this.#self
+    if (self === undefined) return
+    const { runtime, settings, transactions } = this.#services
+    const deadline: Deadline = { expiresAt: runtime.monotonicNow() + Math.min(withdrawMs, settings.requestTimeoutMs) }
+    try {
+      await this.#log.readToEnd(this.#role, deadline)
+      const state = this.#log.stateOf(this.#role)
+      const present = state === undefined ? undefined : registrationOf(state, self.memberId)
+      if (present?.incarnation === undefined || compareIncarnations(present.incarnation, self.incarnation) !== 0) return
+      const records = [registrationTombstone(this.#role, self.memberId, runtime)]
+      await produceUntilAnswered(transactions, null, [this.#plainBatch(records)], deadline)
+    } catch (error) {
+      this.#say('withdrawn', error instanceof Error ? error.message : String(error))
+    }
+  }
+
+  /** Reads the partition to its end and becomes an incarnation. */
+  async #begin(): Promise<void> {
+    this.#services.minting.prepare(this.#role, this.#shortly())
+    for (;;) {
+      try {
+        const { end } = await this.#watched(this.#log.readToEnd(this.#role, this.#shortly()))
+        const { memberId } = this.#services.settings
+        const incarnation = nextIncarnation(this.#services.memory, this.#services.runtime, this.#role, end)
+        this.#self = { memberId, incarnation, ownRegistration: undefined, token: undefined, endedTokens: [] }
+        return
+      } catch (error) {
+        if (this.#isOnePass) throw transportError(error)
+        await this.#backOff(error)
+      }
+    }
+  }
+
+  async #step(): Promise<WonTerm | undefined | 'again'> {
+    const state = this.#log.stateOf(this.#role)
+    if (state !== undefined && needsLookup(state)) {
+      await this.#confirmCandidates()
+      return 'again'
+    }
+    const evaluation = this.#evaluate()
+    switch (evaluation.decision) {
+      case 'superseded':
+        throw supersededError(this.#role, this.#services.settings.memberId, evaluation.by)
+      case 'register':
+        if (this.#isOnePass && state !== undefined && this.#heldByAnother(state)) return undefined
+        return await this.#watched(this.#join())
+      case 'hold':
+      case 'wait': {
+        if (this.#isOnePass && evaluation.decision === 'wait' && evaluation.until !== undefined) return undefined
+        if (this.#isLeaseLive()) this.#outage.clear()
+        if (evaluation.reregister) await this.#untilRegistered(this.#register())
+        else await this.#waitUntil(evaluation.decision === 'wait' ? evaluation.until : undefined)
+        return 'again'
+      }
+      case 'challenge': {
+        if (this.#hasSeenLeaseExpire()) this.#outage.noteErrorAt(this.#lastErrorAt())
+        const outcome = this.#outage.mustProbe && !this.#isOnePass ? this.#probe() : this.#challenge.attempt()
+        return await this.#after(await this.#watched(outcome))
+      }
+    }
+  }
+
+  async #probe(): Promise<ChallengeOutcome> {
+    try {
+      const lookup = await this.#outage.probe(this.#shortly())
+      if (lookup !== undefined) return { kind: 'busy', lookup }
+      return { kind: 'over', reason: 'Kafka works again after an outage, so the former leader goes first' }
+    } catch (error) {
+      return failedOrThrow(error, this.#signal)
+    }
+  }
+
+  #watched<T>(step: Promise<T>): Promise<T> {
+    return this.#services.removedBrokers.during(step)
+  }
+
+  #isLeaseLive(): boolean {
+    return this.#services.runtime.monotonicNow() < (this.#leaseExpiry() ?? Number.NEGATIVE_INFINITY)
+  }
+
+  #hasSeenLeaseExpire(): boolean {
+    const registeredAt = this.#me().ownRegistration?.receivedAt ?? Number.POSITIVE_INFINITY
+    return registeredAt < (this.#leaseExpiry() ?? Number.NEGATIVE_INFINITY)
+  }
+
+  #leaseExpiry(): number | undefined {
+    return expiryOf(this.#log.stateOf(this.#role)?.lease, this.#me().ownRegistration, this.#policy.leaseMs)
+  }
+
+  #lastErrorAt(): number | undefined {
+    const errors = [this.#log.lastErrorAt(this.#role), this.#services.failures.lastAt].filter((at) => at !== undefined)
+    return errors.length === 0 ? undefined : Math.max(...errors)
+  }
+
+  /** Registers, and challenges at the same time where nobody is known to stand in front. */
+  async #join(): Promise<WonTerm | undefined | 'again'> {
+    const isFirst = this.#wouldChallenge()
+    const registering = this.#register()
+    const settled = registering.catch(() => undefined)
+    let outcome: ChallengeOutcome | undefined
+    try {
+      if (isFirst) outcome = await this.#challenge.attempt(registering)
+    } finally {
+      // Otherwise it could reach the log after its withdrawal.
+      await settled
+    }
+    if (outcome?.kind === 'led') return await this.#after(outcome)
+    await this.#untilRegistered(registering)
+    return outcome === undefined || outcome.kind === 'over' ? 'again' : await this.#after(outcome)
+  }
+
+  async #after(outcome: ChallengeOutcome): Promise<WonTerm | undefined | 'again'> {
+    if (outcome.kind !== 'busy') this.#busySince = undefined
+    if (outcome.kind !== 'failed') this.#failures = 0
+    if (outcome.kind !== 'failed' && outcome.kind !== 'busy') this.#health.succeeded()
+    switch (outcome.kind) {
+      case 'led':
+        return outcome.won
+      case 'over':
+        this.#say('over', outcome.reason)
+        if (this.#isOnePass) return undefined
+        return 'again'
+      case 'wait':
+        this.#say('waiting', outcome.reason)
+        if (this.#isOnePass) return undefined
+        await this.#waitUntil(outcome.until)
+        return 'again'
+      case 'busy':
+        await this.#waitWhileBusy(outcome.lookup)
+        return 'again'
+      case 'failed':
+        if (this.#isOnePass) throw transportError(outcome.cause)
+        await this.#backOff(outcome.cause)
+        return 'again'
+    }
+  }
+
+  #evaluate(): Evaluation {
+    const { runtime, memory } = this.#services
+    const endedTokens = memory.endedTokens.get(this.#role) ?? []
+    const self: Self = { ...this.#me(), endedTokens, outageAt: this.#outage.at }
+    return evaluate(this.#log.stateOf(this.#role), self, runtime.monotonicNow(), this.#policy)
+  }
+
+  /** Whether the rules would let this member challenge at once if its registration were the next record of the log. */
+  #wouldChallenge(): boolean {
+    const now = this.#services.runtime.monotonicNow()
+    const ownRegistration: Receipt = { offset: maxInt64, receivedAt: now, leaderEpoch: -1, appendTime: undefined }
+    const state = this.#log.stateOf(this.#role)
+    return evaluate(state, { ...this.#me(), ownRegistration }, now, this.#policy).decision === 'challenge'
+  }
+
+  #me(): Self {
+    if (this.#self === undefined) throw new Error('the campaign has not begun')
+    return this.#self
+  }
+
+  #heldByAnother(state: RoleState): boolean {
+    const { lease } = state
+    const { settings, runtime, memory } = this.#services
+    if (lease === undefined || lease.kind === 'tombstone') return false
+    if (lease.kind === 'lease') {
+      if (lease.member === settings.memberId) return false
+      if ((memory.endedTokens.get(this.#role) ?? []).some((token) => token.equals(lease.token))) return false
+    }
+    const expiry = expiryOf(lease, undefined, this.#policy.leaseMs)
+    if (expiry === undefined || runtime.monotonicNow() >= expiry) return false
+    // A lease that expired by its holder's clock may be long dead. Register, because only that can date it.
+    return lease.kind !== 'lease' || lease.deadline > wallNow(runtime)
+  }
+
+  /** Called in the tick in which records of the role were folded. */
+  #changed(): void {
+    const self = this.#self
+    const state = this.#log.stateOf(this.#role)
+    if (self !== undefined && self.ownRegistration === undefined && state !== undefined) {
+      const present = registrationOf(state, self.memberId)
+      if (present?.incarnation !== undefined && compareIncarnations(present.incarnation, self.incarnation) === 0) {
+        this.#self = { ...self, ownRegistration: present }
+      }
+    }
+    this.#wake?.()
+  }
+
+  /** Writes the registration and reads the log up to it: its offset is an end that was asked for just now. */
+  async #register(): Promise<Reading> {
+    const { runtime, transactions, settings } = this.#services
+    const { memberId, incarnation } = this.#me()
+    const record = registrationRecord({ role: this.#role, memberId, incarnation }, runtime)
+    const deadline = this.#shortly()
+    const begunAt = instantOf(runtime)
+    const [outcome] = await produceUntilAnswered(transactions, null, [this.#plainBatch([record])], deadline)
+    if (outcome?.kind === 'appended') {
+      await this.#log.readTo(this.#role, outcome.baseOffset, deadline)
+      this.#outage.noteStep(begunAt.monotonic)
+      const end = { end: outcome.baseOffset + 1n, askedAt: begunAt.monotonic }
+      return { begunAt, end, transactionVersion: undefined }
+    }
+    if (outcome?.kind === 'permanent') throw outcome.error
+    if (outcome?.kind === 'refused') {
+      throw coordinationError(
+        'TOPIC',
+        `Topic '${settings.topic}' refused the registration of member '${memberId}': ${outcome.message}`,
+        { topic: settings.topic },
+      )
+    }
+    if (outcome?.kind !== 'unanswered') throw new Error(`a registration was answered '${outcome?.kind}'`)
+    throw coordinationError('TRANSPORT', outcome.message, { retriable: true }, { cause: outcome.cause })
+  }
+
+  async #untilRegistered(registering: Promise<Reading>): Promise<void> {
+    try {
+      await registering
+    } catch (error) {
+      if (this.#isOnePass) throw transportError(error)
+      await this.#backOff(error)
+    }
+  }
+
+  /** Registrations are written outside transactions: they grant nothing. */
+  #plainBatch(records: readonly ProducedRecord[]): PartitionBatch {
+    const batch = { producerId: -1n, producerEpoch: -1, baseSequence: -1, transactional: false, records }
+    return { topic: this.#services.settings.topic, partition: this.#log.partitionOf(this.#role), batch }
+  }
+
+  /** A lease under a producer id that is new to the role counts only once a lookup names that id (I7). */
+  async #confirmCandidates(): Promise<void> {
+    try {
+      this.#log.applyLookup(
+        this.#role,
+        await this.#services.minting.describeTransaction(this.#role, this.#shortly(), 'Write'),
+      )
+      this.#failures = 0
+    } catch (error) {
+      if (this.#isOnePass) throw transportError(error)
+      await this.#backOff(error)
+    }
+  }
+
+  /** The pause before the next lookup: as after CONCURRENT_TRANSACTIONS, or a second once the role is wedged. */
+  async #waitWhileBusy(lookup: TransactionLookup | undefined): Promise<void> {
+    const { runtime } = this.#services
+    const now = runtime.monotonicNow()
+    if (this.#busySince === undefined) {
+      this.#busySince = now
+      this.#busyLookups = 0
+      this.#warnedOfWedge = false
+    }
+    this.#outage.noteStep(this.#busySince)
+    const error = stuckError(this.#services, this.#role, lookup, this.#busySince)
+    if (error !== undefined && this.#isOnePass) throw error
+    const isWedged = error?.code === 'WEDGED'
+    if (isWedged) {
+      // The campaign goes on, because a broker's return ends most wedges. The log gets one warning for each wedge.
+      if (!this.#warnedOfWedge) this.#services.diagnostics.warn({ role: this.#role, err: error }, error.message)
+      this.#warnedOfWedge = true
+      this.#say('wedged', error.message)
+    }
+    if (error !== undefined) this.#health.failed(error)
+    const delayMs = isWedged ? 1_000 : concurrentTransactionsDelayMs(this.#busyLookups++)
+    await pause(runtime, delayMs, { expiresAt: Number.POSITIVE_INFINITY, signal: this.#signal })
+  }
+
+  async #backOff(error: unknown): Promise<void> {
+    const { runtime } = this.#services
+    const outcome = failedOrThrow(error, this.#signal)
+    this.#health.failed(outcome.cause)
+    this.#say('failed', outcome.cause instanceof Error ? outcome.cause.message : String(outcome.cause))
+    this.#outage.noteFailure()
+    const lease = this.#log.stateOf(this.#role)?.lease
+    const wasLeader = lease?.kind === 'lease' && lease.member === this.#services.settings.memberId
+    const attempt = Math.min(this.#failures++, wasLeader ? maxAttemptOfFormerLeader : Number.POSITIVE_INFINITY)
+    await pause(runtime, backoffMs(runtime, attempt), {
+      expiresAt: Number.POSITIVE_INFINITY,
+      signal: this.#signal,
+    })
+  }
+
+  /** Waits for a record of the role, the instant or the signal, at most one lease; after each whole lease it logs what it waits for. */
+  #waitUntil(until: number | undefined): Promise<void> {
+    this.#health.succeeded()
+    const { runtime } = this.#services
+    const now = runtime.monotonicNow()
+    const holder = this.#log.stateOf(this.#role)?.lease
+    if (now - this.#saidAt >= this.#policy.leaseMs) {
+      const reason =
+        holder?.kind === 'lease' ? `held by '${holder.member}' under ${holder.token}` : 'waiting for its slot'
+      this.#say('waiting', reason)
+    }
+    return new Promise((resolve, reject) => {
+      const settle = (finish: () => void): void => {
+        timer.cancel()
+        this.#signal.removeEventListener('abort', onAbort)
+        this.#wake = undefined
+        finish()
+      }
+      const onAbort = (): void => settle(() => reject(this.#signal.reason))
+      const delayMs = Math.min((until ?? Number.POSITIVE_INFINITY) - now, this.#policy.leaseMs)
+      const timer = runtime.setTimer(delayMs, () => settle(resolve))
+      this.#wake = () => settle(resolve)
+      this.#signal.addEventListener('abort', onAbort, { once: true })
+    })
+  }
+
+  #say(outcome: string, reason: string): void {
+    this.#saidAt = this.#services.runtime.monotonicNow()
+    const { memberId } = this.#services.settings
+    this.#services.diagnostics.emit('challenge', { role: this.#role, member: memberId, by: 'rules', outcome, reason })
+  }
+
+  /** The deadline of one step that asks the cluster. A step that fails is repeated as long as the campaign goes on. */
+  #shortly(): Deadline {
+    const { firstReads, settings } = this.#services
+    return firstReads.deadline(2 * settings.requestTimeoutMs, { signal: this.#signal })
+  }
+}

@@ -1,0 +1,235 @@
+/**
+ * The campaigns of one client and the leaderships that came of them: one per role at a time.
+ *
+ * A caller who aborts is answered promptly; what the campaign left with the broker is taken back in the background, and the next campaign for
+ * that role waits for it. How a role is won is in `campaign.ts`.
+ */
+import { type CoordinationError, coordinationError, isCoordinationError } from '../../base/errors.js'
+import { linkedSignal, withSignal } from '../../base/linked-signal.js'
+import { sleep } from '../../base/runtime.js'
+import { expiryOf } from '../../election/lease-entry.js'
+import { type LeasePolicy, leasePolicy } from '../../election/policy.js'
+import type { Role } from '../../format/names.js'
+import { transportError } from '../../kafka/requests/failures.js'
+import { type AcquireOptions, checkCallOptions, leaseOptionsOf } from '../../options/call-options.js'
+import type { CampaignHealth } from '../../services/health.js'
+import type { ClientServices } from '../../services/services.js'
+import { traced } from '../../telemetry/tracing.js'
+import type { CoordinationLog } from '../../topics/coordination-log.js'
+import { Leadership } from '../term/leadership.js'
+import { Term } from '../term/term.js'
+import type { WonTerm } from '../term/won-term.js'
+import { Campaign } from './campaign.js'
+import { withStallAlert } from './stall-alert.js'
+
+interface CampaignRules {
+  readonly policy: LeasePolicy
+  readonly signal: AbortSignal
+  /** Give up as soon as the rules say to wait for another member. */
+  readonly onePass: boolean
+  /** Called when the leadership that came of the campaign has ended. */
+  readonly onEnd: () => void
+}
+
+/** The longest time that an aborted caller waits for what its campaign left behind to be taken back. */
+const promptMs = 150
+
+export class Campaigns {
+  readonly #services: ClientServices
+  readonly #closing: AbortSignal
+  /** The roles that this client campaigns for or leads, each with an object that stands for that one campaign. */
+  readonly #taken = new Map<Role, object>()
+  /** Aborted campaigns whose last requests are in flight. */
+  readonly #windingUp = new Map<Role, Promise<unknown>>()
+  readonly #terms = new Set<Term>()
+  readonly #inFlight = new Set<Promise<void>>()
+
+  /** `closing` aborts every campaign. */
+  constructor(services: ClientServices, closing: AbortSignal) {
+    this.#services = services
+    this.#closing = closing
+  }
+
+  /**
+   * Campaigns for the role until it is won.
+   *
+   * @throws `CONFIG` while this client campaigns for the role or leads it; the signal's reason; a permanent error.
+   */
+  async acquire(role: Role, options: AcquireOptions): Promise<Leadership> {
+    const leadership = await this.#run(role, options, false)
+    if (leadership === undefined) throw new Error('a campaign without end was given up')
+    return leadership
+  }
+
+  /** Leads the role if the rules allow it now. Undefined if another member leads or goes first. @throws any failure */
+  tryAcquire(role: Role, options: AcquireOptions): Promise<Leadership | undefined> {
+    return this.#run(role, options, true)
+  }
+
+  /** Resigns every leadership but those of some roles. */
+  async resignAllBut(roles: ReadonlySet<Role>): Promise<void> {
+    const terms = [...this.#terms].filter(({ role }) => !roles.has(role))
+    // `resign` rejects within `transact`. The other roles are given up all the same.
+    await Promise.all(terms.map((term) => term.resign().catch(() => undefined)))
+  }
+
+  /** Resigns every leadership and resolves when no request of any campaign is in flight. */
+  async resignAll(): Promise<void> {
+    await this.resignAllBut(new Set())
+    while (this.#inFlight.size > 0) await Promise.all(this.#inFlight)
+  }
+
+  /** Resolves when the resignations that have begun are over. */
+  async finishResignations(): Promise<void> {
+    const others = [...this.#terms].filter(({ isResigning }) => !isResigning)
+    await this.resignAllBut(new Set(others.map(({ role }) => role)))
+  }
+
+  /** Ends every leadership that is left, without a request to the cluster. */
+  abandonAll(error: CoordinationError): void {
+    for (const term of [...this.#terms]) term.abandon(error)
+  }
+
+  #run(role: Role, options: AcquireOptions, onePass: boolean): Promise<Leadership | undefined> {
+    const { diagnostics, settings } = this.#services
+    const subject = { role, member: settings.memberId }
+    const campaign = traced(diagnostics, 'acquire', subject, () => this.#runOnlyOne(role, options, onePass))
+    this.#track(campaign)
+    return campaign
+  }
+
+  async #runOnlyOne(role: Role, options: AcquireOptions, onePass: boolean): Promise<Leadership | undefined> {
+    checkCallOptions('acquire and tryAcquire', options)
+    options.signal?.throwIfAborted()
+    if (this.#taken.has(role)) {
+      throw coordinationError(
+        'CONFIG',
+        `This client campaigns for '${role}' already, or leads it; wait for that to end, or use a second client`,
+        { option: 'role' },
+      )
+    }
+    const mark = {}
+    this.#taken.set(role, mark)
+    const letGo = (): void => {
+      if (this.#taken.get(role) === mark) this.#taken.delete(role)
+    }
+    const { signal, unlink } = linkedSignal([options.signal, this.#closing])
+    const previous = this.#windingUp.get(role)
+    const campaign = (async () => {
+      if (previous !== undefined) await withSignal(previous, signal)
+      const policy = leasePolicy({ ...this.#services.settings.leaseOptions, ...leaseOptionsOf(options) })
+      return await this.#openLogAndRun(role, { policy, signal, onePass, onEnd: letGo })
+    })()
+    const woundUp = this.#windUp(campaign, signal).finally(unlink)
+    this.#track(woundUp)
+    try {
+      const term = await withSignal(campaign, signal)
+      if (!signal.aborted) {
+        if (term === undefined) letGo()
+        return term && new Leadership(term)
+      }
+    } catch (error) {
+      if (!signal.aborted) {
+        letGo()
+        throw transportError(error)
+      }
+    }
+    const allWoundUp = Promise.all([previous, woundUp])
+    this.#windingUp.set(role, allWoundUp)
+    void allWoundUp.then(() => {
+      if (this.#windingUp.get(role) === allWoundUp) this.#windingUp.delete(role)
+    })
+    letGo()
+    await this.#promptly(woundUp)
+    throw signal.reason
+  }
+
+  /** Waits until the campaign has ended. A role that was won although the campaign was aborted is resigned. */
+  async #windUp(campaign: Promise<Term | undefined>, signal: AbortSignal): Promise<void> {
+    const term = await campaign.catch(() => undefined)
+    if (signal.aborted) await term?.resign()
+  }
+
+  async #openLogAndRun(role: Role, { policy, signal, onePass, onEnd }: CampaignRules): Promise<Term | undefined> {
+    let opened: CoordinationLog | undefined
+    const registry = this.#services.health.campaign(role, policy, {
+      at: () => opened?.lastAnswerAt(role),
+      holder: () => {
+        const lease = opened?.stateOf(role)?.lease
+        if (lease?.kind !== 'lease') return undefined
+        const expiry = expiryOf(lease, undefined, policy.leaseMs)
+        return expiry !== undefined && this.#services.runtime.monotonicNow() < expiry ? lease.member : undefined
+      },
+    })
+    const health = withStallAlert(this.#services, role, registry)
+    try {
+      const log = await this.#openLog(signal, onePass, health)
+      opened = log
+      const won = await this.#runToItsEnd(new Campaign(this.#services, log, role, policy, signal, health), onePass)
+      if (won === undefined) {
+        health.gone()
+        return undefined
+      }
+      const term: Term = new Term(this.#services, won, () => {
+        this.#terms.delete(term)
+        if (term.ended === undefined || term.isResigning) health.gone()
+        else health.stopped(term.ended)
+        onEnd()
+      })
+      health.led(() => term.health)
+      this.#terms.add(term)
+      term.begin()
+      return term
+    } catch (error) {
+      if (signal.aborted || onePass) health.gone()
+      else health.stopped(error)
+      throw error
+    }
+  }
+
+  /** Runs the campaign; one that wins nothing leaves no registration behind. */
+  async #runToItsEnd(campaign: Campaign, onePass: boolean): Promise<WonTerm | undefined> {
+    try {
+      const won = await campaign.run(onePass)
+      if (won === undefined) await campaign.withdraw()
+      return won
+    } catch (error) {
+      // The registration under this member id is the later process's.
+      if (!isCoordinationError(error, 'SUPERSEDED')) await campaign.withdraw()
+      throw error
+    }
+  }
+
+  /** Opens the coordination log, however long the cluster takes to answer; with `onePass` tries once. */
+  async #openLog(signal: AbortSignal, onePass: boolean, health: CampaignHealth): Promise<CoordinationLog> {
+    const { runtime } = this.#services
+    for (;;) {
+      try {
+        return await this.#services.log({ expiresAt: Number.POSITIVE_INFINITY, signal })
+      } catch (error) {
+        const mayPass = isCoordinationError(error, 'TRANSPORT') && error.retriable
+        if (signal.aborted || onePass || !mayPass) throw error
+        health.failed(error)
+        this.#services.diagnostics.warn({ err: error }, 'the coordination topic could not be opened; trying again')
+        await sleep(runtime, 500 + runtime.random() * 500, signal)
+      }
+    }
+  }
+
+  /** Waits for a task, but not for long: its caller was aborted. */
+  async #promptly(task: Promise<void>): Promise<void> {
+    const done = new AbortController()
+    await Promise.race([task, sleep(this.#services.runtime, promptMs, done.signal).catch(() => undefined)])
+    done.abort()
+  }
+
+  /** Lets `resignAll` wait for a task. */
+  #track(task: Promise<unknown>): void {
+    const settled = task.then(
+      () => undefined,
+      () => undefined,
+    )
+    this.#inFlight.add(settled)
+    void settled.then(() => this.#inFlight.delete(settled))
+  }
+}

@@ -1,0 +1,404 @@
+/**
+ * One attempt to take a role: wait for the coordinator's turn, look up while the log is read, mint, write the
+ * first lease, read up to it, commit it.
+ *
+ * It holds I10 (what surrounds a plain mint) and I5 (the order of winning). `campaign.ts` decides when to challenge.
+ */
+
+import { coordinationError, isCoordinationError, isPermanent } from '../../base/errors.js'
+import { type Instant, instantOf, longestSince } from '../../base/runtime.js'
+import { mayOvertake } from '../../election/head-start.js'
+import { freshnessLimits, isFresh, judgeLookup, needsSecondMint } from '../../election/lookup.js'
+import type { LeasePolicy } from '../../election/policy.js'
+import type { RoleState } from '../../election/role-state.js'
+import { judgeStranger, type StrangerMemory } from '../../election/stranger.js'
+import { type Evaluation, type Self, staggeredMs, supersededBy } from '../../election/succession.js'
+import { sweepOf } from '../../election/sweep.js'
+import type { Role } from '../../format/names.js'
+import { FencingToken } from '../../format/token.js'
+import { type Deadline, withinTime } from '../../kafka/requests/deadline.js'
+import { isOperatingFailure } from '../../kafka/requests/failures.js'
+import { LookupFailure, type TransactionLookup, type Turn } from '../../kafka/requests/mint.js'
+import { mintTwice } from '../../kafka/requests/mint-twice.js'
+import { producerEpoch, Transaction, TransactionFailure } from '../../kafka/requests/transaction.js'
+import { endTimeoutMs, renewalReserveMs, replicationTimeoutMs } from '../../options/timeouts.js'
+import { rememberEndedToken } from '../../services/role-memory.js'
+import type { ClientServices } from '../../services/services.js'
+import type { AcquireSplit } from '../../telemetry/diagnostics.js'
+import type { CoordinationLog } from '../../topics/coordination-log.js'
+import { leaseRecord, registrationTombstone } from '../../topics/coordination-records.js'
+import type { EndReached } from '../../topics/read/follower.js'
+import type { WonTerm } from '../term/won-term.js'
+import { supersededError } from '../term-errors.js'
+import { takeOverTime } from './take-over-time.js'
+
+export type ChallengeOutcome =
+  | { readonly kind: 'led'; readonly won: WonTerm }
+  /** The rules no longer ask for a challenge, or somebody else was first: evaluate again. */
+  | { readonly kind: 'over'; readonly reason: string }
+  /** Wait until the instant, or a new record of the role, then repeat the lookup. */
+  | { readonly kind: 'wait'; readonly until: number; readonly reason: string }
+  /** The coordinator is finishing a transaction: repeat the lookup very soon. */
+  | { readonly kind: 'busy'; readonly lookup: TransactionLookup | undefined }
+  /** A failure that may pass: back off, then evaluate again. */
+  | { readonly kind: 'failed'; readonly cause: unknown }
+
+interface Succession {
+  readonly token: FencingToken
+  readonly by: Extract<Evaluation, { decision: 'challenge' }>
+  /** When the challenge got its turn. */
+  readonly beganAt: number
+  readonly mintedAt: number
+  /** The last record of the term before. */
+  readonly last: RoleState['lease']
+  readonly split: Omit<AcquireSplit, 'firstLeaseMs'>
+}
+
+/** What a challenge has to know of the log before it mints. */
+export interface Reading {
+  /** Just before the reading began. */
+  readonly begunAt: Instant
+  readonly end: EndReached
+  /** Undefined unless the last leader was of another implementation. */
+  readonly transactionVersion: number | undefined
+}
+
+export interface CampaignView {
+  self(): Self
+  evaluate(): Evaluation
+  /** Whether an outage calls for the former leader to go first, given that the challenge has run since `beganAt`. */
+  mustYield(beganAt: number): boolean
+}
+
+const yielded: ChallengeOutcome = { kind: 'over', reason: 'Kafka has stalled, so the former leader goes first' }
+
+/** The challenges of one campaign. What one saw of a stranger's mint, the next remembers. */
+export class Challenge {
+  readonly #services: ClientServices
+  readonly #log: CoordinationLog
+  readonly #role: Role
+  readonly #policy: LeasePolicy
+  readonly #signal: AbortSignal
+  readonly #view: CampaignView
+  #stranger: StrangerMemory | undefined
+  #headStartMints = 0
+
+  constructor(
+    services: ClientServices,
+    log: CoordinationLog,
+    role: Role,
+    policy: LeasePolicy,
+    signal: AbortSignal,
+    view: CampaignView,
+  ) {
+    this.#services = services
+    this.#log = log
+    this.#role = role
+    this.#policy = policy
+    this.#signal = signal
+    this.#view = view
+  }
+
+  /**
+   * Challenges once. `registering` is this member's registration, if in flight: the lookup runs meanwhile. The caller
+   * handles a failed registration.
+   *
+   * @throws permanent errors, and the signal's reason.
+   */
+  async attempt(registering?: Promise<Reading>): Promise<ChallengeOutcome> {
+    let succession: Succession | ChallengeOutcome
+    try {
+      let ahead: Promise<Reading> | undefined
+      const readAhead = (): void => {
+        const reading = Promise.resolve(registering).then(() => this.#read(this.#patience()))
+        // A reading that failed before the turn came is made again within the turn.
+        reading.catch(() => {
+          ahead = undefined
+        })
+        ahead = reading
+      }
+      const turn = await this.#services.minting.takeTurn(this.#role, 'challenge', this.#patience(), readAhead)
+      try {
+        // Counted anew, so that a long wait for the turn leaves whole timeouts for its requests.
+        const deadline = this.#patience()
+        const reading =
+          ahead ?? (registering === undefined ? this.#read(deadline) : this.#whileYoung(registering, turn))
+        succession = await this.#mintInTurn(turn, reading, deadline)
+      } finally {
+        turn.release()
+      }
+      if ('kind' in succession) return succession
+      return await this.#win(succession)
+    } catch (error) {
+      return failedOrThrow(error, this.#signal)
+    }
+  }
+
+  #patience(): Deadline {
+    const { runtime, settings } = this.#services
+    const patienceMs = Math.max(this.#policy.leaseMs, settings.requestTimeoutMs)
+    return { expiresAt: runtime.monotonicNow() + patienceMs, signal: this.#signal }
+  }
+
+  /** The reading; undefined if it fails or takes longer than a lookup stays fresh, because others wait for the turn. */
+  async #whileYoung(reading: Promise<Reading>, turn: Turn): Promise<Reading | undefined> {
+    const { runtime } = this.#services
+    const { lookupMs } = freshnessLimits(turn.fastestLookupMs ?? 0, this.#policy)
+    return await withinTime(runtime, reading, { expiresAt: runtime.monotonicNow() + lookupMs }).catch(() => undefined)
+  }
+
+  async #read(deadline: Deadline): Promise<Reading> {
+    const begunAt = instantOf(this.#services.runtime)
+    const [end, transactionVersion] = await Promise.all([
+      this.#log.readToEnd(this.#role, this.#briefly(deadline)),
+      this.#isLastLeaderForeign() ? this.#services.transactionVersion(this.#briefly(deadline)) : undefined,
+    ])
+    return { begunAt, end, transactionVersion }
+  }
+
+  /** Whether `transaction.version` decides how the last lease is compared with a lookup. */
+  #isLastLeaderForeign(): boolean {
+    const lease = this.#log.stateOf(this.#role)?.lease
+    return lease !== undefined && lease.incarnation === undefined
+  }
+
+  /** I10: read to the end and look up, both recently enough; mint in the tick of the later answer. */
+  async #mintInTurn(
+    turn: Turn,
+    inFlight: Promise<Reading | undefined>,
+    deadline: Deadline,
+  ): Promise<Succession | ChallengeOutcome> {
+    const { runtime } = this.#services
+    const { leaseMs, transactionTimeoutMs } = this.#policy
+    const beganAt = runtime.monotonicNow()
+    let reading = inFlight
+    let isRead = false
+    const readAgain = (): void => {
+      reading = this.#read(deadline)
+      isRead = false
+    }
+    let wasSoughtElsewhere = false
+    for (;;) {
+      // A lookup that was held up must not raise the limit for its own age.
+      const fastestBefore = turn.fastestLookupMs ?? 0
+      const isAhead = !isRead
+      const leaseBefore = this.#log.newestLeaseOffset(this.#role)
+      // Both are waited for in any case: a request that is left behind would keep the next mint from this channel.
+      const [described, read] = await Promise.allSettled([turn.describeTransaction(deadline), reading])
+      if (read.status === 'rejected') throw read.reason
+      if (described.status === 'rejected') throw described.reason
+      if (read.value === undefined) return { kind: 'over', reason: 'the registration takes long' }
+      const lookup = described.value
+      const { begunAt, end, transactionVersion } = read.value
+      isRead = true
+      this.#log.applyLookup(this.#role, lookup)
+      const state = this.#log.stateOf(this.#role)
+      const evaluation = this.#view.evaluate()
+      const now = runtime.monotonicNow()
+      if (state === undefined || evaluation.decision !== 'challenge') {
+        return { kind: 'over', reason: `the rules say ${evaluation.decision}` }
+      }
+      // A lookup says nothing of a lease that was read after it. A lease without its marker may be committed already.
+      if (isAhead && this.#log.newestLeaseOffset(this.#role) !== leaseBefore) continue
+      if (transactionVersion === undefined && this.#isLastLeaderForeign()) {
+        readAgain()
+        continue
+      }
+      // To a machine that was suspended, old answers look new by the monotonic clock.
+      const asleepMs = longestSince(runtime, begunAt) - (now - begunAt.monotonic)
+      const ages = {
+        lookupMs: now - (lookup.repeatedAt ?? lookup.sentAt) + asleepMs,
+        endMs: now - end.askedAt + asleepMs,
+      }
+      if (!isFresh(ages, fastestBefore, this.#policy)) {
+        if (now >= deadline.expiresAt)
+          return { kind: 'failed', cause: new LookupFailure('No lookup was answered fast enough', undefined) }
+        readAgain()
+        continue
+      }
+      const context = {
+        transactionVersion: transactionVersion ?? 0,
+        now,
+        ownRegistration: this.#view.self().ownRegistration,
+        leaseMs,
+      }
+      const verdict = judgeLookup(state, lookup, context)
+      if (verdict === 'repeat-lookup') return { kind: 'busy', lookup }
+      const isLeftOver = evaluation.by === 'head-start' && mayOvertake(lookup.state, this.#headStartMints)
+      if (verdict === 'stranger' && !isLeftOver && !this.#isOwnUnusedMint(lookup)) {
+        const judgement = judgeStranger(this.#stranger, lookup, {
+          now,
+          lastErrorAt: this.#lastErrorAt(),
+          slot: evaluation.slot,
+          leaseMs,
+          readToEndSinceLastLookup: true,
+        })
+        this.#stranger = judgement.memory
+        if (judgement.verdict === 'wait') {
+          const pair = `${lookup.producerId}:${lookup.producerEpoch}`
+          return { kind: 'wait', until: judgement.until, reason: `somebody minted ${pair} just now (${lookup.state})` }
+        }
+      }
+      if (lookup.found && state.lease === undefined && !wasSoughtElsewhere) {
+        // The role was led once, and its partition has no lease. It was resigned long ago, or lies in another partition, because the count
+        // was changed: then this read rejects with `TOPIC`.
+        await this.#log.readElsewhere(this.#briefly(deadline))
+        wasSoughtElsewhere = true
+        readAgain()
+        continue
+      }
+      if (this.#view.mustYield(beganAt)) return yielded
+      this.#stranger = undefined
+      // A campaign that was aborted during the lookup must not depose anybody.
+      this.#signal.throwIfAborted()
+      const minted = await mintTwice(
+        this.#services,
+        turn,
+        this.#role,
+        transactionTimeoutMs,
+        deadline,
+        () => ({ expiresAt: deadline.expiresAt }),
+        (pair) => !needsSecondMint(state.lease, lookup, pair),
+      )
+      if (minted.kind === 'busy') return { kind: 'busy', lookup: undefined }
+      if (minted.kind === 'failed') return minted
+      if (minted.kind === 'overtaken') return { kind: 'over', reason: 'somebody else minted at the same time' }
+      const { pair } = minted
+      if (evaluation.by === 'head-start') this.#headStartMints += 1
+      const mintedAt = runtime.monotonicNow()
+      return {
+        token: FencingToken.of(pair.producerId, pair.producerEpoch),
+        by: evaluation,
+        beganAt,
+        mintedAt,
+        last: state.lease,
+        split: {
+          staggerMs: this.#staggeredMs(state, evaluation),
+          detectMs: Math.max(0, now - evaluation.slot),
+          mintMs: mintedAt - now,
+        },
+      }
+    }
+  }
+
+  /** How long this member held back for those in front of it; 0 for one that takes its own role back. */
+  #staggeredMs(state: RoleState, { by, slot }: Succession['by']): number {
+    const { ownRegistration } = this.#view.self()
+    return by !== 'slot' || ownRegistration === undefined ? 0 : staggeredMs(state, ownRegistration, slot, this.#policy)
+  }
+
+  #isOwnUnusedMint({ found, producerId, producerEpoch }: TransactionLookup): boolean {
+    const unused = this.#services.minting.unusedPairs.get(this.#role)
+    return found && unused?.producerId === producerId && unused.producerEpoch === producerEpoch
+  }
+
+  /** I5: after the mint, write the first lease with the sweep, and commit it once the log was read up to it. */
+  async #win(succession: Succession): Promise<ChallengeOutcome> {
+    const { runtime, settings, transactions, memory } = this.#services
+    const { token } = succession
+    const role = this.#role
+    const self = this.#view.self()
+    this.#log.nameProducer(role, token.producerId)
+    const deadline: Deadline = {
+      expiresAt: runtime.monotonicNow() + this.#policy.leaseMs,
+      replicationTimeoutMs: replicationTimeoutMs(settings, this.#policy),
+    }
+    const state = this.#log.stateOf(role)
+    if (state === undefined) {
+      const message = `The log of '${role}' is being read again`
+      return { kind: 'failed', cause: coordinationError('TRANSPORT', message, { retriable: true }) }
+    }
+    const swept = sweepOf(state, self, {
+      now: runtime.monotonicNow(),
+      policy: this.#policy,
+      wonBySlot: succession.by.by === 'slot',
+      lastErrorAt: this.#lastErrorAt(),
+    })
+    const author = { role, memberId: self.memberId, incarnation: self.incarnation }
+    const records = [
+      leaseRecord(author, { token, term: undefined, leaseMs: this.#policy.leaseMs }, runtime),
+      ...swept.map((member) => registrationTombstone(role, member, runtime)),
+    ]
+    const partition = this.#log.partitionOf(role)
+    const epoch = producerEpoch(role, token)
+    const transaction = new Transaction(transactions, epoch)
+    try {
+      const offsets = await transaction.send([{ topic: settings.topic, partition, records }], deadline)
+      const term = offsets[0]?.[0]
+      const leaseSentAt = transaction.enlistedAt(settings.topic, partition)
+      if (term === undefined || leaseSentAt === undefined) throw new Error('an appended lease has an offset')
+      await this.#log.readTo(role, term, { ...deadline, signal: this.#signal })
+      const latest = this.#log.stateOf(role)
+      if (latest !== undefined) this.#throwIfSuperseded(latest)
+      this.#signal.throwIfAborted()
+      if (this.#view.mustYield(succession.beganAt)) {
+        await transaction.end(false, deadline)
+        return yielded
+      }
+      await transaction.end(true, { ...deadline, replicationTimeoutMs: endTimeoutMs(settings) })
+      if (epoch.taint !== undefined) throw new TransactionFailure({ kind: 'failed' }, epoch.taint)
+      this.#services.minting.unusedPairs.delete(role)
+      if (longestSince(runtime, leaseSentAt) > this.#policy.leaseMs - renewalReserveMs(this.#policy)) {
+        // Nobody may be given a term that ends before it can be renewed. The next challenge takes the role over from this token at once.
+        rememberEndedToken(memory, role, token)
+        return { kind: 'over', reason: 'the commit of the first lease took so long that it cannot be renewed in time' }
+      }
+      return {
+        kind: 'led',
+        won: {
+          role,
+          policy: this.#policy,
+          incarnation: self.incarnation,
+          token,
+          term,
+          epoch,
+          leaseSentAt,
+          log: this.#log,
+          split: {
+            ...succession.split,
+            firstLeaseMs: runtime.monotonicNow() - succession.mintedAt,
+            ...takeOverTime(succession.last, self.ownRegistration, runtime.monotonicNow()),
+          },
+        },
+      }
+    } catch (error) {
+      rememberEndedToken(memory, role, token)
+      if (isCoordinationError(error, 'SUPERSEDED')) throw error
+      if (error instanceof TransactionFailure) {
+        if (error.reason.kind === 'fenced')
+          return { kind: 'over', reason: 'somebody else minted before the first lease' }
+        if (error.reason.kind === 'commit-unknown') return { kind: 'failed', cause: error }
+      }
+      await transaction.end(false, deadline).catch(() => undefined)
+      return failedOrThrow(error, this.#signal)
+    }
+  }
+
+  #throwIfSuperseded(state: RoleState): void {
+    const by = supersededBy(state, this.#view.self())
+    if (by !== undefined) throw supersededError(this.#role, this.#services.settings.memberId, by)
+  }
+
+  #lastErrorAt(): number | undefined {
+    const ofPartition = this.#log.lastErrorAt(this.#role)
+    const ofCoordinator = this.#services.coordinators.lastErrorAt({ keyType: 'transaction', key: this.#role })
+    if (ofPartition === undefined) return ofCoordinator
+    return ofCoordinator === undefined ? ofPartition : Math.max(ofPartition, ofCoordinator)
+  }
+
+  /** A short deadline for reads within a turn: the seals and challenges of other roles wait for the same turn. */
+  #briefly({ expiresAt, signal }: Deadline): Deadline {
+    const { runtime, settings } = this.#services
+    const briefly = Math.min(expiresAt, runtime.monotonicNow() + settings.requestTimeoutMs)
+    return signal === undefined ? { expiresAt: briefly } : { expiresAt: briefly, signal }
+  }
+}
+
+/** A failure that may pass, as an outcome. @throws permanent errors, faults of this library, and the signal's reason. */
+export function failedOrThrow(error: unknown, signal: AbortSignal): Extract<ChallengeOutcome, { kind: 'failed' }> {
+  if (signal.aborted) throw signal.reason
+  const cause = error instanceof TransactionFailure && error.cause !== undefined ? error.cause : error
+  if (isPermanent(cause)) throw cause
+  if (!isOperatingFailure(cause)) throw cause
+  return { kind: 'failed', cause }
+}

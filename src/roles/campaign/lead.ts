@@ -1,0 +1,106 @@
+/**
+ * Leads a role again and again: acquires it, runs the work while the term lasts, waits until the work has settled, and acquires it again.
+ *
+ * Two works of a role never run at the same time.
+ */
+
+import { isCoordinationError, isPermanent } from '../../base/errors.js'
+import { withSignal } from '../../base/linked-signal.js'
+import { type Runtime, sleep } from '../../base/runtime.js'
+import { workTimeoutMs } from '../../base/work-timeout.js'
+import { longestPauseMs } from '../../services/health.js'
+import { type Leadership, termOf } from '../term/leadership.js'
+
+export interface LeadTools {
+  readonly runtime: Runtime
+  acquire(signal: AbortSignal): Promise<Leadership>
+  /** The work threw while the term lasted. The role is given up. */
+  workThrew(error: unknown, leaseMs: number): void
+  /** The work threw after its term had ended. `lead` does not reject with that error. */
+  workThrewLate(error: unknown): void
+}
+
+export interface LeadRules {
+  /** Aborts when the caller, or the client that closes, wants the work to stop. */
+  readonly signal: AbortSignal
+  /** Aborts when nobody waits for the work any more. */
+  readonly abandoned: AbortSignal
+  /** Whether to lead again after the work threw. */
+  readonly retriesWork: boolean
+}
+
+const shortestPauseMs = 100
+
+/** Resolves with the value of the work, or with undefined when `signal` has aborted and the role is given up. */
+export async function leadForEver<T>(
+  tools: LeadTools,
+  work: (leadership: Leadership) => Promise<T>,
+  { signal, abandoned, retriesWork }: LeadRules,
+): Promise<T | undefined> {
+  for (let earlyEnds = 0; !signal.aborted; ) {
+    let leadership: Leadership
+    try {
+      leadership = await tools.acquire(signal)
+    } catch (error) {
+      if (signal.aborted) return undefined
+      throw error
+    }
+    const term = termOf(leadership)
+    const ledSince = tools.runtime.monotonicNow()
+    const settled = await runWork(tools, leadership, work, signal, abandoned)
+    // Only terms that end early, one after the other, make the pause longer.
+    if (tools.runtime.monotonicNow() - ledSince > term.leaseMs) earlyEnds = 0
+    const { ended } = term
+    if (signal.aborted) {
+      await leadership.resign()
+      return settled.kind === 'returned' ? settled.value : undefined
+    }
+    if (ended === undefined || ended.code === 'RESIGNED') {
+      await leadership.resign()
+      if (settled.kind === 'returned') return settled.value
+      tools.workThrew(settled.error, term.leaseMs)
+      if (!retriesWork) throw settled.error
+    } else {
+      if (isPermanent(ended)) throw ended
+      if (settled.kind === 'threw' && !isCoordinationError(settled.error)) tools.workThrewLate(settled.error)
+      if (ended.code === 'TERM_ENDED') continue
+    }
+    const ceiling = Math.min(shortestPauseMs * 2 ** Math.min(earlyEnds, 10), longestPauseMs)
+    earlyEnds += 1
+    await sleep(tools.runtime, ceiling / 2 + (tools.runtime.random() * ceiling) / 2, signal).catch(() => undefined)
+  }
+  return undefined
+}
+
+type Settled<T> = { readonly kind: 'returned'; readonly value: T } | { readonly kind: 'threw'; readonly error: unknown }
+
+/** Runs the work until it settles. Once `signal` has aborted, the work has `workTimeoutMs` for that, or until `abandoned` aborts. */
+async function runWork<T>(
+  { runtime }: LeadTools,
+  leadership: Leadership,
+  work: (leadership: Leadership) => Promise<T>,
+  signal: AbortSignal,
+  abandoned: AbortSignal,
+): Promise<Settled<T | undefined>> {
+  const term = termOf(leadership)
+  const onAbort = (): void => term.abortWork(signal.reason)
+  if (signal.aborted) onAbort()
+  signal.addEventListener('abort', onAbort, { once: true })
+  const settled: Promise<Settled<T>> = (async () => await work(leadership))().then(
+    (value): Settled<T> => ({ kind: 'returned', value }),
+    (error: unknown): Settled<T> => ({ kind: 'threw', error }),
+  )
+  const waited = new AbortController()
+  try {
+    return await withSignal(settled, signal)
+  } catch {
+    const lapse = withSignal(sleep(runtime, workTimeoutMs(term.leaseMs), waited.signal), abandoned).then(
+      (): Settled<undefined> => ({ kind: 'returned', value: undefined }),
+      (): Settled<undefined> => ({ kind: 'returned', value: undefined }),
+    )
+    return await Promise.race([settled, lapse])
+  } finally {
+    waited.abort()
+    signal.removeEventListener('abort', onAbort)
+  }
+}

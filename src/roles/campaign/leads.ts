@@ -1,0 +1,101 @@
+/**
+ * The calls of `lead` of one client: runs each, reports its health, and lets `close` wait for the works.
+ *
+ * How a role is led again and again is in `lead.ts`.
+ */
+import { withCallerLines } from '../../base/caller-lines.js'
+import { linkedSignal } from '../../base/linked-signal.js'
+import { isCalledWithin, trackCallback } from '../../base/reentrancy.js'
+import type { Role } from '../../format/names.js'
+import type { LeadOptions } from '../../options/call-options.js'
+import type { ClientServices } from '../../services/services.js'
+import { type Leadership, termOf } from '../term/leadership.js'
+import type { Campaigns } from './campaigns.js'
+import { leadForEver } from './lead.js'
+
+/** A call of `lead` that has not settled. */
+interface Lead {
+  readonly role: Role
+  /** Resolves when its last work has settled and its role is given up. */
+  settled: Promise<unknown>
+  /** Aborts when `close` no longer waits for its work. */
+  readonly abandoned: AbortController
+}
+
+export interface AwaitedWorks {
+  readonly roles: ReadonlySet<Role>
+  readonly settled: Promise<unknown>
+  /** Waits for them no longer. */
+  abandon(): void
+}
+
+export class Leads {
+  readonly #services: ClientServices
+  readonly #campaigns: Campaigns
+  readonly #closing: AbortSignal
+  readonly #leads = new Set<Lead>()
+
+  constructor(services: ClientServices, campaigns: Campaigns, closing: AbortSignal) {
+    this.#services = services
+    this.#campaigns = campaigns
+    this.#closing = closing
+  }
+
+  async run<T>(
+    role: Role,
+    work: (leadership: Leadership) => Promise<T>,
+    { onError, signal: asked, ...leaseOptions }: LeadOptions,
+  ): Promise<T | undefined> {
+    const { runtime, diagnostics } = this.#services
+    const lead: Lead = { role, settled: Promise.resolve(), abandoned: new AbortController() }
+    const health = this.#services.health.lead(role)
+    const { signal, unlink } = linkedSignal([asked, this.#closing])
+    const { run, end } = trackCallback(lead, work)
+    const retriesWork = onError === 'retry'
+    let leadership: Leadership | undefined
+    let thrown: unknown
+    const leading = leadForEver(
+      {
+        runtime,
+        acquire: async (ending) => {
+          leadership = await this.#campaigns.acquire(role, { ...leaseOptions, signal: ending })
+          return leadership
+        },
+        workThrew: (error, leaseMs) => {
+          thrown = error
+          health.workThrew(error, leaseMs)
+          if (!retriesWork) return
+          const message = `The work of role '${role}' threw; the role was resigned, and will be led again`
+          diagnostics.alert({ role, err: error }, message)
+        },
+        workThrewLate: (error) => diagnostics.warn({ role, err: error }, 'a work threw after its term had ended'),
+      },
+      run,
+      { signal, abandoned: lead.abandoned.signal, retriesWork },
+    )
+    lead.settled = leading.catch(() => undefined)
+    this.#leads.add(lead)
+    try {
+      return await leading
+    } catch (error) {
+      throw error === thrown ? error : withCallerLines(error, leadership && termOf(leadership).ended)
+    } finally {
+      end()
+      this.#leads.delete(lead)
+      health.settled(signal.aborted)
+      unlink()
+    }
+  }
+
+  /** The works that go on, without those from which this is called: they wait for `close` themselves. */
+  awaited(): AwaitedWorks {
+    const awaited = [...this.#leads].filter((lead) => !isCalledWithin(lead))
+    return {
+      roles: new Set(awaited.map(({ role }) => role)),
+      settled: Promise.all(awaited.map(({ settled }) => settled)),
+      abandon() {
+        for (const { abandoned } of awaited) abandoned.abort()
+      },
+    }
+  }
+}

@@ -1,0 +1,177 @@
+/**
+ * Describes a role's holder, all roles, or a token's authority: reads the log, asks the coordinator, and repeats both
+ * where they disagree.
+ *
+ * It must not write, and no decision about a term may rest on what it gives.
+ */
+import { isCoordinationError } from '../../base/errors.js'
+import { type Authority, authorityOf } from '../../election/authority.js'
+import { isBeingFinished } from '../../election/lookup.js'
+import type { RoleState } from '../../election/role-state.js'
+import { holdsAnything, type LeadershipStatus, leadershipStatus } from '../../election/status.js'
+import type { Role } from '../../format/names.js'
+import type { FencingToken } from '../../format/token.js'
+import { type Deadline, pause } from '../../kafka/requests/deadline.js'
+import { describeTransactions } from '../../kafka/requests/describe-transactions.js'
+import { transportError } from '../../kafka/requests/failures.js'
+import type { TransactionLookup } from '../../kafka/requests/mint.js'
+import { concurrentTransactionsDelayMs } from '../../kafka/requests/retry.js'
+import type { Services } from '../../services/services.js'
+import type { CoordinationLog } from '../../topics/coordination-log.js'
+
+interface Observed {
+  readonly log: CoordinationLog
+  readonly state: RoleState | undefined
+  readonly lookup: TransactionLookup
+  readonly transactionVersion: number
+}
+
+/** How often the newest lease is read again while the coordinator is writing the markers of a transaction. */
+const newestLeaseAttempts = 4
+/** How long the markers of a transaction are waited for. */
+const longestMarkerWaitMs = 1_000
+
+export async function describeRole(services: Services, role: Role, deadline: Deadline): Promise<LeadershipStatus> {
+  const { status } = await observeRole(services, role, deadline)
+  return status
+}
+
+/** As `describeRole`. `isExplained`: the log accounts for everything that the coordinator shows; no mint without a record is left over. */
+export async function observeRole(
+  services: Services,
+  role: Role,
+  deadline: Deadline,
+): Promise<{ readonly status: LeadershipStatus; readonly isExplained: boolean }> {
+  const observed = await observe(services, role, deadline, tokenOf)
+  const { log, state, authority } = observed
+  return { status: statusOf(services, log, role, { state, authority }), isExplained: agrees(observed, authority) }
+}
+
+/** The states of all roles that are led, were not given up, or are waited for, by one read and few lookups. */
+export async function describeAll(services: Services, deadline: Deadline): Promise<readonly LeadershipStatus[]> {
+  const statuses: LeadershipStatus[] = []
+  try {
+    const log = await services.log(deadline)
+    const [, transactionVersion] = await Promise.all([
+      log.readAllToEnd(undefined, deadline),
+      services.transactionVersion(deadline),
+    ])
+    const roles = log.knownRoles().filter((role) => {
+      const state = log.stateOf(role)
+      return state === undefined || holdsAnything(state)
+    })
+    const lookups = await describeTransactions(services, roles, deadline)
+    for (const role of roles) {
+      deadline.signal?.throwIfAborted()
+      const lookup = lookups.get(role)
+      if (isCoordinationError(lookup)) {
+        statuses.push(statusOf(services, log, role, { state: log.stateOf(role), authority: 'unknown' }))
+        continue
+      }
+      if (lookup !== undefined) log.applyLookup(role, lookup)
+      const state = log.stateOf(role)
+      // The lookup may have made a tombstone count, so that the role was given up.
+      if (state !== undefined && !holdsAnything(state)) continue
+      const observed = lookup === undefined ? undefined : { log, state, lookup, transactionVersion }
+      const authority = observed === undefined ? 'unknown' : judge(observed, tokenOf(state))
+      const isPlain = observed !== undefined && agrees(observed, authority) && !isBeingFinished(observed.lookup)
+      statuses.push(
+        isPlain ? statusOf(services, log, role, { state, authority }) : await describeRole(services, role, deadline),
+      )
+    }
+  } catch (error) {
+    if (deadline.signal?.aborted) throw deadline.signal.reason
+    throw transportError(error)
+  }
+  return statuses
+}
+
+export function statusOf(
+  { runtime }: Services,
+  log: CoordinationLog,
+  role: Role,
+  { state, authority }: { readonly state: RoleState | undefined; readonly authority: Authority },
+): LeadershipStatus {
+  return leadershipStatus(state, {
+    role,
+    now: runtime.monotonicNow(),
+    observedAt: runtime.wallNow(),
+    ownRegistration: undefined,
+    liveSince: log.liveSince(role),
+    authority,
+  })
+}
+
+function tokenOf(state: RoleState | undefined): FencingToken | undefined {
+  return state?.lease?.kind === 'lease' ? state.lease.token : undefined
+}
+
+/** Whether the broker accepts `token` for the role now. */
+export async function checkTokenOf(
+  services: Services,
+  role: Role,
+  token: FencingToken,
+  deadline: Deadline,
+): Promise<Authority> {
+  const { authority } = await observe(services, role, deadline, () => token)
+  return authority
+}
+
+/**
+ * Observes until log and coordinator agree. The coordinator decides a commit before its marker can be read, so while it writes markers the log
+ * lags behind: wait for that. After any other mismatch observe once more, and then give what was seen.
+ */
+async function observe(
+  services: Services,
+  role: Role,
+  deadline: Deadline,
+  tokenOf: (state: RoleState | undefined) => FencingToken | undefined,
+): Promise<Observed & { readonly authority: Authority }> {
+  const { runtime } = services
+  const giveUpAt = Math.min(deadline.expiresAt, runtime.monotonicNow() + longestMarkerWaitMs)
+  try {
+    let mismatches = 0
+    for (let attempt = 0; ; attempt++) {
+      const observed = await observeOnce(services, role, deadline)
+      const authority = judge(observed, tokenOf(observed.state))
+      const isFinishing = isBeingFinished(observed.lookup)
+      if (agrees(observed, authority) && (!isFinishing || attempt >= newestLeaseAttempts)) {
+        return { ...observed, authority }
+      }
+      // The transaction may have been finished between the reading and the lookup, so a single mismatch proves nothing.
+      if (isFinishing ? runtime.monotonicNow() >= giveUpAt : ++mismatches > 1) return { ...observed, authority }
+      if (isFinishing) await pause(runtime, concurrentTransactionsDelayMs(attempt), deadline)
+    }
+  } catch (error) {
+    if (deadline.signal?.aborted) throw deadline.signal.reason
+    throw transportError(error)
+  }
+}
+
+/** Whether the log accounts for what the lookup shows. */
+function agrees({ state, lookup }: Observed, authority: Authority): boolean {
+  if (authority === 'current') return true
+  const lease = state?.lease
+  // Without a lease in the log, an id that the coordinator knows may be the role's first leader, who came after the reading.
+  if (lease === undefined) return !lookup.found
+  return lookup.producerId === lease.header.producerId && lookup.producerEpoch === lease.header.producerEpoch
+}
+
+async function observeOnce(services: Services, role: Role, deadline: Deadline): Promise<Observed> {
+  const log = await services.log(deadline)
+  const [, transactionVersion] = await Promise.all([
+    log.readToEnd(role, deadline),
+    services.transactionVersion(deadline),
+  ])
+  const lookup = await services.lookups.lookUp(role, deadline)
+  log.applyLookup(role, lookup)
+  const state = log.stateOf(role)
+  // Not `vacant` before it is certain that the role lies in no other partition.
+  if (lookup.found && state !== undefined && state.lease === undefined) await log.readElsewhere(deadline)
+  return { log, state, lookup, transactionVersion }
+}
+
+function judge({ state, lookup, transactionVersion }: Observed, token: FencingToken | undefined): Authority {
+  if (state === undefined || token === undefined) return 'unknown'
+  return authorityOf(token, state, lookup, transactionVersion)
+}

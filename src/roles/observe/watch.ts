@@ -1,0 +1,365 @@
+/**
+ * The iterator of `CoordinationClient.watch`: the first state of each role, then each change of holder, state or term.
+ *
+ * It follows the coordination log. After the first pass it looks up only leases under a new producer id (I7).
+ * For each role it keeps the newest change alone, so a slow reader needs no more memory. It must not write.
+ */
+
+import { isCoordinationError, isPermanent } from '../../base/errors.js'
+import { linkedSignal, whenAborted, withSignal } from '../../base/linked-signal.js'
+import { sleep, type Timer } from '../../base/runtime.js'
+import { type Authority, authorityOf } from '../../election/authority.js'
+import { expiryOf } from '../../election/lease-entry.js'
+import { needsLookup, type RoleState } from '../../election/role-state.js'
+import { holdsAnything, type LeadershipState, type LeadershipStatus } from '../../election/status.js'
+import type { MemberId, Role } from '../../format/names.js'
+import type { FencingToken } from '../../format/token.js'
+import type { Deadline } from '../../kafka/requests/deadline.js'
+import { describeTransactions } from '../../kafka/requests/describe-transactions.js'
+import { isOperatingFailure } from '../../kafka/requests/failures.js'
+import { backoffMs, retry, untilAborted } from '../../kafka/requests/retry.js'
+import type { Services } from '../../services/services.js'
+import type { CoordinationLog } from '../../topics/coordination-log.js'
+import { type RoleNote, type StatusWithNote, withNote } from '../../topics/notes-view.js'
+import { statusOf } from './describe.js'
+
+/** The parts of a status whose change is reported. */
+interface Reported {
+  readonly state: LeadershipState
+  readonly holder: MemberId | undefined
+  readonly token: FencingToken | undefined
+  readonly term: bigint | undefined
+  readonly note: RoleNote | undefined
+}
+
+/** How often a watch with notes asks whether their topic has been made. */
+const notesTopicPollMs = 2_000
+
+/** Reports the changes of some roles, or of all (undefined). The cluster is asked from the first `next` on. */
+export class Watch implements AsyncIterableIterator<LeadershipStatus> {
+  readonly #services: Services
+  readonly #roles: ReadonlySet<Role> | undefined
+  readonly #sources: readonly (AbortSignal | undefined)[]
+  readonly #withNotes: boolean
+  readonly #own = new AbortController()
+  /** Roles that may have changed, in that order. */
+  readonly #changed = new Set<Role>()
+  readonly #reported = new Map<Role, Reported>()
+  readonly #highestTerms = new Map<Role, bigint>()
+  /** What the last lookup at a role showed, and the offset of the lease that it was about. */
+  readonly #authorities = new Map<Role, { readonly offset: bigint; readonly authority: Authority }>()
+  readonly #wanted = new Set<Role>()
+  /** Roles whose lookup is in flight. */
+  readonly #describedAt = new Set<Role>()
+  readonly #expiries = new Map<Role, number>()
+  readonly #undo: (() => void)[] = []
+  #timer: Timer | undefined
+  #timerAt = Number.POSITIVE_INFINITY
+  #opened: Promise<CoordinationLog> | undefined
+  #signal: AbortSignal = this.#own.signal
+  #transactionVersion = 0
+  #isDescribing = false
+  #wake: (() => void) | undefined
+  #turn: Promise<unknown> = Promise.resolve()
+  #state: 'open' | 'returned' | 'failed' = 'open'
+
+  constructor(
+    services: Services,
+    roles: ReadonlySet<Role> | undefined,
+    sources: readonly (AbortSignal | undefined)[],
+    withNotes = false,
+  ) {
+    this.#withNotes = withNotes
+    this.#services = services
+    this.#roles = roles
+    this.#sources = sources
+  }
+
+  [Symbol.asyncIterator](): this {
+    return this
+  }
+
+  next(): Promise<IteratorResult<LeadershipStatus, undefined>> {
+    const result = this.#turn.then(() => this.#next())
+    this.#turn = result.catch(() => undefined)
+    return result
+  }
+
+  async return(): Promise<IteratorResult<LeadershipStatus, undefined>> {
+    if (this.#state === 'open') this.#state = 'returned'
+    this.#end()
+    return { done: true, value: undefined }
+  }
+
+  async #next(): Promise<IteratorResult<LeadershipStatus, undefined>> {
+    if (this.#state !== 'open') return { done: true, value: undefined }
+    try {
+      this.#opened ??= this.#open()
+      const log = await this.#opened
+      for (;;) {
+        this.#signal.throwIfAborted()
+        const status = this.#take(log)
+        if (status !== undefined) return { done: false, value: status }
+        await this.#somethingNew()
+      }
+    } catch (error) {
+      // `return` was called while this step waited.
+      if (this.#stateNow() === 'returned') return { done: true, value: undefined }
+      this.#state = 'failed'
+      this.#end()
+      throw error
+    }
+  }
+
+  #stateNow(): 'open' | 'returned' | 'failed' {
+    return this.#state
+  }
+
+  #end(): void {
+    this.#own.abort(new Error('the watch has ended'))
+    this.#free()
+    this.#wake?.()
+  }
+
+  #free(): void {
+    for (const step of this.#undo.splice(0)) step()
+    this.#timer?.cancel()
+    this.#timer = undefined
+  }
+
+  /** Calls `step` when the watch ends; at once if it has ended. */
+  #finally(step: () => void): void {
+    if (this.#signal.aborted) step()
+    else this.#undo.push(step)
+  }
+
+  /** The first pass: reads the partitions to their ends, looks up each role with a lease, and marks all as changed. */
+  async #open(): Promise<CoordinationLog> {
+    const { signal, unlink } = linkedSignal([...this.#sources, this.#own.signal])
+    this.#signal = signal
+    this.#finally(unlink)
+    signal.throwIfAborted()
+    // Nobody may be iterating when the signal aborts, and a timer would keep the process alive.
+    this.#finally(whenAborted(signal, () => this.#free()))
+    const log = await this.#persist((deadline) => this.#services.log(deadline))
+    const unlisten = log.listenToAll({
+      changed: (role) => this.#note(log, role),
+      forgotten: (role) => this.#forget(role),
+      topicChanged: (error) => this.#own.abort(error),
+    })
+    this.#finally(unlisten)
+    this.#transactionVersion = await this.#persist((deadline) => this.#services.transactionVersion(deadline))
+    await this.#persist((deadline) => log.readAllToEnd(this.#roles, deadline))
+    const roles = [...(this.#roles ?? log.knownRoles())]
+    const led = roles.filter((role) => {
+      const state = log.stateOf(role)
+      return state !== undefined && (state.lease?.kind === 'lease' || needsLookup(state))
+    })
+    await this.#persist((deadline) => this.#describeRoles(log, led, deadline))
+    if (this.#withNotes) await this.#followNotes(log)
+    for (const role of roles) this.#note(log, role)
+    return log
+  }
+
+  async #followNotes(log: CoordinationLog): Promise<void> {
+    const { notes, runtime } = this.#services
+    const fail = (error: unknown): void => this.#own.abort(error)
+    this.#finally(notes.listen({ changed: (role) => this.#note(log, role), topicChanged: fail }))
+    const read = (): Promise<boolean> => this.#persist((deadline) => notes.readIfPresent(this.#roles, deadline))
+    const awaitTopic = async (): Promise<void> => {
+      do await sleep(runtime, notesTopicPollMs, this.#signal)
+      while (!(await read()))
+    }
+    if (!(await read())) awaitTopic().catch(fail)
+  }
+
+  /** Repeats a step until it succeeds, because a watch waits for a cluster that is away. @throws permanent errors */
+  async #persist<T>(step: (deadline: Deadline) => Promise<T>): Promise<T> {
+    const { runtime, settings, diagnostics } = this.#services
+    const signal = this.#signal
+    const check = (error: unknown, attempt: number): void => {
+      signal.throwIfAborted()
+      if (isPermanent(error) || !isOperatingFailure(error)) throw error
+      if (attempt === 0) diagnostics.warn({ err: error }, 'a watch waits for the cluster')
+    }
+    signal.throwIfAborted()
+    return await retry(runtime, untilAborted(signal), { check }, () =>
+      withSignal(step(this.#within(2 * settings.requestTimeoutMs)), signal),
+    )
+  }
+
+  /** A deadline for waiting, not for requests: one that times out resets its channel, which others share. */
+  #within(ms: number): Deadline {
+    return this.#services.firstReads.deadline(ms, { answersUntil: Number.POSITIVE_INFINITY, signal: this.#signal })
+  }
+
+  /** Called in the tick in which records of the role were folded. */
+  #note(log: CoordinationLog, role: Role): void {
+    if (this.#roles !== undefined && !this.#roles.has(role)) return
+    this.#changed.add(role)
+    const state = log.stateOf(role)
+    this.#watchExpiry(log, role, state)
+    if (state !== undefined && needsLookup(state)) {
+      this.#wanted.add(role)
+      void this.#describeWanted(log)
+    }
+    this.#wake?.()
+  }
+
+  /** A caller that has not taken the role's last change yet must still get it, so that role stays. */
+  #forget(role: Role): void {
+    if (this.#roles !== undefined || this.#changed.has(role)) return
+    for (const byRole of [this.#reported, this.#highestTerms, this.#authorities]) byRole.delete(role)
+  }
+
+  #take(log: CoordinationLog): LeadershipStatus | undefined {
+    for (const role of this.#changed) {
+      // A lookup is in flight. Report the role when it is answered.
+      if (this.#describedAt.has(role) && log.stateOf(role)?.lease === undefined) continue
+      this.#changed.delete(role)
+      const status = this.#changeOf(log, role)
+      if (status !== undefined) return status
+    }
+    return undefined
+  }
+
+  #changeOf(log: CoordinationLog, role: Role): LeadershipStatus | undefined {
+    const reported = this.#reported.get(role)
+    const state = log.stateOf(role)
+    if (reported === undefined && this.#roles === undefined && (state === undefined || !holdsAnything(state)))
+      return undefined
+    const known = this.#authorities.get(role)
+    const authority = known !== undefined && known.offset === state?.lease?.offset ? known.authority : 'unknown'
+    const note = this.#withNotes ? this.#services.notes.rowsOf(role).note : undefined
+    const status = withNote(statusOf(this.#services, log, role, { state, authority }), note)
+    const { holder, token, term } = status
+    if (reported !== undefined && isSame(reported, status)) return undefined
+    const highest = this.#highestTerms.get(role)
+    if (term !== undefined) {
+      if (highest !== undefined && term < highest) return undefined
+      this.#highestTerms.set(role, term)
+    }
+    this.#reported.set(role, { state: status.state, holder, token, term, note })
+    return status
+  }
+
+  #somethingNew(): Promise<void> {
+    return new Promise((resolve) => {
+      const finish = (): void => {
+        unlink()
+        this.#wake = undefined
+        resolve()
+      }
+      const unlink = whenAborted(this.#signal, finish)
+      this.#wake = finish
+    })
+  }
+
+  /** Sets a timer for the end of the lease, because no record says that a lease has expired. */
+  #watchExpiry(log: CoordinationLog, role: Role, state: RoleState | undefined): void {
+    const { runtime, settings } = this.#services
+    const lease = state?.lease
+    const expiry = lease?.kind === 'lease' ? expiryOf(lease, undefined, settings.policy.leaseMs) : undefined
+    if (expiry === undefined || expiry <= runtime.monotonicNow()) this.#expiries.delete(role)
+    else {
+      this.#expiries.set(role, expiry)
+      if (expiry < this.#timerAt) this.#setTimer(log, expiry)
+    }
+  }
+
+  #setTimer(log: CoordinationLog, at: number): void {
+    this.#timer?.cancel()
+    this.#timer = undefined
+    this.#timerAt = at
+    if (at === Number.POSITIVE_INFINITY || this.#signal.aborted) return
+    const { runtime } = this.#services
+    this.#timer = runtime.setTimer(at - runtime.monotonicNow(), () => {
+      const now = runtime.monotonicNow()
+      let next = Number.POSITIVE_INFINITY
+      const due = new Set<Role>()
+      for (const [role, expiry] of this.#expiries) {
+        if (expiry > now) next = Math.min(next, expiry)
+        else {
+          this.#expiries.delete(role)
+          due.add(role)
+        }
+      }
+      if (due.size > 0) void this.#noteExpired(log, due)
+      this.#setTimer(log, next)
+    })
+  }
+
+  /** Reads to the end before it reports an expiry: if this process was stopped or cut off, the log may hold a renewal that was not read yet. */
+  async #noteExpired(log: CoordinationLog, roles: ReadonlySet<Role>): Promise<void> {
+    try {
+      await this.#persist((deadline) => log.readAllToEnd(roles, deadline))
+      for (const role of roles) this.#changed.add(role)
+      this.#wake?.()
+    } catch (error) {
+      this.#own.abort(error)
+    }
+  }
+
+  /** Looks up the wanted roles, one round at a time. Roles that come meanwhile are in the next round. */
+  async #describeWanted(log: CoordinationLog): Promise<void> {
+    if (this.#isDescribing || this.#opened === undefined) return
+    this.#isDescribing = true
+    const { runtime, settings } = this.#services
+    try {
+      for (let failures = 0; this.#wanted.size > 0; ) {
+        const roles = [...this.#wanted]
+        this.#wanted.clear()
+        const missing = await this.#describeRoles(log, roles, this.#within(settings.requestTimeoutMs))
+        for (const role of missing) this.#wanted.add(role)
+        failures = missing.length > 0 ? failures + 1 : 0
+        if (failures > 0) await sleep(runtime, backoffMs(runtime, failures), this.#signal)
+      }
+    } catch (error) {
+      this.#own.abort(error)
+    } finally {
+      this.#isDescribing = false
+    }
+  }
+
+  /** One round of lookups; returns the roles that got no answer. */
+  async #describeRoles(log: CoordinationLog, roles: readonly Role[], deadline: Deadline): Promise<readonly Role[]> {
+    for (const role of roles) this.#describedAt.add(role)
+    try {
+      const lookups = await describeTransactions(this.#services, roles, deadline)
+      const missing: Role[] = []
+      for (const role of roles) {
+        const lookup = lookups.get(role)
+        if (lookup === undefined) {
+          missing.push(role)
+          continue
+        }
+        if (isCoordinationError(lookup)) {
+          // A watch of all roles meets some that this principal may not describe: report what the log shows of them.
+          if (this.#roles === undefined) continue
+          throw lookup
+        }
+        log.applyLookup(role, lookup)
+        const state = log.stateOf(role)
+        if (state?.lease?.kind !== 'lease') continue
+        const authority = authorityOf(state.lease.token, state, lookup, this.#transactionVersion)
+        // One lookup cannot prove a deposal, because the log may have moved on. `describe` makes two.
+        const shown = authority === 'superseded' ? 'unknown' : authority
+        this.#authorities.set(role, { offset: state.lease.offset, authority: shown })
+      }
+      return missing
+    } finally {
+      for (const role of roles) {
+        this.#describedAt.delete(role)
+        this.#changed.add(role)
+      }
+      this.#wake?.()
+    }
+  }
+}
+
+function isSame(reported: Reported, { state, holder, token, term, note }: StatusWithNote): boolean {
+  if (reported.note?.text !== note?.text || reported.note?.term !== note?.term) return false
+  const isSameToken =
+    reported.token === token || (reported.token !== undefined && token !== undefined && reported.token.equals(token))
+  return reported.state === state && reported.holder === holder && reported.term === term && isSameToken
+}

@@ -1,0 +1,138 @@
+/**
+ * Ends a term for an operator: two mints, after which the holder's token is dead, and the tombstones, which let the next member lead at once.
+ *
+ * No rule is asked, because the operator wants the holder gone, healthy or not. It must not lead.
+ */
+import { coordinationError } from '../../base/errors.js'
+import { isBeingFinished } from '../../election/lookup.js'
+import type { LeadershipStatus } from '../../election/status.js'
+import { holderOf } from '../../election/succession.js'
+import type { Role } from '../../format/names.js'
+import type { FencingToken } from '../../format/token.js'
+import { type Deadline, isPast, pause } from '../../kafka/requests/deadline.js'
+import { transportError } from '../../kafka/requests/failures.js'
+import { LookupFailure, type ProducerPair, type TransactionLookup } from '../../kafka/requests/mint.js'
+import { type Minted, mintTwice } from '../../kafka/requests/mint-twice.js'
+import { backoffMs, concurrentTransactionsDelayMs } from '../../kafka/requests/retry.js'
+import { isFencedFailure, missingPermissionIn } from '../../kafka/requests/transaction.js'
+import { replicationTimeoutMs } from '../../options/timeouts.js'
+import type { Services } from '../../services/services.js'
+import type { CoordinationLog } from '../../topics/coordination-log.js'
+import { observeRole } from '../observe/describe.js'
+import { stuckError } from '../stuck-transaction.js'
+import { vacate } from '../vacate.js'
+
+/**
+ * Ends the term of whoever holds the role, and returns the state that was ended. With `only`, a term under another token is left alone, and
+ * its state returned.
+ */
+export async function deposeHolder(
+  services: Services,
+  role: Role,
+  deadline: Deadline,
+  only?: FencingToken,
+): Promise<LeadershipStatus> {
+  try {
+    const log = await services.log(deadline)
+    const { status, isExplained } = await observeRole(services, role, deadline)
+    // There is nobody to depose, and a mint would make the next challenger wait for a stranger.
+    if (status.state === 'vacant' && isExplained) return status
+    if (only !== undefined && status.token?.equals(only) !== true) return status
+    const pair = await mintUntilAnswered(services, role, deadline)
+    // Undefined: another member minted in between. That deposed the holder as well, and the next lease is that member's.
+    if (pair !== undefined) await vacateDeposed(services, log, role, pair)
+    return status
+  } catch (error) {
+    if (deadline.signal?.aborted) throw deadline.signal.reason
+    throw missingPermissionIn(error) ?? transportError(error)
+  }
+}
+
+/** Deposes whoever holds the role, by two mints. Undefined = somebody else minted after the first one. */
+export async function mintUntilAnswered(
+  services: Services,
+  role: Role,
+  deadline: Deadline,
+): Promise<ProducerPair | undefined> {
+  const { runtime } = services
+  let busySince: number | undefined
+  for (let failures = 0, busy = 0; ; ) {
+    const { minted, lookup } = await mintInTurn(services, role, deadline)
+    if (minted.kind === 'minted') return minted.pair
+    if (minted.kind === 'overtaken') return undefined
+    let delayMs: number
+    if (minted.kind === 'failed') {
+      if (isPast(runtime, deadline)) throw minted.cause
+      busySince = undefined
+      delayMs = backoffMs(runtime, failures++)
+    } else {
+      busySince ??= runtime.monotonicNow()
+      const stuck = stuckError(services, role, lookup, busySince)
+      if (stuck?.code === 'WEDGED') throw stuck
+      if (isPast(runtime, deadline)) {
+        throw stuck ?? new LookupFailure(`The last transaction of '${role}' is being finished`, undefined)
+      }
+      delayMs = concurrentTransactionsDelayMs(busy++)
+    }
+    await pause(runtime, delayMs, deadline)
+  }
+}
+
+/** Takes a turn for each attempt: other roles wait for the same broker, and the coordinator may move. */
+async function mintInTurn(
+  services: Services,
+  role: Role,
+  deadline: Deadline,
+): Promise<{ readonly minted: Minted; readonly lookup?: TransactionLookup }> {
+  const turn = await services.minting.takeTurn(role, 'challenge', deadline)
+  try {
+    const lookup = await turn.describeTransaction(deadline)
+    if (isBeingFinished(lookup)) return { minted: { kind: 'busy' }, lookup }
+    deadline.signal?.throwIfAborted()
+    const { transactionTimeoutMs } = services.settings.policy
+    return {
+      minted: await mintTwice(services, turn, role, transactionTimeoutMs, deadline, () => untilVacant(services)),
+    }
+  } catch (error) {
+    if (!(error instanceof LookupFailure)) throw error
+    return { minted: { kind: 'failed', cause: error } }
+  } finally {
+    turn.release()
+  }
+}
+
+/**
+ * The deadline for what follows the first mint. It ignores the caller's time and signal: the holder is deposed by
+ * then, and without tombstones the next member would wait for the lease to expire.
+ */
+export function untilVacant({ runtime, settings }: Services): Deadline {
+  return {
+    expiresAt: runtime.monotonicNow() + 2 * settings.requestTimeoutMs,
+    answersUntil: Number.POSITIVE_INFINITY,
+    replicationTimeoutMs: replicationTimeoutMs(settings, settings.policy),
+  }
+}
+
+/** Leaves the role vacant, also where no lease was left: a mint without a record after it would make the next challenger wait. */
+export async function vacateDeposed(
+  services: Services,
+  log: CoordinationLog,
+  role: Role,
+  pair: ProducerPair,
+): Promise<void> {
+  const deadline = untilVacant(services)
+  log.nameProducer(role, pair.producerId)
+  await log.readToEnd(role, deadline)
+  const state = log.stateOf(role)
+  if (state === undefined) {
+    throw coordinationError('TRANSPORT', `The log of '${role}' is being read again`, { retriable: true })
+  }
+  const member = holderOf(state)?.member
+  try {
+    await vacate(services, log, role, pair, { incarnation: undefined, member }, deadline)
+  } catch (error) {
+    // The next leader minted before the tombstones were committed.
+    if (isFencedFailure(error)) return
+    throw error
+  }
+}

@@ -1,0 +1,172 @@
+/**
+ * Prepares the coordination topic, and that of fleets where it is wanted: finds or makes it, and if asked, pads its partitions until every later
+ * term is above a known one.
+ *
+ * Terms are offsets, so in a topic that was made again they begin below those that a fence outside Kafka has seen. The padding means nothing to any
+ * port: in the coordination topic it is tombstones of registrations that never were.
+ */
+import { coordinationError } from '../../base/errors.js'
+import { wallNow } from '../../base/runtime.js'
+import { paddingKey } from '../../format/fleet/key.js'
+import { parseFleetName } from '../../format/fleet/names.js'
+import type { ProducedRecord } from '../../kafka/requests/connection.js'
+import type { Deadline } from '../../kafka/requests/deadline.js'
+import { appendPlain } from '../../kafka/requests/plain-append.js'
+import { ensureTopic, type TopicSpec } from '../../kafka/requests/topic.js'
+import type { Services } from '../../services/services.js'
+import { paddingRecord } from '../../topics/coordination-records.js'
+import { statePartitions } from '../../topics/state-partitions.js'
+import { fleetTopicSpec, notesTopicSpec, stateTopicSpec } from '../../topics/topic-specs.js'
+
+/** The coordination topic as `prepareTopic` left it. */
+export interface PreparedTopic {
+  readonly topic: string
+  readonly partitions: number
+  /** The fleet topic, where it was asked for. */
+  readonly fleetTopic?: string
+  /** The notes topic, where it was asked for. */
+  readonly notesTopic?: string
+  /** The state topics that were asked for. `partitions` is the count by which keys are placed. */
+  readonly stateTopics?: readonly { readonly fleet: string; readonly topic: string; readonly partitions: number }[]
+  /** Records that were written to lengthen partitions. */
+  readonly paddingRecords: number
+}
+
+/** How many padding records `prepareTopic` has written to reach `aboveTerm`. */
+export interface PaddingProgress {
+  readonly writtenRecords: number
+  readonly wantedRecords: number
+}
+
+export interface Padding {
+  /** Every later offset of every partition has to be greater. */
+  readonly aboveTerm: bigint
+  readonly onProgress: ((progress: PaddingProgress) => void) | undefined
+}
+
+interface Preparation {
+  readonly withFleet: boolean
+  readonly withNotes: boolean
+  /** The fleets whose state topics are wanted. */
+  readonly durable: readonly string[]
+  readonly statePartitions: number | undefined
+  readonly padding: Padding | undefined
+}
+
+/** For each partition. More would take hours and gigabytes; a new role name costs nothing. */
+const maxPaddingRecords = 10_000_000
+/** Some 200 kB a batch, below what brokers take by default. */
+const batchRecords = 10_000
+
+interface Lengthening {
+  readonly topic: string
+  readonly partition: number
+  readonly record: ProducedRecord
+  missing: number
+}
+
+/**
+ * Finds or makes the topic, `withFleet` that of fleets and `withNotes` that of notes too, and the state topics of `durable`; with `padding`, lengthens those whose offsets are terms.
+ *
+ * @throws `CONFIG` where that would take too many records, or for a name that no durable fleet can have.
+ */
+export async function prepareCoordinationTopic(
+  services: Services,
+  { withFleet, withNotes, durable, statePartitions: wanted, padding }: Preparation,
+  deadline: Deadline,
+): Promise<PreparedTopic> {
+  const { settings, runtime, transactions, diagnostics } = services
+  const { topic } = settings
+  const fleetSpec = withFleet ? fleetTopicSpec(settings, true) : undefined
+  const notesSpec = withNotes ? notesTopicSpec(settings, true) : undefined
+  const states = [...new Set(durable)].map((fleet) => {
+    return { fleet, spec: stateTopicSpec(settings, parseFleetName(fleet), true, wanted) }
+  })
+  const ensure = async (spec: TopicSpec): Promise<number> => {
+    const facts = await ensureTopic(transactions, spec, deadline)
+    for (const warning of facts.warnings) diagnostics.warn({ topic: spec.topic }, warning)
+    return facts.partitions
+  }
+  const { partitions } = await services.log(deadline)
+  const all = lengtheningsOf(topic, partitions, (partition) => paddingRecord(partition, partitions, runtime))
+  for (const spec of [fleetSpec, notesSpec].filter((one) => one !== undefined)) await ensure(spec)
+  const stateTopics = []
+  for (const { fleet, spec } of states) {
+    const found = { topic: spec.topic, partitionCount: await ensure(spec) }
+    stateTopics.push({
+      fleet,
+      topic: spec.topic,
+      partitions: await statePartitions(transactions, found, wanted, deadline),
+    })
+  }
+  if (fleetSpec !== undefined) {
+    const record = { key: paddingKey, value: null, headers: [], timestamp: wallNow(runtime) }
+    all.push(...lengtheningsOf(fleetSpec.topic, fleetSpec.partitions, () => record))
+  }
+  const paddingRecords = padding === undefined ? 0 : await pad(services, all, padding, deadline)
+  return {
+    topic,
+    partitions,
+    ...(fleetSpec === undefined ? {} : { fleetTopic: fleetSpec.topic }),
+    ...(notesSpec === undefined ? {} : { notesTopic: notesSpec.topic }),
+    ...(stateTopics.length === 0 ? {} : { stateTopics }),
+    paddingRecords,
+  }
+}
+
+/** A record for each partition, to begin with. */
+function lengtheningsOf(
+  topic: string,
+  partitions: number,
+  recordOf: (partition: number) => ProducedRecord,
+): Lengthening[] {
+  return Array.from({ length: partitions }, (_, partition) => {
+    return { topic, partition, record: recordOf(partition), missing: 1 }
+  })
+}
+
+async function pad(
+  services: Services,
+  all: readonly Lengthening[],
+  { aboveTerm, onProgress }: Padding,
+  deadline: Deadline,
+): Promise<number> {
+  // The offset of a first record shows where each partition ends.
+  const firstOffsets = await appendRound(services, all, deadline)
+  for (const [index, lengthening] of all.entries()) {
+    const missing = aboveTerm - (firstOffsets[index] ?? 0n)
+    if (missing > maxPaddingRecords) {
+      const { topic, partition } = lengthening
+      throw coordinationError(
+        'CONFIG',
+        `aboveTerm ${aboveTerm} would take ${missing} records in partition ${partition} of '${topic}', and at most ${maxPaddingRecords} are written; lead under a new role name instead, whose terms begin anew`,
+        { option: 'aboveTerm' },
+      )
+    }
+    lengthening.missing = missing > 0n ? Number(missing) : 0
+  }
+  const wantedRecords = all.length + all.reduce((sum, { missing }) => sum + missing, 0)
+  let writtenRecords = all.length
+  for (;;) {
+    onProgress?.({ writtenRecords, wantedRecords })
+    const short = all.filter(({ missing }) => missing > 0)
+    if (short.length === 0) return writtenRecords
+    writtenRecords += short.reduce((sum, { missing }) => sum + Math.min(missing, batchRecords), 0)
+    await appendRound(services, short, deadline)
+    for (const lengthening of short) lengthening.missing = Math.max(0, lengthening.missing - batchRecords)
+  }
+}
+
+/** Appends a batch to each partition; returns the offset of each batch's first record. */
+async function appendRound(
+  { transactions }: Services,
+  lengthenings: readonly Lengthening[],
+  deadline: Deadline,
+): Promise<readonly bigint[]> {
+  deadline.signal?.throwIfAborted()
+  const targets = lengthenings.map(({ topic, partition, record, missing }) => {
+    const records = new Array<ProducedRecord>(Math.min(missing, batchRecords)).fill(record)
+    return { topic, partition, records }
+  })
+  return await appendPlain(transactions, 'padding', targets, deadline)
+}

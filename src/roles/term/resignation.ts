@@ -1,0 +1,44 @@
+/**
+ * The two steps of a resignation: the seal, after which the term's token is dead, and the tombstones, which let the next member lead at once.
+ *
+ * No transaction of the term may be open: the leadership drains its lane first. It must not end the term: the leadership does.
+ */
+
+import { registrationOf } from '../../election/role-state.js'
+import { compareIncarnations } from '../../format/headers.js'
+import type { Deadline } from '../../kafka/requests/deadline.js'
+import { mintExpecting, type ProducerPair } from '../../kafka/requests/mint.js'
+import { abortStrayTransaction } from '../../kafka/requests/transaction.js'
+import type { Services } from '../../services/services.js'
+import { vacate } from '../vacate.js'
+import type { WonTerm } from './won-term.js'
+
+/** Mints once more with the term's own pair as expected (I3). Undefined = somebody else minted first. */
+export async function seal(
+  { minting, coordinators, transactions }: Services,
+  { role, token, epoch, policy }: WonTerm,
+  deadline: Deadline,
+): Promise<ProducerPair | undefined> {
+  // While a transaction is open, transaction version 0 answers the seal as if somebody else had minted.
+  await abortStrayTransaction(transactions, epoch, deadline)
+  const turn = await minting.takeTurn(role, 'seal', deadline)
+  try {
+    return await mintExpecting(coordinators, role, token, policy.transactionTimeoutMs, deadline)
+  } finally {
+    turn.release()
+  }
+}
+
+/** Leaves the role vacant. A registration that a later process wrote under the same member id stays. */
+export async function vacateSealed(
+  services: Services,
+  { role, log, incarnation }: WonTerm,
+  sealed: ProducerPair,
+  deadline: Deadline,
+): Promise<void> {
+  const { memberId } = services.settings
+  const state = log.stateOf(role)
+  const present = state === undefined ? undefined : registrationOf(state, memberId)
+  const isOwn = present?.incarnation !== undefined && compareIncarnations(present.incarnation, incarnation) === 0
+  await vacate(services, log, role, sealed, { incarnation, member: isOwn ? memberId : undefined }, deadline)
+}

@@ -1,0 +1,34 @@
+/** A leader as the owner of read loops. */
+
+import { Commits } from '../../consumer/commits.js'
+import { plainOwner, type ReadOwner } from '../../consumer/owner.js'
+import { notesTopicForPositions } from '../../consumer/positions.js'
+import type { Term } from './term.js'
+
+export type TermReader = ReadOwner & Required<Pick<ReadOwner, 'writer'>>
+
+export function termReader(term: Term): TermReader {
+  const { services, role } = term
+  const commits = new Commits(services)
+  let positionsTopic: Promise<string | undefined> | undefined
+  return {
+    ...plainOwner(services, { role }, term.signal, term.stalls),
+    async sendsSettled() {
+      // Inside `transact` a loop would wait for the transaction that waits for it.
+      term.throwIfClosed('read')
+      await commits.settled()
+    },
+    writer: {
+      name: role,
+      commits,
+      positionsTopic() {
+        positionsTopic ??= notesTopicForPositions(services, role).catch((error: unknown) => {
+          positionsTopic = undefined
+          throw error
+        })
+        return positionsTopic
+      },
+      commit: (offsets) => commits.during((track) => term.send([], track({ offsets }))),
+    },
+  }
+}

@@ -1,0 +1,228 @@
+/**
+ * The transactions of one term: each is filled by its caller, then committed, or aborted where anything failed.
+ *
+ * A commit is reported only when the broker has answered it (I2), and an answer that was lost ends the term (I9). One transaction at a time:
+ * the leadership's lane sees to it.
+ */
+import { coordinationError, isPermanent } from '../../base/errors.js'
+import type { Deadline } from '../../kafka/requests/deadline.js'
+import type { LostMarkers } from '../../kafka/requests/lost-markers.js'
+import {
+  type Appended,
+  type GroupOffsets,
+  isFencedFailure,
+  type PartitionBuffers,
+  type PartitionRecords,
+  Transaction,
+  TransactionFailure,
+} from '../../kafka/requests/transaction.js'
+import { endTimeoutMs, replicationTimeoutMs } from '../../options/timeouts.js'
+import { refusedError } from '../../producer/group-commit.js'
+import { ownTopics } from '../../producer/own-topics.js'
+import type { ClientServices } from '../../services/services.js'
+import { leaseRecord } from '../../topics/coordination-records.js'
+import type { LeaseClock } from './lease-clock.js'
+import { lostMarkersOf } from './term-markers.js'
+import { notesPlace } from './term-notes.js'
+import type { TermState } from './term-state.js'
+import type { WedgeDetector } from './wedge-detector.js'
+import type { WonTerm } from './won-term.js'
+
+type Fill<T> = (transaction: Transaction, deadline: Deadline) => Promise<T>
+
+export class TermTransactions {
+  readonly #services: ClientServices
+  readonly #won: WonTerm
+  /** For failures that came when the transaction's time was up. */
+  readonly #advice = new WeakMap<TransactionFailure, string>()
+  readonly #clock: LeaseClock
+  readonly #wedge: WedgeDetector
+  readonly #state: TermState
+  /** The partition of the coordination topic that holds the lease. */
+  readonly #partition: number
+  readonly #ownTopics: readonly string[]
+  readonly #notes: { readonly topic: string; readonly partition: number }
+  readonly #lostMarkers: LostMarkers
+  #lastNotesOffset: bigint | undefined
+
+  constructor(services: ClientServices, won: WonTerm, clock: LeaseClock, wedge: WedgeDetector, state: TermState) {
+    this.#services = services
+    this.#won = won
+    this.#clock = clock
+    this.#wedge = wedge
+    this.#state = state
+    this.#partition = won.log.partitionOf(won.role)
+    this.#ownTopics = ownTopics(services.settings.topic)
+    this.#notes = notesPlace(services.settings.topic, won.role)
+    this.#lostMarkers = lostMarkersOf(services, won)
+  }
+
+  /** The offset of the last record that this term has committed to its role's partition of the notes topic. */
+  get lastNotesOffset(): bigint | undefined {
+    return this.#lastNotesOffset
+  }
+
+  /** The deadline of what the term itself needs: the whole lease, whatever time a caller has. */
+  get wholeLease(): Deadline {
+    const { settings } = this.#services
+    return { expiresAt: this.#clock.deadline, replicationTimeoutMs: replicationTimeoutMs(settings, this.#won.policy) }
+  }
+
+  /** Commits records and offsets atomically. `appended` gets the offsets, by entry, during the commit. */
+  commit(
+    entries: readonly PartitionBuffers[],
+    offsets: readonly GroupOffsets[],
+    appended: (offsets: readonly Appended[]) => void,
+  ): Promise<unknown> {
+    const fill: Fill<readonly Appended[]> = (transaction, deadline) => {
+      // The lease goes in the same Produce, which saves a round trip.
+      const lease = this.#clock.isRenewalHalfDue ? [this.#leaseEntry()] : []
+      // Group commit waits for an unknown topic outside the lane.
+      return transaction.write([...this.compressed(entries), ...lease], offsets, { ...deadline, unknownTopicMs: 0 })
+    }
+    return this.run(this.#clock.budgetDeadline, fill, appended)
+  }
+
+  /** Guarded records as the client's option has them. The library's own records are never compressed, so that members of any language can read them. */
+  compressed(entries: readonly PartitionBuffers[]): readonly PartitionBuffers[] {
+    const { compression } = this.#services.settings
+    if (compression === undefined) return entries
+    return entries.map((entry) => (this.#ownTopics.includes(entry.topic) ? entry : { ...entry, compression }))
+  }
+
+  /**
+   * Runs one transaction: `fill` writes until the monotonic instant `until`, then it is committed. The transaction also carries the lease where
+   * `fill` wrote nothing, so that the broker checks the token in any case (I2), and where a renewal is more than half due. `meanwhile` is
+   * called while the broker commits.
+   *
+   * @throws what `fill` threw; the reason of the term's end; `COMMIT_UNKNOWN`; a TransactionFailure of records that the broker refused.
+   */
+  async run<T>(until: number, fill: Fill<T>, meanwhile?: (result: T) => void): Promise<T> {
+    this.#state.throwIfEnded()
+    return await this.#wedge.during(this.#clock.remainingMs, () => this.#runOnce(until, fill, meanwhile))
+  }
+
+  /** The error that the caller of a failed send or transaction is given. */
+  async explain(error: unknown): Promise<unknown> {
+    if (!(error instanceof TransactionFailure)) return error
+    if (error.reason.kind === 'fenced') return await this.#state.fence()
+    const refusal = error.reason.kind === 'refused' ? error.reason.refusals[0] : undefined
+    if (refusal !== undefined) return refusedError(refusal)
+    this.#state.endIfExpired()
+    if (this.#state.ended !== undefined) return this.#state.ended
+    if (isPermanent(error.cause)) return error.cause
+    const { role } = this.#won
+    return coordinationError(
+      'TRANSACTION_ABORTED',
+      `A transaction of '${role}' was aborted: ${error.message}${this.#advice.get(error) ?? ''}`,
+      { role },
+      { cause: this.#wedge.error ?? error.cause ?? error },
+    )
+  }
+
+  async #runOnce<T>(until: number, fill: Fill<T>, meanwhile?: (result: T) => void): Promise<T> {
+    const { runtime, settings, transactions, diagnostics } = this.#services
+    const { epoch } = this.#won
+    // Named one by one, because a spread with further fields is slow.
+    const { role, member, token, term } = this.#state.fields
+    const startedAt = runtime.monotonicNow()
+    const transaction = new Transaction(transactions, epoch, this.#lostMarkers)
+    const partition = this.#partition
+    let outcome = 'aborted'
+    try {
+      const result = await fill(transaction, {
+        replicationTimeoutMs: replicationTimeoutMs(settings, this.#won.policy),
+        expiresAt: Math.min(until, this.#clock.deadline),
+        answersUntil: this.#clock.answersDeadline,
+      })
+      const carriesLease = transaction.enlistedAt(settings.topic, partition) !== undefined
+      if (!carriesLease && (!transaction.begun || this.#clock.isRenewalHalfDue)) {
+        await transaction.send([this.#leaseEntry()], this.wholeLease)
+      }
+      this.#state.throwIfEnded()
+      const committing = transaction.end(true, this.#endDeadline)
+      try {
+        meanwhile?.(result)
+      } finally {
+        await committing
+      }
+      outcome = 'committed'
+      this.#lastNotesOffset = transaction.lastOffset(this.#notes.topic, this.#notes.partition) ?? this.#lastNotesOffset
+      const leaseSentAt = transaction.enlistedAt(settings.topic, partition)
+      const leaseOffset = transaction.lastOffset(settings.topic, partition)
+      if (leaseSentAt !== undefined && leaseOffset !== undefined) {
+        this.#state.noteLease(leaseOffset)
+        this.#clock.confirm(leaseSentAt, startedAt)
+        const durationMs = runtime.monotonicNow() - startedAt
+        const { remainingMs } = this.#clock
+        diagnostics.emit('renewed', { role, member, token, term, durationMs, remainingMs })
+      }
+      return result
+    } catch (error) {
+      if (error instanceof TransactionFailure && error.reason.kind === 'commit-unknown') outcome = 'unknown'
+      if (error instanceof TransactionFailure && runtime.monotonicNow() >= this.#clock.budgetDeadline) {
+        const limitMs = Math.max(0, Math.round(until - startedAt))
+        this.#advice.set(error, `; it had ${limitMs} ms, so send less in one call, or raise leaseMs`)
+      }
+      throw await this.#abort(transaction, error)
+    } finally {
+      const own = this.#ownTopics.reduce((sum, topic) => sum + transaction.recordsIn(topic), 0)
+      diagnostics.emit('transaction', {
+        role,
+        member,
+        token,
+        term,
+        outcome,
+        records: transaction.recordCount,
+        guardedRecords: transaction.recordCount - own,
+        durationMs: runtime.monotonicNow() - startedAt,
+      })
+      // A tainted epoch begins no further transaction (I9). The caller gets the true outcome of this one.
+      if (epoch.taint !== undefined && !this.#state.isFenced) this.#state.endInDoubt(epoch.taint)
+    }
+  }
+
+  #leaseEntry(): PartitionRecords {
+    const { runtime, settings } = this.#services
+    const { role, policy, incarnation, token, term } = this.#won
+    const author = { role, memberId: settings.memberId, incarnation }
+    const record = leaseRecord(author, { token, term, leaseMs: policy.leaseMs }, runtime)
+    return { topic: settings.topic, partition: this.#partition, records: [record] }
+  }
+
+  /** The deadline of EndTxn, which is later than that of other requests: giving up on its answer ends the term. */
+  get #endDeadline(): Deadline {
+    return { expiresAt: this.#clock.deadline, replicationTimeoutMs: endTimeoutMs(this.#services.settings) }
+  }
+
+  /** Aborts the transaction in which `error` was thrown. Returns the error for its caller. */
+  async #abort(transaction: Transaction, error: unknown): Promise<unknown> {
+    const state = this.#state
+    if (error instanceof TransactionFailure) {
+      state.noteFailure(error)
+      if (error.reason.kind === 'fenced') return await state.fence()
+      if (error.reason.kind === 'commit-unknown') {
+        const { role } = this.#won
+        const unknown = coordinationError('COMMIT_UNKNOWN', error.message, { role }, { cause: error })
+        state.endInDoubt('a commit was not answered for certain', unknown)
+        return unknown
+      }
+    }
+    state.endIfExpired()
+    if (state.isUp) {
+      try {
+        await transaction.end(false, this.#endDeadline)
+      } catch (abortError) {
+        if (isFencedFailure(abortError)) {
+          const fenced = await state.fence()
+          return error instanceof TransactionFailure ? fenced : error
+        }
+        state.endInDoubt('an abort was not answered', abortError)
+      }
+    }
+    if (!(error instanceof TransactionFailure)) return error
+    if (state.isFenced) return await state.fence()
+    // Group commit needs the refusal itself, to tell the senders at fault from the others.
+    return error.reason.kind === 'refused' ? error : await this.explain(error)
+  }
+}

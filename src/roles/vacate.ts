@@ -1,0 +1,41 @@
+/**
+ * Leaves a role vacant: commits the tombstones of its lease and of the holder's registration, so that the next member leads at once.
+ *
+ * It writes under a pair that this process has just minted and never handed out, so nothing else can be in that transaction. It must not mint.
+ */
+
+import type { Incarnation } from '../format/headers.js'
+import type { MemberId, Role } from '../format/names.js'
+import type { Deadline } from '../kafka/requests/deadline.js'
+import type { ProducerPair } from '../kafka/requests/mint.js'
+import { type PartitionRecords, producerEpoch, Transaction } from '../kafka/requests/transaction.js'
+import type { Services } from '../services/services.js'
+import type { CoordinationLog } from '../topics/coordination-log.js'
+import { leaseTombstone, registrationTombstone } from '../topics/coordination-records.js'
+
+/** Whose lease ends, and who leaves the queue with it. */
+export interface Leaving {
+  /** Of a holder that resigns; an operator has none. */
+  readonly incarnation: Incarnation | undefined
+  /** Whose registration is removed; undefined = nobody's. */
+  readonly member: MemberId | undefined
+}
+
+/** Commits `more` in the same transaction. @throws TransactionFailure */
+export async function vacate(
+  { runtime, settings, transactions }: Services,
+  log: CoordinationLog,
+  role: Role,
+  pair: ProducerPair,
+  { incarnation, member }: Leaving,
+  deadline: Deadline,
+  more: readonly PartitionRecords[] = [],
+): Promise<void> {
+  const records = [
+    leaseTombstone(role, incarnation, runtime),
+    ...(member === undefined ? [] : [registrationTombstone(role, member, runtime)]),
+  ]
+  const transaction = new Transaction(transactions, producerEpoch(role, pair))
+  await transaction.send([{ topic: settings.topic, partition: log.partitionOf(role), records }, ...more], deadline)
+  await transaction.end(true, deadline)
+}

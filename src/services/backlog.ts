@@ -1,0 +1,33 @@
+/** Counts the memory of all calls of `send` of one client that have not settled, and refuses calls above its limit. */
+import { coordinationError } from '../base/errors.js'
+import { nextTurn, type Runtime } from '../base/runtime.js'
+
+export class Backlog {
+  bytes = 0
+  readonly #runtime: Runtime
+  readonly #maxBytes: number
+  #refusedAt = Number.NEGATIVE_INFINITY
+
+  constructor(runtime: Runtime, maxBytes: number) {
+    this.#runtime = runtime
+    this.#maxBytes = maxBytes
+  }
+
+  /** A call that only commits offsets is taken all the same, because a read loop could not go on without it. */
+  isFullFor(call: { readonly sends: readonly unknown[]; readonly offsets: unknown }): boolean {
+    return this.bytes >= this.#maxBytes && (call.sends.length > 0 || call.offsets === undefined)
+  }
+
+  /** Rejects with a retriable `TRANSPORT` in the next turn, so that a caller that repeats at once lets the backlog drain. */
+  async refuse(): Promise<never> {
+    this.#refusedAt = this.#runtime.monotonicNow()
+    const message = `The backlog of send() holds ${this.bytes} bytes, and maxBacklogBytes is ${this.#maxBytes}. Nothing of this call was written; repeat it when earlier calls have settled, or raise that option`
+    await nextTurn()
+    throw coordinationError('TRANSPORT', message, { retriable: true })
+  }
+
+  problemWithin(ms: number): string | undefined {
+    if (this.#runtime.monotonicNow() - this.#refusedAt > ms) return undefined
+    return `sends were refused, because the client's backlog reached maxBacklogBytes (${this.#maxBytes})`
+  }
+}

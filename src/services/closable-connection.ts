@@ -1,0 +1,49 @@
+/**
+ * A cluster connection that refuses requests once it is closed, so that no flow outlives its client: `CLOSED` is never repeated.
+ *
+ * It also reports which requests got an answer. It must not repeat or change a request.
+ */
+import { coordinationError } from '../base/errors.js'
+import { type Channel, type ClusterConnection, type Node, RequestFailure } from '../kafka/requests/connection.js'
+
+/** Each method is called before the request settles. */
+export interface RequestObserver {
+  /** A broker that gets the requests for a seed, on the channel `probe`. */
+  inPlaceOfSeed(): Node | undefined
+  sent(to: Node | 'seed', channel: Channel): void
+  answered(by: Node | 'seed'): void
+  /** The broker cannot be reached or did not answer in time. */
+  silent(broker: Node | 'seed', failure: RequestFailure): void
+}
+
+export function closableConnection(cluster: ClusterConnection, observer: RequestObserver): ClusterConnection {
+  let isClosed = false
+  return {
+    isInProcess: cluster.isInProcess,
+    request(given, givenChannel, request, options) {
+      if (isClosed) return Promise.reject(coordinationError('CLOSED', 'The client is closed; make a new one', {}))
+      const node = given === 'seed' ? (observer.inPlaceOfSeed() ?? given) : given
+      const channel = node === given ? givenChannel : 'probe'
+      observer.sent(node, channel)
+      return cluster.request(node, channel, request, options).then(
+        (answer) => {
+          observer.answered(node)
+          return answer
+        },
+        (error: unknown) => {
+          const isSilent = error instanceof RequestFailure && (error.kind === 'timeout' || error.kind === 'unreachable')
+          if (isSilent) observer.silent(node, error)
+          throw error
+        },
+      )
+    },
+    expect: (batches) => cluster.expect?.(batches),
+    missingCodec: async (compressionType) => await cluster.missingCodec?.(compressionType),
+    reset: (node, channel) => cluster.reset(node, channel),
+    leaveSeed: () => cluster.leaveSeed(),
+    close() {
+      isClosed = true
+      cluster.close()
+    },
+  }
+}

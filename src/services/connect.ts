@@ -1,0 +1,84 @@
+/**
+ * Turns the `kafka` option into the connection seam: the only file of this folder that knows of `src/kafka/wire`.
+ */
+import { coordinationError } from '../base/errors.js'
+import type { Runtime } from '../base/runtime.js'
+import type { ApiRange, ClusterConnection, ConnectableCluster } from '../kafka/requests/connection.js'
+import { isSupported } from '../kafka/wire/bytes/compression.js'
+import { openKafkaConnection } from '../kafka/wire/connection.js'
+import { codecs } from '../kafka/wire/protocol/codecs.js'
+import type { Settings } from '../options/settings.js'
+import type { Diagnostics } from '../telemetry/diagnostics.js'
+import { checkNode } from '../version.js'
+
+/**
+ * @throws `CONFIG` or `UNSUPPORTED` if `kafka` is not valid settings, a usable kafkajs `Kafka` or a `MemoryCluster`;
+ * either on a Node.js that is too old for the library or the compression.
+ */
+export function connect(
+  kafka: unknown,
+  { runtime, compression, decoders }: Settings,
+  diagnostics: Diagnostics,
+): ClusterConnection {
+  checkNode()
+  if (compression !== undefined && !isSupported(compression)) {
+    const remedy = `it came with Node.js 22.15 and 23.8, and this is ${process.version}; take 'gzip', or another Node.js`
+    throw coordinationError('CONFIG', `compression is '${compression}', which this Node.js lacks: ${remedy}`, {
+      option: 'compression',
+    })
+  }
+  if (isConnectable(kafka)) return kafka.connectCluster(runtime)
+  return openKafkaConnection({
+    kafka,
+    runtime,
+    decoders,
+    onThrottled: quotaWarning(runtime, diagnostics),
+    debug: diagnostics.debug,
+  })
+}
+
+const shortestReportedPauseMs = 100
+const warningIntervalMs = 60_000
+
+/** Warns that a quota slows this client down, at most once a minute. */
+function quotaWarning(runtime: Runtime, diagnostics: Diagnostics): (broker: string, pauseMs: number) => void {
+  let quietUntil = Number.NEGATIVE_INFINITY
+  return (broker, pauseMs) => {
+    const now = runtime.monotonicNow()
+    if (pauseMs < shortestReportedPauseMs || now < quietUntil) return
+    quietUntil = now + warningIntervalMs
+    diagnostics.warn(
+      { broker, pauseMs },
+      `This client has exceeded a quota: ${broker} asked for a pause of ${pauseMs} ms. Writes take longer; raise producer_byte_rate or request_percentage of its user or client id`,
+    )
+  }
+}
+
+function isConnectable(kafka: unknown): kafka is ConnectableCluster {
+  if (typeof kafka !== 'object' || kafka === null || !('connectCluster' in kafka)) return false
+  return typeof kafka.connectCluster === 'function'
+}
+
+const optionalApis: ReadonlySet<string> = new Set([
+  'ListTransactions',
+  'DescribeProducers',
+  'DescribeAcls',
+  'DescribeConfigs',
+  'DescribeGroups',
+])
+
+/** Every API of Kafka that the library uses, with the versions that it can send, and whether leading works without it. */
+export const sentVersions: readonly (ApiRange & { readonly api: string; readonly isOptional: boolean })[] =
+  Object.values(codecs)
+    // A broker without these requests has no groups for them to describe, so `verify` has nothing to report.
+    .filter(({ name }) => name !== 'ConsumerGroupDescribe' && name !== 'StreamsGroupDescribe' && name !== 'ListGroups')
+    // Only `doctor --prove` sends this request, and it reports a topic that it could not delete.
+    .filter(({ name }) => name !== 'DeleteTopics')
+    .filter(({ apiKey }, index, all) => all.findIndex((other) => other.apiKey === apiKey) === index)
+    .map(({ name, apiKey, minVersion, maxVersion }) => ({
+      api: name,
+      apiKey,
+      minVersion,
+      maxVersion,
+      isOptional: optionalApis.has(name),
+    }))

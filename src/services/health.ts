@@ -1,0 +1,335 @@
+/**
+ * The health of a client in each of its roles, for probes and pages. Campaigns and terms report here as things happen, so that `health` needs
+ * no request.
+ *
+ * It must not decide anything: no term ends and no campaign stops because of what is kept here.
+ */
+import { isCoordinationError } from '../base/errors.js'
+import { FailingCalls } from '../base/failing-calls.js'
+import type { Runtime } from '../base/runtime.js'
+import type { LeasePolicy } from '../election/policy.js'
+import { type WithJson, withJson } from '../format/json.js'
+import type { MemberId, Role } from '../format/names.js'
+import type { FencingToken } from '../format/token.js'
+import type { ReadProgress } from '../topics/read/first-reads.js'
+
+/**
+ * The activity of this process in a role.
+ *
+ * - `leading`: it holds the role.
+ * - `standing-by`: it campaigns for the role.
+ * - `between-terms`: `lead` has lost a term. It campaigns again once the work has settled and a short pause is over.
+ * - `stopped`: a term was lost or a campaign failed, and this client does not campaign for the role any more.
+ */
+export type RoleActivity = 'leading' | 'standing-by' | 'between-terms' | 'stopped'
+
+/**
+ * The health of one role. Prints as JSON, 64-bit numbers as text.
+ *
+ * @interface
+ */
+export type RoleHealth = WithJson<{
+  readonly role: Role
+  readonly activity: RoleActivity
+  readonly isHealthy: boolean
+  /** Why it is not healthy. */
+  readonly problem?: string
+  /** The member that leads, as far as this process knows without asking; absent where nobody does or that is not known. */
+  readonly holder?: MemberId
+  /** Of the term, while leading. */
+  readonly token?: FencingToken
+  /** While leading. */
+  readonly term?: bigint
+  /** The time until this leader's own deadline, while leading. */
+  readonly remainingMs?: number
+  /** Ms since a renewal was confirmed, while leading. */
+  readonly confirmedMsAgo?: number
+  /** Ms since the role's partition gave its last answer, while standing by; undefined before the first. */
+  readonly heardMsAgo?: number
+  /** The newest error, also where the role has recovered since. */
+  readonly lastError?: { readonly message: string; readonly code?: string; readonly msAgo: number }
+}>
+
+type RoleHealthFields = Omit<RoleHealth, 'toJSON'>
+
+/**
+ * The health of a client. Prints as JSON.
+ *
+ * @interface
+ */
+export type ClientHealth = WithJson<{
+  /** Every role is healthy, and the client is open. */
+  readonly isHealthy: boolean
+  readonly roles: readonly RoleHealth[]
+  /** The topics that this client has been reading from their start for over a second. That is no fault. Absent if there is none. */
+  readonly reading?: readonly ReadProgress[]
+}>
+
+type ClientHealthFields = Omit<ClientHealth, 'toJSON'>
+
+export interface TermHealth {
+  readonly memberId: MemberId
+  readonly token: FencingToken
+  readonly term: bigint
+  readonly remainingMs: number
+  readonly confirmedMsAgo: number
+  /** Why its last transaction failed, and when; undefined after a renewal that succeeded. */
+  readonly lastFailure: { readonly error: unknown; readonly msAgo: number } | undefined
+  /** Writes that have failed for a lease, or a read that has waited long. */
+  readonly problem?: string | undefined
+}
+
+/** What a standby has heard of its role. */
+export interface Heard {
+  /** When the role's partition answered last, in monotonic ms. */
+  at(): number | undefined
+  /** The member that the newest lease names, while the lease may last. */
+  holder(): MemberId | undefined
+}
+
+export interface CampaignHealth {
+  /** A step failed and is repeated. */
+  failed(error: unknown): void
+  /** A step succeeded. */
+  succeeded(): void
+  /** The role was won. From now on `term` is asked for the state of the term. */
+  led(term: () => TermHealth): void
+  /** The campaign, or the term that it won, came to an end that nobody asked for. */
+  stopped(error: unknown): void
+  /** The campaign, or the term that it won, came to an end that was asked for. */
+  gone(): void
+}
+
+interface Entry {
+  readonly leaseMs: number
+  readonly heard: Heard
+  readonly beganAt: number
+  activity: 'leading' | 'standing-by' | 'stopped'
+  changedAt: number
+  failingSince: number | undefined
+  /** The last term's lease expired, and no step has succeeded since. So the trouble has lasted for a lease. */
+  isCutOff?: boolean | undefined
+  lastError: { readonly error: unknown; readonly at: number } | undefined
+  term: (() => TermHealth) | undefined
+}
+
+export interface LeadHealth {
+  /** The work threw and the role was given up, after a term with leases of `leaseMs`. */
+  workThrew(error: unknown, leaseMs: number): void
+  /** The call has settled. `wasAsked`: its caller has aborted it. */
+  settled(wasAsked: boolean): void
+}
+
+/** The longest pause of `lead` between two terms, in ms. */
+export const longestPauseMs = 5_000
+
+export class HealthRegistry {
+  readonly #runtime: Runtime
+  /** The longest time that the follower of a healthy partition may go without an answer. */
+  readonly #longestSilenceMs: number
+  readonly #entries = new Map<Role, Entry>()
+  /** How many calls of `lead` there are for a role. */
+  readonly #leads = new Map<Role, number>()
+  readonly #schedules = new Map<Role, () => string | undefined>()
+  /** These outlive a term, because a failure often ends it and comes back in the next. */
+  readonly #failingWrites = new Map<Role, FailingCalls>()
+  readonly #failingWorks = new Map<Role, FailingCalls>()
+
+  constructor(runtime: Runtime, longestSilenceMs: number) {
+    this.#runtime = runtime
+    this.#longestSilenceMs = longestSilenceMs
+  }
+
+  /** A campaign begins, and replaces an earlier one for the role. */
+  campaign(role: Role, policy: LeasePolicy, heard: Heard): CampaignHealth {
+    const now = this.#runtime.monotonicNow()
+    const entry: Entry = {
+      leaseMs: policy.leaseMs,
+      heard,
+      beganAt: now,
+      activity: 'standing-by',
+      changedAt: now,
+      failingSince: undefined,
+      isCutOff: this.#entries.get(role)?.isCutOff,
+      lastError: this.#entries.get(role)?.lastError,
+      term: undefined,
+    }
+    this.#entries.set(role, entry)
+    const change = (activity: Entry['activity']): void => {
+      entry.activity = activity
+      entry.changedAt = this.#runtime.monotonicNow()
+      entry.failingSince = undefined
+      entry.isCutOff = false
+    }
+    return {
+      failed: (error) => {
+        const at = this.#runtime.monotonicNow()
+        entry.failingSince ??= at
+        entry.lastError = { error, at }
+      },
+      succeeded: () => {
+        entry.failingSince = undefined
+        entry.isCutOff = false
+      },
+      led: (term) => {
+        change('leading')
+        entry.term = term
+      },
+      stopped: (error) => {
+        change('stopped')
+        entry.isCutOff = isCoordinationError(error, 'LEASE_EXPIRED')
+        entry.lastError = { error, at: entry.changedAt }
+      },
+      gone: () => {
+        if (this.#entries.get(role) === entry) this.#entries.delete(role)
+        this.#dropFailuresIfUnused(role)
+      },
+    }
+  }
+
+  /** The record of the role's failing writes, for all its terms. */
+  writesOf(role: Role, leaseMs: number): FailingCalls {
+    return this.#recordIn(this.#failingWrites, role, leaseMs)
+  }
+
+  lead(role: Role): LeadHealth {
+    this.#leads.set(role, (this.#leads.get(role) ?? 0) + 1)
+    return {
+      workThrew: (error, leaseMs) => {
+        this.#recordIn(this.#failingWorks, role, leaseMs).failed('attempts of its work', error)
+        // Another call may have begun to campaign for the role.
+        if (this.#entries.has(role)) return
+        const now = this.#runtime.monotonicNow()
+        this.#entries.set(role, {
+          leaseMs,
+          heard: { at: () => undefined, holder: () => undefined },
+          beganAt: now,
+          activity: 'stopped',
+          changedAt: now,
+          failingSince: undefined,
+          lastError: { error, at: now },
+          term: undefined,
+        })
+      },
+      settled: (wasAsked) => {
+        const others = (this.#leads.get(role) ?? 1) - 1
+        if (others > 0) {
+          this.#leads.set(role, others)
+          return
+        }
+        this.#leads.delete(role)
+        if (wasAsked && this.#entries.get(role)?.activity === 'stopped') this.#entries.delete(role)
+        this.#dropFailuresIfUnused(role)
+      },
+    }
+  }
+
+  /** `problem` tells why the role's job does not run. It is asked until the returned function is called. */
+  watchSchedule(role: Role, problem: () => string | undefined): () => void {
+    this.#schedules.set(role, problem)
+    return () => {
+      if (this.#schedules.get(role) === problem) this.#schedules.delete(role)
+    }
+  }
+
+  /** The health of every role that the client leads or campaigns for, or stopped campaigning for. */
+  health(isOpen: boolean, reading: readonly ReadProgress[] = []): ClientHealth {
+    const roles = [...this.#entries].map(([role, entry]) => this.#healthOf(role, entry))
+    const isHealthy = isOpen && roles.every((role) => role.isHealthy)
+    return withJson<ClientHealthFields>({ isHealthy, roles, ...(reading.length > 0 && { reading }) })
+  }
+
+  #recordIn(records: Map<Role, FailingCalls>, role: Role, leaseMs: number): FailingCalls {
+    // A write may take most of a lease to fail, so a second failure would come too late.
+    const record = records.get(role) ?? new FailingCalls(this.#runtime, leaseMs, 1)
+    records.set(role, record)
+    return record
+  }
+
+  #dropFailuresIfUnused(role: Role): void {
+    if (this.#entries.has(role) || this.#leads.has(role)) return
+    this.#failingWrites.delete(role)
+    this.#failingWorks.delete(role)
+  }
+
+  #healthOf(role: Role, entry: Entry): RoleHealth {
+    const now = this.#runtime.monotonicNow()
+    const error = entry.lastError
+    const lastError =
+      error === undefined ? {} : { lastError: { ...wordsOf(error.error), msAgo: Math.floor(now - error.at) } }
+    if (entry.activity === 'leading' && entry.term !== undefined) {
+      const { memberId, token, term, remainingMs, confirmedMsAgo, lastFailure, problem: ofTerm } = entry.term()
+      const holder = remainingMs === 0 ? {} : { holder: memberId }
+      const failure =
+        lastFailure === undefined
+          ? lastError
+          : { lastError: { ...wordsOf(lastFailure.error), msAgo: Math.floor(lastFailure.msAgo) } }
+      const isLate = confirmedMsAgo > entry.leaseMs / 2
+      const problem =
+        remainingMs === 0
+          ? 'its lease is not certain any more'
+          : isLate
+            ? `no renewal was confirmed for ${Math.round(confirmedMsAgo)} ms, more than half its lease`
+            : ofTerm
+      return this.#report(
+        { role, activity: 'leading', ...holder, token, term, remainingMs, confirmedMsAgo, ...failure },
+        problem ?? this.#schedules.get(role)?.(),
+      )
+    }
+    if (entry.activity === 'standing-by') {
+      const heardAt = entry.heard.at()
+      const heard = heardAt === undefined ? {} : { heardMsAgo: now - heardAt }
+      const member = entry.heard.holder()
+      const holder = member === undefined ? {} : { holder: member }
+      return this.#report(
+        { role, activity: 'standing-by', ...holder, ...heard, ...lastError },
+        this.#problemOfStandby(entry, now),
+      )
+    }
+    const forMs = now - entry.changedAt
+    if (!this.#leads.has(role)) {
+      return this.#report({ role, activity: 'stopped', ...lastError }, 'nothing campaigns for the role any more')
+    }
+    const isSlow = forMs > Math.max(entry.leaseMs, longestPauseMs)
+    const problem = isSlow ? `its term ended ${Math.round(forMs)} ms ago and its work has not settled` : cutOff(entry)
+    return this.#report({ role, activity: 'between-terms', ...lastError }, problem)
+  }
+
+  #problemOfStandby(entry: Entry, now: number): string | undefined {
+    const { leaseMs, failingSince, heard, beganAt } = entry
+    if (failingSince !== undefined && now - failingSince > leaseMs) {
+      return `it has failed for ${Math.round(now - failingSince)} ms without a step that succeeded`
+    }
+    const silentMs = now - (heard.at() ?? beganAt)
+    if (silentMs > leaseMs + this.#longestSilenceMs) {
+      return `the role's partition has not answered for ${Math.round(silentMs)} ms`
+    }
+    return cutOff(entry)
+  }
+
+  #report(fields: Omit<RoleHealthFields, 'isHealthy' | 'problem'>, found: string | undefined): RoleHealth {
+    const problem =
+      found ?? this.#failingWrites.get(fields.role)?.problem ?? this.#failingWorks.get(fields.role)?.problem
+    const judged = problem === undefined ? { isHealthy: true } : { isHealthy: false, problem }
+    return withJson<RoleHealthFields>({ ...inWholeMs(fields), ...judged })
+  }
+}
+
+function cutOff({ isCutOff }: Entry): string | undefined {
+  return isCutOff === true ? 'its lease expired without a renewal, and no step has succeeded since' : undefined
+}
+
+/** Clocks count parts of a microsecond, which nobody wants to read. Down, so that no time is left where none is. */
+function inWholeMs<Fields extends object>(fields: Fields): Fields {
+  const whole = Object.entries(fields).map(([name, value]) => [
+    name,
+    typeof value === 'number' ? Math.floor(value) : value,
+  ])
+  return { ...fields, ...Object.fromEntries(whole) }
+}
+
+function wordsOf(error: unknown): { readonly message: string; readonly code?: string } {
+  if (!(error instanceof Error)) return { message: String(error) }
+  const code = 'code' in error && typeof error.code === 'string' ? { code: error.code } : {}
+  return { message: error.message, ...code }
+}

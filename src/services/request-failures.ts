@@ -1,0 +1,55 @@
+/**
+ * Remembers why requests to the cluster fail: as the cause of calls that get no answer in time, and to alert a program that has waited for some
+ * seconds.
+ */
+import type { Runtime } from '../base/runtime.js'
+import type { Node } from '../kafka/requests/connection.js'
+import type { Diagnostics } from '../telemetry/diagnostics.js'
+
+const silentForMs = 5_000
+
+export class RequestFailures {
+  readonly #runtime: Runtime
+  readonly #diagnostics: Diagnostics
+  #last: { readonly error: Error; readonly at: number } | undefined
+  #failingSince: number | undefined
+  #hasAlerted = false
+
+  constructor(runtime: Runtime, diagnostics: Diagnostics) {
+    this.#runtime = runtime
+    this.#diagnostics = diagnostics
+  }
+
+  /** Monotonic instant of the newest failure. */
+  get lastAt(): number | undefined {
+    return this.#last?.at
+  }
+
+  /** The newest failure since a monotonic instant. */
+  since(instant: number): Error | undefined {
+    return this.#last !== undefined && this.#last.at >= instant ? this.#last.error : undefined
+  }
+
+  /** No broker has answered for some seconds, and the program was alerted. */
+  get isClusterSilent(): boolean {
+    return this.#hasAlerted
+  }
+
+  /** A request got no answer. */
+  note(error: Error): void {
+    const now = this.#runtime.monotonicNow()
+    this.#last = { error, at: now }
+    this.#failingSince ??= now
+    if (now - this.#failingSince < silentForMs || this.#hasAlerted) return
+    this.#hasAlerted = true
+    const seconds = Math.round((now - this.#failingSince) / 1_000)
+    this.#diagnostics.alert({}, `No Kafka broker has answered for ${seconds} s: ${error.message}; trying again`)
+  }
+
+  /** A broker answered. An answer to the address in the user's list does not count: the addresses that brokers advertise may still be wrong. */
+  noteAnswer(from: Node | 'seed'): void {
+    if (from === 'seed') return
+    this.#failingSince = undefined
+    this.#hasAlerted = false
+  }
+}

@@ -1,0 +1,177 @@
+/**
+ * What the parts of one client share: its settings, the connection to the cluster, the coordination log, and what is remembered of roles.
+ *
+ * Made once per client, and only here.
+ */
+import type { Runtime } from '../base/runtime.js'
+import type { Channel, ClusterConnection, Node } from '../kafka/requests/connection.js'
+import { Coordinators, transactionKey } from '../kafka/requests/coordinator.js'
+import type { Deadline } from '../kafka/requests/deadline.js'
+import { SharedLookups } from '../kafka/requests/describe-transactions.js'
+import { transactionVersionAsker } from '../kafka/requests/features.js'
+import { Metadata } from '../kafka/requests/metadata.js'
+import { Minting } from '../kafka/requests/mint.js'
+import { RemovedBrokers } from '../kafka/requests/removed-brokers.js'
+import { SilentBrokers } from '../kafka/requests/silent-brokers.js'
+import { ensureTopic, type TopicSpec } from '../kafka/requests/topic.js'
+import type { TransactionDependencies } from '../kafka/requests/transaction.js'
+import type { Settings } from '../options/settings.js'
+import type { Diagnostics } from '../telemetry/diagnostics.js'
+import { CoordinationLog } from '../topics/coordination-log.js'
+import { NotesLog } from '../topics/notes-log.js'
+import { FirstReads } from '../topics/read/first-reads.js'
+import { Follower, longPollMs } from '../topics/read/follower.js'
+import { LazyTopic } from '../topics/table/lazy-topic.js'
+import { Backlog } from './backlog.js'
+import { ClockJumpDetector } from './clock-jump-detector.js'
+import { closableConnection } from './closable-connection.js'
+import { HealthRegistry } from './health.js'
+import { RequestFailures } from './request-failures.js'
+import { emptyRoleMemory, type RoleMemory } from './role-memory.js'
+
+/** The services that fleets and lease stores get too. */
+export interface Services {
+  readonly settings: Settings
+  readonly runtime: Runtime
+  readonly diagnostics: Diagnostics
+  readonly connection: ClusterConnection
+  readonly failures: RequestFailures
+  readonly metadata: Metadata
+  readonly coordinators: Coordinators
+  readonly minting: Minting
+  readonly lookups: SharedLookups
+  readonly silentBrokers: SilentBrokers
+  readonly transactions: TransactionDependencies
+  readonly backlog: Backlog
+  readonly notes: NotesLog
+  readonly firstReads: FirstReads
+  /** The log of the coordination topic, found, made and checked at first use. */
+  log(deadline: Deadline): Promise<CoordinationLog>
+  /** Finds a topic, creates it if the spec says so, checks it, and returns a follower that closes with the client. */
+  follow(spec: TopicSpec, channel: Channel, deadline: Deadline, needsKeysOnly?: boolean): Promise<Follower>
+  /** The cluster's `transaction.version`, asked for until the deadline. */
+  transactionVersion(deadline: Deadline): Promise<number>
+}
+
+/** With those that only campaigns and terms need. */
+export interface ClientServices extends Services {
+  readonly clockJumps: ClockJumpDetector
+  readonly removedBrokers: RemovedBrokers
+  readonly health: HealthRegistry
+  readonly memory: RoleMemory
+  close(): void
+}
+
+const defaultLongestSilenceMs = 15 * 60_000
+const shortestRoleMemoryMs = 60_000
+
+export function openServices(settings: Settings, cluster: ClusterConnection, diagnostics: Diagnostics): ClientServices {
+  const { runtime, requestTimeoutMs, topic } = settings
+  const failures = new RequestFailures(runtime, diagnostics)
+  const forget = ({ id }: Node): void => {
+    metadata.forgetNode(id)
+    coordinators.forgetNode(id)
+  }
+  const removedBrokers = new RemovedBrokers({
+    runtime,
+    requestTimeoutMs,
+    connection: () => connection,
+    removed: forget,
+  })
+  const connection: ClusterConnection = closableConnection(cluster, {
+    inPlaceOfSeed: () => removedBrokers.answering,
+    sent: (to, channel) => {
+      if (to !== 'seed') removedBrokers.noteRequest(to, channel)
+    },
+    answered: (by) => {
+      failures.noteAnswer(by)
+      if (by !== 'seed') removedBrokers.noteAnswer(by)
+    },
+    silent: (broker, failure) => {
+      failures.note(failure)
+      // Otherwise each role and partition would spend a request timeout of its own on finding out that the broker is dead.
+      if (broker !== 'seed') forget(broker)
+    },
+  })
+  const metadata = new Metadata(connection, runtime)
+  const coordinators = new Coordinators(connection, runtime, requestTimeoutMs)
+  const minting = new Minting({ connection, coordinators, runtime })
+  const memory = emptyRoleMemory()
+  const followers = new Set<Follower>()
+  const firstReads = new FirstReads(runtime, (progress) => diagnostics.emit('reading', progress))
+  let isClosed = false
+
+  async function follow(
+    spec: TopicSpec,
+    channel: Channel,
+    deadline: Deadline,
+    needsKeysOnly = false,
+  ): Promise<Follower> {
+    const { topic } = spec
+    const facts = await ensureTopic({ connection, metadata, runtime, requestTimeoutMs }, spec, deadline)
+    for (const warning of facts.warnings) diagnostics.warn({ topic }, warning)
+    const longestSilenceMs =
+      facts.deleteRetentionMs === undefined ? defaultLongestSilenceMs : Math.max(1_000, facts.deleteRetentionMs / 4)
+    const identity = { partitionCount: facts.partitions, topicId: facts.topicId }
+    const options = { connection, channel, metadata, runtime, topic, identity, requestTimeoutMs, longestSilenceMs }
+    const warn = (message: string): void => diagnostics.warn({ topic }, message)
+    const follower = new Follower({ ...options, coordinators, needsKeysOnly, firstReads, warn })
+    if (isClosed) follower.close()
+    for (const other of followers) if (other.isClosed) followers.delete(other)
+    followers.add(follower)
+    return follower
+  }
+
+  async function openLog(): Promise<CoordinationLog> {
+    const { createTopic: create, partitions, partitionsAreFixed, replicationFactor } = settings
+    const spec = { topic, create, partitions, partitionsAreFixed, replicationFactor }
+    const follower = await follow(spec, 'poll', { expiresAt: runtime.monotonicNow() + 2 * requestTimeoutMs })
+    return new CoordinationLog(follower, runtime, diagnostics, {
+      afterMs: Math.max(shortestRoleMemoryMs, 10 * settings.policy.leaseMs),
+      // Without its tombstone, the next campaign for a role of this client would need a second mint.
+      keeps: (role) => memory.incarnations.has(role),
+      forgotten: (role) => {
+        coordinators.forgetAllOf(transactionKey(role))
+        minting.unusedPairs.delete(role)
+      },
+    })
+  }
+
+  const log = new LazyTopic({ metadata, runtime, requestTimeoutMs, topic: () => topic, open: openLog })
+  return {
+    settings,
+    runtime,
+    diagnostics,
+    connection,
+    failures,
+    metadata,
+    coordinators,
+    minting,
+    lookups: new SharedLookups({ connection, coordinators, runtime }, minting),
+    silentBrokers: new SilentBrokers({ connection, metadata, runtime, requestTimeoutMs }),
+    removedBrokers,
+    clockJumps: new ClockJumpDetector(runtime),
+    health: new HealthRegistry(runtime, longPollMs + requestTimeoutMs),
+    transactions: {
+      connection,
+      metadata,
+      runtime,
+      requestTimeoutMs,
+      coordinators,
+      minting,
+      transactionTimeoutMs: settings.policy.transactionTimeoutMs,
+    },
+    backlog: new Backlog(runtime, settings.maxBacklogBytes),
+    memory,
+    notes: new NotesLog({ settings, metadata, diagnostics, follow }),
+    firstReads,
+    log: ({ signal }) => log.create(signal),
+    follow,
+    transactionVersion: transactionVersionAsker({ connection, runtime, requestTimeoutMs }),
+    close() {
+      isClosed = true
+      for (const follower of followers) follower.close()
+      connection.close()
+    },
+  }
+}

@@ -1,0 +1,80 @@
+/**
+ * The records of the coordination topic that this member writes: registrations, leases and their tombstones, with their headers.
+ *
+ * It must not decide when one is written.
+ */
+import { type Runtime, wallNow } from '../base/runtime.js'
+import { encodeIncarnation, encodeTerm, type Incarnation, incarnationHeader, termHeader } from '../format/headers.js'
+import { encodeKey } from '../format/key.js'
+import { encodeLease } from '../format/lease.js'
+import { type MemberId, parseMemberId, parseRole, type Role } from '../format/names.js'
+import { rolePartition } from '../format/partition.js'
+import { encodeRegistration } from '../format/registration.js'
+import type { FencingToken } from '../format/token.js'
+import type { ProducedRecord } from '../kafka/requests/connection.js'
+
+/** The member that writes, and in which of its campaigns. */
+export interface Author {
+  readonly role: Role
+  readonly memberId: MemberId
+  readonly incarnation: Incarnation
+}
+
+export function registrationRecord({ role, memberId, incarnation }: Author, runtime: Runtime): ProducedRecord {
+  const registeredAt = wallNow(runtime)
+  return {
+    key: encodeKey({ kind: 'registration', role, member: memberId }),
+    value: encodeRegistration({ member: memberId, registeredAt }),
+    headers: [[incarnationHeader, encodeIncarnation(incarnation)]],
+    timestamp: registeredAt,
+  }
+}
+
+/** A record for that partition which means nothing to any port: the tombstone of a registration that never was. */
+export function paddingRecord(partition: number, partitions: number, runtime: Runtime): ProducedRecord {
+  for (let index = 0; ; index++) {
+    const role = parseRole(`~${index}`)
+    if (rolePartition(role, partitions) === partition) return registrationTombstone(role, parseMemberId('-'), runtime)
+  }
+}
+
+export function registrationTombstone(role: Role, member: MemberId, runtime: Runtime): ProducedRecord {
+  return {
+    key: encodeKey({ kind: 'registration', role, member }),
+    value: null,
+    headers: [],
+    timestamp: wallNow(runtime),
+  }
+}
+
+/** A lease from now. `term` is undefined in the first one, whose offset is the term. */
+export function leaseRecord(
+  { role, memberId, incarnation }: Author,
+  {
+    token,
+    term,
+    leaseMs,
+  }: { readonly token: FencingToken; readonly term: bigint | undefined; readonly leaseMs: number },
+  runtime: Runtime,
+): ProducedRecord {
+  const grantedAt = wallNow(runtime)
+  return {
+    key: encodeKey({ kind: 'lease', role }),
+    value: encodeLease({ member: memberId, token, grantedAt, deadline: grantedAt + BigInt(leaseMs) }),
+    headers: [
+      [incarnationHeader, encodeIncarnation(incarnation)],
+      ...(term === undefined ? [] : [[termHeader, encodeTerm(term)] as const]),
+    ],
+    timestamp: grantedAt,
+  }
+}
+
+/** `incarnation` is that of a holder that resigns; undefined where an operator deposes. */
+export function leaseTombstone(role: Role, incarnation: Incarnation | undefined, runtime: Runtime): ProducedRecord {
+  return {
+    key: encodeKey({ kind: 'lease', role }),
+    value: null,
+    headers: incarnation === undefined ? [] : [[incarnationHeader, encodeIncarnation(incarnation)]],
+    timestamp: wallNow(runtime),
+  }
+}

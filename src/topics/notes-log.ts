@@ -1,0 +1,92 @@
+/** Follows the partitions of the notes topic that a client has asked for. It writes nothing, and sends no request before its first use. */
+import type { CoordinationError } from '../base/errors.js'
+import type { Role } from '../format/names.js'
+import { notesPartitions } from '../format/notes/topic.js'
+import { rolePartition } from '../format/partition.js'
+import type { Deadline } from '../kafka/requests/deadline.js'
+import type { Metadata } from '../kafka/requests/metadata.js'
+import type { TopicSpec } from '../kafka/requests/topic.js'
+import type { Settings } from '../options/settings.js'
+import type { Diagnostics } from '../telemetry/diagnostics.js'
+import { type NotesView, noRows, notesRules, type RoleRows } from './notes-view.js'
+import type { Follower } from './read/follower.js'
+import { LazyTopic } from './table/lazy-topic.js'
+import { TableView } from './table/table-view.js'
+import { notesTopicSpec } from './topic-specs.js'
+
+interface NotesDependencies {
+  readonly settings: Settings
+  readonly metadata: Metadata
+  readonly diagnostics: Diagnostics
+  follow(spec: TopicSpec, channel: 'notes', deadline: Deadline): Promise<Follower>
+}
+
+export interface NotesListener {
+  changed(role: Role): void
+  topicChanged(error: CoordinationError): void
+}
+
+export type NotesTable = TableView<NotesView, Role>
+
+export class NotesLog {
+  readonly #diagnostics: Diagnostics
+  readonly #topic: LazyTopic<Follower>
+  /** By partition. */
+  readonly #tables = new Map<number, NotesTable>()
+  readonly #listeners = new Set<NotesListener>()
+
+  constructor({ settings, metadata, diagnostics, follow }: NotesDependencies) {
+    const { runtime, requestTimeoutMs } = settings
+    const open = async (create: boolean): Promise<Follower> => {
+      const expiresAt = runtime.monotonicNow() + 2 * requestTimeoutMs
+      return await follow(notesTopicSpec(settings, create), 'notes', { expiresAt })
+    }
+    const topic = (): string => notesTopicSpec(settings, false).topic
+    this.#diagnostics = diagnostics
+    this.#topic = new LazyTopic({ metadata, runtime, requestTimeoutMs, topic, open })
+  }
+
+  /** The rows as far as they were read. */
+  rowsOf(role: Role): RoleRows {
+    return this.#tables.get(partitionOf(role))?.view.get(role) ?? noRows
+  }
+
+  listen(listener: NotesListener): () => void {
+    this.#listeners.add(listener)
+    return () => void this.#listeners.delete(listener)
+  }
+
+  /** Follows the role's partition. Makes the topic if it is missing and `createTopic` allows that. */
+  async open(role: Role, signal: AbortSignal): Promise<NotesTable> {
+    return this.#tableOf(await this.#topic.create(signal), partitionOf(role))
+  }
+
+  /** Reads the partitions of the roles, or all, to their ends. False if there is no topic: observers make none. */
+  async readIfPresent(roles: Iterable<Role> | undefined, deadline: Deadline): Promise<boolean> {
+    const follower = await this.#topic.find(deadline.signal)
+    if (follower === undefined) return false
+    const partitions = roles === undefined ? Array(notesPartitions).keys() : new Set([...roles].map(partitionOf))
+    await Promise.all([...partitions].map((partition) => this.#tableOf(follower, partition).readToEnd(deadline)))
+    return true
+  }
+
+  #tableOf(follower: Follower, partition: number): NotesTable {
+    const known = this.#tables.get(partition)
+    if (known !== undefined) return known
+    const table = new TableView({ follower, partition, diagnostics: this.#diagnostics }, notesRules)
+    table.listen({
+      changed: (roles = []) => {
+        for (const role of roles) for (const listener of this.#listeners) listener.changed(role)
+      },
+      ended: (error) => {
+        for (const listener of this.#listeners) listener.topicChanged(error)
+      },
+    })
+    this.#tables.set(partition, table)
+    return table
+  }
+}
+
+function partitionOf(role: Role): number {
+  return rolePartition(role, notesPartitions)
+}

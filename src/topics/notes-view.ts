@@ -1,0 +1,82 @@
+/**
+ * Folds the records of the notes topic into each role's note, next due time and runs. No I/O.
+ *
+ * All rows of a role are written under one transactional id, so they settle in the order of their offsets.
+ */
+import { isCoordinationError } from '../base/errors.js'
+import type { LeadershipStatus } from '../election/status.js'
+import { newWithJson, type WithJson } from '../format/json.js'
+import type { Role } from '../format/names.js'
+import { decodeNotesKey, type NotesKey } from '../format/notes/key.js'
+import { type DueRow, decodeDueRow, decodeNoteRow, decodeRunRow, type RunRow } from '../format/notes/rows.js'
+import { isTombstone } from '../format/tombstone.js'
+import type { SettledRecord } from './read/markers.js'
+import type { TableRules } from './table/table-view.js'
+
+/**
+ * A role's note, and the leader that wrote it. Prints as JSON, the term as text.
+ *
+ * @interface
+ */
+export type RoleNote = WithJson<{ readonly text: string; readonly memberId: string; readonly term: bigint }>
+
+/**
+ * The status of a role, with its note if the option `notes` asked for it. A note outlives its term. It is the present
+ * leader's if `note.term` equals `term`.
+ */
+export type StatusWithNote = LeadershipStatus & { readonly note?: RoleNote }
+
+export interface RoleRows {
+  readonly note?: RoleNote | undefined
+  readonly due?: DueRow | undefined
+  /** By slot. */
+  readonly runs: readonly (RunRow | undefined)[]
+  /** Of the role's newest record. */
+  readonly receipt?: Pick<SettledRecord, 'appendTime' | 'receivedAt'>
+}
+
+export const noRows: RoleRows = { runs: [] }
+
+export type NotesView = Map<Role, RoleRows>
+
+/** A role counts as changed only if its note has changed. */
+export const notesRules: TableRules<NotesView, Role> = {
+  empty: () => new Map(),
+  take(view, record) {
+    if (!record.transactional) return { kind: 'foreign', reason: 'written outside a transaction' }
+    try {
+      const key = decodeNotesKey(record.key ?? new Uint8Array(0))
+      if (key !== undefined) view.set(key.role, withRecord(view.get(key.role) ?? noRows, key, record))
+      return key?.kind === 'note' ? { kind: 'taken', key: key.role } : { kind: 'skipped' }
+    } catch (error) {
+      if (!isCoordinationError(error, 'FORMAT')) throw error
+      return { kind: 'unreadable', reason: error.message }
+    }
+  },
+  rebuilt: (view, earlier) => [...new Set([...earlier.keys(), ...view.keys()])],
+}
+
+/** @throws `FORMAT`. */
+function withRecord(rows: RoleRows, key: NotesKey, { value, appendTime, receivedAt }: SettledRecord): RoleRows {
+  const bytes = isTombstone(value) ? undefined : value
+  const receipt = { appendTime, receivedAt }
+  switch (key.kind) {
+    case 'note':
+      return { ...rows, receipt, note: bytes && newWithJson(decodeNoteRow(bytes)) }
+    case 'due':
+      return { ...rows, receipt, due: bytes && decodeDueRow(bytes) }
+    case 'run': {
+      const runs = [...rows.runs]
+      runs[key.slot] = bytes && decodeRunRow(bytes)
+      return { ...rows, receipt, runs }
+    }
+  }
+}
+
+export function newestRunsFirst({ runs }: RoleRows): readonly RunRow[] {
+  return runs.filter((run) => run !== undefined).sort((a, b) => b.number - a.number)
+}
+
+export function withNote(status: LeadershipStatus, note: RoleNote | undefined): StatusWithNote {
+  return note === undefined ? status : newWithJson({ ...status, note })
+}

@@ -1,0 +1,827 @@
+/**
+ * Follows partitions of a topic and hands their committed records to a reader.
+ *
+ * Each broker gets one long-poll Fetch for all followed partitions that it leads. The end of a partition comes from ListOffsets, never from
+ * the high watermark of a Fetch, which may go back after a leader move (I12). Offsets, and so terms, are comparable only while the topic
+ * stays the same: the follower stops when the topic was made again, gained partitions or lost records.
+ */
+
+import { type CoordinationError, coordinationError } from '../../base/errors.js'
+import { type Instant, instantOf, longestSince, sleep } from '../../base/runtime.js'
+import { listOffset, readingOf } from '../../kafka/requests/at-leader.js'
+import {
+  type ApiResponse,
+  type Channel,
+  type FetchedBatch,
+  type Node,
+  RequestFailure,
+} from '../../kafka/requests/connection.js'
+import { type Deadline, isPast, pause, type Waiting, waitWithin } from '../../kafka/requests/deadline.js'
+import { dispositionOf, refusalError } from '../../kafka/requests/error-table.js'
+import { checkRetriable, OperatingFailure } from '../../kafka/requests/failures.js'
+import { hasHoles } from '../../kafka/requests/holes.js'
+import { isDisplaced, type Landmark, landmarkOf, needsLandmark, unseenAfterMs } from '../../kafka/requests/landmark.js'
+import type { ClusterAccess, PartitionLeader } from '../../kafka/requests/metadata.js'
+import { backoffMs } from '../../kafka/requests/retry.js'
+import { SharedRequests } from '../../kafka/requests/shared-requests.js'
+import type { SurveyDependencies } from '../../kafka/requests/survey.js'
+import { codecError } from '../../kafka/requests/topic.js'
+import { ClearedBits } from './cleared-bits.js'
+import { bytesOf, nextFetchBytes } from './fetch-size.js'
+import type { FirstRead, FirstReads } from './first-reads.js'
+import { type OpenBatch, type OpenTransactions, oldestOpenOffset, type SettledRecord, settleBatch } from './markers.js'
+import { type TopicChange, TopicIdentityCheck, type TopicIdentityOptions } from './topic-identity.js'
+
+/** Receives what happens in a followed partition, synchronously and in log order. */
+export interface PartitionReader {
+  /** The partition is read from its earliest offset: what was known of it is uncertain until `caughtUp`. */
+  started(): void
+  /** Records in the order in which they settled; nothing below `settledBelow` can still settle. */
+  records(records: readonly SettledRecord[], settledBelow: bigint): void
+  /** The read has reached the end of the partition, which was asked for after `started`. */
+  caughtUp(): void
+  /** The topic is no longer the one that was read, or cannot be read here. The follower has stopped; `error` is `TOPIC`. */
+  topicChanged(error: CoordinationError): void
+  /** Bytes of a batch could not be read. */
+  undecodable(offset: bigint, reason: string): void
+  /** Whether records may come `restMs` later, so that several of them share a Fetch. Default: they may not. */
+  isPatient?(): boolean
+}
+
+/** A proof that the partition was read to an end. */
+export interface EndReached {
+  readonly end: bigint
+  /** Monotonic instant at which the ListOffsets that named the end was sent. */
+  readonly askedAt: number
+}
+
+interface EndWaiter {
+  /** Undefined = the end of the read from earliest, which is not known yet. */
+  readonly end: EndReached | undefined
+  /** Waits also for the marker that decides what this producer wrote below the end. */
+  readonly producerId: bigint | undefined
+  readonly wait: Waiting<EndReached>
+}
+
+/** A read from the earliest offset, until it has reached the end that was asked for on its way. */
+interface ReadFromEarliest {
+  readonly startedAt: Instant
+  /** Monotonic instant at which its end was asked for. */
+  endAskedAt: number | undefined
+  end: bigint | undefined
+  progress: FirstRead | undefined
+}
+
+interface Followed {
+  readonly partition: number
+  readonly reader: PartitionReader
+  /** The broker whose poll the partition is in; undefined while it is looked up. */
+  leader: PartitionLeader | undefined
+  /** The next offset to be read; undefined while a read from earliest looks for its first. */
+  position: bigint | undefined
+  /** Where the log was read to before the current read from earliest began. */
+  readBefore: bigint | undefined
+  /** The read from earliest that is in progress; undefined once it has caught up. */
+  reading: ReadFromEarliest | undefined
+  /** How many reads from earliest in a row have taken too long, and how many of those had no error. */
+  slowReads: { readonly all: number; readonly errorFree: number }
+  lastFetchedEpoch: number
+  landmark: Landmark | undefined
+  /** No batch has been taken since the partition was placed, or since a long gap between two answers. */
+  isAfterBreak: boolean
+  open: OpenTransactions
+  clearedBits: ClearedBits
+  /** The records that have replaced those in the holes so far lie below this offset. */
+  holesEnd: bigint
+  /** All records that the log had at this instant were read. */
+  readAsOf: Instant
+  /** A high watermark that was not reached yet, and when it was received. */
+  milestone: { readonly end: bigint; readonly at: Instant } | undefined
+  lastAnswerAt: Instant
+  lastErrorAt: number | undefined
+  lastError: string | undefined
+  attempts: number
+  assigning: boolean
+  readonly waiters: Set<EndWaiter>
+  readonly ends: SharedRequests<AskedEnd>
+}
+
+interface AskedEnd {
+  /** Undefined after a failure. */
+  readonly end: bigint | undefined
+  readonly askedAt: number
+  /** The position at that instant. */
+  readonly readBefore: bigint | undefined
+}
+
+interface Target {
+  readonly followed: Followed
+  readonly position: bigint
+  readonly leaderEpoch: number
+}
+
+interface Poll {
+  readonly node: Node
+  /** Partition -> offset asked for in the Fetch in flight; undefined between two. */
+  asked: ReadonlyMap<number, bigint> | undefined
+  /** Ends the rest between two Fetches; undefined during a Fetch. */
+  endRest: (() => void) | undefined
+  /** The size limit of the next Fetch. */
+  bytes: number
+}
+
+export interface FollowerOptions extends ClusterAccess, SurveyDependencies, TopicIdentityOptions {
+  /** The channel of the long polls, which no other follower of the connection may use; default `poll`. */
+  readonly channel?: Channel
+  /** A partition that is silent or lags for longer than this may have missed tombstones and is read again. */
+  readonly longestSilenceMs: number
+  /** The readers need only offsets, keys, and whether a record is a tombstone. */
+  readonly needsKeysOnly?: boolean
+  readonly firstReads?: FirstReads
+  readonly warn?: (message: string) => void
+}
+
+/** How long a broker may hold a Fetch while there is nothing new. */
+export const longPollMs = 5_000
+/** The `setting` of the error with which a follower stops if its first read keeps taking too long. */
+export const retentionSetting = 'delete.retention.ms'
+/** How long a poll rests behind an answer that nobody waits for. */
+export const restMs = 20
+/** Decoded records take several times their bytes. Those of larger answers outlive the young generation, and the heap grows by hundreds of megabytes. */
+const fetchBytes = 256 * 1024
+const keysFetchBytes = 8 * fetchBytes
+const offsetsPerTurn = 10_000n
+const maxSlowReads = 3
+const noSlowReads = { all: 0, errorFree: 0 }
+
+export class Follower {
+  readonly #options: FollowerOptions
+  readonly #identity: TopicIdentityCheck
+  readonly #followed = new Map<number, Followed>()
+  readonly #polls = new Map<number, Poll>()
+  readonly #closed = new AbortController()
+
+  constructor(options: FollowerOptions) {
+    this.#options = options
+    this.#identity = new TopicIdentityCheck(options, (change) => this.#stopForChange(change))
+  }
+
+  get topic(): string {
+    return this.#options.topic
+  }
+
+  get topicId(): string | undefined {
+    return this.#options.identity.topicId
+  }
+
+  get partitionCount(): number {
+    return this.#options.identity.partitionCount
+  }
+
+  get isClosed(): boolean {
+    return this.#closed.signal.aborted
+  }
+
+  /** Whether the newest Metadata answer shows another topic, or none. */
+  get isTopicInDoubt(): boolean {
+    return !this.#identity.isSame()
+  }
+
+  get #channel(): Channel {
+    return this.#options.channel ?? 'poll'
+  }
+
+  get #usualBytes(): number {
+    return this.#options.needsKeysOnly === true ? keysFetchBytes : fetchBytes
+  }
+
+  /** Follows a partition until the follower closes. */
+  follow(partition: number, reader: PartitionReader): void {
+    if (this.#followed.has(partition)) throw new Error(`partition ${partition} is followed already`)
+    if (this.isClosed) return
+    const followed: Followed = {
+      partition,
+      reader,
+      leader: undefined,
+      position: undefined,
+      readBefore: undefined,
+      reading: this.#readFromEarliest(),
+      slowReads: noSlowReads,
+      lastFetchedEpoch: -1,
+      landmark: undefined,
+      isAfterBreak: false,
+      open: new Map(),
+      clearedBits: new ClearedBits(this.#options, { topic: this.topic, partition }),
+      holesEnd: 0n,
+      readAsOf: instantOf(this.#options.runtime),
+      milestone: undefined,
+      lastAnswerAt: instantOf(this.#options.runtime),
+      lastErrorAt: undefined,
+      lastError: undefined,
+      attempts: 0,
+      assigning: false,
+      waiters: new Set(),
+      ends: new SharedRequests(this.#options.runtime, (_, deadline) => this.#askEnd(followed, deadline)),
+    }
+    this.#followed.set(partition, followed)
+    reader.started()
+    this.#identity.start()
+    this.#assign(followed)
+  }
+
+  /** The next offset to be read, once it is known. */
+  positionOf(partition: number): bigint | undefined {
+    return this.#followed.get(partition)?.position
+  }
+
+  /** Monotonic instant of the partition's last error, if it ever gave one. */
+  lastErrorAt(partition: number): number | undefined {
+    return this.#followed.get(partition)?.lastErrorAt
+  }
+
+  /** Monotonic instant of the partition's last good answer, if it ever gave one. */
+  lastAnswerAt(partition: number): number | undefined {
+    const followed = this.#followed.get(partition)
+    // While the partition is read again, `position` is undefined and `readBefore` shows that there were answers.
+    const hasAnswered = followed !== undefined && (followed.position ?? followed.readBefore) !== undefined
+    return hasAnswered ? followed.lastAnswerAt.monotonic : undefined
+  }
+
+  /**
+   * Asks for the partition's end now and resolves when it has been read, with the read from earliest complete. Rejects with the
+   * signal's reason, with `TOPIC` once the topic is no longer the one that was read, or with `TRANSPORT` at the deadline: an
+   * unreachable end is an error (I12).
+   */
+  async readToEnd(partition: number, deadline: Deadline): Promise<EndReached> {
+    this.#closed.signal.throwIfAborted()
+    const followed = this.#followed.get(partition)
+    if (followed === undefined) throw new Error(`partition ${partition} is not followed`)
+    const { runtime } = this.#options
+    // The initial read will request the end offset itself: wait for that one.
+    if (followed.reading !== undefined && followed.reading.endAskedAt === undefined) {
+      return await this.#reached(followed, { end: undefined, producerId: undefined }, deadline)
+    }
+    for (let attempt = 0; ; attempt++) {
+      deadline.signal?.throwIfAborted()
+      this.#closed.signal.throwIfAborted()
+      const { end, askedAt, readBefore } = await followed.ends.ask(deadline).catch((error: unknown) => {
+        throw error instanceof OperatingFailure ? this.#unreached(followed, undefined) : error
+      })
+      // An end below what was read comes from a log that was cut back, or from a broker that no longer leads the partition.
+      if (end !== undefined && (readBefore === undefined || end >= readBefore)) {
+        this.#closed.signal.throwIfAborted()
+        return await this.#reached(followed, { end: { end, askedAt }, producerId: undefined }, deadline)
+      }
+      if (end !== undefined) this.#noteError(followed, `ListOffsets answered ${end}, below what was read`)
+      await pause(runtime, backoffMs(runtime, attempt), deadline)
+      if (isPast(runtime, deadline)) throw this.#unreached(followed, undefined)
+    }
+  }
+
+  /**
+   * Resolves when the partition has been read up to `offset`, the records of open transactions included. With a producer id it also waits for
+   * the marker that decides what this producer wrote up to there. Rejects as `readToEnd`.
+   */
+  async readTo(partition: number, offset: bigint, deadline: Deadline, producerId?: bigint): Promise<void> {
+    this.#closed.signal.throwIfAborted()
+    const followed = this.#followed.get(partition)
+    if (followed === undefined) throw new Error(`partition ${partition} is not followed`)
+    const end = { end: offset + 1n, askedAt: this.#options.runtime.monotonicNow() }
+    await this.#reached(followed, { end, producerId }, deadline)
+  }
+
+  /** Resolves when the partition's leader has shown that the topic is still the one that was read. Rejects as `readToEnd`. */
+  confirmTopic(partition: number, deadline: Deadline): Promise<void> {
+    return this.#identity.confirm(partition, deadline, this.#closed.signal)
+  }
+
+  /** The batches of a partition whose markers were not read yet, by producer id. They change with what is read. */
+  openTransactions(partition: number): ReadonlyMap<bigint, readonly OpenBatch[]> {
+    return this.#followed.get(partition)?.open ?? new Map()
+  }
+
+  /** Stops following; waits for an end reject with `CLOSED`. */
+  close(): void {
+    this.#stop(coordinationError('CLOSED', 'The client is closed', {}))
+    // Otherwise the next follower on this channel would wait behind a long poll that nobody needs.
+    for (const { node } of this.#polls.values()) this.#options.connection.reset(node, this.#channel)
+  }
+
+  #stop(error: CoordinationError): readonly Followed[] {
+    if (this.#closed.signal.aborted) return []
+    this.#closed.abort(error)
+    this.#identity.stop()
+    for (const { endRest } of this.#polls.values()) endRest?.()
+    const stopped = [...this.#followed.values()]
+    this.#followed.clear()
+    for (const followed of stopped) {
+      followed.reading?.progress?.end()
+      failWaiters(followed, error)
+    }
+    return stopped
+  }
+
+  /** Offsets are not comparable with earlier ones any more, so nothing may be concluded from the log. */
+  #stopForChange({ setting, found, wanted }: TopicChange): void {
+    const { topic } = this.#options
+    const isGone = setting === 'existence'
+    const change = isGone ? 'it is gone' : `its ${setting} is ${found}, was ${wanted}`
+    const orElse = isGone ? ', or the brokers are another cluster now, as a dev broker that was started again' : ''
+    const error = coordinationError(
+      'TOPIC',
+      `Topic '${topic}' changed while it was followed: ${change}${orElse}; its offsets, and with them all terms, may begin again, so stop every member, fix the topic or name a new one, and make new clients; the runbook is in docs/operations/runbooks.md#a-deleted-topic`,
+      { topic, setting, found, wanted },
+    )
+    this.#stopWith(error)
+  }
+
+  #stopWith(error: CoordinationError): void {
+    for (const { reader } of this.#stop(error)) reader.topicChanged(error)
+  }
+
+  /** Finds the partition's leader and position, then hands it to that broker's poll; goes on until it has. */
+  #assign(followed: Followed): void {
+    followed.leader = undefined
+    if (followed.assigning) return
+    followed.assigning = true
+    void this.#place(followed)
+  }
+
+  async #place(followed: Followed): Promise<void> {
+    const { runtime } = this.#options
+    while (!this.#closed.signal.aborted) {
+      try {
+        if (followed.attempts > 0) await sleep(runtime, backoffMs(runtime, followed.attempts), this.#closed.signal)
+        followed.attempts += 1
+        const placed = await this.#tryToPlace(followed)
+        if (placed) return
+      } catch (error) {
+        failWaiters(followed, error)
+      }
+    }
+  }
+
+  async #tryToPlace(followed: Followed): Promise<boolean> {
+    const leader = await this.#leaderOf(followed, this.#soon())
+    if (!this.#identity.isSame()) {
+      this.#options.metadata.forget(this.#options.topic, followed.partition)
+      return false
+    }
+    if (leader === undefined) return false
+    // A new topic may be just as long as the old one, and would then send no batch to prompt the check.
+    if (this.topicId === undefined && !(await this.#isSameLog(followed))) return false
+    followed.isAfterBreak = true
+    if (followed.position === undefined) {
+      const reading = this.#readFromEarliest()
+      followed.reading = reading
+      const earliest = await this.#offsetOf(followed, 'earliest', this.#soon())
+      if (earliest === undefined) return false
+      reading.endAskedAt = this.#options.runtime.monotonicNow()
+      const latest = await this.#offsetOf(followed, 'latest', this.#soon())
+      if (latest === undefined) return false
+      if (followed.readBefore !== undefined && latest < followed.readBefore) {
+        this.#stopForChange({ setting: 'end', found: String(latest), wanted: `at least ${followed.readBefore}` })
+        return true
+      }
+      reading.end = latest
+      // A read that errors slow down is repeated without limit, so its callers must be able to time out.
+      const moves = followed.slowReads.all < maxSlowReads ? 'all' : 'none'
+      if (!this.isClosed) reading.progress = this.#options.firstReads?.begin(this.topic, earliest, latest, moves)
+      followed.readBefore = undefined
+      followed.position = earliest
+      followed.lastFetchedEpoch = -1
+      followed.open = new Map()
+      followed.clearedBits = new ClearedBits(this.#options, { topic: this.topic, partition: followed.partition })
+      followed.holesEnd = 0n
+      this.#noteProgress(followed)
+      // `#noteProgress` starts the read again when it took too long.
+      if (followed.position === undefined) return false
+    }
+    if (this.#closed.signal.aborted) return true
+    followed.leader = leader
+    // Set before the join: its Fetch may fail in this tick, and `#assign` returns early while `assigning` is true.
+    followed.assigning = false
+    this.#join(leader.node, followed)
+    return true
+  }
+
+  #readFromEarliest(): ReadFromEarliest {
+    return { startedAt: instantOf(this.#options.runtime), endAskedAt: undefined, end: undefined, progress: undefined }
+  }
+
+  #soon(): Deadline {
+    return { expiresAt: this.#options.runtime.monotonicNow() + this.#options.requestTimeoutMs }
+  }
+
+  async #leaderOf(followed: Followed, deadline: Deadline): Promise<PartitionLeader | undefined> {
+    const { metadata, topic } = this.#options
+    try {
+      const leader = await metadata.leaderOf(topic, followed.partition, { expiresAt: deadline.expiresAt })
+      if (leader === undefined) followed.lastError = 'the partition has no leader'
+      return leader
+    } catch (error) {
+      this.#noteFailure(followed, error)
+      return undefined
+    }
+  }
+
+  async #askEnd(followed: Followed, deadline: Deadline): Promise<AskedEnd> {
+    const askedAt = this.#options.runtime.monotonicNow()
+    const readBefore = followed.position
+    // The records that the log has by now arrive while its end is asked for.
+    this.#endRest(followed)
+    return { end: await this.#offsetOf(followed, 'latest', deadline), askedAt, readBefore }
+  }
+
+  /** Asks the leader for an offset once. Undefined after a failure; the next call looks the leader up again. */
+  async #offsetOf(followed: Followed, at: 'earliest' | 'latest', deadline: Deadline): Promise<bigint | undefined> {
+    try {
+      return await listOffset(this.#options, { topic: this.topic, partition: followed.partition }, at, deadline)
+    } catch (error) {
+      this.#noteFailure(followed, error)
+      return undefined
+    }
+  }
+
+  /** @throws a failure that no further attempt can overcome. */
+  #noteFailure(followed: Followed, error: unknown): void {
+    if (error instanceof RequestFailure) this.#options.metadata.forget(this.topic, followed.partition)
+    if (error instanceof RequestFailure || error instanceof OperatingFailure) this.#noteError(followed, error.message)
+    checkRetriable(error, readingOf(this))
+  }
+
+  #noteError(followed: Followed, message: string): void {
+    followed.lastErrorAt = this.#options.runtime.monotonicNow()
+    followed.lastError = message
+  }
+
+  async #reached(
+    followed: Followed,
+    { end, producerId }: Pick<EndWaiter, 'end' | 'producerId'>,
+    deadline: Deadline,
+  ): Promise<EndReached> {
+    if (end !== undefined && hasReached(followed, end.end, producerId)) return end
+    const wait = waitWithin<EndReached>(this.#options.runtime, deadline, () => this.#unreached(followed, end))
+    const waiter: EndWaiter = { end, producerId, wait }
+    followed.waiters.add(waiter)
+    this.#endRest(followed)
+    try {
+      return await wait.ended
+    } finally {
+      followed.waiters.delete(waiter)
+    }
+  }
+
+  #unreached({ partition, position, lastError }: Followed, end: EndReached | undefined): CoordinationError {
+    const name = `${this.#options.topic}-${partition}`
+    const why = lastError === undefined ? '' : `; its last error was: ${lastError}`
+    const message =
+      end === undefined
+        ? `The end of ${name} could not be asked for in time${why}`
+        : `${name} was not read to its end at ${end.end} in time (position ${position ?? 'unknown'})${why}`
+    return coordinationError('TRANSPORT', message, { retriable: true })
+  }
+
+  /** Adds the partition to its leader's poll. A long poll in flight without the partition is cut short: its records would wait for the end of that poll. */
+  #join(node: Node, followed: Followed): void {
+    const poll = this.#polls.get(node.id)
+    if (poll === undefined) {
+      const started: Poll = { node, asked: undefined, endRest: undefined, bytes: this.#usualBytes }
+      this.#polls.set(node.id, started)
+      void this.#run(started)
+    } else if (poll.asked !== undefined && poll.asked.get(followed.partition) !== followed.position) {
+      this.#options.connection.reset(node, this.#channel)
+    } else poll.endRest?.()
+  }
+
+  async #run(poll: Poll): Promise<void> {
+    for (let turn = 1; !this.#closed.signal.aborted; turn++) {
+      const led = this.#targetsOf(poll.node)
+      if (led.length === 0) break
+      // The first partition may fill the answer, and only it is sure to get a batch that is larger than an answer.
+      const targets = [...led.slice(turn % led.length), ...led.slice(0, turn % led.length)]
+      const asked = new Map<number, bigint>()
+      for (const { followed, position } of targets) asked.set(followed.partition, position)
+      poll.asked = asked
+      try {
+        const response = await this.#fetch(poll, targets)
+        poll.asked = undefined
+        const doubted = this.#doubtedIn(response)
+        if (doubted.length > 0) await Promise.all(doubted.map((followed) => this.#keepIfSameLog(followed, asked)))
+        for (const { partition, batches } of response.partitions) {
+          const checked = this.#checkBits(partition, batches)
+          const refusal = checked instanceof Promise ? await checked : checked
+          if (refusal !== undefined) this.#stopWith(refusal)
+        }
+        if (this.#closed.signal.aborted) break
+        this.#take(response, asked)
+        await this.#rest(poll, response)
+      } catch (error) {
+        poll.asked = undefined
+        if (this.#closed.signal.aborted) break
+        const wasCut =
+          error instanceof RequestFailure && error.kind === 'closed' && this.#wasCutToJoin(poll.node, asked)
+        if (wasCut) continue
+        for (const { followed } of targets) this.#lose(followed, error)
+      }
+    }
+    this.#polls.delete(poll.node.id)
+  }
+
+  #checkBits(partition: number, batches: readonly FetchedBatch[]): ReturnType<ClearedBits['check']> {
+    const followed = this.#followed.get(partition)
+    if (followed === undefined) return undefined
+    const { clearedBits, readAsOf, reading } = followed
+    if (reading === undefined && longestSince(this.#options.runtime, readAsOf) > 2 * longPollMs)
+      clearedBits.forgetProducers()
+    return clearedBits.check(batches, this.#soon())
+  }
+
+  /** The partitions whose batches in the answer may be of another log. */
+  #doubtedIn({ partitions }: ApiResponse<'Fetch'>): readonly Followed[] {
+    return partitions.flatMap((answer) => {
+      const followed = this.#followed.get(answer.partition)
+      if (followed === undefined) return []
+      followed.isAfterBreak ||= longestSince(this.#options.runtime, followed.lastAnswerAt) > unseenAfterMs
+      if (answer.batches.length === 0 || !followed.isAfterBreak) return []
+      followed.isAfterBreak = false
+      return needsLandmark(this.topicId, followed.lastFetchedEpoch, answer) ? [followed] : []
+    })
+  }
+
+  /** Takes the partition out of `asked`, so that its answer is dropped, unless its log is shown to be the same. */
+  async #keepIfSameLog(followed: Followed, asked: Map<number, bigint>): Promise<void> {
+    if (await this.#isSameLog(followed)) return
+    asked.delete(followed.partition)
+    this.#assign(followed)
+  }
+
+  /** False after a failure too. Stops the follower if the log is another one. */
+  async #isSameLog(followed: Followed): Promise<boolean> {
+    const { partition, landmark } = followed
+    if (landmark === undefined) return true
+    try {
+      if (!(await isDisplaced(this.#options, { topic: this.topic, partition }, landmark, this.#soon()))) return true
+      const wanted = `the one that was read at offset ${landmark.lastOffset} of partition ${partition}`
+      this.#stopForChange({ setting: 'record batch', found: 'another one', wanted })
+    } catch (error) {
+      this.#failIfPermanent(followed, error)
+    }
+    return false
+  }
+
+  /** Rests while nobody waits for the partitions of the poll: each renewal of an own lease would take two Fetches, for its record and its marker. */
+  async #rest(poll: Poll, response: ApiResponse<'Fetch'>): Promise<void> {
+    // In this process a whole takeover fits into one rest, and a deposed leader would hear of it after its successor.
+    if (this.#options.connection.isInProcess === true) {
+      // Such answers arrive without a turn of the event loop, so the first read of a long log would block it.
+      if (this.#isFarBehind(response)) await sleep(this.#options.runtime, 0)
+      return
+    }
+    const isAwaited = [...this.#followed.values()].some(
+      ({ leader, reader, reading, waiters }) =>
+        leader?.node.id === poll.node.id &&
+        (reading !== undefined || waiters.size > 0 || reader.isPatient?.() !== true),
+    )
+    if (isAwaited || this.#closed.signal.aborted) return
+    await new Promise<void>((resolve) => {
+      const timer = this.#options.runtime.setTimer(restMs, resolve)
+      poll.endRest = () => {
+        timer.cancel()
+        resolve()
+      }
+    })
+    poll.endRest = undefined
+  }
+
+  #isFarBehind({ partitions }: ApiResponse<'Fetch'>): boolean {
+    return partitions.some(({ partition }) => {
+      const { reading, position } = this.#followed.get(partition) ?? {}
+      return reading?.end !== undefined && position !== undefined && reading.end - position > offsetsPerTurn
+    })
+  }
+
+  #endRest({ leader }: Followed): void {
+    if (leader !== undefined) this.#polls.get(leader.node.id)?.endRest?.()
+  }
+
+  async #fetch(poll: Poll, targets: readonly Target[]): Promise<ApiResponse<'Fetch'>> {
+    const { connection, runtime, topic, requestTimeoutMs, longestSilenceMs, needsKeysOnly = false } = this.#options
+    const askedBytes = poll.bytes
+    const askedAt = runtime.monotonicNow()
+    // After a failure the next Fetch is a small one.
+    poll.bytes = this.#usualBytes
+    // Poll at least twice per silence limit, so an idle partition is not treated as stale.
+    const maxWaitMs = Math.min(longPollMs, Math.floor(longestSilenceMs / 2))
+    const response = await connection.request(
+      poll.node,
+      this.#channel,
+      {
+        api: 'Fetch',
+        maxWaitMs,
+        minBytes: 1,
+        maxBytes: askedBytes,
+        partitionMaxBytes: askedBytes,
+        skipsMarkers: true,
+        topic,
+        partitions: targets.map(({ followed, position, leaderEpoch }) => ({
+          partition: followed.partition,
+          currentLeaderEpoch: leaderEpoch,
+          offset: position,
+          lastFetchedEpoch: followed.lastFetchedEpoch,
+          ...(needsKeysOnly && { needs: 'keys' as const }),
+        })),
+      },
+      { expiresAt: askedAt + maxWaitMs + requestTimeoutMs },
+    )
+    const tookMs = runtime.monotonicNow() - askedAt
+    poll.bytes = nextFetchBytes(this.#usualBytes, { askedBytes, tookMs, partitions: response.partitions })
+    return response
+  }
+
+  /** Takes the partition out of its poll and looks up its leader again. */
+  #lose(followed: Followed, error: unknown): void {
+    this.#failIfPermanent(followed, error)
+    this.#assign(followed)
+  }
+
+  #failIfPermanent(followed: Followed, error: unknown): void {
+    try {
+      this.#noteFailure(followed, error)
+    } catch (permanentFailure) {
+      failWaiters(followed, permanentFailure)
+    }
+  }
+
+  /** Whether `#join` cut the Fetch, which is no error: it lacked a partition that this broker leads. */
+  #wasCutToJoin(node: Node, asked: ReadonlyMap<number, bigint>): boolean {
+    return this.#targetsOf(node).some(({ followed, position }) => asked.get(followed.partition) !== position)
+  }
+
+  #targetsOf(node: Node): readonly Target[] {
+    return [...this.#followed.values()].flatMap((followed) => {
+      const { leader, position } = followed
+      if (leader?.node.id !== node.id || position === undefined) return []
+      return [{ followed, position, leaderEpoch: leader.leaderEpoch }]
+    })
+  }
+
+  #take(response: ApiResponse<'Fetch'>, asked: ReadonlyMap<number, bigint>): void {
+    const { metadata, runtime, topic, longestSilenceMs } = this.#options
+    const now = runtime.monotonicNow()
+    const answers =
+      dispositionOf('Fetch', response.errorCode) === 'ok'
+        ? response.partitions
+        : [...asked.keys()].map((partition) => ({
+            partition,
+            errorCode: response.errorCode,
+            highWatermark: -1n,
+            batches: [],
+          }))
+    for (const answer of answers) {
+      const followed = this.#followed.get(answer.partition)
+      if (followed?.position === undefined || followed.position !== asked.get(answer.partition)) continue
+      const disposition = dispositionOf('Fetch', answer.errorCode)
+      const sharedEnd = 'divergingEpoch' in answer ? answer.divergingEpoch?.endOffset : undefined
+      if (sharedEnd !== undefined) {
+        if (sharedEnd < followed.position) {
+          // Only what every in-sync replica had was ever read, so records are lost, even where the log has grown past them again.
+          this.#stopForChange({ setting: 'end', found: String(sharedEnd), wanted: `at least ${followed.position}` })
+          return
+        }
+        // The leader lacks the epoch and no record, as after a copy of a compacted log. Without an epoch the next Fetch goes on.
+        followed.lastFetchedEpoch = -1
+        continue
+      }
+      if (disposition === 're-read') {
+        this.#readAgain(followed)
+      } else if (disposition !== 'ok') {
+        followed.lastErrorAt = now
+        metadata.forget(topic, answer.partition)
+        if (disposition === 'permanent') {
+          failWaiters(followed, refusalError('Fetch', answer.errorCode, readingOf(this)))
+        }
+        this.#assign(followed)
+      } else if (longestSince(runtime, followed.readAsOf) > longestSilenceMs && followed.reading === undefined) {
+        this.#readAgain(followed)
+      } else {
+        followed.lastAnswerAt = instantOf(runtime)
+        followed.attempts = 0
+        followed.lastError = undefined
+        if (answer.highWatermark > followed.holesEnd && hasHoles(followed.position, answer.batches))
+          followed.holesEnd = answer.highWatermark
+        this.#apply(followed, answer.batches, now)
+        noteHighWatermark(followed, answer.highWatermark)
+      }
+    }
+  }
+
+  #apply(followed: Followed, batches: ApiResponse<'Fetch'>['partitions'][number]['batches'], now: number): void {
+    if (batches.length === 0 || followed.position === undefined) return
+    const missingCodec = batches.find((batch) => batch.missingCodec !== undefined)?.missingCodec
+    if (missingCodec !== undefined) {
+      this.#stopWith(codecError(this.topic, missingCodec))
+      return
+    }
+    const settled: SettledRecord[] = []
+    let position = followed.position
+    for (const batch of batches) {
+      if (batch.lastOffset < position) continue
+      if (batch.undecodable !== undefined) followed.reader.undecodable(batch.baseOffset, batch.undecodable)
+      for (const record of settleBatch(followed.open, batch, now)) settled.push(record)
+      position = batch.lastOffset + 1n
+      followed.lastFetchedEpoch = batch.partitionLeaderEpoch
+    }
+    followed.reading?.progress?.advance(position, bytesOf([{ batches }]))
+    const last = batches.at(-1)
+    if (last !== undefined && position > followed.position) followed.landmark = landmarkOf(last)
+    followed.position = position
+    if (settled.length > 0) followed.reader.records(settled, oldestOpenOffset(followed.open) ?? position)
+    this.#noteProgress(followed)
+  }
+
+  #noteProgress(followed: Followed): void {
+    const { runtime, longestSilenceMs } = this.#options
+    const { position, reading } = followed
+    if (position === undefined) return
+    // During a read this long, the cleaner may have removed a tombstone that the read had not reached.
+    if (reading !== undefined && longestSince(runtime, reading.startedAt) > longestSilenceMs) {
+      this.#abandon(followed, reading)
+      return
+    }
+    let caughtUp: EndReached | undefined
+    if (
+      reading?.end !== undefined &&
+      reading.endAskedAt !== undefined &&
+      position >= reading.end &&
+      position >= followed.holesEnd
+    ) {
+      followed.lastAnswerAt = instantOf(runtime)
+      followed.readAsOf = followed.lastAnswerAt
+      followed.milestone = undefined
+      reading.progress?.end()
+      followed.reading = undefined
+      followed.slowReads = noSlowReads
+      caughtUp = { end: reading.end, askedAt: reading.endAskedAt }
+      followed.reader.caughtUp()
+    }
+    for (const { end = caughtUp, producerId, wait } of [...followed.waiters]) {
+      if (end !== undefined && hasReached(followed, end.end, producerId)) wait.resolve(end)
+    }
+  }
+
+  /** Begins a read anew that has taken too long. Stops if that keeps happening, because then the log is too large. */
+  #abandon(followed: Followed, { startedAt }: ReadFromEarliest): void {
+    const { topic, longestSilenceMs, warn } = this.#options
+    const hadError = (followed.lastErrorAt ?? Number.NEGATIVE_INFINITY) >= startedAt.monotonic
+    const { all, errorFree } = followed.slowReads
+    followed.slowReads = { all: all + 1, errorFree: errorFree + (hadError ? 0 : 1) }
+    const problem = `Reading ${topic}-${followed.partition} from its start took longer than ${longestSilenceMs} ms, a quarter of the topic's delete.retention.ms, so compaction may have removed tombstones meanwhile`
+    if (followed.slowReads.errorFree < maxSlowReads) {
+      warn?.(`${problem}; it is read again`)
+      this.#readAgain(followed)
+      return
+    }
+    const message = `${problem}. That happened ${maxSlowReads} times in a row. Raise delete.retention.ms (it counts as an hour without DESCRIBE_CONFIGS), and restart this process; see docs/operations/cluster.md#growth`
+    const details = { topic, setting: retentionSetting, found: 'too short', wanted: 'four times as long as a read' }
+    this.#stopWith(coordinationError('TOPIC', message, details))
+  }
+
+  #readAgain(followed: Followed): void {
+    followed.reading?.progress?.end()
+    this.#options.metadata.forget(this.#options.topic, followed.partition)
+    followed.readBefore = followed.position
+    followed.position = undefined
+    followed.reading = this.#readFromEarliest()
+    followed.reader.started()
+    this.#assign(followed)
+  }
+}
+
+/** A reader that gets answers can still fall so far behind that the cleaner removes tombstones in front of it. */
+function noteHighWatermark(followed: Followed, end: bigint): void {
+  const { position, milestone, lastAnswerAt } = followed
+  if (position === undefined) return
+  if (position >= end) {
+    followed.readAsOf = lastAnswerAt
+    followed.milestone = undefined
+    followed.clearedBits.forgetSuspects()
+  } else if (milestone === undefined || position >= milestone.end) {
+    followed.readAsOf = milestone?.at ?? followed.readAsOf
+    followed.milestone = { end, at: lastAnswerAt }
+  }
+}
+
+function hasReached(
+  { position, reading, open, holesEnd }: Followed,
+  end: bigint,
+  producerId: bigint | undefined,
+): boolean {
+  if (position === undefined || reading !== undefined || position < end || position < holesEnd) return false
+  const batches = producerId === undefined ? undefined : open.get(producerId)
+  return batches === undefined || batches.every(({ baseOffset }) => baseOffset >= end)
+}
+
+function failWaiters({ waiters }: Followed, error: unknown): void {
+  for (const { wait } of waiters) wait.reject(error)
+}

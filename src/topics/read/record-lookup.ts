@@ -1,0 +1,198 @@
+/**
+ * Fetches single records of a topic by their offsets, at isolation 0.
+ *
+ * A Fetch has one offset for each partition. So each partition goes through its wanted offsets in rising order, and the
+ * partitions of one broker share their requests.
+ */
+import { type Deferred, deferred } from '../../base/deferred.js'
+import { coordinationError } from '../../base/errors.js'
+import { atLeader, checkCode, readingOf, type TopicPartition } from '../../kafka/requests/at-leader.js'
+import type { ApiRequest, ApiResponse, FetchedBatch, FetchedRecord, Node } from '../../kafka/requests/connection.js'
+import { dispositionOf } from '../../kafka/requests/error-table.js'
+import { OperatingFailure } from '../../kafka/requests/failures.js'
+import type { ClusterAccess } from '../../kafka/requests/metadata.js'
+import { retryRequest, untilAborted } from '../../kafka/requests/retry.js'
+import { SharedRequests } from '../../kafka/requests/shared-requests.js'
+import { nameOf, oneRequest } from '../../kafka/requests/source.js'
+
+export interface FoundRecord extends FetchedRecord {
+  /** The newest timestamp of its batch, in ms since 1970. */
+  readonly timestamp: number
+  /** The timestamp of the record's marker, or of the record outside a transaction. Undefined if the answer ended before the marker. */
+  readonly markerTimestamp: number | undefined
+}
+
+interface Lookup extends Deferred<FoundRecord | undefined> {
+  readonly offset: bigint
+  readonly expiresAt: number
+}
+
+interface Lookups extends TopicPartition {
+  /** Those of the running pass, highest offset first. */
+  pass: Lookup[]
+  /** Later ones wait for the next pass, so that new low offsets cannot starve high ones. */
+  later: Lookup[]
+  bytes: number
+  /** Enough for the batches so far. */
+  leastBytes: number
+}
+
+interface Asked {
+  readonly partition: ApiRequest<'Fetch'>['partitions'][number]
+  readonly bytes: number
+}
+
+const minBytes = 8 * 1024
+const maxBytes = 1024 * 1024
+const maxBytesInAll = 8 * maxBytes
+/** Reading so many bytes takes about as long as a further request. Records that lie closer together are scanned for. */
+const bytesPerRequest = 128 * 1024
+const maxOffsetsAtOnce = 128
+
+export class RecordLookup {
+  readonly #cluster: ClusterAccess
+  readonly #topic: string
+  readonly #signal: AbortSignal
+  readonly #running = new Map<number, Lookups>()
+  readonly #brokers = new Map<string, SharedRequests<ApiResponse<'Fetch'>, Asked>>()
+
+  constructor(cluster: ClusterAccess, topic: string, signal: AbortSignal) {
+    this.#cluster = cluster
+    this.#topic = topic
+    this.#signal = signal
+  }
+
+  /**
+   * Resolves with undefined if the log no longer has the record. `offset` must be below the high watermark.
+   *
+   * @throws the signal's reason; `UNAUTHORIZED`, `TOPIC`; `TRANSPORT` if Kafka does not answer for two request timeouts,
+   * or if the record's turn comes after `expiresAt`.
+   */
+  find(partition: number, offset: bigint, expiresAt: number): Promise<FoundRecord | undefined> {
+    const { promise, resolve, reject } = deferred<FoundRecord | undefined>()
+    const running = this.#running.get(partition)
+    const lookups = running ?? {
+      topic: this.#topic,
+      partition,
+      pass: [],
+      later: [],
+      bytes: minBytes,
+      leastBytes: minBytes,
+    }
+    lookups.later.push({ offset, expiresAt, promise, resolve, reject })
+    if (running === undefined) void this.#run(lookups)
+    return promise
+  }
+
+  async #run(lookups: Lookups): Promise<void> {
+    const { runtime, requestTimeoutMs } = this.#cluster
+    this.#running.set(lookups.partition, lookups)
+    // Calls of the same tick can then share a pass.
+    await Promise.resolve()
+    try {
+      while (lookups.later.length > 0) {
+        lookups.pass = lookups.later.splice(0).sort((a, b) => Number(b.offset - a.offset))
+        while (this.#dropExpired(lookups) > 0) {
+          const deadline = { expiresAt: runtime.monotonicNow() + 2 * requestTimeoutMs, signal: this.#signal }
+          await retryRequest(runtime, readingOf(lookups), deadline, () => this.#step(lookups))
+        }
+      }
+    } catch (error) {
+      for (const { reject } of lookups.pass.concat(lookups.later)) reject(error)
+    }
+    this.#running.delete(lookups.partition)
+  }
+
+  /** Rejects the next lookups while nobody waits for them any more. Returns how many are left in the pass. */
+  #dropExpired(lookups: Lookups): number {
+    const { pass } = lookups
+    const now = this.#cluster.runtime.monotonicNow()
+    let late: Error | undefined
+    while ((pass.at(-1)?.expiresAt ?? now) < now) {
+      late ??= coordinationError('TRANSPORT', `${nameOf(lookups)} was not read in time`, { retriable: true })
+      pass.pop()?.reject(late)
+    }
+    return pass.length
+  }
+
+  async #step(lookups: Lookups): Promise<void> {
+    const { partition, pass } = lookups
+    const needs = pass
+      .slice(-maxOffsetsAtOnce)
+      .map(({ offset }) => offset)
+      .reverse()
+    const answer = await atLeader(this.#cluster, lookups, untilAborted(undefined), ({ node, leaderEpoch }) => {
+      const offset = needs[0] ?? 0n
+      const asked = { partition, currentLeaderEpoch: leaderEpoch, offset, lastFetchedEpoch: -1, needs }
+      return this.#requestsTo(node).ask(untilAborted(undefined), { partition: asked, bytes: lookups.bytes })
+    })
+    checkCode(this.#cluster, lookups, 'Fetch', answer.errorCode)
+    const found = answer.partitions.find((candidate) => candidate.partition === partition)
+    if (found === undefined) throw new OperatingFailure('Fetch did not answer for the partition')
+    if (dispositionOf('Fetch', found.errorCode) === 're-read') return pass.pop()?.resolve(undefined)
+    checkCode(this.#cluster, lookups, 'Fetch', found.errorCode)
+    const settled = settle(lookups, needs.length, found.batches)
+    // Only the first partition of an answer gets a batch that is larger than what was asked for.
+    if (settled === 0 && lookups.bytes === maxBytes) throw new OperatingFailure('Fetch brought no batch')
+    if (settled === 0) lookups.leastBytes = Math.min(Math.floor(1.5 * lookups.bytes), maxBytes)
+    const paysToGrow = pass.length > 0 && lookups.bytes < settled * bytesPerRequest
+    lookups.bytes = Math.max(lookups.leastBytes, Math.min(Math.floor(lookups.bytes * (paysToGrow ? 2 : 0.5)), maxBytes))
+  }
+
+  #requestsTo(node: Node): SharedRequests<ApiResponse<'Fetch'>, Asked> {
+    const key = `${node.id} ${node.host} ${node.port}`
+    const requests =
+      this.#brokers.get(key) ?? new SharedRequests(this.#cluster.runtime, (all) => this.#fetch(node, all))
+    this.#brokers.set(key, requests)
+    return requests
+  }
+
+  #fetch(node: Node, all: readonly Asked[]): Promise<ApiResponse<'Fetch'>> {
+    const partitionMaxBytes = all.reduce((most, { bytes }) => Math.max(most, bytes), 0)
+    const sizes = { maxWaitMs: 0, minBytes: 1, maxBytes: maxBytesInAll, partitionMaxBytes }
+    const partitions = all.map(({ partition }) => partition)
+    const request = { api: 'Fetch', ...sizes, topic: this.#topic, partitions } as const
+    return this.#cluster.connection.request(node, 'lookup', request, oneRequest(this.#cluster))
+  }
+}
+
+/** Settles those of the `asked` lowest lookups that the batches reach. Returns their number. */
+function settle(lookups: Lookups, asked: number, batches: readonly FetchedBatch[]): number {
+  const { pass } = lookups
+  let settled = 0
+  for (const [index, { baseOffset, lastOffset, records, maxTimestamp, undecodable }] of batches.entries()) {
+    for (
+      let next = pass.at(-1);
+      settled < asked && next !== undefined && next.offset <= lastOffset;
+      next = pass.at(-1)
+    ) {
+      const { offset, resolve, reject } = next
+      const record = records.find((candidate) => candidate.offset === offset)
+      if (undecodable !== undefined && offset >= baseOffset) {
+        const message = `The batch at offset ${baseOffset} of ${nameOf(lookups)} cannot be read: ${undecodable}`
+        reject(coordinationError('TOPIC', message, { topic: lookups.topic }))
+      } else if (record === undefined) resolve(undefined)
+      else
+        resolve({
+          offset,
+          key: record.key,
+          value: record.value,
+          headers: record.headers,
+          timestamp: Number(maxTimestamp),
+          markerTimestamp: markerTimestampOf(batches, index),
+        })
+      pass.pop()
+      settled += 1
+    }
+  }
+  return settled
+}
+
+function markerTimestampOf(batches: readonly FetchedBatch[], index: number): number | undefined {
+  const producerId = batches[index]?.producerId
+  for (let at = index, batch = batches[at]; batch !== undefined; batch = batches[++at]) {
+    if (batch.producerId !== producerId) continue
+    if (!batch.transactional || batch.control !== undefined) return Number(batch.maxTimestamp)
+  }
+  return undefined
+}

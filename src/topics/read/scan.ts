@@ -1,0 +1,180 @@
+/**
+ * Reads a partition once, from its first record to its end, to check or list what it holds.
+ *
+ * Unlike the follower it also reads a topic with wrong settings. It uses the `work` channel, in steps small enough for the other requests
+ * there.
+ */
+import { type CoordinationError, isCoordinationError } from '../../base/errors.js'
+import { fetchAt, listOffset, readingOf, stepBytes, type TopicPartition } from '../../kafka/requests/at-leader.js'
+import { type FetchedBatch, type MissingCodec, RequestFailure } from '../../kafka/requests/connection.js'
+import { type Deadline, isPast, withinTime } from '../../kafka/requests/deadline.js'
+import { checkRetriable, isOperatingFailure, OperatingFailure } from '../../kafka/requests/failures.js'
+import { hasHoles } from '../../kafka/requests/holes.js'
+import type { ClusterAccess } from '../../kafka/requests/metadata.js'
+import { retry } from '../../kafka/requests/retry.js'
+import type { SurveyDependencies } from '../../kafka/requests/survey.js'
+import { codecError } from '../../kafka/requests/topic.js'
+import { ClearedBits } from './cleared-bits.js'
+import { bytesOf, nextFetchBytes } from './fetch-size.js'
+import type { FirstRead, FirstReads } from './first-reads.js'
+import { type OpenTransactions, oldestOpenOffset, type SettledRecord, settleBatch } from './markers.js'
+
+/** The bytes of the part of a log that was read. */
+export interface LogSize {
+  readonly bytes: number
+  readonly markerBytes: number
+  /** The most bytes in a row without a record. */
+  readonly longestMarkerRunBytes: number
+}
+
+export interface PartitionScan {
+  readonly partition: number
+  readonly firstOffset: bigint | undefined
+  readonly end: bigint | undefined
+  readonly size: LogSize
+  /** Why it was not read to its end; undefined where it was. */
+  readonly problem: string | undefined
+  /** `TOPIC`, where the read stopped at a batch from which no view may be built. */
+  readonly refusal?: CoordinationError
+  /** Set where the read stopped at a batch that this process cannot decompress. */
+  readonly missingCodec?: MissingCodec
+  readonly undecodable: readonly { readonly offset: bigint; readonly reason: string }[]
+  /** The largest step back of the append time between two consecutive batches. */
+  readonly widestStepBack: { readonly offset: bigint; readonly ms: number } | undefined
+  /** Milliseconds since 1970 by the leaders' clocks. */
+  readonly newestAppendTime: bigint | undefined
+}
+
+const maxAttempts = 4
+
+/** Reads to an end that is asked for after the call; `take` gets the settled records, step by step. */
+export async function scanPartition(
+  dependencies: ClusterAccess & SurveyDependencies,
+  place: TopicPartition,
+  take: (records: readonly SettledRecord[], settledBelow: bigint) => void,
+  deadline: Deadline,
+  firstReads?: FirstReads,
+): Promise<PartitionScan> {
+  const { runtime } = dependencies
+  const log = new Log(place.partition)
+  const clearedBits = new ClearedBits(dependencies, place)
+  const check = (error: unknown, attempt: number): void => {
+    checkRetriable(error, readingOf(place))
+    // Each timeout resets the socket that this client's leaders share.
+    if (attempt + 1 >= maxAttempts || (error instanceof RequestFailure && error.kind === 'timeout')) throw error
+  }
+  const ask = <T>(request: () => Promise<T>): Promise<T> => {
+    deadline.signal?.throwIfAborted()
+    return retry(runtime, deadline, { check }, () => withinTime(runtime, request(), deadline))
+  }
+  let progress: FirstRead | undefined
+  try {
+    const askEnd = (): Promise<bigint> => ask(() => listOffset(dependencies, place, 'latest', deadline))
+    log.begin(await ask(() => listOffset(dependencies, place, 'earliest', deadline)))
+    log.end = await askEnd()
+    progress = firstReads?.begin(place.topic, log.position, log.end, deadline)
+    let hasMetHole = false
+    let askedBytes = stepBytes
+    while (log.position < log.end) {
+      if (isPast(runtime, deadline))
+        throw new OperatingFailure(`the time ended at offset ${log.position} of ${log.end}`)
+      const askedAt = runtime.monotonicNow()
+      const batches = await ask(() => fetchAt(dependencies, place, log.position, deadline, askedBytes))
+      const tookMs = runtime.monotonicNow() - askedAt
+      askedBytes = nextFetchBytes(stepBytes, { askedBytes, tookMs, partitions: [{ batches }] })
+      const missingCodec = batches.find((batch) => batch.missingCodec !== undefined)?.missingCodec
+      if (missingCodec !== undefined) {
+        return { ...log.result(missingCodec.reason), missingCodec, refusal: codecError(place.topic, missingCodec) }
+      }
+      const refusal = await clearedBits.check(batches, deadline)
+      if (refusal !== undefined) return { ...log.result(refusal.message), refusal }
+      const before = log.position
+      hasMetHole ||= hasHoles(before, batches)
+      const settled = log.append(batches, runtime.monotonicNow())
+      take(settled, log.settledBelow)
+      if (log.position === before) throw new OperatingFailure(`nothing was read at offset ${before}`)
+      progress?.advance(log.position, bytesOf([{ batches }]))
+      if (hasMetHole && log.position >= log.end) {
+        log.end = await askEnd()
+        hasMetHole = false
+      }
+    }
+    return log.result(undefined)
+  } catch (error) {
+    if (deadline.signal?.aborted) throw deadline.signal.reason
+    if (!isOperatingFailure(error) || isCoordinationError(error, 'CLOSED')) throw error
+    return log.result(error instanceof Error ? error.message : String(error))
+  } finally {
+    progress?.end()
+  }
+}
+
+class Log {
+  position = 0n
+  end: bigint | undefined
+  readonly #partition: number
+  readonly #open: OpenTransactions = new Map()
+  readonly #undecodable: { readonly offset: bigint; readonly reason: string }[] = []
+  readonly #size = { bytes: 0, markerBytes: 0, longestMarkerRunBytes: 0 }
+  #runBytes = 0
+  #firstOffset: bigint | undefined
+  #widestStepBack: PartitionScan['widestStepBack']
+  #lastAppendTime: bigint | undefined
+  #newestAppendTime: bigint | undefined
+
+  constructor(partition: number) {
+    this.#partition = partition
+  }
+
+  get settledBelow(): bigint {
+    return oldestOpenOffset(this.#open) ?? this.position
+  }
+
+  begin(firstOffset: bigint): void {
+    this.#firstOffset = firstOffset
+    this.position = firstOffset
+  }
+
+  append(batches: readonly FetchedBatch[], now: number): readonly SettledRecord[] {
+    const settled: SettledRecord[] = []
+    for (const batch of batches) {
+      if (batch.lastOffset < this.position) continue
+      this.#noteSize(batch)
+      if (batch.undecodable !== undefined) {
+        this.#undecodable.push({ offset: batch.baseOffset, reason: batch.undecodable })
+      }
+      if (batch.logAppendTime && batch.control === undefined) this.#noteAppendTime(batch.baseOffset, batch.maxTimestamp)
+      for (const record of settleBatch(this.#open, batch, now)) settled.push(record)
+      this.position = batch.lastOffset + 1n
+    }
+    return settled
+  }
+
+  result(problem: string | undefined): PartitionScan {
+    return {
+      partition: this.#partition,
+      firstOffset: this.#firstOffset,
+      end: this.end,
+      size: { ...this.#size },
+      problem,
+      undecodable: this.#undecodable,
+      widestStepBack: this.#widestStepBack,
+      newestAppendTime: this.#newestAppendTime,
+    }
+  }
+
+  #noteSize({ bytes = 0, control, records }: FetchedBatch): void {
+    const size = this.#size
+    size.bytes += bytes
+    if (control !== undefined) size.markerBytes += bytes
+    this.#runBytes = records.length === 0 ? this.#runBytes + bytes : 0
+    size.longestMarkerRunBytes = Math.max(size.longestMarkerRunBytes, this.#runBytes)
+  }
+
+  #noteAppendTime(offset: bigint, time: bigint): void {
+    const ms = this.#lastAppendTime === undefined ? 0 : Number(this.#lastAppendTime - time)
+    if (ms > (this.#widestStepBack?.ms ?? 0)) this.#widestStepBack = { offset, ms }
+    this.#lastAppendTime = time
+    if (this.#newestAppendTime === undefined || time > this.#newestAppendTime) this.#newestAppendTime = time
+  }
+}

@@ -1,0 +1,157 @@
+/**
+ * The findings of `verify`: their codes, their fields and their order.
+ *
+ * Codes and fields are under semver, texts are for people.
+ */
+import type { Asked } from '../kafka/requests/survey.js'
+
+/** The kind of a finding. docs/operations/cluster.md explains each. */
+export type VerifyCode =
+  | 'broker-unreachable'
+  | 'api-unsupported'
+  | 'transaction-version'
+  | 'transaction-log'
+  | 'transaction-timeout'
+  | 'topic-missing'
+  | 'topic-setting'
+  | 'topic-replication'
+  | 'partition-unavailable'
+  | 'partition-count'
+  | 'permission-missing'
+  | 'write-held-widely'
+  | 'clock'
+  | 'hanging-transaction'
+  | 'foreign-record'
+  | 'unreadable-record'
+  | 'dead-registration'
+  | 'epoch-near-exhaustion'
+  | 'id-near-expiry'
+  | 'short-lease'
+  | 'member-address'
+  | 'stamp-clash'
+  | 'topic-size'
+  | 'slow-start'
+  | 'marker-run'
+  | 'not-checked'
+
+/**
+ * How serious a finding is.
+ *
+ * - `error`: roles cannot be led, or the library's guarantees do not hold.
+ * - `warning`: the library works now, and may stop in an outage, an attack or after some months.
+ * - `info`: worth knowing, or not checked.
+ */
+export type VerifySeverity = 'error' | 'warning' | 'info'
+
+/** The bytes of a topic that a starting process would read. */
+export interface VerifySize {
+  readonly bytes: number
+  /** The part of `bytes` that is transaction markers. */
+  readonly markerBytes: number
+  /** `estimate`: a large topic was sampled. `at-least`: a part of it could not be read in time. */
+  readonly accuracy: 'exact' | 'estimate' | 'at-least'
+  readonly largestPartition: { readonly partition: number; readonly bytes: number; readonly markerBytes: number }
+}
+
+/** A problem that `verify` found in the cluster, with its remedy, or the size of a topic. Fields that do not apply are absent. */
+export interface VerifyFinding {
+  readonly code: VerifyCode
+  readonly severity: VerifySeverity
+  readonly found: string
+  /** Why it matters. */
+  readonly why: string
+  readonly wanted: string
+  readonly remedy: string
+  readonly topic?: string
+  readonly partition?: number
+  readonly role?: string
+  readonly broker?: number
+  /** A command for a POSIX shell, to which `remedy` refers. */
+  readonly command?: string
+  /** Only with the code `topic-size`. */
+  readonly size?: VerifySize
+}
+
+/** A finding whose `why` follows from the code, unless it has one of its own. */
+export type Judgement = Omit<VerifyFinding, 'why'> & { readonly why?: string }
+
+const whys: Readonly<Record<VerifyCode, string>> = {
+  'broker-unreachable': 'roles that it coordinates, or whose partition it leads, cannot be led from here',
+  'api-unsupported': 'roles cannot be led without it, or not be checked wholly',
+  'transaction-version': 'a late write can leave a transaction open, which stops committed readers',
+  'transaction-log': 'it holds the epochs by which a deposed leader is refused',
+  'transaction-timeout': 'the broker refuses every take-over',
+  'topic-missing': 'no role can be led without it',
+  'topic-setting': 'leases and registrations get lost, cannot be read, or take long to read',
+  'topic-replication': 'its roles depend on too few brokers',
+  'partition-unavailable': 'its roles cannot change hands, or not after one more loss',
+  'partition-count': 'members look for a role on different partitions, and depose each other',
+  'permission-missing': 'roles cannot be followed or led without it',
+  'write-held-widely': 'whoever may write there can delay a role, or keep it from being led',
+  clock: 'nothing is fenced by clocks, but what they show misleads and some waits grow',
+  'hanging-transaction': 'until it has ended nobody can take the role over, or read on behind it',
+  'foreign-record': 'somebody writes there who is no member, and could do worse',
+  'unreadable-record': 'what it was to say counts for nothing',
+  'dead-registration': 'whoever waits behind it waits longer after a crash',
+  'epoch-near-exhaustion': 'tokens soon begin anew under another producer id',
+  'id-near-expiry': 'the coordinator will forget the id, and tokens begin anew',
+  'short-lease': 'a crash of the coordinating broker lasts longer than that',
+  'member-address': 'requests for its entities reach another process, or none',
+  'stamp-clash': 'a guard that reads the records of both compares their terms, and drops valid records as stale',
+  'topic-size': 'a starting process reads it',
+  'slow-start': 'a process that starts has to read all of it before its first call ends',
+  'marker-run':
+    'the Java port ends its read at 1 MiB of markers in a row: it then finds no holder, and its standby deposes a healthy leader',
+  'not-checked': 'what is there may be as wanted or not',
+}
+
+const severities: readonly VerifySeverity[] = ['error', 'warning', 'info']
+/** One cause can show in thousands of roles. */
+const maxOfOneCode = 20
+
+/** The findings with the worst first; of one code and severity no more than twenty, and how many more there were. All sizes are kept. */
+export function orderedFindings(findings: readonly Judgement[]): readonly VerifyFinding[] {
+  const groups = new Map<string, Judgement[]>()
+  for (const finding of findings) {
+    const key = `${severities.indexOf(finding.severity)} ${finding.code}`
+    const group = groups.get(key)
+    if (group === undefined) groups.set(key, [finding])
+    else group.push(finding)
+  }
+  return severities
+    .flatMap((_, severity) =>
+      [...groups].filter(([key]) => key.startsWith(`${severity} `)).flatMap(([, group]) => shortened(group)),
+    )
+    .map((finding) => ({ ...finding, why: finding.why ?? whys[finding.code] }))
+}
+
+function shortened(group: readonly Judgement[]): readonly Judgement[] {
+  const kept = group.slice(0, maxOfOneCode)
+  const last = kept.at(-1)
+  if (last === undefined || last.size !== undefined || group.length <= maxOfOneCode) return group
+  return [...kept.slice(0, -1), { ...last, found: `${last.found}; and ${group.length - maxOfOneCode} more like it` }]
+}
+
+/** The finding for something that could not be checked, with what would make it possible. */
+export function notChecked(
+  what: string,
+  asked: Exclude<Asked<unknown>, { readonly kind: 'answered' }>,
+  where: Pick<Judgement, 'topic' | 'partition' | 'role' | 'broker'> = {},
+): Judgement {
+  const remedy = (): string => {
+    if (asked.kind === 'forbidden') {
+      return `grant ${asked.operation} on ${asked.resource} to this principal, or check as one that has it`
+    }
+    if (asked.kind === 'unsupported') return "upgrade the brokers, or check it with the cluster's own tools"
+    if (asked.kind === 'refused') return "check it with the cluster's own tools"
+    return 'check again; if it stays so, inspect the brokers'
+  }
+  return {
+    code: 'not-checked',
+    severity: 'info',
+    found: `${what} could not be checked: ${asked.reason}`,
+    wanted: 'an answer',
+    remedy: remedy(),
+    ...where,
+  }
+}

@@ -1,0 +1,257 @@
+/**
+ * Judges how much a starting process reads of a topic, and the settings that decide it.
+ *
+ * Pure: sizes and settings in, findings out. Settings that only allow growth are an `info`, because `doctor` must still pass on a young or
+ * quiet topic of an earlier release.
+ */
+import { maxOf } from '../base/extremes.js'
+import type { Node } from '../kafka/requests/connection.js'
+import { growthSettings, stateGrowthSettings } from '../kafka/requests/topic.js'
+import { numberOf, type TopicCheck } from './cluster-findings.js'
+import type { Judgement, VerifySize } from './finding.js'
+
+export interface PartitionSize {
+  readonly partition: number
+  readonly bytes: number
+  readonly markerBytes: number
+  readonly accuracy: VerifySize['accuracy']
+  /** The most bytes of markers in a row that were seen. */
+  readonly longestMarkerRunBytes: number
+  /** How long before the newest append a record was replaced that is still in the log; 0 if none was seen. */
+  readonly uncleanedMs: number
+}
+
+export interface GrowthFacts {
+  readonly kind: 'coordination' | 'fleets' | 'notes' | 'state'
+  readonly check: Pick<TopicCheck, 'name' | 'settings'>
+  /** Empty if the topic may not be read. */
+  readonly partitions: readonly PartitionSize[]
+  /** The broker that the command names. */
+  readonly broker: Node | undefined
+}
+
+interface Change {
+  readonly setting: string
+  readonly found: number | undefined
+  readonly wanted: number
+}
+
+const mebibyte = 1024 * 1024
+const hourMs = 3_600_000
+const manual = 'docs/operations/cluster.md#growth'
+const retention = 'delete.retention.ms'
+/** This limit lies above the 42 MB that 100 markers a second leave in 90 minutes. */
+const tooManyBytes = 64 * mebibyte
+/** This limit is three times the `max.compaction.lag.ms` of our topics. */
+const longestUncleanedMs = 3 * hourMs
+/** The `segment.ms` that a topic is made with if the cluster refuses a shorter one. */
+const fallbackSegmentMs = 600_000
+/** The default `max.partition.fetch.bytes` and `fetch.max.bytes` of Java's consumer. */
+const javaPartitionBytes = mebibyte
+const javaFetchBytes = 50 * mebibyte
+/** This limit lies above the 674 kB that one role at the default lease leaves in a day. */
+const nearlyBlindBytes = 0.75 * javaPartitionBytes
+
+export function judgeGrowth(facts: GrowthFacts): readonly Judgement[] {
+  const { kind, check, partitions } = facts
+  const size = sizeOf(partitions)
+  const changes = changesOf(facts)
+  const slow = judgeSlowStart(facts, changes)
+  return [
+    ...slow,
+    ...judgeSettings(facts, changes, slow.length > 0),
+    ...(kind === 'coordination' ? judgeMarkerRun(partitions) : []),
+    ...(size === undefined ? [] : [figures(kind, size)]),
+  ].map((finding) => ({ ...finding, topic: check.name }))
+}
+
+function sizeOf(partitions: readonly PartitionSize[]): VerifySize | undefined {
+  const largest = greatest(partitions, ({ bytes }) => bytes)
+  if (largest === undefined) return undefined
+  const accuracies = new Set(partitions.map(({ accuracy }) => accuracy))
+  return {
+    bytes: partitions.reduce((sum, { bytes }) => sum + bytes, 0),
+    markerBytes: partitions.reduce((sum, { markerBytes }) => sum + markerBytes, 0),
+    accuracy: (['at-least', 'estimate'] as const).find((one) => accuracies.has(one)) ?? 'exact',
+    largestPartition: { partition: largest.partition, bytes: largest.bytes, markerBytes: largest.markerBytes },
+  }
+}
+
+function figures(kind: GrowthFacts['kind'], size: VerifySize): Judgement {
+  const { largestPartition: largest, accuracy } = size
+  return {
+    code: 'topic-size',
+    severity: 'info',
+    found: `${sizeText(size, accuracy)}; the largest partition, ${largest.partition}, has ${sizeText(largest, accuracy)}`,
+    why: `a starting process reads ${kind === 'state' ? 'up to the whole topic' : 'each partition that it needs'}`,
+    wanted: 'what is stored, and about 90 minutes of markers',
+    remedy: `nothing, unless another finding names this topic; see ${manual}`,
+    size,
+  }
+}
+
+/** The settings that differ from ours towards growth, and a retention that is too short. All of ours if none can be read. */
+function changesOf({ kind, check: { settings } }: GrowthFacts): readonly Change[] {
+  const made = kind === 'state' ? stateGrowthSettings : growthSettings
+  const ours = [...made].map(([setting, value]) => ({ setting, found: undefined, wanted: Number(value) }))
+  if (settings.kind !== 'answered') return ours
+  return [...ours, { setting: 'min.compaction.lag.ms', wanted: 0 }].flatMap(({ setting, wanted }) => {
+    const found = numberOf(settings.value, setting)
+    const differs = found !== undefined && (setting === retention ? found !== wanted : found > wanted)
+    return differs ? [{ setting, found, wanted }] : []
+  })
+}
+
+/** Whether the library itself may have made a topic with these differences. */
+function areOurs(changes: readonly Change[]): boolean {
+  return changes.every(({ setting, found = 0 }) => setting === 'segment.ms' && found <= fallbackSegmentMs)
+}
+
+function judgeSettings(facts: GrowthFacts, changes: readonly Change[], hasCommand: boolean): readonly Judgement[] {
+  const { settings } = facts.check
+  if (settings.kind !== 'answered' || areOurs(changes)) return []
+  const isTooShort = changes.some(({ setting, found = 0, wanted }) => setting === retention && found < wanted)
+  if (hasCommand && !isTooShort) return []
+  return [
+    {
+      code: 'topic-setting',
+      severity: isTooShort ? 'warning' : 'info',
+      found: foundText(facts, changes),
+      why: isTooShort
+        ? `a process reads everything again if it is cut off for a quarter of ${retention}, and stops if its first read always takes longer`
+        : 'markers and replaced records stay longer than needed, and a starting process reads all of them',
+      wanted: changes.map(({ setting, wanted }) => `${setting} = ${wanted}`).join(', '),
+      ...cure(facts, changes),
+    },
+  ]
+}
+
+function judgeSlowStart(facts: GrowthFacts, changes: readonly Change[]): readonly Judgement[] {
+  const { kind, check, partitions } = facts
+  const whole = sizeOf(partitions)
+  if (whole === undefined) return []
+  const uncleanedMs = greatest(partitions, (one) => one.uncleanedMs)?.uncleanedMs ?? 0
+  const reads = kind === 'state' ? [{ ...whole, uncleanedMs, partition: undefined }] : partitions
+  const isUncleaned = (read: (typeof reads)[number]): boolean =>
+    read.bytes > tooManyBytes && read.uncleanedMs > longestUncleanedMs
+  // A stored record keeps its marker, which is smaller than the record. So only markers above a half are surely spare.
+  const tooLarge = reads.filter(
+    (read) => isUncleaned(read) || (read.markerBytes > tooManyBytes && read.markerBytes > read.bytes / 2),
+  )
+  const worst = greatest(tooLarge, ({ bytes }) => bytes)
+  if (worst === undefined) return []
+  const uncleaned = tooLarge.find(isUncleaned)
+  const hasWrongSettings = check.settings.kind === 'answered' && !areOurs(changes)
+  const { remedy, command } = changes.length > 0 ? cure(facts, changes) : { remedy: undefined, command: undefined }
+  const found = [
+    `a start reads ${sizeText(worst, worst.accuracy)}`,
+    tooLarge.length > 1 && `${tooLarge.length} partitions are too large`,
+    uncleaned &&
+      `records that were replaced ${durationText(uncleaned.uncleanedMs)} before the last write are still there`,
+    hasWrongSettings && foundText(facts, changes),
+  ]
+  const remedies = [
+    remedy,
+    uncleaned &&
+      `${hasWrongSettings ? 'If that does not help, see' : 'See'} that the brokers' log cleaner runs (log.cleaner.enable, log-cleaner.log, the metric uncleanable-partitions-count), and that no open transaction holds it back.`,
+    !uncleaned &&
+      !hasWrongSettings &&
+      `If ${retention} was lowered lately, wait until the old one has passed. Else commit less often: each commit leaves 78 bytes in each partition that it wrote to.`,
+  ]
+  return [
+    {
+      code: 'slow-start',
+      severity: hasWrongSettings || uncleaned ? 'warning' : 'info',
+      found: found.filter(Boolean).join('; '),
+      wanted: `what is stored, and less than ${bytesText(tooManyBytes)} of markers`,
+      remedy: remedies.filter(Boolean).join(' '),
+      ...(worst.partition !== undefined && { partition: worst.partition }),
+      ...(command !== undefined && { command }),
+    },
+  ]
+}
+
+/** Java's consumer returns an empty poll for an answer that has only markers, and the Java port takes that for the end of the log. */
+function judgeMarkerRun(partitions: readonly PartitionSize[]): readonly Judgement[] {
+  const affected = partitions.filter(({ longestMarkerRunBytes }) => longestMarkerRunBytes >= nearlyBlindBytes)
+  const worst = greatest(affected, ({ longestMarkerRunBytes }) => longestMarkerRunBytes)
+  if (worst === undefined) return []
+  const { partition, longestMarkerRunBytes: runBytes } = worst
+  // A run that was not read to its end may hold all markers of its partition.
+  const longestPossible = affected.map((one) =>
+    one.accuracy === 'exact' ? one.longestMarkerRunBytes : one.markerBytes,
+  )
+  const neededBytes = 2 ** Math.ceil(Math.log2(Math.max(16 * mebibyte, 2 * maxOf(longestPossible))))
+  const fetchBytes = Math.min(neededBytes, 1024 * mebibyte)
+  const consumer = ['max.partition.fetch.bytes', ...(fetchBytes > javaFetchBytes ? ['fetch.max.bytes'] : [])]
+  const others = affected.length > 1 ? `; ${affected.length} partitions have such a run` : ''
+  return [
+    {
+      code: 'marker-run',
+      severity: 'warning',
+      found: `${worst.accuracy === 'exact' ? '' : 'at least '}${bytesText(runBytes)} of transaction markers in a row${others}`,
+      wanted: `well below ${bytesText(javaPartitionBytes)}, the default max.partition.fetch.bytes of Java's consumer`,
+      remedy: `Nothing, if the Java port does not read this topic. Else give its consumer ${consumer.map((setting) => `${setting}=${fetchBytes}`).join(' and ')}. No size helps if a whole segment has only markers, so keep ${retention} at an hour too; see docs/reference/ports.md#runs-of-markers`,
+      partition,
+    },
+  ]
+}
+
+/** The command that makes the changes, and what follows from it. */
+function cure({ check, broker }: GrowthFacts, changes: readonly Change[]): { remedy: string; command: string } {
+  const host = broker?.host.includes(':') ? `[${broker.host}]` : broker?.host
+  const server = broker === undefined ? 'HOST:PORT' : `${host}:${broker.port}`
+  const configs = changes.map(({ setting, wanted }) => `${setting}=${wanted}`).join(',')
+  const words = ['--bootstrap-server', server, '--entity-type', 'topics', '--entity-name', check.name]
+  const sentences = [
+    'Run the command, with --command-config FILE if the cluster needs TLS or a login.',
+    changes.some(({ setting }) => setting === 'segment.ms') &&
+      `If the cluster refuses that segment.ms, take ${fallbackSegmentMs}.`,
+    consequences(changes.find(({ setting }) => setting === retention)),
+  ]
+  return {
+    remedy: sentences.filter(Boolean).join(' '),
+    command: ['kafka-configs.sh', ...words, '--alter', '--add-config', configs].map(shellWord).join(' '),
+  }
+}
+
+function consequences(ofRetention: Change | undefined): string {
+  if (ofRetention === undefined) return 'No process needs a restart.'
+  const { found, wanted } = ofRetention
+  const restart = `Then restart the processes that use the topic, because they read ${retention} only at their start`
+  if (found !== undefined && found < wanted) return `${restart}.`
+  const old = found === undefined ? 'the old retention' : durationText(found)
+  return `${restart}: until then, one that is cut off for over an hour can miss a deletion. Markers that the cleaner has already given a time of deletion keep it, so the topic takes up to ${old} to shrink, and shrinks only while it is written to. Keep the longer ${retention} if a start still takes ten minutes without the markers.`
+}
+
+function shellWord(text: string): string {
+  return /^[\w.,:=-]+$/.test(text) ? text : `'${text.replaceAll("'", `'"'"'`)}'`
+}
+
+/** With the broker's own text, because a number loses digits of the largest 64-bit value. */
+function foundText({ check: { settings } }: GrowthFacts, changes: readonly Change[]): string {
+  const values = settings.kind === 'answered' ? settings.value : undefined
+  return changes.map(({ setting }) => `${setting} = ${values?.get(setting)}`).join(', ')
+}
+
+function sizeText(size: Pick<VerifySize, 'bytes' | 'markerBytes'>, accuracy: VerifySize['accuracy']): string {
+  return `${bytesText(size.bytes, accuracy)}, of which ${bytesText(size.markerBytes)} are transaction markers`
+}
+
+export function bytesText(bytes: number, accuracy: VerifySize['accuracy'] = 'exact'): string {
+  const power = Math.min(4, Math.floor(Math.log2(Math.max(1, bytes)) / 10))
+  const amount = Number((bytes / 1024 ** power).toFixed(1))
+  const prefix = { exact: '', estimate: 'about ', 'at-least': 'at least ' }[accuracy]
+  return `${prefix}${amount} ${['B', 'KiB', 'MiB', 'GiB', 'TiB'][power]}`
+}
+
+function durationText(ms: number): string {
+  return `${Number((ms / hourMs).toFixed(1))} h`
+}
+
+function greatest<T>(items: readonly T[], by: (item: T) => number): T | undefined {
+  return items.reduce<T | undefined>(
+    (best, item) => (best === undefined || by(item) > by(best) ? item : best),
+    undefined,
+  )
+}

@@ -1,0 +1,298 @@
+/**
+ * Stages what safety rests on (I1, I3) on a scratch role and topic, and judges the broker's answers.
+ *
+ * A proof fails only by an answer that breaks the rule. Whatever else stops it leaves it `untried`.
+ */
+import { badValueError } from '../base/config-errors.js'
+import { isCoordinationError } from '../base/errors.js'
+import type { Runtime } from '../base/runtime.js'
+import { fleetTopic } from '../format/fleet/topic.js'
+import { parseRole } from '../format/names.js'
+import { notesTopic } from '../format/notes/topic.js'
+import { type Deadline, isPast, pause } from '../kafka/requests/deadline.js'
+import { dispositionOf, isOutOfSequence, kafkaErrorName } from '../kafka/requests/error-table.js'
+import { isOperatingFailure, OperatingFailure } from '../kafka/requests/failures.js'
+import type { ProducerPair } from '../kafka/requests/mint.js'
+import { isTopicName } from '../options/settings.js'
+import type { Services } from '../services/services.js'
+import { type CommittedView, type Reply, ScratchRole, scratchTransactionTimeoutMs } from './scratch-role.js'
+import { ScratchTopic, scratchWord, unfitTopic } from './scratch-topic.js'
+
+const claims = {
+  'fenced-produce': "a deposed writer's Produce is refused",
+  'fenced-add-partitions': "a deposed writer's AddPartitionsToTxn is refused",
+  'fenced-commit': "a deposed writer's EndTxn is refused",
+  'aborted-unseen': 'its open transaction is aborted, and no read_committed reader sees it',
+  'conditional-mint': 'a conditional mint succeeds only with the current epoch',
+  'append-time': 'the broker sets append times',
+} as const
+
+type ProofCode = keyof typeof claims
+
+interface Obstacle {
+  readonly found: string
+  /** The permission that is missing, such as `Write on topic 'a'`. */
+  readonly permission?: string
+}
+
+interface Verdict extends Obstacle {
+  readonly verdict: 'passed' | 'failed' | 'untried'
+}
+
+export interface Proof extends Verdict {
+  readonly code: ProofCode
+  readonly claim: string
+}
+
+/** A topic or transaction that the clean-up could not remove. */
+export interface Leftover extends Obstacle {
+  readonly leftover: 'topic' | 'transaction'
+  readonly name: string
+  readonly remedy: string
+}
+
+export interface ProofReport {
+  readonly scratch: { readonly role: string; readonly topic: string }
+  readonly proofs: readonly Proof[]
+  readonly leftovers: readonly Leftover[]
+}
+
+export interface ProveOptions {
+  readonly scratchPrefix?: string
+  readonly scratchTopic?: string
+  /** For the proofs. The clean-up has its own time. */
+  readonly timeoutMs: number
+}
+
+/** For each of the two steps of the clean-up. */
+const cleanUpMs = 8_000
+/** How long a reader waits for a marker whose transaction has ended. */
+const markerPatienceMs = 5_000
+const rereadMs = 50
+
+/** Chooses the names, which are random so that they are nobody else's. @throws `CONFIG`. */
+export function scratchNames({ runtime, settings }: Services, options: ProveOptions): ProofReport['scratch'] {
+  const { scratchPrefix = '', scratchTopic } = options
+  const role = `${scratchPrefix}${scratchWord}-${Buffer.from(runtime.randomBytes(6)).toString('hex')}`
+  const topic = scratchTopic ?? role
+  if (scratchTopic === undefined && !isTopicName(topic)) {
+    throw badValueError('--scratch-prefix', scratchPrefix, 'at most 223 of a-z A-Z 0-9 . _ -, or --scratch-topic too')
+  }
+  if (!isTopicName(topic)) throw unfitTopic(topic, '1 to 249 of a-z A-Z 0-9 . _ -')
+  const own = [settings.topic, fleetTopic(settings.topic), notesTopic(settings.topic)]
+  if (scratchTopic?.startsWith('__') || own.includes(topic)) {
+    throw unfitTopic(topic, 'a topic that serves nothing else, and whose name does not begin with __')
+  }
+  return { role: parseRole(role), topic }
+}
+
+/**
+ * Cleans up in any case. The signal ends the proofs only.
+ *
+ * @throws `CONFIG` for a scratch topic that must not be used; `UNAUTHORIZED` if the credentials are refused.
+ */
+export async function prove(
+  { runtime, transactions }: Services,
+  scratch: ProofReport['scratch'],
+  options: ProveOptions,
+  signal: AbortSignal,
+): Promise<ProofReport> {
+  const within = (ms: number): Deadline => ({ expiresAt: runtime.monotonicNow() + ms })
+  const deadline = { ...within(options.timeoutMs), unknownTopicMs: options.timeoutMs, signal }
+  const topic = new ScratchTopic(transactions, scratch.topic, options.scratchTopic !== undefined)
+  const role = new ScratchRole(transactions, scratch.role, scratch.topic, deadline)
+  const staging = new Staging(runtime, role, topic, deadline)
+  const leftovers: Leftover[] = []
+  try {
+    await staging.run()
+  } finally {
+    // The transaction goes first: its marker needs the topic.
+    await role.abortTransaction(within(cleanUpMs)).catch((error: unknown) => {
+      const remedy = `none is needed: the broker aborts it after its timeout of ${scratchTransactionTimeoutMs / 1_000} s`
+      leftovers.push({ leftover: 'transaction', name: role.name, ...obstacleOf(error), remedy })
+    })
+    await topic.remove(within(cleanUpMs)).catch((error: unknown) => {
+      const remedy = `kafka-topics.sh --bootstrap-server BROKER --delete --if-exists --topic ${topic.name}`
+      leftovers.push({ leftover: 'topic', name: topic.name, ...obstacleOf(error), remedy })
+    })
+  }
+  return { scratch, proofs: staging.proofs(), leftovers }
+}
+
+class Staging {
+  readonly #runtime: Runtime
+  readonly #role: ScratchRole
+  readonly #topic: ScratchTopic
+  readonly #deadline: Deadline
+  readonly #verdicts = new Map<ProofCode, Verdict>()
+
+  constructor(runtime: Runtime, role: ScratchRole, topic: ScratchTopic, deadline: Deadline) {
+    this.#runtime = runtime
+    this.#role = role
+    this.#topic = topic
+    this.#deadline = deadline
+  }
+
+  async run(): Promise<void> {
+    const role = this.#role
+    const all = Object.keys(claims) as ProofCode[]
+    await this.#attempt(all, async () => {
+      const { pair } = await role.must(role.mint())
+      const needTopic = all.filter((code) => code !== 'conditional-mint')
+      await this.#attempt(needTopic, () => this.#stageTakeover(pair))
+      await this.#judge('conditional-mint', () => this.#conditionalMint())
+    })
+  }
+
+  proofs(): readonly Proof[] {
+    return (Object.keys(claims) as ProofCode[]).map((code) => ({
+      code,
+      claim: claims[code],
+      ...(this.#verdicts.get(code) ?? { verdict: 'untried', found: 'it was not reached' }),
+    }))
+  }
+
+  async #stageTakeover(old: ProducerPair): Promise<void> {
+    const role = this.#role
+    await this.#topic.open(this.#deadline)
+    // A broker that refuses or hides everything must not pass.
+    await role.must(role.addPartition(old))
+    const { offset: first } = await role.must(role.produce(old, 0, 'committed'))
+    await role.must(role.commit(old))
+    await this.#judge('append-time', () => this.#appendTime(first))
+
+    await role.must(role.addPartition(old))
+    const { offset: open } = await role.must(role.produce(old, 1, 'open'))
+    await this.#judge('aborted-unseen', async () => leak(await this.#readPast(first, first), 'while it was open'))
+
+    const { pair: successor } = await role.must(role.mint())
+    // Until the successor writes, only the abort marker can have told the partition of the new epoch.
+    await this.#judge('fenced-produce', async () => {
+      const verdict = await this.#staleProduce(old)
+      return verdict.verdict === 'passed' ? undefined : verdict
+    })
+    await this.#judge('aborted-unseen', async () => {
+      const view = await this.#readPast(first, open, true)
+      if (view.lastStableOffset > open) return leak(view, 'after the takeover')
+      return failed(`it still held back readers ${markerPatienceMs / 1_000} s after the takeover`)
+    })
+
+    // Without an open transaction, a broker that ignores epochs would refuse these requests too.
+    await role.must(role.addPartition(successor))
+    await this.#judge('fenced-produce', () => this.#staleProduce(old))
+    await this.#judge('fenced-add-partitions', async () => this.#fenced(await role.addPartition(old)))
+    const { offset: last } = await role.must(role.produce(successor, 0, 'successor'))
+    await this.#judge('fenced-commit', async () => this.#fenced(await role.commit(old)))
+    await role.must(role.commit(successor))
+    await this.#judge('aborted-unseen', async () => {
+      const view = await this.#readPast(first, last)
+      if (!view.seen.has('committed') || !view.seen.has('successor')) return failed('a committed record was not read')
+      return leak(view, "after the successor's commit") ?? passed('only the committed records were read')
+    })
+  }
+
+  async #staleProduce(old: ProducerPair): Promise<Verdict> {
+    const reply = await this.#role.produce(old, 2, 'stale')
+    // A broker that ignores the epoch may still begin the sequence anew at the abort marker.
+    return this.#fenced(isOutOfSequence(reply.errorCode) ? await this.#role.produce(old, 0, 'stale') : reply)
+  }
+
+  #fenced(reply: Reply): Verdict {
+    const disposition = dispositionOf(reply.api, reply.errorCode)
+    if (disposition === 'ok') return failed(`${reply.api} was accepted under the old epoch`)
+    if (disposition !== 'fenced' && disposition !== 'check-fence') throw this.#role.refusal(reply)
+    return passed(`${reply.api} answered ${kafkaErrorName(reply.errorCode)}`)
+  }
+
+  /** No transaction is open here: over an open one the broker does not compare the pair (I3). */
+  async #conditionalMint(): Promise<Verdict> {
+    const role = this.#role
+    const mint = async (expected: ProducerPair): Promise<ProducerPair | undefined> => {
+      const reply = await role.mint(expected)
+      if (dispositionOf(reply.api, reply.errorCode) === 'fenced') return undefined
+      if (reply.errorCode !== 0) throw role.refusal(reply)
+      return reply.pair
+    }
+    const { pair: own } = await role.must(role.mint())
+    const sealed = await mint(own)
+    if (sealed === undefined) return failed('the current epoch was refused')
+    if (isSame(sealed, own)) return failed('the epoch did not rise')
+    const repeated = await mint(own)
+    if (repeated !== undefined && !isSame(repeated, sealed)) return failed('a repetition raised the epoch again')
+    const { pair: rival } = await role.must(role.mint())
+    if ((await mint(sealed)) !== undefined) return failed("the old epoch was accepted after a rival's mint")
+    if ((await mint(rival)) === undefined) return failed('a refused mint deposed the holder')
+    return passed('the current epoch was raised once, and an old one was refused')
+  }
+
+  async #appendTime(offset: bigint): Promise<Verdict> {
+    const { logAppendTime, maxTimestamp } = await this.#role.batchAt(offset)
+    if (logAppendTime && maxTimestamp > 0n && maxTimestamp !== this.#role.sentTime) {
+      return passed("a record has the broker's time in place of the producer's")
+    }
+    const setting = 'message.timestamp.type=LogAppendTime'
+    if (logAppendTime || (await this.#topic.wantsAppendTime(this.#deadline))) {
+      return failed(`a record has no time of the broker, despite ${setting}`)
+    }
+    throw new OperatingFailure(`topic '${this.#topic.name}' is not known to have ${setting}`)
+  }
+
+  /** Reads until `offset` is stable. If `mayStay`, also returns a view that is held back at exactly that offset. */
+  async #readPast(from: bigint, offset: bigint, mayStay = false): Promise<CommittedView> {
+    const patience = { expiresAt: this.#runtime.monotonicNow() + markerPatienceMs }
+    for (;;) {
+      const isLast = isPast(this.#runtime, patience)
+      const view = await this.#role.readCommitted(from)
+      if (view.lastStableOffset > offset || (isLast && mayStay && view.lastStableOffset === offset)) return view
+      if (isLast)
+        throw new OperatingFailure(`an open transaction holds back readers at offset ${view.lastStableOffset}`)
+      await pause(this.#runtime, rereadMs, this.#deadline)
+    }
+  }
+
+  /** Takes the next step of a proof that has no verdict yet. A step without a verdict leaves it to a later one. */
+  async #judge(code: ProofCode, step: () => Promise<Verdict | undefined>): Promise<void> {
+    if (this.#verdicts.has(code)) return
+    await this.#attempt([code], async () => {
+      const verdict = await step()
+      if (verdict !== undefined) this.#verdicts.set(code, verdict)
+    })
+  }
+
+  async #attempt(codes: readonly ProofCode[], step: () => Promise<void>): Promise<void> {
+    try {
+      await step()
+    } catch (error) {
+      const { signal } = this.#deadline
+      if (!isOperatingFailure(error) && !(signal?.aborted && error === signal.reason)) throw error
+      if (isCoordinationError(error, 'CONFIG') && error.option !== 'transactionTimeoutMs') throw error
+      const isLogInRefused = isCoordinationError(error, 'UNAUTHORIZED') && error.kafkaCode === undefined
+      if (isLogInRefused && !this.#role.wasAnswered) throw error
+      for (const code of codes) {
+        if (!this.#verdicts.has(code)) this.#verdicts.set(code, { verdict: 'untried', ...obstacleOf(error) })
+      }
+    }
+  }
+}
+
+function obstacleOf(error: unknown): Obstacle {
+  const found = error instanceof Error ? error.message : String(error)
+  if (!isCoordinationError(error, 'UNAUTHORIZED') || error.kafkaCode === undefined) return { found }
+  return { found, permission: `${error.operation} on ${error.resource}` }
+}
+
+function leak({ seen }: CommittedView, when: string): Verdict | undefined {
+  return seen.has('open') ? failed(`its record was read ${when}`) : undefined
+}
+
+function passed(found: string): Verdict {
+  return { verdict: 'passed', found }
+}
+
+function failed(found: string): Verdict {
+  return { verdict: 'failed', found }
+}
+
+function isSame(a: ProducerPair, b: ProducerPair): boolean {
+  return a.producerId === b.producerId && a.producerEpoch === b.producerEpoch
+}

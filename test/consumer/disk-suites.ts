@@ -1,0 +1,22 @@
+/** Suites that look at a broker's disk. */
+import { mkdtempSync, rmSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { afterAll } from 'vitest'
+import { kindsByTurn } from '../support/kinds.js'
+import type { KafkaCluster } from '../tools/brokers/cluster.js'
+import { describeWithOwnKafka } from '../tools/brokers/suites.js'
+
+/** A `describe` with one broker of its own for each transaction version of this turn. `folder` is its `log.dirs`. */
+export function describeWithDisk(
+  name: string,
+  overrides: Readonly<Record<string, string>>,
+  suite: (cluster: () => KafkaCluster, folder: string) => void,
+): void {
+  for (const { name: kindName, kind } of kindsByTurn()) {
+    const folder = mkdtempSync(join(tmpdir(), 'mandate-reading-'))
+    afterAll(() => rmSync(folder, { recursive: true, force: true }))
+    const options = { ...kind, overrides: { ...overrides, 'log.dirs': folder } }
+    describeWithOwnKafka(`${name}, on ${kindName}`, options, (cluster) => suite(cluster, folder))
+  }
+}

@@ -1,0 +1,116 @@
+/** Cases in which a shard could repeat or skip messages without a word. */
+import { expect, test } from 'vitest'
+import { deferred } from '../../../src/base/deferred.js'
+import { clock, cluster, stageEachTest } from '../../fleet/memory-stage.js'
+import {
+  ask,
+  copied,
+  copy,
+  createTopics,
+  group,
+  lead,
+  numbers,
+  offsetOf,
+  until,
+  write,
+} from '../../fleet/shards/stage.js'
+
+stageEachTest()
+
+test('a group that has lost its offsets goes on at the stored position', async () => {
+  createTopics(2)
+  for (const partition of [0, 1]) write(partition, numbers(50, 50 * partition))
+  const a = lead('a', 2, copy)
+  await until(() => copied().length === 100)
+  await clock.settle(a.client.close())
+  await ask({ api: 'DeleteGroups', ...group })
+  const b = lead('b', 2, copy)
+  write(0, ['new'])
+  await until(() => offsetOf(0) === 51n && offsetOf(1) === 50n)
+  expect(copied()).toHaveLength(101)
+  expect(b.warnings).toEqual([expect.stringContaining('--reset-offsets')])
+})
+
+test.each([true, false])(
+  'a topic made again under a held batch is read from its start (restart: %s)',
+  async (restarts) => {
+    createTopics(1)
+    const large = (count: number, from: number) => numbers(count, from).map((text) => text.padEnd(10_000))
+    for (const value of large(400, 1_000)) write(0, [value])
+    const [holding, released] = [deferred<void>(), deferred<void>()]
+    const a = lead('a', 1, (shard) =>
+      copy(shard, () => {
+        holding.resolve()
+        if (restarts && offsetOf(0) !== undefined && a.starts.length === 1 && copied().length > 0)
+          throw new Error('once')
+        return released.promise
+      }),
+    )
+    await clock.settle(holding.promise)
+    cluster.deleteTopic('in')
+    await clock.advance(1_000)
+    cluster.createTopic('in')
+    for (const value of large(500, 0)) write(0, [value])
+    released.resolve()
+    await until(() => offsetOf(0) === 500n, 30_000)
+    expect(
+      copied()
+        .map(Number)
+        .filter((number) => number < 1_000),
+    ).toEqual(numbers(500).map(Number))
+    expect(a.warnings.join()).toContain('made again')
+  },
+)
+
+test('a write to another partition of a table gets one warning', async () => {
+  createTopics(2)
+  const a = lead('a', 2, async (shard) => {
+    await shard.table('out')
+    for await (const { messages, offsets } of shard.read('in', { ...group, from: 'earliest' })) {
+      await shard.send({ topic: 'out', messages }, { offsets })
+    }
+  })
+  await clock.advance(3_000)
+  expect(a.warnings).toEqual([])
+  write(0, numbers(40))
+  await until(() => copied().length === 40)
+  expect(a.warnings).toEqual([expect.stringContaining("read 'out' by table(), and wrote to another partition")])
+})
+
+test.each([
+  ['never', 1],
+  ['with the records', 0],
+  ['after the records', 0],
+])('a shard that sends its offsets %s gets %i warnings', async (when, warnings) => {
+  createTopics(1)
+  write(0, numbers(40))
+  const a = lead('a', 1, async (shard) => {
+    for await (const batch of shard.read('in', { ...group, from: 'earliest', maxMessages: 2 })) {
+      const { partition, messages, offsets } = batch
+      expect(partition).toBe(shard.number)
+      await shard.send({ topic: 'out', messages }, when === 'with the records' ? { offsets } : {})
+      if (when === 'after the records') await shard.send([], { offsets })
+    }
+  })
+  await until(() => copied().length === 40)
+  expect(a.warnings).toEqual(Array(warnings).fill(expect.stringContaining('without committing its offsets')))
+})
+
+test('health names a shard that never gets through its batch, and smaller batches get through', async () => {
+  createTopics(1)
+  write(0, numbers(5_000))
+  let [calls, maxMessages] = [0, 5_000]
+  const { fleet } = lead('a', 1, async (shard) => {
+    for await (const { messages, offsets } of shard.read('in', { ...group, maxMessages })) {
+      for (const _ of messages) if (++calls % 1_200 === 0) throw new Error('every 1,200th')
+      await shard.send({ topic: 'out', messages }, { offsets })
+    }
+  })
+  await until(() => calls >= 2_400)
+  await clock.advance(10)
+  expect(JSON.stringify(fleet.health())).toContain("'/set/0' has failed")
+  maxMessages = 500
+  await until(() => offsetOf(0) === 5_000n, 60_000)
+  expect(copied()).toEqual(numbers(5_000))
+  expect(JSON.stringify(fleet.health())).not.toContain('has failed')
+})

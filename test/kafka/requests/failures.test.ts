@@ -1,0 +1,27 @@
+import { describe, expect, test } from 'vitest'
+import { coordinationError } from '../../../src/base/errors.js'
+import { RequestFailure } from '../../../src/kafka/requests/connection.js'
+import { transportError, Unanswered } from '../../../src/kafka/requests/failures.js'
+import { LookupFailure } from '../../../src/kafka/requests/mint.js'
+import { TransactionFailure } from '../../../src/kafka/requests/transaction.js'
+
+describe('transportError', () => {
+  test.each([
+    new RequestFailure('closed', 'the socket closed', { written: true }),
+    new Unanswered('too late', { answerLost: false, mayBeApplied: false, lastErrorCode: 51 }, undefined),
+    new LookupFailure('no look', undefined),
+    new TransactionFailure({ kind: 'failed' }, 'no leader'),
+  ])('tells $name as TRANSPORT, with its cause', (failure) => {
+    expect(transportError(failure)).toMatchObject({ code: 'TRANSPORT', retriable: true, cause: failure })
+  })
+
+  test('leaves an error of ours as it is', () => {
+    const error = coordinationError('CLOSED', 'closed', {})
+    expect(transportError(error)).toBe(error)
+  })
+
+  test('leaves a fault of the library as it is, for no repetition fixes it', () => {
+    const fault = new TypeError('undefined is not a function')
+    expect(transportError(fault)).toBe(fault)
+  })
+})

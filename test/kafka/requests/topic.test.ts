@@ -1,0 +1,390 @@
+/** The coordination topic: made once where that is allowed, never changed, refused by name and value. */
+import { describe, expect, test } from 'vitest'
+import type { TopicSpec } from '../../../src/kafka/requests/topic.js'
+import { ensureTopic } from '../../../src/kafka/requests/topic.js'
+import { LazyTopic } from '../../../src/topics/table/lazy-topic.js'
+import { lost, unreachable } from '../../support/scripted-connection.js'
+import type { World } from './support.js'
+import { metadataOf, topicOf, watched, world } from './support.js'
+
+const topic = 'states'
+const spec: TopicSpec = { topic, create: true, partitions: 4, partitionsAreFixed: false, replicationFactor: undefined }
+const good: readonly (readonly [string, string | null])[] = [
+  ['cleanup.policy', 'compact'],
+  ['message.timestamp.type', 'LogAppendTime'],
+  ['compression.type', 'uncompressed'],
+  ['delete.retention.ms', '60000'],
+]
+
+function configs(...changes: (readonly [string, string | null])[]) {
+  return { errorCode: 0, errorMessage: null, configs: new Map([...good, ...changes]) }
+}
+
+const absent = (name: string) => ({ ...metadataOf([]), topics: [topicOf(name, 1, 3)] })
+
+function ensure({ dependencies, runtime }: World, changes: Partial<TopicSpec> = {}, ms = 5_000, signal?: AbortSignal) {
+  const expiresAt = runtime.monotonicNow() + ms
+  const deadline = signal === undefined ? { expiresAt } : { expiresAt, signal }
+  return watched(ensureTopic(dependencies, { ...spec, ...changes }, deadline))
+}
+
+/** Missing until it is made. */
+function missing(brokers = 3): World {
+  const cluster = world()
+  let isMade = false
+  cluster.connection.always('DescribeConfigs', configs())
+  cluster.connection.always('Metadata', ({ request }) => ({
+    ...(isMade || request.topics.length === 0 ? metadataOf(request.topics) : absent(topic)),
+    brokers: Array.from({ length: brokers }, (_, id) => ({ id: id + 1, host: 'h', port: 1 })),
+  }))
+  cluster.connection.always('CreateTopics', () => {
+    isMade = true
+    return { errorCode: 0, errorMessage: null }
+  })
+  return cluster
+}
+
+describe('a cluster that cannot be reached', () => {
+  test('is told with what was in the way, and nothing is sent after the deadline', async () => {
+    const cluster = world()
+    const { runtime } = cluster
+    const started = runtime.monotonicNow()
+    const sentAt: number[] = []
+    cluster.connection.always('Metadata', () => {
+      sentAt.push(runtime.monotonicNow() - started)
+      return unreachable
+    })
+    const ensured = ensure(cluster, {}, 3_000)
+    await runtime.advance(4_000)
+    expect(ensured.now().error).toMatchObject({ code: 'TRANSPORT', retriable: true, cause: { kind: 'unreachable' } })
+    expect(sentAt.length).toBeGreaterThan(1)
+    expect(Math.max(...sentAt)).toBeLessThan(3_000)
+  })
+})
+
+describe('a topic that exists', () => {
+  test('is waited for while a broker that has just started knows no brokers and no topics', async () => {
+    const cluster = world()
+    cluster.connection.always('DescribeConfigs', configs())
+    cluster.connection.always('Metadata', { ...absent(topic), brokers: [], controllerId: -1 })
+    const ensured = ensure(cluster, { create: false }, 20_000)
+    await cluster.runtime.advance(10_000)
+    expect(ensured.now().state).toBe('pending')
+    expect(cluster.metadata.latestLookup(topic)).toBeUndefined()
+    cluster.connection.always('Metadata', metadataOf([topic]))
+    await cluster.runtime.advance(5_000)
+    expect(ensured.now().value).toMatchObject({ partitions: 4 })
+  })
+
+  test.each([
+    ['with ZooKeeper, a minute after an outage', [{ apiKey: 6, minVersion: 0, maxVersion: 7 }], 60_000],
+    ['with KRaft, soon after an outage', [], 1_000],
+  ])('is believed to be gone %s', async (_, apis, doubtedMs) => {
+    const cluster = world()
+    cluster.connection.always('ApiVersions', { errorCode: 0, apis, features: new Map() })
+    cluster.connection.always('Metadata', { ...absent(topic), brokers: [], controllerId: -1 })
+    const ensured = ensure(cluster, { create: false }, 120_000)
+    await cluster.runtime.advance(100)
+    cluster.connection.always('Metadata', absent(topic))
+    await cluster.runtime.advance(doubtedMs)
+    expect(ensured.now().state).toBe('pending')
+    await cluster.runtime.advance(8_000)
+    expect(ensured.now().error).toMatchObject({ code: 'TOPIC', setting: 'existence' })
+  })
+
+  test('is not called missing to an observer while a controller with ZooKeeper may not have told of it', async () => {
+    const cluster = world()
+    const apis = [{ apiKey: 6, minVersion: 0, maxVersion: 7 }]
+    cluster.connection.always('ApiVersions', { errorCode: 0, apis, features: new Map() })
+    cluster.connection.next('Metadata', { ...absent(topic), brokers: [], controllerId: -1 })
+    const expiresAt = cluster.runtime.monotonicNow() + 1_000
+    await cluster.runtime.settle(cluster.metadata.fetchMetadata(topic, { expiresAt }))
+    cluster.connection.next('Metadata', absent(topic))
+    const lazy = new LazyTopic({ ...cluster.dependencies, topic: () => topic, open: async () => 'reader' })
+    expect(await cluster.runtime.settle(lazy.find(undefined))).toBe('reader')
+  })
+
+  test('and fits is taken as it is, and nothing is made', async () => {
+    const cluster = world()
+    cluster.connection.always('DescribeConfigs', configs())
+    const ensured = ensure(cluster)
+    await cluster.runtime.advance(1)
+    expect(ensured.now().value).toMatchObject({ partitions: 4, deleteRetentionMs: 60_000, warnings: [] })
+    expect(cluster.connection.of('CreateTopics')).toEqual([])
+  })
+
+  test.each([
+    ['cleanup.policy', 'delete', 'compact'],
+    ['cleanup.policy', 'compact,delete', 'compact'],
+    ['unclean.leader.election.enable', 'true', 'false'],
+    ['min.insync.replicas', '2', 'at most the 1 replicas it has'],
+  ])('with %s = %s is refused', async (setting, found, wanted) => {
+    const cluster = world()
+    cluster.connection.always('DescribeConfigs', configs([setting, found]))
+    const ensured = ensure(cluster)
+    await cluster.runtime.advance(1)
+    expect(ensured.now().error).toMatchObject({ code: 'TOPIC', topic, setting, found, wanted })
+    for (const word of [topic, setting, found, wanted]) expect(String(ensured.now().error)).toContain(word)
+  })
+
+  test("with times of producers is refused where the broker's are needed", async () => {
+    const cluster = world()
+    cluster.connection.always('DescribeConfigs', configs(['message.timestamp.type', 'CreateTime']))
+    const [needed, liked] = [ensure(cluster, { needsAppendTime: true }), ensure(cluster)]
+    await cluster.runtime.advance(1)
+    expect(needed.now().error).toMatchObject({
+      code: 'TOPIC',
+      setting: 'message.timestamp.type',
+      found: 'CreateTime',
+      wanted: 'LogAppendTime',
+    })
+    expect(liked.now().value?.warnings).toHaveLength(1)
+  })
+
+  test('with another number of partitions is refused where that number was given', async () => {
+    const cluster = world()
+    cluster.connection.always('DescribeConfigs', configs())
+    const ensured = ensure(cluster, { partitions: 16, partitionsAreFixed: true })
+    await cluster.runtime.advance(1)
+    expect(ensured.now().error).toMatchObject({ code: 'TOPIC', setting: 'partitions', found: '4', wanted: '16' })
+    const taken = ensure(cluster, { partitions: 16 })
+    await cluster.runtime.advance(1)
+    expect(taken.now().value).toMatchObject({ partitions: 4 })
+  })
+
+  test.each([
+    ['message.timestamp.type', 'CreateTime'],
+    ['compression.type', 'producer'],
+    ['compression.type', 'zstd'],
+  ])('with %s = %s works, with a warning', async (setting, found) => {
+    const cluster = world()
+    cluster.connection.always('DescribeConfigs', configs([setting, found]))
+    const ensured = ensure(cluster)
+    await cluster.runtime.advance(1)
+    expect(ensured.now().value?.warnings).toEqual([expect.stringContaining(`${setting} = ${found}`)])
+  })
+
+  test('whose settings may not be read (29) is taken, with a warning', async () => {
+    const cluster = world()
+    cluster.connection.always('DescribeConfigs', { errorCode: 29, errorMessage: null, configs: new Map() })
+    const ensured = ensure(cluster)
+    await cluster.runtime.advance(1)
+    expect(ensured.now().value).toMatchObject({ partitions: 4, deleteRetentionMs: undefined })
+    expect(ensured.now().value?.warnings).toHaveLength(1)
+  })
+
+  test('that may not be described is UNAUTHORIZED', async () => {
+    const cluster = world()
+    cluster.connection.always('Metadata', { ...metadataOf([]), topics: [topicOf(topic, 1, 29)] })
+    const ensured = ensure(cluster)
+    await cluster.runtime.advance(1)
+    expect(ensured.now().error).toMatchObject({ code: 'UNAUTHORIZED', resource: `topic '${topic}'` })
+  })
+})
+
+describe('a topic that is missing', () => {
+  test.each([
+    [1, undefined, 1, '1'],
+    [2, undefined, 2, '1'],
+    [5, undefined, 3, '2'],
+    [5, 5, 5, '2'],
+  ])(
+    'is made: %d brokers, wish %s, replication %d, min.insync.replicas %s',
+    async (brokers, wished, factor, inSync) => {
+      const cluster = missing(brokers)
+      const ensured = ensure(cluster, { replicationFactor: wished })
+      await cluster.runtime.advance(500)
+      expect(ensured.now().state).toBe('fulfilled')
+      expect(cluster.connection.of('CreateTopics')).toHaveLength(1)
+      const { request } = cluster.connection.of('CreateTopics')[0] ?? {}
+      expect(request).toMatchObject({ topic, partitions: 4, replicationFactor: factor })
+      expect(Object.fromEntries(request?.configs ?? [])).toMatchObject({
+        'cleanup.policy': 'compact',
+        'message.timestamp.type': 'LogAppendTime',
+        'min.insync.replicas': inSync,
+        'unclean.leader.election.enable': 'false',
+      })
+    },
+  )
+
+  test('is not made where that is forbidden: TOPIC', async () => {
+    const cluster = missing()
+    const ensured = ensure(cluster, { create: false })
+    // A broker may not have heard yet of a topic that was made just now.
+    await cluster.runtime.advance(1_500)
+    expect(ensured.now().state).toBe('pending')
+    await cluster.runtime.advance(2_500)
+    expect(ensured.now().error).toMatchObject({ code: 'TOPIC', topic, setting: 'existence' })
+    expect(cluster.connection.of('CreateTopics')).toEqual([])
+  })
+
+  test('and made by somebody else meanwhile (36) is taken', async () => {
+    const cluster = missing()
+    cluster.connection.next('CreateTopics', { errorCode: 36, errorMessage: 'exists' })
+    cluster.connection.next('Metadata', absent(topic), metadataOf([]), absent(topic), metadataOf([topic]))
+    const ensured = ensure(cluster)
+    await cluster.runtime.advance(500)
+    expect(ensured.now().state).toBe('fulfilled')
+    expect(cluster.connection.of('CreateTopics')).toHaveLength(1)
+  })
+
+  test('is made by the controller where other brokers answer 41, as with ZooKeeper', async () => {
+    const cluster = missing()
+    cluster.connection.next('CreateTopics', { errorCode: 41, errorMessage: null })
+    const ensured = ensure(cluster)
+    await cluster.runtime.advance(500)
+    expect(ensured.now().state).toBe('fulfilled')
+    expect(cluster.connection.of('CreateTopics')).toMatchObject([{ node: 'seed' }, { node: { id: 1 } }])
+  })
+
+  test('whose making was not answered is looked for before it is made again', async () => {
+    const cluster = missing()
+    cluster.connection.next('CreateTopics', lost)
+    const ensured = ensure(cluster)
+    await cluster.runtime.advance(500)
+    expect(ensured.now().state).toBe('fulfilled')
+  })
+
+  test('is waited for until it has leaders', async () => {
+    const cluster = missing()
+    let lookups = 0
+    cluster.connection.always('Metadata', ({ request }) => {
+      if (request.topics.length === 0) return metadataOf([])
+      lookups += 1
+      if (lookups === 1) return absent(topic)
+      return { ...metadataOf([]), topics: [topicOf(topic, lookups < 4 ? -1 : 1)] }
+    })
+    const ensured = ensure(cluster)
+    await cluster.runtime.advance(1_000)
+    expect(ensured.now().state).toBe('fulfilled')
+    expect(lookups).toBe(4)
+  })
+
+  test.each([
+    [29, 'UNAUTHORIZED'],
+    [31, 'UNAUTHORIZED'],
+    [38, 'TOPIC'],
+  ])('and may not be made (%d) is %s', async (errorCode, code) => {
+    const cluster = missing()
+    cluster.connection.next('CreateTopics', { errorCode, errorMessage: 'no' })
+    const ensured = ensure(cluster)
+    await cluster.runtime.advance(500)
+    expect(ensured.now().error).toMatchObject({ code })
+  })
+})
+
+describe('a cluster that refuses settings', () => {
+  const settingsOf = (cluster: World): readonly string[][] =>
+    cluster.connection.of('CreateTopics').map(({ request }) => [...request.configs.keys()])
+  const refusal = (errorMessage: string | null) => ({ errorCode: 44, errorMessage })
+
+  test('gets a topic without the one that it names, and the others are kept', async () => {
+    const cluster = missing()
+    const message = "Config property 'segment.bytes' with value '16777216' is lower than the minimum allowed value"
+    cluster.connection.next('CreateTopics', refusal(message))
+    const ensured = ensure(cluster)
+    await cluster.runtime.advance(500)
+    const [first = [], second] = settingsOf(cluster)
+    expect(second).toEqual(first.filter((setting) => setting !== 'segment.bytes'))
+    expect(ensured.now().value?.warnings).toEqual([expect.stringContaining('segment.bytes')])
+  })
+
+  test.each(['segment.ms must be at least 600000', null])(
+    'and accepts longer segments gets them: %s',
+    async (message) => {
+      const cluster = missing()
+      cluster.connection.next('CreateTopics', refusal(message))
+      const ensured = ensure(cluster)
+      await cluster.runtime.advance(500)
+      const [first = [], second] = cluster.connection.of('CreateTopics').map(({ request }) => request.configs)
+      expect(second).toEqual(new Map([...first, ['segment.ms', '600000']]))
+      expect(ensured.now().value?.warnings).toEqual([])
+    },
+  )
+
+  test.each([
+    ['no text', null],
+    ['a general text', 'Request parameters do not satisfy the configured policy.'],
+    ['a list of what is allowed', 'Only cleanup.policy and message.timestamp.type may be set'],
+  ])('with %s: gives up those that save time first, and the append times last', async (_, message) => {
+    const cluster = missing()
+    cluster.connection.next('CreateTopics', ...Array.from({ length: 6 }, () => refusal(message)))
+    const ensured = ensure(cluster)
+    await cluster.runtime.advance(500)
+    const [policy, times] = ['cleanup.policy', 'message.timestamp.type']
+    expect(settingsOf(cluster).slice(2)).toEqual([
+      [policy, 'compression.type', times, 'min.insync.replicas', 'unclean.leader.election.enable'],
+      [policy, 'compression.type', times, 'min.insync.replicas'],
+      [policy, times, 'min.insync.replicas'],
+      [policy, times],
+      [policy],
+    ])
+    expect(ensured.now().value?.warnings).toHaveLength(5)
+  })
+
+  test('with a text that repeats the request: keeps the append times and the replicas in sync', async () => {
+    const cluster = missing()
+    const refused = refusal('Refused: {message.timestamp.type=LogAppendTime, min.insync.replicas=2, segment.ms=60000}')
+    cluster.connection.next('CreateTopics', refused, refused)
+    ensure(cluster)
+    await cluster.runtime.advance(500)
+    expect(settingsOf(cluster).at(-1)).toContain('message.timestamp.type')
+    expect(settingsOf(cluster).at(-1)).toContain('min.insync.replicas')
+    expect(settingsOf(cluster).at(-1)).not.toContain('segment.ms')
+  })
+
+  test.each(['Metadata', 'CreateTopics'] as const)(
+    'and a name with _ at %s: says how to choose another',
+    async (api) => {
+      const cluster = missing()
+      if (api === 'CreateTopics') cluster.connection.always(api, { errorCode: 17, errorMessage: null })
+      else cluster.connection.always(api, { ...metadataOf([]), topics: [topicOf('_states', 1, 17)] })
+      const ensured = ensure(cluster, { topic: '_states' })
+      await cluster.runtime.advance(500)
+      expect(ensured.now().error).toMatchObject({ code: 'TOPIC', message: expect.stringContaining('--topic') })
+    },
+  )
+
+  test('and the policy too: TOPIC, with its words', async () => {
+    const cluster = missing()
+    cluster.connection.always('CreateTopics', refusal('topics are made by the platform team'))
+    const ensured = ensure(cluster)
+    await cluster.runtime.advance(500)
+    expect(ensured.now().error).toMatchObject({ code: 'TOPIC', message: expect.stringContaining('platform team') })
+    expect(settingsOf(cluster).at(-1)).toEqual(['cleanup.policy'])
+  })
+})
+
+describe('a cluster that does not answer', () => {
+  test('is TRANSPORT at the deadline', async () => {
+    const cluster = world()
+    cluster.connection.always('Metadata', unreachable)
+    const ensured = ensure(cluster)
+    await cluster.runtime.advance(6_000)
+    expect(ensured.now().error).toMatchObject({ code: 'TRANSPORT', retriable: true })
+    expect(cluster.runtime.pendingTimers).toBe(0)
+  })
+
+  test('is given up when the signal aborts', async () => {
+    const cluster = world()
+    cluster.connection.always('Metadata', unreachable)
+    const abort = new AbortController()
+    const ensured = ensure(cluster, {}, 60_000, abort.signal)
+    await cluster.runtime.advance(300)
+    const reason = new Error('enough')
+    abort.abort(reason)
+    await cluster.runtime.advance(0)
+    expect(ensured.now().error).toBe(reason)
+  })
+
+  test.each([
+    ['authentication', 'UNAUTHORIZED'],
+    ['unsupported', 'UNSUPPORTED'],
+  ] as const)('for good (%s) is %s at once', async (fails, code) => {
+    const cluster = world()
+    cluster.connection.always('Metadata', { fails, written: false })
+    const ensured = ensure(cluster)
+    await cluster.runtime.advance(1)
+    expect(ensured.now().error).toMatchObject({ code })
+  })
+})

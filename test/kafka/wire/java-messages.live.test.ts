@@ -1,0 +1,92 @@
+/** Every version of every codec against the message classes of Java's client, with generated requests and answers. */
+import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import fc from 'fast-check'
+import { beforeAll, expect, test } from 'vitest'
+import type { ApiName, ApiRequest } from '../../../src/kafka/requests/connection.js'
+import type { Codec } from '../../../src/kafka/wire/protocol/codec.js'
+import { codecs } from '../../../src/kafka/wire/protocol/codecs.js'
+import { decodePayload, encodeFrame } from '../../../src/kafka/wire/protocol/frame.js'
+import { runJava } from '../../support/java.js'
+import { describeWithBrokers } from '../../tools/brokers/suites.js'
+import { type Java, type Meaning, meanings } from './java-meanings.js'
+
+const seed = 890
+const samples = 30
+
+const messages = (Object.keys(codecs) as ApiName[]).flatMap((api) => {
+  const codec = codecs[api] as Codec<ApiName>
+  const meaning = meanings[api] as Meaning<ApiName>
+  return Array.from({ length: codec.maxVersion - codec.minVersion + 1 }, (_, index) => {
+    const version = codec.minVersion + index
+    const exchanges = fc.sample(meaning.requests, { seed, numRuns: samples }).map((fields, correlationId) => {
+      const request = { api, ...fields } as ApiRequest<ApiName>
+      return { request, frame: Buffer.concat(encodeFrame(codec, version, request, correlationId, 'größe')) }
+    })
+    return { api, codec, meaning, version, exchanges }
+  })
+})
+
+/** As Java's JSON has it: numbers for bigints, objects for maps. Of a batch only the last offset stays. */
+function plain(value: unknown): Java {
+  return JSON.parse(
+    JSON.stringify(value, (key, field) => {
+      if (key === 'batches') return field.map(({ lastOffset }: Java) => ({ lastOffset }))
+      if (field instanceof Map) return Object.fromEntries(field)
+      return typeof field === 'bigint' ? Number(field) : field
+    }),
+  )
+}
+
+/** `meant` without the fields that the version of `read` lacks. */
+function inVersionOf(read: Java, meant: Java): Java {
+  if (Array.isArray(meant)) return meant.map((element, index) => inVersionOf(read?.[index], element))
+  if (typeof meant !== 'object' || meant === null) return meant
+  return Object.fromEntries(Object.keys(read ?? {}).map((key) => [key, inVersionOf(read[key], meant[key])]))
+}
+
+describeWithBrokers("Java's message classes", () => {
+  const verdicts = new Map<object, Java>()
+
+  beforeAll(async () => {
+    const folder = await mkdtemp(join(tmpdir(), 'mandate-messages-'))
+    try {
+      const file = join(folder, 'messages.json')
+      const asked = messages.flatMap(({ exchanges, meaning: { isAboutOne = false } }) =>
+        exchanges.map(({ frame }) => ({ frame: frame.toString('hex'), isAboutOne })),
+      )
+      await writeFile(file, JSON.stringify(asked))
+      await runJava('kafka/wire/MessageJudge', { file, seed })
+      const judged = JSON.parse(await readFile(file, 'utf8'))
+      for (const [index, exchange] of messages.flatMap(({ exchanges }) => exchanges).entries()) {
+        verdicts.set(exchange, judged[index])
+      }
+    } finally {
+      await rm(folder, { recursive: true })
+    }
+  })
+
+  test.each(messages)('read in $api $version what was meant, and write the same bytes', ({ meaning, exchanges }) => {
+    for (const exchange of exchanges) {
+      const { clientId, request, requestBytes } = verdicts.get(exchange)
+      expect(clientId).toBe('größe')
+      expect(request).toEqual(inVersionOf(request, plain(meaning.request(exchange.request))))
+      expect(exchange.frame.toString('hex', 4)).toBe(requestBytes)
+      expect(exchange.frame.readInt32BE()).toBe(requestBytes.length / 2)
+    }
+  })
+
+  test.each(messages)(
+    'write answers to $api $version that are read as meant',
+    ({ codec, meaning, version, exchanges }) => {
+      for (const exchange of exchanges) {
+        const { answer, answerBytes } = verdicts.get(exchange)
+        const decoded = decodePayload(codec, version, Buffer.from(answerBytes, 'hex').subarray(4))
+        expect(plain(decoded)).toEqual(
+          plain({ throttleMs: answer.throttleTimeMs, response: meaning.answer(answer, version) }),
+        )
+      }
+    },
+  )
+})

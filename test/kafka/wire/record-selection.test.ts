@@ -1,0 +1,35 @@
+/** A Fetch that needs only keys, or some records, gets what a whole decoding would give for them. */
+import fc from 'fast-check'
+import { expect, test } from 'vitest'
+import type { FetchedRecord, RecordSelection } from '../../../src/kafka/requests/connection.js'
+import { decodeBatches, encodeBatch } from '../../../src/kafka/wire/bytes/record-batch.js'
+
+const bytes = fc.option(fc.uint8Array({ maxLength: 200 }))
+const record = fc.record({
+  key: bytes,
+  value: bytes,
+  headers: fc.array(fc.tuple(fc.string(), bytes), { maxLength: 3 }),
+  timestamp: fc.bigInt(0n, 2n ** 40n),
+})
+
+test('for any log and any offsets', () => {
+  const batches = fc.array(fc.array(record, { minLength: 1, maxLength: 8 }), { maxLength: 5 })
+  fc.assert(
+    fc.property(batches, fc.uniqueArray(fc.bigInt(0n, 50n)), (lists, offsets) => {
+      const log = Buffer.concat(
+        lists.map((records, index) => {
+          const batch = encodeBatch({ producerId: 1n, producerEpoch: 0, baseSequence: 0, transactional: true, records })
+          batch.writeBigInt64BE(BigInt(10 * index))
+          return Buffer.from(batch)
+        }),
+      )
+      const read = (needs?: RecordSelection): FetchedRecord[] =>
+        decodeBatches(log, { bytes: 0 }, needs).flatMap(({ records }) => records)
+      const keyOf = ({ offset, key, value }: FetchedRecord): unknown => [offset, key, value === null]
+      expect(read('keys').map(keyOf)).toEqual(read().map(keyOf))
+      expect(read(offsets.toSorted((a, b) => Number(a - b)))).toEqual(
+        read().filter(({ offset }) => offsets.includes(offset)),
+      )
+    }),
+  )
+})

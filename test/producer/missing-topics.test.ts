@@ -1,0 +1,121 @@
+/** A lease that is shorter than the wait for a missing topic: the call is refused, and nothing else suffers. */
+import { beforeEach, describe, expect, test } from 'vitest'
+import { Fleet } from '../../src/fleet/index.js'
+import { CoordinationClient, type Leadership } from '../../src/index.js'
+import { clock, cluster, failure, record, stageEachTest, written } from '../fleet/memory-stage.js'
+
+stageEachTest()
+
+let client: CoordinationClient
+let leadership: Leadership
+
+beforeEach(async () => {
+  client = new CoordinationClient({ kafka: cluster, runtime: clock, leaseMs: 2_000 })
+  leadership = await clock.settle(client.acquire('pump'))
+})
+
+type Writer = Pick<Leadership, 'send' | 'signal'>
+
+const to = (topic: string, value = 'x') => ({ topic, messages: [{ value }] })
+const offsetsOf = (topic: string, offset = '1') => ({
+  offsets: { consumerGroupId: 'g', topics: [{ topic, partitions: [{ partition: 0, offset }] }] },
+})
+const valuesIn = async (topic: string) => (await written(topic)).map(({ value }) => String(value))
+
+const writers: Record<string, () => Promise<Writer>> = {
+  leader: async () => leadership,
+  entity: async () => {
+    const fleet = new Fleet({ client, name: 'tenants' })
+    await clock.settle(fleet.join())
+    return await clock.settle(fleet.open('acme'))
+  },
+  transact: async () => ({
+    signal: leadership.signal,
+    send: (records, options) => leadership.transact((transaction) => transaction.send(records, options)),
+  }),
+}
+
+describe.each(Object.entries(writers))('%s', (kind, writerOf) => {
+  test.each<[string, (writer: Writer) => Promise<unknown>]>([
+    ['records for a missing topic', (writer) => writer.send(to('gone'))],
+    ['offsets for a missing topic', (writer) => writer.send(to('used'), offsetsOf('gone'))],
+    [
+      'records for a deleted topic',
+      (writer) => {
+        cluster.deleteTopic('used')
+        return writer.send(to('used'))
+      },
+    ],
+  ])('%s are REFUSED, and the term goes on', async (_, send) => {
+    const writer = await writerOf()
+    cluster.createTopic('used')
+    await clock.settle(writer.send(to('used')))
+    const startedAt = clock.monotonicNow()
+    const refused = send(writer).catch((error: unknown) => error)
+    await clock.settle(writer.send(record('beside')))
+    // A transaction keeps the lane for as long as its callback runs.
+    expect(clock.monotonicNow() - startedAt).toBeLessThan(kind === 'transact' ? 1_000 : 100)
+    expect(await clock.settle(refused)).toMatchObject({ code: 'REFUSED', kafkaCode: 3 })
+    await clock.advance(5_000)
+    expect(writer.signal.aborted).toBe(false)
+    expect(await valuesIn('orders')).toEqual(['beside'])
+  })
+
+  test('a topic that appears a moment later is written', async () => {
+    const sent = (await writerOf()).send(to('late'))
+    await clock.advance(100)
+    cluster.createTopic('late')
+    await clock.settle(sent)
+    expect(await valuesIn('late')).toEqual(['x'])
+  })
+
+  test('a topic of which the coordinator hears late is written in order', async () => {
+    const writer = await writerOf()
+    const lag = cluster.rule({ api: 'AddPartitionsToTxn', times: 3 }, { do: 'answer', errorCode: 3 })
+    const first = writer.send(record('1'))
+    await clock.settle(lag.hit())
+    await clock.settle(Promise.all([first, writer.send(record('2')), writer.send(record('3'))]))
+    expect(await valuesIn('orders')).toEqual(['1', '2', '3'])
+  })
+})
+
+test('later calls stay behind a parked one with which they share a topic or an offset', async () => {
+  cluster.createTopic('in')
+  const sent = [
+    leadership.send(record('0')),
+    leadership.send([to('late'), record('1')], offsetsOf('in', '1')),
+    leadership.send(record('2')),
+  ]
+  await clock.advance(300)
+  sent.push(leadership.send([], offsetsOf('in', '2')), leadership.send(record('3')))
+  await clock.advance(300)
+  expect(await valuesIn('orders')).toEqual(['0'])
+  cluster.createTopic('late')
+  await clock.settle(Promise.all(sent))
+  expect(await valuesIn('orders')).toEqual(['0', '1', '2', '3'])
+  expect(cluster.committedOffsets('g')).toMatchObject([{ offset: 2n }])
+})
+
+test('a transaction that would overtake a parked call is aborted', async () => {
+  const parked = leadership.send([to('gone'), record('1')]).catch(() => undefined)
+  const overtaking = leadership.transact((transaction) => transaction.send(record('2')))
+  expect(await failure(overtaking)).toMatchObject({ code: 'TRANSACTION_ABORTED' })
+  await clock.settle(parked)
+  expect(await valuesIn('orders')).toEqual([])
+})
+
+test('resign waits for a parked call and keeps the lease meanwhile', async () => {
+  const refused = leadership.send(to('gone')).catch((error: unknown) => error)
+  expect(await clock.settle(leadership.resign())).toBe('resigned')
+  expect(await refused).toMatchObject({ code: 'REFUSED' })
+})
+
+test('the end of the term rejects the parked calls', async () => {
+  const parked = [to('gone'), [to('gone'), record('1')], record('2')].map((records) =>
+    leadership.send(records).catch((error: unknown) => error),
+  )
+  await clock.advance(50)
+  await clock.settle(cluster.mint('pump'))
+  await failure(leadership.renew())
+  expect(await clock.settle(Promise.all(parked))).toMatchObject(Array(3).fill({ code: 'FENCED' }))
+})

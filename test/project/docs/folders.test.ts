@@ -1,0 +1,42 @@
+/** The documentation maps the folders and suites that exist, and defines the invariants that the source cites. */
+import { readdirSync, readFileSync } from 'node:fs'
+import { join, relative } from 'node:path'
+import { expect, test } from 'vitest'
+import { projectPath } from '../../support/project-root.js'
+import { tableOf, textOf, unquoted } from './pages.js'
+
+const source = readdirSync(projectPath('src'), { recursive: true, withFileTypes: true })
+
+test('the design page defines the invariants that the source cites', () => {
+  const files = source.filter((entry) => entry.name.endsWith('.ts')).map((entry) => join(entry.parentPath, entry.name))
+  const cited = new Set(
+    files.flatMap((file) => [...readFileSync(file, 'utf8').matchAll(/\bI(?:1[0-2]|[1-9])\b/g)].map(([name]) => name)),
+  )
+  expect(cited.size).toBeGreaterThan(8)
+  const design = textOf('docs/internals/design.md')
+  for (const name of cited) expect(design).toMatch(new RegExp(`^- \\*\\*${name}\\*\\* `, 'm'))
+})
+
+test('the map of the source has every folder, and no other', () => {
+  const folders = source
+    .filter((entry) => entry.isDirectory())
+    .map((entry) => `${relative(projectPath('src'), join(entry.parentPath, entry.name))}/`)
+  const mapped = tableOf('docs/internals/contributing.md', '### Source').map(([folder]) => unquoted(folder))
+  expect(mapped.toSorted()).toEqual(folders.toSorted())
+})
+
+test('the map of the tests has every folder, and no other', () => {
+  const folders = readdirSync(projectPath('test'), { withFileTypes: true })
+    .filter((entry) => entry.isDirectory())
+    .map((entry) => `${entry.name}/`)
+  const mapped = tableOf('docs/internals/test-suites.md', '## Folders').flatMap(([names]) =>
+    unquoted(names).split(', '),
+  )
+  expect(mapped.toSorted()).toEqual(folders.toSorted())
+})
+
+test('the list of the core has every suite, and no other', () => {
+  const suites = readdirSync(projectPath('test/system/terms')).filter((name) => name.endsWith('.test.ts'))
+  const listed = tableOf('docs/internals/test-suites.md', '## The core on real brokers').map(([name]) => unquoted(name))
+  expect(listed.toSorted()).toEqual(suites.map((name) => name.replace(/\.(live|long)\.test\.ts$/, '')).toSorted())
+})

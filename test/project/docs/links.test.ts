@@ -1,0 +1,104 @@
+/** Every link and npm script of the documentation exists, in the repository and in the package; every page can be reached. */
+import { existsSync } from 'node:fs'
+import { join, normalize } from 'node:path/posix'
+import { describe, expect, test } from 'vitest'
+import { projectPath } from '../../support/project-root.js'
+import { filesBelow, generatedPages, pages, textOf } from './pages.js'
+
+const manifest: { files: readonly string[]; scripts: Record<string, string> } = JSON.parse(textOf('package.json'))
+/** npm puts the last three into every package. */
+const shipped: readonly string[] = [...manifest.files, 'README.md', 'LICENSE', 'package.json']
+/** Errors of released versions print this path, and logs outlive an upgrade. The page only links to the runbooks. */
+const forwardingPage = 'docs/operations.md'
+const apiIndex = 'docs/api/README.md'
+
+interface Link {
+  /** From the root of the project. */
+  readonly path: string
+  readonly anchor: string | undefined
+}
+
+function linksOf(page: string): readonly Link[] {
+  const targets = [...withoutCode(textOf(page)).matchAll(/\]\(([^)\s]+)\)/g)].map(([, target = '']) => target)
+  return targets
+    .filter((target) => !target.startsWith('https:'))
+    .map((target) => {
+      const [path = '', anchor] = target.split('#')
+      return { path: path === '' ? page : normalize(join(page, '..', path)), anchor }
+    })
+}
+
+function anchorsOf(page: string): readonly string[] {
+  return [...withoutCode(textOf(page)).matchAll(/^#+ (.*)$/gm)].map(([, title = '']) =>
+    title
+      .toLowerCase()
+      .replace(/[^\w\- ]/g, '')
+      .replaceAll(' ', '-'),
+  )
+}
+
+function withoutCode(text: string): string {
+  return text.replace(/^```[\s\S]*?^```$/gm, '')
+}
+
+describe.each([...pages, ...generatedPages])('%s', (page) => {
+  test('links to files and headings that exist', () => {
+    for (const { path, anchor } of linksOf(page)) {
+      expect([path, existsSync(projectPath(path))]).toEqual([path, true])
+      if (anchor !== undefined) expect(anchorsOf(path), path).toContain(anchor)
+    }
+  })
+
+  test('links only to what the package ships', () => {
+    for (const { path } of linksOf(page))
+      expect([path, shipped.some((entry) => path === entry || path.startsWith(`${entry}/`))]).toEqual([path, true])
+  })
+})
+
+test('the README links to every page', () => {
+  const linked = linksOf('README.md').map(({ path }) => path)
+  const others = [...pages, apiIndex].filter((page) => page.startsWith('docs/') || page === 'CHANGELOG.md')
+  expect(others.filter((page) => !linked.includes(page))).toEqual([forwardingPage])
+})
+
+test('the index of the API reference links to its other pages', () => {
+  const linked = linksOf(apiIndex).map(({ path }) => path)
+  expect(generatedPages.filter((page) => !linked.includes(page))).toEqual([apiIndex])
+})
+
+test.each(generatedPages)('no two headings of %s share an anchor', (page) => {
+  const anchors = anchorsOf(page)
+  expect(anchors).toEqual([...new Set(anchors)])
+})
+
+test('the path in the errors of released versions leads to their runbooks', () => {
+  expect(linksOf(forwardingPage).map(({ anchor }) => anchor)).toEqual(
+    expect.arrayContaining(['wedged', 'a-deleted-topic']),
+  )
+})
+
+test('messages, comments and alerts name only pages and headings that exist', () => {
+  const named = ['src', 'examples', 'golden-vectors'].flatMap(filesBelow).flatMap((file) =>
+    [...textOf(file).matchAll(/\b(docs\/[\w./-]+\.md)(?:#([\w-]+))?/g)].map(([, path = '', anchor]) => ({
+      file,
+      path,
+      anchor,
+    })),
+  )
+  expect(named.map(({ anchor }) => anchor)).toContain('wedged')
+  const broken = named.filter(
+    ({ path, anchor }) =>
+      path === forwardingPage || !pages.includes(path) || (anchor !== undefined && !anchorsOf(path).includes(anchor)),
+  )
+  expect(broken).toEqual([])
+})
+
+test('every npm script that is named exists', () => {
+  const named = pages.flatMap((page) =>
+    [...textOf(page).matchAll(/npm run (?:--silent )?([\w:-]+)|npm (test)\b/g)].map(
+      ([, script, short]) => script ?? short ?? '',
+    ),
+  )
+  expect(named).toContain('demo')
+  for (const name of new Set(named)) expect(Object.keys(manifest.scripts)).toContain(name)
+})

@@ -1,0 +1,79 @@
+/** The programs of the documentation compile against the public types. */
+import ts from 'typescript'
+import { expect, test } from 'vitest'
+import { entries } from '../../support/entries.js'
+import { projectPath, projectRoot } from '../../support/project-root.js'
+import { pages, textOf } from './pages.js'
+
+interface Block {
+  readonly page: string
+  readonly language: string
+  readonly code: string
+}
+
+const blocks: readonly Block[] = pages.flatMap((page) =>
+  [...textOf(page).matchAll(/^```(\w*)\n([\s\S]*?)^```$/gm)].map(([, language = '', code = '']) => ({
+    page,
+    language,
+    code,
+  })),
+)
+
+test('every block of JavaScript and TypeScript compiles against the public types', () => {
+  const snippets = blocks.filter(({ language }) => ['js', 'ts'].includes(language))
+  expect(snippets.length).toBeGreaterThan(5)
+  const wrong = { page: 'wrong', language: 'ts', code: "await leadership.send({ topic: 'commands', acks: 1 })\n" }
+  expect(compileErrors([...snippets, wrong])).toEqual([expect.stringMatching(/^wrong-ts-\d+\.mts: .*acks/)])
+})
+
+/** What the text around the snippets introduces. A snippet that declares one of these names itself hides it. */
+const introduced = `
+declare const client: import('mandate').CoordinationClient
+declare const leadership: import('mandate').Leadership
+declare const StaleTermGuard: typeof import('mandate').StaleTermGuard
+declare const consumer: import('kafkajs').Consumer
+`
+
+/** The compiler's error for a parameter without a type, which JavaScript cannot write. */
+const untypedParameter = 7006
+
+function compileErrors(snippets: readonly Block[]): readonly string[] {
+  // As if they lay in a folder of tests, whose support some of them import.
+  const folder = projectPath('test/project/docs')
+  const sources = new Map([[`${folder}/introduced.d.cts`, introduced]])
+  for (const [index, { page, language, code }] of snippets.entries())
+    sources.set(`${folder}/${page.replace(/\W/g, '-')}-${language}-${index}.mts`, `export {}\n${code}`)
+  const { config } = ts.readConfigFile(projectPath('tsconfig.json'), ts.sys.readFile)
+  const { options } = ts.parseJsonConfigFileContent(
+    { ...config, include: [], files: ['src/index.ts'] },
+    ts.sys,
+    projectRoot,
+  )
+  const compilerOptions: ts.CompilerOptions = {
+    ...options,
+    noUnusedLocals: false,
+    isolatedDeclarations: false,
+    declaration: false,
+    paths: Object.fromEntries(entries.map(({ name, source }) => [name, [source]])),
+  }
+  const host = ts.createCompilerHost(compilerOptions)
+  const { getSourceFile, fileExists, readFile } = host
+  host.fileExists = (path) => sources.has(path) || fileExists(path)
+  host.readFile = (path) => sources.get(path) ?? readFile(path)
+  host.getSourceFile = (path, languageVersion, ...rest) => {
+    const text = sources.get(path)
+    return text === undefined
+      ? getSourceFile(path, languageVersion, ...rest)
+      : ts.createSourceFile(path, text, languageVersion)
+  }
+  const program = ts.createProgram([...sources.keys()], compilerOptions, host)
+  return [...sources.keys()].flatMap((path) => {
+    const source = program.getSourceFile(path)
+    const found = [...program.getSyntacticDiagnostics(source), ...program.getSemanticDiagnostics(source)]
+    return found
+      .filter(({ code }) => !(code === untypedParameter && path.includes('-js-')))
+      .map(({ messageText }) => {
+        return `${path.slice(folder.length + 1)}: ${ts.flattenDiagnosticMessageText(messageText, '\n')}`
+      })
+  })
+}

@@ -1,0 +1,26 @@
+/** The program that asks who leads, run beside the one that leads. */
+import { expect, test } from 'vitest'
+import { startDevBroker } from '../../../src/testing/index.js'
+import { Program } from '../../support/program.js'
+
+test('tells who leads, and that it has ended', async () => {
+  await using broker = await startDevBroker()
+  const leader = new Program('examples/first.mjs', broker.bootstrap)
+  const programs = [leader]
+  try {
+    const [, memberId = ''] = await leader.line(/^(\S+) waits for its turn$/)
+    const [, term = ''] = await leader.line(/^leading: term (\d+),/)
+    const program = new Program('examples/describe.mjs', broker.bootstrap, ['greeter'])
+    programs.push(program)
+    await program.line(new RegExp(`^greeter is led by ${memberId}, as the broker confirms$`))
+    await program.line(/^waiting: nobody$/)
+    await program.line(new RegExp(`^(held|unproven): ${memberId}, term ${term}$`))
+    leader.signal('SIGINT')
+    await program.line(/^vacant: -, term -$/)
+    program.signal('SIGINT')
+    expect(await program.ended, program.output).toBe(0)
+    expect(program.stderr).toBe('')
+  } finally {
+    await Promise.all(programs.map((program) => program.end()))
+  }
+})

@@ -1,0 +1,52 @@
+/** The wallet on NestJS, in a project as `nest new` makes it, with the packed package. */
+import { execFile } from 'node:child_process'
+import { cpSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join, relative } from 'node:path'
+import { promisify } from 'node:util'
+import { afterAll, beforeAll, expect, test } from 'vitest'
+import { packageVersion } from '../../../src/version.js'
+import { projectPath, projectRoot } from '../../support/project-root.js'
+import { sectionOf } from '../docs/pages.js'
+import { tryWallet } from './wallet-trial.js'
+
+const folder = mkdtempSync(join(tmpdir(), 'mandate-nest-'))
+const project = join(folder, 'project')
+const jsonOf = (path: string) => JSON.parse(readFileSync(path, 'utf8'))
+
+async function run(command: string, words: readonly string[], cwd = project): Promise<string> {
+  const { stdout, stderr } = await promisify(execFile)(command, words, { cwd }).catch((error) => {
+    throw new Error(`${error.message}${error.stdout}`)
+  })
+  return stdout + stderr
+}
+
+beforeAll(async () => {
+  // Packed from a copy without scripts, because `prepare` deletes the build that other tests run.
+  const copy = join(folder, 'copy')
+  cpSync(projectPath('dist'), join(copy, 'dist'), { recursive: true })
+  writeFileSync(join(copy, 'package.json'), JSON.stringify({ ...jsonOf(projectPath('package.json')), scripts: {} }))
+  await run('npm', ['pack', '--silent'], copy)
+  cpSync(projectPath('test/project/examples/nest'), project, { recursive: true })
+  cpSync(projectPath('examples/nest'), join(project, 'src'), { recursive: true })
+  const flags = ['--prefer-offline', '--ignore-scripts', '--no-audit', '--no-fund']
+  await run('npm', ['install', ...flags, join(copy, `mandate-${packageVersion}.tgz`)])
+})
+
+afterAll(() => rmSync(folder, { recursive: true, force: true }))
+
+test('compiles, logs through Nest, and stops under keep-alive load without cutting a request', async () => {
+  await run('npx', ['--no-install', 'tsc', '-p', 'tsconfig.build.json'])
+  const output = await tryWallet(relative(projectRoot, join(project, 'dist/main.js')))
+  expect(output).toMatch(/WARN \[mandate\] \w.* topic=debits/)
+})
+
+test('passes its Jest test with the settings of the guide', async () => {
+  const [, settings = ''] = /```json\n(.*?)```/s.exec(sectionOf('docs/guides/testing.md', '### NestJS')) ?? []
+  const path = join(project, 'package.json')
+  const made = jsonOf(path)
+  writeFileSync(path, JSON.stringify({ ...made, jest: { ...made.jest, ...JSON.parse(settings) } }))
+  const output = await run('npx', ['--no-install', 'jest', `--cacheDirectory=${join(folder, 'cache')}`])
+  expect(output).toContain('1 passed, 1 total')
+  expect(output).not.toMatch(/warn|did not exit/i)
+})

@@ -1,0 +1,103 @@
+/** The package as npm packs it, loaded by another project in every way that its users have. */
+import { execFileSync } from 'node:child_process'
+import { mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { basename, dirname, join } from 'node:path'
+import { afterAll, beforeAll, expect, test } from 'vitest'
+import { entries, optionalPackages, requiredPackages } from '../../support/entries.js'
+import { projectPath, projectRoot } from '../../support/project-root.js'
+
+const project = mkdtempSync(join(tmpdir(), 'mandate-package-'))
+const modules = join(project, 'node_modules')
+/** Outside the project, so that the program finds no package. */
+const bundle = mkdtempSync(join(tmpdir(), 'mandate-bundle-'))
+
+beforeAll(() => {
+  // `npm run build:all` has filled dist.
+  const packing = ['pack', '--ignore-scripts', '--silent', '--pack-destination', project]
+  const archive = execFileSync('npm', packing, { cwd: projectRoot, encoding: 'utf8' }).trim()
+  mkdirSync(join(modules, 'mandate'), { recursive: true })
+  execFileSync('tar', ['-xzf', join(project, archive), '-C', join(modules, 'mandate'), '--strip-components=1'])
+  for (const name of [...requiredPackages, ...optionalPackages]) {
+    mkdirSync(dirname(join(modules, name)), { recursive: true })
+    symlinkSync(projectPath('node_modules', name), join(modules, name))
+  }
+})
+afterAll(() => {
+  for (const folder of [project, bundle]) rmSync(folder, { recursive: true })
+})
+
+/** What a program of the other project prints. */
+function run(file: string, code: string): string {
+  writeFileSync(join(project, file), code)
+  return execFileSync(process.execPath, [file], { cwd: project, encoding: 'utf8' })
+}
+
+const use = `
+const cluster = new MemoryCluster()
+const client = new CoordinationClient({ kafka: cluster })
+client.acquire('orders').then(async ({ role }) => {
+  console.log(role)
+  await client.close()
+})`
+
+test.each([
+  [
+    'import',
+    'import.mjs',
+    `import { CoordinationClient } from 'mandate'; import { MemoryCluster } from 'mandate/testing'; ${use}`,
+  ],
+  [
+    'require',
+    'require.cjs',
+    `const { CoordinationClient } = require('mandate'); const { MemoryCluster } = require('mandate/testing'); ${use}`,
+  ],
+  [
+    'import()',
+    'dynamic.cjs',
+    `Promise.all([import('mandate'), import('mandate/testing')]).then(([{ CoordinationClient }, { MemoryCluster }]) => { ${use} })`,
+  ],
+])('is loaded by %s', (_, file, code) => {
+  expect(run(file, code)).toBe('orders\n')
+})
+
+test.each(entries)('$name gives the same to import and require', ({ name }) => {
+  const code = `import('${name}').then((entry) => console.log(Object.keys(entry).length > 0, entry === require('${name}')))`
+  expect(run('entry.cjs', code)).toBe('true true\n')
+})
+
+test('the main entry loads no other entry and no optional package', () => {
+  const hooks = `import { writeSync } from 'node:fs'
+    export function load(url, context, next) { writeSync(1, url + '\\n'); return next(url, context) }`
+  writeFileSync(join(project, 'hooks.mjs'), hooks)
+  const code = `import { register } from 'node:module'; register('./hooks.mjs', import.meta.url); await import('mandate')`
+  const loaded = run('main.mjs', code)
+  expect(loaded).toContain('/mandate/dist/client/client.js')
+  const optional = [
+    ...[...optionalPackages, 'croner'].map((name) => `/node_modules/${name}/`),
+    ...entries.map(({ source }) => `/mandate/dist/${basename(dirname(source))}/`),
+  ]
+  expect(optional.filter((path) => loaded.includes(path))).toEqual([])
+})
+
+test('is loaded from a bundle', () => {
+  writeFileSync(
+    join(project, 'entry.mjs'),
+    `import { CoordinationClient } from 'mandate'; import { MemoryCluster } from 'mandate/testing'; ${use}`,
+  )
+  const options = {
+    configFile: false,
+    logLevel: 'error',
+    root: project,
+    build: {
+      ssr: 'entry.mjs',
+      outDir: bundle,
+      emptyOutDir: true,
+      rollupOptions: { output: { entryFileNames: 'program.mjs' } },
+    },
+    ssr: { noExternal: true },
+  }
+  const vite = JSON.stringify(projectPath('node_modules', 'vite', 'dist', 'node', 'index.js'))
+  run('bundle.mjs', `import { build } from ${vite}; await build(${JSON.stringify(options)})`)
+  expect(execFileSync(process.execPath, ['program.mjs'], { cwd: bundle, encoding: 'utf8' })).toBe('orders\n')
+})

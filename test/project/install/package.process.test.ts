@@ -1,0 +1,240 @@
+/**
+ * The package as a user installs it: packed from a clean copy by the one script that npm runs for a git URL, and installed from the registry
+ * with what the tests need beside it.
+ */
+import { execFile, execFileSync } from 'node:child_process'
+import { cpSync, mkdirSync, mkdtempSync, readdirSync, rmSync, statSync, symlinkSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join, relative } from 'node:path'
+import { pathToFileURL } from 'node:url'
+import { promisify } from 'node:util'
+import ts from 'typescript'
+import { afterAll, beforeAll, describe, expect, test } from 'vitest'
+import { packageVersion } from '../../../src/version.js'
+import { entries } from '../../support/entries.js'
+import { isLongForm, tell, testWhere } from '../../support/form.js'
+import { projectPath, projectRoot } from '../../support/project-root.js'
+import { sectionOf } from '../docs/pages.js'
+
+const folder = mkdtempSync(join(tmpdir(), 'mandate-install-'))
+const copy = join(folder, 'copy')
+const tarball = join(folder, `mandate-${packageVersion}.tgz`)
+const user = join(folder, 'user')
+const installed = join(user, 'node_modules', 'mandate')
+const oldNode = `node-${process.platform}-${process.arch}`
+
+/** What a command printed, and its exit code. */
+async function run(command: string, words: readonly string[], cwd = user) {
+  try {
+    return { code: 0, ...(await promisify(execFile)(command, words, { cwd })) }
+  } catch (error) {
+    if (error instanceof Error && 'stderr' in error && 'stdout' in error && 'code' in error) return error
+    throw error
+  }
+}
+
+function git(...words: readonly string[]): string {
+  // Within a hook, git's own variables would point at the real repository.
+  const env = { PATH: process.env.PATH }
+  return execFileSync('git', words, { cwd: copy, env, encoding: 'utf8' })
+}
+
+/** Makes a project that has these packages and `service.mjs`. Like Yarn, it installs no peers. */
+function install(project: string, packages: readonly string[]): void {
+  mkdirSync(project)
+  writeFileSync(join(project, 'package.json'), '{ "private": true }')
+  cpSync(projectPath('test/project/install/service.mjs'), join(project, 'service.mjs'))
+  execFileSync('npm', ['install', '--loglevel=error', '--no-audit', '--no-fund', '--legacy-peer-deps', ...packages], {
+    cwd: project,
+  })
+}
+
+function filesIn(root: string): readonly string[] {
+  const paths = readdirSync(root, { recursive: true, encoding: 'utf8' })
+  // npm nests a dependency here if the project has another version of it.
+  return paths.filter((path) => !path.startsWith('node_modules/') && statSync(join(root, path)).isFile()).sort()
+}
+
+/** The files of the package that come from one file of the repository. */
+function shippedFor(path: string): readonly string[] {
+  const built = path.replace(/^src/, 'dist')
+  if (path.startsWith('src/cli/console/page/')) return [path, built]
+  // The command line is only run, so it ships without declarations.
+  if (/^src\/cli\/.*\.ts$/.test(path)) return [path, built.replace(/ts$/, 'js')]
+  // No entry leads to the declarations of these folders.
+  const isUndeclared = /^src\/(?:kafka\/(?:protocol\/)?[^/]*|testing\/dev-broker\/codecs\/.*)\.ts$/.test(path)
+  if (isUndeclared) return [path, built.replace(/ts$/, 'js')]
+  if (/^src\/.*\.ts$/.test(path)) return [path, ...['js', 'd.ts'].map((end) => built.replace(/ts$/, end))]
+  const isShipped =
+    /^(?:docs|examples|golden-vectors)\//.test(path) ||
+    ['CHANGELOG.md', 'LICENSE', 'README.md', 'package.json'].includes(path)
+  return isShipped ? [path] : []
+}
+
+beforeAll(() => {
+  const isMade = /^(?:\.git|node_modules|build|dist)$/
+  cpSync(projectRoot, copy, { recursive: true, filter: (path) => !isMade.test(relative(projectRoot, path)) })
+  git('init', '--quiet', '--initial-branch=main')
+  git('add', '--all')
+  // Python leaves this behind when one verifier imports another.
+  cpSync(join(copy, 'LICENSE'), join(copy, 'golden-vectors/verify/__pycache__/mandate_vectors.pyc'))
+  // An installation without development packages has nothing to build with, and must not fail.
+  execFileSync('npm', ['run', '--silent', 'prepare'], { cwd: copy })
+  symlinkSync(projectPath('node_modules'), join(copy, 'node_modules'))
+  execFileSync('npm', ['run', '--silent', 'prepare'], { cwd: copy })
+  execFileSync('npm', ['pack', '--silent', '--ignore-scripts', '--pack-destination', folder], { cwd: copy })
+  install(user, [tarball, 'jest@30', '@babel/plugin-transform-modules-commonjs@7', `${oldNode}@18`])
+})
+
+afterAll(() => rmSync(folder, { recursive: true, force: true }))
+
+describe('the package', () => {
+  const served = { code: 0, stdout: 'holder: pod-1\nowner: pod-1\ncommitted: by the leader, by the owner\n' }
+
+  test('holds the build, the sources, the docs, the examples and the vectors, and nothing else', () => {
+    expect(filesIn(installed)).toEqual(git('ls-files', '-z').split('\0').flatMap(shippedFor).sort())
+  })
+
+  test('stays within its size budget', () => {
+    const packed = statSync(tarball).size
+    const unpacked = filesIn(installed).reduce((sum, path) => sum + statSync(join(installed, path)).size, 0)
+    tell(`${packed} bytes packed, ${unpacked} unpacked`)
+    expect(packed).toBeLessThan(2_000_000)
+    expect(unpacked).toBeLessThan(9_000_000)
+  })
+
+  test.each([
+    ['publint', ['--strict']],
+    // Every supported Node.js can `require` ES modules.
+    ['attw', ['--no-definitely-typed', '--ignore-rules', 'cjs-resolves-to-esm']],
+  ])('passes %s', async (tool, flags) => {
+    const { code, stdout, stderr } = await run(projectPath('node_modules/.bin', tool), [tarball, ...flags])
+    expect(code, `${stdout}${stderr}`).toBe(0)
+  })
+
+  test('leads a role and serves an entity without any optional package', async () => {
+    expect(await run(process.execPath, ['service.mjs'])).toMatchObject(served)
+  })
+
+  // npm installs all development packages once more for this.
+  testWhere(isLongForm, 'is the same from a git URL', async () => {
+    git('-c', 'user.name=test', '-c', 'user.email=test@example.org', 'commit', '--quiet', '--message=Copy')
+    const project = join(folder, 'git-user')
+    install(project, [`git+${pathToFileURL(copy)}`])
+    expect(filesIn(join(project, 'node_modules', 'mandate'))).toEqual(filesIn(installed))
+    expect(await run(process.execPath, ['service.mjs'], project)).toMatchObject(served)
+  })
+
+  test('has the command', async () => {
+    expect(await run('npx', ['--no-install', 'mandate', '--version'])).toMatchObject({
+      code: 0,
+      stdout: `${packageVersion}\n`,
+    })
+  })
+
+  test('tells Node.js 18 which version is needed, in the library and in the command', async () => {
+    const node = join(user, 'node_modules', oldNode, 'bin', 'node')
+    const needed = 'mandate needs Node.js 20.19 or newer, and this is Node.js 18.'
+    const client = "import('mandate').then(({ CoordinationClient }) => new CoordinationClient({ kafka: {} }))"
+    expect((await run(node, ['-e', client])).stderr).toContain(needed)
+    const words = ['node_modules/mandate/dist/cli/main.js', 'describe', '--brokers', 'localhost:1']
+    expect(await run(node, words)).toMatchObject({ code: 8, stderr: expect.stringContaining(needed) })
+  })
+})
+
+/** What people write in TypeScript at first. */
+const program = `
+import { CoordinationClient, isCoordinationError, type KafkaOptions, type Leadership } from 'mandate'
+import { fakeLeadership } from 'mandate/testing'
+
+export async function work(leadership: Leadership): Promise<void> {
+  await leadership.send({ topic: 'commands', messages: [{ value: 'open' }] })
+}
+export const client = new CoordinationClient({ kafka: {}, memberId: process.env.POD_NAME, topic: process.env.TOPIC })
+export const kafka = { brokers: 'a:1', ssl: { ca: '' }, sasl: { mechanism: 'PLAIN', username: 'u', password: 'p' } } satisfies KafkaOptions
+// @ts-expect-error The password is missing.
+export const incomplete: KafkaOptions = { brokers: [], sasl: { mechanism: 'plain', username: 'u' } }
+export async function lead(signal?: AbortSignal): Promise<string> {
+  try {
+    await client.lead('valves', work, { signal })
+    await work(fakeLeadership({ role: 'valves' }))
+    return ''
+  } catch (error) {
+    if (!isCoordinationError(error)) throw error
+    switch (error.code) {
+      case 'FENCED': return error.reason
+      case 'TOPIC': return error.topic
+      default: return error.message
+    }
+  }
+}
+// @ts-expect-error The types are there, and not any.
+client.nothing()
+${entries.map(({ name }, index) => `export * as entry${index} from '${name}'`).join('\n')}
+`
+
+describe('TypeScript finds the types of every entry', () => {
+  const { ModuleKind, ModuleResolutionKind } = ts
+  test.each([
+    ['node10', 'use.ts', ModuleKind.CommonJS, ModuleResolutionKind.Node10],
+    ['node16, ES modules', 'use.mts', ModuleKind.Node16, ModuleResolutionKind.Node16],
+    ['nodenext, ES modules', 'use.mts', ModuleKind.NodeNext, ModuleResolutionKind.NodeNext],
+    ['nodenext, CommonJS', 'use.cts', ModuleKind.NodeNext, ModuleResolutionKind.NodeNext],
+    ['bundler', 'use.ts', ModuleKind.ESNext, ModuleResolutionKind.Bundler],
+  ])('with moduleResolution %s', (_what, name, module, moduleResolution) => {
+    const path = join(user, name)
+    writeFileSync(path, program)
+    const compiled = ts.createProgram([path], {
+      module,
+      moduleResolution,
+      target: ts.ScriptTarget.ES2022,
+      strict: true,
+      exactOptionalPropertyTypes: true,
+      ignoreDeprecations: '6.0',
+      noEmit: true,
+      types: ['node'],
+      typeRoots: [projectPath('node_modules/@types')],
+      // Users of these entries install their optional peers, which this project lacks.
+      paths: {
+        'prom-client': [projectPath('node_modules/prom-client/index.d.ts')],
+        '@opentelemetry/api': [projectPath('node_modules/@opentelemetry/api/build/src/index.d.ts')],
+      },
+    })
+    // Without `skipLibCheck`, an error in the package's declarations fails the user's build.
+    const checked = compiled
+      .getSourceFiles()
+      .filter(({ fileName }) => fileName === path || fileName.includes('/node_modules/mandate/dist/'))
+    expect(checked.length).toBeGreaterThan(entries.length)
+    const problems = [
+      ...compiled.getOptionsDiagnostics(),
+      ...checked.flatMap((file) => compiled.getSemanticDiagnostics(file)),
+    ]
+    expect(problems.map(({ messageText }) => ts.flattenDiagnosticMessageText(messageText, '\n'))).toEqual([])
+  })
+})
+
+describe('Jest runs a test of the documentation', () => {
+  const blocks = [...sectionOf('docs/guides/testing.md', '## Jest').matchAll(/^```(\w+)\n([\s\S]*?)^```$/gm)]
+  const block = (language: string, index: number): string =>
+    blocks.filter(([, name]) => name === language)[index]?.[2] ?? ''
+  const body = `test('leads', async () => {
+    const leadership = fakeLeadership({ role: 'valves' })
+    await leadership.send({ topic: 'commands', messages: [{ value: 'open' }] })
+    expect(leadership.committed).toHaveLength(1)
+  })`
+
+  test('with import', async () => {
+    writeFileSync(join(user, 'jest.config.json'), block('json', 0))
+    writeFileSync(join(user, 'import.test.mjs'), `import { fakeLeadership } from 'mandate/testing'\n${body}`)
+    const ended = await run('sh', ['-c', `${block('sh', 0).trim()} import.test.mjs`])
+    expect(ended).toMatchObject({ code: 0, stderr: expect.stringContaining('1 passed, 1 total') })
+  })
+
+  test('with require', async () => {
+    writeFileSync(join(user, 'jest.config.json'), block('json', 1))
+    writeFileSync(join(user, 'babel.config.json'), block('json', 2))
+    writeFileSync(join(user, 'require.test.js'), `const { fakeLeadership } = require('mandate/testing')\n${body}`)
+    const ended = await run('npx', ['jest', 'require.test.js'])
+    expect(ended).toMatchObject({ code: 0, stderr: expect.stringContaining('1 passed, 1 total') })
+  })
+})

@@ -1,0 +1,105 @@
+/**
+ * What a released program would miss: the surface of today beside that of the last release.
+ *
+ * One rule. What a program gets must still be there and be nothing that it could not be before. What a program may
+ * hand over must still be taken, and nothing more may be demanded. Everything else is an addition. TypeScript decides
+ * which type fits which.
+ *
+ * Lists of codes may grow: the reference tells programs to expect codes that they do not know.
+ */
+import ts from 'typescript'
+import { projectPath } from '../../support/project-root.js'
+import { compileSurface, exportsOf } from './declarations.js'
+import { ownerOf, placesIn, type Report, toText } from './promise-line.js'
+
+const growingLists: ReadonlySet<string> = new Set(['mandate ErrorCode', 'mandate ErrorDetails', 'mandate VerifyCode'])
+/** With their defaults. A released program can give any type for one that the release has, and gets the default of a newer one. */
+const typeParameters = { State: 'undefined', Stored: 'never' }
+
+/**
+ * A sentence for each promise that is broken without a reason, and for each reason that is not needed.
+ *
+ * @param reasons by the name of the promise
+ */
+export function broken(
+  released: Report,
+  today: Report,
+  reasons: Readonly<Record<string, string>>,
+  program: ts.Program,
+): readonly string[] {
+  const fits = fitting(released, today, program)
+  const breaks = new Map<string, string>()
+  for (const [name, was] of released) {
+    const is = today.get(name)
+    if (is === undefined) breaks.set(name, `${toText(was)}\n  is gone`)
+    else if (!fits(name)) breaks.set(name, `${toText(was)}\n  is now: ${toText(is)}`)
+  }
+  const owners = placesIn(released)
+  for (const [name, is] of today) {
+    // An index signature demands no entry.
+    const isDemanded = is.way !== 'gives' && !mayBeLeftOut(is.type) && !name.endsWith('[string]')
+    if (!released.has(name) && isDemanded && owners.has(ownerOf(name)) && !growingLists.has(ownerOf(name))) {
+      breaks.set(name, `${toText(is)}\n  is demanded, and released programs do not give it`)
+    }
+  }
+  const unreasoned = [...breaks].filter(([name]) => !Object.hasOwn(reasons, name))
+  const unneeded = Object.keys(reasons).filter((name) => !breaks.has(name))
+  return [
+    ...unreasoned.map(
+      ([name, text]) =>
+        `${text}\n  Keep it as it was, or give the reason in test/project/surface/reasons.ts under '${name}'.`,
+    ),
+    ...unneeded.map(
+      (name) => `test/project/surface/reasons.ts has a reason for '${name}', which breaks no promise: take it out.`,
+    ),
+  ]
+}
+
+/** Whether today's promise of a name fits the released one. An exported type is compared once, by its own lines. */
+function fitting(released: Report, today: Report, program: ts.Program): (name: string) => boolean {
+  const changed = [...released.values()].flatMap((was) => {
+    const is = today.get(was.name)
+    return is === undefined || is.type === was.type ? [] : [{ was, is }]
+  })
+  if (changed.length === 0) return () => true
+  const path = projectPath('test/project/surface/changed-promises.ts')
+  const text = [
+    ...exportsOf(program).map(({ entry, name }) => `import type { ${name} } from '${entry}'`),
+    ...Object.entries(typeParameters).map(([name, byDefault]) => {
+      const isReleased = [...released.values()].some(({ type }) => new RegExp(`\\b${name}\\b`).test(type))
+      return `type ${name} = ${isReleased ? `{ readonly some${name}: true }` : byDefault}`
+    }),
+    ...changed.map(
+      ({ was, is }, index) => `export type Was${index} = ${was.type}\nexport type Is${index} = ${is.type}`,
+    ),
+  ].join('\n')
+  const compared = compileSurface(new Map([[path, text]]), program)
+  const checker = compared.getTypeChecker()
+  // `any` fits everything, and the compiler takes a name that it does not know for `any`.
+  const hasAny = (node: ts.Node): boolean =>
+    (ts.isTypeNode(node) && (checker.getTypeFromTypeNode(node).flags & ts.TypeFlags.Any) !== 0) ||
+    ts.forEachChild(node, hasAny) === true
+  const types = new Map<string, ts.Type>()
+  const uncheckable = new Set<ts.Type>()
+  const file = compared.getSourceFile(path)
+  if (file === undefined) throw new Error(`${path} was not compiled`)
+  for (const statement of file.statements.filter(ts.isTypeAliasDeclaration)) {
+    const type = checker.getTypeAtLocation(statement.name)
+    types.set(statement.name.text, type)
+    if (hasAny(statement.type)) uncheckable.add(type)
+  }
+  const misfits = changed.filter(({ was }, index) => {
+    const [before, now] = [types.get(`Was${index}`), types.get(`Is${index}`)]
+    if (before === undefined || now === undefined) throw new Error(`The compiler has no types of ${was.name}`)
+    if (uncheckable.has(before) || uncheckable.has(now)) return true
+    const givesMore = was.way !== 'takes' && !growingLists.has(was.name) && !checker.isTypeAssignableTo(now, before)
+    const takesLess = (was.way !== 'gives' || growingLists.has(was.name)) && !checker.isTypeAssignableTo(before, now)
+    return givesMore || takesLess
+  })
+  const names = new Set(misfits.map(({ was }) => was.name))
+  return (name) => !names.has(name)
+}
+
+function mayBeLeftOut(type: string): boolean {
+  return type === 'unknown' || type.split(' | ').includes('undefined')
+}

@@ -1,0 +1,125 @@
+/** That the source keeps what the last release promised, and that the comparison tells a break from an addition. */
+import { readFileSync } from 'node:fs'
+import { beforeAll, describe, expect, test } from 'vitest'
+import { projectPath } from '../../support/project-root.js'
+import { broken } from './compare.js'
+import { compileSurface } from './declarations.js'
+import { parseReport, toText } from './promise-line.js'
+import { reasons } from './reasons.js'
+import { publicSurface } from './surface.js'
+import { promisesOfTypes } from './types.js'
+
+const program = compileSurface()
+const released = parseReport(readFileSync(projectPath('test/project/surface/released.txt'), 'utf8'))
+
+test('the source keeps what the last release promised', async () => {
+  const today = parseReport((await publicSurface(program, released)).map(toText).join('\n'))
+  expect(broken(released, today, reasons, program).join('\n\n')).toBe('')
+  // A fleet takes a client. The next release must not freeze the client's options in both ways because of that.
+  expect(today.get('mandate ClientOptions.memberId')?.way).toBe('takes')
+})
+
+test('a type that the release spelled out may be exported', () => {
+  const before = new Map(released)
+  const place = 'mandate/leases fairShare()'
+  for (const [name, line] of released) {
+    if (!/^mandate\/leases FairShare\b/.test(name)) continue
+    before.delete(name)
+    const inPlace = name.replace('mandate/leases FairShare', place)
+    before.set(inPlace, { ...line, name: inPlace })
+  }
+  expect(before.get(place)?.type).toBe('object')
+  const today = new Map([...released, ...parseReport(promisesOfTypes(program, before).map(toText).join('\n'))])
+  expect(broken(before, today, reasons, program)).toEqual([])
+})
+
+/** What a later source may say instead of a line of the release, or beside all of them (no first line). */
+type Change = readonly [what: string, was: string | undefined, is: string | undefined]
+
+const breaks: readonly Change[] = [
+  ['a removed method', 'mandate Leadership.renew', undefined],
+  ['a renamed flag', 'command mandate run.--wait-ms', 'command mandate run.--patience-ms takes number | undefined'],
+  ['a changed exit code', 'exit code after FENCED', 'exit code after FENCED gives 12'],
+  ['a finding whose code is gone', 'mandate VerifyCode', "mandate VerifyCode gives 'clock'"],
+  ['a JSON field that is dropped', 'console /api/roles.roles[].holder', undefined],
+  ['an option that takes less', 'mandate DeposeOptions.token', 'mandate DeposeOptions.token takes string | undefined'],
+  ['an option that is demanded', undefined, 'mandate AcquireOptions.priority takes number'],
+  ['an argument that is demanded', undefined, 'mandate Leadership.resign(1) takes string'],
+  ['an argument that is dropped', 'mandate/fleet Fleet.setWeight(3)', undefined],
+  ['a result that becomes any', 'mandate Leadership.remainingMs()', 'mandate Leadership.remainingMs() gives any'],
+  [
+    'a type that the comparison does not know',
+    'mandate/fleet Fleet.forward(2)',
+    'mandate/fleet Fleet.forward(2) takes Http2ServerRequest',
+  ],
+  ['a metric of another type', 'metric mandate_held', "metric mandate_held gives 'counter'"],
+  [
+    'a result of a new kind',
+    'mandate Authority',
+    "mandate Authority gives 'current' | 'superseded' | 'unknown' | 'asleep'",
+  ],
+  [
+    'a field that may be absent',
+    'mandate VerifyFinding.remedy',
+    'mandate VerifyFinding.remedy gives string | undefined',
+  ],
+  ['a variable with another name', 'environment MANDATE_TERM', 'environment MANDATE_TURN gives string'],
+]
+
+const additions: readonly Change[] = [
+  ['a new method', undefined, 'mandate Leadership.pause gives Function'],
+  ['a new option', undefined, 'mandate AcquireOptions.zone takes number | undefined'],
+  [
+    'an option that takes more',
+    'mandate ClientOptions.memberId',
+    'mandate ClientOptions.memberId takes string | URL | undefined',
+  ],
+  [
+    'a further argument that may be left out',
+    undefined,
+    'mandate CoordinationClient.health(1) takes string | undefined',
+  ],
+  [
+    'a result with more fields',
+    'mandate CoordinationClient.depose()',
+    'mandate CoordinationClient.depose() gives Promise<StatusWithNote>',
+  ],
+  ['a result of fewer kinds', 'mandate TermEnding', "mandate TermEnding gives 'open' | 'vacated'"],
+  ['a field that is always there', 'mandate VerifyFinding.topic', 'mandate VerifyFinding.topic gives string'],
+  ['a new error code', undefined, 'mandate ErrorDetails.PAUSED gives and takes TermDetails'],
+  ['a list of codes that grows', 'mandate ErrorCode', 'mandate ErrorCode gives string'],
+  ['a new subcommand that demands a word', undefined, 'command mandate hand-over.words takes [role: string]'],
+]
+
+describe('of a later source', () => {
+  const later = new Map(released)
+  for (const [, was, is] of [...breaks, ...additions]) {
+    if (was !== undefined && !later.delete(was)) throw new Error(`There is no promise ${was}`)
+    for (const [name, line] of parseReport(is ?? '')) later.set(name, line)
+  }
+  let told: readonly string[]
+  beforeAll(() => {
+    told = broken(released, later, { 'exit code 0': 'nothing changed' }, program)
+  })
+
+  test.each(breaks)('%s is a break', (_what, was, is) => {
+    const name = was ?? [...parseReport(is ?? '').keys()][0] ?? ''
+    const found = told.filter((text) => text.startsWith(`${name} `))
+    expect(found).toHaveLength(1)
+    expect(found[0]).toContain(`give the reason in test/project/surface/reasons.ts under '${name}'`)
+  })
+
+  test('nothing else is, so that additions pass', () => {
+    expect(told).toHaveLength(breaks.length + 1)
+  })
+
+  test('a reason that is not needed is told', () => {
+    expect(told.at(-1)).toContain("a reason for 'exit code 0', which breaks no promise")
+  })
+
+  test('a break with a reason passes', () => {
+    const gone = new Map([...released].filter(([name]) => name !== 'exit code 5'))
+    expect(broken(released, gone, {}, program)).toHaveLength(1)
+    expect(broken(released, gone, { 'exit code 5': 'the code was never given' }, program)).toEqual([])
+  })
+})

@@ -1,0 +1,58 @@
+/** Roles of others on the same topic, which this client may not ask about: they hide nothing of its own. */
+import { expect, test } from 'vitest'
+import { CoordinationClient } from '../../../src/index.js'
+import type { ApiName, ApiRequest, ApiResponse, ConnectableCluster } from '../../../src/kafka/requests/connection.js'
+import { ManualClock } from '../../../src/testing/clock.js'
+import { MemoryCluster } from '../../../src/testing/memory/cluster.js'
+import { interposed } from '../../support/interposed.js'
+
+const errorCode = 53
+const isForeign = (role: string): boolean => role.startsWith('billing')
+
+/** The answer as a principal gets it that may not describe the roles of others. */
+const refusals: { readonly [A in ApiName]?: (request: ApiRequest<A>, answer: ApiResponse<A>) => ApiResponse<A> } = {
+  DescribeTransactions: (_, { transactions }) => ({
+    transactions: transactions.map((one) => (isForeign(one.transactionalId) ? { ...one, errorCode } : one)),
+  }),
+  FindCoordinators: (_, { coordinators }) => ({
+    coordinators: coordinators.map((one) => (isForeign(one.key) ? { ...one, errorCode } : one)),
+  }),
+  FindCoordinator: ({ key }, answer) => (isForeign(key) ? { ...answer, errorCode } : answer),
+}
+
+const withoutRights = (cluster: MemoryCluster, refusing: readonly ApiName[]): ConnectableCluster =>
+  interposed(cluster, async ({ request }, pass) => {
+    const answer = await pass()
+    return refusing.includes(request.api) ? (refusals[request.api]?.(request, answer) ?? answer) : answer
+  })
+
+test.each<{ readonly refusing: readonly ApiName[] }>([
+  { refusing: ['DescribeTransactions'] },
+  { refusing: ['FindCoordinators', 'FindCoordinator'] },
+])('refused by $refusing', async ({ refusing }) => {
+  const clock = new ManualClock()
+  const cluster = new MemoryCluster({ runtime: clock })
+  const member = new CoordinationClient({ kafka: cluster, runtime: clock, memberId: 'member' })
+  const observer = new CoordinationClient({ kafka: withoutRights(cluster, refusing), runtime: clock })
+  await clock.settle(member.acquire('orders'))
+  const seen = new Map<string, string>()
+  const watching = (async () => {
+    for await (const { role, state } of observer.watch()) seen.set(role, state)
+  })().catch((error: unknown) => error)
+  await clock.advance(1_000)
+  await clock.settle(member.acquire('billing'))
+  await clock.advance(40_000)
+  expect(seen.get('orders')).toBe('held')
+  expect([...seen.keys()]).toContain('billing')
+
+  const roles = await clock.settle(observer.roles())
+  expect(roles.map(({ role, authority }) => [role, authority])).toEqual(
+    expect.arrayContaining([
+      ['orders', 'current'],
+      ['billing', 'unknown'],
+    ]),
+  )
+  await expect(clock.settle(observer.describe('billing'))).rejects.toMatchObject({ code: 'UNAUTHORIZED' })
+  await clock.settle(Promise.all([observer.close(), member.close()]))
+  expect(await watching).toMatchObject({ code: 'CLOSED' })
+})

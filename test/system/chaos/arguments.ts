@@ -1,0 +1,58 @@
+/** The command line of `npm run chaos`. */
+import { randomInt } from 'node:crypto'
+import { parseArgs } from 'node:util'
+import { chosenKafkaVersion, isKafkaBefore } from '../../tools/brokers/versions.js'
+import type { RunOptions } from './checker/evidence.js'
+import { longestLeaseMs } from './workload.js'
+
+/** The checker holds all records in memory. */
+const maxMinutes = 120
+const shortestLeaseMs = 1_000
+const maxSeed = 2 ** 32 - 1
+
+export const usage: string = `Usage: npm run chaos -- [--minutes N] [--seed S] [--lease-ms N] [--transaction-version 0|2] [--eager-cleaner]
+       npm run chaos -- --check FOLDER
+  --minutes              for how long faults begin, at most ${maxMinutes} (default 10)
+  --seed                 chooses the schedule of faults (default: random)
+  --lease-ms             the lease of all clients, from ${shortestLeaseMs} to ${longestLeaseMs} (default ${longestLeaseMs})
+  --transaction-version  level of the feature transaction.version (default 2; before Kafka 4.0 there is only 0)
+  --eager-cleaner        compacts the coordination topic and the fleet topic within seconds, like the state topic
+  --check                checks the evidence of an earlier run again, without brokers
+MANDATE_KAFKA_VERSION and MANDATE_KAFKA_ZOOKEEPER choose the Kafka.`
+
+export type Request = RunOptions | { readonly check: string } | 'help'
+
+/** Throws an `Error` that names the flag and what it takes. */
+export function readArguments(args: string[]): Request {
+  const { values } = parseArgs({
+    args,
+    options: {
+      minutes: { type: 'string', default: '10' },
+      seed: { type: 'string', default: String(randomInt(maxSeed)) },
+      'transaction-version': { type: 'string', default: isKafkaBefore('4.0') ? '0' : '2' },
+      'lease-ms': { type: 'string', default: String(longestLeaseMs) },
+      'eager-cleaner': { type: 'boolean', default: false },
+      check: { type: 'string' },
+      help: { type: 'boolean' },
+    },
+  })
+  const { minutes, seed, 'lease-ms': lease, 'transaction-version': version, check, help } = values
+  if (help) return 'help'
+  if (check !== undefined) return { check }
+  if (!(Number(minutes) > 0 && Number(minutes) <= maxMinutes))
+    throw new Error(`--minutes takes a number above 0 and up to ${maxMinutes}, not "${minutes}"`)
+  if (!/^\d+$/.test(seed) || Number(seed) > maxSeed)
+    throw new Error(`--seed takes a whole number from 0 to ${maxSeed}, not "${seed}"`)
+  if (!/^\d+$/.test(lease) || Number(lease) < shortestLeaseMs || Number(lease) > longestLeaseMs)
+    throw new Error(`--lease-ms takes a whole number from ${shortestLeaseMs} to ${longestLeaseMs}, not "${lease}"`)
+  if (version !== '0' && version !== '2') throw new Error(`--transaction-version takes 0 or 2, not "${version}"`)
+  if (version === '2' && isKafkaBefore('4.0'))
+    throw new Error(`Kafka ${chosenKafkaVersion} has no transaction version 2; leave --transaction-version out`)
+  return {
+    minutes: Number(minutes),
+    seed: Number(seed),
+    leaseMs: Number(lease),
+    transactionVersion: version === '0' ? 0 : 2,
+    hasEagerCleaner: values['eager-cleaner'],
+  }
+}

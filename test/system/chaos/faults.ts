@@ -1,0 +1,219 @@
+/** Makes each kind of fault, and heals it again. */
+import { setTimeout as delay } from 'node:timers/promises'
+import type { Kafka } from 'kafkajs'
+import type { Fleet } from '../../../src/fleet/index.js'
+import type { CoordinationClient } from '../../../src/index.js'
+import type { Direction } from '../../support/frame-proxy.js'
+import { holdsWithin } from '../../support/holds-within.js'
+import { electPreferred, leadersOf, reorderReplicas, transactionState, untilInSync } from '../../support/placement.js'
+import type { KafkaCluster } from '../../tools/brokers/cluster.js'
+import type { Target } from './checker/evidence.js'
+import type { Pod } from './pod.js'
+import { type Fault, pick } from './schedule.js'
+import { type KillPoint, killInWrite } from './wallets/kill-in-write.js'
+import { walletTopics } from './wallets/workload.js'
+import { busyEntities, fleetName, roles, topics } from './workload.js'
+
+export interface Stage {
+  readonly cluster: KafkaCluster
+  readonly members: readonly Pod[]
+  readonly watcher: Pod
+  readonly callers: Pod
+  readonly leaseMs: number
+  /** These reach the brokers without a proxy, as an operator does. */
+  readonly kafka: Kafka
+  readonly client: CoordinationClient
+  readonly fleet: Fleet
+  readonly walletFleet: Fleet
+}
+
+export interface Injection extends Target {
+  /**
+   * Resolves when the fault is over. Rejects if it could not be made, as when another lane has taken a broker away.
+   * A fault that finds its victim only while it runs names it by `aim`.
+   */
+  readonly run: (aim: (target: Target) => void) => Promise<unknown>
+}
+
+const healingMs = 120_000
+const answerMs = 30_000
+/** Others take over and answer in this time, so a frozen pod wakes with stale state. */
+const beyondLeaseMs = 8_000
+const skewsMs = [-86_400_000, -600_000, -20_000, -2_000, 2_000, 20_000, 600_000, 86_400_000]
+
+export function injectionOf(stage: Stage, { kind, forMs, victim, variant }: Fault): Injection {
+  const { cluster, members, watcher, client, fleet } = stage
+  const node = pick(cluster.nodes, victim)
+  const pod = pick(members, victim)
+  const member = pod.memberId
+  const some = (names: readonly string[]): string[] => [0, 7, 14].map((step) => pick(names, victim + step))
+  const outage = (begin: () => Promise<void>, ms: number, end: () => Promise<void>): Injection => ({
+    detail: `broker ${node.id}`,
+    run: async () => {
+      await begin()
+      await delay(ms)
+      await end()
+      await untilInSync(stage.kafka)
+    },
+  })
+  const replace = (signal: 'SIGKILL' | 'SIGTERM', ms: number): Injection => {
+    const id = pick(['same id', 'new id'] as const, variant)
+    return {
+      member,
+      detail: id,
+      run: () =>
+        pod
+          .end(signal)
+          .then(() => delay(ms))
+          .then(() => pod.startAgain(id)),
+    }
+  }
+  const killAt = (point: KillPoint): Injection => ({
+    run: async (aim) => {
+      let killed: Pod | undefined
+      try {
+        await killInWrite(cluster.bootstrap, members, point, (found) => {
+          killed = found
+          aim({ member: found.memberId })
+        })
+        await delay(forMs / 2)
+      } finally {
+        await killed?.startAgain(pick(['same id', 'new id'] as const, variant))
+      }
+    },
+  })
+  switch (kind) {
+    case 'kill broker':
+      return outage(
+        () => node.kill(),
+        forMs / 2,
+        () => node.start(),
+      )
+    case 'pause broker':
+      return outage(
+        () => node.pause(),
+        forMs,
+        () => node.resume(),
+      )
+    case 'restart broker':
+      return outage(
+        () => node.stop(),
+        0,
+        () => node.start(),
+      )
+    case 'move leaders':
+      return {
+        run: () =>
+          moveLeaders(cluster, [
+            topics.coordination,
+            topics.fleet,
+            topics.events,
+            topics.results,
+            ...Object.values(walletTopics),
+          ]),
+      }
+    case 'move coordinators':
+      return { run: () => moveLeaders(cluster, [transactionState, topics.offsets]) }
+    case 'kill member':
+      return replace('SIGKILL', forMs)
+    case 'kill before EndTxn':
+      return killAt('before EndTxn')
+    case 'kill after EndTxn':
+      return killAt('after EndTxn')
+    case 'freeze member':
+      return { member, run: () => pause(pod, stage.leaseMs + beyondLeaseMs) }
+    case 'deploy':
+      return {
+        run: async () => {
+          for (const each of members) await each.deploy()
+        },
+      }
+    case 'restart member':
+      return replace('SIGTERM', 0)
+    case 'pause member':
+      return { member, run: () => pause(pod, forMs) }
+    case 'silence requests':
+      return { member, run: () => silence(pod, 'toBroker', forMs) }
+    case 'silence answers':
+      return { member, run: () => silence(pod, 'toClient', forMs) }
+    case 'drain':
+      return { member, run: () => drain([fleet, stage.walletFleet], member, forMs / 2) }
+    case 'step clock': {
+      const stepped = pick([...members, watcher], victim)
+      const skewMs = pick(skewsMs, variant)
+      return { detail: `${stepped.memberId} is off by ${skewMs} ms`, run: () => stepClock(stepped, skewMs) }
+    }
+    case 'resign':
+      return {
+        streams: some(roles),
+        run: async () => {
+          for (const each of members) each.send({ do: 'resign', roles: some(roles) })
+        },
+      }
+    case 'hand off':
+      return forStreams(some(busyEntities), (entity) => fleet.move(entity, { force: variant % 2 === 0 }))
+    case 'depose role':
+      return forStreams(some(roles), (role) => client.depose(role))
+    case 'depose member':
+      return forStreams([`${fleetName}/${member}`], (role) => client.depose(role))
+    case 'pause watcher':
+      return { run: () => pause(watcher, forMs) }
+    case 'silence watcher':
+      return { run: () => silence(watcher, pick(['toBroker', 'toClient'] as const, variant), forMs) }
+  }
+}
+
+function forStreams(streams: readonly string[], call: (stream: string) => Promise<unknown>): Injection {
+  return { streams, run: () => Promise.all(streams.map(call)) }
+}
+
+async function pause({ child }: Pod, ms: number): Promise<void> {
+  child.stop()
+  await delay(ms)
+  child.continue()
+}
+
+async function silence({ proxy }: Pod, direction: Direction, ms: number): Promise<void> {
+  const silent = proxy.silence(direction)
+  await delay(ms)
+  silent.lift()
+}
+
+async function stepClock(pod: Pod, skewMs: number): Promise<void> {
+  pod.send({ do: 'step clock', skewMs })
+  await pod.child.nextWhere((event) => event.skewMs === skewMs, 'step of its clock', answerMs)
+}
+
+async function drain(fleets: readonly Fleet[], member: string, ms: number): Promise<void> {
+  try {
+    for (const fleet of fleets) await fleet.drain(member)
+    await delay(ms)
+  } finally {
+    // A drain whose call failed may have been written.
+    await holdsWithin(healingMs, () =>
+      Promise.all(fleets.map((fleet) => fleet.cancelDrain(member))).then(
+        () => true,
+        () => false,
+      ),
+    )
+  }
+}
+
+/** Gives every partition of the topics another leader. */
+async function moveLeaders({ bootstrap, nodes }: KafkaCluster, names: readonly string[]): Promise<void> {
+  const move = async (topic: string): Promise<void> => {
+    const before = await leadersOf(bootstrap, topic)
+    // Ids begin with 1, so a leader's id is the index of the next node.
+    const replicas = (partition: number): number[] =>
+      nodes.map((_, rank) => pick(nodes, pick(before, partition) + (partition % 2) + rank).id)
+    await reorderReplicas(bootstrap, topic, before.length, replicas)
+    const hasMoved = await holdsWithin(answerMs, async () => {
+      await electPreferred(pick(bootstrap, 0), topic, [...before.keys()])
+      return (await leadersOf(bootstrap, topic)).every((leader, partition) => leader !== before[partition])
+    })
+    if (!hasMoved) throw new Error(`The leaders of ${topic} did not move`)
+  }
+  await Promise.all(names.map(move))
+}
+
+/** Kafka promises nothing if a second broker fails before the first has caught up. */

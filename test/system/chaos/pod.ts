@@ -1,0 +1,101 @@
+/** A program behind a proxy of its own, which can be ended and started again. Any end that nobody asked for goes into the journal. */
+import { Child } from '../../support/child.js'
+import type { FrameProxy } from '../../support/frame-proxy.js'
+import type { Journal } from './journal.js'
+import type { Command, Task } from './programs/setup.js'
+import { idMs } from './wallets/workload.js'
+
+export interface PodOptions {
+  readonly program: 'member' | 'watcher' | 'callers' | 'wallet-pod'
+  readonly name: string
+  readonly proxy: FrameProxy
+  readonly folder: string
+  readonly note: Journal
+  readonly leaseMs: number
+  /** Default: that of the chaos run. */
+  readonly idMs?: number
+  readonly port?: number
+  readonly podPorts?: readonly number[]
+}
+
+/** `close` may take 15 s for the fleet and 10 s for the roles. */
+const closingMs = 40_000
+const joiningMs = 120_000
+
+export class Pod implements AsyncDisposable {
+  readonly proxy: FrameProxy
+  readonly #options: PodOptions
+  #memberId: string
+  #child: Child
+  #starts = 0
+  #version = 1
+  #endedBy: NodeJS.Signals | undefined
+
+  constructor(options: PodOptions) {
+    this.#options = options
+    this.proxy = options.proxy
+    this.#memberId = options.name
+    this.#child = this.#spawn()
+  }
+
+  get memberId(): string {
+    return this.#memberId
+  }
+
+  get child(): Child {
+    return this.#child
+  }
+
+  send(command: Command): void {
+    this.#child.send(command)
+  }
+
+  async end(signal: 'SIGKILL' | 'SIGTERM'): Promise<void> {
+    this.#endedBy = signal
+    const enforce = setTimeout(() => void this.#child.kill(), closingMs)
+    await this.#child.kill(signal)
+    clearTimeout(enforce)
+  }
+
+  async startAgain(id: 'same id' | 'new id'): Promise<void> {
+    if (id === 'new id') this.#memberId = `${this.#options.name}${this.#starts}`
+    this.#child = this.#spawn()
+    await this.#child.next('started')
+  }
+
+  /** Replaces the process by one of the next version, and waits until that serves wallets. */
+  async deploy(): Promise<void> {
+    await this.end('SIGTERM')
+    this.#version += 1
+    await this.startAgain('new id')
+    await this.#child.next('joined', joiningMs)
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    await this.end('SIGKILL')
+    await this.proxy.close()
+  }
+
+  #spawn(): Child {
+    const { program, name, folder, note, leaseMs, port = 0, podPorts = [] } = this.#options
+    const task: Task = {
+      brokers: [...this.proxy.bootstrap],
+      folder,
+      leaseMs,
+      idMs: this.#options.idMs ?? idMs,
+      port,
+      podPorts,
+      version: String(this.#version),
+      memberId: this.#memberId,
+      process: `${name}.${this.#starts++}`,
+    }
+    const child = Child.start(`test/system/chaos/programs/${program}.js`, { arguments: [JSON.stringify(task)] })
+    this.#endedBy = undefined
+    void child.ended.then(({ code, signal }) => {
+      const isAsAsked = this.#endedBy === 'SIGTERM' ? code === 0 : signal === this.#endedBy
+      if (!isAsAsked)
+        note({ event: 'crashed', message: `${task.process} ended with ${signal ?? code}: ${child.stderr}` })
+    })
+    return child
+  }
+}

@@ -1,0 +1,247 @@
+/** One run: starts brokers and processes, makes the faults, lets everything recover, and collects the evidence. */
+import { setTimeout as delay } from 'node:timers/promises'
+import { Kafka, logLevel, Partitioners } from 'kafkajs'
+import { Fleet } from '../../../src/fleet/index.js'
+import { CoordinationClient } from '../../../src/index.js'
+import { seededRandom } from '../../../src/testing/seeded-random.js'
+import { startFrameProxy } from '../../support/frame-proxy.js'
+import { freePorts } from '../../support/free-ports.js'
+import { holdsWithin } from '../../support/holds-within.js'
+import { readByJava } from '../../support/java.js'
+import { headerText, type RawRecord } from '../../support/raw-log.js'
+import { configureTopics, makeTopics } from '../../support/topics.js'
+import { archiveClasses } from '../../tools/brokers/class-archive.js'
+import { type KafkaCluster, startCluster } from '../../tools/brokers/cluster.js'
+import { chosenKafkaVersion } from '../../tools/brokers/versions.js'
+import { entriesOf, type LogRecord, type RunOptions } from './checker/evidence.js'
+import { historyOf } from './checker/history.js'
+import { servedSince, violationsOf } from './checker/rules.js'
+import { unservedWallets } from './checker/wallet-rules.js'
+import { saveEvidence } from './evidence-file.js'
+import { injectionOf, type Stage } from './faults.js'
+import { type Journal, openJournal, readJournals } from './journal.js'
+import { LogCopy } from './log-copy.js'
+import { Pod, type PodOptions } from './pod.js'
+import { type Fault, faultsOf, type Lane, lanes } from './schedule.js'
+import { makeWalletTopics, stateSampler } from './wallets/state-topic.js'
+import { compactedTopics, repeatMs, walletFleet, wallets, walletTopics } from './wallets/workload.js'
+import { allTopics, consumingRoles, fleetName, longestLeaseMs, shardCount, streams, topics } from './workload.js'
+
+const recoveryMs = 8 * longestLeaseMs
+const restingMs = 3 * longestLeaseMs
+const feedPauseMs = 2_000
+const samplePauseMs = 10_000
+const stateSegmentMs = 5_000
+
+const brokerSettings = {
+  'min.insync.replicas': '2',
+  'log.cleaner.backoff.ms': '1000',
+  // The checker needs times that no stepped clock has made.
+  'log.message.timestamp.type': 'LogAppendTime',
+  // Kafka would move leaders outside the schedule, also while the logs are read.
+  'auto.leader.rebalance.enable': 'false',
+}
+
+const dayMs = String(24 * 3_600_000)
+/** The cleaner never touches a segment that has not been rolled. */
+const neverCleaned = { 'segment.ms': dayMs, 'max.compaction.lag.ms': dayMs, 'segment.bytes': String(2 ** 30) }
+const eagerlyCleaned = {
+  'segment.ms': '3000',
+  'min.cleanable.dirty.ratio': '0',
+  // The time that `LogCopy` has to find a new leader.
+  'min.compaction.lag.ms': '10000',
+  // Tombstones and markers go while a pod is frozen.
+  'delete.retention.ms': '20000',
+}
+
+/** Leaves the journals and the evidence in `folder`. */
+export async function runChaos(options: RunOptions, folder: string): Promise<void> {
+  progress(`starting three brokers of Kafka ${chosenKafkaVersion}`)
+  await archiveClasses(chosenKafkaVersion)
+  const cluster = await startCluster({
+    nodes: 3,
+    transactionVersion: options.transactionVersion,
+    overrides: brokerSettings,
+  })
+  try {
+    await runOn(cluster, options, folder)
+  } finally {
+    await cluster.stop()
+  }
+}
+
+async function runOn(cluster: KafkaCluster, options: RunOptions, folder: string): Promise<void> {
+  const { bootstrap } = cluster
+  const { leaseMs, hasEagerCleaner } = options
+  const kafka = new Kafka({ brokers: [...bootstrap], logLevel: logLevel.NOTHING })
+  {
+    await using preparing = new CoordinationClient({ kafka, leaseMs })
+    await preparing.prepareTopic({ fleet: true, timeoutMs: recoveryMs })
+  }
+  const judged = [topics.coordination, topics.fleet]
+  await configureTopics(kafka, judged, hasEagerCleaner ? eagerlyCleaned : neverCleaned)
+  // A client reads `delete.retention.ms` once, so this one begins after the change.
+  await using client = new CoordinationClient({ kafka, leaseMs })
+  await makeWalletTopics(bootstrap, stateSegmentMs)
+  await makeTopics(bootstrap, [
+    { topic: topics.events, numPartitions: shardCount },
+    { topic: topics.results, numPartitions: cluster.nodes.length },
+    ...consumingRoles.map((topic) => ({ topic, numPartitions: 1 })),
+  ])
+  await using copy = await LogCopy.of(bootstrap, hasEagerCleaner ? judged : [])
+  const note = openJournal(folder, 'run')
+  const podPorts = await freePorts(3)
+  const start = async (program: PodOptions['program'], name: string, port = 0): Promise<Pod> =>
+    new Pod({ program, name, folder, note, leaseMs, port, podPorts, proxy: await startFrameProxy(bootstrap) })
+  await using watcher = await start('watcher', 'watcher')
+  await using a = await start('member', 'a', podPorts[0])
+  await using b = await start('member', 'b', podPorts[1])
+  await using c = await start('member', 'c', podPorts[2])
+  await using callers = await start('callers', 'callers')
+  const stage = {
+    cluster,
+    kafka,
+    client,
+    watcher,
+    callers,
+    leaseMs,
+    members: [a, b, c],
+    fleet: new Fleet({ client, name: fleetName }),
+    walletFleet: new Fleet({ client, name: walletFleet }),
+  }
+
+  const healedAt = await disturb(stage, options, folder, note)
+  if (hasEagerCleaner) await noteCleaned(copy, folder, note)
+
+  progress('reading the logs')
+  for (const pod of [...stage.members, callers]) pod.send({ do: 'rest' })
+  // The last calls, their repeats and the final reads may each take their full time.
+  await callers.child.next('rested', 4 * repeatMs)
+  // Consumers and the watcher may lag. Logs and journals only grow, so a later reading hides no wrong record.
+  await holdsWithin(restingMs, async () => {
+    const consumed = await readByJava(bootstrap, Object.values(walletTopics))
+    const readAt = Date.now()
+    const logs = await Promise.all(allTopics.map((topic) => copy.read(topic)))
+    const evidence = {
+      ...options,
+      streams,
+      wallets,
+      consumed,
+      healedAt,
+      readAt,
+      records: logs.flat().map(logRecordOf),
+      journal: readJournals(folder),
+    }
+    await saveEvidence(folder, evidence)
+    return violationsOf(historyOf(evidence)).length === 0
+  })
+}
+
+/** Resolves with the time at which the last fault ended, once all streams have recovered or have had their time for it. */
+async function disturb(stage: Stage, { minutes, seed }: RunOptions, folder: string, note: Journal): Promise<number> {
+  await using _input = feed(stage.kafka, note)
+  await using _samples = sample(stage.cluster.bootstrap, note)
+  const allServed = (since: number): Promise<boolean> => {
+    progress('waiting for a write of every stream')
+    return holdsWithin(recoveryMs, () => {
+      const journal = readJournals(folder)
+      return (
+        servedSince(journal, since).size === streams.length && unservedWallets(wallets, journal, since).length === 0
+      )
+    })
+  }
+  if (!(await allServed(0)))
+    throw new Error(`Some streams or wallets were not served before any fault; see the journals in ${folder}`)
+  const over = AbortSignal.timeout(Math.round(minutes * 60_000))
+  const seeds = seededRandom(seed)
+  const schedules = (Object.keys(lanes) as Lane[]).map((lane) => faultsOf(lane, seededRandom(seeds() * 2 ** 32)))
+  await Promise.all(schedules.map((faults) => runLane(stage, faults, note, over)))
+  const healedAt = Date.now()
+  await allServed(healedAt)
+  return healedAt
+}
+
+async function runLane(stage: Stage, faults: Iterable<Fault>, note: Journal, over: AbortSignal): Promise<void> {
+  for (const fault of faults) {
+    await delay(fault.afterMs, undefined, { signal: over }).catch(() => {})
+    if (over.aborted) return
+    const { run, ...target } = injectionOf(stage, fault)
+    const entry = { event: 'fault', kind: fault.kind, beganAt: Date.now(), ...target } as const
+    progress([fault.kind, ...Object.values(target)].join(': '))
+    try {
+      await run((found) => Object.assign(entry, found))
+      note(entry)
+    } catch (error) {
+      note({ ...entry, failure: String(error) })
+      progress(`could not ${fault.kind}: ${error}`)
+    }
+  }
+}
+
+/** Writes the input of the consuming roles. The checker takes the input from the log, so a lost or doubled message does no harm. */
+function feed(kafka: Kafka, note: Journal): AsyncDisposable {
+  const producer = kafka.producer({ createPartitioner: Partitioners.DefaultPartitioner })
+  const topicMessages = consumingRoles.map((topic) => ({ topic, messages: [{ value: 'one' }, { value: 'two' }] }))
+  let isOver = false
+  const feeding = (async () => {
+    for (; !isOver; await delay(feedPauseMs)) {
+      await producer
+        .connect()
+        .then(() => producer.sendBatch({ topicMessages }))
+        .catch((error: unknown) => note({ event: 'logged', message: `no input was written: ${error}` }))
+    }
+    await producer.disconnect()
+  })()
+  return {
+    [Symbol.asyncDispose]: () => {
+      isOver = true
+      return feeding
+    },
+  }
+}
+
+function sample(bootstrap: readonly string[], note: Journal): AsyncDisposable {
+  const next = stateSampler(bootstrap)
+  const over = new AbortController()
+  const sampling = (async () => {
+    while (!over.signal.aborted) {
+      await next().then(
+        (counts) => note({ event: 'sampled', ...counts }),
+        (error: unknown) => note({ event: 'logged', message: `the state topic was not sampled: ${error}` }),
+      )
+      await delay(samplePauseMs, undefined, { signal: over.signal }).catch(() => {})
+    }
+  })()
+  return {
+    [Symbol.asyncDispose]: () => {
+      over.abort()
+      return sampling
+    },
+  }
+}
+
+/** The state topic has no copy, because only Java's consumer judges it. Its samples tell what was removed. */
+async function noteCleaned(copy: LogCopy, folder: string, note: Journal): Promise<void> {
+  const sampled = entriesOf(readJournals(folder), 'sampled').reduce((sum, { removed }) => sum + removed, 0)
+  for (const topic of compactedTopics) {
+    note({ event: 'cleaned', topic, removed: topic === walletTopics.state ? sampled : await copy.removedFrom(topic) })
+  }
+}
+
+function logRecordOf(record: RawRecord): LogRecord {
+  return {
+    topic: record.topic,
+    partition: record.partition,
+    offset: Number(record.offset),
+    at: Number(record.timestamp),
+    key: record.key?.toString('latin1') ?? '',
+    value: record.value?.toString('latin1') ?? '',
+    termHeader: headerText(record, 'mandate-term'),
+    token: `${record.producerId}:${record.producerEpoch}`,
+    outcome: record.outcome,
+  }
+}
+
+function progress(text: string): void {
+  console.error(`${process.uptime().toFixed(0).padStart(5)} s  ${text}`)
+}

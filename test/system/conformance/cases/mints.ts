@@ -1,0 +1,173 @@
+/** InitProducerId: what mints, what repeats, what is refused, and what an exhausted epoch makes (R1, R2, R4). */
+import { expect } from 'vitest'
+import { freshName } from '../../../tools/brokers/suites.js'
+import { later, noPair } from '../client.js'
+import { type ContractCase, isBefore } from './case.js'
+
+const lastEpoch = 32_766
+/** So many ids are not handed out by any cluster of these tests. */
+const foreign = 1_000_000_000n
+
+export const mintCases: readonly ContractCase[] = [
+  {
+    name: 'mints epoch 0 for an id that it does not know, and one more each time',
+    body: async (client) => {
+      const id = freshName('id')
+      const first = await client.minted(id)
+      expect(first.producerEpoch).toBe(0)
+      expect(await client.minted(id)).toEqual(later(first))
+      expect(await client.minted(id)).toEqual(later(first, 2))
+      const { producerId } = await client.minted(freshName('id'))
+      expect(producerId).not.toBe(first.producerId)
+    },
+  },
+  {
+    name: 'mints for the pair that is current, and answers a repetition of that request alike, whatever came between',
+    body: async (client) => {
+      const id = freshName('id')
+      const topic = await client.topic()
+      const first = await client.minted(id)
+      expect(await client.minted(id, first)).toEqual(later(first))
+      expect(await client.minted(id, first)).toEqual(later(first))
+      await client.begin(id, later(first), topic)
+      await client.ended(id, later(first), true)
+      expect(await client.minted(id, first)).toEqual(later(first))
+      expect(await client.minted(id, later(first))).toEqual(later(first, 2))
+    },
+  },
+  {
+    name: 'refuses a pair that is older, later or of another producer id, with 90 and in version 3 with 47',
+    body: async (client) => {
+      const id = freshName('id')
+      const first = await client.minted(id)
+      await client.minted(id, first)
+      await client.minted(id, later(first))
+      const wrong = [first, later(first, 3), { producerId: foreign, producerEpoch: 2 }]
+      for (const expected of wrong) {
+        expect(await client.mint(id, expected)).toEqual({ errorCode: 90, ...noPair })
+        const request = { api: 'InitProducerId', transactionalId: id, transactionTimeoutMs: 60_000 } as const
+        const answer = await client.target.other.ask(await client.coordinator(id), { ...request, ...expected }, 3)
+        expect(answer).toEqual({ errorCode: 47, ...noPair })
+      }
+      expect(await client.minted(id)).toEqual(later(first, 3))
+    },
+  },
+  {
+    name: 'refuses the previous pair once somebody minted without one',
+    body: async (client) => {
+      const id = freshName('id')
+      const first = await client.minted(id)
+      await client.minted(id)
+      expect(await client.mint(id, first)).toMatchObject({ errorCode: 90 })
+    },
+  },
+  {
+    name: 'mints epoch 0 for an id that it does not know, whatever pair was expected',
+    body: async (client) => {
+      const minted = await client.minted(freshName('id'), { producerId: foreign, producerEpoch: 7 })
+      expect(minted.producerEpoch).toBe(0)
+      expect(minted.producerId).not.toBe(foreign)
+    },
+  },
+  {
+    name: 'aborts an open transaction even for a pair that it refuses afterwards',
+    body: async (client) => {
+      const id = freshName('id')
+      const topic = await client.topic()
+      const first = await client.minted(id)
+      const current = await client.minted(id)
+      await client.begin(id, current, topic)
+      await client.write(id, current, topic, ['open'])
+      expect(await client.mint(id, first)).toMatchObject({ errorCode: 51 })
+      const { state, producerEpoch } = await client.finished(id)
+      expect(state).toBe('CompleteAbort')
+      expect(producerEpoch).toBe(isDoubleFence(client.target.facts) ? 3 : 2)
+      expect(await client.mint(id, first)).toMatchObject({ errorCode: 90 })
+    },
+  },
+  {
+    name: 'answers 51 to a mint over an open transaction until its abort marker is there, then two epochs on',
+    body: async (client) => {
+      const id = freshName('id')
+      const topic = await client.topic()
+      const first = await client.minted(id)
+      await client.begin(id, first, topic)
+      await client.write(id, first, topic, ['open'])
+      expect(await client.mint(id)).toEqual({ errorCode: 51, ...noPair })
+      const by = isDoubleFence(client.target.facts) ? 3 : 2
+      expect(await client.minted(id)).toEqual(later(first, by))
+      const [, marker] = await client.log(topic)
+      expect(marker).toMatchObject({ control: 'abort', ...later(first, by - 1) })
+    },
+  },
+  {
+    name: 'mints in version 1 as in 4',
+    body: async (client) => {
+      const id = freshName('id')
+      const first = await client.minted(id)
+      const request = { api: 'InitProducerId', transactionalId: id, transactionTimeoutMs: 60_000, ...noPair } as const
+      const answer = await client.target.other.ask(await client.coordinator(id), request, 1)
+      expect(answer).toEqual({ errorCode: 0, ...later(first) })
+    },
+  },
+  {
+    name: 'refuses a transaction timeout of nothing, or above its maximum, with 50',
+    body: async (client) => {
+      const id = freshName('id')
+      for (const timeoutMs of [0, -1, 900_001]) {
+        expect(await client.mint(id, noPair, { timeoutMs })).toEqual({ errorCode: 50, ...noPair })
+      }
+      expect(await client.minted(id, noPair, 900_000)).toMatchObject({ producerEpoch: 0 })
+    },
+  },
+  {
+    name: 'refuses a producer id without an epoch, an epoch without an id, and no transactional id at all, with 42',
+    body: async (client) => {
+      const id = freshName('id')
+      const { producerId } = await client.minted(id)
+      const node = await client.coordinator(id)
+      expect(await client.mint(id, { producerId, producerEpoch: -1 })).toMatchObject({ errorCode: 42 })
+      expect(await client.mint(id, { producerId: -1n, producerEpoch: 0 })).toMatchObject({ errorCode: 42 })
+      expect(await client.mint('', noPair, { node })).toMatchObject({ errorCode: 42 })
+      expect(await client.minted(id)).toEqual({ producerId, producerEpoch: 1 })
+    },
+  },
+  {
+    name: 'gives another producer id, at epoch 0, once 32766 was handed out, and knows the old one no more',
+    where: ({ ages }) => ages,
+    body: async (client) => {
+      const id = freshName('id')
+      const topic = await client.topic()
+      const { producerId } = await client.minted(id)
+      await client.target.age(id, lastEpoch - 1)
+      const last = await client.minted(id)
+      expect(last).toEqual({ producerId, producerEpoch: lastEpoch })
+      const next = await client.minted(id)
+      expect(next.producerEpoch).toBe(0)
+      expect(next.producerId).not.toBe(producerId)
+      expect(await client.endTransaction(id, last, true)).toBe(49)
+      expect(await client.addPartitions(id, last, [topic])).toEqual([49])
+      expect(await client.produce(topic, ['old'], { transactionalId: id, pair: last })).toMatchObject({ errorCode: 49 })
+      expect(await client.mint(id, last)).toMatchObject({ errorCode: 90 })
+    },
+  },
+  {
+    name: 'answers a repeated compare-and-swap alike where the epoch was exhausted between',
+    where: ({ ages, kafka }) => ages && kafka === undefined,
+    body: async (client) => {
+      const id = freshName('id')
+      const { producerId } = await client.minted(id)
+      await client.target.age(id, lastEpoch)
+      const last = { producerId, producerEpoch: lastEpoch }
+      const next = await client.minted(id, last)
+      expect(next.producerEpoch).toBe(0)
+      expect(next.producerId).not.toBe(producerId)
+      expect(await client.minted(id, last)).toEqual(next)
+    },
+  },
+]
+
+/** 4.0.0 raises the epoch twice when it fences (KAFKA-19367). */
+export function isDoubleFence(facts: Parameters<typeof isBefore>[0]): boolean {
+  return facts.transactionVersion === 2 && isBefore(facts, 4.1)
+}

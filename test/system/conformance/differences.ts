@@ -1,0 +1,88 @@
+/**
+ * What the cluster in memory deliberately does not share with Kafka: the list of `docs/guides/testing.md`, and of each difference that can be
+ * shown what both answer.
+ *
+ * A difference that has gone, on either side, fails here and goes from the list; one that is not meant belongs fixed, not listed.
+ */
+import { expect } from 'vitest'
+import { freshName } from '../../tools/brokers/suites.js'
+import type { ContractClient } from './client.js'
+import type { TargetFacts } from './target.js'
+
+export interface Difference {
+  /** As the list of `docs/guides/testing.md` has it. */
+  readonly name: string
+  readonly shown?: {
+    /** Where it can be shown; default everywhere. */
+    readonly where?: (facts: TargetFacts) => boolean
+    readonly ask: (client: ContractClient) => Promise<unknown>
+    readonly kafka: unknown
+    readonly model: unknown
+  }
+}
+
+const longAgo = 1_000_000_000_000n
+
+export const differences: readonly Difference[] = [
+  {
+    name: 'A log has no segments',
+    shown: {
+      // A record a week younger than the first one of a segment begins another, and a Fetch reads no further than its first segment.
+      ask: async (client) => {
+        const topic = await client.topic()
+        await client.produce(topic, [{ value: Buffer.from('old'), timestamp: longAgo }])
+        await client.produce(topic, ['new'])
+        return (await client.fetch(topic, 0n)).batches.length
+      },
+      kafka: 1,
+      model: 2,
+    },
+  },
+  {
+    name: 'Nothing is deleted by age or size, and nothing is compacted unasked',
+  },
+  {
+    name: 'All replicas of a partition are one log',
+  },
+  {
+    name: 'The size of a batch is that of its uncompressed records',
+    shown: {
+      ask: async (client) => {
+        const topic = await client.topic({ 'max.message.bytes': '2000' })
+        return (await client.produce(topic, ['x'.repeat(10_000)], { compression: 'gzip' })).errorCode
+      },
+      kafka: 0,
+      model: 10,
+    },
+  },
+  {
+    name: 'An EndTxn 5 below transaction version 1 is refused and leaves its id alone',
+    shown: {
+      where: ({ transactionVersion, kafka }) => transactionVersion === 0 && (kafka === undefined || kafka >= 4),
+      ask: async (client) => {
+        const id = freshName('id')
+        const pair = await client.minted(id)
+        const request = { api: 'EndTxn', transactionalId: id, ...pair, committed: false } as const
+        const { errorCode } = await client.target.other.ask(await client.coordinator(id), request, 5)
+        expect(errorCode).toBe(35)
+        const codes: number[] = []
+        for (let tries = 0; tries < 20; tries += 1) {
+          codes.push((await client.mint(id)).errorCode)
+          await client.wait(10)
+        }
+        return [...new Set(codes)]
+      },
+      kafka: [51],
+      model: [0],
+    },
+  },
+  {
+    name: 'An id that was idle for too long is forgotten when it is next asked for',
+  },
+  {
+    name: 'A transaction is finished after a time of its own',
+  },
+  {
+    name: 'A broker asks nobody who a client is, and limits nobody',
+  },
+]

@@ -1,0 +1,86 @@
+/** Troubles of a leader that its renewals do not show, and the limits of what health remembers. */
+import { beforeEach, expect, test } from 'vitest'
+import { FailingCalls } from '../../../src/base/failing-calls.js'
+import { CoordinationClient } from '../../../src/index.js'
+import { ManualClock, MemoryCluster } from '../../../src/testing/index.js'
+
+const ignore = (): void => undefined
+const logger = { debug: ignore, info: ignore, warn: ignore, error: ignore }
+let clock: ManualClock
+let kafka: MemoryCluster
+let client: CoordinationClient
+
+beforeEach(() => {
+  clock = new ManualClock()
+  kafka = new MemoryCluster({ runtime: clock })
+  kafka.createTopic('orders')
+  client = new CoordinationClient({ kafka, runtime: clock, logger, leaseMs: 10_000 })
+})
+
+const problem = (): string | undefined => client.health().roles[0]?.problem
+
+test("a leader's read that waits is a problem until it goes on", async () => {
+  const leadership = await clock.settle(client.acquire('copier'))
+  const batch = leadership.read('orders', { groupId: 'copier' })[Symbol.asyncIterator]().next()
+  await clock.advance(20_000)
+  expect(problem()).toBeUndefined()
+  kafka.deleteTopic('orders')
+  await clock.advance(20_000)
+  expect(problem()).toMatch(/Reading has waited for \d+ ms, because .*orders/)
+  kafka.createTopic('orders')
+  await clock.settle(leadership.send({ topic: 'orders', messages: [{ value: 'a' }] }))
+  await clock.settle(batch)
+  expect(problem()).toBeUndefined()
+})
+
+test('one refused send is no problem, however long it waited for its topic', async () => {
+  const leadership = await clock.settle(client.acquire('copier', { leaseMs: 3_000 }))
+  const sent = leadership.send({ topic: 'missing', messages: [{ value: 'a' }] })
+  await expect(clock.settle(sent)).rejects.toMatchObject({ code: 'REFUSED' })
+  await clock.advance(4_000)
+  expect(problem()).toBeUndefined()
+})
+
+test.each(['send', 'transact'])(
+  'calls of %s that fail for one topic are a problem beside others that succeed',
+  async (call) => {
+    const leadership = await clock.settle(client.acquire('copier'))
+    const record = { topic: 'missing', messages: [{ value: 'a' }] }
+    const write = (): Promise<unknown> =>
+      call === 'send' ? leadership.send(record) : leadership.transact((transaction) => transaction.send(record))
+    for (const until = clock.monotonicNow() + 11_000; clock.monotonicNow() < until; await clock.advance(500)) {
+      await expect(clock.settle(write())).rejects.toMatchObject({ code: 'REFUSED' })
+      await clock.settle(leadership.send({ ...record, topic: 'orders' }))
+    }
+    expect(problem()).toMatch(/have failed for \d+ ms: .*missing/)
+    kafka.createTopic('missing')
+    await clock.settle(write())
+    expect(problem()).toBeUndefined()
+  },
+)
+
+test('a work that throws at each retry is a problem until it stops throwing', async () => {
+  let isBroken = true
+  const work = async (): Promise<void> => {
+    if (isBroken) throw new Error('the database is away')
+    await new Promise(ignore)
+  }
+  void client.lead('copier', work, { onError: 'retry' })
+  await clock.advance(15_000)
+  expect(problem()).toMatch(/its work have failed for \d+ ms: the database is away/)
+  isBroken = false
+  await clock.advance(11_000)
+  expect(client.health().isHealthy).toBe(true)
+})
+
+test('a short run of failures is no problem, and a flood of subjects does not hide a long one', async () => {
+  const calls = new FailingCalls(clock, 10_000)
+  for (let second = 0; second < 25; second++) {
+    if (second < 3) calls.failed('short calls', 'a blip')
+    if (second >= 14) calls.failed('long calls', 'broken')
+    if (second >= 14) for (let index = 0; index < 2_000; index++) calls.failed(`${second} ${index}`, 'unknown')
+    calls.succeeded(() => 'other calls')
+    expect(calls.problem).toBe(second < 24 ? undefined : 'All long calls have failed for 10000 ms: broken')
+    await clock.advance(1_000)
+  }
+})

@@ -1,0 +1,121 @@
+/** The decoders of the project's own formats, with the golden vectors as samples. */
+import { readFileSync } from 'node:fs'
+import { isCoordinationError } from '../../../src/base/errors.js'
+import { decodeState, encodedOf } from '../../../src/fleet/durable/encoding.js'
+import { durableSettingsOf } from '../../../src/fleet/durable/options.js'
+import { routeField, routeText, trailOf, unreachableField } from '../../../src/fleet/routing/trail.js'
+import { decodeEntityRow } from '../../../src/format/fleet/entity.js'
+import { decodeFleetKey, decodeKeyFor, knownFleet } from '../../../src/format/fleet/key.js'
+import { decodeLoadRow } from '../../../src/format/fleet/load.js'
+import { decodeMemberRow } from '../../../src/format/fleet/member.js'
+import { parseFleetName } from '../../../src/format/fleet/names.js'
+import { decodeRequestRow } from '../../../src/format/fleet/request.js'
+import { decodeIdsHeader, decodeIdsRecord, decodePartitions, parseIdsKey } from '../../../src/format/fleet/state.js'
+import { decodeStoreKey } from '../../../src/format/fleet/store-key.js'
+import { decodeLeaseRow, decodeNodeRow } from '../../../src/format/fleet/store-rows.js'
+import { decodeIncarnation } from '../../../src/format/headers.js'
+import { decodeKey } from '../../../src/format/key.js'
+import { decodeLease } from '../../../src/format/lease.js'
+import { decodeNotesKey } from '../../../src/format/notes/key.js'
+import { decodeDueRow, decodeNoteRow, decodeRunRow } from '../../../src/format/notes/rows.js'
+import { decodePositionKey, decodePositionRow } from '../../../src/format/position.js'
+import { decodeRegistration } from '../../../src/format/registration.js'
+import { StaleTermGuard } from '../../../src/index.js'
+import { projectPath } from '../../support/project-root.js'
+import { WireWriter } from '../../support/wire.js'
+import type { Decoder } from './fuzz.js'
+import { repeated } from './fuzz.js'
+
+const published = (path: string): string => readFileSync(projectPath('golden-vectors', path), 'utf8')
+const lines = ['v0', 'fleet-v0'].flatMap((folder) => published(`${folder}/vectors.tsv`).split('\n'))
+const notes: readonly { thing: string; hex: string }[] = JSON.parse(published('notes-v0/vectors.json')).valid
+const positions: Record<'keys' | 'values', { hex: string }[]> = JSON.parse(published('positions-v0/vectors.json'))
+const state: Record<string, { text: string }[]> = JSON.parse(published('state-v0/vectors.json'))
+const stateVectors = (list: string): readonly Buffer[] => state[list]?.map(({ text }) => Buffer.from(text)) ?? []
+const durable = durableSettingsOf({ initial: () => ({}) })
+
+/** A line has its bytes in the column before the checksum. */
+const vectors = (start: string): readonly Buffer[] =>
+  lines.filter((line) => line.startsWith(start)).map((line) => Buffer.from(line.split('\t').at(-2) ?? '', 'hex'))
+const noteVectors = (wanted: string): readonly Buffer[] => notes.filter(({ thing }) => thing === wanted).map(bytesOf)
+const bytesOf = ({ hex }: { hex: string }): Buffer => Buffer.from(hex, 'hex')
+
+function format(decode: (bytes: Uint8Array) => unknown, samples: readonly Buffer[]): Decoder {
+  return { name: decode.name, decode, samples, isOwnError: (error) => isCoordinationError(error, 'FORMAT') }
+}
+
+function memberWithUnknownTags(size: number): Buffer {
+  const count = size / 40
+  const writer = new WireWriter().int16(0).int64(1n).int16(0).int16(count)
+  for (let tag = 100; tag < 100 + count; tag++) writer.int16(tag).string('x'.repeat(36))
+  return writer.toBuffer()
+}
+
+const orders = knownFleet(parseFleetName('orders'))
+const decodeKeyForOrders = (bytes: Uint8Array): unknown => decodeKeyFor(orders, bytes)
+
+const stamp = { 'mandate-role': 'größe', 'mandate-term': '4711', 'mandate-token': '4242:7' }
+
+export const decoders: readonly Decoder[] = [
+  format(decodeKey, vectors('keys/')),
+  format(decodeRegistration, vectors('registrations/')),
+  format(decodeLease, vectors('leases/')),
+  format(decodeFleetKey, vectors('fleet-keys/')),
+  format(decodeKeyForOrders, vectors('fleet-keys/')),
+  { ...format(decodeMemberRow, vectors('members/')), shapes: { 'unknown tags': memberWithUnknownTags } },
+  format(decodeEntityRow, vectors('entities/')),
+  format(decodeLoadRow, vectors('loads/')),
+  format(decodeRequestRow, vectors('requests/')),
+  format(decodeStoreKey, [...vectors('lease-keys/'), ...vectors('node-keys/')]),
+  format(decodeLeaseRow, vectors('store-leases/')),
+  format(decodeNodeRow, vectors('store-nodes/')),
+  format(decodeNotesKey, noteVectors('key')),
+  format(decodeNoteRow, noteVectors('note')),
+  format(decodeDueRow, noteVectors('due')),
+  format(decodeRunRow, noteVectors('run')),
+  format(decodePositionKey, positions.keys.map(bytesOf)),
+  format(decodePositionRow, positions.values.map(bytesOf)),
+  format(decodePartitions, stateVectors('partitions')),
+  {
+    name: 'key of ids',
+    samples: [Buffer.from('/ids/12/größe')],
+    decode: (bytes) => parseIdsKey(parseFleetName('orders'), bytes),
+  },
+  format(decodeIdsHeader, stateVectors('headers')),
+  {
+    ...format(decodeIdsRecord, stateVectors('records')),
+    shapes: { ids: (size) => Buffer.from(`{"version":0,"ids":[${repeated(size, (id) => `["${id}",1,2],`)}["",0]]}`) },
+  },
+  {
+    name: 'durable state',
+    samples: [Buffer.from('{"balance":90,"owner":"größe"}')],
+    decode: (bytes) => decodeState(durable, { fleet: 'accounts', entity: 'acme' }, encodedOf(durable, bytes)),
+    isOwnError: (error) => isCoordinationError(error, 'SCHEMA'),
+  },
+  { name: 'incarnation', decode: decodeIncarnation, samples: vectors('headers/incarnation-plain\t') },
+  ...Object.entries(stamp).map(
+    ([name, value]): Decoder => ({
+      name,
+      samples: [Buffer.from(value)],
+      decode: (bytes) => new StaleTermGuard().admit({ ...stamp, [name]: bytes }) === 'admitted' || undefined,
+    }),
+  ),
+  {
+    name: 'saved guard',
+    samples: [Buffer.from('{"orders":"4711","tenants/größe":"9223372036854775807"}')],
+    decode: (bytes) => new StaleTermGuard(JSON.parse(bytes.toString())),
+    // Users parse the JSON themselves.
+    isOwnError: (error) => error instanceof SyntaxError || isCoordinationError(error, 'CONFIG'),
+    shapes: { roles: (size) => Buffer.from(`{${repeated(size, (number) => `"role-${number}":"7",`)}"last":"7"}`) },
+  },
+  {
+    name: 'trail of a request',
+    samples: [
+      Buffer.from(`/a?${routeField}=${routeText(2, 7n, { offset: 9n, topicId: 'c0ffee' })} http://a:1,https://[::1]`),
+    ],
+    decode: (bytes) => {
+      const [url = '', unreachable] = bytes.toString('latin1').split(' ')
+      return trailOf(url, { [unreachableField]: unreachable }).position
+    },
+  },
+]

@@ -1,0 +1,52 @@
+/** Values in the wire format of a schema registry, read by their own schema and by one that skips fields. */
+import avsc from 'avsc'
+import { isCoordinationError } from '../../../src/base/errors.js'
+import { compileAvro } from '../../../src/schema-registry/avro-compile.js'
+import { avroSchema } from '../../../src/schema-registry/avro-schema.js'
+import type { Avsc } from '../../../src/schema-registry/avsc.js'
+import { jsonSchema } from '../../../src/schema-registry/json-schema.js'
+import type { Schema } from '../../../src/schema-registry/schemas.js'
+import { decodeValue, encodeValue, unframe } from '../../../src/schema-registry/values.js'
+import { avroRecord } from '../../schema-registry/orders.js'
+import type { Decoder } from './fuzz.js'
+
+export function orderSchema(id: number, types: Record<string, unknown>): Schema {
+  return avroSchema(id, compileAvro(avsc.Type as unknown as Avsc, avroRecord('Order', types)), () => undefined)
+}
+
+const fields = {
+  lines: { type: 'array', items: avroRecord('Line', { article: 'string', price: 'double', tax: 'float' }) },
+  labels: { type: 'map', values: ['null', 'bytes', 'boolean', { type: 'array', items: 'int' }] },
+  state: { type: 'enum', name: 'State', symbols: ['open', 'paid'] },
+  hash: { type: 'fixed', name: 'Hash', size: 2 },
+  earlier: ['null', 'Order'],
+  id: 'long',
+}
+const avro = orderSchema(1, fields)
+const json = jsonSchema(3, { read: () => true, write: () => true }, () => undefined)
+
+const order = (lines: number, earlier: object | null = null): object => ({
+  lines: Array(lines).fill({ article: 'größe', price: 9.5, tax: 0.25 }),
+  labels: { a: null, b: Buffer.of(1), c: true, d: [-1, 300] },
+  state: 'paid',
+  hash: Buffer.of(1, 2),
+  earlier,
+  id: 2 ** 40,
+})
+
+function values(name: string, writer: Schema, reader: Schema): Decoder {
+  return {
+    name,
+    samples: [order(2), order(0, order(1))].map((value) => encodeValue('orders', writer, value)),
+    decode: (bytes) => decodeValue(unframe(bytes, undefined), writer, reader),
+    isOwnError: (error) => isCoordinationError(error, 'SCHEMA'),
+    shapes: { elements: (size) => encodeValue('orders', writer, order(size / 20)) },
+  }
+}
+
+export const decoders: readonly Decoder[] = [
+  values('Avro', avro, avro),
+  values('Avro of another version', avro, orderSchema(2, { id: 'long' })),
+  values('Avro with a promoted field', avro, orderSchema(4, { ...fields, id: 'double' })),
+  values('JSON', json, json),
+]

@@ -1,0 +1,100 @@
+/**
+ * Builds of earlier releases, for suites in which two versions of this project meet.
+ *
+ * Git gives the sources of a release's commit. They are compiled once into `build/older/<commit>/`, and run on the
+ * dependencies of the current tree.
+ */
+import { execFile } from 'node:child_process'
+import { existsSync, mkdirSync, renameSync, rmSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { promisify } from 'node:util'
+import { projectPath, projectRoot } from '../../support/project-root.js'
+
+const run = promisify(execFile)
+
+export interface Release {
+  readonly version: string
+  /** Not a tag, because a clone may lack tags. */
+  readonly commit: string
+  /** The commit's own program for `live-member.ts`, without its extension. */
+  readonly memberProgram: string
+}
+
+/** The first release of the coordination format. */
+export const firstRelease: Release = {
+  version: '0.1.0',
+  commit: '4b1b089465042f91116641b4440f7b165f8c1609',
+  memberProgram: 'test/client/programs/member',
+}
+
+/** The first release of fleets, notes, jobs and the lease store. */
+export const fleetRelease: Release = {
+  version: '0.2.0',
+  commit: '097cc3f134b17b1f86f8cefe9a32044fd4738398',
+  memberProgram: 'test/support/programs/member',
+}
+
+/** The first release of entity state, remembered ids and positions. */
+export const durableRelease: Release = {
+  version: '0.3.0',
+  commit: '7ee88bc80469636eb2f9a2369a8c26aad12ac392',
+  memberProgram: 'test/support/programs/member',
+}
+
+/** A compiled file of the release, as the path below `build/` that `Child.start` takes. */
+export function olderPath({ commit }: Release, path: string): string {
+  return `older/${commit}/compiled/${path}`
+}
+
+/** Builds the release unless it is there. Rejects if the clone lacks its commit. */
+export async function buildOlder(release: Release): Promise<void> {
+  const folder = projectPath('build', 'older', release.commit)
+  if (existsSync(folder)) return
+  // Made aside and moved into place whole, so that another process never finds half of it.
+  const draft = `${folder}.${process.pid}`
+  mkdirSync(draft, { recursive: true })
+  try {
+    await unpack(release, draft)
+    await compile(release, draft)
+    renameSync(draft, folder)
+  } catch (error) {
+    // Another process may have been first.
+    if (!existsSync(folder)) throw error
+  } finally {
+    rmSync(draft, { recursive: true, force: true })
+  }
+}
+
+async function unpack({ version, commit, memberProgram }: Release, folder: string): Promise<void> {
+  const archive = join(folder, 'sources.tar')
+  const paths = ['package.json', 'tsconfig.json', 'src', 'test/support', `${memberProgram}.ts`]
+  try {
+    await run('git', ['-c', 'safe.directory=*', 'archive', '-o', archive, commit, ...paths], { cwd: projectRoot })
+  } catch (cause) {
+    const remedy = 'In a shallow clone, run: git fetch --unshallow'
+    throw new Error(`This suite needs commit ${commit} (release ${version}), and git cannot give it. ${remedy}`, {
+      cause,
+    })
+  }
+  await run('tar', ['-xf', archive, '-C', folder])
+  rmSync(archive)
+}
+
+async function compile({ version, memberProgram }: Release, folder: string): Promise<void> {
+  // Without checks, so that newer types of a dependency cannot break a release.
+  const compilerOptions = {
+    noEmit: false,
+    noCheck: true,
+    outDir: 'compiled',
+    declaration: false,
+    isolatedDeclarations: false,
+  }
+  const config = { extends: './tsconfig.json', compilerOptions, include: ['src', `${memberProgram}.ts`] }
+  writeFileSync(join(folder, 'tsconfig.older.json'), JSON.stringify(config))
+  const tsc = projectPath('node_modules', '@typescript', 'native', 'bin', 'tsc')
+  try {
+    await run(process.execPath, [tsc, '-p', 'tsconfig.older.json'], { cwd: folder })
+  } catch (error) {
+    throw new Error(`Release ${version} does not compile: ${Object(error).stdout}`)
+  }
+}

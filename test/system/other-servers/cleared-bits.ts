@@ -1,0 +1,24 @@
+/** Imitates a server whose compaction clears the transactional bit of committed batches, and may remove their markers. */
+import type { ApiName, ApiResponse, ConnectableCluster, FetchedBatch } from '../../../src/kafka/requests/connection.js'
+import { interposed, type Sent } from '../../support/interposed.js'
+
+export interface Compaction {
+  /** Says whether the batch was compacted. */
+  covers(topic: string, batch: FetchedBatch): boolean
+  readonly removesMarkers: boolean
+}
+
+export function clearingBits(cluster: ConnectableCluster, { covers, removesMarkers }: Compaction): ConnectableCluster {
+  const cleared = (batch: FetchedBatch): FetchedBatch =>
+    batch.control === undefined || removesMarkers ? { ...batch, transactional: false, control: undefined } : batch
+  return interposed(cluster, async <A extends ApiName>({ request }: Sent<A>, pass: () => Promise<ApiResponse<A>>) => {
+    const answer = await pass()
+    if (request.api !== 'Fetch') return answer
+    const { topic } = request as Sent<'Fetch'>['request']
+    const partitions = (answer as ApiResponse<'Fetch'>).partitions.map((one) => ({
+      ...one,
+      batches: one.batches.map((batch) => (covers(topic, batch) ? cleared(batch) : batch)),
+    }))
+    return { ...answer, partitions }
+  })
+}

@@ -1,0 +1,84 @@
+/** Clients of the cluster in memory that get what a server with fewer requests, fields or codes would answer. */
+
+import { CoordinationClient } from '../../../src/index.js'
+import {
+  type ApiName,
+  type ApiRequest,
+  type ApiResponse,
+  type Channel,
+  type ClusterConnection,
+  type Node,
+  RequestFailure,
+  type RequestOptions,
+} from '../../../src/kafka/requests/connection.js'
+import { ForwardingConnection } from '../../../src/testing/forwarding-connection.js'
+import { seamVersions } from '../../../src/testing/memory/seam-versions.js'
+import { clock, cluster } from '../../fleet/memory-stage.js'
+import { warningsTo } from '../../fleet/shards/stage.js'
+
+export interface Server {
+  /** New values for the fields of these names, at any depth of requests and answers. */
+  readonly fields?: Readonly<Record<string, (value: unknown) => unknown>>
+  readonly lacks?: readonly ApiName[]
+}
+
+const codes: ReadonlyMap<unknown, number> = new Map([
+  [90, 47],
+  [105, -1],
+])
+
+export const redpandaFields: NonNullable<Server['fields']> = {
+  errorCode: (code) => codes.get(code) ?? code,
+  topicId: () => undefined,
+  lastFetchedEpoch: () => -1,
+  partitions: (all) =>
+    Array.isArray(all) ? all.map((one) => (one.batches ? { ...one, ignoresLastFetchedEpoch: true } : one)) : all,
+}
+
+export const redpanda: Server = { fields: redpandaFields }
+
+export function connectTo(
+  server: Server,
+  memberId = 'a',
+): { readonly client: CoordinationClient; readonly warnings: string[] } {
+  const warnings: string[] = []
+  const kafka = { connectCluster: () => new ServerConnection(cluster.connectCluster(clock), server) }
+  return { client: new CoordinationClient({ kafka, runtime: clock, memberId, logger: warningsTo(warnings) }), warnings }
+}
+
+class ServerConnection extends ForwardingConnection {
+  readonly #server: Server
+
+  constructor(inner: ClusterConnection, server: Server) {
+    super(inner)
+    this.#server = server
+  }
+
+  override async request<A extends ApiName>(
+    node: Node | 'seed',
+    channel: Channel,
+    request: ApiRequest<A> & { readonly api: A },
+    options: RequestOptions,
+  ): Promise<ApiResponse<A>> {
+    const { fields = {}, lacks = [] } = this.#server
+    if (lacks.includes(request.api)) {
+      throw new RequestFailure('unsupported', `${request.api} is not served`, { written: false })
+    }
+    const apis = (ranges: unknown): unknown =>
+      (ranges as ApiResponse<'ApiVersions'>['apis']).filter(({ apiKey }) =>
+        lacks.every((api) => seamVersions[api].apiKey !== apiKey),
+      )
+    return changed(await super.request<A>(node, channel, changed(request, fields), options), { apis, ...fields })
+  }
+}
+
+function changed<T>(value: T, fields: NonNullable<Server['fields']>): T {
+  if (Array.isArray(value)) return value.map((item) => changed(item, fields)) as T
+  if (typeof value !== 'object' || value === null || Object.getPrototypeOf(value) !== Object.prototype) return value
+  return Object.fromEntries(
+    Object.entries(value).map(([name, field]) => {
+      const inner = changed(field, fields)
+      return [name, fields[name] ? fields[name](inner) : inner]
+    }),
+  ) as T
+}

@@ -1,0 +1,125 @@
+/** Each documented user with exactly its rights, and without each of them in turn. Only the long form also takes inherited rights away. */
+import { describe, expect, onTestFinished, test } from 'vitest'
+import type { CoordinationClient } from '../../../src/index.js'
+import { eventually } from '../../support/eventually.js'
+import { isLongForm } from '../../support/form.js'
+import { startFrameProxy } from '../../support/frame-proxy.js'
+import { freshName } from '../../tools/brokers/suites.js'
+import { documentedUsers, grantOf, type Right, rightsOf } from './documented-acls.js'
+import { placesOf } from './search.js'
+import type { SecuredBroker } from './secured-broker.js'
+import { Stage } from './stage.js'
+import { record, uses } from './uses.js'
+
+const isSameResource = (a: Right, b: Right): boolean => a.type === b.type && a.name === b.name
+const includesDescribe = ({ operation }: Right): boolean => operation === 'READ' || operation === 'WRITE'
+
+/** Each way to lack one right. A broker refuses an earlier request if the user may not even describe the resource, so that is a case of its own. */
+function lacksOf(who: string): readonly { title: string; missing: Right; permissions: readonly Right[] }[] {
+  const all = rightsOf(who)
+  const tested = all.filter((right) => isLongForm || right.who === who)
+  return tested.flatMap((missing) => {
+    const permissions = all.filter((right) => right !== missing)
+    const beside = permissions.filter((right) => isSameResource(right, missing))
+    if (missing.operation === 'DESCRIBE' && beside.some(includesDescribe)) return []
+    const lack = { title: `${missing.operation} on ${missing.type} ${missing.name}`, missing, permissions }
+    if (beside.length > 0 || !includesDescribe(missing)) return [lack]
+    return [
+      lack,
+      {
+        title: `${lack.title}, with DESCRIBE`,
+        missing,
+        permissions: [...permissions, { ...missing, operation: 'DESCRIBE' }],
+      },
+    ]
+  })
+}
+
+function expectedError(who: string, missing: Right, { names }: Stage): object {
+  const wanted = missing.operation === 'DESCRIBE' && missing.type === 'Topic' ? 'READ' : missing.operation
+  const operation = wanted.replace(/([A-Z])([A-Z]*)_?/g, (_, first: string, rest: string) => first + rest.toLowerCase())
+  const { resourceName } = grantOf(missing, names)
+  const type = missing.type.replace('Id', ' id').toLowerCase()
+  const resource = `${type}[^']* '${resourceName}${resourceName.endsWith('/') ? '' : "'"}`
+  const message = expect.stringMatching(`${operation} on (all )?${resource}`)
+  const unauthorized = { code: 'UNAUTHORIZED', operation, resource: expect.stringMatching(resource), message }
+  const isOfUpdate = who === 'durable member' && missing.who === who && missing.operation === 'WRITE'
+  const isOfRecord = isOfUpdate || resourceName === names.output || (resourceName === names.input && who === 'consumer')
+  return isOfRecord ? { code: 'REFUSED', topic: resourceName, message, cause: unauthorized } : unauthorized
+}
+
+export function aclCases(broker: () => SecuredBroker): void {
+  test('every documented user is tested', () => {
+    expect([...Object.keys(uses), 'doctor']).toEqual(documentedUsers)
+  })
+
+  describe.each(Object.entries(uses))('%s', (who, use) => {
+    const newStage = (): Stage => new Stage(broker(), who.endsWith('installer') ? { topic: freshName('state') } : {})
+
+    test('works with exactly the documented rights', async () => {
+      const stage = newStage()
+      await use(stage.client(await stage.userWith(rightsOf(who))), stage)
+      expect(placesOf(['AUTHORIZATION_FAILED'], stage.emitted)).toEqual([])
+    })
+
+    for (const { title, missing, permissions } of lacksOf(who)) {
+      test(`is told that it lacks ${title}`, async () => {
+        const stage = newStage()
+        const error = await stage.failure(use(stage.client(await stage.userWith(permissions)), stage))
+        expect(error).toMatchObject(expectedError(who, missing, stage))
+      })
+    }
+  })
+
+  test.each(['member', 'fleet member'])('the rights of a %s are enough to take over from a dead one', async (who) => {
+    const stage = new Stage(broker())
+    const proxy = await startFrameProxy(broker().bootstrap)
+    onTestFinished(() => proxy.close())
+    async function write(client: CoordinationClient): Promise<bigint> {
+      const fleet = who === 'member' ? undefined : stage.fleet(client)
+      await fleet?.join()
+      return await eventually(async () => {
+        const holder = await (fleet?.open('acme') ?? client.acquire(stage.names.role))
+        await holder.send(record)
+        return holder.term
+      })
+    }
+    const timing = { leaseMs: 3_000, transactionTimeoutMs: 30_000 }
+    const term = await write(stage.client({ brokers: [...proxy.bootstrap] }, timing))
+    await proxy.close()
+    expect(await write(stage.client(await stage.userWith(rightsOf(who)), timing))).toBeGreaterThan(term)
+  })
+
+  test('doctor checks a state topic with READ and DESCRIBE_CONFIGS, and does not see it without any', async () => {
+    const stage = new Stage(broker(), { topic: freshName('state') })
+    await stage.client().prepareTopic({ durable: [stage.names.fleet], statePartitions: 1 })
+    const rights = rightsOf('durable member').filter(({ who }) => who === 'durable member')
+    async function findingsWith(...operations: readonly string[]): Promise<readonly string[]> {
+      const granted = rights.filter(({ operation }) => operations.includes(operation))
+      const findings = await stage.client(await stage.userWith([...rightsOf('doctor'), ...granted])).verify()
+      return findings.filter(({ topic }) => topic?.endsWith(stage.names.fleet)).map(({ code }) => code)
+    }
+    expect(await findingsWith()).toEqual([])
+    expect(await findingsWith('READ', 'DESCRIBE_CONFIGS')).toEqual(['write-held-widely', 'topic-size'])
+    expect(await findingsWith('READ')).toEqual(['permission-missing', 'write-held-widely', 'topic-size'])
+    expect(await findingsWith('DESCRIBE_CONFIGS', 'WRITE')).toEqual(['write-held-widely', 'not-checked'])
+  })
+
+  test('doctor checks everything with the documented rights, and names each that it lacks', async () => {
+    const stage = new Stage(broker(), { topic: freshName('state') })
+    await stage.client().acquire(stage.names.role)
+    async function complaints(permissions: readonly Right[]): Promise<string> {
+      const findings = await stage.client(await stage.userWith(permissions)).verify()
+      stage.emitted.health.push(findings)
+      const lacks = findings.filter(({ code }) => code === 'not-checked' || code === 'permission-missing')
+      return lacks.map(({ wanted, remedy }) => `${wanted}; ${remedy}`).join('\n')
+    }
+    expect(await complaints(rightsOf('doctor'))).toBe('')
+    for (const { missing, permissions } of lacksOf('doctor')) {
+      const name = missing.type === 'Cluster' ? 'the cluster' : `'${grantOf(missing, stage.names).resourceName}'`
+      const mayDescribe = permissions.some((right) => isSameResource(right, missing))
+      const operation = mayDescribe ? missing.operation.replace('_', '') : 'DESCRIBE'
+      expect.soft(await complaints(permissions)).toMatch(new RegExp(`${operation} on (\\w+ )?${name}`, 'i'))
+    }
+  })
+}

@@ -1,0 +1,194 @@
+/**
+ * The calls of each user that docs/operations/security.md lists. A use rejects with the first error that its client
+ * reports.
+ */
+import { expect } from 'vitest'
+import { Fleet, type Shard } from '../../../src/fleet/index.js'
+import { storedState } from '../../../src/fleet/observe/stored-state.js'
+import type { CoordinationClient, GuardedRecord, Leadership } from '../../../src/index.js'
+import { isCoordinationError } from '../../../src/index.js'
+import { LeaseStore } from '../../../src/leases/index.js'
+import { eventually } from '../../support/eventually.js'
+import { type Stage, topics } from './stage.js'
+
+type Use = (client: CoordinationClient, stage: Stage) => Promise<void>
+
+export const record: GuardedRecord = { topic: topics.output, messages: [{ value: 'invoice' }] }
+
+export const lead: Use = async (client, { names }) => {
+  const leadership = await client.acquire(names.role)
+  expect(await leadership.send(record)).toHaveLength(1)
+  await leadership.transact((transaction) => transaction.send(record))
+  await leadership.renew()
+  await leadership.resign()
+  await eventually(async () => expect(await client.describe(names.role)).toMatchObject({ state: 'vacant' }))
+}
+
+const leaderOf = (stage: Stage) => stage.client(undefined, { memberId: 'leader' }).acquire(stage.names.role)
+
+/** Stops a loop after its first work, and rejects if that threw: `schedule` and `fleet.lead` would log the error and go on. */
+async function firstRun<T>(
+  loop: (work: (subject: T) => Promise<void>, options: { signal: AbortSignal }) => Promise<void>,
+  work: (subject: T) => Promise<unknown>,
+): Promise<void> {
+  const stop = new AbortController()
+  const runs: Promise<unknown>[] = []
+  await loop(
+    async (subject) => {
+      runs.push(work(subject))
+      await Promise.all(runs).finally(() => stop.abort())
+    },
+    { signal: stop.signal },
+  )
+  expect(await Promise.all(runs)).toHaveLength(1)
+}
+
+async function countOnce(client: CoordinationClient, { names }: Stage): Promise<Fleet<undefined, { count: number }>> {
+  const durable = { initial: () => ({ count: 0 }), partitions: 1 }
+  const fleet = new Fleet({ client, name: names.fleet, placement: 'here', durable })
+  await fleet.join()
+  await using handle = await fleet.open('acme')
+  expect(await handle.update((state) => ++state.count, { id: 'first' })).toBe(1)
+  return fleet
+}
+
+export const uses: Readonly<Record<string, Use>> = {
+  member: lead,
+
+  async consumer(client, { names }) {
+    const leadership = await client.acquire(names.role)
+    const offsets = {
+      consumerGroupId: names.group,
+      topics: [{ topic: names.input, partitions: [{ partition: 0, offset: '1' }] }],
+    }
+    await leadership.transact((transaction) => transaction.sendOffsets(offsets))
+    await leadership.send(record, { offsets })
+  },
+
+  async reader(client, { names }) {
+    expect((await client.table(names.input)).size).toBe(1)
+    const read: unknown[] = []
+    for await (const { messages } of client.read(names.input, { until: 'end' })) read.push(messages)
+    expect(read).not.toEqual([])
+  },
+
+  async job(client, { names }) {
+    await firstRun<Leadership>(
+      (work, options) => client.schedule(names.role, '* * * * * *', work, options),
+      async (leadership) => {
+        await leadership.send(record)
+        await leadership.note('sent')
+      },
+    )
+    expect(await client.runs(names.role)).toContainEqual(expect.objectContaining({ outcome: 'done' }))
+  },
+
+  async observer(client, stage) {
+    const { role, token, term } = await leaderOf(stage)
+    expect(await client.describe(role)).toMatchObject({ term })
+    expect(await client.roles()).toContainEqual(expect.objectContaining({ role, term }))
+    expect(await client.history(role)).toMatchObject([{ term }])
+    expect((await client.watch(role).next()).value).toMatchObject({ term })
+    await client.checkToken(role, token)
+  },
+
+  async 'job observer'(client, stage) {
+    const leadership = await leaderOf(stage)
+    await leadership.note('sent')
+    expect(await client.describe(leadership.role, { notes: true })).toMatchObject({ note: { text: 'sent' } })
+    expect(await client.runs(leadership.role)).toEqual([])
+  },
+
+  async operator(client, stage) {
+    const leadership = await leaderOf(stage)
+    await client.depose(leadership.role)
+    expect(await stage.failure(leadership.send(record))).toMatchObject({ code: 'FENCED' })
+  },
+
+  async 'fleet member'(client, stage) {
+    const fleet = stage.fleet(client)
+    await fleet.join()
+    {
+      await using handle = await fleet.open('acme')
+      expect(await handle.send(record)).toHaveLength(1)
+    }
+    await fleet.forget('acme')
+    await fleet.leave()
+    await eventually(async () => expect(await fleet.members()).toEqual([]))
+  },
+
+  async 'shard reader'(client, stage) {
+    const { input, group } = stage.names
+    await firstRun<Shard>(
+      (work, options) => stage.fleet(client).lead('copies', 1, work, options),
+      async (shard) => {
+        for await (const { offsets } of shard.read(input, { groupId: group })) {
+          expect((await shard.table(input)).size).toBe(1)
+          return await shard.send(record, { offsets })
+        }
+        throw new Error('the shard read nothing')
+      },
+    )
+  },
+
+  async 'durable member'(client, stage) {
+    await stage.client().prepareTopic({ durable: [stage.names.fleet], statePartitions: 1 })
+    const fleet = await countOnce(client, stage)
+    await fleet.forget('acme')
+    await fleet.leave()
+  },
+
+  async 'state reader'(client, stage) {
+    await countOnce(stage.client(), stage)
+    expect(String((await storedState(client, stage.names.fleet, 'acme')).message?.value)).toBe('{"count":1}')
+  },
+
+  async gateway(client, stage) {
+    await stage.owner()
+    const fleet = stage.fleet(client)
+    expect(await (await fleet.fetch('acme', '/')).text()).toBe('owner')
+    // A watch waits for the owner's lease, which a gateway reads in the background.
+    await fleet.watch('acme').next()
+    const logged = stage.emitted.errors.find((error) => isCoordinationError(error, 'UNAUTHORIZED'))
+    if (logged !== undefined) throw logged
+  },
+
+  async 'fleet observer'(client, stage) {
+    await stage.owner()
+    const fleet = stage.fleet(client)
+    const owned = { owner: 'owner' }
+    expect(await fleet.members()).toMatchObject([{ memberId: 'owner' }])
+    expect(await fleet.describe('acme')).toMatchObject(owned)
+    expect(await fleet.entities()).toMatchObject({ entities: [owned] })
+    expect(await fleet.history('acme')).toMatchObject([owned])
+    expect((await fleet.watch('acme').next()).value).toMatchObject(owned)
+    expect(await fleet.plan()).toEqual([])
+  },
+
+  async 'fleet operator'(client, stage) {
+    await stage.owner()
+    const fleet = stage.fleet(client)
+    await fleet.setWeight('owner', 2)
+    await fleet.members()
+    await stage.fleet(stage.client(undefined, { memberId: 'second' })).join()
+    await fleet.move('acme', { to: 'second' })
+    await fleet.drain('owner')
+    await eventually(async () =>
+      expect(await fleet.members()).toMatchObject([{ state: 'draining', weight: 2 }, { owned: 1 }]),
+    )
+    await fleet.cancelDrain('owner')
+  },
+
+  async 'lease store'(client, { names }) {
+    expect(await new LeaseStore({ client }).acquire(names.group, 0, 'me', 600_000)).toMatchObject({ owner: 'me' })
+  },
+
+  async installer(client, { names }) {
+    expect(await client.prepareTopic({ fleet: true, notes: true })).toMatchObject({ topic: names.topic })
+  },
+
+  async 'durable installer'(client, { names }) {
+    const { stateTopics } = await client.prepareTopic({ durable: [names.fleet], statePartitions: 1 })
+    expect(stateTopics).toMatchObject([{ partitions: 1 }])
+  },
+}

@@ -1,0 +1,34 @@
+/** The brokers' clocks of one seed, which may differ. They have a random stream of their own, so they shift no other draw. */
+import type { MemoryCluster } from '../../../src/testing/memory/cluster.js'
+import type { StoredBatch } from '../../../src/testing/memory/served.js'
+import { seededRandom } from '../../../src/testing/seeded-random.js'
+
+/** None; less than a lease; more than a lease; more than the default `idMs`. */
+const spreadsMs = [0, 2_000, 20_000, 3_600_000]
+
+export class BrokerClocks {
+  /** By node id. */
+  readonly aheadMs: ReadonlyMap<number, number>
+  readonly #cluster: MemoryCluster
+
+  constructor(cluster: MemoryCluster, seed: number) {
+    const random = seededRandom(seed ^ 0x2c1b3c6d)
+    const spreadMs = spreadsMs[Math.floor(random() * spreadsMs.length)] ?? 0
+    this.#cluster = cluster
+    this.aheadMs = new Map(cluster.nodes.map(({ id }) => [id, Math.trunc((random() - 0.5) * spreadMs) || 0]))
+    for (const [id, ms] of this.aheadMs) cluster.setBrokerClock(id, ms)
+  }
+
+  get differ(): boolean {
+    return new Set(this.aheadMs.values()).size > 1
+  }
+
+  /** How far the clock that stamped the batch is ahead of the true one. */
+  aheadAt(topic: string, partition: number, { partitionLeaderEpoch }: StoredBatch): number {
+    return this.aheadMs.get(this.#cluster.leaderIn(topic, partition, partitionLeaderEpoch)) ?? 0
+  }
+
+  toString(): string {
+    return `the brokers' clocks are ahead by ${[...this.aheadMs.values()].join(', ')} ms`
+  }
+}

@@ -1,0 +1,239 @@
+/**
+ * One life of a service: a `Fleet` in a simulated process, used through its public API alone.
+ *
+ * The users are careless in every way that the API allows: they give up, ignore signals, leave sends unawaited, and throw in `start` and `finish`.
+ */
+
+import { sleep } from '../../../../src/base/runtime.js'
+import type { DurableEntity, LastTerm, Ownership, Updatable } from '../../../../src/fleet/index.js'
+import { Fleet } from '../../../../src/fleet/index.js'
+import type { CoordinationClient } from '../../../../src/index.js'
+import { isCoordinationError } from '../../../../src/index.js'
+import { aborted } from '../../../support/aborted.js'
+import type { SimulatedNetwork } from '../simulated-network.js'
+import type { SimulatedProcess } from '../simulated-process.js'
+import { type Applied, codecs, type Version } from './codecs.js'
+import type { Forget, Write } from './history.js'
+import { dataTopic, fleetName } from './names.js'
+import { Updater } from './updates.js'
+import type { FleetWorld } from './world.js'
+
+type Owned = Ownership & Updatable<Applied>
+
+/** Thrown by a user. */
+class UserError extends Error {}
+
+export class FleetLife {
+  readonly client: CoordinationClient
+  readonly process: SimulatedProcess
+  readonly network: SimulatedNetwork
+  readonly version: Version
+  readonly fleet: Fleet<undefined, Applied>
+  /** Calls of the API that have no answer yet. */
+  readonly unsettled: Set<{ readonly subcommand: string }> = new Set()
+  /** The process leaves for good, or a later one has its member id. */
+  isRetired = false
+  readonly #world: FleetWorld
+  readonly #updater: Updater
+  /** Entities whose `start` or `finish` runs. */
+  readonly #inHook = new Set<string>()
+  readonly #exclusive = new Map<string, Ownership>()
+
+  constructor(
+    world: FleetWorld,
+    client: CoordinationClient,
+    process: SimulatedProcess,
+    network: SimulatedNetwork,
+    version: Version,
+  ) {
+    this.#world = world
+    this.client = client
+    this.process = process
+    this.network = network
+    this.version = version
+    this.#updater = new Updater(world, process, version)
+    const { isDurable, idMs } = world.setting
+    this.fleet = new Fleet<undefined, Applied>({
+      client,
+      name: fleetName,
+      address: `http://${client.memberId}.invalid`,
+      durable: isDurable ? { initial: () => ({ calls: [] }), codec: codecs[version], idMs } : undefined,
+      idleMs: world.setting.idleMs,
+      placement: world.setting.placement,
+      start: (entity, last) => this.#alone(entity, () => this.#start(entity, last)),
+      finish: (entity) => this.#alone(entity, () => this.#finish(entity)),
+    })
+  }
+
+  get name(): string {
+    return this.process.name
+  }
+
+  /** Joins, and takes requests until the world is whole. */
+  async live(): Promise<void> {
+    const { entities, setting } = this.#world
+    await this.join()
+    while (!this.#world.isWhole) {
+      const entity = entities[Math.floor(this.process.random() * entities.length)] ?? ''
+      void (this.#happens(0.03) ? this.#forget(entity) : this.#request(entity))
+      await this.#pause(setting.requestMs)
+    }
+  }
+
+  async join(): Promise<void> {
+    while (!this.isRetired && (await this.#call('join', this.fleet.join())) instanceof Error) await this.#pause(200)
+  }
+
+  /** Opens all that it can first, because only entities in use are handed off. */
+  async leave(): Promise<void> {
+    const answers = await Promise.all(this.#world.entities.map((entity) => this.open(entity)))
+    for (const answer of answers) if (!(answer instanceof Error)) void this.#useGrace(answer)
+    await this.#call('leave', this.fleet.leave(this.#happens(0.2) ? { timeoutMs: 300 } : {}))
+  }
+
+  async close(): Promise<void> {
+    this.isRetired = true
+    await this.#call('close', this.client.close())
+  }
+
+  open(entity: string, options: Parameters<Fleet['open']>[1] = {}): Promise<DurableEntity<Applied> | Error> {
+    return this.#call('open', this.fleet.open(entity, options))
+  }
+
+  /** Resolves with whether the record was acknowledged. */
+  async send(owned: Owned): Promise<boolean> {
+    const { history, entities, setting } = this.#world
+    if (setting.isDurable) return (await this.#call('updates', this.#updateInBurst(owned))) === true
+    const write: Write = { entity: owned.name, term: owned.term, life: this.name, outcome: 'unknown' }
+    const messages = [{ value: String(history.writes.push(write) - 1), partition: entities.indexOf(owned.name) }]
+    const answer = await this.#call('send', owned.send({ topic: dataTopic, messages }))
+    if (!isCoordinationError(answer, 'COMMIT_UNKNOWN')) write.outcome = answer instanceof Error ? 'refused' : 'acked'
+    return write.outcome === 'acked'
+  }
+
+  async #updateInBurst(owned: Owned): Promise<boolean> {
+    const updates = [this.#updater.update(owned)]
+    while (this.#happens(0.5)) {
+      await this.#pause(5)
+      updates.push(this.#updater.update(owned))
+    }
+    return (await Promise.all(updates)).every(Boolean)
+  }
+
+  async #request(entity: string): Promise<void> {
+    const exclusive = this.#happens(0.2)
+    const handle = await this.open(entity, { exclusive, signal: this.#happens(0.2) ? this.#impatience() : undefined })
+    if (handle instanceof Error) return
+    if (exclusive) this.#noteExclusive(handle)
+    const heedsSignal = this.#happens(0.5)
+    do {
+      const sending = this.send(handle)
+      if (this.#happens(0.7)) await sending
+      await this.#pause(this.#world.setting.holdMs)
+    } while (this.#happens(0.5) && !(heedsSignal && handle.signal.aborted))
+    await handle.close()
+  }
+
+  async #useGrace(handle: DurableEntity<Applied>): Promise<void> {
+    await aborted(handle.signal)
+    await this.#pause(600)
+    void this.send(handle)
+    await handle.close()
+  }
+
+  async #forget(entity: string): Promise<void> {
+    const { history } = this.#world
+    const call: Forget = { entity, member: this.client.memberId, began: history.events++ }
+    history.forgets.push(call)
+    this.#world.tell(`${this.name} forgets ${entity}`)
+    if ((await this.#call('forget', this.fleet.forget(entity))) === undefined) call.ended = history.events++
+  }
+
+  #impatience(): AbortSignal {
+    const caller = new AbortController()
+    this.process.setTimer(this.process.random() ** 3 * 500, () => caller.abort(new UserError('given up')))
+    return caller.signal
+  }
+
+  #noteExclusive(handle: Ownership): void {
+    if (handle.signal.aborted) return
+    if (this.#exclusive.get(handle.name)?.signal.aborted === false) {
+      this.#world.history.violations.push(`${this.name} has two exclusive handles on ${handle.name}`)
+    }
+    this.#exclusive.set(handle.name, handle)
+  }
+
+  async #start(owned: Owned, last: LastTerm | undefined): Promise<undefined> {
+    const { history, cluster, entities, counts } = this.#world
+    const { name: entity, term } = owned
+    const readableBelow = cluster.position(dataTopic, entities.indexOf(entity)).highWatermark
+    history.starts.push({ entity, term, life: this.name, last, readableBelow })
+    this.#world.tell(`${this.name} starts ${entity} in term ${term} after ${JSON.stringify(last)}`)
+    if (last?.note !== undefined) counts.note('start: with a note')
+    if (last?.isClean === false) counts.note('start: after a crash')
+    await this.#dawdle('start')
+    if (this.#happens(0.3)) void this.send(owned)
+    // A timer that the user forgot to stop.
+    if (this.#happens(0.3)) {
+      owned.signal.addEventListener('abort', () => void this.#pause(100).then(() => this.send(owned)))
+    }
+  }
+
+  async #finish(owned: Owned): Promise<string | undefined> {
+    const { finishes } = this.#world.history
+    const { name: entity, term } = owned
+    await this.#dawdle('finish')
+    const sending = this.#happens(0.7) ? this.send(owned) : undefined
+    if (this.#happens(0.5)) await sending
+    const note = this.#happens(0.7) ? `note ${finishes.length}` : undefined
+    finishes.push({ entity, term, life: this.name, note })
+    this.#world.tell(`${this.name} finishes ${entity} in term ${term} with ${note}`)
+    return note
+  }
+
+  async #dawdle(hook: string): Promise<void> {
+    if (this.#happens(0.2)) await this.#pause(200)
+    if (!this.#happens(0.08)) return
+    this.#world.counts.note(`${hook}: threw`)
+    this.#world.tell(`${hook} throws in ${this.name}`)
+    throw new UserError(`${hook} threw`)
+  }
+
+  async #alone<T>({ name }: Ownership, hook: () => Promise<T>): Promise<T> {
+    if (this.#inHook.has(name)) this.#world.history.violations.push(`${this.name} runs two hooks of ${name} at once`)
+    this.#inHook.add(name)
+    try {
+      return await hook()
+    } finally {
+      this.#inHook.delete(name)
+    }
+  }
+
+  /** Resolves with the call's value or its error. */
+  async #call<T>(subcommand: string, answer: Promise<T>): Promise<T | Error> {
+    const { counts, history } = this.#world
+    const call = { subcommand }
+    this.unsettled.add(call)
+    try {
+      const value = await answer
+      counts.note(`${subcommand}: done`)
+      return value
+    } catch (error) {
+      if (isCoordinationError(error)) counts.note(`${subcommand}: ${error.code}`)
+      else if (error instanceof UserError) counts.note(`${subcommand}: ${error.message}`)
+      else history.violations.push(`${subcommand} of ${this.name} rejected without a code: ${error}`)
+      return error instanceof Error ? error : new Error(String(error))
+    } finally {
+      this.unsettled.delete(call)
+    }
+  }
+
+  /** Nothing happens by chance once the world is whole. */
+  #happens(chance: number): boolean {
+    return !this.#world.isWhole && this.process.random() < chance
+  }
+
+  #pause(maxMs: number): Promise<void> {
+    return sleep(this.process, this.process.random() * maxMs)
+  }
+}

@@ -1,0 +1,14 @@
+/** The names in the world of a fleet. */
+import { parseFleetName } from '../../../../src/format/fleet/names.js'
+import { fleetPartitions } from '../../../../src/format/fleet/topic.js'
+import { rolePartition } from '../../../../src/format/partition.js'
+
+export const fleetName = 'tenants'
+export const fleetTopic = '__coordination_fleet'
+export const fleetPartition: number = rolePartition(parseFleetName(fleetName), fleetPartitions)
+/** Has one partition for each entity. */
+export const dataTopic = 'documents'
+/** Gets one record for each update that changes an entity. */
+export const effectsTopic = 'effects'
+export const stateTopic: string = `${fleetTopic}-${fleetName}`
+export const statePartitions = 2

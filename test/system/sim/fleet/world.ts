@@ -1,0 +1,227 @@
+/**
+ * The world of one seed of a fleet: a cluster in memory, and members that want the same entities.
+ *
+ * It does what it is told and judges nothing.
+ */
+import { fleetPartitions } from '../../../../src/format/fleet/topic.js'
+import { CoordinationClient } from '../../../../src/index.js'
+import { ManualClock } from '../../../../src/testing/clock.js'
+import { MemoryCluster } from '../../../../src/testing/memory/cluster.js'
+import { MemoryConnection } from '../../../../src/testing/memory/connection.js'
+import type { ServedRequest, ServingCluster } from '../../../../src/testing/memory/served.js'
+import { seededRandom } from '../../../../src/testing/seeded-random.js'
+import { BrokerClocks } from '../broker-clocks.js'
+import { Counts } from '../counts.js'
+import { LogCopy } from '../log-copy.js'
+import { SimulatedNetwork } from '../simulated-network.js'
+import { SimulatedProcess } from '../simulated-process.js'
+import type { Version } from './codecs.js'
+import type { FleetHistory } from './history.js'
+import { Ledger } from './ledger.js'
+import { FleetLife } from './life.js'
+import { dataTopic, effectsTopic, fleetPartition, fleetTopic, statePartitions, stateTopic } from './names.js'
+
+const ignore = (): void => undefined
+
+function pickerOf(random: () => number): <T>(...choices: readonly T[]) => T {
+  return <T>(...choices: readonly T[]): T => choices[Math.floor(random() * choices.length)] as T
+}
+
+export interface FleetSetting {
+  readonly seed: number
+  /** The users call `update` in place of `send`. */
+  readonly isDurable: boolean
+  readonly brokers: 1 | 3
+  readonly transactionVersion: 0 | 2
+  readonly members: number
+  readonly entities: number
+  readonly leaseMs: number
+  readonly requestTimeoutMs: number
+  readonly faultMs: number
+  readonly faults: number
+  /** The longest time that a commit marker may take. */
+  readonly markerMs: number
+  /** How late the first process reads the fleet's log, until a fault changes that. Stale views make claims collide. */
+  readonly lateReaderMs: number
+  readonly placement: 'count' | 'here'
+  readonly idleMs: number
+  /** The longest time between two requests to one process. */
+  readonly requestMs: number
+  /** The longest time for which a request keeps its handle after a write. */
+  readonly holdMs: number
+  /** The short ones end while an update waits for a slow function, a load or a commit. */
+  readonly idMs: number
+  /** Each process runs one of these. */
+  readonly versions: readonly Version[]
+}
+
+export class FleetWorld {
+  readonly setting: FleetSetting
+  readonly random: () => number
+  readonly clock: ManualClock
+  readonly cluster: MemoryCluster
+  readonly brokerClocks: BrokerClocks
+  readonly counts: Counts = new Counts()
+  readonly logs: LogCopy
+  readonly entities: readonly string[]
+  readonly history: FleetHistory = {
+    events: 0,
+    updates: [],
+    writes: [],
+    starts: [],
+    finishes: [],
+    forgets: [],
+    transactionEnds: new Map(),
+    violations: [],
+  }
+  readonly lives: FleetLife[] = []
+  readonly story: string[] = []
+  /** The faults are over. */
+  isWhole = false
+
+  constructor(seed: number, isDurable: boolean) {
+    const random = seededRandom(seed)
+    const pick = pickerOf(random)
+    // A stream of its own, so that the world without `update` does not depend on these draws.
+    const pickDurable = pickerOf(seededRandom(seed ^ 0x68e31da4))
+    this.random = random
+    this.setting = {
+      seed,
+      isDurable,
+      brokers: pick(1, isDurable ? 3 : 1, 3),
+      transactionVersion: pick(0, 2, 2),
+      members: pick(2, 3, 3),
+      entities: pick(1, 2, 4),
+      leaseMs: 3_000,
+      requestTimeoutMs: pick(500, 1_000),
+      faultMs: 10_000,
+      faults: 2 + Math.floor(random() * 6),
+      markerMs: pick(1, 20, 200),
+      lateReaderMs: pick(0, 200, 400),
+      placement: pick('count', 'here', 'here'),
+      idleMs: pick(0, 100, 2_000),
+      requestMs: pick(500, 1_000),
+      holdMs: pick(10, 300, 1_000),
+      idMs: pickDurable(500, 2_000, 5_000, 600_000, 600_000),
+      versions: pickDurable<readonly Version[]>(['plain'], ['old', 'new'], ['new', 'old', 'plain']),
+    }
+    const { brokers, transactionVersion, markerMs, entities } = this.setting
+    const upTo = (most: number) => () => random() * most
+    this.clock = new ManualClock({ seed: seed ^ 0x5bd1e995 })
+    this.cluster = new MemoryCluster({
+      runtime: this.clock,
+      brokers,
+      transactionVersion,
+      internalPartitions: 4,
+      timings: {
+        stateWriteMs: upTo(1),
+        markerMs: upTo(markerMs),
+        completeMs: upTo(markerMs),
+        replicationMs: upTo(2),
+        loadMs: upTo(100),
+        sessionTimeoutMs: () => 3_000,
+        timeoutScanMs: () => 1_000,
+      },
+    })
+    this.brokerClocks = new BrokerClocks(this.cluster, seed)
+    const configs = {
+      'cleanup.policy': 'compact',
+      'message.timestamp.type': 'LogAppendTime',
+      'compression.type': 'uncompressed',
+    }
+    this.cluster.createTopic(fleetTopic, { partitions: fleetPartitions, configs })
+    this.cluster.createTopic('__coordination_state', { partitions: 2, configs })
+    this.cluster.createTopic(dataTopic, { partitions: entities })
+    const ofState = isDurable
+      ? [
+          { topic: stateTopic, partitions: statePartitions, configs },
+          { topic: effectsTopic, partitions: 1, configs: {} },
+        ]
+      : []
+    for (const { topic, ...shape } of ofState) this.cluster.createTopic(topic, shape)
+    this.logs = new LogCopy(this.cluster, this.brokerClocks, [
+      ...ofState,
+      { topic: fleetTopic, partitions: fleetPartitions },
+      { topic: dataTopic, partitions: entities },
+    ])
+    this.entities = Array.from({ length: entities }, (_, index) => `e${index}`)
+  }
+
+  /** The lives whose process was not killed. */
+  get running(): readonly FleetLife[] {
+    return this.lives.filter(({ process }) => !process.isDead)
+  }
+
+  /** The lives that want to be members. */
+  get living(): readonly FleetLife[] {
+    return this.running.filter(({ isRetired }) => !isRetired)
+  }
+
+  /** Neither the brokers nor the members agree on the time, so nothing tells a new owner how old a record is. */
+  get hasNoClock(): boolean {
+    const now = this.clock.wallNow()
+    return this.brokerClocks.differ && this.lives.some(({ process }) => Math.abs(process.wallNow() - now) > 1)
+  }
+
+  ledger(): Ledger {
+    this.logs.gather()
+    return new Ledger(this.logs.of(fleetTopic, fleetPartition))
+  }
+
+  compact(): void {
+    this.logs.gather()
+    this.cluster.clean(fleetTopic, fleetPartition)
+    for (let partition = 0; this.setting.isDurable && partition < statePartitions; partition++) {
+      this.cluster.clean(stateTopic, partition)
+    }
+    this.tell('the log is compacted')
+  }
+
+  tell(line: string): void {
+    this.story.push(`${this.clock.monotonicNow().toFixed(3)} ${line}`)
+  }
+
+  /** Starts a process that joins the fleet. */
+  bear(memberId: string): FleetLife {
+    const { clock, cluster, random, counts } = this
+    const born = this.lives.length
+    const seed = (this.setting.seed * 1_000 + born) | 0
+    const process = new SimulatedProcess(`${memberId}/${born}`, clock, { seed, wallOffsetMs: 0 })
+    const weather = { latencyMs: [0.1, 1.5], breaks: 0, late: 0, lateMs: 2_000, pollMs: 0, fleetPollMs: 0 } as const
+    const network = new SimulatedNetwork({ clock, cluster, process, random, counts, weather: { ...weather } })
+    if (born === 0) network.weather.fleetPollMs = this.setting.lateReaderMs
+    const warn = (_fields: object, message: string): void => this.tell(`${process.name} warns: ${message}`)
+    const { leaseMs, requestTimeoutMs, versions } = this.setting
+    const client = new CoordinationClient({
+      kafka: { connectCluster: () => new MemoryConnection({ cluster: this.#observed(), network, runtime: process }) },
+      runtime: process,
+      logger: { debug: ignore, info: ignore, warn, error: warn },
+      ...{ memberId, leaseMs, requestTimeoutMs },
+    })
+    const life = new FleetLife(this, client, process, network, versions[born % versions.length] ?? 'plain')
+    this.lives.push(life)
+    this.tell(`${life.name} is born${this.setting.isDurable ? ` with the ${life.version} codec` : ''}`)
+    void life.live()
+    return life
+  }
+
+  /** The cluster, with the ends of transactions noted. No log tells when a coordinator decided one. */
+  #observed(): ServingCluster {
+    const { cluster, clock } = this
+    const { transactionEnds } = this.history
+    const note = (request: ServedRequest): void => {
+      if (request.api !== 'EndTxn') return
+      transactionEnds.set(request.producerId, [...(transactionEnds.get(request.producerId) ?? []), clock.wallNow()])
+    }
+    return {
+      nodes: cluster.nodes,
+      accepts: (nodeId) => cluster.accepts(nodeId),
+      onBrokers: (listener) => cluster.onBrokers(listener),
+      serve: (nodeId, request, context) => {
+        const served = cluster.serve(nodeId, request, context)
+        served.then(() => note(request as ServedRequest), ignore)
+        return served
+      },
+    }
+  }
+}

@@ -1,0 +1,372 @@
+/**
+ * One life of a member: a whole client in a simulated process, which leads its roles, writes under them, and notes what it was told.
+ *
+ * It behaves as an application would; faults come from outside.
+ */
+
+import { sleep } from '../../../src/base/runtime.js'
+import type { Leadership } from '../../../src/index.js'
+import { CoordinationClient, isCoordinationError } from '../../../src/index.js'
+import type { ApiName, ApiRequest } from '../../../src/kafka/requests/connection.js'
+import type { ManualClock } from '../../../src/testing/clock.js'
+import { MemoryConnection } from '../../../src/testing/memory/connection.js'
+import type { ServingCluster } from '../../../src/testing/memory/served.js'
+import { codeOf } from '../../support/code-of.js'
+import type { Counts } from './counts.js'
+import type { Attempt, History, Tenure } from './history.js'
+import { ObservedConnection } from './observed-connection.js'
+import type { SimulatedNetwork } from './simulated-network.js'
+import type { SimulatedProcess } from './simulated-process.js'
+
+export interface LifeOptions {
+  readonly clock: ManualClock
+  readonly cluster: ServingCluster
+  readonly process: SimulatedProcess
+  readonly network: SimulatedNetwork
+  readonly history: History
+  readonly counts: Counts
+  readonly memberId: string
+  readonly roles: readonly string[]
+  readonly guardedTopic: string
+  readonly guardedPartitions: number
+  readonly coordinationTopic: string
+  readonly groupId: string
+  readonly leaseMs: number
+  readonly requestTimeoutMs: number
+  readonly fetchesOneBatch: boolean
+  /** A life begins to lead. */
+  readonly onLed: (life: MemberLife, role: string) => void
+  /** A life stops, because it was told that a later one uses its id. */
+  readonly onSuperseded: (life: MemberLife, role: string) => void
+  /** A member sends a request; called before it is on its way. */
+  readonly onRequest: (life: MemberLife, api: ApiName) => void
+  /** The pair that the coordinator takes for a role's newest. */
+  readonly pairOf: (role: string) => string | undefined
+  /** Rising over all lives: what `sendOffsets` commits. */
+  readonly nextOffset: () => number
+}
+
+/** Why `lead` may reject while the world is as it should be. */
+const lawfulEnds: ReadonlySet<string> = new Set(['SUPERSEDED', 'CLOSED'])
+
+/** In 2286, which the broker refuses. */
+const yearNobodyMeans = '9999999999999'
+const largeKey = new Uint8Array(6_000)
+
+const ignore = (): void => undefined
+const silentLogger = { debug: ignore, info: ignore, warn: ignore, error: ignore }
+
+export class MemberLife {
+  readonly process: SimulatedProcess
+  readonly network: SimulatedNetwork
+  readonly memberId: string
+  readonly roles: readonly string[]
+  readonly bornAt: number
+  readonly #options: LifeOptions
+  readonly #client: CoordinationClient
+  readonly #stop = new AbortController()
+  readonly #leading = new Map<string, Leadership>()
+  readonly #calls = new Map<object, string>()
+  #attempts = 0
+  #isDeposing = false
+
+  constructor(options: LifeOptions) {
+    this.#options = options
+    this.process = options.process
+    this.network = options.network
+    this.memberId = options.memberId
+    this.roles = options.roles
+    this.bornAt = options.clock.monotonicNow()
+    const { process, network, cluster } = options
+    this.#client = new CoordinationClient({
+      kafka: {
+        connectCluster: () =>
+          new ObservedConnection(new MemoryConnection({ cluster, network, runtime: process }), (request) => {
+            this.#noteRequest(request)
+            const isCut = options.fetchesOneBatch && request.api === 'Fetch'
+            return isCut ? { ...request, maxBytes: 1, partitionMaxBytes: 1 } : request
+          }),
+      },
+      runtime: process,
+      memberId: options.memberId,
+      topic: options.coordinationTopic,
+      leaseMs: options.leaseMs,
+      requestTimeoutMs: options.requestTimeoutMs,
+      // Without one, clients warn on standard error of each outage.
+      logger: silentLogger,
+    })
+  }
+
+  begin(): void {
+    for (const role of this.#options.roles) void this.#lead(role)
+  }
+
+  leadership(role: string): Leadership | undefined {
+    const leadership = this.#leading.get(role)
+    return leadership !== undefined && !leadership.signal.aborted ? leadership : undefined
+  }
+
+  /** What was asked of the client and has not settled. */
+  get unsettled(): readonly string[] {
+    return [...this.#calls.values()]
+  }
+
+  async #call<T>(name: string, called: Promise<T>): Promise<T> {
+    const call = {}
+    this.#calls.set(call, name)
+    try {
+      return await called
+    } finally {
+      this.#calls.delete(call)
+    }
+  }
+
+  /** Stops as a process does that is told to: resigns. Resolves when the client is closed. */
+  async close(): Promise<void> {
+    this.#stop.abort(new Error('the life ends'))
+    await this.#client.close()
+  }
+
+  async describe(role: string): Promise<void> {
+    const { clock, history, counts } = this.#options
+    const from = clock.wallNow()
+    try {
+      const status = await this.#call('describe', this.#client.describe(role))
+      history.descriptions.push({ role, from, to: clock.wallNow(), status, newest: this.#options.pairOf(role) })
+      counts.note(`described: ${status.state}, ${status.authority}`)
+    } catch (error) {
+      counts.note(`describe: ${codeOf(error)}`)
+    }
+  }
+
+  /** An operator's word through this client. */
+  async depose(role: string): Promise<void> {
+    const { counts } = this.#options
+    this.#isDeposing = true
+    try {
+      await this.#call('depose', this.#client.depose(role))
+      counts.note('state: deposed')
+    } catch (error) {
+      counts.note(`depose: ${codeOf(error)}`)
+    } finally {
+      this.#isDeposing = false
+    }
+  }
+
+  /** Watches all roles until the process ends. */
+  async watch(): Promise<void> {
+    const { history, counts, clock } = this.#options
+    try {
+      for await (const status of this.#client.watch(undefined, { signal: this.#stop.signal })) {
+        const told = history.watched.get(status.role) ?? []
+        told.push({ at: clock.wallNow(), status })
+        history.watched.set(status.role, told)
+        history.tell(
+          clock.monotonicNow(),
+          `${this.process.name} sees ${status.role} ${status.state} ${status.token ?? ''}`,
+        )
+      }
+    } catch (error) {
+      if (!this.#stop.signal.aborted) {
+        counts.note(`watch: ${codeOf(error)}`)
+        history.violations.push(`a watch ended with ${codeOf(error)}: ${String(error)}`)
+      }
+    }
+  }
+
+  /** A holder never mints its own role plainly: its seal names the pair that it expects (I3). */
+  #noteRequest(request: ApiRequest<ApiName>): void {
+    const { history, clock, memberId } = this.#options
+    const life = this.process.name
+    if (this.roles.length > 0) this.#options.onRequest(this, request.api)
+    if (request.api !== 'InitProducerId') return
+    const { transactionalId: role } = request
+    const isPlain = request.producerId < 0n
+    // Also while its work is told to stop.
+    const isLeading = (this.#leading.get(role)?.remainingMs() ?? 0) > 0
+    if (isPlain && isLeading && !this.#isDeposing) {
+      history.violations.push(`${life} minted ${role} plainly while it led`)
+    }
+    history.sentMints.push({ role, life, memberId, isPlain, at: clock.wallNow(), isDeposal: this.#isDeposing })
+  }
+
+  async #lead(role: string): Promise<void> {
+    const { history, counts, process, clock } = this.#options
+    const { signal } = this.#stop
+    try {
+      while (!signal.aborted) {
+        await this.#call(
+          'lead',
+          this.#client.lead(role, (leadership) => this.#work(leadership), { signal }),
+        )
+        if (!signal.aborted) await sleep(process, 10 + process.random() * 200, signal)
+      }
+    } catch (error) {
+      if (signal.aborted) return
+      const code = codeOf(error)
+      counts.note(`lead ended: ${code}`)
+      history.tell(clock.monotonicNow(), `${process.name} leads ${role} no more: ${code}`)
+      if (code === 'SUPERSEDED') this.#options.onSuperseded(this, role)
+      if (!lawfulEnds.has(code))
+        history.violations.push(`lead('${role}') of ${process.name} rejected: ${String(error)}`)
+    }
+  }
+
+  /** What a leader does, until its term ends or it has had enough. */
+  async #work(leadership: Leadership): Promise<void> {
+    const { history, counts, process, clock, memberId } = this.#options
+    const { role, term } = leadership
+    const token = leadership.token.toString()
+    const tenure: Tenure = { role, life: process.name, memberId, token, term, from: clock.wallNow() }
+    history.tenures.push(tenure)
+    this.#leading.set(role, leadership)
+    counts.note('state: led')
+    this.#options.onLed(this, role)
+    history.tell(clock.monotonicNow(), `${process.name} leads ${role} term ${term} token ${token}`)
+    while (!leadership.signal.aborted) {
+      const dice = process.random()
+      if (dice < 0.04) {
+        counts.note('state: resigned')
+        break
+      }
+      await this.#step(leadership, dice)
+      await sleep(process, process.random() * 700, leadership.signal).catch(() => {})
+    }
+    const reason: unknown = leadership.signal.aborted ? leadership.signal.reason : undefined
+    tenure.until = clock.wallNow()
+    tenure.endedBy = reason === undefined ? 'return' : codeOf(reason)
+    if (reason !== undefined) {
+      counts.note(`state: ended ${tenure.endedBy}${reasonOf(reason)}`)
+      history.tell(
+        clock.monotonicNow(),
+        `${process.name} lost ${role} term ${term}: ${tenure.endedBy}${reasonOf(reason)}`,
+      )
+      await this.#expectRefusal(leadership)
+    }
+  }
+
+  async #step(leadership: Leadership, dice: number): Promise<void> {
+    const { guardedTopic: topic, guardedPartitions, groupId, process, nextOffset } = this.#options
+    const anywhere = (): number => Math.floor(process.random() * guardedPartitions)
+    if (dice < 0.45) {
+      await this.#attempt(leadership, 1, (value) =>
+        leadership.send({ topic, messages: [{ partition: anywhere(), value }] }),
+      )
+    } else if (dice < 0.55) {
+      const good = [undefined, undefined]
+      const timestamps = process.random() < 0.5 ? [...good, yearNobodyMeans] : [yearNobodyMeans, ...good]
+      await Promise.all(timestamps.map((timestamp) => this.#sendTogether(leadership, timestamp)))
+    } else if (dice < 0.65) {
+      await Promise.all(
+        [0, 1, 2].map(() =>
+          this.#attempt(leadership, 1, (value) =>
+            leadership.send({ topic, messages: [{ partition: anywhere(), key: largeKey, value }] }),
+          ),
+        ),
+      )
+    } else if (dice < 0.8) {
+      await this.#attempt(leadership, 2, (value) =>
+        leadership.transact(async (transaction) => {
+          await transaction.send({ topic, messages: [{ partition: anywhere(), value }] })
+          await sleep(process, process.random() * 300)
+          await transaction.send({ topic, messages: [{ partition: anywhere(), value }] })
+        }),
+      )
+    } else if (dice < 0.88) {
+      const offset = nextOffset()
+      await this.#attempt(
+        leadership,
+        1,
+        (value) =>
+          leadership.transact(async (transaction) => {
+            await transaction.send({ topic, messages: [{ partition: anywhere(), value }] })
+            await transaction.sendOffsets({
+              consumerGroupId: groupId,
+              topics: [{ topic: 'inputs', partitions: [{ partition: 0, offset: `${offset}` }] }],
+            })
+          }),
+        BigInt(offset),
+      )
+    } else if (dice < 0.93) {
+      await this.#attempt(leadership, 1, (value) =>
+        leadership.transact(async (transaction) => {
+          await transaction.send({ topic, messages: [{ partition: anywhere(), value }] })
+          throw new Error('the work changed its mind')
+        }),
+      )
+    } else {
+      await this.#call('renew', leadership.renew()).catch(() => {})
+    }
+  }
+
+  /** One call with two records and the group's place. The broker refuses the second record for a wrong timestamp. */
+  async #sendTogether(leadership: Leadership, timestamp: string | undefined): Promise<void> {
+    const { guardedTopic: topic, guardedPartitions, groupId, process, nextOffset } = this.#options
+    const anywhere = (): number => Math.floor(process.random() * guardedPartitions)
+    const offset = nextOffset()
+    await this.#attempt(
+      leadership,
+      2,
+      (value) =>
+        leadership.send(
+          [
+            { topic, messages: [{ partition: anywhere(), value }] },
+            { topic, messages: [{ partition: anywhere(), value, timestamp }] },
+          ],
+          {
+            offsets: {
+              consumerGroupId: groupId,
+              topics: [{ topic: 'inputs', partitions: [{ partition: 0, offset: `${offset}` }] }],
+            },
+          },
+        ),
+      BigInt(offset),
+    )
+  }
+
+  async #attempt(
+    leadership: Leadership,
+    records: number,
+    write: (value: string) => Promise<unknown>,
+    offset?: bigint,
+  ): Promise<void> {
+    const { history, process, clock, counts } = this.#options
+    this.#attempts += 1
+    const attempt: Attempt = {
+      id: `${process.name}#${this.#attempts}`,
+      role: leadership.role,
+      life: process.name,
+      token: leadership.token.toString(),
+      term: leadership.term,
+      records,
+      at: clock.wallNow(),
+      outcome: 'under-way',
+      ...(offset === undefined ? {} : { offset }),
+    }
+    history.attempts.push(attempt)
+    const wasOver = leadership.signal.aborted
+    try {
+      await this.#call(`write of ${attempt.id}`, write(attempt.id))
+      attempt.outcome = 'acked'
+      if (wasOver) history.violations.push(`${attempt.id} was acknowledged under a term that had ended before`)
+    } catch (error) {
+      attempt.error = codeOf(error)
+      attempt.outcome = isCoordinationError(error, 'COMMIT_UNKNOWN') ? 'unknown' : 'refused'
+      counts.note(`write: ${attempt.error}`)
+    }
+    attempt.settledAt = clock.wallNow()
+  }
+
+  /** An ended handle stays ended. */
+  async #expectRefusal(leadership: Leadership): Promise<void> {
+    const { guardedTopic: topic, history } = this.#options
+    const { role } = leadership
+    if (this.#stop.signal.aborted) return
+    if (leadership.remainingMs() !== 0) history.violations.push(`an ended leadership of '${role}' has time left`)
+    await this.#attempt(leadership, 1, (value) => leadership.send({ topic, messages: [{ partition: 0, value }] }))
+  }
+}
+
+function reasonOf(error: unknown): string {
+  return isCoordinationError(error, 'FENCED') ? ` ${error.reason}` : ''
+}

@@ -1,0 +1,62 @@
+/** The simulation is able to find the faults that are known, each a patch of the sources. */
+import { readFileSync } from 'node:fs'
+import { describe, expect, test } from 'vitest'
+import { isLongForm } from '../../support/form.js'
+import { bundleSimulation, mutants, patchOf, runSimulation, worldOf } from './bundle.js'
+
+const seedsToFind = 2_000
+/** Found within some fifty seeds; the rest is for the long form. */
+const foundSoon: readonly string[] = [
+  'aborted-records-read',
+  'busy-leader-called-superseded',
+  'claim-behind-another',
+  'claim-of-the-owned',
+  'coordinator-never-forgotten',
+  'durable-answer-before-the-commit',
+  'durable-functions-overlap',
+  'durable-id-judged-at-its-turn',
+  'durable-id-records-unread',
+  'durable-kept-for-the-next-term',
+  'durable-records-apart',
+  'durable-unchanged-state-rewritten',
+  'durable-write-after-the-term',
+  'first-offset-kept',
+  'handoff-before-the-handles-end',
+  'last-records-with-the-handoff',
+  'newest-first',
+  'no-lookup',
+  'offsets-left-out',
+  'old-view-after-a-mint',
+  'outage-head-start-for-the-dead',
+  'outage-no-head-start',
+  'own-rows-before-their-marker',
+  'plain-mint-seal',
+  'produce-before-addition',
+  'produced-again-anew',
+  'refused-offsets-committed',
+  'sequence-used-twice',
+  'unknown-told-as-aborted',
+]
+
+describe('a known fault is found by the simulation', () => {
+  test('there are at least twelve of roles, half of them in requests and reads', () => {
+    const ofRoles = mutants.filter((name) => worldOf(name) === 'roles')
+    const patches = ofRoles.map((name) => readFileSync(patchOf(name), 'utf8'))
+    expect(patches.length).toBeGreaterThanOrEqual(12)
+    const inRequests = patches.filter((patch) => /^\+\+\+ b\/src\/(kafka\/requests|topics\/read)\//m.test(patch))
+    expect(inRequests.length * 2).toBeGreaterThanOrEqual(patches.length)
+  })
+
+  test.each(isLongForm ? mutants : foundSoon)(
+    '%s',
+    async (name) => {
+      const program = await bundleSimulation(name, patchOf(name))
+      const { status, failure } = await runSimulation(program, seedsToFind, worldOf(name))
+      if (isLongForm) console.log(`${name}: seed ${failure?.seed}: ${failure?.violation}`)
+      expect(failure, `not found within ${seedsToFind} seeds`).toBeDefined()
+      expect(failure?.violation, 'the patch is outdated').not.toMatch(/TypeError|ReferenceError/)
+      expect(status).toBe(1)
+    },
+    1_200_000,
+  )
+})

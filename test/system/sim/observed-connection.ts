@@ -1,0 +1,30 @@
+/** The seam with an observer before it: every request of a process at the moment it is sent, as it is or in its place. */
+import type {
+  ApiName,
+  ApiRequest,
+  ApiResponse,
+  Channel,
+  ClusterConnection,
+  Node,
+  RequestOptions,
+} from '../../../src/kafka/requests/connection.js'
+import { ForwardingConnection } from '../../../src/testing/forwarding-connection.js'
+
+export class ObservedConnection extends ForwardingConnection {
+  readonly #onRequest: (request: ApiRequest<ApiName>) => ApiRequest<ApiName>
+
+  constructor(inner: ClusterConnection, onRequest: (request: ApiRequest<ApiName>) => ApiRequest<ApiName>) {
+    super(inner)
+    this.#onRequest = onRequest
+  }
+
+  override request<A extends ApiName>(
+    node: Node | 'seed',
+    channel: Channel,
+    request: ApiRequest<A> & { readonly api: A },
+    options: RequestOptions,
+  ): Promise<ApiResponse<A>> {
+    const sent = this.#onRequest(request) as ApiRequest<A> & { readonly api: A }
+    return super.request<A>(node, channel, sent, options)
+  }
+}

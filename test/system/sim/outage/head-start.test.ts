@@ -1,0 +1,110 @@
+/** Schedules around the head start that seeds rarely produce. `old` leads first, and `standby` joins a second later. */
+import { expect, onTestFinished, test } from 'vitest'
+import { coordinationError } from '../../../../src/base/errors.js'
+import { sleep } from '../../../../src/base/runtime.js'
+import { CoordinationClient } from '../../../../src/index.js'
+import { ManualClock } from '../../../../src/testing/clock.js'
+import { MemoryCluster } from '../../../../src/testing/memory/cluster.js'
+import { MemoryConnection } from '../../../../src/testing/memory/connection.js'
+import { seededRandom } from '../../../../src/testing/seeded-random.js'
+import { Counts } from '../counts.js'
+import { SimulatedNetwork } from '../simulated-network.js'
+import { SimulatedProcess } from '../simulated-process.js'
+
+const weather = { latencyMs: [1, 3] as const, breaks: 0, late: 0, lateMs: 0, pollMs: 0, fleetPollMs: 0 }
+const fail = () => Promise.reject(coordinationError('TRANSPORT', 'The link is down', { retriable: true }))
+
+/** Stands between a member and each of its requests. */
+type Relay = <T>(api: string, send: () => Promise<T>) => Promise<T>
+
+function world() {
+  const clock = new ManualClock({ seed: 1 })
+  const random = seededRandom(1)
+  const cluster = new MemoryCluster({ runtime: clock, brokers: 3, transactionVersion: 0 })
+  const terms: string[] = []
+  function join(memberId: string, relay: Relay) {
+    const process = new SimulatedProcess(memberId, clock, { seed: memberId.length, wallOffsetMs: 0 })
+    const network = new SimulatedNetwork({ clock, cluster, process, random, counts: new Counts(), weather })
+    const connectCluster = () => {
+      const connection = new MemoryConnection({ cluster, network, runtime: process })
+      const request = connection.request.bind(connection)
+      connection.request = (...parts) => relay(parts[2].api, () => request(...parts))
+      return connection
+    }
+    const client = new CoordinationClient({ kafka: { connectCluster }, runtime: process, memberId, leaseMs: 2_000 })
+    void client.lead('role', async ({ signal }) => {
+      terms.push(memberId)
+      await new Promise((resolve) => signal.addEventListener('abort', resolve))
+    })
+    onTestFinished(() => process.kill())
+  }
+  async function start(old: Relay, standby: Relay) {
+    join('old', old)
+    await clock.advance(1_000)
+    join('standby', standby)
+    await clock.advance(2_000)
+  }
+  return { clock, terms, start }
+}
+
+test('a stall without an error gives the former leader its head start', async () => {
+  const { clock, terms, start } = world()
+  let endsAt = 0
+  const stalling =
+    (lateMs: number): Relay =>
+    async (api, send) => {
+      const leftMs = endsAt + lateMs - clock.monotonicNow()
+      if (endsAt > 0 && leftMs > 0 && /Produce|Txn/.test(api)) await sleep(clock, leftMs)
+      return send()
+    }
+  await start(stalling(300), stalling(0))
+  endsAt = clock.monotonicNow() + 3_300
+  await clock.advance(15_000)
+  expect(terms).toEqual(['old', 'old'])
+})
+
+test('a distant standby yields once to a former leader that registers and cannot commit', async () => {
+  const { clock, terms, start } = world()
+  let isBroken = false
+  await start(
+    (api, send) => (isBroken && api === 'EndTxn' ? fail() : send()),
+    (_, send) => sleep(clock, 100).then(send),
+  )
+  isBroken = true
+  await clock.advance(11_000)
+  expect(terms).toEqual(['old', 'standby'])
+})
+
+test('a former leader does not depose a successor whose lease it has not read yet', async () => {
+  const { clock, terms, start } = world()
+  let noteLookup = () => {}
+  const lookedUp = new Promise<void>((resolve) => {
+    noteLookup = resolve
+  })
+  let phase = 'calm'
+  await start(
+    async (api, send) => {
+      if (api === 'DescribeTransactions' && phase === 'standby mints') {
+        await sleep(clock, 15)
+        phase = 'old reads late'
+        noteLookup()
+        await sleep(clock, 50)
+      } else if (/cut off|standby mints/.test(phase) && /Txn|InitProducerId|DescribeTransactions/.test(api)) {
+        return fail()
+      }
+      const answer = await send()
+      if (phase === 'old reads late' && api === 'Fetch') await sleep(clock, 150)
+      return answer
+    },
+    async (api, send) => {
+      if (phase === 'cut off' && api === 'InitProducerId') {
+        phase = 'standby mints'
+        await lookedUp
+      }
+      return send()
+    },
+  )
+  phase = 'cut off'
+  await clock.advance(12_000)
+  expect([phase, terms]).toEqual(['old reads late', ['old', 'standby']])
+})

@@ -1,0 +1,258 @@
+/**
+ * A member of another port, by the shared rules: it reads perfectly, challenges by its own wall clock, and ends its transactions by EndTxn 5
+ * where the cluster runs transaction.version 2, which raises the epoch, and asks so again late, after it was deposed. What it is handed then it uses, as those clients do.
+ *
+ * It speaks to the brokers directly, with a latency; it is a disturbance, not a subject.
+ */
+
+import { encodeKey } from '../../../src/format/key.js'
+import { encodeLease } from '../../../src/format/lease.js'
+import { parseMemberId, parseRole } from '../../../src/format/names.js'
+import { encodeRegistration } from '../../../src/format/registration.js'
+import { FencingToken } from '../../../src/format/token.js'
+import type { ProducedRecord } from '../../../src/kafka/requests/connection.js'
+import type { ManualClock } from '../../../src/testing/clock.js'
+import type { MemoryCluster } from '../../../src/testing/memory/cluster.js'
+import { code } from '../../../src/testing/memory/codes.js'
+import type { ServedName, ServedRequest, ServedResponse } from '../../../src/testing/memory/served.js'
+import type { Counts } from './counts.js'
+import { coordinationTopic, guardedTopic } from './names.js'
+import { newestLease } from './raw-lease.js'
+import type { Setting } from './setting.js'
+
+/** What a port needs of the world it lives in. */
+export interface PortWorld {
+  readonly clock: ManualClock
+  readonly cluster: MemoryCluster
+  readonly counts: Counts
+  readonly setting: Setting
+  readonly random: () => number
+  partitionOf(role: string): number
+  coordinatorOf(role: string): number
+  noteMint(role: string, pair: Pair): void
+}
+
+interface Pair {
+  readonly producerId: bigint
+  readonly producerEpoch: number
+}
+
+const renewMs = 1_000
+const staggerMs = 500
+const retryMs = 5
+const momentsToAbort = 10
+const bumpingEndTxn = 5
+const pinned = { EndTxn: 4, InitProducerId: 4, AddPartitionsToTxn: 3, Produce: 9 } as const
+
+export class PortMember {
+  readonly #world: PortWorld
+  readonly #role: string
+  readonly #memberId: string
+  #isOver = false
+  #sequences = new Map<string, number>()
+  #written = 0
+
+  constructor(world: PortWorld, role: string, memberId: string) {
+    this.#world = world
+    this.#role = role
+    this.#memberId = memberId
+  }
+
+  end(): void {
+    this.#isOver = true
+  }
+
+  async run(): Promise<void> {
+    await this.#plain(this.#registration())
+    while (!this.#isOver) {
+      await this.#sleep(100)
+      if (this.#mayChallenge()) await this.#lead()
+    }
+  }
+
+  #mayChallenge(): boolean {
+    const lease = newestLease(
+      this.#world.cluster.batches(coordinationTopic, this.#world.partitionOf(this.#role)),
+      this.#role,
+    )
+    return lease === undefined || this.#world.clock.wallNow() > lease.deadline + 2 * staggerMs
+  }
+
+  async #lead(): Promise<void> {
+    const { counts, random, setting } = this.#world
+    const minted = await this.#mint()
+    if (minted === undefined) return
+    this.#sequences = new Map()
+    counts.note('state: a port led')
+    let pair = minted
+    while (!this.#isOver) {
+      const lease = this.#lease(minted, setting.leaseMs)
+      const added = await this.#add(pair)
+      if (added === 'fenced') break
+      if (added === 'busy') {
+        await this.#sleep(retryMs)
+        continue
+      }
+      await this.#produce(pair, coordinationTopic, this.#world.partitionOf(this.#role), lease)
+      await this.#guard(pair)
+      if (setting.portsStumble) {
+        await this.#ask({ api: 'EndTxn', transactionalId: this.#role, ...pair, committed: false }, pinned.EndTxn)
+        // Without this pause, its own late abort would raise the epoch before anybody took over.
+        const isCurrent = (): boolean =>
+          this.#world.cluster.transactionalId(this.#role)?.producerEpoch === minted.producerEpoch
+        while (!this.#isOver && isCurrent()) await this.#sleep(100)
+        break
+      }
+      // A long pause in the middle of a transaction: its end comes when others may lead.
+      if (random() < 0.25) await this.#sleep(random() * 3 * setting.leaseMs)
+      const ended = await this.#ask(
+        { api: 'EndTxn', transactionalId: this.#role, ...pair, committed: random() < 0.8 },
+        setting.transactionVersion === 2 ? bumpingEndTxn : pinned.EndTxn,
+      )
+      if (ended?.errorCode !== code.none) break
+      if (setting.transactionVersion === 2) {
+        pair = { producerId: ended.producerId, producerEpoch: ended.producerEpoch }
+        this.#sequences = new Map()
+      }
+      // A long pause between two transactions: whoever takes over then is one epoch above.
+      await this.#sleep(random() < 0.25 ? random() * 3 * setting.leaseMs : renewMs)
+    }
+    const adopted = await this.#abortLate(pair)
+    if (adopted === undefined) return
+    counts.note('state: a port adopted an epoch')
+    this.#sequences = new Map()
+    for (let added = await this.#add(adopted); added !== 'ok'; added = await this.#add(adopted)) {
+      if (added === 'fenced') return
+      await this.#sleep(retryMs)
+    }
+    await this.#guard(adopted)
+    await this.#ask({ api: 'EndTxn', transactionalId: this.#role, ...adopted, committed: true }, bumpingEndTxn)
+  }
+
+  /**
+   * A stock client aborts once more before it gives up, and goes on with the pair that it is handed. What matters is what its successor did
+   * last at that moment, so this one comes at several: a seed has few such clients.
+   */
+  async #abortLate(pair: Pair): Promise<Pair | undefined> {
+    for (let moment = 0; moment < momentsToAbort; moment += 1) {
+      const committed = this.#world.setting.portsStumble && moment % 2 === 1
+      const request = { api: 'EndTxn', transactionalId: this.#role, ...pair, committed } as const
+      const late = await this.#ask(request, bumpingEndTxn)
+      if (late?.errorCode === code.none) return { producerId: late.producerId, producerEpoch: late.producerEpoch }
+      await this.#sleep(this.#world.random() * 1_000)
+    }
+    return undefined
+  }
+
+  async #mint(): Promise<Pair | undefined> {
+    for (let tries = 0; tries < 20 && !this.#isOver; tries += 1) {
+      const answer = await this.#ask(
+        {
+          api: 'InitProducerId',
+          transactionalId: this.#role,
+          transactionTimeoutMs: 3_000,
+          producerId: -1n,
+          producerEpoch: -1,
+        },
+        pinned.InitProducerId,
+      )
+      if (answer?.errorCode === code.none) {
+        this.#world.noteMint(this.#role, answer)
+        return { producerId: answer.producerId, producerEpoch: answer.producerEpoch }
+      }
+      await this.#sleep(retryMs)
+    }
+    return undefined
+  }
+
+  async #add(pair: Pair): Promise<'ok' | 'busy' | 'fenced'> {
+    const topics = [
+      { topic: coordinationTopic, partitions: [this.#world.partitionOf(this.#role)] },
+      { topic: guardedTopic, partitions: [this.#world.setting.guardedPartitions - 1] },
+    ]
+    const answer = await this.#ask(
+      { api: 'AddPartitionsToTxn', transactionalId: this.#role, ...pair, topics },
+      pinned.AddPartitionsToTxn,
+    )
+    const errorCode = answer?.topics[0]?.partitions[0]?.errorCode
+    if (errorCode === code.none) return 'ok'
+    return errorCode === code.producerFenced || errorCode === code.invalidProducerIdMapping ? 'fenced' : 'busy'
+  }
+
+  async #produce(pair: Pair, topic: string, partition: number, record: ProducedRecord): Promise<void> {
+    const name = `${topic} ${partition}`
+    const baseSequence = this.#sequences.get(name) ?? 0
+    this.#sequences.set(name, baseSequence + 1)
+    const batch = { ...pair, baseSequence, transactional: true, records: [record] }
+    await this.#ask(
+      {
+        api: 'Produce',
+        transactionalId: this.#role,
+        acks: -1,
+        timeoutMs: 1_000,
+        topics: [{ topic, partitions: [{ partition, batch }] }],
+      },
+      pinned.Produce,
+      this.#world.cluster.position(topic, partition).leaderId,
+    )
+  }
+
+  async #plain(record: ProducedRecord): Promise<void> {
+    const topic = coordinationTopic
+    const partition = this.#world.partitionOf(this.#role)
+    const batch = { producerId: -1n, producerEpoch: -1, baseSequence: -1, transactional: false, records: [record] }
+    await this.#ask(
+      {
+        api: 'Produce',
+        transactionalId: null,
+        acks: -1,
+        timeoutMs: 1_000,
+        topics: [{ topic, partitions: [{ partition, batch }] }],
+      },
+      pinned.Produce,
+      this.#world.cluster.position(topic, partition).leaderId,
+    )
+  }
+
+  #registration(): ProducedRecord {
+    const now = this.#now()
+    const member = parseMemberId(this.#memberId)
+    const key = encodeKey({ kind: 'registration', role: parseRole(this.#role), member })
+    return { key, value: encodeRegistration({ member, registeredAt: now }), headers: [], timestamp: now }
+  }
+
+  #lease(minted: Pair, leaseMs: number): ProducedRecord {
+    const now = this.#now()
+    const token = FencingToken.of(minted.producerId, minted.producerEpoch)
+    const member = parseMemberId(this.#memberId)
+    const value = encodeLease({ member, token, grantedAt: now, deadline: now + BigInt(leaseMs) })
+    return { key: encodeKey({ kind: 'lease', role: parseRole(this.#role) }), value, headers: [], timestamp: now }
+  }
+
+  async #guard(pair: Pair): Promise<void> {
+    this.#written += 1
+    const value = Buffer.from(`${this.#memberId}#${this.#written}`)
+    const record = { key: null, value, headers: [], timestamp: this.#now() }
+    await this.#produce(pair, guardedTopic, this.#world.setting.guardedPartitions - 1, record)
+  }
+
+  #now(): bigint {
+    return BigInt(Math.trunc(this.#world.clock.wallNow()))
+  }
+
+  async #ask<A extends ServedName>(
+    request: ServedRequest<A>,
+    version: number,
+    nodeId: number = this.#world.coordinatorOf(this.#role),
+  ): Promise<ServedResponse<A> | undefined> {
+    await this.#sleep(0.2 + this.#world.random())
+    const outcome = await this.#world.cluster.serve(nodeId, request, { version, clientId: null })
+    return outcome.kind === 'answer' ? outcome.response : undefined
+  }
+
+  #sleep(ms: number): Promise<void> {
+    return new Promise((resolve) => {
+      this.#world.clock.setTimer(ms, resolve)
+    })
+  }
+}

@@ -1,0 +1,97 @@
+/** Leases as the bytes of a log say them: the reference by which the simulation judges, apart from the library's own reader. */
+import { decodeKey } from '../../../src/format/key.js'
+import { decodeLease } from '../../../src/format/lease.js'
+import type { StoredBatch } from '../../../src/testing/memory/served.js'
+
+/** A lease or its tombstone that was committed. */
+export interface CommittedLease {
+  readonly role: string
+  readonly offset: bigint
+  /** The pair that the lease claims; of a tombstone the one that wrote it. */
+  readonly token: string
+  /** Undefined for a tombstone. */
+  readonly member: string | undefined
+  readonly lengthMs: number
+  /** Milliseconds since 1970 by its writer's clock. */
+  readonly deadline: number
+  /** Milliseconds since 1970 by the log's stamps, which are true in a `LogCopy`. */
+  readonly appendedAt: number
+  readonly decidedAt: number
+}
+
+/** Each data batch with the marker that decided it; undecided ones are left out. */
+export function* decided(
+  batches: readonly StoredBatch[],
+): Iterable<{ batch: StoredBatch; marker: StoredBatch | undefined }> {
+  for (const [index, batch] of batches.entries()) {
+    if (batch.control !== undefined) continue
+    if (!batch.transactional) {
+      yield { batch, marker: undefined }
+      continue
+    }
+    const marker = batches
+      .slice(index + 1)
+      .find(({ control, producerId }) => control !== undefined && producerId === batch.producerId)
+    if (marker !== undefined) yield { batch, marker }
+  }
+}
+
+/** The leases of one partition in log order; forged ones, whose batch no holder of the claimed pair can have written, are left out. */
+export function committedLeases(
+  batches: readonly StoredBatch[],
+  isMinted: (role: string, token: string) => boolean,
+): readonly CommittedLease[] {
+  const leases: CommittedLease[] = []
+  for (const { batch, marker } of decided(batches)) {
+    if (marker?.control !== 'commit') continue
+    for (const { offset, key, value } of batch.records) {
+      const lease = leaseOf(key, value)
+      if (lease === undefined) continue
+      const written = `${batch.producerId}:${batch.producerEpoch}`
+      const token = lease.token ?? written
+      const [producerId, epoch] = token.split(':')
+      const fits = producerId === String(batch.producerId) && Number(epoch) <= batch.producerEpoch
+      if (!fits || (lease.token !== undefined && !isMinted(lease.role, token))) continue
+      leases.push({
+        ...lease,
+        token,
+        offset,
+        appendedAt: Number(batch.maxTimestamp),
+        decidedAt: Number(marker.maxTimestamp),
+      })
+    }
+  }
+  return leases
+}
+
+/** The role's newest lease in the log as it is now; undefined where there is none, or a tombstone. */
+export function newestLease(batches: readonly StoredBatch[], role: string): CommittedLease | undefined {
+  const newest = committedLeases(batches, () => true).findLast((lease) => lease.role === role)
+  return newest?.member === undefined ? undefined : newest
+}
+
+function leaseOf(
+  key: Uint8Array | null,
+  value: Uint8Array | null,
+):
+  | (Pick<CommittedLease, 'role' | 'member' | 'lengthMs' | 'deadline'> & { readonly token: string | undefined })
+  | undefined {
+  try {
+    const decodedKey = decodeKey(key ?? new Uint8Array())
+    if (decodedKey.kind !== 'lease') return undefined
+    const { role } = decodedKey
+    if (value === null || value.byteLength === 0) {
+      return { role, member: undefined, lengthMs: 0, deadline: 0, token: undefined }
+    }
+    const { member, token, grantedAt, deadline } = decodeLease(value)
+    return {
+      role,
+      member,
+      token: token.toString(),
+      lengthMs: Number(deadline - grantedAt),
+      deadline: Number(deadline),
+    }
+  } catch {
+    return undefined
+  }
+}

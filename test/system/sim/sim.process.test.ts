@@ -1,0 +1,62 @@
+/** Seeds of the simulation: clean, and replayed byte for byte. */
+import { readFileSync } from 'node:fs'
+import { describe, expect, test } from 'vitest'
+import { isLongForm } from '../../support/form.js'
+import { projectPath } from '../../support/project-root.js'
+import { bundleSimulation, runSimulation } from './bundle.js'
+import { Counts } from './counts.js'
+import { runFleetSeed } from './fleet/seed.js'
+import { minimumsOfRoles, shortfalls } from './minimums.js'
+import { runSeed } from './seed.js'
+
+describe('the simulation', () => {
+  test('replays a seed byte for byte, and another seed is another world', async () => {
+    const [first, again, other] = [await runSeed(7), await runSeed(7), await runSeed(8)]
+    expect(again.story).toEqual(first.story)
+    expect(again.counts.entries).toEqual(first.counts.entries)
+    expect(other.story).not.toEqual(first.story)
+  })
+
+  test('finds nothing in the seeds that once failed', async () => {
+    const lines = readFileSync(projectPath('test/system/sim/seeds.txt'), 'utf8').split('\n')
+    const seeds = lines.flatMap((line) => /^(\d+)\s/.exec(line)?.[1] ?? []).map(Number)
+    expect(seeds.length).toBeGreaterThan(0)
+    for (const seed of seeds) expect((await runSeed(seed)).violations, `seed ${seed}`).toEqual([])
+  })
+
+  test('lets no `forget` resolve by an erasure from before its call', async () => {
+    expect((await runFleetSeed(199323417, true)).violations).toEqual([])
+  })
+
+  test('replays a seed of a fleet byte for byte', async () => {
+    const [first, again] = [await runFleetSeed(7), await runFleetSeed(7)]
+    expect(again.story).toEqual(first.story)
+  })
+
+  const fleetRuns = isLongForm ? 3_000 : 50
+  test.each(['fleet', 'durable', 'outage'] as const)(
+    `finds nothing in ${fleetRuns} seeds of the world %s`,
+    async (world) => {
+      const { status, output } = await runSimulation(await bundleSimulation(world), fleetRuns, world)
+      if (isLongForm) console.log(output)
+      expect(output).toContain(`${fleetRuns} seed(s), 0 failed`)
+      expect(status, output).toBe(0)
+    },
+    3_600_000,
+  )
+
+  const runs = isLongForm ? 10_000 : 250
+  test(`finds nothing in ${runs} seeds, in which every fault and state occurs often enough`, async () => {
+    const { status, output } = await runSimulation(await bundleSimulation('clean'), runs)
+    if (isLongForm) console.log(output)
+    expect(output).toContain(`${runs} seed(s), 0 failed`)
+    expect(status, output).toBe(0)
+  }, 3_600_000)
+
+  test('counts a state that never came as too rare', () => {
+    expect(shortfalls(new Counts(), 1_000, minimumsOfRoles)).toContain(
+      "'state: led' happened 0 times in 1000 seeds, 2000 are the least",
+    )
+    expect(shortfalls(new Counts(), 1_000, minimumsOfRoles).length).toBeGreaterThan(40)
+  })
+})

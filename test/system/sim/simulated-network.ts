@@ -1,0 +1,116 @@
+/**
+ * The network of the simulation, between one process and the brokers: latency, silence in one direction or both, breaks before and after a
+ * request was applied, requests and answers that come very late.
+ *
+ * It keeps the order of a connection (the connection does), and draws everything from the seed.
+ */
+import type { ManualClock } from '../../../src/testing/clock.js'
+import type { MemoryCluster } from '../../../src/testing/memory/cluster.js'
+import type { Network, Passage } from '../../../src/testing/memory/connection.js'
+import type { Counts } from './counts.js'
+import type { SimulatedProcess } from './simulated-process.js'
+
+export interface NetworkWeather {
+  /** Least and greatest time of one way, in ms. */
+  readonly latencyMs: readonly [number, number]
+  /** Chance of each passage to break its connection. */
+  breaks: number
+  /** Chance of each passage to come later by up to `lateMs`. */
+  late: number
+  readonly lateMs: number
+  /** How much later than all others the answers to long polls of the coordination topic come, in ms. */
+  pollMs: number
+  /** The same for the log of a fleet. */
+  fleetPollMs: number
+}
+
+type Direction = Passage['direction']
+
+export class SimulatedNetwork implements Network {
+  readonly #clock: ManualClock
+  readonly #cluster: MemoryCluster
+  readonly #process: SimulatedProcess
+  readonly #random: () => number
+  readonly #counts: Counts
+  readonly weather: NetworkWeather
+  readonly #silent = new Set<string>()
+  #held: (() => void)[] = []
+
+  constructor(options: {
+    readonly clock: ManualClock
+    readonly cluster: MemoryCluster
+    readonly process: SimulatedProcess
+    readonly random: () => number
+    readonly counts: Counts
+    readonly weather: NetworkWeather
+  }) {
+    this.#clock = options.clock
+    this.#cluster = options.cluster
+    this.#process = options.process
+    this.#random = options.random
+    this.#counts = options.counts
+    this.weather = options.weather
+  }
+
+  /** Nothing passes in this direction until it is lifted; what was sent meanwhile arrives then. */
+  silence(direction: Direction, nodeId: number): void {
+    this.#silent.add(`${direction} ${nodeId}`)
+  }
+
+  lift(): void {
+    this.#silent.clear()
+    const held = this.#held
+    this.#held = []
+    for (const go of held) go()
+  }
+
+  carry(passage: Passage): void {
+    const { weather } = this
+    const key = `${passage.direction} ${passage.nodeId}`
+    if (this.#silent.has(key)) {
+      this.#held.push(() => this.carry(passage))
+      return
+    }
+    if (this.#random() < weather.breaks) {
+      this.#counts.note(passage.direction === 'toBroker' ? 'fault: request lost' : 'fault: answer lost')
+      this.#after(this.#latency(), () => passage.cut())
+      return
+    }
+    let delayMs = this.#latency()
+    if (passage.direction === 'toClient') {
+      if (passage.channel === 'poll') delayMs += weather.pollMs
+      if (/^(fleet|state) /.test(passage.channel)) delayMs += weather.fleetPollMs
+    }
+    if (this.#random() < weather.late) {
+      delayMs += this.#random() * weather.lateMs
+      this.#counts.note(passage.direction === 'toBroker' ? 'fault: request late' : 'fault: answer late')
+    }
+    this.#after(delayMs, () => {
+      // What was on its way when the silence began is held up too.
+      if (this.#silent.has(key)) this.#held.push(() => passage.arrive())
+      else passage.arrive()
+    })
+  }
+
+  dial(nodeId: number, connected: () => void, refused: () => void): void {
+    const isSilent = this.#silent.has(`toBroker ${nodeId}`) || this.#silent.has(`toClient ${nodeId}`)
+    if (isSilent) {
+      this.#held.push(() => this.dial(nodeId, connected, refused))
+      return
+    }
+    this.#after(this.#latency() * 2, () => (this.#cluster.accepts(nodeId) ? connected() : refused()))
+  }
+
+  enter(event: () => void): void {
+    this.#process.enter(event)
+  }
+
+  #latency(): number {
+    const [least, greatest] = this.weather.latencyMs
+    return least + this.#random() * (greatest - least)
+  }
+
+  #after(ms: number, step: () => void): void {
+    this.#clock.setTimer(ms, step)
+  }
+}

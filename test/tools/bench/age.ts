@@ -1,0 +1,164 @@
+/** The first calls of a fresh client, on young topics and on topics that `aged-topics.ts` has made a week old. */
+import { readFileSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { type AgingBroker, startAgingBroker } from '../../system/age/aged-topics.js'
+import {
+  agedCount,
+  busyMember,
+  type Caller,
+  firstMessage,
+  foundService,
+  note,
+  type Service,
+  standingMember,
+  starts,
+  type Timer,
+  topicsOf,
+  trafficOf,
+} from '../../system/age/starts.js'
+import { runTransactions, type WarmCluster } from './cluster.js'
+import { type Bench, loadFleet, loadLibrary, type Measure, type Subject } from './measure.js'
+
+type Start = keyof typeof starts
+
+/** In markers a second. 0 stands for young topics. */
+const rates = [0, 100, 1_000]
+const serviceAt = (rate: number): Service => ({ topic: `age-${rate}`, statePartitions: 16 })
+
+async function callerOf({ library, brokers }: Bench, service: Service): Promise<Caller> {
+  const [{ CoordinationClient }, { Fleet }] = [await loadLibrary(library), await loadFleet(library)]
+  return { CoordinationClient, Fleet, brokers, service }
+}
+
+/** A broker with a service for each rate, which `age` then ages. */
+async function brokerWith(
+  bench: Bench,
+  serviceRates: readonly number[],
+  age: (broker: AgingBroker) => Promise<unknown>,
+  signal: AbortSignal,
+): Promise<WarmCluster> {
+  const broker = await startAgingBroker({ signal })
+  try {
+    const { brokers } = broker
+    for (const rate of serviceRates) await foundService(await callerOf({ ...bench, brokers }, serviceAt(rate)))
+    await age(broker)
+    await runTransactions(brokers, 1_000, signal)
+    return broker
+  } catch (error) {
+    await broker[Symbol.asyncDispose]()
+    throw error
+  }
+}
+
+function agedCluster(bench: Bench, signal: AbortSignal): Promise<WarmCluster> {
+  const aged = rates.filter((rate) => rate > 0)
+  const traffic = aged.flatMap((rate) => trafficOf(serviceAt(rate), rate / (bench.shrink ?? 1)))
+  return brokerWith(bench, rates, (broker) => broker.age(traffic), signal)
+}
+
+/** Makes the call with a fresh client, and resolves with how far `clock` went meanwhile. Rejects if its result is wrong. */
+async function spentOn(start: Start, caller: Caller, isAged: boolean, clock: () => number): Promise<number> {
+  let spent = Number.NaN
+  const timed: Timer = async (call) => {
+    const before = clock()
+    const result = await call()
+    spent = clock() - before
+    return result
+  }
+  const result = await starts[start](caller, timed)
+  const isRight: Record<Start, boolean> = {
+    acquire: typeof result === 'bigint',
+    describe: result === (isAged ? busyMember : undefined),
+    join: result === true,
+    lastNote: result === note,
+    firstBatch: result === firstMessage,
+    update: Array.isArray(result) && result.every((count) => count > (isAged ? agedCount : 1)),
+  }
+  if (!isRight[start]) throw new Error(`${start} gave the wrong result ${result}`)
+  return spent
+}
+
+function startAt(start: Start, rate: number): Subject {
+  return {
+    name: rate === 0 ? 'mandate, young' : `mandate, a week of ${rate.toLocaleString('en')} markers a second`,
+    usesLibrary: true,
+    async open(bench) {
+      const now = (): number => performance.now()
+      // The process warms up on young topics only, because a real start meets its first marker with cold code.
+      await spentOn(start, await callerOf(bench, serviceAt(0)), false, now)
+      const caller = await callerOf(bench, serviceAt(rate))
+      const other = start === 'join' ? await standingMember(caller) : undefined
+      return {
+        round: async () => [await spentOn(start, caller, rate > 0, now)],
+        close: async () => await other?.close(),
+      }
+    },
+  }
+}
+
+function startMeasure(start: Start, name: string, title: string): Measure {
+  const subjects = rates.map((rate) => startAt(start, rate))
+  const common = { unit: 'ms', better: 'lower', rounds: 5, showsDifference: true, ownCluster: agedCluster } as const
+  return { ...common, name, ...(name !== 'age' && { partOf: 'age' }), title, subjects }
+}
+
+/** About a million markers with the settings of today's topics. */
+const markerRate = 250
+const markersFile = ({ shared }: Bench): string => join(shared, 'markers.json')
+
+function markerCluster(bench: Bench, signal: AbortSignal): Promise<WarmCluster> {
+  const { coordination, notes } = topicsOf(serviceAt(markerRate))
+  const traffic = trafficOf(serviceAt(markerRate), markerRate / (bench.shrink ?? 1))
+    .filter(({ topic }) => topic === coordination || topic === notes)
+    .map((one) => ({ ...one, isWithoutTail: true }))
+  const age = async (broker: AgingBroker): Promise<void> => {
+    const [describe, firstBatch] = (await broker.age(traffic)).map(({ markers }) => markers)
+    writeFileSync(markersFile(bench), JSON.stringify({ describe, firstBatch }))
+  }
+  return brokerWith(bench, [0, markerRate], age, signal)
+}
+
+function perMarker(start: 'describe' | 'firstBatch', name: string): Subject {
+  return {
+    name,
+    usesLibrary: true,
+    async open(bench) {
+      const markers: number = JSON.parse(readFileSync(markersFile(bench), 'utf8'))[start]
+      const cpuUs = (): number => process.cpuUsage().user + process.cpuUsage().system
+      const spentAt = async (rate: number): Promise<number> => {
+        // Older releases give up a long read at a multiple of this timeout.
+        const caller = { ...(await callerOf(bench, serviceAt(rate))), requestTimeoutMs: 30_000 }
+        return await spentOn(start, caller, false, cpuUs)
+      }
+      await spentAt(0)
+      return {
+        async round() {
+          const young = await spentAt(0)
+          return [Math.max(0, (await spentAt(markerRate)) - young) / markers]
+        },
+        close: async () => {},
+      }
+    },
+  }
+}
+
+export const ageMeasures: readonly Measure[] = [
+  startMeasure('update', 'age', 'First `update` of 64 entities by a new member'),
+  startMeasure('join', 'age-join', '`join` of a fresh client, as the second member'),
+  startMeasure('acquire', 'age-acquire', '`acquire` of a fresh client'),
+  startMeasure('describe', 'age-describe', '`describe` of a fresh client'),
+  startMeasure('lastNote', 'age-note', 'First `lastNote` of a leader'),
+  startMeasure('firstBatch', 'age-batch', "First batch of a leader's new group"),
+  {
+    name: 'marker-cpu',
+    title: 'CPU time of all threads for each of a million markers that a start passes',
+    unit: 'µs',
+    better: 'lower',
+    rounds: 7,
+    ownCluster: markerCluster,
+    subjects: [
+      perMarker('describe', 'mandate, describe'),
+      perMarker('firstBatch', "mandate, a new group's first batch"),
+    ],
+  },
+]

@@ -1,0 +1,72 @@
+/** The whole benchmark with a single round: that every subject gives figures, and what is made of them. No speed is judged. */
+import { mkdtempSync, readFileSync, rmSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { afterAll, expect, test } from 'vitest'
+import { Program } from '../../support/program.js'
+import { describeWithKafka } from '../brokers/suites.js'
+
+const folder = mkdtempSync(join(tmpdir(), 'mandate-bench-test-'))
+afterAll(() => rmSync(folder, { recursive: true, force: true }))
+
+describeWithKafka('the benchmark', { nodes: 1, transactionVersion: 2 }, (cluster) => {
+  async function bench(...args: readonly string[]): Promise<{ readonly output: string; readonly figures: unknown }> {
+    const json = join(folder, 'figures.json')
+    const program = new Program('build/test/tools/bench/main.js', cluster().bootstrap, [...args, '--json', json])
+    expect(await program.ended, program.output).toBe(0)
+    return { output: program.output, figures: JSON.parse(readFileSync(json, 'utf8')) }
+  }
+
+  const summary = {
+    subject: expect.any(String),
+    min: expect.any(Number),
+    median: expect.any(Number),
+    p99: expect.any(Number),
+    runs: expect.any(Number),
+    ratio: expect.any(Number),
+  }
+
+  test('prints a table and writes the same figures as JSON', async () => {
+    // A measure without the rivals that need other servers.
+    const { output, figures } = await bench('--measure', 'write-512-1000b', '--rounds', '1')
+    expect(output).toMatch(
+      /^Guarded writes of 1,000 bytes, 512 in flight \(records\/s, higher is better\)\n\n\| subject +\| +min \|/,
+    )
+    expect(output).toMatch(/^\| mandate +\|( +[\d.,]+ \|){5}$/m)
+    expect(figures).toEqual({
+      commit: expect.stringMatching(/^[0-9a-f]{7,}(-dirty)?$/),
+      processor: expect.any(String),
+      cores: expect.any(Number),
+      node: process.version,
+      brokers: 1,
+      results: [
+        {
+          name: 'write-512-1000b',
+          title: 'Guarded writes of 1,000 bytes, 512 in flight',
+          unit: 'records/s',
+          better: 'higher',
+          rows: Array(6).fill(summary),
+        },
+      ],
+    })
+  })
+
+  test('gives figures for durable entities, and their balances are right', async () => {
+    const names = ['durable-many', 'durable-restore-memory', 'durable-open-transaction']
+    const chosen = [...names.flatMap((name) => ['--measure', name]), '--subject', 'mandate']
+    const { figures } = await bench(...chosen, '--rounds', '1', '--shrink', '100')
+    const rows = expect.arrayContaining([
+      expect.objectContaining({ subject: expect.stringMatching(/^mandate/), median: expect.any(Number) }),
+    ])
+    expect(figures).toMatchObject({ shrink: 100, results: names.map((name) => ({ name, rows })) })
+  })
+
+  test('compares two builds, and says when it was too short to tell', async () => {
+    const { output, figures } = await bench('--measure', 'write-one', '--rounds', '1', '--against', 'HEAD')
+    expect(output).toMatch(
+      /^\| mandate, [0-9a-f]{7,} +\|( +[\d.,]+ \|){5}\n\| mandate, this checkout \|( +[\d.,]+ \|){5}$/m,
+    )
+    expect(output).toContain('Too few figures to tell: write-one')
+    expect(figures).toMatchObject({ results: [{ verdict: 'unknown', interval: null, rows: [summary, summary] }] })
+  })
+})

@@ -1,0 +1,144 @@
+/**
+ * `npm run bench`: measures the library beside the alternatives, or beside another commit of itself. It prints a table for each measure, and writes
+ * the figures as JSON.
+ */
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { availableParallelism, cpus, loadavg, tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { projectPath, projectRoot } from '../../support/project-root.js'
+import { chosenKafkaVersion } from '../brokers/versions.js'
+import { type Comparison, compareBuilds } from './against.js'
+import { type WarmCluster, warmCluster, withBenches } from './cluster.js'
+import type { Bench } from './measure.js'
+import { measures } from './measures.js'
+import { type Options, readOptions, usageOf } from './options.js'
+import { performancePage, runsOf, withFigures } from './page.js'
+import { type Result, resultOf } from './result.js'
+import { buildRevision, currentCommit, type Revision } from './revision.js'
+import { runSubjects } from './runner.js'
+import { changesOf, tableOf } from './table.js'
+
+const machine = { processor: cpus()[0]?.model, cores: availableParallelism(), node: process.version }
+
+/** Prints and saves each result as soon as it is there. */
+async function run(options: Options, signal: AbortSignal): Promise<readonly Result[]> {
+  await using older = options.against === undefined ? undefined : await buildRevision(options.against, signal)
+  await using cluster = await warmCluster(options.nodes, signal)
+  const bench = benchOn(cluster, options.shrink)
+  const about = { commit: await currentCommit(), ...machine, brokers: bench.brokers.length, shrink: options.shrink }
+  const startedAt = performance.now()
+  const results: Result[] = []
+  save(options.json, { ...about, results })
+  const all = older === undefined ? sideBySide(options, bench, signal) : against(older, options, bench, signal)
+  for await (const result of all) {
+    console.log(`${tableOf(result)}\n`)
+    results.push(result)
+    save(options.json, { ...about, results })
+  }
+  console.error(`The figures are in ${options.json}, after ${minutes(performance.now() - startedAt)} minutes`)
+  return results
+}
+
+/** Makes the runs that the page asks for, on one broker and then on three, and writes their tables into it. */
+async function runPage(json: string, signal: AbortSignal): Promise<readonly Result[]> {
+  const path = projectPath(performancePage)
+  const runs = runsOf(readFileSync(path, 'utf8')).map((args) => {
+    const options = readOptions(args, measures)
+    if (options === 'help') throw new Error(`${performancePage} asks for --help, which makes no table`)
+    return { options, results: [] as Result[] }
+  })
+  const [startedAt, load = 0] = [performance.now(), loadavg()[0]]
+  const about = { commit: await currentCommit(), ...machine }
+  const tables = runs.map(({ results }) => results)
+  for (const nodes of [1, 3] as const) {
+    await using cluster = await warmCluster(nodes, signal)
+    const bench = benchOn(cluster)
+    for (const { options, results } of runs.filter(({ options }) => (options.nodes ?? 1) === nodes)) {
+      for await (const result of sideBySide(options, bench, signal)) {
+        console.log(`${tableOf(result)}\n`)
+        results.push(result)
+        save(json, { ...about, tables })
+      }
+    }
+  }
+  const where = `Commit \`${about.commit}\`, ${machine.cores} cores (${machine.processor}), Node.js ${machine.node}, Kafka ${chosenKafkaVersion}.
+The run took ${minutes(performance.now() - startedAt)} minutes, and the load average was ${load.toFixed(2)} before it.`
+  writeFileSync(path, withFigures(readFileSync(path, 'utf8'), where, tables))
+  console.error(`The figures are in ${performancePage} and in ${json}`)
+  return tables.flat()
+}
+
+function benchOn({ brokers }: WarmCluster, shrink?: number): Bench {
+  const shared = mkdtempSync(join(tmpdir(), 'mandate-bench-'))
+  process.once('exit', () => rmSync(shared, { recursive: true, force: true }))
+  return { brokers, library: projectRoot, shared, shrink }
+}
+
+function save(file: string, figures: object): void {
+  writeFileSync(file, `${JSON.stringify(figures, null, 2)}\n`)
+}
+
+const minutes = (ms: number): string => (ms / 60_000).toFixed(1)
+
+function isChosen({ subjects }: Options, name: string): boolean {
+  return subjects?.some((text) => name.includes(text)) ?? true
+}
+
+/** Measures all subjects of each measure. */
+async function* sideBySide(options: Options, shared: Bench, signal: AbortSignal): AsyncGenerator<Result, void> {
+  for await (const [measure, bench] of withBenches(options.measures, shared, signal)) {
+    const contestants = measure.subjects
+      .map(({ name }, index) => ({ name, index, bench }))
+      .filter(({ name, index }) => index === 0 || isChosen(options, name))
+    yield resultOf(measure, await runSubjects(measure, contestants, options.rounds ?? measure.rounds, signal))
+  }
+}
+
+/** Measures the library as an older commit has it, and as this checkout does. Prints at the end what moved. */
+async function* against(
+  older: Revision,
+  options: Options,
+  shared: Bench,
+  signal: AbortSignal,
+): AsyncGenerator<Comparison, void> {
+  const comparisons: Comparison[] = []
+  for await (const [measure, bench] of withBenches(options.measures, shared, signal)) {
+    const builds = [
+      { name: older.commit, bench: { ...bench, library: older.folder } },
+      { name: 'this checkout', bench },
+    ] as const
+    for (const [index, { name, usesLibrary }] of measure.subjects.entries()) {
+      if (!usesLibrary || !isChosen(options, name)) continue
+      const comparison = await compareBuilds(measure, index, builds, options.rounds, signal)
+      comparisons.push(comparison)
+      yield comparison
+    }
+  }
+  console.log(changesOf(comparisons))
+}
+
+async function main(): Promise<number> {
+  let options: Options | 'help'
+  try {
+    options = readOptions(process.argv.slice(2), measures)
+  } catch (error) {
+    console.error(`${error instanceof Error ? error.message : error}\n\n${usageOf(measures)}`)
+    return 2
+  }
+  if (options === 'help') {
+    console.log(usageOf(measures))
+    return 0
+  }
+  const interrupted = new AbortController()
+  for (const signal of ['SIGINT', 'SIGTERM'] as const) process.on(signal, () => interrupted.abort())
+  try {
+    const results = await (options.page ? runPage(options.json, interrupted.signal) : run(options, interrupted.signal))
+    return results.some(({ rows }) => rows.some((row) => 'failed' in row)) ? 1 : 0
+  } catch (error) {
+    if (interrupted.signal.aborted) console.error('Interrupted; everything that was started has ended')
+    else console.error(error instanceof Error ? error.message : error)
+    return 1
+  }
+}
+
+process.exitCode = await main()

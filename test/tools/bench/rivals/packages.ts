@@ -1,0 +1,37 @@
+/** Installs the packages of the rivals, which the project itself does without. */
+import { execFileSync } from 'node:child_process'
+import { existsSync, readFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { isDeepStrictEqual } from 'node:util'
+import { projectPath } from '../../../support/project-root.js'
+
+const folder = projectPath('test/tools/bench/rivals')
+let outcome: { readonly failure: string | undefined } | undefined
+
+/** Installs the packages at the first call, unless they are there. Says why that failed; undefined if they are there now. */
+export function missingPackages(): string | undefined {
+  outcome ??= { failure: areInstalled() ? undefined : install() }
+  return outcome.failure
+}
+
+function areInstalled(): boolean {
+  const installed = join(folder, 'node_modules', '.package-lock.json')
+  if (!existsSync(installed)) return false
+  // npm leaves out the project itself.
+  const { '': _project, ...wanted } = packagesOf(join(folder, 'package-lock.json'))
+  return isDeepStrictEqual(packagesOf(installed), wanted)
+}
+
+function packagesOf(lockFile: string): Readonly<Record<string, unknown>> {
+  return JSON.parse(readFileSync(lockFile, 'utf8')).packages
+}
+
+function install(): string | undefined {
+  console.error(`Installing the packages of the rivals: npm ci in ${folder} ...`)
+  try {
+    execFileSync('npm', ['ci', '--no-audit', '--no-fund'], { cwd: folder, stdio: 'pipe' })
+    return undefined
+  } catch (error) {
+    return error instanceof Error ? error.message.trim() : String(error)
+  }
+}

@@ -1,0 +1,33 @@
+/** Roles that were written while the coordination topic had another partition count. */
+import { describe, expect, test } from 'vitest'
+import { parseRole, rolePartition } from '../../src/index.js'
+import { formerCountOf } from '../../src/topics/former-partition-count.js'
+
+const roles = Array.from({ length: 200 }, (_, index) => parseRole(`role-${index}`))
+const rolesOf = (partition: number, partitions: number) =>
+  roles.filter((role) => rolePartition(role, partitions) === partition)
+
+describe('the former partition count', () => {
+  test.each([
+    [10, 12],
+    [8, 16],
+    [1, 3],
+  ])('is %d where a topic of %d has roles from before', (former, present) => {
+    for (let partition = 0; partition < former; partition += 1) {
+      expect(formerCountOf(rolesOf(partition, former), partition, present)).toMatchObject({ partitions: former })
+    }
+  })
+
+  test('is not told by one role, and that there was one is', () => {
+    const [role] = rolesOf(3, 10).filter((one) => rolePartition(one, 12) !== 3)
+    expect(formerCountOf(role === undefined ? [] : [role], 3, 12)).toMatchObject({ role })
+  })
+
+  test('is none where every role lies where it belongs, and where one among many does not', () => {
+    const [stray = parseRole('stray')] = rolesOf(5, 12)
+    for (const strays of [[], [stray]]) {
+      expect(formerCountOf([...rolesOf(3, 12), ...strays], 3, 12)).toBeUndefined()
+    }
+    expect(formerCountOf([], 3, 12)).toBeUndefined()
+  })
+})

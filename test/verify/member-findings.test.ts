@@ -1,0 +1,48 @@
+/** The findings of `verify` about the addresses of a fleet's members. */
+import { beforeEach, expect, test } from 'vitest'
+import { Fleet } from '../../src/fleet/index.js'
+import { CoordinationClient } from '../../src/index.js'
+import { ManualClock, MemoryCluster } from '../../src/testing/index.js'
+
+let runtime: ManualClock
+let kafka: MemoryCluster
+
+beforeEach(() => {
+  runtime = new ManualClock()
+  kafka = new MemoryCluster({ runtime })
+})
+
+async function join(memberId: string, address: string | undefined, name = 'tenants'): Promise<Fleet> {
+  const fleet = new Fleet({ client: new CoordinationClient({ kafka, runtime, memberId }), name, address })
+  await runtime.settle(fleet.join())
+  return fleet
+}
+
+async function warnings(): Promise<readonly string[]> {
+  const findings = await runtime.settle(new CoordinationClient({ kafka, runtime }).verify())
+  return findings
+    .filter(({ code, severity }) => code === 'member-address' && severity === 'warning')
+    .map(({ found }) => found)
+}
+
+test.each(['localhost', 'app.localhost', '127.0.1.1', '[::1]', '[::ffff:7f00:1]'])('%s is loopback', async (host) => {
+  await join('a', `http://${host}:3000`)
+  expect(await warnings()).toEqual([`in the fleet 'tenants', 'a' has the loopback address http://${host}:3000`])
+})
+
+test('equal addresses are found however they are spelt, until one of the members leaves', async () => {
+  await join('a', 'http://tenants.invalid')
+  const second = await join('b', 'http://Tenants.invalid:80/')
+  expect(await warnings()).toEqual(["in the fleet 'tenants', 'a' and 'b' have the same address http://tenants.invalid"])
+  await runtime.settle(second.leave())
+  expect(await warnings()).toEqual([])
+})
+
+test('other ports, other fleets and members without an address are no findings', async () => {
+  await join('a', 'http://127.localhost.invalid:1')
+  await join('b', 'http://127.localhost.invalid:2')
+  await join('c', 'http://127.localhost.invalid:1', 'devices')
+  await join('d', undefined)
+  await join('e', undefined)
+  expect(await warnings()).toEqual([])
+})

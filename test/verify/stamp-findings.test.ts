@@ -1,0 +1,39 @@
+/** The findings of `verify` about roles that are named like entities. */
+import { beforeEach, expect, test } from 'vitest'
+import { Fleet } from '../../src/fleet/index.js'
+import { CoordinationClient } from '../../src/index.js'
+import { ManualClock, MemoryCluster } from '../../src/testing/index.js'
+import type { VerifyFinding } from '../../src/verify/finding.js'
+
+let runtime: ManualClock
+let kafka: MemoryCluster
+
+beforeEach(() => {
+  runtime = new ManualClock()
+  kafka = new MemoryCluster({ runtime })
+})
+
+async function serve(memberId: string, entities: readonly string[]): Promise<void> {
+  const fleet = new Fleet({ client: new CoordinationClient({ kafka, runtime, memberId }), name: 'f' })
+  await runtime.settle(fleet.join())
+  for (const entity of entities) await runtime.settle(fleet.open(entity))
+}
+
+async function clashesWith(roles: readonly string[]): Promise<readonly VerifyFinding[]> {
+  const client = new CoordinationClient({ kafka, runtime })
+  for (const role of roles) await runtime.settle(client.acquire(role))
+  return (await runtime.settle(client.verify())).filter(({ code }) => code === 'stamp-clash')
+}
+
+test('each role that is named like an entity gets a warning', async () => {
+  await serve('a', ['x', 'y/z', 'alone'])
+  expect(await clashesWith(['f/x', 'f/y/z', 'f/other', 'g/x', 'x'])).toMatchObject([
+    { severity: 'warning', role: 'f/x', found: "the role 'f/x' has the same stamp as the entity 'x' of the fleet 'f'" },
+    { severity: 'warning', role: 'f/y/z' },
+  ])
+})
+
+test('a member may be named like an entity', async () => {
+  await serve('x', ['x', 'y'])
+  expect(await clashesWith(['f/y'])).toMatchObject([{ role: 'f/y' }])
+})

@@ -1,0 +1,112 @@
+/** `prepareTopic` and `verify` on state topics. A member's `join` is the judge of both. */
+import { describe, expect, test } from 'vitest'
+import type { ClientOptions, PrepareTopicOptions } from '../../src/index.js'
+import type { ArrivedRequest } from '../../src/testing/memory/fault-rules.js'
+import { balanceOf, joined, overwrite, pod, stateTopic, wallet } from '../fleet/durable/stage.js'
+import { clock, cluster, failure, stageEachTest } from '../fleet/memory-stage.js'
+
+stageEachTest({ brokers: 3 })
+
+const configs = {
+  'cleanup.policy': 'compact',
+  'message.timestamp.type': 'LogAppendTime',
+  'compression.type': 'uncompressed',
+  'min.insync.replicas': '2',
+}
+const make = (changes: Record<string, string> = {}, replicationFactor = 3): void =>
+  cluster.createTopic(stateTopic, { partitions: 2, replicationFactor, configs: { ...configs, ...changes } })
+const storeCount = (count: number): Promise<void> => overwrite('/partitions', `{"version":0,"partitions":${count}}`, 0)
+const prepare = (options: PrepareTopicOptions) => clock.settle(pod('installer').client.prepareTopic(options))
+const joinError = (client: Partial<ClientOptions> = {}) => failure(pod('a', { client }).fleet.join())
+const isAbout = (api: string) => (arrived: ArrivedRequest) =>
+  arrived.request.api === api &&
+  JSON.stringify(arrived.request, (_, v) => (typeof v === 'bigint' ? 0 : v)).includes(stateTopic)
+
+async function findings(severities = ['error', 'warning']): Promise<readonly string[]> {
+  const all = await clock.settle(pod('doctor').client.verify())
+  return all
+    .filter(({ topic, severity }) => topic === stateTopic && severities.includes(severity))
+    .map(({ severity, code, found }) => `${severity} ${code}: ${found}`)
+}
+
+describe('prepareTopic', () => {
+  test('makes all that a member needs which may make no topic', async () => {
+    await prepare({ fleet: true })
+    const command = '`mandate init --durable wallets --state-partitions 2`'
+    const client = { createTopic: false }
+    expect(await joinError(client)).toMatchObject({ code: 'TOPIC', message: expect.stringContaining(command) })
+    cluster.deleteTopic('__coordination_fleet')
+    const { stateTopics } = await prepare({ durable: ['wallets', 'wallets'], statePartitions: 2 })
+    expect(stateTopics).toEqual([{ fleet: 'wallets', topic: stateTopic, partitions: 2 }])
+    expect((await prepare({ durable: ['wallets'] })).stateTopics).toEqual(stateTopics)
+    expect(cluster.committed(stateTopic).map(({ value }) => String(value))).toEqual(['{"version":0,"partitions":2}'])
+    expect(await balanceOf(await wallet(await joined('b', { client })))).toBe(100)
+    expect(await findings(['error', 'warning', 'info'])).toEqual([expect.stringContaining('info topic-size')])
+  })
+
+  test('refuses a wrong setting, and names the runbook', async () => {
+    make({ 'cleanup.policy': 'delete' })
+    await expect(prepare({ durable: ['wallets'] })).rejects.toThrow('#a-state-topic-is-refused')
+  })
+
+  test.each<object>([
+    { durable: 'wallets' },
+    { durable: ['wallets', 'a b'] },
+    { durable: ['a/b'] },
+    { durable: ['wallets'], statePartitions: 0 },
+  ])('refuses %j before it makes a topic', async (options) => {
+    const creations = cluster.rule({ api: 'CreateTopics' }, { do: 'delay', ms: 1 })
+    await expect(prepare(options)).rejects.toMatchObject({ code: 'CONFIG' })
+    expect(creations.treated).toEqual([])
+  })
+})
+
+describe('verify', () => {
+  const refuseSettings = (errorCode: number) => () => {
+    make()
+    cluster.rule({ when: isAbout('DescribeConfigs'), times: 100 }, { do: 'answer', errorCode })
+  }
+  const withRecords = (write: () => Promise<void>) => () => {
+    make()
+    return write()
+  }
+
+  test.each<[string, () => unknown]>([
+    ['error topic-setting: cleanup.policy = compact,delete', () => make({ 'cleanup.policy': 'compact,delete' })],
+    [
+      'error topic-setting: message.timestamp.type = CreateTime',
+      () => make({ 'message.timestamp.type': 'CreateTime' }),
+    ],
+    ['error topic-replication: min.insync.replicas = 4', () => make({ 'min.insync.replicas': '4' })],
+    ['warning permission-missing: the settings cannot be read', refuseSettings(29)],
+    ['error topic-setting: the settings cannot be read', refuseSettings(35)],
+    ["error partition-count: records, but none with the key '/partitions'", withRecords(() => overwrite('a', '{}', 1))],
+    ['error partition-count: 2 partitions', withRecords(() => storeCount(3))],
+    ['warning partition-count: 2 partitions', withRecords(() => storeCount(1))],
+  ])('reports what join refuses: %s', async (finding, arrange) => {
+    await arrange()
+    expect(await findings()).toEqual([expect.stringContaining(finding)])
+    expect(await joinError()).toMatchObject({ message: expect.stringContaining(stateTopic) })
+  })
+
+  test('accepts an empty topic as join does, and stores no count', async () => {
+    make()
+    expect(await findings()).toEqual([])
+    expect(cluster.committed(stateTopic)).toEqual([])
+    expect(await joinError()).toBeUndefined()
+  })
+
+  test('warns of too few replicas only if the cluster has three brokers', async () => {
+    make({ 'min.insync.replicas': '1' }, 2)
+    expect(await findings()).toEqual(['warning topic-replication: replication 2'])
+    cluster.stopBroker(3)
+    await clock.advance(1_000)
+    expect((await findings()).filter((finding) => finding.includes('topic-replication'))).toEqual([])
+  })
+
+  test('ends in time if a state topic does not answer', async () => {
+    make()
+    cluster.rule({ when: isAbout('ListOffsets'), times: 1_000 }, { do: 'drop' })
+    expect(await findings(['info'])).toContainEqual(expect.stringContaining('not-checked: the partition count'))
+  })
+})
