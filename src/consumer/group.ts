@@ -7,12 +7,12 @@
 import { coordinationError, isCoordinationError } from '../base/errors.js'
 import { sleep } from '../base/runtime.js'
 import { readingOf, type TopicPartition } from '../kafka/requests/at-leader.js'
+import type { Cluster } from '../kafka/requests/cluster.js'
 import type { ApiRequest, ApiResponse } from '../kafka/requests/connection.js'
 import { dispositionOf, isTopicForbidden, isUndecidedOffset } from '../kafka/requests/error-table.js'
 import { checkAnswer, isUnserved, OperatingFailure } from '../kafka/requests/failures.js'
 import { backoffMs } from '../kafka/requests/retry.js'
 import { nameOf, oneRequest, persist, type Source } from '../kafka/requests/source.js'
-import type { TransactionDependencies } from '../kafka/requests/transaction.js'
 import { servesUpTo } from '../kafka/requests/versions.js'
 import type { OldTransactions } from './fetch/old-transactions.js'
 
@@ -36,7 +36,7 @@ interface GroupState {
 
 export class Group {
   readonly id: string
-  readonly #cluster: TransactionDependencies
+  readonly #cluster: Cluster
   readonly #transactions: OldTransactions
   #warn: ((text: string) => void) | undefined
   readonly #reserved = new Map<string, { readonly isFirstStart: boolean }>()
@@ -47,12 +47,7 @@ export class Group {
   #mayForget: Promise<boolean> | undefined
 
   /** `warn` is called at most once, if the cluster does not say whether the group has consumers. */
-  constructor(
-    cluster: TransactionDependencies,
-    id: string,
-    transactions: OldTransactions,
-    warn: (text: string) => void,
-  ) {
+  constructor(cluster: Cluster, id: string, transactions: OldTransactions, warn: (text: string) => void) {
     this.#warn = warn
     this.id = id
     this.#cluster = cluster

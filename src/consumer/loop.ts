@@ -186,7 +186,7 @@ export class Loop {
 
   async #count(topic: string): Promise<void> {
     const { services } = this.#owner
-    const deadline = { ...oneRequest(services.transactions), signal: this.#signal }
+    const deadline = { ...oneRequest(services.cluster), signal: this.#signal }
     // A cached partition count is used only if it is at least the number given, so Infinity forces a fresh lookup.
     const counting = partitionCountOf(services, topic, Number.POSITIVE_INFINITY, deadline, 'Read')
     const count = await withSignal(counting, this.#signal).catch(throwAsReader)
@@ -200,7 +200,7 @@ export class Loop {
   }
 
   #chosenOf(topic: string, partition: number, start: Start): Chosen {
-    const cluster = this.#owner.services.transactions
+    const cluster = this.#owner.services.cluster
     const signal = this.#signal
     const note = this.#owner.trackStalls(topic)
     this.#atEnd(() => note(undefined))
@@ -219,7 +219,7 @@ export class Loop {
 
   async #openFeed({ source, start, latest, end }: Chosen): Promise<void> {
     const { services, writer, warn } = this.#owner
-    const { transactions: cluster } = services
+    const { cluster } = services
     const group = this.#group
     const context = { cluster, reading: this.#reading, warn }
     const count = this.#counts.get(source.topic) ?? 0

@@ -18,6 +18,7 @@ import {
   type PositionRow,
 } from '../format/position.js'
 import type { TopicPartition } from '../kafka/requests/at-leader.js'
+import type { Cluster } from '../kafka/requests/cluster.js'
 import { OperatingFailure } from '../kafka/requests/failures.js'
 import { untilAborted } from '../kafka/requests/retry.js'
 import { nameOf } from '../kafka/requests/source.js'
@@ -64,7 +65,7 @@ export function positionRecords(
  * @throws `TRANSPORT`, `CLOSED`
  */
 export async function notesTopicForPositions(services: Services, role: string): Promise<string | undefined> {
-  const { transactions: cluster, settings, diagnostics, runtime } = services
+  const { cluster, settings, diagnostics, runtime } = services
   try {
     const spec = notesTopicSpec(settings, true)
     const deadline = { expiresAt: runtime.monotonicNow() + 3 * settings.requestTimeoutMs }
@@ -85,14 +86,14 @@ export async function notesTopicForPositions(services: Services, role: string): 
 
 /** Reads stored positions. That is needed only at a start where the group may have lost an offset, so it scans and keeps nothing. */
 export class PositionLookups {
-  readonly #cluster: Services['transactions']
+  readonly #cluster: Cluster
   readonly #warn: (text: string) => void
   readonly #firstReads: FirstReads | undefined
   /** The scans that have not begun. One in progress is not shared, because it may end before the newest position. */
   readonly #waiting = new Map<string, Promise<Positions>>()
   #last: Promise<unknown> = Promise.resolve()
 
-  constructor(cluster: Services['transactions'], warn: (text: string) => void, firstReads?: FirstReads) {
+  constructor(cluster: Cluster, warn: (text: string) => void, firstReads?: FirstReads) {
     this.#firstReads = firstReads
     this.#warn = warn
     this.#cluster = cluster

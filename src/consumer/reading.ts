@@ -1,8 +1,8 @@
 /** The fetcher and groups that a client's read loops share, and a check every 10 s for new consumers and changed topics. */
 
 import type { Timer } from '../base/runtime.js'
+import type { Cluster } from '../kafka/requests/cluster.js'
 import { oneRequest } from '../kafka/requests/source.js'
-import type { TransactionDependencies } from '../kafka/requests/transaction.js'
 import type { Services } from '../services/services.js'
 import { Fetcher } from './fetch/fetcher.js'
 import { OldTransactions } from './fetch/old-transactions.js'
@@ -31,14 +31,14 @@ export function sharedReading(services: Services, isClockStill = false): Reading
 export class Reading {
   readonly fetcher: Fetcher
   readonly positions: PositionLookups
-  readonly #cluster: TransactionDependencies
+  readonly #cluster: Cluster
   readonly #transactions: OldTransactions
   readonly #warn: (text: string) => void
   readonly #groups = new Map<string, Group>()
   readonly #watched = new Set<WatchedLoop>()
   #nextCheck: Timer | undefined
 
-  constructor({ transactions: cluster, diagnostics, firstReads }: Services, isClockStill: boolean) {
+  constructor({ cluster, diagnostics, firstReads }: Services, isClockStill: boolean) {
     this.#warn = (text) => diagnostics.alert({}, text)
     this.#cluster = cluster
     this.#transactions = new OldTransactions(cluster)

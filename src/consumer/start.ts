@@ -2,8 +2,8 @@
 
 import { coordinationError } from '../base/errors.js'
 import { landmarkIn, landmarkText, type PositionRow } from '../format/position.js'
+import type { Cluster } from '../kafka/requests/cluster.js'
 import { isUndecidedOffset } from '../kafka/requests/error-table.js'
-import type { ClusterAccess } from '../kafka/requests/metadata.js'
 import { nameOf, offsetAt, persist, type ReadPosition, type Source, topicIdOf } from '../kafka/requests/source.js'
 import { isOtherTopic } from './fetch/log-change.js'
 import type { Group } from './group.js'
@@ -33,13 +33,13 @@ export function topicMark(
 }
 
 /** The partition count in an offset's metadata; undefined if it has none, or names another cluster. */
-function firstPartitionsIn({ metadata }: ClusterAccess, mark: string | null): number | undefined {
+function firstPartitionsIn({ metadata }: Cluster, mark: string | null): number | undefined {
   const [, clusterId, count] = /^mandate\S* (\S+) (?:.* )?partitions=([1-9]\d{0,8})(?: |$)/.exec(mark ?? '') ?? []
   return count !== undefined && clusterId === metadata.clusterId ? Number(count) : undefined
 }
 
 export interface StartContext {
-  readonly cluster: ClusterAccess
+  readonly cluster: Cluster
   readonly reading: Reading
   /** Logs each text once. */
   warn(text: string): void
@@ -139,7 +139,7 @@ export async function firstStart(
 }
 
 export async function chosenStart(
-  cluster: ClusterAccess,
+  cluster: Cluster,
   source: Source,
   start: Exclude<Start, 'none'>,
 ): Promise<ReadPosition> {
@@ -148,11 +148,7 @@ export async function chosenStart(
   return { offset, leaderEpoch: -1, topicId: topicIdOf(cluster, source.topic), ...known }
 }
 
-async function offsetOf(
-  cluster: ClusterAccess,
-  source: Source,
-  start: Exclude<Start, 'none' | undefined>,
-): Promise<bigint> {
+async function offsetOf(cluster: Cluster, source: Source, start: Exclude<Start, 'none' | undefined>): Promise<bigint> {
   // For a reader of committed records the log ends before its open transactions. A later start would give half of one.
   if (typeof start === 'string') return await offsetAt(cluster, source, start === 'latest' ? 'stable' : start)
   if ('offset' in start) return start.offset

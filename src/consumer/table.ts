@@ -89,7 +89,7 @@ async function tombstoneMs({ services, signal }: ReadOwner, plan: ReadPlan, topi
   const refused = undescribed.get(services) ?? new Set()
   undescribed.set(services, refused)
   if (refused.has(topic)) return defaultTombstoneMs
-  const { transactions: cluster } = services
+  const { cluster } = services
   const asking = readSettings(cluster, topic, oneRequest(cluster)).then(
     (settings) => {
       if (settings === undefined) refused.add(topic)

@@ -23,7 +23,7 @@ export interface Leaving {
 
 /** Commits `more` in the same transaction. @throws TransactionFailure */
 export async function vacate(
-  { runtime, settings, transactions }: Services,
+  { runtime, settings, cluster }: Services,
   log: CoordinationLog,
   role: Role,
   pair: ProducerPair,
@@ -35,7 +35,7 @@ export async function vacate(
     leaseTombstone(role, incarnation, runtime),
     ...(member === undefined ? [] : [registrationTombstone(role, member, runtime)]),
   ]
-  const transaction = new Transaction(transactions, producerEpoch(role, pair))
+  const transaction = new Transaction(cluster, producerEpoch(role, pair))
   await transaction.send([{ topic: settings.topic, partition: log.partitionOf(role), records }, ...more], deadline)
   await transaction.end(true, deadline)
 }

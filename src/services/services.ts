@@ -4,17 +4,18 @@
  * Made once per client, and only here.
  */
 import type { Runtime } from '../base/runtime.js'
+import type { Cluster } from '../kafka/requests/cluster.js'
+import { clusterOf } from '../kafka/requests/cluster.js'
 import type { Channel, ClusterConnection, Node } from '../kafka/requests/connection.js'
-import { Coordinators, transactionKey } from '../kafka/requests/coordinator.js'
+import { type Coordinators, transactionKey } from '../kafka/requests/coordinator.js'
 import type { Deadline } from '../kafka/requests/deadline.js'
 import { SharedLookups } from '../kafka/requests/describe-transactions.js'
 import { transactionVersionAsker } from '../kafka/requests/features.js'
-import { Metadata } from '../kafka/requests/metadata.js'
-import { Minting } from '../kafka/requests/mint.js'
+import type { Metadata } from '../kafka/requests/metadata.js'
+import type { Minting } from '../kafka/requests/mint.js'
 import { RemovedBrokers } from '../kafka/requests/removed-brokers.js'
 import { SilentBrokers } from '../kafka/requests/silent-brokers.js'
 import { ensureTopic, type TopicSpec } from '../kafka/requests/topic.js'
-import type { TransactionDependencies } from '../kafka/requests/transaction.js'
 import type { Settings } from '../options/settings.js'
 import type { Diagnostics } from '../telemetry/diagnostics.js'
 import { CoordinationLog } from '../topics/coordination-log.js'
@@ -41,7 +42,7 @@ export interface Services {
   readonly minting: Minting
   readonly lookups: SharedLookups
   readonly silentBrokers: SilentBrokers
-  readonly transactions: TransactionDependencies
+  readonly cluster: Cluster
   readonly backlog: Backlog
   readonly notes: NotesLog
   readonly firstReads: FirstReads
@@ -65,7 +66,7 @@ export interface ClientServices extends Services {
 const defaultLongestSilenceMs = 15 * 60_000
 const shortestRoleMemoryMs = 60_000
 
-export function openServices(settings: Settings, cluster: ClusterConnection, diagnostics: Diagnostics): ClientServices {
+export function openServices(settings: Settings, opened: ClusterConnection, diagnostics: Diagnostics): ClientServices {
   const { runtime, requestTimeoutMs, topic } = settings
   const failures = new RequestFailures(runtime, diagnostics)
   const forget = ({ id }: Node): void => {
@@ -78,7 +79,7 @@ export function openServices(settings: Settings, cluster: ClusterConnection, dia
     connection: () => connection,
     removed: forget,
   })
-  const connection: ClusterConnection = closableConnection(cluster, {
+  const connection: ClusterConnection = closableConnection(opened, {
     inPlaceOfSeed: () => removedBrokers.answering,
     sent: (to, channel) => {
       if (to !== 'seed') removedBrokers.noteRequest(to, channel)
@@ -93,9 +94,9 @@ export function openServices(settings: Settings, cluster: ClusterConnection, dia
       if (broker !== 'seed') forget(broker)
     },
   })
-  const metadata = new Metadata(connection, runtime)
-  const coordinators = new Coordinators(connection, runtime, requestTimeoutMs)
-  const minting = new Minting({ connection, coordinators, runtime })
+  const { transactionTimeoutMs } = settings.policy
+  const cluster = clusterOf(connection, { runtime, requestTimeoutMs, transactionTimeoutMs })
+  const { metadata, coordinators, minting } = cluster
   const memory = emptyRoleMemory()
   const followers = new Set<Follower>()
   const firstReads = new FirstReads(runtime, (progress) => diagnostics.emit('reading', progress))
@@ -108,14 +109,22 @@ export function openServices(settings: Settings, cluster: ClusterConnection, dia
     needsKeysOnly = false,
   ): Promise<Follower> {
     const { topic } = spec
-    const facts = await ensureTopic({ connection, metadata, runtime, requestTimeoutMs }, spec, deadline)
+    const facts = await ensureTopic(cluster, spec, deadline)
     for (const warning of facts.warnings) diagnostics.warn({ topic }, warning)
     const longestSilenceMs =
       facts.deleteRetentionMs === undefined ? defaultLongestSilenceMs : Math.max(1_000, facts.deleteRetentionMs / 4)
     const identity = { partitionCount: facts.partitions, topicId: facts.topicId }
-    const options = { connection, channel, metadata, runtime, topic, identity, requestTimeoutMs, longestSilenceMs }
     const warn = (message: string): void => diagnostics.warn({ topic }, message)
-    const follower = new Follower({ ...options, coordinators, needsKeysOnly, firstReads, warn })
+    const follower = new Follower({
+      ...cluster,
+      channel,
+      topic,
+      identity,
+      longestSilenceMs,
+      needsKeysOnly,
+      firstReads,
+      warn,
+    })
     if (isClosed) follower.close()
     for (const other of followers) if (other.isClosed) followers.delete(other)
     followers.add(follower)
@@ -125,7 +134,7 @@ export function openServices(settings: Settings, cluster: ClusterConnection, dia
   async function openLog(): Promise<CoordinationLog> {
     const { createTopic: create, partitions, partitionsAreFixed, replicationFactor } = settings
     const spec = { topic, create, partitions, partitionsAreFixed, replicationFactor }
-    const follower = await follow(spec, 'poll', { expiresAt: runtime.monotonicNow() + 2 * requestTimeoutMs })
+    const follower = await follow(spec, 'poll', cluster.deadline(2))
     return new CoordinationLog(follower, runtime, diagnostics, {
       afterMs: Math.max(shortestRoleMemoryMs, 10 * settings.policy.leaseMs),
       // Without its tombstone, the next campaign for a role of this client would need a second mint.
@@ -137,7 +146,7 @@ export function openServices(settings: Settings, cluster: ClusterConnection, dia
     })
   }
 
-  const log = new LazyTopic({ metadata, runtime, requestTimeoutMs, topic: () => topic, open: openLog })
+  const log = new LazyTopic({ cluster, topic: () => topic, open: openLog })
   return {
     settings,
     runtime,
@@ -147,27 +156,19 @@ export function openServices(settings: Settings, cluster: ClusterConnection, dia
     metadata,
     coordinators,
     minting,
-    lookups: new SharedLookups({ connection, coordinators, runtime }, minting),
-    silentBrokers: new SilentBrokers({ connection, metadata, runtime, requestTimeoutMs }),
+    lookups: new SharedLookups(cluster),
+    silentBrokers: new SilentBrokers(cluster),
     removedBrokers,
     clockJumps: new ClockJumpDetector(runtime),
     health: new HealthRegistry(runtime, longPollMs + requestTimeoutMs),
-    transactions: {
-      connection,
-      metadata,
-      runtime,
-      requestTimeoutMs,
-      coordinators,
-      minting,
-      transactionTimeoutMs: settings.policy.transactionTimeoutMs,
-    },
+    cluster,
     backlog: new Backlog(runtime, settings.maxBacklogBytes),
     memory,
-    notes: new NotesLog({ settings, metadata, diagnostics, follow }),
+    notes: new NotesLog({ settings, cluster, diagnostics, follow }),
     firstReads,
     log: ({ signal }) => log.create(signal),
     follow,
-    transactionVersion: transactionVersionAsker({ connection, runtime, requestTimeoutMs }),
+    transactionVersion: transactionVersionAsker(cluster),
     close() {
       isClosed = true
       for (const follower of followers) follower.close()

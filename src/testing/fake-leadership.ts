@@ -118,10 +118,10 @@ export function fakeLeadership(options: FakeLeadershipOptions): FakeLeadership {
 }
 
 /** The coordination log that the handle asks for. No partition of it is ever read, because the test decides when the term ends. */
-function logOf({ transactions, runtime, settings, diagnostics }: ClientServices): CoordinationLog {
+function logOf({ cluster, runtime, settings, diagnostics }: ClientServices): CoordinationLog {
   const identity = { partitionCount: 1, topicId: undefined }
   const longestSilenceMs = Number.POSITIVE_INFINITY
-  const follower = new Follower({ ...transactions, topic: settings.topic, identity, longestSilenceMs })
+  const follower = new Follower({ ...cluster, topic: settings.topic, identity, longestSilenceMs })
   return new CoordinationLog(follower, runtime, diagnostics)
 }
 

@@ -3,8 +3,8 @@ import type { CoordinationError } from '../base/errors.js'
 import type { Role } from '../format/names.js'
 import { notesPartitions } from '../format/notes/topic.js'
 import { rolePartition } from '../format/partition.js'
+import type { Cluster } from '../kafka/requests/cluster.js'
 import type { Deadline } from '../kafka/requests/deadline.js'
-import type { Metadata } from '../kafka/requests/metadata.js'
 import type { TopicSpec } from '../kafka/requests/topic.js'
 import type { Settings } from '../options/settings.js'
 import type { Diagnostics } from '../telemetry/diagnostics.js'
@@ -16,7 +16,7 @@ import { notesTopicSpec } from './topic-specs.js'
 
 interface NotesDependencies {
   readonly settings: Settings
-  readonly metadata: Metadata
+  readonly cluster: Cluster
   readonly diagnostics: Diagnostics
   follow(spec: TopicSpec, channel: 'notes', deadline: Deadline): Promise<Follower>
 }
@@ -35,15 +35,12 @@ export class NotesLog {
   readonly #tables = new Map<number, NotesTable>()
   readonly #listeners = new Set<NotesListener>()
 
-  constructor({ settings, metadata, diagnostics, follow }: NotesDependencies) {
-    const { runtime, requestTimeoutMs } = settings
-    const open = async (create: boolean): Promise<Follower> => {
-      const expiresAt = runtime.monotonicNow() + 2 * requestTimeoutMs
-      return await follow(notesTopicSpec(settings, create), 'notes', { expiresAt })
-    }
+  constructor({ settings, cluster, diagnostics, follow }: NotesDependencies) {
+    const open = async (create: boolean): Promise<Follower> =>
+      await follow(notesTopicSpec(settings, create), 'notes', cluster.deadline(2))
     const topic = (): string => notesTopicSpec(settings, false).topic
     this.#diagnostics = diagnostics
-    this.#topic = new LazyTopic({ metadata, runtime, requestTimeoutMs, topic, open })
+    this.#topic = new LazyTopic({ cluster, topic, open })
   }
 
   /** The rows as far as they were read. */

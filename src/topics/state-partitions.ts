@@ -8,9 +8,9 @@ import { wallNow } from '../base/runtime.js'
 import { isSameBytes, utf8 } from '../format/bytes.js'
 import { decodePartitions, encodePartitions, partitionsKey } from '../format/fleet/state.js'
 import { fetchAt, listOffset, readingOf } from '../kafka/requests/at-leader.js'
+import type { Cluster } from '../kafka/requests/cluster.js'
 import type { Deadline } from '../kafka/requests/deadline.js'
 import { OperatingFailure } from '../kafka/requests/failures.js'
-import type { ClusterAccess } from '../kafka/requests/metadata.js'
 import { appendPlain } from '../kafka/requests/plain-append.js'
 import { retryRequest } from '../kafka/requests/retry.js'
 import { codecError } from '../kafka/requests/topic.js'
@@ -25,7 +25,7 @@ export const stateRunbook = 'the runbook is in docs/operations/runbooks.md#a-sta
  * @throws `TOPIC`, `UNAUTHORIZED`; the signal's reason; `TRANSPORT` at the deadline.
  */
 export async function statePartitions(
-  cluster: ClusterAccess,
+  cluster: Cluster,
   { topic, partitionCount }: { readonly topic: string; readonly partitionCount: number },
   wanted: number | undefined,
   deadline: Deadline,
@@ -48,7 +48,7 @@ export async function statePartitions(
  * gained partitions. Throws as `statePartitions`.
  */
 export async function placedPartitions(
-  cluster: ClusterAccess,
+  cluster: Cluster,
   { topic, partitionCount }: { readonly topic: string; readonly partitionCount: number },
   deadline: Deadline,
 ): Promise<number | undefined> {
@@ -75,11 +75,7 @@ function otherCountError(topic: string, partitionCount: number, stored: number):
 }
 
 /** The stored count, if there is one. It is the first record, except after a race of two processes. Throws as `statePartitions`. */
-async function storedPartitions(
-  cluster: ClusterAccess,
-  topic: string,
-  deadline: Deadline,
-): Promise<number | undefined> {
+async function storedPartitions(cluster: Cluster, topic: string, deadline: Deadline): Promise<number | undefined> {
   const place = { topic, partition: 0 }
   const ask = <T>(step: () => Promise<T>): Promise<T> => retryRequest(cluster.runtime, readingOf(place), deadline, step)
   let position = await ask(() => listOffset(cluster, place, 'earliest', deadline))
@@ -110,7 +106,7 @@ function countIn(value: Uint8Array): number | undefined {
   }
 }
 
-async function isEmpty(cluster: ClusterAccess, topic: string, count: number, deadline: Deadline): Promise<boolean> {
+async function isEmpty(cluster: Cluster, topic: string, count: number, deadline: Deadline): Promise<boolean> {
   const endOf = (partition: number): Promise<bigint> =>
     retryRequest(cluster.runtime, readingOf({ topic }), deadline, () =>
       listOffset(cluster, { topic, partition }, 'latest', deadline),

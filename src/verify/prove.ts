@@ -92,15 +92,15 @@ export function scratchNames({ runtime, settings }: Services, options: ProveOpti
  * @throws `CONFIG` for a scratch topic that must not be used; `UNAUTHORIZED` if the credentials are refused.
  */
 export async function prove(
-  { runtime, transactions }: Services,
+  { runtime, cluster }: Services,
   scratch: ProofReport['scratch'],
   options: ProveOptions,
   signal: AbortSignal,
 ): Promise<ProofReport> {
   const within = (ms: number): Deadline => ({ expiresAt: runtime.monotonicNow() + ms })
   const deadline = { ...within(options.timeoutMs), unknownTopicMs: options.timeoutMs, signal }
-  const topic = new ScratchTopic(transactions, scratch.topic, options.scratchTopic !== undefined)
-  const role = new ScratchRole(transactions, scratch.role, scratch.topic, deadline)
+  const topic = new ScratchTopic(cluster, scratch.topic, options.scratchTopic !== undefined)
+  const role = new ScratchRole(cluster, scratch.role, scratch.topic, deadline)
   const staging = new Staging(runtime, role, topic, deadline)
   const leftovers: Leftover[] = []
   try {

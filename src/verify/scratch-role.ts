@@ -6,6 +6,7 @@
 import { wallNow } from '../base/runtime.js'
 import { committedBatches } from '../consumer/fetch/committed.js'
 import { atLeader, checkCode, fetchAt, readingOf, type TopicPartition } from '../kafka/requests/at-leader.js'
+import type { Cluster } from '../kafka/requests/cluster.js'
 import type { ApiRequest, ApiResponse, FetchedBatch } from '../kafka/requests/connection.js'
 import { transactionKey } from '../kafka/requests/coordinator.js'
 import type { Deadline } from '../kafka/requests/deadline.js'
@@ -13,7 +14,6 @@ import { type Attempted, dispositionOf, isTopicForbidden, refusalError } from '.
 import { OperatingFailure } from '../kafka/requests/failures.js'
 import type { ProducerPair } from '../kafka/requests/mint.js'
 import { retryRequest } from '../kafka/requests/retry.js'
-import type { TransactionDependencies } from '../kafka/requests/transaction.js'
 import { textOf } from './scratch-topic.js'
 
 export type WriteApi = 'InitProducerId' | 'AddPartitionsToTxn' | 'Produce' | 'EndTxn'
@@ -42,11 +42,11 @@ export class ScratchRole {
   /** False while no request that opens a transaction was sent. */
   mayHaveTransaction = false
   wasAnswered = false
-  readonly #cluster: TransactionDependencies
+  readonly #cluster: Cluster
   readonly #place: TopicPartition
   readonly #deadline: Deadline
 
-  constructor(cluster: TransactionDependencies, name: string, topic: string, deadline: Deadline) {
+  constructor(cluster: Cluster, name: string, topic: string, deadline: Deadline) {
     this.#cluster = cluster
     this.name = name
     this.#place = { topic, partition: 0 }

@@ -2,6 +2,7 @@
 import { badValueError } from '../base/config-errors.js'
 import { askAnyBroker } from '../kafka/requests/any-broker.js'
 import { fetchAt, listOffset, readingOf } from '../kafka/requests/at-leader.js'
+import type { Cluster } from '../kafka/requests/cluster.js'
 import {
   type ApiRequest,
   type ApiResponse,
@@ -11,7 +12,6 @@ import {
 import { type Deadline, requestDeadline } from '../kafka/requests/deadline.js'
 import { dispositionOf } from '../kafka/requests/error-table.js'
 import { checkAnswer, OperatingFailure } from '../kafka/requests/failures.js'
-import type { ClusterAccess } from '../kafka/requests/metadata.js'
 import { retryRequest } from '../kafka/requests/retry.js'
 import { ensureTopic, readSettings } from '../kafka/requests/topic.js'
 
@@ -22,13 +22,13 @@ const timestampType = 'message.timestamp.type'
 
 export class ScratchTopic {
   readonly name: string
-  readonly #cluster: ClusterAccess
+  readonly #cluster: Cluster
   readonly #isLent: boolean
   /** `maybe`: a CreateTopics was sent, and no answer has said what became of it. */
   #made: 'no' | 'maybe' | 'yes' = 'no'
   #askedForAppendTime = false
 
-  constructor(cluster: ClusterAccess, name: string, isLent: boolean) {
+  constructor(cluster: Cluster, name: string, isLent: boolean) {
     this.#cluster = cluster
     this.name = name
     this.#isLent = isLent

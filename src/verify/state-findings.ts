@@ -2,10 +2,10 @@
 import { isCoordinationError } from '../base/errors.js'
 import { partitionsKey } from '../format/fleet/state.js'
 import { readingOf } from '../kafka/requests/at-leader.js'
+import type { Cluster } from '../kafka/requests/cluster.js'
 import type { MetadataTopic } from '../kafka/requests/connection.js'
 import { type Deadline, withinTime } from '../kafka/requests/deadline.js'
 import { isOperatingFailure } from '../kafka/requests/failures.js'
-import type { ClusterAccess } from '../kafka/requests/metadata.js'
 import { mayRead } from '../kafka/requests/survey.js'
 import { placedPartitions, stateRunbook } from '../topics/state-partitions.js'
 import { type Judgement, notChecked, type VerifyCode } from './finding.js'
@@ -30,7 +30,7 @@ export function explainedForState(finding: Judgement): Judgement {
 
 /** An empty topic has no finding, because the first member stores the count. */
 export async function storedCountFindings(
-  cluster: ClusterAccess,
+  cluster: Cluster,
   metadata: MetadataTopic,
   deadline: Deadline,
 ): Promise<readonly Judgement[]> {

@@ -5,10 +5,10 @@
  */
 import { isCoordinationError } from '../base/errors.js'
 import { fetchAt, listOffset, readingOf, type TopicPartition } from '../kafka/requests/at-leader.js'
+import type { Cluster } from '../kafka/requests/cluster.js'
 import { type FetchedBatch, type MetadataTopic, type Node, RequestFailure } from '../kafka/requests/connection.js'
 import { type Deadline, isPast, withinTime } from '../kafka/requests/deadline.js'
 import { checkRetriable, isOperatingFailure } from '../kafka/requests/failures.js'
-import type { ClusterAccess } from '../kafka/requests/metadata.js'
 import { retry } from '../kafka/requests/retry.js'
 import { type Asked, byLeader, mayRead } from '../kafka/requests/survey.js'
 import type { PartitionScan } from '../topics/read/scan.js'
@@ -22,7 +22,7 @@ const fetchesOfPartition = { min: 12, max: 32 }
 
 /** Empty if the topic is not there or may not be read. What fails or comes too late is `at-least`. */
 export async function measureTopic(
-  cluster: ClusterAccess,
+  cluster: Cluster,
   asked: Asked<MetadataTopic>,
   brokers: readonly Node[],
   deadline: Deadline,
@@ -63,7 +63,7 @@ export function withScans(sizes: readonly PartitionSize[], scans: readonly Parti
 
 /** Undefined if its offsets could not be asked. */
 async function measurePartition(
-  cluster: ClusterAccess,
+  cluster: Cluster,
   place: TopicPartition,
   fetches: number,
   deadline: Deadline,

@@ -54,9 +54,9 @@ const stateSizesMs = 10_000
 
 /** What is not as wanted, worst first. */
 export async function verifyCluster(services: Services, deadline: Deadline): Promise<readonly VerifyFinding[]> {
-  const { runtime, settings, connection, coordinators } = services
-  const { requestTimeoutMs, topic } = settings
-  const survey = new Survey({ connection, coordinators, runtime, requestTimeoutMs })
+  const { runtime, settings, cluster } = services
+  const { topic } = settings
+  const survey = new Survey(cluster)
   const totalMs = deadline.expiresAt - runtime.monotonicNow()
   // Each stage has a share of the time, so that the findings of one are returned even if a later one gets no answer.
   const within = (share: number): Deadline => ({ ...deadline, expiresAt: deadline.expiresAt - totalMs * (1 - share) })
@@ -70,8 +70,7 @@ export async function verifyCluster(services: Services, deadline: Deadline): Pro
   }
   const { brokers } = metadata.value
   const coordination = topicIn(metadata.value, topic)
-  const measure = (name: string) =>
-    measureTopic(services.transactions, topicIn(metadata.value, name), brokers, within(0.6))
+  const measure = (name: string) => measureTopic(cluster, topicIn(metadata.value, name), brokers, within(0.6))
   const [facts, topicCheck, logCheck, fleetCheck, notesCheck, permissions, log, unfinished, names, sizes, ...writers] =
     await Promise.all([
       brokerFacts(survey, brokers, within(0.7)),
@@ -252,20 +251,20 @@ async function stateFindings(
     checks.push(check)
     const ofCodec = await codecFindings(services, check, [])
     const others = await Promise.all([
-      ofCodec.length > 0 ? ofCodec : storedCountFindings(services.transactions, topic.value, deadline),
+      ofCodec.length > 0 ? ofCodec : storedCountFindings(services.cluster, topic.value, deadline),
       openTransactions(survey, topic, brokers, facts, services, deadline),
       survey.acls(name, deadline).then((acls) => judgeRowWriters(name, acls, 'the state of its entities')),
     ])
     findings.push(...others.flat())
   }
   // Sizes come last and share what time is left, so that a large topic costs no other topic its checks or figures.
-  const { runtime, transactions } = services
+  const { runtime, cluster } = services
   const endsAt = Math.min(deadline.expiresAt, runtime.monotonicNow() + stateSizesMs)
   const growth: Judgement[] = []
   for (const [index, check] of checks.entries()) {
     const now = runtime.monotonicNow()
     const share = { ...deadline, expiresAt: now + (endsAt - now) / (checks.length - index) }
-    const partitions = await measureTopic(transactions, check.topic, brokers, share)
+    const partitions = await measureTopic(cluster, check.topic, brokers, share)
     growth.push(...judgeGrowth({ kind: 'state', check, partitions, broker: reachableBroker(facts) }))
   }
   return [...findings.map(explainedForState), ...growth]
@@ -288,7 +287,7 @@ async function codecFindings(
 }
 
 async function scanTopic(
-  { transactions }: Services,
+  { cluster }: Services,
   { topic, partitions }: MetadataTopic,
   brokers: readonly Node[],
   take: (partition: number, records: readonly SettledRecord[], settledBelow: bigint) => void,
@@ -300,7 +299,7 @@ async function scanTopic(
       // One after the other, because the roles that this client leads use the same socket.
       for (const partition of those) {
         const place = { topic, partition }
-        done.push(await scanPartition(transactions, place, (...read) => take(partition, ...read), deadline))
+        done.push(await scanPartition(cluster, place, (...read) => take(partition, ...read), deadline))
       }
       return done
     }),

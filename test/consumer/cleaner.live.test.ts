@@ -48,7 +48,7 @@ async function openView(services: Services, view: OwnView, topic: string, logs: 
   const identity = { partitionCount, topicId: found.topicId }
   const channel = `state ${channels++}` as const
   const options = { topic, identity, channel, longestSilenceMs: segmentMs, needsKeysOnly: view === ownViews.state }
-  const follower = new Follower({ ...services.transactions, ...options })
+  const follower = new Follower({ ...services.cluster, ...options })
   const inPartition = view.open(services, follower)
   const lookups = logs.map((log) => ({ log, lookup: inPartition(log.partition) }))
   const rowsOf = ({ log, lookup }: (typeof lookups)[number]) =>
@@ -73,7 +73,7 @@ async function scanned(services: Services, log: CleanedLog): Promise<readonly nu
   const stable = log.inMemory.lastStableOffset(log.inMemory.endOffset)
   const take = (records: readonly { readonly offset: bigint }[]) =>
     offsets.push(...records.map(({ offset }) => Number(offset)))
-  expect((await scanPartition(services.transactions, log, take, soon(services))).problem).toBeUndefined()
+  expect((await scanPartition(services.cluster, log, take, soon(services))).problem).toBeUndefined()
   return offsets.filter((offset) => offset < stable).sort((a, b) => a - b)
 }
 

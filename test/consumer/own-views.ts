@@ -108,9 +108,9 @@ export const ownViews: Readonly<Record<string, OwnView>> = {
     key: (partition, name) => encodePositionKey({ group: roleIn(partition), topic: 'in', partition: name }),
     value: (serial) => encodePositionRow({ offset: BigInt(serial), leaderEpoch: 0, topicId: undefined }),
     open:
-      ({ transactions }, { topic }) =>
+      ({ cluster }, { topic }) =>
       (partition) => {
-        const lookups = new PositionLookups(transactions, () => undefined)
+        const lookups = new PositionLookups(cluster, () => undefined)
         return async (name) => numberOf((await lookups.ofGroup(topic, roleIn(partition))).get(`in-${name}`)?.offset)
       },
   },

@@ -558,12 +558,13 @@ describe('findings', () => {
 
 describe('questions', () => {
   const setUp = () => {
-    const { runtime, connection, dependencies } = world()
+    const cluster = world()
+    const { runtime, connection } = cluster
     connection.always('FindCoordinators', ({ request }) => ({
       coordinators: request.keys.map((key) => ({ key, errorCode: 0, node })),
     }))
-    const survey = new Survey({ ...dependencies })
-    return { runtime, connection, survey, dependencies, deadline: { expiresAt: runtime.monotonicNow() + 10_000 } }
+    const survey = new Survey(cluster)
+    return { runtime, connection, survey, cluster, deadline: { expiresAt: runtime.monotonicNow() + 10_000 } }
   }
   const configs = (errorCode: number) => ({ errorCode, errorMessage: null, configs: new Map([['a', 'b']]) })
 
@@ -659,7 +660,7 @@ describe('questions', () => {
   const offsets = (offset: bigint) => ({ partitions: [{ partition: 0, errorCode: 0, offset, leaderEpoch: 1 }] })
 
   test('a reading leaves out what lies before its start, was aborted, or is open', async () => {
-    const { runtime, connection, dependencies, deadline } = setUp()
+    const { runtime, connection, cluster, deadline } = setUp()
     const pair = { producerId: 7n, producerEpoch: 1, transactional: true }
     const batches: FetchedBatch[] = [
       batch(0n, 5n),
@@ -673,7 +674,7 @@ describe('questions', () => {
     const place = { topic: 't', partition: 0 }
     const scanned = watched(
       scanPartition(
-        dependencies,
+        cluster,
         place,
         (records, settledBelow) => taken.push([records.map(({ offset }) => offset), settledBelow]),
         deadline,
@@ -717,12 +718,12 @@ describe('questions', () => {
       { problem: 'unreachable by script' },
     ],
   ])('a reading %s', async (_, steps, count, expected) => {
-    const { runtime, connection, dependencies } = setUp()
+    const { runtime, connection, cluster } = setUp()
     const soon = { expiresAt: runtime.monotonicNow() + 900, answersUntil: Number.POSITIVE_INFINITY }
     connection.next('ListOffsets', offsets(0n), offsets(3n)).next('Fetch', ...steps)
     const taken: SettledRecord[] = []
     const place = { topic: 't', partition: 0 }
-    const scanned = watched(scanPartition(dependencies, place, (records) => taken.push(...records), soon))
+    const scanned = watched(scanPartition(cluster, place, (records) => taken.push(...records), soon))
     await runtime.advance(1_000)
     expect(scanned.now().value).toMatchObject(expected)
     expect(taken).toHaveLength(count)

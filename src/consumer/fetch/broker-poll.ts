@@ -9,11 +9,11 @@
 import { type Deferred, deferred } from '../../base/deferred.js'
 import { withSignal } from '../../base/linked-signal.js'
 import { waitingForStorage } from '../../kafka/requests/at-leader.js'
+import type { Cluster } from '../../kafka/requests/cluster.js'
 import type { ApiRequest, ApiResponse, CommittedPartition, Node } from '../../kafka/requests/connection.js'
 import { dispositionOf } from '../../kafka/requests/error-table.js'
 import { checkAnswer } from '../../kafka/requests/failures.js'
 import { isDisplaced, needsLandmark, unseenAfterMs } from '../../kafka/requests/landmark.js'
-import type { ClusterAccess } from '../../kafka/requests/metadata.js'
 import { oneRequest, topicIdOf } from '../../kafka/requests/source.js'
 import type { Feed } from './feed.js'
 import { isOtherTopic } from './log-change.js'
@@ -55,7 +55,7 @@ const longestJoinMs = 30
 const remoteReadShare = 0.8
 
 export class BrokerPoll {
-  readonly #cluster: ClusterAccess
+  readonly #cluster: Cluster
   readonly #node: Node
   readonly #budget: ReadBudget
   readonly #isClockStill: boolean
@@ -66,7 +66,7 @@ export class BrokerPoll {
   #inFlight: { readonly waitsUntil: number; isCancelled: boolean } | undefined
   #isRunning = false
 
-  constructor(cluster: ClusterAccess, node: Node, budget: ReadBudget, isClockStill: boolean) {
+  constructor(cluster: Cluster, node: Node, budget: ReadBudget, isClockStill: boolean) {
     this.#cluster = cluster
     this.#node = node
     this.#budget = budget

@@ -2,11 +2,11 @@
 
 import { sleep } from '../../base/runtime.js'
 import { localStartAt, nextBatchAt, readingOf } from '../../kafka/requests/at-leader.js'
+import type { Cluster } from '../../kafka/requests/cluster.js'
 import type { CommittedPartition, Node } from '../../kafka/requests/connection.js'
 import { dispositionOf } from '../../kafka/requests/error-table.js'
 import { checkAnswer, checkRetriable } from '../../kafka/requests/failures.js'
 import { isDisplaced } from '../../kafka/requests/landmark.js'
-import type { ClusterAccess } from '../../kafka/requests/metadata.js'
 import { backoffMs } from '../../kafka/requests/retry.js'
 import {
   leaderOf,
@@ -30,7 +30,7 @@ type OnJump = (text: string, change: LogChange) => void
 
 export class Fetcher {
   readonly budget: ReadBudget = new ReadBudget()
-  readonly #cluster: ClusterAccess
+  readonly #cluster: Cluster
   readonly #transactions: OldTransactions
   readonly #isClockStill: boolean
   readonly #warn: (text: string) => void
@@ -42,12 +42,7 @@ export class Fetcher {
   readonly #warnedGaps = new Map<string, bigint>()
 
   /** `isClockStill` is for tests whose time never passes, so that a long poll never ends by itself. */
-  constructor(
-    cluster: ClusterAccess,
-    transactions: OldTransactions,
-    isClockStill: boolean,
-    warn: (text: string) => void,
-  ) {
+  constructor(cluster: Cluster, transactions: OldTransactions, isClockStill: boolean, warn: (text: string) => void) {
     this.#cluster = cluster
     this.#transactions = transactions
     this.#isClockStill = isClockStill

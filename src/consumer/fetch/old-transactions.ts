@@ -1,10 +1,10 @@
 /** Names the open transactions that stall a reader, as far as this client has permission to describe them. */
 
 import { wallNow } from '../../base/runtime.js'
+import type { Cluster } from '../../kafka/requests/cluster.js'
 import type { TransactionDescription } from '../../kafka/requests/connection.js'
 import { oneRequest, patienceMs } from '../../kafka/requests/source.js'
 import { type Asked, Survey } from '../../kafka/requests/survey.js'
-import type { TransactionDependencies } from '../../kafka/requests/transaction.js'
 
 interface Listing {
   readonly transactions: readonly TransactionDescription[]
@@ -13,10 +13,10 @@ interface Listing {
 }
 
 export class OldTransactions {
-  readonly #cluster: TransactionDependencies
+  readonly #cluster: Cluster
   #listing: Promise<Listing> | undefined
 
-  constructor(cluster: TransactionDependencies) {
+  constructor(cluster: Cluster) {
     this.#cluster = cluster
   }
 

@@ -22,7 +22,7 @@ export async function openStateStore(
   const spec = stateTopicSpec(services.settings, fleet, true, partitions)
   const follower = await services.follow(spec, `state ${fleet}`, deadline, true)
   try {
-    const count = await statePartitions(services.transactions, follower, partitions, deadline)
+    const count = await statePartitions(services.cluster, follower, partitions, deadline)
     return new StateStore(services, follower, count, timeoutMs)
   } catch (error) {
     follower.close()
@@ -47,7 +47,7 @@ export class StateStore {
     this.#services = services
     this.#follower = follower
     this.#timeoutMs = timeoutMs
-    this.#lookup = new RecordLookup(services.transactions, this.topic, this.#closed.signal)
+    this.#lookup = new RecordLookup(services.cluster, this.topic, this.#closed.signal)
   }
 
   /** Set once the topic is no longer the one that was checked. Nothing may be read or written then. */

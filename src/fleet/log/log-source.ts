@@ -28,7 +28,7 @@ export class LogSource extends LazyTopic<FleetLog> {
 
   constructor(services: Services, fleet: FleetName) {
     super({
-      ...services.transactions,
+      cluster: services.cluster,
       topic: () => fleetTopicSpec(services.settings, false).topic,
       open: (create) => openFleetLog(services, fleet, { create }, { expiresAt: Number.POSITIVE_INFINITY }),
     })

@@ -28,7 +28,7 @@ export async function confirmNewTokens(
       return state !== undefined && needsLookup(state)
     })
   if (wanted.length === 0) return
-  for (const [role, lookup] of await describeTransactions(services, wanted, deadline)) {
+  for (const [role, lookup] of await describeTransactions(services.cluster, wanted, deadline)) {
     if (!isCoordinationError(lookup)) coordination.applyLookup(parseRole(role), lookup)
   }
 }

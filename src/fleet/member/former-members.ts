@@ -94,7 +94,7 @@ function mayHaveToken({ log, coordination }: FleetLogs, member: MemberId, writer
 
 /** The transactional ids that have written to the topic. They outlast a coordination topic that was deleted too. */
 async function writersOf(services: Services, topic: string, patience: Deadline): Promise<readonly string[]> {
-  const survey = new Survey(services.transactions)
+  const survey = new Survey(services.cluster)
   const deadline = { ...patience, expiresAt: services.runtime.monotonicNow() + writersSearchMs }
   const producerIds = new Set((await producersIn(survey, [topic], deadline)).map(({ producerId }) => producerId))
   return producerIds.size === 0 ? [] : [...(await survey.transactionalIdsOf([...producerIds], deadline)).values()]

@@ -28,7 +28,7 @@ export class HangingTransactions {
   constructor(services: Services, log: FleetLog) {
     this.#services = services
     this.#log = log
-    this.#survey = new Survey(services.transactions, (reason) => this.#warnUnserved(reason))
+    this.#survey = new Survey(services.cluster, (reason) => this.#warnUnserved(reason))
     void this.#watch()
   }
 
@@ -76,7 +76,7 @@ export class HangingTransactions {
     const coordination = await services.log(this.#deadline())
     const pair = await mintUntilAnswered(services, role, this.#deadline())
     if (pair === undefined) return
-    await abortHanging(services.transactions, role, pair, transactions, untilVacant(services))
+    await abortHanging(services.cluster, role, pair, transactions, untilVacant(services))
     for (const one of transactions) this.#warn(one, role, 'was aborted, because Kafka had left it without a marker')
     await vacateDeposed(services, coordination, role, pair)
   }

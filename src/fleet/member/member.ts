@@ -115,7 +115,7 @@ export class Member implements Membership {
       traffic: this.traffic,
       backlog: client.services.backlog,
       outcomeOf: (record) =>
-        outcomeOf(client.services.transactions, record, {
+        outcomeOf(client.services.cluster, record, {
           expiresAt: runtime.monotonicNow() + workTimeoutMs(settings.policy.leaseMs),
         }),
     })

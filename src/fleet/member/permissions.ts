@@ -13,9 +13,7 @@ import { Survey } from '../../kafka/requests/survey.js'
  * @throws `UNAUTHORIZED` without WRITE on the transactional ids of all members; the signal's reason.
  */
 export async function checkPermissions(services: Services, fleet: FleetName, deadline: Deadline): Promise<void> {
-  const { connection, coordinators, runtime, settings } = services
-  const survey = new Survey({ connection, coordinators, runtime, requestTimeoutMs: settings.requestTimeoutMs })
-  const asked = await survey.mayWriteUnder(`${fleet}/`, deadline)
+  const asked = await new Survey(services.cluster).mayWriteUnder(`${fleet}/`, deadline)
   // A client with no permission at all on the id gets `forbidden`. One that lacks only WRITE gets the answer false.
   const isRefused = asked.kind === 'forbidden' || (asked.kind === 'answered' && !asked.value)
   if (!isRefused) return

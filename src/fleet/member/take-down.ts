@@ -37,7 +37,7 @@ export async function takeDown(
   // their commit or abort marker. The eviction commits under the peer's producer id, which would commit those rows
   // too. So abort them now, and evict the peer at the next check.
   if ([...log.openRows()].some(({ producerId }) => producerId === pair.producerId)) {
-    await abortHanging(services.transactions, role, pair, [log], deadline)
+    await abortHanging(services.cluster, role, pair, [log], deadline)
     return false
   }
   // The peer may have renewed or rejoined while it was being fenced. So delete its rows only if it is still dead.

@@ -59,7 +59,7 @@ export async function memberRoles(
   const roles = ids.map((member) => memberRole(fleet, member))
   const leases = await services.log(deadline)
   await leases.readAllToEnd(roles, deadline)
-  for (const [role, lookup] of await describeTransactions(services, roles, deadline)) {
+  for (const [role, lookup] of await describeTransactions(services.cluster, roles, deadline)) {
     if (isCoordinationError(lookup)) throw lookup
     leases.applyLookup(parseRole(role), lookup)
   }

@@ -47,7 +47,7 @@ export async function ownersOverTime(
       if (owners.length > maxTerms) owners.shift()
     }
   }
-  const { problem, refusal } = await scanPartition(services.transactions, log, take, deadline, services.firstReads)
+  const { problem, refusal } = await scanPartition(services.cluster, log, take, deadline, services.firstReads)
   if (refusal !== undefined) throw refusal
   if (problem === undefined) return owners
   const message = `The history of '${entity}' was not read to its end: ${problem}`

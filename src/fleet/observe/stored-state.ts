@@ -27,8 +27,8 @@ export async function storedState(
   const spec = stateTopicSpec(services.settings, fleet, false)
   const { topic } = spec
   return await ask(options, `The read of '${topic}', which waits for open transactions,`, async (deadline) => {
-    const partitionCount = await countPartitions(services.transactions, spec, deadline)
-    const placed = await placedPartitions(services.transactions, { topic, partitionCount }, deadline)
+    const partitionCount = await countPartitions(services.cluster, spec, deadline)
+    const placed = await placedPartitions(services.cluster, { topic, partitionCount }, deadline)
     const partition = keyPartition(key, placed ?? partitionCount)
     let newest: ReadMessage | undefined
     let from: ReadOptions['from'] = 'earliest'

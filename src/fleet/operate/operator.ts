@@ -75,7 +75,7 @@ export class Operator {
   }
 
   async #submit(admit: (view: FleetView) => readonly Request[], deadline: Deadline): Promise<FleetLog> {
-    const { runtime, transactions } = this.#client.services
+    const { runtime, cluster } = this.#client.services
     const { fleet } = this.#source
     const log = await this.#source.find(deadline.signal)
     if (log === undefined) {
@@ -86,7 +86,7 @@ export class Operator {
     const { topic, partition, view } = log
     const rows = rowWriter(fleet, runtime)
     const records = admit(view).map((request) => rows.request(request, request.row))
-    if (records.length > 0) await appendPlain(transactions, 'a request', [{ topic, partition, records }], deadline)
+    if (records.length > 0) await appendPlain(cluster, 'a request', [{ topic, partition, records }], deadline)
     return log
   }
 }

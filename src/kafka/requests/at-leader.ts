@@ -4,11 +4,12 @@
  * Each is sent once. A leader that fails or has moved is forgotten, so that the caller's next attempt looks it up again.
  */
 
+import type { Cluster } from './cluster.js'
 import { type ApiName, type ApiResponse, type FetchedBatch, RequestFailure, type RequestOptions } from './connection.js'
 import { type Deadline, requestDeadline } from './deadline.js'
 import { type Attempted, dispositionOf } from './error-table.js'
 import { checkAnswer, OperatingFailure } from './failures.js'
-import type { ClusterAccess, PartitionLeader } from './metadata.js'
+import type { PartitionLeader } from './metadata.js'
 
 export interface TopicPartition {
   readonly topic: string
@@ -37,13 +38,13 @@ export function readingOf({ topic }: { readonly topic: string }): Attempted {
  * time gives the first record at or after it, or -1. Pass a failure to `checkRetriable`.
  */
 export function listOffset(
-  dependencies: ClusterAccess,
+  cluster: Cluster,
   place: TopicPartition,
   at: 'earliest' | 'latest' | 'stable' | bigint,
   deadline: Deadline,
 ): Promise<bigint> {
   const { topic, partition } = place
-  return atLeader(dependencies, place, deadline, async ({ node, leaderEpoch: currentLeaderEpoch }, options) => {
+  return atLeader(cluster, place, deadline, async ({ node, leaderEpoch: currentLeaderEpoch }, options) => {
     const partitions = [{ partition, currentLeaderEpoch, at: at === 'stable' ? 'latest' : at }] as const
     const request = {
       api: 'ListOffsets',
@@ -51,9 +52,9 @@ export function listOffset(
       topic,
       partitions,
     } as const
-    const answer = await dependencies.connection.request(node, 'work', request, options)
+    const answer = await cluster.connection.request(node, 'work', request, options)
     const found = answer.partitions.find((candidate) => candidate.partition === partition)
-    if (found !== undefined) checkCode(dependencies, place, 'ListOffsets', found.errorCode)
+    if (found !== undefined) checkCode(cluster, place, 'ListOffsets', found.errorCode)
     if (found === undefined || (found.offset < 0n && typeof at === 'string'))
       throw new OperatingFailure('ListOffsets answered no offset')
     return found.offset
@@ -62,16 +63,16 @@ export function listOffset(
 
 /** The next batches at isolation 0. An empty list does not prove the end of the log. Pass a failure to `checkRetriable`. */
 export async function fetchAt(
-  dependencies: ClusterAccess,
+  cluster: Cluster,
   place: TopicPartition,
   offset: bigint,
   deadline: Deadline,
   maxBytes: number = stepBytes,
 ): Promise<readonly FetchedBatch[]> {
-  const { errorCode, batches } = await atLeader(dependencies, place, deadline, (leader, options) =>
-    fetchOnce(dependencies, place, leader, offset, maxBytes, options),
+  const { errorCode, batches } = await atLeader(cluster, place, deadline, (leader, options) =>
+    fetchOnce(cluster, place, leader, offset, maxBytes, options),
   )
-  checkCode(dependencies, place, 'Fetch', errorCode)
+  checkCode(cluster, place, 'Fetch', errorCode)
   return batches
 }
 
@@ -90,59 +91,53 @@ export type NextBatch =
  * Pass a failure to `checkRetriable`.
  */
 export function nextBatchAt(
-  dependencies: ClusterAccess,
+  cluster: Cluster,
   place: TopicPartition,
   offset: bigint,
   deadline: Deadline,
 ): Promise<NextBatch> {
-  return atLeader(dependencies, place, deadline, async (leader, options): Promise<NextBatch> => {
-    const fetchFrom = (from: bigint) => fetchOnce(dependencies, place, leader, from, 1, options)
+  return atLeader(cluster, place, deadline, async (leader, options): Promise<NextBatch> => {
+    const fetchFrom = (from: bigint) => fetchOnce(cluster, place, leader, from, 1, options)
     const { errorCode, batches, highWatermark: end } = await fetchFrom(offset)
     if (dispositionOf('Fetch', errorCode) === 're-read') return { kind: 'out-of-range' }
-    checkCode(dependencies, place, 'Fetch', errorCode)
+    checkCode(cluster, place, 'Fetch', errorCode)
     const batch = batches.find(({ lastOffset }) => lastOffset >= offset)
     if (batch !== undefined) return { kind: 'found', batch }
     if (offset >= end) return { kind: 'none', end, isProven: true }
     // The local log of one leader only shrinks at its start, so an offset that is local now was local for the Fetch.
-    const start = await localStartOf(dependencies, place, leader, options)
+    const start = await localStartOf(cluster, place, leader, options)
     if (start !== undefined && offset < start) return { kind: 'withheld' }
     // Other servers have tiers of their own, of which ListOffsets may say nothing. Their newest batch is the last to move there.
     const last = await fetchFrom(end - 1n)
-    checkCode(dependencies, place, 'Fetch', last.errorCode)
+    checkCode(cluster, place, 'Fetch', last.errorCode)
     if (last.batches.some(({ baseOffset }) => baseOffset < end)) return { kind: 'withheld' }
     return { kind: 'none', end, isProven: start !== undefined }
   })
 }
 
 /** The first offset on the leader's own disk; undefined if the server cannot say. Pass a failure to `checkRetriable`. */
-export function localStartAt(
-  dependencies: ClusterAccess,
-  place: TopicPartition,
-  deadline: Deadline,
-): Promise<bigint | undefined> {
-  return atLeader(dependencies, place, deadline, (leader, options) =>
-    localStartOf(dependencies, place, leader, options),
-  )
+export function localStartAt(cluster: Cluster, place: TopicPartition, deadline: Deadline): Promise<bigint | undefined> {
+  return atLeader(cluster, place, deadline, (leader, options) => localStartOf(cluster, place, leader, options))
 }
 
 async function localStartOf(
-  dependencies: ClusterAccess,
+  cluster: Cluster,
   place: TopicPartition,
   { node, leaderEpoch: currentLeaderEpoch }: PartitionLeader,
   options: RequestOptions,
 ): Promise<bigint | undefined> {
   const { topic, partition } = place
   const partitions = [{ partition, currentLeaderEpoch, at: 'earliest-local' }] as const
-  const answer = await dependencies.connection.request(node, 'work', { api: 'ListOffsets', topic, partitions }, options)
+  const answer = await cluster.connection.request(node, 'work', { api: 'ListOffsets', topic, partitions }, options)
   const found = answer.partitions.find((candidate) => candidate.partition === partition)
   if (found === undefined) throw new OperatingFailure('ListOffsets answered no offset')
   if (dispositionOf('ListOffsets', found.errorCode) === 'permanent') return undefined
-  checkCode(dependencies, place, 'ListOffsets', found.errorCode)
+  checkCode(cluster, place, 'ListOffsets', found.errorCode)
   return answer.ignoresTiers === true || found.offset < 0n ? undefined : found.offset
 }
 
 async function fetchOnce(
-  dependencies: ClusterAccess,
+  cluster: Cluster,
   place: TopicPartition,
   { node, leaderEpoch: currentLeaderEpoch }: PartitionLeader,
   offset: bigint,
@@ -153,21 +148,21 @@ async function fetchOnce(
   const partitions = [{ partition, currentLeaderEpoch, offset, lastFetchedEpoch: -1 }]
   const sizes = { ...waitingForStorage(remoteReadMs), maxBytes, partitionMaxBytes: maxBytes, skipsMarkers: true }
   const request = { api: 'Fetch', ...sizes, topic, partitions } as const
-  const answer = await dependencies.connection.request(node, 'work', request, options)
-  checkCode(dependencies, place, 'Fetch', answer.errorCode)
+  const answer = await cluster.connection.request(node, 'work', request, options)
+  checkCode(cluster, place, 'Fetch', answer.errorCode)
   const found = answer.partitions.find((candidate) => candidate.partition === partition)
   // A broker leaves the partitions out while this client is over its quota.
   if (found === undefined) throw new OperatingFailure('Fetch did not answer for the partition')
   return found
 }
 
-export function checkCode({ metadata }: ClusterAccess, place: TopicPartition, api: ApiName, errorCode: number): void {
+export function checkCode({ metadata }: Cluster, place: TopicPartition, api: ApiName, errorCode: number): void {
   if (dispositionOf(api, errorCode) === 'find-again') metadata.forget(place.topic, place.partition)
   checkAnswer(api, errorCode, readingOf(place))
 }
 
 export async function atLeader<T>(
-  { metadata, runtime, requestTimeoutMs }: ClusterAccess,
+  { metadata, runtime, requestTimeoutMs }: Cluster,
   { topic, partition }: TopicPartition,
   deadline: Deadline,
   ask: (leader: PartitionLeader, options: RequestOptions) => Promise<T>,

@@ -57,12 +57,6 @@ interface Search {
   readonly deadline: number
 }
 
-export interface CoordinatorAccess {
-  readonly connection: ClusterConnection
-  readonly coordinators: Coordinators
-  readonly runtime: Runtime
-}
-
 export class Coordinators {
   readonly #connection: ClusterConnection
   readonly #runtime: Runtime

@@ -4,12 +4,13 @@
  * No mint may rest on such a lookup (I10): a challenger uses the `mint` channel, in its turn.
  */
 import { type CoordinationError, isCoordinationError } from '../../base/errors.js'
+import type { Cluster } from './cluster.js'
 import { type Node, RequestFailure } from './connection.js'
-import { type CoordinatorAccess, transactionKey } from './coordinator.js'
+import { transactionKey } from './coordinator.js'
 import { type Deadline, isPast } from './deadline.js'
 import { dispositionOf } from './error-table.js'
 import { isOperatingFailure, throwIfPermanent, unauthorizedError } from './failures.js'
-import { type Minting, type TransactionLookup, transactionLookup } from './mint.js'
+import { type TransactionLookup, transactionLookup } from './mint.js'
 import { maxItemsAtOnce, SharedRequests } from './shared-requests.js'
 import { settleUnknownIds } from './unknown-ids.js'
 
@@ -18,15 +19,13 @@ export type ObservedLookup = TransactionLookup | CoordinationError
 
 /** Looks up single roles. Callers that come at the same time share requests. */
 export class SharedLookups {
-  readonly #cluster: CoordinatorAccess
-  readonly #minting: Minting
+  readonly #cluster: Cluster
   readonly #searches: SharedRequests<unknown, string>
   /** For each broker, so that a dead one delays only its own roles. */
   readonly #lookups = new Map<string, SharedRequests<ReadonlyMap<string, ObservedLookup>, string>>()
 
-  constructor(cluster: CoordinatorAccess, minting: Minting) {
+  constructor(cluster: Cluster) {
     this.#cluster = cluster
-    this.#minting = minting
     this.#searches = new SharedRequests(cluster.runtime, (ids, deadline) => cluster.coordinators.findAll(ids, deadline))
   }
 
@@ -36,7 +35,7 @@ export class SharedLookups {
       if (!isOperatingFailure(error)) throw error
     })
     if (lookup !== undefined && !isCoordinationError(lookup)) return lookup
-    return await this.#minting.describeTransaction(role, deadline)
+    return await this.#cluster.minting.describeTransaction(role, deadline)
   }
 
   async #share(role: string, deadline: Deadline): Promise<ObservedLookup | undefined> {
@@ -63,26 +62,23 @@ export class SharedLookups {
  * @throws the signal's reason; CoordinationError where no repetition could succeed.
  */
 export async function describeTransactions(
-  dependencies: CoordinatorAccess,
+  cluster: Cluster,
   roles: readonly string[],
   deadline: Deadline,
 ): Promise<ReadonlyMap<string, ObservedLookup>> {
   const answers = new Map<string, ObservedLookup>()
   for (let from = 0; from < roles.length; from += maxItemsAtOnce) {
     deadline.signal?.throwIfAborted()
-    if (from > 0 && isPast(dependencies.runtime, deadline)) break
-    const { groups, refused } = await dependencies.coordinators.findAll(
-      roles.slice(from, from + maxItemsAtOnce),
-      deadline,
-    )
+    if (from > 0 && isPast(cluster.runtime, deadline)) break
+    const { groups, refused } = await cluster.coordinators.findAll(roles.slice(from, from + maxItemsAtOnce), deadline)
     for (const [id, error] of refused) answers.set(id, error)
-    await Promise.all(groups.map(({ node, ids }) => describeAt(dependencies, node, ids, deadline, answers)))
+    await Promise.all(groups.map(({ node, ids }) => describeAt(cluster, node, ids, deadline, answers)))
   }
   return answers
 }
 
 async function describeAt(
-  { connection, coordinators, runtime }: CoordinatorAccess,
+  { connection, coordinators, runtime }: Cluster,
   node: Node,
   ids: readonly string[],
   deadline: Deadline,

@@ -4,8 +4,8 @@
  * It must not cache: a cluster is upgraded while clients run.
  */
 import { askAnyBroker } from './any-broker.js'
+import type { Cluster } from './cluster.js'
 import { type Deadline, requestDeadline } from './deadline.js'
-import type { ClusterAccess } from './metadata.js'
 import { retryRequest } from './retry.js'
 import { SharedRequests } from './shared-requests.js'
 
@@ -17,7 +17,7 @@ export function transactionVersionAsker({
   connection,
   runtime,
   requestTimeoutMs,
-}: Omit<ClusterAccess, 'metadata'>): (deadline: Deadline) => Promise<number> {
+}: Cluster): (deadline: Deadline) => Promise<number> {
   const requests = new SharedRequests(runtime, (_, deadline) => {
     const expiresAt = requestDeadline(runtime, requestTimeoutMs, deadline)
     return askAnyBroker(connection, runtime, { api: 'ApiVersions' }, { expiresAt })

@@ -3,11 +3,13 @@
  *
  * Kafka 4.3 and 4.4 leave one behind in a partition that has no leader when its marker is due.
  */
+
+import type { Cluster } from './cluster.js'
 import type { ActiveProducer } from './connection.js'
 import type { Deadline } from './deadline.js'
 import type { ProducerPair } from './mint.js'
 import { byLeader, mayRead, type Survey } from './survey.js'
-import { producerEpoch, Transaction, type TransactionDependencies } from './transaction.js'
+import { producerEpoch, Transaction } from './transaction.js'
 
 /** A transaction without a marker, as the leader of a partition knows it. */
 export interface OpenTransaction {
@@ -84,13 +86,13 @@ export async function asHanging(
  * @throws TransactionFailure
  */
 export async function abortHanging(
-  dependencies: TransactionDependencies,
+  cluster: Cluster,
   transactionalId: string,
   pair: ProducerPair,
   partitions: readonly Pick<OpenTransaction, 'topic' | 'partition'>[],
   deadline: Deadline,
 ): Promise<void> {
-  const transaction = new Transaction(dependencies, producerEpoch(transactionalId, pair))
+  const transaction = new Transaction(cluster, producerEpoch(transactionalId, pair))
   const entries = partitions.map(({ topic, partition }) => ({ topic, partition, records: [] }))
   await transaction.send(entries, deadline)
   await transaction.end(false, deadline)

@@ -6,10 +6,10 @@
  */
 
 import { nextBatchAt, type TopicPartition } from './at-leader.js'
+import type { Cluster } from './cluster.js'
 import type { FetchedBatch } from './connection.js'
 import type { Deadline } from './deadline.js'
 import { OperatingFailure } from './failures.js'
-import type { ClusterAccess } from './metadata.js'
 
 export type Landmark = Pick<FetchedBatch, 'lastOffset' | 'producerId' | 'maxTimestamp'>
 
@@ -38,7 +38,7 @@ export function needsLandmark(topicId: string | undefined, lastEpoch: number, an
 
 /** Whether another batch lies where the landmark was. Pass a failure to `checkRetriable`. */
 export async function isDisplaced(
-  cluster: ClusterAccess,
+  cluster: Cluster,
   place: TopicPartition,
   { lastOffset, producerId, maxTimestamp }: Landmark,
   deadline: Deadline,

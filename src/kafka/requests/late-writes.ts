@@ -5,17 +5,11 @@
  * readers there, until the next commit of the producer id in that partition makes it visible.
  */
 import { instantOf, longestSince } from '../../base/runtime.js'
-import { type Coordinators, transactionKey } from './coordinator.js'
+import type { Cluster } from './cluster.js'
+import { transactionKey } from './coordinator.js'
 import { type Deadline, isPast } from './deadline.js'
-import type { ClusterAccess } from './metadata.js'
-import { LookupFailure, type Minting, type MintOutcome, type ProducerPair } from './mint.js'
+import { LookupFailure, type MintOutcome, type ProducerPair } from './mint.js'
 import { retry } from './retry.js'
-
-export interface MintingAccess extends ClusterAccess {
-  readonly coordinators: Coordinators
-  readonly minting: Minting
-  readonly transactionTimeoutMs: number
-}
 
 /** A lookup that took longer may have missed a take-over. Challengers have the same limit (I10). */
 const freshLookupMs = 250
@@ -28,7 +22,7 @@ const freshLookupMs = 250
  * @throws LookupFailure when the deadline passes first.
  */
 export function raiseEpoch(
-  { runtime, coordinators, minting, transactionTimeoutMs }: MintingAccess,
+  { runtime, coordinators, minting, transactionTimeoutMs }: Cluster,
   id: string,
   pair: ProducerPair,
   deadline: Deadline,
@@ -59,13 +53,13 @@ export function raiseEpoch(
 
 /** After a commit under `pair`: aborts an empty transaction of the next epoch, which holds the groups' partitions. */
 export async function fenceGroups(
-  access: MintingAccess,
+  cluster: Cluster,
   transactionalId: string,
   pair: ProducerPair,
   groupIds: Iterable<string>,
   deadline: Deadline,
 ): Promise<void> {
-  const next = await raiseEpoch(access, transactionalId, pair, deadline)
+  const next = await raiseEpoch(cluster, transactionalId, pair, deadline)
   if (next?.kind !== 'minted') return
   const identity = { transactionalId, ...next.pair }
   const attempted = { operation: 'Write', resource: `transactional id '${transactionalId}'` }
@@ -74,7 +68,7 @@ export async function fenceGroups(
     { api: 'EndTxn', ...identity, committed: false } as const,
   ]
   for (const request of requests) {
-    await access.coordinators.ask<'AddOffsetsToTxn' | 'EndTxn'>(
+    await cluster.coordinators.ask<'AddOffsetsToTxn' | 'EndTxn'>(
       transactionKey(transactionalId),
       'work',
       request,

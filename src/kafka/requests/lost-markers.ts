@@ -6,13 +6,13 @@
  * after an abort. A write that follows a commit costs no request: whatever that commit left open was acknowledged.
  */
 import { nextSequence } from './batches.js'
+import type { Cluster } from './cluster.js'
 import type { ActiveProducer, Node } from './connection.js'
 import type { Deadline } from './deadline.js'
 import { checkRetriable, OperatingFailure } from './failures.js'
-import type { ClusterAccess } from './metadata.js'
 import type { ProducerPair } from './mint.js'
 import { retry } from './retry.js'
-import { Survey, type SurveyDependencies } from './survey.js'
+import { Survey } from './survey.js'
 
 interface Place {
   readonly topic: string
@@ -28,7 +28,7 @@ export interface WritePosition extends ProducerPair {
 export type LastCommits = Map<string, WritePosition>
 
 export interface LostMarkersOptions {
-  readonly cluster: ClusterAccess & SurveyDependencies
+  readonly cluster: Cluster
   readonly pair: ProducerPair
   readonly lastCommits: LastCommits
   /** Whether a write to the topic is checked. `isGuarded` tells guarded records from rows that the library appends. */

@@ -11,13 +11,6 @@ import type { ClusterConnection, MetadataTopic, Node, RequestOptions } from './c
 import { dispositionOf } from './error-table.js'
 import { servesUpTo } from './versions.js'
 
-export interface ClusterAccess {
-  readonly connection: ClusterConnection
-  readonly metadata: Metadata
-  readonly runtime: Runtime
-  readonly requestTimeoutMs: number
-}
-
 export interface PartitionLeader {
   readonly node: Node
   readonly leaderEpoch: number

@@ -4,8 +4,11 @@
  * A plain mint is written in the tick of its call or not at all, and is never repeated (I10). The caller decides
  * whether to mint, in the tick in which a lookup is answered.
  */
+
+import type { Runtime } from '../../base/runtime.js'
+import type { ClusterConnection } from './connection.js'
 import { type Node, RequestFailure, type TransactionDescription } from './connection.js'
-import { type Answered, type CoordinatorAccess, type Coordinators, transactionKey } from './coordinator.js'
+import { type Answered, type Coordinators, transactionKey } from './coordinator.js'
 import { type Deadline, type Waiting, waitWithin } from './deadline.js'
 import { dispositionOf, refusalError } from './error-table.js'
 import { OperatingFailure, throwIfPermanent } from './failures.js'
@@ -55,14 +58,21 @@ interface TurnQueue {
   fastestLookupMs: number | undefined
 }
 
+/** The parts of a `Cluster` that are made before its `Minting`. */
+interface ClusterParts {
+  readonly connection: ClusterConnection
+  readonly coordinators: Coordinators
+  readonly runtime: Runtime
+}
+
 /** Hands out turns on the `mint` channel of each broker. */
 export class Minting {
   /** The pair that this process minted last for each id, until a lease is committed under it. Such a pair is no stranger's. */
   readonly unusedPairs: Map<string, ProducerPair> = new Map()
-  readonly #cluster: CoordinatorAccess
+  readonly #cluster: ClusterParts
   readonly #queues = new Map<number, TurnQueue>()
 
-  constructor(cluster: CoordinatorAccess) {
+  constructor(cluster: ClusterParts) {
     this.#cluster = cluster
   }
 
@@ -164,13 +174,13 @@ export class LookupFailure extends OperatingFailure {
 
 /** Exclusive use of a broker's `mint` channel until it is released. */
 export class Turn {
-  readonly #cluster: CoordinatorAccess
+  readonly #cluster: ClusterParts
   readonly #role: string
   readonly #node: Node
   readonly #queue: TurnQueue
   #release: (() => void) | undefined
 
-  constructor(cluster: CoordinatorAccess, role: string, node: Node, queue: TurnQueue, release: () => void) {
+  constructor(cluster: ClusterParts, role: string, node: Node, queue: TurnQueue, release: () => void) {
     this.#cluster = cluster
     this.#role = role
     this.#node = node

@@ -1,13 +1,13 @@
 /** Appends records outside a transaction. A lost answer may double them. */
 import { coordinationError } from '../../base/errors.js'
+import type { Cluster } from './cluster.js'
 import type { Deadline } from './deadline.js'
-import type { ClusterAccess } from './metadata.js'
 import { produceUntilAnswered } from './produce.js'
 import type { PartitionRecords } from './transaction.js'
 
 /** Resolves with the first offset in each partition. `what` names the records in an error. @throws `TOPIC`, `UNAUTHORIZED`; `TRANSPORT` at the deadline. */
 export async function appendPlain(
-  dependencies: ClusterAccess,
+  cluster: Cluster,
   what: string,
   targets: readonly PartitionRecords[],
   deadline: Deadline,
@@ -16,7 +16,7 @@ export async function appendPlain(
     const batch = { producerId: -1n, producerEpoch: -1, baseSequence: -1, transactional: false, records }
     return { topic, partition, batch }
   })
-  const outcomes = await produceUntilAnswered(dependencies, null, batches, deadline)
+  const outcomes = await produceUntilAnswered(cluster, null, batches, deadline)
   return outcomes.map((outcome, index) => {
     const { topic = '', partition = 0 } = targets[index] ?? {}
     if (outcome.kind === 'appended') return outcome.baseOffset

@@ -3,11 +3,13 @@
  *
  * Each leader gets one request with all its partitions. The caller has assigned the sequence numbers.
  */
+
+import type { Cluster } from './cluster.js'
 import { type ProducedBatch, RequestFailure } from './connection.js'
 import { type Deadline, isPast, pause, requestDeadline } from './deadline.js'
 import { dispositionOf, kafkaErrorName, refusalError } from './error-table.js'
 import { throwIfPermanent } from './failures.js'
-import type { ClusterAccess, PartitionLeader } from './metadata.js'
+import type { PartitionLeader } from './metadata.js'
 import { backoffMs } from './retry.js'
 
 export interface PartitionBatch {
@@ -54,13 +56,13 @@ interface Pending {
  * while the brokers work.
  */
 export async function produceUntilAnswered(
-  dependencies: ClusterAccess,
+  cluster: Cluster,
   transactionalId: string | null,
   batches: readonly PartitionBatch[],
   deadline: Deadline,
   meanwhile?: () => void,
 ): Promise<readonly ProduceOutcome[]> {
-  const { runtime, metadata } = dependencies
+  const { runtime, metadata } = cluster
   const outcomes = new Map<number, ProduceOutcome>()
   let pending: Pending[] = batches.map((target, index) => ({
     index,
@@ -74,7 +76,7 @@ export async function produceUntilAnswered(
     if (isPast(runtime, deadline)) break
     const byLeader = new Map<number, { leader: PartitionLeader; pending: Pending[] }>()
     for (const entry of pending) {
-      const leader = await findLeader(dependencies, entry, deadline)
+      const leader = await findLeader(cluster, entry, deadline)
       if (leader === undefined) continue
       const group = byLeader.get(leader.node.id) ?? { leader, pending: [] }
       group.pending.push(entry)
@@ -82,7 +84,7 @@ export async function produceUntilAnswered(
     }
     const answered = Promise.all(
       [...byLeader.values()].map(({ leader, pending: group }) =>
-        produceOnce(dependencies, transactionalId, leader, group, deadline, outcomes),
+        produceOnce(cluster, transactionalId, leader, group, deadline, outcomes),
       ),
     )
     meanwhile?.()
@@ -108,7 +110,7 @@ export async function produceUntilAnswered(
 }
 
 async function findLeader(
-  { metadata, runtime, requestTimeoutMs }: ClusterAccess,
+  { metadata, runtime, requestTimeoutMs }: Cluster,
   entry: Pending,
   deadline: Deadline,
 ): Promise<PartitionLeader | undefined> {
@@ -126,7 +128,7 @@ async function findLeader(
 }
 
 async function produceOnce(
-  { connection, runtime, requestTimeoutMs }: ClusterAccess,
+  { connection, runtime, requestTimeoutMs }: Cluster,
   transactionalId: string | null,
   leader: PartitionLeader,
   group: readonly Pending[],

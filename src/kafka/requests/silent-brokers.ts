@@ -3,20 +3,20 @@
  * noticed yet. Until it does, markers wait for that broker, and a healthy transaction looks like a wedged one.
  */
 import { askAnyBroker } from './any-broker.js'
+import type { Cluster } from './cluster.js'
 import type { Node } from './connection.js'
-import type { ClusterAccess } from './metadata.js'
 
 /** The brokers are asked at most this often, and a broker that takes longer counts as silent. */
 const intervalMs = 1_000
 
 export class SilentBrokers {
-  readonly #cluster: ClusterAccess
+  readonly #cluster: Cluster
   /** The ids of the brokers whose probe is in flight. */
   readonly #asked = new Set<number>()
   #probedAt = Number.NEGATIVE_INFINITY
   #last: { readonly node: Node; readonly at: number } | undefined
 
-  constructor(cluster: ClusterAccess) {
+  constructor(cluster: Cluster) {
     this.#cluster = cluster
   }
 

@@ -2,9 +2,10 @@
 
 import { withSignal } from '../../base/linked-signal.js'
 import { listOffset, readingOf, type TopicPartition } from './at-leader.js'
+import type { Cluster } from './cluster.js'
 import { checkRetriable, OperatingFailure } from './failures.js'
 import type { Landmark } from './landmark.js'
-import type { ClusterAccess, PartitionLeader } from './metadata.js'
+import type { PartitionLeader } from './metadata.js'
 import { retry, untilAborted } from './retry.js'
 
 export interface Source extends TopicPartition {
@@ -49,18 +50,18 @@ export function withheld({ topic }: Source): StallCause {
   return { reason: 'unavailable', text }
 }
 
-export function oneRequest({ runtime, requestTimeoutMs }: ClusterAccess): { readonly expiresAt: number } {
+export function oneRequest({ runtime, requestTimeoutMs }: Cluster): { readonly expiresAt: number } {
   return { expiresAt: runtime.monotonicNow() + requestTimeoutMs }
 }
 
 /** The id that the latest Metadata answer gave the topic. */
-export function topicIdOf({ metadata }: ClusterAccess, topic: string): string | undefined {
+export function topicIdOf({ metadata }: Cluster, topic: string): string | undefined {
   const found = metadata.latestLookup(topic)?.found
   return found === 'absent' ? undefined : found?.topicId
 }
 
 /** Retries `ask` after each retriable failure. @throws the signal's reason; a permanent error */
-export async function persist<T>({ runtime }: ClusterAccess, source: Source, ask: () => Promise<T>): Promise<T> {
+export async function persist<T>({ runtime }: Cluster, source: Source, ask: () => Promise<T>): Promise<T> {
   const check = (error: unknown): void => {
     checkRetriable(error, readingOf(source))
     source.noteStall(unavailable(source))
@@ -69,7 +70,7 @@ export async function persist<T>({ runtime }: ClusterAccess, source: Source, ask
   return await retry(runtime, untilAborted(source.signal), { check }, () => withSignal(ask(), source.signal))
 }
 
-export function leaderOf(cluster: ClusterAccess, source: Source): Promise<PartitionLeader> {
+export function leaderOf(cluster: Cluster, source: Source): Promise<PartitionLeader> {
   return persist(cluster, source, async () => {
     const leader = await cluster.metadata.leaderOf(source.topic, source.partition, oneRequest(cluster))
     if (leader === undefined) throw new OperatingFailure(`${nameOf(source)} has no leader`)
@@ -79,7 +80,7 @@ export function leaderOf(cluster: ClusterAccess, source: Source): Promise<Partit
 
 /** As `listOffset`. */
 export function offsetAt(
-  cluster: ClusterAccess,
+  cluster: Cluster,
   source: Source,
   at: 'earliest' | 'latest' | 'stable' | bigint,
 ): Promise<bigint> {

@@ -7,6 +7,7 @@
 import { isCoordinationError } from '../../base/errors.js'
 import { withSignal } from '../../base/linked-signal.js'
 import { askAnyBroker } from './any-broker.js'
+import type { Cluster } from './cluster.js'
 import {
   type AclBinding,
   type ActiveProducer,
@@ -18,7 +19,7 @@ import {
   RequestFailure,
   type TransactionDescription,
 } from './connection.js'
-import { type CoordinatorAccess, type FoundCoordinators, transactionKey } from './coordinator.js'
+import { type FoundCoordinators, transactionKey } from './coordinator.js'
 import { type Deadline, isPast, pause, requestDeadline, withinTime } from './deadline.js'
 import { type Attempted, dispositionOf, kafkaErrorName, refusalError } from './error-table.js'
 import { isOperatingFailure } from './failures.js'
@@ -39,10 +40,6 @@ export type Asked<T> =
   | { readonly kind: 'refused'; readonly reason: string }
   | { readonly kind: 'unanswered'; readonly reason: string }
 
-export interface SurveyDependencies extends CoordinatorAccess {
-  readonly requestTimeoutMs: number
-}
-
 /** Kafka's numbers of the operations that matter here. */
 export const operations = { all: 2, read: 3, write: 4, describe: 8, describeConfigs: 10 } as const
 
@@ -54,12 +51,12 @@ const maxIdsAtOnce = 500
 const nobodysProducerId = 2n ** 63n - 1n
 
 export class Survey {
-  readonly #dependencies: SurveyDependencies
+  readonly #cluster: Cluster
   readonly #onUnserved: (reason: string) => void
 
   /** `onUnserved` hears of each request that a broker lacks, or refuses for good and not for want of a permission. */
-  constructor(dependencies: SurveyDependencies, onUnserved: (reason: string) => void = () => undefined) {
-    this.#dependencies = dependencies
+  constructor(cluster: Cluster, onUnserved: (reason: string) => void = () => undefined) {
+    this.#cluster = cluster
     this.#onUnserved = onUnserved
   }
 
@@ -214,7 +211,7 @@ export class Survey {
     ids: readonly string[],
     deadline: Deadline,
   ): Promise<{ readonly groups: FoundCoordinators['groups']; readonly failureOf: (id: string) => NoAnswer }> {
-    const { coordinators, runtime } = this.#dependencies
+    const { coordinators, runtime } = this.#cluster
     try {
       const { groups, refused } = await withinTime(runtime, coordinators.findAll(ids, deadline), deadline)
       const failureOf = (id: string): NoAnswer => {
@@ -240,20 +237,20 @@ export class Survey {
     const asked = await this.#ask(node, request, () => 0, attempted, deadline)
     if (asked.kind !== 'answered') {
       for (const id of ids) {
-        this.#dependencies.coordinators.forget(transactionKey(id))
+        this.#cluster.coordinators.forget(transactionKey(id))
         answers.set(id, asked)
       }
       return
     }
-    const { runtime, requestTimeoutMs } = this.#dependencies
+    const { runtime, requestTimeoutMs } = this.#cluster
     const options = { expiresAt: requestDeadline(runtime, requestTimeoutMs, deadline) }
-    const settling = settleUnknownIds(this.#dependencies, node, 'work', asked.value, options)
+    const settling = settleUnknownIds(this.#cluster, node, 'work', asked.value, options)
     const { transactions } = await withSignal(settling, deadline.signal)
     for (const description of transactions) {
       const { errorCode, transactionalId } = description
       const resource = `transactional id '${transactionalId}'`
       const outcome = outcomeOfCode('DescribeTransactions', errorCode, { operation: 'Describe', resource })
-      if (outcome?.kind === 'unanswered') this.#dependencies.coordinators.forget(transactionKey(transactionalId))
+      if (outcome?.kind === 'unanswered') this.#cluster.coordinators.forget(transactionKey(transactionalId))
       answers.set(transactionalId, outcome ?? { kind: 'answered', value: description })
     }
   }
@@ -266,7 +263,7 @@ export class Survey {
     attempted: Attempted,
     deadline: Deadline,
   ): Promise<Asked<ApiResponse<A>>> {
-    const { connection, runtime, requestTimeoutMs } = this.#dependencies
+    const { connection, runtime, requestTimeoutMs } = this.#cluster
     let last: NoAnswer = { kind: 'unanswered', reason: 'it came too late to be asked' }
     for (let attempt = 0; attempt < maxAttempts && !isPast(runtime, deadline); attempt++) {
       deadline.signal?.throwIfAborted()

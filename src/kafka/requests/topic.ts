@@ -7,11 +7,11 @@
 import { type CoordinationError, coordinationError } from '../../base/errors.js'
 import { minOf } from '../../base/extremes.js'
 import { askAnyBroker } from './any-broker.js'
+import type { Cluster } from './cluster.js'
 import type { ApiResponse, MetadataTopic, MissingCodec } from './connection.js'
 import { type Deadline, requestDeadline } from './deadline.js'
 import { dispositionOf, isInvalidTopicName, kafkaErrorName, refusalError } from './error-table.js'
 import { checkAnswer, isUnserved, OperatingFailure } from './failures.js'
-import type { ClusterAccess } from './metadata.js'
 import { retryRequest } from './retry.js'
 
 export interface TopicSpec {
@@ -87,17 +87,13 @@ function settingsFor(replicationFactor: number, growth = growthSettings): Readon
  *
  * @throws `TOPIC` when it is missing or does not fit; `UNAUTHORIZED`, `UNSUPPORTED`; `TRANSPORT` at the deadline.
  */
-export async function ensureTopic(
-  dependencies: ClusterAccess,
-  spec: TopicSpec,
-  deadline: Deadline,
-): Promise<TopicFacts> {
-  const { found, warnings } = await findOrCreate(dependencies, spec, deadline)
+export async function ensureTopic(cluster: Cluster, spec: TopicSpec, deadline: Deadline): Promise<TopicFacts> {
+  const { found, warnings } = await findOrCreate(cluster, spec, deadline)
   const partitions = found.partitions.length
   if (spec.partitionsAreFixed && partitions !== spec.partitions) {
     throw misfit(spec, 'partitions', String(partitions), String(spec.partitions))
   }
-  const configs = await readSettings(dependencies, spec.topic, deadline)
+  const configs = await readSettings(cluster, spec.topic, deadline)
   if (configs === undefined && spec.needsSettings === true) {
     const resource = `topic '${spec.topic}'`
     const message = `DescribeConfigs on ${resource} is not allowed, so nothing shows that the topic keeps its records; grant DESCRIBE_CONFIGS to this client's principal`
@@ -116,7 +112,7 @@ export async function ensureTopic(
   }
   const replicas = minOf(found.partitions.map((partition) => partition.replicas.length))
   refuseMisfits(spec, configs, replicas)
-  const missingCodec = await dependencies.connection.missingCodec?.(configs.get('compression.type') ?? 'producer')
+  const missingCodec = await cluster.connection.missingCodec?.(configs.get('compression.type') ?? 'producer')
   if (missingCodec !== undefined) throw codecError(spec.topic, missingCodec)
   const retention = Number(configs.get('delete.retention.ms') ?? Number.NaN)
   return {
@@ -128,12 +124,8 @@ export async function ensureTopic(
 }
 
 /** The partition count of a topic, whatever its settings are. It makes no topic. Throws as `ensureTopic`. */
-export async function countPartitions(
-  dependencies: ClusterAccess,
-  spec: TopicSpec,
-  deadline: Deadline,
-): Promise<number> {
-  const { found } = await findOrCreate(dependencies, { ...spec, create: false }, deadline)
+export async function countPartitions(cluster: Cluster, spec: TopicSpec, deadline: Deadline): Promise<number> {
+  const { found } = await findOrCreate(cluster, { ...spec, create: false }, deadline)
   return found.partitions.length
 }
 
@@ -191,13 +183,13 @@ interface FoundTopic {
   readonly warnings: readonly string[]
 }
 
-async function findOrCreate(dependencies: ClusterAccess, spec: TopicSpec, deadline: Deadline): Promise<FoundTopic> {
-  const { connection, metadata, runtime } = dependencies
+async function findOrCreate(cluster: Cluster, spec: TopicSpec, deadline: Deadline): Promise<FoundTopic> {
+  const { connection, metadata, runtime } = cluster
   let warnings: readonly string[] = []
   const describe = { operation: 'Describe', resource: `topic '${spec.topic}'` }
   let asked = false
   const found = await retryRequest(runtime, describe, deadline, async () => {
-    const expiresAt = requestDeadline(runtime, dependencies.requestTimeoutMs, deadline)
+    const expiresAt = requestDeadline(runtime, cluster.requestTimeoutMs, deadline)
     const lookup = await metadata.fetchMetadata(spec.topic, { expiresAt })
     if (lookup.kind === 'found') {
       const leaderless = lookup.topic.partitions.filter(({ leaderId }) => leaderId < 0)
@@ -234,7 +226,7 @@ async function findOrCreate(dependencies: ClusterAccess, spec: TopicSpec, deadli
     const replicationFactor = spec.replicationFactor ?? Math.min(3, brokers.length)
     const create = async (configs: ReadonlyMap<string, string>): Promise<ApiResponse<'CreateTopics'>> => {
       const { topic, partitions } = spec
-      const timeoutMs = dependencies.requestTimeoutMs
+      const timeoutMs = cluster.requestTimeoutMs
       const request = { api: 'CreateTopics', topic, partitions, replicationFactor, configs, timeoutMs } as const
       const answer = await connection.request('seed', 'work', request, { expiresAt })
       // With ZooKeeper only the controller makes topics. With KRaft any broker does, and `controllerId` is a random one.
@@ -306,12 +298,12 @@ function withoutRefused(configs: ReadonlyMap<string, string>, message: string): 
 
 /** Undefined when this principal may not read the settings, or the cluster does not serve them. */
 export async function readSettings(
-  dependencies: ClusterAccess,
+  cluster: Cluster,
   topic: string,
   deadline: Deadline,
 ): Promise<ReadonlyMap<string, string | null> | undefined> {
   const attempted = { operation: 'DescribeConfigs', resource: `topic '${topic}'` }
-  const { connection, runtime, requestTimeoutMs } = dependencies
+  const { connection, runtime, requestTimeoutMs } = cluster
   return await retryRequest(runtime, attempted, deadline, async () => {
     const expiresAt = requestDeadline(runtime, requestTimeoutMs, deadline)
     const request = { api: 'DescribeConfigs', topic } as const

@@ -7,6 +7,7 @@
 import { type CoordinationError, isCoordinationError } from '../../base/errors.js'
 import { type Instant, instantOf } from '../../base/runtime.js'
 import { batchBytesOf, inBatches, nextSequence, recordCountOf } from './batches.js'
+import type { Cluster } from './cluster.js'
 import type { ApiRequest, Compression, EncodedRecords, ProducedBatch, ProducedRecord } from './connection.js'
 import type { Answered, CoordinatorKey } from './coordinator.js'
 import type { Deadline } from './deadline.js'
@@ -19,7 +20,7 @@ import {
   refusalError,
 } from './error-table.js'
 import { OperatingFailure, transportError, Unanswered } from './failures.js'
-import { fenceGroups, type MintingAccess, raiseEpoch } from './late-writes.js'
+import { fenceGroups, raiseEpoch } from './late-writes.js'
 import type { LostMarkers } from './lost-markers.js'
 import type { ProducerPair } from './mint.js'
 import { type PartitionBatch, type ProduceOutcome, produceUntilAnswered } from './produce.js'
@@ -128,8 +129,6 @@ export function producerEpoch(transactionalId: string, pair: ProducerPair): Prod
   return { transactionalId, pair, sequences: new Map(), batchLimits: new Map(), taint: undefined, additionLost: false }
 }
 
-export type TransactionDependencies = MintingAccess
-
 /** The most that one batch may hold, below the broker's default message.max.bytes of 1,048,588. */
 const longestBatchBytes = 950_000
 
@@ -140,7 +139,7 @@ export function maxBatchBytes({ batchLimits }: ProducerEpoch, topic: string): nu
 const nameOf = (topic: string, partition: number): string => `${topic}-${partition}`
 
 export class Transaction {
-  readonly #dependencies: TransactionDependencies
+  readonly #cluster: Cluster
   readonly #epoch: ProducerEpoch
   readonly #key: CoordinatorKey
   readonly #lostMarkers: LostMarkers | undefined
@@ -154,9 +153,9 @@ export class Transaction {
   #hasLateWrite = false
 
   /** @throws Error when the epoch is tainted: the caller must have ended the term (I9). */
-  constructor(dependencies: TransactionDependencies, epoch: ProducerEpoch, lostMarkers?: LostMarkers) {
+  constructor(cluster: Cluster, epoch: ProducerEpoch, lostMarkers?: LostMarkers) {
     if (epoch.taint !== undefined) throw new Error(`a tainted epoch begins no transaction: ${epoch.taint}`)
-    this.#dependencies = dependencies
+    this.#cluster = cluster
     this.#epoch = epoch
     this.#lostMarkers = lostMarkers
     this.#key = { keyType: 'transaction', key: epoch.transactionalId }
@@ -259,7 +258,7 @@ export class Transaction {
 
   #expect(waiting: readonly (readonly PartitionBatch[])[]): void {
     const next = waiting.map((batches) => batches[0]?.batch).filter((batch) => batch !== undefined)
-    if (next.length > 0) this.#dependencies.connection.expect?.(next)
+    if (next.length > 0) this.#cluster.connection.expect?.(next)
   }
 
   /** Produces the batches of each entry one after the other, and those of different entries together. */
@@ -312,7 +311,7 @@ export class Transaction {
    * @throws TransactionFailure
    */
   async sendOffsets(offsets: GroupOffsets, deadline: Deadline): Promise<void> {
-    const { coordinators } = this.#dependencies
+    const { coordinators } = this.#cluster
     const { consumerGroupId: groupId, topics } = offsets
     const attempted = { operation: 'Read', resource: `group '${groupId}'` }
     const groupKey: CoordinatorKey = { keyType: 'group', key: groupId }
@@ -391,15 +390,15 @@ export class Transaction {
     if (committed) {
       await this.#sendEnd(true, deadline)
       // Only offsets can be late here: a partition knows the copy of an answered Produce by its sequence number.
-      const briefly = { expiresAt: this.#dependencies.coordinators.requestDeadline(deadline) }
-      await fenceGroups(this.#dependencies, transactionalId, pair, this.#groups, briefly).catch((error: unknown) => {
+      const briefly = { expiresAt: this.#cluster.coordinators.requestDeadline(deadline) }
+      await fenceGroups(this.#cluster, transactionalId, pair, this.#groups, briefly).catch((error: unknown) => {
         // The commit stands, whatever became of the fence.
         if (!(error instanceof OperatingFailure || isCoordinationError(error))) throw error
       })
       return
     }
     // No EndTxn, even if this mint is lost: the next mint and the transaction's timeout raise the epoch too.
-    const outcome = await raiseEpoch(this.#dependencies, transactionalId, pair, deadline).catch((error: unknown) => {
+    const outcome = await raiseEpoch(this.#cluster, transactionalId, pair, deadline).catch((error: unknown) => {
       throw asFailure(error)
     })
     if (outcome === undefined) throw fenced(this.#epoch)
@@ -407,7 +406,7 @@ export class Transaction {
 
   /** Sends EndTxn until it is answered. */
   async #sendEnd(committed: boolean, deadline: Deadline): Promise<void> {
-    const { coordinators } = this.#dependencies
+    const { coordinators } = this.#cluster
     const attempted = { operation: 'Write', resource: `transactional id '${this.#epoch.transactionalId}'` }
     const word = committed ? 'commit' : 'abort'
     try {
@@ -467,7 +466,7 @@ export class Transaction {
   async #enlist(entries: readonly Entry[], deadline: Deadline): Promise<void> {
     const missing = entries.filter(({ topic, partition }) => this.enlistedAt(topic, partition) === undefined)
     if (missing.length === 0) return
-    const sentAt = instantOf(this.#dependencies.runtime)
+    const sentAt = instantOf(this.#cluster.runtime)
     const answered = await this.#addPartitions(missing, deadline)
     if (answered.disposition === 'ok') {
       for (const { topic, partition } of missing) this.#enlistedAt.set(nameOf(topic, partition), sentAt)
@@ -506,7 +505,7 @@ export class Transaction {
     const wasBegun = this.#begun
     this.#begun = true
     try {
-      const answered = await this.#dependencies.coordinators.ask<'AddPartitionsToTxn'>(
+      const answered = await this.#cluster.coordinators.ask<'AddPartitionsToTxn'>(
         this.#key,
         'work',
         {
@@ -556,7 +555,7 @@ export class Transaction {
     meanwhile: () => void,
   ): Promise<readonly ProduceOutcome[]> {
     const send = (again: readonly PartitionBatch[]): Promise<readonly ProduceOutcome[]> =>
-      produceUntilAnswered(this.#dependencies, this.#epoch.transactionalId, again, deadline, meanwhile).catch(
+      produceUntilAnswered(this.#cluster, this.#epoch.transactionalId, again, deadline, meanwhile).catch(
         (error: unknown) => {
           this.#taintByWrite('a Produce was given up')
           throw asFailure(error)
@@ -640,7 +639,7 @@ export class Transaction {
  * @throws Unanswered when the deadline passes first.
  */
 export async function abortStrayTransaction(
-  { coordinators }: TransactionDependencies,
+  { coordinators }: Cluster,
   { transactionalId, pair, additionLost }: ProducerEpoch,
   deadline: Deadline,
 ): Promise<void> {

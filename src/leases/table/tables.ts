@@ -34,7 +34,7 @@ export class Tables {
       if (this.#closed.signal.aborted) follower.close()
       return follower
     }
-    this.#topic = new LazyTopic({ ...services.transactions, topic: () => spec().topic, open })
+    this.#topic = new LazyTopic({ cluster: services.cluster, topic: () => spec().topic, open })
   }
 
   /** Registers a lease store and returns its client's shared tables, which stay open until every store has detached. */

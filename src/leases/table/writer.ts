@@ -72,7 +72,7 @@ export class Writer {
     const { headers, producerId, producerEpoch } = row
     const member = memberOfBytes(headers.find(([name]) => name === writerHeader)?.[1] ?? new Uint8Array(0))
     if (member === undefined) return
-    const { coordinators, diagnostics, transactions } = this.#services
+    const { coordinators, diagnostics, cluster } = this.#services
     const transactionalId = storeTransactionalId(member)
     const deadline = this.deadline()
     const name = `${place.topic}-${place.partition}`
@@ -92,7 +92,7 @@ export class Writer {
     const message = `Aborting a transaction of '${member}' in the lease store, because Kafka has left it without a marker`
     diagnostics.warn({ transactionalId, offset: String(row.offset) }, message)
     const { pair } = await this.#mint(transactionalId, deadline)
-    await abortHanging(transactions, transactionalId, pair, [place], deadline)
+    await abortHanging(cluster, transactionalId, pair, [place], deadline)
   }
 
   async #run<T>(job: (transaction: Transaction, deadline: Deadline) => Promise<T>, deadline: Deadline): Promise<T> {
@@ -101,7 +101,7 @@ export class Writer {
     if (this.#epoch === undefined || this.#epoch.taint !== undefined)
       this.#epoch = await this.#mint(this.transactionalId, deadline)
     const epoch = this.#epoch
-    const transaction = new Transaction(this.#services.transactions, epoch)
+    const transaction = new Transaction(this.#services.cluster, epoch)
     const end = (committed: boolean): Promise<void> =>
       transaction.end(committed, this.deadline()).catch((error: unknown) => {
         epoch.taint ??= 'a transaction was not ended'

@@ -111,7 +111,7 @@ export class Campaign {
   async withdraw(): Promise<void> {
     const self = this.#self
     if (self === undefined) return
-    const { runtime, settings, transactions } = this.#services
+    const { runtime, settings, cluster } = this.#services
     const deadline: Deadline = { expiresAt: runtime.monotonicNow() + Math.min(withdrawMs, settings.requestTimeoutMs) }
     try {
       await this.#log.readToEnd(this.#role, deadline)
@@ -119,7 +119,7 @@ export class Campaign {
       const present = state === undefined ? undefined : registrationOf(state, self.memberId)
       if (present?.incarnation === undefined || compareIncarnations(present.incarnation, self.incarnation) !== 0) return
       const records = [registrationTombstone(this.#role, self.memberId, runtime)]
-      await produceUntilAnswered(transactions, null, [this.#plainBatch(records)], deadline)
+      await produceUntilAnswered(cluster, null, [this.#plainBatch(records)], deadline)
     } catch (error) {
       this.#say('withdrawn', error instanceof Error ? error.message : String(error))
     }
@@ -295,12 +295,12 @@ export class Campaign {
 
   /** Writes the registration and reads the log up to it: its offset is an end that was asked for just now. */
   async #register(): Promise<Reading> {
-    const { runtime, transactions, settings } = this.#services
+    const { runtime, cluster, settings } = this.#services
     const { memberId, incarnation } = this.#me()
     const record = registrationRecord({ role: this.#role, memberId, incarnation }, runtime)
     const deadline = this.#shortly()
     const begunAt = instantOf(runtime)
-    const [outcome] = await produceUntilAnswered(transactions, null, [this.#plainBatch([record])], deadline)
+    const [outcome] = await produceUntilAnswered(cluster, null, [this.#plainBatch([record])], deadline)
     if (outcome?.kind === 'appended') {
       await this.#log.readTo(this.#role, outcome.baseOffset, deadline)
       this.#outage.noteStep(begunAt.monotonic)

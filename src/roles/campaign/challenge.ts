@@ -294,7 +294,7 @@ export class Challenge {
 
   /** I5: after the mint, write the first lease with the sweep, and commit it once the log was read up to it. */
   async #win(succession: Succession): Promise<ChallengeOutcome> {
-    const { runtime, settings, transactions, memory } = this.#services
+    const { runtime, settings, cluster, memory } = this.#services
     const { token } = succession
     const role = this.#role
     const self = this.#view.self()
@@ -321,7 +321,7 @@ export class Challenge {
     ]
     const partition = this.#log.partitionOf(role)
     const epoch = producerEpoch(role, token)
-    const transaction = new Transaction(transactions, epoch)
+    const transaction = new Transaction(cluster, epoch)
     try {
       const offsets = await transaction.send([{ topic: settings.topic, partition, records }], deadline)
       const term = offsets[0]?.[0]

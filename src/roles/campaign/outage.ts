@@ -83,13 +83,13 @@ export class Outage {
    * @throws the failures of the cluster; the signal's reason.
    */
   async probe(deadline: Deadline): Promise<TransactionLookup | undefined> {
-    const { minting, transactions, settings, runtime } = this.#services
+    const { minting, cluster, settings, runtime } = this.#services
     const lookup = await minting.describeTransaction(this.#role, deadline, 'Write')
     if (isBeingFinished(lookup)) return lookup
     const partition = this.#log.partitionOf(this.#role)
     const records = [paddingRecord(partition, this.#log.partitions, runtime)]
     const [offset = 0n] = await appendPlain(
-      transactions,
+      cluster,
       'a probe',
       [{ topic: settings.topic, partition, records }],
       deadline,

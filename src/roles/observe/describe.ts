@@ -60,7 +60,7 @@ export async function describeAll(services: Services, deadline: Deadline): Promi
       const state = log.stateOf(role)
       return state === undefined || holdsAnything(state)
     })
-    const lookups = await describeTransactions(services, roles, deadline)
+    const lookups = await describeTransactions(services.cluster, roles, deadline)
     for (const role of roles) {
       deadline.signal?.throwIfAborted()
       const lookup = lookups.get(role)

@@ -17,7 +17,7 @@ const maxTerms = 1_000
 
 /** The terms of the role that its partition still has records of, oldest first, the newest thousand. */
 export async function historyOf(services: Services, role: Role, deadline: Deadline): Promise<readonly PastTerm[]> {
-  const { lookups, settings, transactions } = services
+  const { lookups, settings, cluster } = services
   try {
     const log = await services.log(deadline)
     await log.readToEnd(role, deadline)
@@ -25,7 +25,7 @@ export async function historyOf(services: Services, role: Role, deadline: Deadli
     log.applyLookup(role, await lookups.lookUp(role, deadline))
     const history = new TermHistory(role, log.stateOf(role)?.named ?? [], maxTerms)
     const { problem, refusal } = await scanPartition(
-      transactions,
+      cluster,
       { topic: settings.topic, partition: log.partitionOf(role) },
       (records, settledBelow) => {
         for (const record of records) history.take(readRecord(record), settledBelow)

@@ -325,7 +325,7 @@ export class Watch implements AsyncIterableIterator<LeadershipStatus> {
   async #describeRoles(log: CoordinationLog, roles: readonly Role[], deadline: Deadline): Promise<readonly Role[]> {
     for (const role of roles) this.#describedAt.add(role)
     try {
-      const lookups = await describeTransactions(this.#services, roles, deadline)
+      const lookups = await describeTransactions(this.#services.cluster, roles, deadline)
       const missing: Role[] = []
       for (const role of roles) {
         const lookup = lookups.get(role)

@@ -75,7 +75,7 @@ export async function prepareCoordinationTopic(
   { withFleet, withNotes, durable, statePartitions: wanted, padding }: Preparation,
   deadline: Deadline,
 ): Promise<PreparedTopic> {
-  const { settings, runtime, transactions, diagnostics } = services
+  const { settings, runtime, cluster, diagnostics } = services
   const { topic } = settings
   const fleetSpec = withFleet ? fleetTopicSpec(settings, true) : undefined
   const notesSpec = withNotes ? notesTopicSpec(settings, true) : undefined
@@ -83,7 +83,7 @@ export async function prepareCoordinationTopic(
     return { fleet, spec: stateTopicSpec(settings, parseFleetName(fleet), true, wanted) }
   })
   const ensure = async (spec: TopicSpec): Promise<number> => {
-    const facts = await ensureTopic(transactions, spec, deadline)
+    const facts = await ensureTopic(cluster, spec, deadline)
     for (const warning of facts.warnings) diagnostics.warn({ topic: spec.topic }, warning)
     return facts.partitions
   }
@@ -96,7 +96,7 @@ export async function prepareCoordinationTopic(
     stateTopics.push({
       fleet,
       topic: spec.topic,
-      partitions: await statePartitions(transactions, found, wanted, deadline),
+      partitions: await statePartitions(cluster, found, wanted, deadline),
     })
   }
   if (fleetSpec !== undefined) {
@@ -159,7 +159,7 @@ async function pad(
 
 /** Appends a batch to each partition; returns the offset of each batch's first record. */
 async function appendRound(
-  { transactions }: Services,
+  { cluster }: Services,
   lengthenings: readonly Lengthening[],
   deadline: Deadline,
 ): Promise<readonly bigint[]> {
@@ -168,5 +168,5 @@ async function appendRound(
     const records = new Array<ProducedRecord>(Math.min(missing, batchRecords)).fill(record)
     return { topic, partition, records }
   })
-  return await appendPlain(transactions, 'padding', targets, deadline)
+  return await appendPlain(cluster, 'padding', targets, deadline)
 }

@@ -15,12 +15,12 @@ import type { WonTerm } from './won-term.js'
 
 /** Mints once more with the term's own pair as expected (I3). Undefined = somebody else minted first. */
 export async function seal(
-  { minting, coordinators, transactions }: Services,
+  { minting, coordinators, cluster }: Services,
   { role, token, epoch, policy }: WonTerm,
   deadline: Deadline,
 ): Promise<ProducerPair | undefined> {
   // While a transaction is open, transaction version 0 answers the seal as if somebody else had minted.
-  await abortStrayTransaction(transactions, epoch, deadline)
+  await abortStrayTransaction(cluster, epoch, deadline)
   const turn = await minting.takeTurn(role, 'seal', deadline)
   try {
     return await mintExpecting(coordinators, role, token, policy.transactionTimeoutMs, deadline)

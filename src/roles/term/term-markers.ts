@@ -11,10 +11,7 @@ import type { WonTerm } from './won-term.js'
  * Covers notes, positions and the state of entities. A lease needs no check, because it replaces an older one that its
  * commit takes along. The rows of a fleet are read back before their commit, and are checked there.
  */
-export function lostMarkersOf(
-  { transactions, settings, memory, diagnostics }: ClientServices,
-  won: WonTerm,
-): LostMarkers {
+export function lostMarkersOf({ cluster, settings, memory, diagnostics }: ClientServices, won: WonTerm): LostMarkers {
   const { role, epoch } = won
   const [notes, fleet, state] = [
     notesTopic(settings.topic),
@@ -24,7 +21,7 @@ export function lostMarkersOf(
   const lastCommits = memory.lastCommits.get(role) ?? new Map()
   memory.lastCommits.set(role, lastCommits)
   return new LostMarkers({
-    cluster: transactions,
+    cluster,
     pair: epoch.pair,
     lastCommits,
     covers: (topic, isGuarded) => topic === notes || (isGuarded && topic === fleet) || topic.startsWith(state),

@@ -121,12 +121,12 @@ export class TermTransactions {
   }
 
   async #runOnce<T>(until: number, fill: Fill<T>, meanwhile?: (result: T) => void): Promise<T> {
-    const { runtime, settings, transactions, diagnostics } = this.#services
+    const { runtime, settings, cluster, diagnostics } = this.#services
     const { epoch } = this.#won
     // Named one by one, because a spread with further fields is slow.
     const { role, member, token, term } = this.#state.fields
     const startedAt = runtime.monotonicNow()
-    const transaction = new Transaction(transactions, epoch, this.#lostMarkers)
+    const transaction = new Transaction(cluster, epoch, this.#lostMarkers)
     const partition = this.#partition
     let outcome = 'aborted'
     try {

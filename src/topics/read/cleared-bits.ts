@@ -6,24 +6,25 @@
  */
 import { type CoordinationError, coordinationError } from '../../base/errors.js'
 import type { TopicPartition } from '../../kafka/requests/at-leader.js'
+import type { Cluster } from '../../kafka/requests/cluster.js'
 import type { FetchedBatch } from '../../kafka/requests/connection.js'
 import type { Deadline } from '../../kafka/requests/deadline.js'
 import { nameOf } from '../../kafka/requests/source.js'
-import { Survey, type SurveyDependencies } from '../../kafka/requests/survey.js'
+import { Survey } from '../../kafka/requests/survey.js'
 
 /** Limits the memory of a reader that sees producers come and go for months. */
 const maxProducers = 10_000
 
 /** The check of one read of a partition from its earliest offset. */
 export class ClearedBits {
-  readonly #cluster: SurveyDependencies
+  readonly #cluster: Cluster
   readonly #place: TopicPartition
   /** By producer id, the offset of a batch without the bit. */
   readonly #suspects = new Map<bigint, bigint>()
   /** Producers with a batch that has kept the bit. Compaction begins with the oldest, so a later one without it is forged. */
   readonly #withBit = new Set<bigint>()
 
-  constructor(cluster: SurveyDependencies, place: TopicPartition) {
+  constructor(cluster: Cluster, place: TopicPartition) {
     this.#cluster = cluster
     this.#place = place
   }

@@ -21,10 +21,9 @@ import { dispositionOf, refusalError } from '../../kafka/requests/error-table.js
 import { checkRetriable, OperatingFailure } from '../../kafka/requests/failures.js'
 import { hasHoles } from '../../kafka/requests/holes.js'
 import { isDisplaced, type Landmark, landmarkOf, needsLandmark, unseenAfterMs } from '../../kafka/requests/landmark.js'
-import type { ClusterAccess, PartitionLeader } from '../../kafka/requests/metadata.js'
+import type { PartitionLeader } from '../../kafka/requests/metadata.js'
 import { backoffMs } from '../../kafka/requests/retry.js'
 import { SharedRequests } from '../../kafka/requests/shared-requests.js'
-import type { SurveyDependencies } from '../../kafka/requests/survey.js'
 import { codecError } from '../../kafka/requests/topic.js'
 import { ClearedBits } from './cleared-bits.js'
 import { bytesOf, nextFetchBytes } from './fetch-size.js'
@@ -130,7 +129,7 @@ interface Poll {
   bytes: number
 }
 
-export interface FollowerOptions extends ClusterAccess, SurveyDependencies, TopicIdentityOptions {
+export interface FollowerOptions extends TopicIdentityOptions {
   /** The channel of the long polls, which no other follower of the connection may use; default `poll`. */
   readonly channel?: Channel
   /** A partition that is silent or lags for longer than this may have missed tombstones and is read again. */

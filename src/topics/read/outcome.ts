@@ -5,10 +5,10 @@
  */
 
 import { fetchAt, readingOf, type TopicPartition } from '../../kafka/requests/at-leader.js'
+import type { Cluster } from '../../kafka/requests/cluster.js'
 import type { FetchedBatch } from '../../kafka/requests/connection.js'
 import { type Deadline, isPast, pause } from '../../kafka/requests/deadline.js'
 import { checkRetriable, OperatingFailure } from '../../kafka/requests/failures.js'
-import type { ClusterAccess } from '../../kafka/requests/metadata.js'
 import { backoffMs } from '../../kafka/requests/retry.js'
 
 /** A record that was appended within a transaction. */
@@ -21,15 +21,11 @@ export interface AppendedRecord extends TopicPartition {
 export type Outcome = 'committed' | 'aborted'
 
 /** @throws `UNAUTHORIZED` without READ on the topic; the signal's reason; OperatingFailure if the marker is lost, or was not read in time. */
-export async function outcomeOf(
-  dependencies: ClusterAccess,
-  record: AppendedRecord,
-  deadline: Deadline,
-): Promise<Outcome> {
-  const { runtime } = dependencies
+export async function outcomeOf(cluster: Cluster, record: AppendedRecord, deadline: Deadline): Promise<Outcome> {
+  const { runtime } = cluster
   let position = record.offset + 1n
   for (let attempt = 0; !isPast(runtime, deadline); attempt++) {
-    const batches = await fetchAt(dependencies, record, position, deadline).catch((error: unknown) => {
+    const batches = await fetchAt(cluster, record, position, deadline).catch((error: unknown) => {
       checkRetriable(error, readingOf(record))
       return []
     })

@@ -7,10 +7,10 @@
 import { type Deferred, deferred } from '../../base/deferred.js'
 import { coordinationError } from '../../base/errors.js'
 import { atLeader, checkCode, readingOf, type TopicPartition } from '../../kafka/requests/at-leader.js'
+import type { Cluster } from '../../kafka/requests/cluster.js'
 import type { ApiRequest, ApiResponse, FetchedBatch, FetchedRecord, Node } from '../../kafka/requests/connection.js'
 import { dispositionOf } from '../../kafka/requests/error-table.js'
 import { OperatingFailure } from '../../kafka/requests/failures.js'
-import type { ClusterAccess } from '../../kafka/requests/metadata.js'
 import { retryRequest, untilAborted } from '../../kafka/requests/retry.js'
 import { SharedRequests } from '../../kafka/requests/shared-requests.js'
 import { nameOf, oneRequest } from '../../kafka/requests/source.js'
@@ -50,13 +50,13 @@ const bytesPerRequest = 128 * 1024
 const maxOffsetsAtOnce = 128
 
 export class RecordLookup {
-  readonly #cluster: ClusterAccess
+  readonly #cluster: Cluster
   readonly #topic: string
   readonly #signal: AbortSignal
   readonly #running = new Map<number, Lookups>()
   readonly #brokers = new Map<string, SharedRequests<ApiResponse<'Fetch'>, Asked>>()
 
-  constructor(cluster: ClusterAccess, topic: string, signal: AbortSignal) {
+  constructor(cluster: Cluster, topic: string, signal: AbortSignal) {
     this.#cluster = cluster
     this.#topic = topic
     this.#signal = signal

@@ -6,13 +6,12 @@
  */
 import { type CoordinationError, isCoordinationError } from '../../base/errors.js'
 import { fetchAt, listOffset, readingOf, stepBytes, type TopicPartition } from '../../kafka/requests/at-leader.js'
+import type { Cluster } from '../../kafka/requests/cluster.js'
 import { type FetchedBatch, type MissingCodec, RequestFailure } from '../../kafka/requests/connection.js'
 import { type Deadline, isPast, withinTime } from '../../kafka/requests/deadline.js'
 import { checkRetriable, isOperatingFailure, OperatingFailure } from '../../kafka/requests/failures.js'
 import { hasHoles } from '../../kafka/requests/holes.js'
-import type { ClusterAccess } from '../../kafka/requests/metadata.js'
 import { retry } from '../../kafka/requests/retry.js'
-import type { SurveyDependencies } from '../../kafka/requests/survey.js'
 import { codecError } from '../../kafka/requests/topic.js'
 import { ClearedBits } from './cleared-bits.js'
 import { bytesOf, nextFetchBytes } from './fetch-size.js'
@@ -49,15 +48,15 @@ const maxAttempts = 4
 
 /** Reads to an end that is asked for after the call; `take` gets the settled records, step by step. */
 export async function scanPartition(
-  dependencies: ClusterAccess & SurveyDependencies,
+  cluster: Cluster,
   place: TopicPartition,
   take: (records: readonly SettledRecord[], settledBelow: bigint) => void,
   deadline: Deadline,
   firstReads?: FirstReads,
 ): Promise<PartitionScan> {
-  const { runtime } = dependencies
+  const { runtime } = cluster
   const log = new Log(place.partition)
-  const clearedBits = new ClearedBits(dependencies, place)
+  const clearedBits = new ClearedBits(cluster, place)
   const check = (error: unknown, attempt: number): void => {
     checkRetriable(error, readingOf(place))
     // Each timeout resets the socket that this client's leaders share.
@@ -69,8 +68,8 @@ export async function scanPartition(
   }
   let progress: FirstRead | undefined
   try {
-    const askEnd = (): Promise<bigint> => ask(() => listOffset(dependencies, place, 'latest', deadline))
-    log.begin(await ask(() => listOffset(dependencies, place, 'earliest', deadline)))
+    const askEnd = (): Promise<bigint> => ask(() => listOffset(cluster, place, 'latest', deadline))
+    log.begin(await ask(() => listOffset(cluster, place, 'earliest', deadline)))
     log.end = await askEnd()
     progress = firstReads?.begin(place.topic, log.position, log.end, deadline)
     let hasMetHole = false
@@ -79,7 +78,7 @@ export async function scanPartition(
       if (isPast(runtime, deadline))
         throw new OperatingFailure(`the time ended at offset ${log.position} of ${log.end}`)
       const askedAt = runtime.monotonicNow()
-      const batches = await ask(() => fetchAt(dependencies, place, log.position, deadline, askedBytes))
+      const batches = await ask(() => fetchAt(cluster, place, log.position, deadline, askedBytes))
       const tookMs = runtime.monotonicNow() - askedAt
       askedBytes = nextFetchBytes(stepBytes, { askedBytes, tookMs, partitions: [{ batches }] })
       const missingCodec = batches.find((batch) => batch.missingCodec !== undefined)?.missingCodec

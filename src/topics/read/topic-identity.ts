@@ -7,10 +7,11 @@
 import { isCoordinationError } from '../../base/errors.js'
 import type { Timer } from '../../base/runtime.js'
 import { atLeader, readingOf } from '../../kafka/requests/at-leader.js'
+import type { Cluster } from '../../kafka/requests/cluster.js'
 import { RequestFailure } from '../../kafka/requests/connection.js'
 import type { Deadline } from '../../kafka/requests/deadline.js'
 import { OperatingFailure } from '../../kafka/requests/failures.js'
-import { type ClusterAccess, metadataLagMs, type TopicIdentity } from '../../kafka/requests/metadata.js'
+import { metadataLagMs, type TopicIdentity } from '../../kafka/requests/metadata.js'
 import { retryRequest } from '../../kafka/requests/retry.js'
 
 /** A fact of the topic that is not what it was. */
@@ -20,7 +21,7 @@ export interface TopicChange {
   readonly wanted: string
 }
 
-export interface TopicIdentityOptions extends ClusterAccess {
+export interface TopicIdentityOptions extends Cluster {
   readonly topic: string
   /** What the topic was when it was first checked. */
   readonly identity: TopicIdentity

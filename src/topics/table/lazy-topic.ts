@@ -2,9 +2,10 @@
 
 import { isCoordinationError } from '../../base/errors.js'
 import { withSignal } from '../../base/linked-signal.js'
-import type { ClusterAccess } from '../../kafka/requests/metadata.js'
+import type { Cluster } from '../../kafka/requests/cluster.js'
 
-export interface LazyTopicOptions<Reader> extends Omit<ClusterAccess, 'connection'> {
+export interface LazyTopicOptions<Reader> {
+  readonly cluster: Cluster
   topic(): string
   /** Opens the reader. All callers share one call, so it must not depend on one caller's signal or deadline. */
   open(create: boolean): Promise<Reader>
@@ -47,10 +48,10 @@ export class LazyTopic<Reader> {
 
   /** A quick check with one metadata request. `open` would retry for two seconds before it reports a missing topic. */
   async #isMissing(): Promise<boolean> {
-    const { metadata, runtime, requestTimeoutMs, topic } = this.#options
-    const expiresAt = runtime.monotonicNow() + requestTimeoutMs
+    const { cluster, topic } = this.#options
+    const { metadata } = cluster
     // Ignore a failure here: `open` asks again, and reports any permanent error.
-    const lookup = await metadata.fetchMetadata(topic(), { expiresAt }).catch(() => undefined)
+    const lookup = await metadata.fetchMetadata(topic(), cluster.deadline(1)).catch(() => undefined)
     // Metadata does not remember the answer of a broker that may not have heard of any topic yet.
     return lookup?.kind === 'absent' && metadata.latestLookup(topic())?.found === 'absent'
   }

@@ -2,7 +2,7 @@
 import { describe, expect, test } from 'vitest'
 import { transactionVersionAsker } from '../../../src/kafka/requests/features.js'
 import { lost, unreachable } from '../../support/scripted-connection.js'
-import { requestTimeoutMs, watched, world } from './support.js'
+import { watched, world } from './support.js'
 
 const version = (transactionVersion?: number) => ({
   errorCode: 0,
@@ -16,17 +16,19 @@ describe("the cluster's transaction.version", () => {
     [0, 0],
     [undefined, 0],
   ])('of a cluster that says %s is %d', async (said, expected) => {
-    const { connection, runtime } = world()
+    const cluster = world()
+    const { connection, runtime } = cluster
     connection.next('ApiVersions', version(said))
     const deadline = { expiresAt: runtime.monotonicNow() + 1_000 }
-    expect(await transactionVersionAsker({ connection, runtime, requestTimeoutMs })(deadline)).toBe(expected)
+    expect(await transactionVersionAsker(cluster)(deadline)).toBe(expected)
   })
 
   test('is asked for again where a broker of the list is away', async () => {
-    const { connection, runtime } = world()
+    const cluster = world()
+    const { connection, runtime } = cluster
     connection.next('ApiVersions', unreachable, lost, version(2))
     const asked = watched(
-      transactionVersionAsker({ connection, runtime, requestTimeoutMs })({
+      transactionVersionAsker(cluster)({
         expiresAt: runtime.monotonicNow() + 10_000,
       }),
     )
@@ -36,11 +38,10 @@ describe("the cluster's transaction.version", () => {
   })
 
   test('is not asked for beyond the bound, and the last failure is told', async () => {
-    const { connection, runtime } = world()
+    const cluster = world()
+    const { connection, runtime } = cluster
     connection.always('ApiVersions', unreachable)
-    const asked = watched(
-      transactionVersionAsker({ connection, runtime, requestTimeoutMs })({ expiresAt: runtime.monotonicNow() + 1_000 }),
-    )
+    const asked = watched(transactionVersionAsker(cluster)({ expiresAt: runtime.monotonicNow() + 1_000 }))
     await runtime.advance(1_001)
     expect(asked.now().error).toMatchObject({ code: 'TRANSPORT', cause: { kind: 'unreachable' } })
   })

@@ -2,9 +2,8 @@
 import { describe, expect, test } from 'vitest'
 import type { TransactionDescription } from '../../../src/kafka/requests/connection.js'
 import { Unanswered } from '../../../src/kafka/requests/failures.js'
-import { LookupFailure, Minting, mintExpecting } from '../../../src/kafka/requests/mint.js'
+import { LookupFailure, mintExpecting } from '../../../src/kafka/requests/mint.js'
 import { lost, unreachable } from '../../support/scripted-connection.js'
-import type { World } from './support.js'
 import { node, otherNode, pair, requestTimeoutMs, role, watched, world } from './support.js'
 
 const deadline = { expiresAt: 60_000 }
@@ -26,14 +25,9 @@ function description(values: Partial<TransactionDescription> = {}): { transactio
   }
 }
 
-function begin(): World & { minting: Minting } {
-  const cluster = world()
-  return { ...cluster, minting: new Minting(cluster) }
-}
-
 describe('a plain mint', () => {
   test('asks with -1/-1 for an idle channel, once, in the tick of the call', async () => {
-    const { connection, minting } = begin()
+    const { connection, minting } = world()
     connection.next('InitProducerId', { errorCode: 0, producerId: 7n, producerEpoch: 4 })
     const turn = await minting.takeTurn(role, 'challenge', deadline)
     const minted = turn.mint(30_000, 5_000)
@@ -54,7 +48,7 @@ describe('a plain mint', () => {
     ['14', { errorCode: 14, producerId: -1n, producerEpoch: -1 }, { kind: 'failed', unknown: false }],
     ['16', { errorCode: 16, producerId: -1n, producerEpoch: -1 }, { kind: 'failed', unknown: false }],
   ] as const)('is never repeated after %s', async (_name, step, outcome) => {
-    const { connection, minting, runtime } = begin()
+    const { connection, minting, runtime } = world()
     connection.next('InitProducerId', step)
     const turn = await minting.takeTurn(role, 'challenge', deadline)
     const minted = watched(turn.mint(30_000, 5_000))
@@ -64,7 +58,7 @@ describe('a plain mint', () => {
   })
 
   test('is not written where the channel has a request in flight', async () => {
-    const { connection, minting, runtime } = begin()
+    const { connection, minting, runtime } = world()
     connection.next('DescribeTransactions', 'silent')
     const turn = await minting.takeTurn(role, 'challenge', deadline)
     const described = watched(turn.describeTransaction(deadline))
@@ -78,7 +72,7 @@ describe('a plain mint', () => {
     [53, 'UNAUTHORIZED'],
     [50, 'CONFIG'],
   ])('answered %d is %s', async (errorCode, code) => {
-    const { connection, minting } = begin()
+    const { connection, minting } = world()
     connection.next('InitProducerId', { errorCode, producerId: -1n, producerEpoch: -1 })
     const turn = await minting.takeTurn(role, 'challenge', deadline)
     await expect(turn.mint(30_000, 5_000)).rejects.toMatchObject({ code })
@@ -87,7 +81,7 @@ describe('a plain mint', () => {
 
 describe('a mint as a compare-and-swap', () => {
   test('sends the expected pair until it is answered: a repetition answers the same new pair', async () => {
-    const { connection, coordinators, runtime } = begin()
+    const { connection, coordinators, runtime } = world()
     connection.next('InitProducerId', lost, { errorCode: 51, producerId: -1n, producerEpoch: -1 })
     connection.next('InitProducerId', { errorCode: 0, producerId: 7n, producerEpoch: 4 })
     const minted = watched(mintExpecting(coordinators, role, pair, 30_000, deadline))
@@ -98,13 +92,13 @@ describe('a mint as a compare-and-swap', () => {
   })
 
   test.each([47, 49, 90])('answered %d: somebody else minted', async (errorCode) => {
-    const { connection, coordinators } = begin()
+    const { connection, coordinators } = world()
     connection.next('InitProducerId', { errorCode, producerId: -1n, producerEpoch: -1 })
     expect(await mintExpecting(coordinators, role, pair, 30_000, deadline)).toBeUndefined()
   })
 
   test('unanswered says so at the bound', async () => {
-    const { connection, coordinators, runtime } = begin()
+    const { connection, coordinators, runtime } = world()
     connection.always('InitProducerId', 'silent')
     const minted = watched(
       mintExpecting(coordinators, role, pair, 30_000, { expiresAt: runtime.monotonicNow() + 1_500 }),
@@ -116,7 +110,7 @@ describe('a mint as a compare-and-swap', () => {
 
 describe('a lookup', () => {
   test('tells what the coordinator knows and when it was asked', async () => {
-    const { connection, minting, runtime } = begin()
+    const { connection, minting, runtime } = world()
     connection.next('DescribeTransactions', async () => {
       runtime.leap(4)
       return description()
@@ -133,14 +127,14 @@ describe('a lookup', () => {
   })
 
   test('of an id that the coordinator does not know finds nothing, and is no error', async () => {
-    const { connection, minting, coordinators } = begin()
+    const { connection, minting, coordinators } = world()
     connection.next('DescribeTransactions', description({ errorCode: 105, producerId: -1n, producerEpoch: -1 }))
     expect(await minting.describeTransaction(role, deadline)).toMatchObject({ found: false })
     expect(coordinators.lastErrorAt({ keyType: 'transaction', key: role })).toBeUndefined()
   })
 
   test.each([14, 15, 16])('answered %d is repeated at whoever coordinates then', async (errorCode) => {
-    const { connection, minting, runtime } = begin()
+    const { connection, minting, runtime } = world()
     connection.next('FindCoordinator', { errorCode: 0, errorMessage: null, node })
     connection.next('FindCoordinator', { errorCode: 0, errorMessage: null, node: otherNode })
     connection.next('DescribeTransactions', description({ errorCode }), description())
@@ -151,14 +145,14 @@ describe('a lookup', () => {
   })
 
   test('answered 53 is UNAUTHORIZED, and the turn is given back', async () => {
-    const { connection, minting } = begin()
+    const { connection, minting } = world()
     connection.next('DescribeTransactions', description({ errorCode: 53 }), description())
     await expect(minting.describeTransaction(role, deadline)).rejects.toMatchObject({ code: 'UNAUTHORIZED' })
     expect(await minting.describeTransaction(role, deadline)).toMatchObject({ found: true })
   })
 
   test('that is never answered ends at the bound', async () => {
-    const { connection, minting, runtime } = begin()
+    const { connection, minting, runtime } = world()
     connection.always('DescribeTransactions', 'silent')
     const described = watched(minting.describeTransaction(role, { expiresAt: runtime.monotonicNow() + 2_500 }))
     await runtime.advance(3_000)
@@ -169,7 +163,7 @@ describe('a lookup', () => {
 
 describe('turns on the mint channel', () => {
   test('are taken one at a time, seals before challenges, each kind in order', async () => {
-    const { minting, runtime } = begin()
+    const { minting, runtime } = world()
     const first = await minting.takeTurn(role, 'challenge', deadline)
     const order: string[] = []
     const wait = (name: string, priority: 'seal' | 'challenge'): void => {
@@ -193,7 +187,7 @@ describe('turns on the mint channel', () => {
   })
 
   test('are prepared for by the next in line alone, when the one before it mints', async () => {
-    const { connection, minting, runtime } = begin()
+    const { connection, minting, runtime } = world()
     connection.always('InitProducerId', { errorCode: 0, ...pair })
     const prepared: string[] = []
     const wait = (name: string) => watched(minting.takeTurn(role, 'challenge', deadline, () => prepared.push(name)))
@@ -211,7 +205,7 @@ describe('turns on the mint channel', () => {
   })
 
   test('are given up at the bound, and whoever comes next is served', async () => {
-    const { minting, runtime } = begin()
+    const { minting, runtime } = world()
     const first = await minting.takeTurn(role, 'challenge', deadline)
     const late = watched(minting.takeTurn(role, 'challenge', { expiresAt: runtime.monotonicNow() + 100 }))
     const next = watched(minting.takeTurn(role, 'challenge', deadline))
@@ -223,7 +217,7 @@ describe('turns on the mint channel', () => {
   })
 
   test('are given up when the signal aborts, also where it had aborted before the wait began', async () => {
-    const { minting, runtime } = begin()
+    const { minting, runtime } = world()
     await minting.takeTurn(role, 'challenge', deadline)
     const abort = new AbortController()
     const reason = new Error('enough')
@@ -238,7 +232,7 @@ describe('turns on the mint channel', () => {
   })
 
   test('of different brokers do not wait for each other', async () => {
-    const { connection, minting } = begin()
+    const { connection, minting } = world()
     connection.always('FindCoordinator', ({ request }) => ({
       errorCode: 0,
       errorMessage: null,

@@ -23,12 +23,12 @@ const plain = (topic: string, partition = 0): PartitionBatch => ({
 })
 
 function produce(
-  { dependencies, runtime }: World,
+  cluster: World,
   batches: readonly PartitionBatch[],
   deadline: { expiresAt?: number; answersUntil?: number; signal?: AbortSignal } = {},
 ) {
-  const expiresAt = deadline.expiresAt ?? runtime.monotonicNow() + 20_000
-  return watched(produceUntilAnswered(dependencies, null, batches, { ...deadline, expiresAt }))
+  const expiresAt = deadline.expiresAt ?? cluster.runtime.monotonicNow() + 20_000
+  return watched(produceUntilAnswered(cluster, null, batches, { ...deadline, expiresAt }))
 }
 
 const kindsOf = (outcomes: readonly ProduceOutcome[] | undefined): string[] =>

@@ -1,10 +1,8 @@
 /** A cluster of one broker by script: what most tests of this folder start from. */
 
+import type { Cluster } from '../../../src/kafka/requests/cluster.js'
+import { clusterOf } from '../../../src/kafka/requests/cluster.js'
 import type { ApiResponse, MetadataTopic, Node, ProducedRecord } from '../../../src/kafka/requests/connection.js'
-import { Coordinators } from '../../../src/kafka/requests/coordinator.js'
-import { Metadata } from '../../../src/kafka/requests/metadata.js'
-import { Minting } from '../../../src/kafka/requests/mint.js'
-import type { TransactionDependencies } from '../../../src/kafka/requests/transaction.js'
 import { ManualClock } from '../../../src/testing/clock.js'
 import type { SeenRequest } from '../../support/scripted-connection.js'
 import { ScriptedConnection } from '../../support/scripted-connection.js'
@@ -15,33 +13,19 @@ export const role = 'orders'
 export const pair = { producerId: 7n, producerEpoch: 3 } as const
 export const requestTimeoutMs = 1_000
 
-export interface World {
+export interface World extends Cluster {
   readonly runtime: ManualClock
   readonly connection: ScriptedConnection
-  readonly metadata: Metadata
-  readonly coordinators: Coordinators
-  readonly dependencies: TransactionDependencies
 }
 
 /** A cluster whose look-ups are answered: every topic has 4 partitions on `node`, which is every coordinator too. */
 export function world(): World {
   const runtime = new ManualClock()
   const connection = new ScriptedConnection(runtime)
-  const metadata = new Metadata(connection, runtime)
-  const coordinators = new Coordinators(connection, runtime, requestTimeoutMs)
+  const cluster = clusterOf(connection, { runtime, requestTimeoutMs, transactionTimeoutMs: 30_000 })
   connection.always('Metadata', ({ request }) => metadataOf(request.topics))
   connection.always('FindCoordinator', { errorCode: 0, errorMessage: null, node })
-  const minting = new Minting({ connection, coordinators, runtime })
-  const dependencies = {
-    connection,
-    metadata,
-    runtime,
-    requestTimeoutMs,
-    coordinators,
-    minting,
-    transactionTimeoutMs: 30_000,
-  }
-  return { runtime, connection, metadata, coordinators, dependencies }
+  return { ...cluster, runtime, connection }
 }
 
 export function metadataOf(topics: readonly string[], leader: Node = node): ApiResponse<'Metadata'> {

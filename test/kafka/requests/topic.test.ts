@@ -22,10 +22,10 @@ function configs(...changes: (readonly [string, string | null])[]) {
 
 const absent = (name: string) => ({ ...metadataOf([]), topics: [topicOf(name, 1, 3)] })
 
-function ensure({ dependencies, runtime }: World, changes: Partial<TopicSpec> = {}, ms = 5_000, signal?: AbortSignal) {
-  const expiresAt = runtime.monotonicNow() + ms
+function ensure(cluster: World, changes: Partial<TopicSpec> = {}, ms = 5_000, signal?: AbortSignal) {
+  const expiresAt = cluster.runtime.monotonicNow() + ms
   const deadline = signal === undefined ? { expiresAt } : { expiresAt, signal }
-  return watched(ensureTopic(dependencies, { ...spec, ...changes }, deadline))
+  return watched(ensureTopic(cluster, { ...spec, ...changes }, deadline))
 }
 
 /** Missing until it is made. */
@@ -100,7 +100,7 @@ describe('a topic that exists', () => {
     const expiresAt = cluster.runtime.monotonicNow() + 1_000
     await cluster.runtime.settle(cluster.metadata.fetchMetadata(topic, { expiresAt }))
     cluster.connection.next('Metadata', absent(topic))
-    const lazy = new LazyTopic({ ...cluster.dependencies, topic: () => topic, open: async () => 'reader' })
+    const lazy = new LazyTopic({ cluster, topic: () => topic, open: async () => 'reader' })
     expect(await cluster.runtime.settle(lazy.find(undefined))).toBe('reader')
   })
 

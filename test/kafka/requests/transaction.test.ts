@@ -28,7 +28,7 @@ const offsets = {
 function begin(): World & { epoch: ProducerEpoch; transaction: Transaction } {
   const cluster = world()
   const epoch = producerEpoch(role, pair)
-  return { ...cluster, epoch, transaction: new Transaction(cluster.dependencies, epoch) }
+  return { ...cluster, epoch, transaction: new Transaction(cluster, epoch) }
 }
 
 function reasonOf(error: unknown): unknown {
@@ -117,9 +117,9 @@ describe('the order of requests (I11)', () => {
   })
 
   test('a tainted epoch begins no transaction', () => {
-    const { dependencies, epoch } = begin()
+    const { epoch, ...cluster } = begin()
     epoch.taint = 'an answer was lost'
-    expect(() => new Transaction(dependencies, epoch)).toThrow('tainted')
+    expect(() => new Transaction(cluster, epoch)).toThrow('tainted')
   })
 })
 
@@ -652,9 +652,9 @@ describe('TxnOffsetCommit (I9)', () => {
 
 test('a batch that was made ahead and never sent uses no sequence number up', async () => {
   const cluster = begin()
-  const { connection, dependencies, epoch, transaction } = cluster
+  const { connection, epoch, transaction } = cluster
   connection.next('AddPartitionsToTxn', addAnswer(29), addAnswer(0)).next('Produce', produceAnswer(0))
   await failed(transaction.send([entry], deadline))
-  await new Transaction(dependencies, epoch).send([entry], deadline)
+  await new Transaction(cluster, epoch).send([entry], deadline)
   expect(sequencesOf(cluster)).toEqual([0])
 })

@@ -131,7 +131,7 @@ function begin(
   const cluster = world()
   const broker = new Broker(cluster)
   const follower = new Follower({
-    ...cluster.dependencies,
+    ...cluster,
     topic,
     identity: { partitionCount: 4, topicId: undefined, ...identity },
     longestSilenceMs: silenceMs,

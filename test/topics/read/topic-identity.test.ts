@@ -1,20 +1,18 @@
 /** When a topic is taken for another one: by answers that agree over a while, never by one that nobody confirmed. */
 import { expect, test } from 'vitest'
 import { TopicIdentityCheck } from '../../../src/topics/read/topic-identity.js'
-import { metadataOf, requestTimeoutMs, topicOf, world } from '../../kafka/requests/support.js'
+import { metadataOf, topicOf, world } from '../../kafka/requests/support.js'
 import { unreachable } from '../../support/scripted-connection.js'
 
 const missing = { ...metadataOf([]), topics: [topicOf('jobs', 1, 3)] }
 
 function watch() {
-  const { connection, metadata, runtime } = world()
+  const cluster = world()
+  const { connection, runtime } = cluster
   connection.always('ApiVersions', { errorCode: 0, apis: [], features: new Map() })
   const changes: string[] = []
   const identity = { partitionCount: 4, topicId: undefined }
-  const check = new TopicIdentityCheck(
-    { connection, metadata, runtime, topic: 'jobs', identity, requestTimeoutMs },
-    ({ found }) => changes.push(found),
-  )
+  const check = new TopicIdentityCheck({ ...cluster, topic: 'jobs', identity }, ({ found }) => changes.push(found))
   check.start()
   return { connection, runtime, changes, check }
 }
