@@ -3,7 +3,18 @@
  * with what the tests need beside it.
  */
 import { execFile, execFileSync } from 'node:child_process'
-import { cpSync, mkdirSync, mkdtempSync, readdirSync, rmSync, statSync, symlinkSync, writeFileSync } from 'node:fs'
+import {
+  cpSync,
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  realpathSync,
+  rmSync,
+  statSync,
+  symlinkSync,
+  writeFileSync,
+} from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join, relative } from 'node:path'
 import { pathToFileURL } from 'node:url'
@@ -59,12 +70,12 @@ function filesIn(root: string): readonly string[] {
 function shippedFor(path: string): readonly string[] {
   const built = path.replace(/^src/, 'dist')
   if (path.startsWith('src/cli/console/page/')) return [path, built]
-  // The command line is only run, so it ships without declarations.
-  if (/^src\/cli\/.*\.ts$/.test(path)) return [path, built.replace(/ts$/, 'js')]
-  // No entry leads to the declarations of these folders.
-  const isUndeclared = /^src\/(?:kafka\/(?:protocol\/)?[^/]*|testing\/dev-broker\/codecs\/.*)\.ts$/.test(path)
-  if (isUndeclared) return [path, built.replace(/ts$/, 'js')]
-  if (/^src\/.*\.ts$/.test(path)) return [path, ...['js', 'd.ts'].map((end) => built.replace(/ts$/, end))]
+  if (/^src\/.*\.ts$/.test(path)) {
+    // No entry leads to the declarations of these folders.
+    const isUndeclared = /^src\/(?:cli\/|kafka\/wire\/(?!bytes\/)|testing\/dev-broker\/codecs\/)/.test(path)
+    const ends = isUndeclared ? ['js', 'js.map'] : ['js', 'js.map', 'd.ts', 'd.ts.map']
+    return [path, ...ends.map((end) => built.replace(/ts$/, end))]
+  }
   const isShipped =
     /^(?:docs|examples|golden-vectors)\//.test(path) ||
     ['CHANGELOG.md', 'LICENSE', 'README.md', 'package.json'].includes(path)
@@ -95,12 +106,13 @@ describe('the package', () => {
     expect(filesIn(installed)).toEqual(git('ls-files', '-z').split('\0').flatMap(shippedFor).sort())
   })
 
+  // The budget catches a large file that is shipped by mistake.
   test('stays within its size budget', () => {
     const packed = statSync(tarball).size
     const unpacked = filesIn(installed).reduce((sum, path) => sum + statSync(join(installed, path)).size, 0)
     tell(`${packed} bytes packed, ${unpacked} unpacked`)
-    expect(packed).toBeLessThan(2_000_000)
-    expect(unpacked).toBeLessThan(9_000_000)
+    expect(packed).toBeLessThan(4_000_000)
+    expect(unpacked).toBeLessThan(16_000_000)
   })
 
   test.each([
@@ -114,6 +126,14 @@ describe('the package', () => {
 
   test('leads a role and serves an entity without any optional package', async () => {
     expect(await run(process.execPath, ['service.mjs'])).toMatchObject(served)
+  })
+
+  test('has source maps, so that a stack trace names lines of its own sources', async () => {
+    const mistake = "import('mandate').then(({ CoordinationClient }) => new CoordinationClient({}))"
+    const { stderr } = await run(process.execPath, ['--enable-source-maps', '-e', mistake])
+    const [, path = '', line] = /at new CoordinationClient \((.+):(\d+):\d+\)/.exec(`${stderr}`) ?? []
+    expect(path).toBe(join(realpathSync(installed), 'src/client/client.ts'))
+    expect(readFileSync(path, 'utf8').split('\n')[Number(line) - 1]).toContain('settingsOf(options)')
   })
 
   // npm installs all development packages once more for this.
