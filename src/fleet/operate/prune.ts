@@ -7,13 +7,13 @@ import { memberRole } from '../../format/fleet/names.js'
 import { type MemberId, parseRole } from '../../format/names.js'
 import type { Deadline } from '../../kafka/requests/deadline.js'
 import { keyText } from '../../topics/table/judge.js'
+import { confirmNewTokens, deadFrom, removeIfDead, unjoinedIds } from '../cleanup/dead-roles.js'
+import { type Leftover, type LeftoverRows, leftoverRows, rewriteRows } from '../cleanup/leftover-rows.js'
+import type { FleetLogs } from '../cleanup/take-down.js'
 import type { FleetLog } from '../log/fleet-log.js'
 import { sessionOf } from '../log/fleet-view.js'
 import type { LogSource } from '../log/log-source.js'
-import { confirmNewTokens, deadFrom, removeIfDead, unjoinedIds } from '../member/dead-roles.js'
-import { type Leftover, type LeftoverRows, leftoverRows, rewriteRows } from '../member/leftover-rows.js'
 import { commitRows } from '../member/row-commit.js'
-import type { FleetLogs } from '../member/take-down.js'
 
 /** Options of `prune`. */
 export interface PruneOptions {

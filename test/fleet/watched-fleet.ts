@@ -1,10 +1,10 @@
 /** Members on the stage in memory whose networks can be cut and whose warnings are kept. Each owns the entity of its own name. */
-import type { OwnedEntity } from '../../../src/fleet/index.js'
-import { Fleet } from '../../../src/fleet/index.js'
-import { decodeFleetKey } from '../../../src/format/fleet/key.js'
-import { CoordinationClient } from '../../../src/index.js'
-import type { MemoryLink } from '../../../src/testing/memory/connection.js'
-import { clock, cluster } from '../memory-stage.js'
+import type { OwnedEntity } from '../../src/fleet/index.js'
+import { Fleet } from '../../src/fleet/index.js'
+import { decodeFleetKey } from '../../src/format/fleet/key.js'
+import { CoordinationClient } from '../../src/index.js'
+import type { MemoryLink } from '../../src/testing/memory/connection.js'
+import { clock, cluster } from './memory-stage.js'
 
 export const leaseMs = 6_000
 

@@ -8,10 +8,10 @@ import { memberRole } from '../../format/fleet/names.js'
 import type { MemberId } from '../../format/names.js'
 import type { Deadline } from '../../kafka/requests/deadline.js'
 import { sessionOf } from '../log/fleet-view.js'
+import type { Membership } from '../member/membership.js'
+import type { RowCommit } from '../member/row-commit.js'
 import { removeIfDead, unjoinedIds } from './dead-roles.js'
 import { leftoverRows, rewriteRows } from './leftover-rows.js'
-import type { Membership } from './membership.js'
-import type { RowCommit } from './row-commit.js'
 
 export interface AgeingOptions {
   readonly services: Services

@@ -8,7 +8,7 @@ import { CoordinationClient } from '../../../src/index.js'
 import type { ProducedRecord } from '../../../src/kafka/requests/connection.js'
 import { entityRecord, fleet } from '../fleet-member.js'
 import { clock, cluster, failure, record, stageEachTest, values } from '../memory-stage.js'
-import { joinWatched, leaseMs, removedRows } from './watched-fleet.js'
+import { joinWatched, leaseMs, removedRows } from '../watched-fleet.js'
 
 stageEachTest()
 

@@ -1,10 +1,10 @@
 /** When a member is evicted, and when it is spared. */
 import { expect, test } from 'vitest'
-import { lastOutage } from '../../../src/fleet/member/eviction-order.js'
+import { lastOutage } from '../../../src/fleet/cleanup/eviction-order.js'
 import { code } from '../../../src/testing/memory/codes.js'
 import type { Rule } from '../../../src/testing/memory/fault-rules.js'
 import { clock, cluster, stageEachTest } from '../memory-stage.js'
-import { joinWatched, leaseMs, removedRows } from './watched-fleet.js'
+import { joinWatched, leaseMs, removedRows } from '../watched-fleet.js'
 
 stageEachTest()
 
