@@ -150,6 +150,16 @@ export function coordinationError<Code extends ErrorCode>(
   return CoordinationError.of(code, message, details, options) as CoordinationErrorOf<Code>
 }
 
+/** A `TRANSPORT` error after which the caller may try again. */
+export function retriableError(message: string, cause?: unknown): CoordinationErrorOf<'TRANSPORT'> {
+  return coordinationError('TRANSPORT', message, { retriable: true }, { cause })
+}
+
+/** The message of a thrown value, which need not be an `Error`. */
+export function thrownMessage(thrown: unknown): string {
+  return thrown instanceof Error ? thrown.message : String(thrown)
+}
+
 /** Whether `error` is a `CoordinationError`. It works across two copies of the package, where `instanceof` does not. */
 export function isCoordinationError(
   error: object | string | number | bigint | boolean | symbol | null | undefined,

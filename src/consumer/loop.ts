@@ -5,7 +5,7 @@
  */
 
 import { deferred } from '../base/deferred.js'
-import { coordinationError, isCoordinationError } from '../base/errors.js'
+import { coordinationError, isCoordinationError, retriableError, thrownMessage } from '../base/errors.js'
 import { linkedSignal, whenAborted, withSignal } from '../base/linked-signal.js'
 import { sleep } from '../base/runtime.js'
 import { partitionCountOf } from '../kafka/requests/partition-count.js'
@@ -103,7 +103,7 @@ export class Loop {
       // A partition that has not been opened waits for the consumers instead.
       if (this.#cursors.length === 0) return
       const message = `Consumers have joined the group '${group?.id}', and get the same messages as this reader; stop them`
-      this.end(coordinationError('TRANSPORT', message, { retriable: true }))
+      this.end(retriableError(message))
     }
     const topicChecked = (topic: string, partitions: number | undefined): void => this.#noteTopic(topic, partitions)
     this.#atEnd(this.#reading.watch({ group, topics, consumersCame, topicChecked }))
@@ -162,7 +162,7 @@ export class Loop {
     const { error: cause } = failedSend
     const message =
       `A send with the offsets of ${nameOf(feed.source)} has failed, so reading on would skip its messages. ` +
-      `To skip them, call send([], { offsets }). The failure: ${cause instanceof Error ? cause.message : String(cause)}`
+      `To skip them, call send([], { offsets }). The failure: ${thrownMessage(cause)}`
     throw coordinationError('TRANSACTION_ABORTED', message, { role: this.#owner.writer?.name ?? '' }, { cause })
   }
 

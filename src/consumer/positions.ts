@@ -5,7 +5,7 @@
  * time from when they left, whatever is committed later. A reader would then begin at the oldest message again.
  */
 
-import { coordinationError, isCoordinationError, isPermanent } from '../base/errors.js'
+import { coordinationError, isCoordinationError, isPermanent, retriableError } from '../base/errors.js'
 import { type Runtime, wallNow } from '../base/runtime.js'
 import { utf8 } from '../format/bytes.js'
 import { notesPartitions } from '../format/notes/topic.js'
@@ -71,7 +71,7 @@ export async function notesTopicForPositions(services: Services, role: string): 
     const deadline = { expiresAt: runtime.monotonicNow() + 3 * settings.requestTimeoutMs }
     await ensureTopic(cluster, spec, deadline)
     const asked = await new Survey(cluster).metadata([spec.topic], deadline)
-    if (asked.kind !== 'answered') throw coordinationError('TRANSPORT', asked.reason, { retriable: true })
+    if (asked.kind !== 'answered') throw retriableError(asked.reason)
     const needed = (1 << operations.read) | (1 << operations.write)
     if (((asked.value.topics[0]?.authorizedOperations ?? needed) & needed) === needed) return spec.topic
     const attempted = { operation: 'Write', resource: `topic '${spec.topic}'` }

@@ -1,6 +1,6 @@
 /** `table`: folds the committed records of a topic into the newest value of each key. */
 
-import { coordinationError } from '../base/errors.js'
+import { coordinationError, retriableError } from '../base/errors.js'
 import { withSignal } from '../base/linked-signal.js'
 import { nameOf, oneRequest } from '../kafka/requests/source.js'
 import { readSettings } from '../kafka/requests/topic.js'
@@ -63,8 +63,7 @@ async function readRows(owner: ReadOwner, plan: ReadPlan): Promise<readonly Part
     feed.chase = new HoleChase()
   }
   loop.onJump = (text, { kind }) => {
-    if (kind === 'replaced')
-      loop.end(coordinationError('TRANSPORT', `The table cannot be read: ${text}`, { retriable: true }))
+    if (kind === 'replaced') loop.end(retriableError(`The table cannot be read: ${text}`))
   }
   // A tombstone must hide the value of its key in another partition, where the key lay before partitions were added.
   const keepsDeleted = plan.partitions?.length !== 1

@@ -1,6 +1,6 @@
 /** This process's membership in a fleet. It begins with `join` or `lead`, ends with `leave`, and may begin again. */
 
-import { coordinationError, isCoordinationError } from '../base/errors.js'
+import { coordinationError, isCoordinationError, retriableError } from '../base/errors.js'
 import { withSignal } from '../base/linked-signal.js'
 import { workTimeoutMs } from '../base/work-timeout.js'
 import type { ClientInternals, FleetStats } from '../client/internals.js'
@@ -131,7 +131,7 @@ export class Participation<State> {
       return (await withinTime(runtime, this.#entry.membership, deadline)).entities
     } catch (error) {
       if (!(error instanceof OperatingFailure)) throw error
-      throw coordinationError('TRANSPORT', `${noMember} yet: join() still waits; try again`, { retriable: true })
+      throw retriableError(`${noMember} yet: join() still waits; try again`)
     }
   }
 

@@ -2,6 +2,7 @@
 
 import type * as Croner from 'croner'
 import { badValueError } from '../base/config-errors.js'
+import { thrownMessage } from '../base/errors.js'
 import { dateOf } from '../base/runtime.js'
 import { dialectHint } from './dialects.js'
 import { TimeZone } from './time-zone.js'
@@ -41,7 +42,7 @@ export async function parseCron(cron: string, timeZone = 'UTC'): Promise<NextDue
       mode: '5-or-6-parts',
     })
   } catch (error) {
-    const why = dialectHint(cron) ?? (error instanceof Error ? error.message : String(error))
+    const why = dialectHint(cron) ?? thrownMessage(error)
     throw badValueError('cron', cron, `${wanted} (${why})`)
   }
   const nextMatch: NextDue = (after) => {

@@ -1,5 +1,5 @@
 /** The public `LeaseStore`. Each call computes a new row, which `topics/table/` writes to the log by compare-and-swap. */
-import { coordinationError } from '../base/errors.js'
+import { coordinationError, retriableError } from '../base/errors.js'
 import { FailingCalls, isCallersDoing } from '../base/failing-calls.js'
 import { longestTimeoutMs, wallNow } from '../base/runtime.js'
 import { type ClientInternals, internalsOf } from '../client/internals.js'
@@ -77,7 +77,7 @@ export class LeaseStore implements AsyncDisposable {
         if (outcome !== 'over') return outcome
       }
       const message = `The lease on ${rowName(key)} was over before Kafka had confirmed it; try again, or use a ttlMs above ${ttlMs}`
-      throw coordinationError('TRANSPORT', message, { retriable: true })
+      throw retriableError(message)
     })
   }
 

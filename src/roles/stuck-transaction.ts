@@ -1,5 +1,5 @@
 /** Judges a transaction that its coordinator keeps finishing: is the role wedged, or has a broker just crashed? */
-import { type CoordinationError, coordinationError } from '../base/errors.js'
+import { type CoordinationError, retriableError } from '../base/errors.js'
 import type { Services } from '../services/services.js'
 import { type Unfinished, wedgedAfterMs, wedgedError } from './term-errors.js'
 
@@ -22,5 +22,5 @@ export function stuckError(
   if (now - busySince <= wedgedAfterMs) return undefined
   if (silent === undefined) return wedgedError(role, lookup)
   const message = `The last transaction of '${role}' is not finished, and broker ${silent.id} at ${silent.host}:${silent.port} does not answer; try again when Kafka has gone on without it`
-  return coordinationError('TRANSPORT', message, { retriable: true })
+  return retriableError(message)
 }

@@ -1,6 +1,6 @@
 /** Confluent's wire format: a zero byte, the schema id in four bytes, then the body. A header may hold the id. */
 import { badValueError } from '../base/config-errors.js'
-import { type CoordinationError, coordinationError, type ErrorDetails } from '../base/errors.js'
+import { type CoordinationError, coordinationError, type ErrorDetails, thrownMessage } from '../base/errors.js'
 import { Misfit, type Schema } from './schemas.js'
 
 /** Where bytes were read, for errors and for a schema id in a header. */
@@ -96,7 +96,7 @@ function sourceDetails(source: RecordSource | undefined): ErrorDetails['SCHEMA']
 }
 
 function schemaError(problem: string, details: ErrorDetails['SCHEMA'], cause: unknown): CoordinationError {
-  const message = `${problem}: ${cause instanceof Error ? cause.message : String(cause)}`
+  const message = `${problem}: ${thrownMessage(cause)}`
   if (!(cause instanceof Misfit)) return coordinationError('SCHEMA', message, details, { cause })
   const { path, incompatible } = cause
   if (!incompatible) return coordinationError('SCHEMA', message, { ...details, path })

@@ -1,5 +1,5 @@
 /** Counts the memory of all calls of `send` of one client that have not settled, and refuses calls above its limit. */
-import { coordinationError } from '../base/errors.js'
+import { retriableError } from '../base/errors.js'
 import { nextTurn, type Runtime } from '../base/runtime.js'
 
 export class Backlog {
@@ -23,7 +23,7 @@ export class Backlog {
     this.#refusedAt = this.#runtime.monotonicNow()
     const message = `The backlog of send() holds ${this.bytes} bytes, and maxBacklogBytes is ${this.#maxBytes}. Nothing of this call was written; repeat it when earlier calls have settled, or raise that option`
     await nextTurn()
-    throw coordinationError('TRANSPORT', message, { retriable: true })
+    throw retriableError(message)
   }
 
   problemWithin(ms: number): string | undefined {

@@ -4,7 +4,7 @@
  * A proof fails only by an answer that breaks the rule. Whatever else stops it leaves it `untried`.
  */
 import { badValueError } from '../base/config-errors.js'
-import { isCoordinationError } from '../base/errors.js'
+import { isCoordinationError, thrownMessage } from '../base/errors.js'
 import type { Runtime } from '../base/runtime.js'
 import { fleetTopic } from '../format/fleet/topic.js'
 import { parseRole } from '../format/names.js'
@@ -276,7 +276,7 @@ class Staging {
 }
 
 function obstacleOf(error: unknown): Obstacle {
-  const found = error instanceof Error ? error.message : String(error)
+  const found = thrownMessage(error)
   if (!isCoordinationError(error, 'UNAUTHORIZED') || error.kafkaCode === undefined) return { found }
   return { found, permission: `${error.operation} on ${error.resource}` }
 }

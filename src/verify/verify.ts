@@ -5,7 +5,7 @@
  * A question without an answer becomes a finding. It must not change anything. It reads the topic by itself and not through the client's log,
  * which refuses a topic with wrong settings.
  */
-import { coordinationError } from '../base/errors.js'
+import { coordinationError, retriableError } from '../base/errors.js'
 import { wallNow } from '../base/runtime.js'
 import { isBeingFinished } from '../election/lookup.js'
 import { stateTopicPrefix } from '../format/fleet/state.js'
@@ -66,7 +66,7 @@ export async function verifyCluster(services: Services, deadline: Deadline): Pro
   const metadata = await survey.metadata([topic, transactionLog, fleets, notes], within(0.9))
   if (metadata.kind !== 'answered') {
     if (metadata.kind === 'forbidden') throw unauthorized(metadata)
-    throw coordinationError('TRANSPORT', `No broker could be asked: ${metadata.reason}`, { retriable: true })
+    throw retriableError(`No broker could be asked: ${metadata.reason}`)
   }
   const { brokers } = metadata.value
   const coordination = topicIn(metadata.value, topic)

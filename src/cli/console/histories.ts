@@ -4,6 +4,8 @@
  * Reading them takes the whole log of a partition. So only two roles are read at a time, and a result is reused for 30 s. A request waits 10 s
  * at most: the reading goes on, and the next request gets its result.
  */
+
+import { thrownMessage } from '../../base/errors.js'
 import type { Runtime } from '../../base/runtime.js'
 import type { PastTerm } from '../../election/history.js'
 import type { JsonOf } from '../../format/json.js'
@@ -82,7 +84,7 @@ export class Histories {
     try {
       return { terms: await this.#client.history(role, { signal: this.#signal, timeoutMs: longestReadMs }) }
     } catch (error) {
-      return { terms: [], problem: error instanceof Error ? error.message : String(error) }
+      return { terms: [], problem: thrownMessage(error) }
     } finally {
       this.#readings -= 1
     }

@@ -5,7 +5,7 @@
  * open, and for each request. The list adds what a watch does not report: renewals, the queue, the coordinator's answer about each token, the
  * members of fleets, and whether the cluster answers at all.
  */
-import { isCoordinationError } from '../../base/errors.js'
+import { isCoordinationError, thrownMessage } from '../../base/errors.js'
 import { whenAborted } from '../../base/linked-signal.js'
 import { type Runtime, sleep } from '../../base/runtime.js'
 import type { CoordinationClient } from '../../index.js'
@@ -100,7 +100,7 @@ export class Observer {
         return
       } catch (error) {
         if (this.#signal.aborted || isCoordinationError(error, 'CLOSED')) return
-        this.#watchProblem = messageOf(error)
+        this.#watchProblem = thrownMessage(error)
         this.#noteAway(this.#watchProblem)
         await this.#pause(watchAgainMs)
       }
@@ -128,7 +128,7 @@ export class Observer {
       silence.cancel()
       await this.#fleets.refresh(this.#registry.statuses(), { signal: this.#signal, timeoutMs: silenceMs })
     } catch (error) {
-      if (!this.#signal.aborted) this.#noteAway(messageOf(error))
+      if (!this.#signal.aborted) this.#noteAway(thrownMessage(error))
     } finally {
       silence.cancel()
     }
@@ -157,8 +157,4 @@ export class Observer {
   async #pause(ms: number): Promise<void> {
     await sleep(this.#runtime, ms, this.#signal).catch(() => undefined)
   }
-}
-
-function messageOf(error: unknown): string {
-  return error instanceof Error ? error.message : String(error)
 }

@@ -6,7 +6,7 @@
  */
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http'
 import { isIPv6 } from 'node:net'
-import { coordinationError } from '../../base/errors.js'
+import { coordinationError, thrownMessage } from '../../base/errors.js'
 import { linkedSignal, whenAborted } from '../../base/linked-signal.js'
 import { type Runtime, systemRuntime } from '../../base/runtime.js'
 import type { ReadableRuns } from '../readable-runs.js'
@@ -142,7 +142,7 @@ async function listen(server: Server, host: string, port: number): Promise<numbe
       })
     })
   } catch (error) {
-    const reason = error instanceof Error ? error.message : String(error)
+    const reason = thrownMessage(error)
     const message = `The console cannot listen on ${host}, port ${port}: ${reason}. Choose another port, or 0 for a free one`
     throw coordinationError('CONFIG', message, { option: 'port' }, { cause: error })
   }

@@ -2,6 +2,7 @@
 import { readFileSync } from 'node:fs'
 import { createRequire } from 'node:module'
 import { join } from 'node:path'
+import { thrownMessage } from '../../base/errors.js'
 import { exitCodes, usageError } from '../exit-codes.js'
 import { writeOutput } from '../output/standard-output.js'
 import { compareVectors, folderOf, summaryOf } from '../vectors/compare.js'
@@ -25,7 +26,7 @@ export function verifyVectors(file: string): number {
     const standardInput = 0
     printed = readFileSync(file === '-' ? standardInput : file)
   } catch (error) {
-    throw usageError(`${file} cannot be read: ${error instanceof Error ? error.message : String(error)}`)
+    throw usageError(`${file} cannot be read: ${thrownMessage(error)}`)
   }
   const report = compareVectors(published(folderOf(printed)), printed)
   if (report.kind === 'unreadable') throw usageError(`${file === '-' ? 'standard input' : file}: ${report.reason}`)

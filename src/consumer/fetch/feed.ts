@@ -1,6 +1,6 @@
 /** Buffers one partition's fetched batches for its reader. A record is decoded only when it is taken. */
 
-import { coordinationError, isCoordinationError } from '../../base/errors.js'
+import { coordinationError, isCoordinationError, thrownMessage } from '../../base/errors.js'
 import { whenAborted } from '../../base/linked-signal.js'
 import type {
   CommittedPartition,
@@ -261,7 +261,7 @@ export class Feed {
 
   #unreadableError(cause: unknown, behind: bigint): Error {
     const batch = `The batch at offset ${this.#position.offset} of ${nameOf(this.source)}`
-    const message = `${batch} cannot be read: ${cause instanceof Error ? cause.message : String(cause)}`
+    const message = `${batch} cannot be read: ${thrownMessage(cause)}`
     return isCoordinationError(cause, 'UNSUPPORTED')
       ? coordinationError('UNSUPPORTED', message, { wanted: cause.wanted }, { cause: cause.cause })
       : coordinationError(

@@ -1,5 +1,5 @@
 /** Runs the updates of one entity, one at a time and in call order, each on the state that the one before it left. */
-import { coordinationError } from '../../base/errors.js'
+import { coordinationError, retriableError } from '../../base/errors.js'
 import { type FailingCalls, isCallersDoing } from '../../base/failing-calls.js'
 import { whenAborted } from '../../base/linked-signal.js'
 import { inCallersContext, innermostOwner, isCalledWithin, trackCallback } from '../../base/reentrancy.js'
@@ -309,7 +309,7 @@ export class EntityUpdates {
     if (count < maxIds && characters < maxIdCharacters) return false
     const remedy = count < maxIds ? 'return smaller answers' : 'raise durable.maxIds'
     const message = `An update of ${named(this.#storage.names)} was refused: the entity remembers ${count} ids of ${characters} characters with their answers, each for ${idMs} ms; repeat it later, shorten durable.idMs, or ${remedy}`
-    const error = coordinationError('TRANSPORT', message, { retriable: true })
+    const error = retriableError(message)
     update.endTurn()
     update.resolve(this.#refuse(error))
     return true
@@ -426,7 +426,7 @@ export class EntityUpdates {
 
   #tooManyError(): Error {
     const message = `An update of ${named(this.#storage.names)} was refused: ${maxWaiting} updates of that entity wait already; repeat it when they have settled`
-    return coordinationError('TRANSPORT', message, { retriable: true })
+    return retriableError(message)
   }
 
   #noteFailure(error: unknown, beganAt?: number): void {

@@ -5,7 +5,7 @@
  * two writes of one entity, because it could abort the first and commit the second.
  */
 import { type Deferred, deferred } from '../../base/deferred.js'
-import { coordinationError, isCoordinationError } from '../../base/errors.js'
+import { coordinationError, isCoordinationError, thrownMessage } from '../../base/errors.js'
 import { callOfKept, noStamp, type PreparedSend } from '../../client/internals.js'
 import { blameFor, type Part } from './blame.js'
 import { type Encoded, named } from './encoding.js'
@@ -215,7 +215,7 @@ export class EntityWrites {
 
   #fail(write: Write, error: unknown): void {
     const { names } = this.#options.storage
-    const why = error instanceof Error ? error.message : String(error)
+    const why = thrownMessage(error)
     const message = `An update of ${named(names)} had no effect, because a write that it waited for failed; repeat it. ${why}`
     const role = `${names.fleet}/${names.entity}`
     const behind = coordinationError('TRANSACTION_ABORTED', message, { role }, { cause: error })

@@ -1,5 +1,5 @@
 /** The storage of an entity that a member owns: it loads from the state store, and writes with the member's token. */
-import { coordinationError, isCoordinationError } from '../../base/errors.js'
+import { coordinationError, isCoordinationError, retriableError } from '../../base/errors.js'
 import { uncharged } from '../../base/loop-time.js'
 import { type Runtime, wallNow } from '../../base/runtime.js'
 import { workTimeoutMs } from '../../base/work-timeout.js'
@@ -77,7 +77,7 @@ export class MemberStorage implements EntityStorage {
     // The lease may have expired during the read, and the member may have joined anew.
     if (membership.termOf(this.#term.name) !== this.#term.term) {
       const message = `The state of ${named(this.names)} was not deleted, because this member lost the entity; repeat the call`
-      throw coordinationError('TRANSPORT', message, { retriable: true })
+      throw retriableError(message)
     }
     const tombstones: StateRecord[] = record === undefined ? [] : [{ value: null }]
     try {
@@ -97,7 +97,7 @@ export class MemberStorage implements EntityStorage {
     const failure = (why: string, cause?: unknown): Error => {
       const message = `The state of ${named(this.names)} was not loaded from ${topic}-${partition}: ${why}`
       if (isCoordinationError(cause, 'TOPIC')) return coordinationError('TOPIC', message, { ...cause }, { cause })
-      return coordinationError('TRANSPORT', `${message}; repeat the call`, { retriable: true }, { cause })
+      return retriableError(`${message}; repeat the call`, cause)
     }
     const explained = (error: unknown): unknown => {
       const cause = store.ended ?? error

@@ -1,5 +1,5 @@
 /** Finds an entity's earlier owners by scanning the fleet's log, because only the newest row is kept in memory. */
-import { coordinationError } from '../../base/errors.js'
+import { retriableError } from '../../base/errors.js'
 import type { ClientInternals } from '../../client/internals.js'
 import { isSameBytes } from '../../format/bytes.js'
 import { decodeEntityRow, type EntityReason } from '../../format/fleet/entity.js'
@@ -51,7 +51,7 @@ export async function ownersOverTime(
   if (refusal !== undefined) throw refusal
   if (problem === undefined) return owners
   const message = `The history of '${entity}' was not read to its end: ${problem}`
-  throw coordinationError('TRANSPORT', message, { retriable: true })
+  throw retriableError(message)
 }
 
 function ownerIn({ value, offset, transactional }: SettledRecord): PastOwner | undefined {

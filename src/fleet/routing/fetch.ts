@@ -1,6 +1,6 @@
 /** `Fleet.fetch`: the global `fetch`, sent to the member that serves an entity. */
 import { badValueError } from '../../base/config-errors.js'
-import { type CoordinationError, coordinationError } from '../../base/errors.js'
+import { type CoordinationError, coordinationError, retriableError } from '../../base/errors.js'
 import { linkedSignal } from '../../base/linked-signal.js'
 import type { EntityName } from '../../format/fleet/names.js'
 import { WatchingDispatcher } from './dispatcher.js'
@@ -82,5 +82,5 @@ function isConnectFailure(error: NodeJS.ErrnoException): boolean {
 
 function unservedError(entity: EntityName, why: string): CoordinationError {
   const message = `Nobody serves the entity '${entity}' now: ${why}. The request was not sent; try again`
-  return coordinationError('TRANSPORT', message, { retriable: true })
+  return retriableError(message)
 }

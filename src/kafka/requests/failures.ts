@@ -4,7 +4,7 @@
  * A cluster or network failure is retried or reported as `TRANSPORT`. A fault of this library is neither: it is thrown
  * as it is.
  */
-import { type CoordinationError, coordinationError, isCoordinationError } from '../../base/errors.js'
+import { type CoordinationError, coordinationError, isCoordinationError, thrownMessage } from '../../base/errors.js'
 import { type ApiName, RequestFailure } from './connection.js'
 import { type Attempted, dispositionOf, kafkaErrorName, refusalError } from './error-table.js'
 
@@ -91,7 +91,7 @@ export function unauthorizedError(api: ApiName, errorCode: number, attempted: At
 export function transportError(cause: unknown): unknown {
   if (isCoordinationError(cause) || !isOperatingFailure(cause)) return cause
   if (cause instanceof Unanswered && isCoordinationError(cause.cause)) return cause.cause
-  const message = cause instanceof Error ? cause.message : String(cause)
+  const message = thrownMessage(cause)
   const kafkaCode = cause instanceof Unanswered ? cause.lastErrorCode : undefined
   return coordinationError(
     'TRANSPORT',

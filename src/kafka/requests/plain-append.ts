@@ -1,5 +1,5 @@
 /** Appends records outside a transaction. A lost answer may double them. */
-import { coordinationError } from '../../base/errors.js'
+import { coordinationError, retriableError } from '../../base/errors.js'
 import type { Cluster } from './cluster.js'
 import type { Deadline } from './deadline.js'
 import { produceUntilAnswered } from './produce.js'
@@ -22,7 +22,7 @@ export async function appendPlain(
     if (outcome.kind === 'appended') return outcome.baseOffset
     if (outcome.kind === 'permanent') throw outcome.error
     if (outcome.kind === 'unanswered') {
-      throw coordinationError('TRANSPORT', outcome.message, { retriable: true }, { cause: outcome.cause })
+      throw retriableError(outcome.message, outcome.cause)
     }
     if (outcome.kind !== 'refused') throw new Error(`a plain batch was answered '${outcome.kind}'`)
     const message = `Topic '${topic}' refused ${what} in partition ${partition}: ${outcome.message}`

@@ -4,7 +4,7 @@
  * A missing permission, a silent broker or an old one is such a reason and never an exception, so that the other questions go on. Nothing
  * in the cluster is changed, and no answer is judged here.
  */
-import { isCoordinationError } from '../../base/errors.js'
+import { isCoordinationError, thrownMessage } from '../../base/errors.js'
 import { withSignal } from '../../base/linked-signal.js'
 import { askAnyBroker } from './any-broker.js'
 import type { Cluster } from './cluster.js'
@@ -335,7 +335,7 @@ function outcomeOfCode(api: ApiName, errorCode: number, attempted: Attempted): N
 function outcomeOf(error: unknown, { signal }: Deadline, attempted?: Attempted): NoAnswer {
   if (signal?.aborted) throw signal.reason
   if (!isOperatingFailure(error) || isCoordinationError(error, 'CLOSED')) throw error
-  const reason = error instanceof Error ? error.message : String(error)
+  const reason = thrownMessage(error)
   if (error instanceof RequestFailure && error.kind === 'unsupported') return { kind: 'unsupported', reason }
   if (isCoordinationError(error, 'UNAUTHORIZED')) {
     return { kind: 'forbidden', operation: error.operation, resource: error.resource, reason }

@@ -3,7 +3,7 @@ import { type ConnectionOptions, createSecureContext } from 'node:tls'
 import type { KafkaConfig } from 'kafkajs'
 import { brokerListOf, defaultConnectionTimeoutMs, protocols } from '../../base/broker-list.js'
 import { badValueError } from '../../base/config-errors.js'
-import { coordinationError } from '../../base/errors.js'
+import { coordinationError, thrownMessage } from '../../base/errors.js'
 import { integerOption } from '../../base/option-checks.js'
 
 export const settingsForm = 'new CoordinationClient({ kafka: { brokers, ssl, sasl } })'
@@ -94,7 +94,7 @@ function sslOf(ssl: unknown): boolean | ConnectionOptions {
     createSecureContext(ssl)
   } catch (error) {
     // Node.js quotes a value of the wrong type, which may be the passphrase.
-    const [reason] = (error instanceof Error ? error.message : String(error)).split(' Received ')
+    const [reason] = thrownMessage(error).split(' Received ')
     throw refusal(`The TLS certificates and keys that are configured cannot be used: ${reason}`)
   }
   return ssl

@@ -1,5 +1,5 @@
 /** One partition of the fleet topic as a table: reads rows, updates them atomically, and deletes long-expired ones. */
-import { coordinationError, isCoordinationError } from '../../base/errors.js'
+import { isCoordinationError, retriableError } from '../../base/errors.js'
 import { withSignal } from '../../base/linked-signal.js'
 import { sleep } from '../../base/runtime.js'
 import type { Services } from '../../client/internals.js'
@@ -82,9 +82,7 @@ export class Table {
     decide: Decision,
   ): Promise<bigint | undefined> {
     if (this.#changes >= maxChanges) {
-      throw coordinationError('TRANSPORT', `${maxChanges} changes of leases wait already; try again later`, {
-        retriable: true,
-      })
+      throw retriableError(`${maxChanges} changes of leases wait already; try again later`)
     }
     const name = rowName(key)
     const run = () => this.#repeat(deadline, () => this.#decideAndSwap(key, author, deadline, decide))
@@ -184,8 +182,7 @@ export class Table {
           this.#pause = undefined
         })
         await withSignal(this.#pause, deadline.signal)
-        if (isPast(runtime, deadline))
-          throw coordinationError('TRANSPORT', cause.message, { retriable: true }, { cause })
+        if (isPast(runtime, deadline)) throw retriableError(cause.message, cause)
       }
     }
   }

@@ -4,7 +4,7 @@
  * Bumping that id's producer epoch ends its open transaction, but no lease, because leases are only rows in the log. So
  * the writer bumps it whenever an outcome is unknown, and another process may bump it to abort a blocking transaction.
  */
-import { coordinationError, isPermanent } from '../../base/errors.js'
+import { coordinationError, isPermanent, retriableError } from '../../base/errors.js'
 import { sleep, wallNow } from '../../base/runtime.js'
 import type { Services } from '../../client/internals.js'
 import { storeTransactionalId, writerHeader } from '../../format/fleet/store-rows.js'
@@ -79,7 +79,7 @@ export class Writer {
     const isMarkerLost = await this.#afterLookup(transactionalId, deadline, async (turn, lookup) => {
       if (lookup.producerId !== producerId) {
         const message = `The transaction at offset ${row.offset} of ${name} has no marker, and '${transactionalId}' no longer has its producer id; use \`kafka-transactions.sh abort\``
-        throw coordinationError('TRANSPORT', message, { retriable: true })
+        throw retriableError(message)
       }
       // The coordinator lists a partition until it has written the marker there, or has given that up.
       if (!lookup.partitions.includes(name)) return true

@@ -3,7 +3,7 @@
  *
  * The rules are in `src/election`, the steps of a challenge in `challenge.ts`. It must not lead: `term/leadership.ts` does.
  */
-import { coordinationError } from '../../base/errors.js'
+import { coordinationError, retriableError, thrownMessage } from '../../base/errors.js'
 import { instantOf, wallNow } from '../../base/runtime.js'
 import { expiryOf } from '../../election/lease-entry.js'
 import type { LeasePolicy } from '../../election/policy.js'
@@ -121,7 +121,7 @@ export class Campaign {
       const records = [registrationTombstone(this.#role, self.memberId, runtime)]
       await produceUntilAnswered(cluster, null, [this.#plainBatch(records)], deadline)
     } catch (error) {
-      this.#say('withdrawn', error instanceof Error ? error.message : String(error))
+      this.#say('withdrawn', thrownMessage(error))
     }
   }
 
@@ -316,7 +316,7 @@ export class Campaign {
       )
     }
     if (outcome?.kind !== 'unanswered') throw new Error(`a registration was answered '${outcome?.kind}'`)
-    throw coordinationError('TRANSPORT', outcome.message, { retriable: true }, { cause: outcome.cause })
+    throw retriableError(outcome.message, outcome.cause)
   }
 
   async #untilRegistered(registering: Promise<Reading>): Promise<void> {
@@ -376,7 +376,7 @@ export class Campaign {
     const { runtime } = this.#services
     const outcome = failedOrThrow(error, this.#signal)
     this.#health.failed(outcome.cause)
-    this.#say('failed', outcome.cause instanceof Error ? outcome.cause.message : String(outcome.cause))
+    this.#say('failed', thrownMessage(outcome.cause))
     this.#outage.noteFailure()
     const lease = this.#log.stateOf(this.#role)?.lease
     const wasLeader = lease?.kind === 'lease' && lease.member === this.#services.settings.memberId

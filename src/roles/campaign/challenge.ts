@@ -5,7 +5,7 @@
  * It holds I10 (what surrounds a plain mint) and I5 (the order of winning). `campaign.ts` decides when to challenge.
  */
 
-import { coordinationError, isCoordinationError, isPermanent } from '../../base/errors.js'
+import { isCoordinationError, isPermanent, retriableError } from '../../base/errors.js'
 import { type Instant, instantOf, longestSince } from '../../base/runtime.js'
 import { mayOvertake } from '../../election/head-start.js'
 import { freshnessLimits, isFresh, judgeLookup, needsSecondMint } from '../../election/lookup.js'
@@ -306,7 +306,7 @@ export class Challenge {
     const state = this.#log.stateOf(role)
     if (state === undefined) {
       const message = `The log of '${role}' is being read again`
-      return { kind: 'failed', cause: coordinationError('TRANSPORT', message, { retriable: true }) }
+      return { kind: 'failed', cause: retriableError(message) }
     }
     const swept = sweepOf(state, self, {
       now: runtime.monotonicNow(),

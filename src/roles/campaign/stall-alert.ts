@@ -2,6 +2,8 @@
  * Alerts a program whose campaign has failed for a while although brokers answer, such as where the transaction coordinator is not available.
  * Without a logger the program would wait in silence.
  */
+
+import { thrownMessage } from '../../base/errors.js'
 import type { CampaignHealth } from '../../services/health.js'
 import type { Services } from '../../services/services.js'
 
@@ -23,7 +25,7 @@ export function withStallAlert(
       const stalledForMs = runtime.monotonicNow() - succeededAt
       if (hasAlerted || failures.isClusterSilent || stalledForMs < stalledAfterMs) return
       hasAlerted = true
-      const reason = error instanceof Error ? error.message : String(error)
+      const reason = thrownMessage(error)
       const seconds = Math.round(stalledForMs / 1_000)
       diagnostics.alert(
         { role },

@@ -3,7 +3,7 @@
  *
  * The state that the follower keeps has the newest lease alone, so the role's partition is read from the start again. It must not write.
  */
-import { coordinationError } from '../../base/errors.js'
+import { retriableError } from '../../base/errors.js'
 import { type PastTerm, TermHistory } from '../../election/history.js'
 import { readRecord } from '../../election/record.js'
 import type { Role } from '../../format/names.js'
@@ -36,7 +36,7 @@ export async function historyOf(services: Services, role: Role, deadline: Deadli
     if (refusal !== undefined) throw refusal
     if (problem === undefined) return history.terms()
     const message = `The history of role '${role}' was not read to its end: ${problem}`
-    throw coordinationError('TRANSPORT', message, { retriable: true })
+    throw retriableError(message)
   } catch (error) {
     if (deadline.signal?.aborted) throw deadline.signal.reason
     throw transportError(error)

@@ -3,7 +3,7 @@
  *
  * No rule is asked, because the operator wants the holder gone, healthy or not. It must not lead.
  */
-import { coordinationError } from '../../base/errors.js'
+import { retriableError } from '../../base/errors.js'
 import { isBeingFinished } from '../../election/lookup.js'
 import type { LeadershipStatus } from '../../election/status.js'
 import { holderOf } from '../../election/succession.js'
@@ -125,7 +125,7 @@ export async function vacateDeposed(
   await log.readToEnd(role, deadline)
   const state = log.stateOf(role)
   if (state === undefined) {
-    throw coordinationError('TRANSPORT', `The log of '${role}' is being read again`, { retriable: true })
+    throw retriableError(`The log of '${role}' is being read again`)
   }
   const member = holderOf(state)?.member
   try {

@@ -5,6 +5,7 @@
  * listens on the same port again.
  */
 import { createServer, type Server, type Socket } from 'node:net'
+import { thrownMessage } from '../../base/errors.js'
 import { type Runtime, sleep } from '../../base/runtime.js'
 import type { DevBrokerLogger } from './log.js'
 
@@ -100,7 +101,7 @@ export class Listener {
         if (signal.aborted) return
         this.#server = undefined
         if (tries >= maxRetries) {
-          this.#warn(`port ${this.#port} could not be had again: ${error instanceof Error ? error.message : error}`)
+          this.#warn(`port ${this.#port} could not be had again: ${thrownMessage(error)}`)
           return
         }
         await sleep(this.#options.runtime, retryMs, signal).catch(() => undefined)

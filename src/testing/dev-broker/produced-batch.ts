@@ -4,6 +4,7 @@
  * A bad batch gives Kafka's error code and never throws. The cluster checks sequence numbers and epochs.
  */
 import zlib from 'node:zlib'
+import { thrownMessage } from '../../base/errors.js'
 import type { ProducedBatch, ProducedRecord, RecordHeader } from '../../kafka/requests/connection.js'
 import { crc32c } from '../../kafka/wire/bytes/crc32c.js'
 import {
@@ -93,7 +94,7 @@ function readBatch(bytes: Buffer, decompressed: Decompressed): DecodedBatch {
   } catch (error) {
     // zlib does not report how much it had unpacked before it failed.
     if (compression !== 0) decompressed.bytes += longestDecompressed
-    return invalid(`the records cannot be read: ${error instanceof Error ? error.message : String(error)}`)
+    return invalid(`the records cannot be read: ${thrownMessage(error)}`)
   }
 }
 

@@ -6,7 +6,7 @@
  * stays the same: the follower stops when the topic was made again, gained partitions or lost records.
  */
 
-import { type CoordinationError, coordinationError } from '../../base/errors.js'
+import { type CoordinationError, coordinationError, retriableError } from '../../base/errors.js'
 import { type Instant, instantOf, longestSince, sleep } from '../../base/runtime.js'
 import { listOffset, readingOf } from '../../kafka/requests/at-leader.js'
 import {
@@ -478,7 +478,7 @@ export class Follower {
       end === undefined
         ? `The end of ${name} could not be asked for in time${why}`
         : `${name} was not read to its end at ${end.end} in time (position ${position ?? 'unknown'})${why}`
-    return coordinationError('TRANSPORT', message, { retriable: true })
+    return retriableError(message)
   }
 
   /** Adds the partition to its leader's poll. A long poll in flight without the partition is cut short: its records would wait for the end of that poll. */

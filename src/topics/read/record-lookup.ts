@@ -5,7 +5,7 @@
  * partitions of one broker share their requests.
  */
 import { type Deferred, deferred } from '../../base/deferred.js'
-import { coordinationError } from '../../base/errors.js'
+import { coordinationError, retriableError } from '../../base/errors.js'
 import { atLeader, checkCode, readingOf, type TopicPartition } from '../../kafka/requests/at-leader.js'
 import type { Cluster } from '../../kafka/requests/cluster.js'
 import type { ApiRequest, ApiResponse, FetchedBatch, FetchedRecord, Node } from '../../kafka/requests/connection.js'
@@ -109,7 +109,7 @@ export class RecordLookup {
     const now = this.#cluster.runtime.monotonicNow()
     let late: Error | undefined
     while ((pass.at(-1)?.expiresAt ?? now) < now) {
-      late ??= coordinationError('TRANSPORT', `${nameOf(lookups)} was not read in time`, { retriable: true })
+      late ??= retriableError(`${nameOf(lookups)} was not read in time`)
       pass.pop()?.reject(late)
     }
     return pass.length

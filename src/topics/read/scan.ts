@@ -4,7 +4,7 @@
  * Unlike the follower it also reads a topic with wrong settings. It uses the `work` channel, in steps small enough for the other requests
  * there.
  */
-import { type CoordinationError, isCoordinationError } from '../../base/errors.js'
+import { type CoordinationError, isCoordinationError, thrownMessage } from '../../base/errors.js'
 import { fetchAt, listOffset, readingOf, stepBytes, type TopicPartition } from '../../kafka/requests/at-leader.js'
 import type { Cluster } from '../../kafka/requests/cluster.js'
 import { type FetchedBatch, type MissingCodec, RequestFailure } from '../../kafka/requests/connection.js'
@@ -102,7 +102,7 @@ export async function scanPartition(
   } catch (error) {
     if (deadline.signal?.aborted) throw deadline.signal.reason
     if (!isOperatingFailure(error) || isCoordinationError(error, 'CLOSED')) throw error
-    return log.result(error instanceof Error ? error.message : String(error))
+    return log.result(thrownMessage(error))
   } finally {
     progress?.end()
   }

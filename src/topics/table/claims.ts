@@ -6,7 +6,7 @@
  */
 
 import { Deadlines } from '../../base/deadlines.js'
-import { coordinationError, isCoordinationError } from '../../base/errors.js'
+import { coordinationError, isCoordinationError, retriableError } from '../../base/errors.js'
 import { maxOf } from '../../base/extremes.js'
 import { whenAborted } from '../../base/linked-signal.js'
 import { type Runtime, sleep } from '../../base/runtime.js'
@@ -95,7 +95,7 @@ export class Claims<Name, Owner> {
     this.#options = options
     this.#deadlines = new Deadlines(options.runtime, (claim) => {
       const message = `It was not decided in time who gets ${claim.name}; try again`
-      this.#giveUp(claim, coordinationError('TRANSPORT', message, { retriable: true }))
+      this.#giveUp(claim, retriableError(message))
     })
   }
 
@@ -119,7 +119,7 @@ export class Claims<Name, Owner> {
       signal?.throwIfAborted()
       if (this.#claims.has(name)) throw new Error(`${name} is being claimed already`)
       if (this.#claims.size >= maxClaims) {
-        throw coordinationError('TRANSPORT', `${maxClaims} claims wait already; try again later`, { retriable: true })
+        throw retriableError(`${maxClaims} claims wait already; try again later`)
       }
       const claim: Claim<Name, Owner> = {
         name,

@@ -6,7 +6,7 @@
  */
 import { types } from 'node:util'
 import zlib from 'node:zlib'
-import { coordinationError, isCoordinationError } from '../../../base/errors.js'
+import { coordinationError, isCoordinationError, thrownMessage } from '../../../base/errors.js'
 import type { Decoders, MissingCodec } from '../../requests/connection.js'
 import { lz4Bound } from './lz4-bound.js'
 import { MalformedError, Reader } from './reader.js'
@@ -78,7 +78,7 @@ export async function decompress(codec: number, bytes: Buffer, decoders: Decoder
     return Buffer.from(plain.buffer, plain.byteOffset, plain.length)
   } catch (cause) {
     if (cause instanceof MalformedError || isCoordinationError(cause)) throw cause
-    throw new MalformedError(`it cannot be decompressed: ${cause instanceof Error ? cause.message : cause}`, { cause })
+    throw new MalformedError(`it cannot be decompressed: ${thrownMessage(cause)}`, { cause })
   }
 }
 

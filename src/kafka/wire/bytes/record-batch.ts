@@ -9,6 +9,7 @@
  * memory, and not a response of megabytes.
  */
 import { gunzipSync } from 'node:zlib'
+import { thrownMessage } from '../../../base/errors.js'
 import type {
   DecodedBatch,
   DecodedRecord,
@@ -242,7 +243,7 @@ async function decompressBatch(
     decompressed.bytes += memoryOf(records, 0)
     return batch.control === undefined ? { ...batch, records } : { ...batch, control: controlOf(records) }
   } catch (error) {
-    const reason = error instanceof Error ? error.message : String(error)
+    const reason = thrownMessage(error)
     // Only the format's own checks fail in every process alike. A failure with a cause is that of a decoder.
     if (error instanceof MalformedError && error.cause === undefined) return { ...batch, undecodable: reason }
     const codec = codecNames[compression] ?? ''
@@ -392,7 +393,7 @@ function decodeRecords(
     const records = readRecords(reader, count, checked, baseOffset, wanted)
     return { records, decompressedBytes: compression === gzip ? memoryOf(records, reader.offset) : 0 }
   } catch (error) {
-    const reason = `records that cannot be read: ${error instanceof Error ? error.message : error}`
+    const reason = `records that cannot be read: ${thrownMessage(error)}`
     // zlib does not report how much it had unpacked before it failed.
     return { records: [], reason, decompressedBytes: compression === gzip ? checked.length * greatestGzipRatio : 0 }
   }
