@@ -153,6 +153,16 @@ export function sleep(runtime: Runtime, delayMs: number, signal?: AbortSignal): 
   })
 }
 
+/** Settles as `task` does, or resolves with undefined after `delayMs`. The task itself goes on. */
+export function waitAtMost<T>(runtime: Runtime, delayMs: number, task: Promise<T>): Promise<T | undefined> {
+  return new Promise((resolve, reject) => {
+    const timer = runtime.setTimer(delayMs, () => resolve(undefined))
+    const cancel = (): void => timer.cancel()
+    task.then(cancel, cancel)
+    task.then(resolve, reject)
+  })
+}
+
 // Kept here, since a test may replace the global by a fake.
 const soon = setImmediate
 

@@ -9,7 +9,7 @@ import { withCallerLines } from '../base/caller-lines.js'
 import { type CoordinationError, coordinationError, retriableError } from '../base/errors.js'
 import { linkedSignal, withSignal } from '../base/linked-signal.js'
 import { checkWork } from '../base/option-checks.js'
-import { sleep } from '../base/runtime.js'
+import { waitAtMost } from '../base/runtime.js'
 import { batchesOf } from '../consumer/batches.js'
 import type { ReadBatch } from '../consumer/messages.js'
 import { type ReadOptions, readPlanOf, type TableOptions } from '../consumer/options.js'
@@ -490,18 +490,16 @@ export class CoordinationClient implements AsyncDisposable {
     const { runtime } = this.#services
     const error = closedError()
     this.#closing.abort(error)
-    const finished = new AbortController()
     const works = this.#leads.awaited()
     const windUp = async (): Promise<void> => {
       // A work that is slow to stop must not keep the other roles.
       await Promise.all([works.settled, this.#campaigns.resignAllBut(works.roles)])
       await this.#campaigns.resignAll()
     }
-    const within = (ms: number, task: Promise<void>): Promise<void> =>
-      Promise.race([task, sleep(runtime, ms, finished.signal).catch(() => undefined)])
-    await within(timeoutMs, windUp())
-    if (timeoutMs < minResignationMs) await within(minResignationMs - timeoutMs, this.#campaigns.finishResignations())
-    finished.abort()
+    await waitAtMost(runtime, timeoutMs, windUp())
+    if (timeoutMs < minResignationMs) {
+      await waitAtMost(runtime, minResignationMs - timeoutMs, this.#campaigns.finishResignations())
+    }
     this.#campaigns.abandonAll(error)
     works.abandon()
     this.#services.close()

@@ -4,9 +4,9 @@
  * Partitions are opened and read independently, so one that is slow or has no leader holds up no other.
  */
 
-import { deferred } from '../base/deferred.js'
 import { coordinationError, isCoordinationError, retriableError, thrownMessage } from '../base/errors.js'
 import { linkedSignal, whenAborted, withSignal } from '../base/linked-signal.js'
+import { Notifier } from '../base/notifier.js'
 import { sleep } from '../base/runtime.js'
 import { partitionCountOf } from '../kafka/requests/partition-count.js'
 import { nameOf, offsetAt, oneRequest, type ReadPosition, type Source } from '../kafka/requests/source.js'
@@ -64,7 +64,7 @@ export class Loop {
   readonly #changed = new Set<Cursor>()
   readonly #unfinished = new Set<Source>()
   #chosen: Promise<readonly Chosen[]> | undefined
-  #change = deferred<void>()
+  readonly #change = new Notifier()
   /** Called with each feed before its first Fetch. */
   onFeed: (feed: Feed) => void = () => undefined
   /** Hears that a partition's log is no longer the one that was read. By default that is logged. */
@@ -82,7 +82,7 @@ export class Loop {
     this.#signal = signal
     this.#atEnd(() => {
       unlink()
-      this.#wake()
+      this.#change.notify()
     })
     if (plan.warning !== undefined) owner.warn(plan.warning)
     // Ends and `latest` count from the call, although the user may begin to iterate later.
@@ -126,7 +126,7 @@ export class Loop {
       if (due.length > 0) await this.#commit(due)
       else if (partition !== undefined) return await this.#take(partition)
       else if (this.#unfinished.size === 0) return undefined
-      else await this.#change.promise
+      else await this.#change.wait()
     }
   }
 
@@ -257,7 +257,7 @@ export class Loop {
       const firstPartitions = Math.min(position.firstPartitions ?? count, count)
       const cursor: Cursor = new Cursor(feed, group.id, positionsTopic, firstPartitions, () => {
         this.#changed.add(cursor)
-        this.#wake()
+        this.#change.notify()
       })
       partition.cursor = cursor
       this.#cursors.push(cursor)
@@ -299,12 +299,7 @@ export class Loop {
 
   #markReady(partition: OpenPartition): void {
     this.#ready.add(partition)
-    this.#wake()
-  }
-
-  #wake(): void {
-    this.#change.resolve()
-    this.#change = deferred()
+    this.#change.notify()
   }
 
   #atEnd(close: () => void): void {

@@ -6,7 +6,7 @@
  */
 
 import { thrownMessage } from '../../base/errors.js'
-import type { Runtime } from '../../base/runtime.js'
+import { type Runtime, waitAtMost } from '../../base/runtime.js'
 import type { PastTerm } from '../../election/history.js'
 import type { JsonOf } from '../../format/json.js'
 import type { ConsoleClient } from './observer.js'
@@ -68,15 +68,9 @@ export class Histories {
     return await this.#withinWait(reading.history)
   }
 
-  #withinWait(history: Promise<History>): Promise<History> {
-    return new Promise((resolve) => {
-      const problem = `reading it takes more than ${longestWaitMs / 1_000} s; ask again`
-      const timer = this.#runtime.setTimer(longestWaitMs, () => resolve({ terms: [], problem }))
-      void history.then((read) => {
-        timer.cancel()
-        resolve(read)
-      })
-    })
+  async #withinWait(history: Promise<History>): Promise<History> {
+    const problem = `reading it takes more than ${longestWaitMs / 1_000} s; ask again`
+    return (await waitAtMost(this.#runtime, longestWaitMs, history)) ?? { terms: [], problem }
   }
 
   async #readOne(role: string): Promise<History> {

@@ -6,7 +6,8 @@
  * members of fleets, and whether the cluster answers at all.
  */
 import { isCoordinationError, thrownMessage } from '../../base/errors.js'
-import { whenAborted } from '../../base/linked-signal.js'
+import { withSignal } from '../../base/linked-signal.js'
+import { Notifier } from '../../base/notifier.js'
 import { type Runtime, sleep } from '../../base/runtime.js'
 import type { CoordinationClient } from '../../index.js'
 import type { FleetRegistry } from './fleet-registry.js'
@@ -41,7 +42,7 @@ export class Observer {
   #listing: Promise<void> | undefined
   #listedAt = Number.NEGATIVE_INFINITY
   #openPages = 0
-  #wake: () => void = () => undefined
+  readonly #pageOpened = new Notifier()
 
   constructor(
     client: ConsoleClient,
@@ -75,7 +76,7 @@ export class Observer {
       this.#noteCluster({ state: 'starting', heardAt: this.#cluster.heardAt })
       this.#registry.noteSilence()
     }
-    this.#wake()
+    this.#pageOpened.notify()
     return () => {
       this.#openPages -= 1
     }
@@ -109,7 +110,7 @@ export class Observer {
 
   async #listForEver(): Promise<void> {
     while (!this.#signal.aborted) {
-      if (this.#openPages === 0) await this.#untilPageOpens()
+      if (this.#openPages === 0) await withSignal(this.#pageOpened.wait(), this.#signal).catch(() => undefined)
       else {
         await this.refreshed()
         await this.#pause(listIntervalMs)
@@ -142,16 +143,6 @@ export class Observer {
   #noteCluster(cluster: ClusterView): void {
     this.#cluster = cluster
     this.#clusterChanged()
-  }
-
-  #untilPageOpens(): Promise<void> {
-    return new Promise((resolve) => {
-      const unlink = whenAborted(this.#signal, resolve)
-      this.#wake = () => {
-        unlink()
-        resolve()
-      }
-    })
   }
 
   async #pause(ms: number): Promise<void> {

@@ -8,7 +8,8 @@
  */
 import { write } from 'node:fs'
 import { isatty } from 'node:tty'
-import { systemRuntime } from '../../base/runtime.js'
+import { Notifier } from '../../base/notifier.js'
+import { systemRuntime, waitAtMost } from '../../base/runtime.js'
 
 const standardError = 2
 const maxQueuedBytes = 262_144
@@ -26,7 +27,7 @@ let isWriting = false
 let isInCall = false
 /** Monotonic ms at which the reader took something last, or at which the writing began. */
 let movedAt = 0
-let whenWritten: (() => void)[] = []
+const allWritten = new Notifier()
 
 /** From now on writes nothing, or everything again. */
 export function muteError(isOn: boolean): void {
@@ -57,13 +58,7 @@ export async function errorWritten(patienceMs: number): Promise<{ readonly isBlo
   while (isWriting) {
     const leftMs = movedAt + patienceMs - systemRuntime.monotonicNow()
     if (leftMs <= 0) return { isBlocked: isInCall }
-    await new Promise<void>((resolve) => {
-      const timer = systemRuntime.setTimer(leftMs, resolve)
-      whenWritten.push(() => {
-        timer.cancel()
-        resolve()
-      })
-    })
+    await waitAtMost(systemRuntime, leftMs, allWritten.wait())
   }
   return { isBlocked: false }
 }
@@ -72,8 +67,7 @@ function writeNext(): void {
   const bytes = queued[0]
   isWriting = bytes !== undefined
   if (bytes === undefined) {
-    for (const written of whenWritten) written()
-    whenWritten = []
+    allWritten.notify()
     return
   }
   isInCall = true

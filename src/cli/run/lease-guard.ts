@@ -4,7 +4,7 @@
  * The command gets TERM so early that it has its whole grace before another member may lead. `run` sends the signals.
  */
 import { linkedSignal } from '../../base/linked-signal.js'
-import { type Runtime, sleep } from '../../base/runtime.js'
+import { type Runtime, sleep, waitAtMost } from '../../base/runtime.js'
 import type { Leadership } from '../../index.js'
 
 /** The command must get TERM now, and KILL at `killAt`. */
@@ -58,9 +58,7 @@ export async function untilEnding(
 
 async function tryRenewal(runtime: Runtime, term: GuardedTerm): Promise<void> {
   const renewal = term.renew().catch(() => undefined)
-  const done = new AbortController()
-  await Promise.race([renewal, sleep(runtime, renewWithinMs, done.signal).catch(() => undefined)])
-  done.abort()
+  await waitAtMost(runtime, renewWithinMs, renewal)
 }
 
 async function pause(runtime: Runtime, delayMs: number, signals: readonly AbortSignal[]): Promise<void> {

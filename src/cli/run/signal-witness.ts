@@ -5,7 +5,8 @@
  * apart. So this process keeps a child that does nothing (`cat` without input): if that child dies of the same signal, the others had it too.
  */
 import { type ChildProcess, spawn } from 'node:child_process'
-import { systemRuntime, type Timer } from '../../base/runtime.js'
+import { Notifier } from '../../base/notifier.js'
+import { systemRuntime, waitAtMost } from '../../base/runtime.js'
 
 /** A signal reaches all processes within much less time, also on a busy machine. */
 const sameTimeMs = 200
@@ -13,7 +14,7 @@ const sameTimeMs = 200
 export class SignalWitness {
   #child: ChildProcess | undefined
   #death: { readonly signal: NodeJS.Signals; readonly at: number } | undefined
-  readonly #waiting = new Set<() => void>()
+  readonly #died = new Notifier()
   #isStopped = false
 
   constructor() {
@@ -24,15 +25,7 @@ export class SignalWitness {
   async saw(signal: NodeJS.Signals): Promise<boolean> {
     // Without `cat`, as in an image that has Node.js alone, this process is signalled alone as a rule.
     if (this.#hasSeen(signal) || this.#child === undefined) return this.#hasSeen(signal)
-    await new Promise<void>((resolve) => {
-      const end = (): void => {
-        timer.cancel()
-        this.#waiting.delete(end)
-        resolve()
-      }
-      const timer: Timer = systemRuntime.setTimer(sameTimeMs, end)
-      this.#waiting.add(end)
-    })
+    await waitAtMost(systemRuntime, sameTimeMs, this.#died.wait())
     return this.#hasSeen(signal)
   }
 
@@ -57,7 +50,7 @@ export class SignalWitness {
       this.#child = undefined
       if (this.#isStopped || signal === null) return
       this.#death = { signal, at: systemRuntime.monotonicNow() }
-      for (const end of this.#waiting) end()
+      this.#died.notify()
       this.#start()
     })
   }

@@ -6,6 +6,7 @@
  */
 import { type Deferred, deferred } from '../../base/deferred.js'
 import { coordinationError, isCoordinationError, thrownMessage } from '../../base/errors.js'
+import { Notifier } from '../../base/notifier.js'
 import { callOfKept, noStamp, type PreparedSend } from '../../client/internals.js'
 import { blameFor, type Part } from './blame.js'
 import { type Encoded, named } from './encoding.js'
@@ -65,7 +66,7 @@ export class EntityWrites {
   #isWriting = false
   /** So many further writes take the records of one update only, so that a refused record finds its sender. */
   #singleWrites = 0
-  #progress: Deferred<void> | undefined
+  readonly #progress = new Notifier()
 
   constructor(options: WritesOptions) {
     this.#options = options
@@ -111,8 +112,7 @@ export class EntityWrites {
 
   /** Resolves when a write begins or settles. Call it only while `isWriting`. */
   progress(): Promise<void> {
-    this.#progress ??= deferred()
-    return this.#progress.promise
+    return this.#progress.wait()
   }
 
   /** Every outcome waits for a commit that begins later. That proves the token, and the updates on which it rests. */
@@ -183,13 +183,13 @@ export class EntityWrites {
       }
     }
     this.#isWriting = false
-    this.#noteProgress()
+    this.#progress.notify()
   }
 
   #takeNext(): Write | undefined {
     this.#inFlight = this.#next
     this.#next = undefined
-    this.#noteProgress()
+    this.#progress.notify()
     return this.#inFlight
   }
 
@@ -227,10 +227,5 @@ export class EntityWrites {
     for (const { update } of write.parts) update.fail(behind)
     this.dropNext(behind)
     this.#options.settled({ error, behind })
-  }
-
-  #noteProgress(): void {
-    this.#progress?.resolve()
-    this.#progress = undefined
   }
 }

@@ -1,5 +1,6 @@
 /** Gates that keep work on very many entities from blocking the event loop, or from running ahead of the log. */
-import { type Deferred, deferred } from '../../base/deferred.js'
+
+import { Notifier } from '../../base/notifier.js'
 import type { Runtime } from '../../base/runtime.js'
 
 export interface Gate {
@@ -50,10 +51,10 @@ const mostUnwritten = 2_500
 /** Lets terms end only as fast as their rows are written, because a note that waits in memory can be lost. */
 export class EndingGate implements Gate {
   readonly #slices: Slices
+  readonly #room = new Notifier()
+  readonly #written = new Notifier()
   #unwritten = 0
   #isShut = false
-  #room: Deferred<void> | undefined
-  #written: Deferred<void> | undefined
 
   constructor(slices: Slices) {
     this.#slices = slices
@@ -61,8 +62,7 @@ export class EndingGate implements Gate {
 
   pause(): Promise<void> | undefined {
     if (!this.#isShut && this.#unwritten < mostUnwritten) return this.#slices.pause()
-    this.#room ??= deferred()
-    return this.#room.promise
+    return this.#room.wait()
   }
 
   /** Called with 1 when a term has only its row left to write, and with -1 when that is written or has failed. */
@@ -73,9 +73,7 @@ export class EndingGate implements Gate {
 
   /** Resolves when no row waits to be written. */
   async written(): Promise<void> {
-    if (this.#unwritten === 0) return
-    this.#written ??= deferred()
-    await this.#written.promise
+    if (this.#unwritten !== 0) await this.#written.wait()
   }
 
   setShut(isShut: boolean): void {
@@ -84,12 +82,7 @@ export class EndingGate implements Gate {
   }
 
   #notify(): void {
-    if (!this.#isShut && this.#unwritten < mostUnwritten) {
-      this.#room?.resolve()
-      this.#room = undefined
-    }
-    if (this.#unwritten > 0) return
-    this.#written?.resolve()
-    this.#written = undefined
+    if (!this.#isShut && this.#unwritten < mostUnwritten) this.#room.notify()
+    if (this.#unwritten <= 0) this.#written.notify()
   }
 }

@@ -1,5 +1,6 @@
 /** Used when many entities move at once: limits concurrent `start` and `finish` calls, and batches log writes. */
-import { deferred } from '../../base/deferred.js'
+
+import { Notifier } from '../../base/notifier.js'
 import type { Runtime, Timer } from '../../base/runtime.js'
 import type { Gate } from './gates.js'
 import { IdleList } from './idle-list.js'
@@ -96,9 +97,9 @@ export class Throttle {
 /** Releases all waiting callers together: when all or 1,000 have arrived, or when the first has waited for 100 ms. */
 export class Barrier {
   readonly #runtime: Runtime
+  readonly #opened = new Notifier()
   #missing: number
   #waiting = 0
-  #opened = deferred<void>()
   #timer: Timer | undefined
 
   constructor(runtime: Runtime, expected: number) {
@@ -107,12 +108,12 @@ export class Barrier {
   }
 
   arrive(): Promise<void> {
-    const { promise } = this.#opened
+    const opened = this.#opened.wait()
     this.#missing -= 1
     this.#waiting += 1
     if (this.#missing <= 0 || this.#waiting >= mostAtBarrier) this.#open()
     else this.#timer ??= this.#runtime.setTimer(longestBarrierMs, () => this.#open())
-    return promise
+    return opened
   }
 
   /** From now on nobody waits. */
@@ -125,7 +126,6 @@ export class Barrier {
     this.#waiting = 0
     this.#timer?.cancel()
     this.#timer = undefined
-    this.#opened.resolve()
-    this.#opened = deferred()
+    this.#opened.notify()
   }
 }

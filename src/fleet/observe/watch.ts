@@ -3,8 +3,8 @@
  * changes. Only the names of changed entities are queued, so a slow reader skips intermediate statuses and no backlog
  * grows.
  */
-import { deferred } from '../../base/deferred.js'
 import { linkedSignal, whenAborted, withSignal } from '../../base/linked-signal.js'
+import { Notifier } from '../../base/notifier.js'
 import { sleep } from '../../base/runtime.js'
 import type { ClientInternals } from '../../client/internals.js'
 import type { EntityName } from '../../format/fleet/names.js'
@@ -22,7 +22,7 @@ export class EntityWatch implements AsyncIterableIterator<EntityStatus> {
   readonly #statuses: AsyncGenerator<EntityStatus, undefined>
   readonly #changed = new Set<EntityName>()
   readonly #reported = new Map<EntityName, EntityStatus>()
-  #news = deferred<void>()
+  readonly #news = new Notifier()
 
   constructor(
     client: ClientInternals,
@@ -75,16 +75,17 @@ export class EntityWatch implements AsyncIterableIterator<EntityStatus> {
     const members = new Set<MemberId | undefined>()
     const unlistenLog = log.listen({
       changed: (keys) => this.#mark(log, keys?.flatMap((key) => (key.kind === 'entity' ? key.entity : [])) ?? all()),
-      ended: () => this.#news.resolve(),
+      ended: () => this.#news.notify(),
     })
     const unlistenPeers = peers.listen((member) => {
       members.add(member)
-      this.#news.resolve()
+      this.#news.notify()
     })
     for (const unlisten of [unlistenLog, unlistenPeers]) whenAborted(signal, unlisten)
     this.#mark(log, all())
     for (;;) {
-      this.#news = deferred()
+      // Taken before the yields, so that a change during them is not missed.
+      const news = this.#news.wait()
       log.throwIfEnded()
       // `members` holds those whose lease or session has changed. That changes the status of their entities without
       // changing the entities' rows, so the log's listener does not report them. Mark them as changed here.
@@ -98,7 +99,7 @@ export class EntityWatch implements AsyncIterableIterator<EntityStatus> {
         const lease = member === undefined ? 'unknown' : peers.stateOf(member)
         if (lease !== undefined) yield* this.#report(entity, entityStatus(log.view, entity, lease))
       }
-      await withSignal(this.#news.promise, signal)
+      await withSignal(news, signal)
     }
   }
 
@@ -108,7 +109,7 @@ export class EntityWatch implements AsyncIterableIterator<EntityStatus> {
       if (isWatched) this.#changed.add(entity)
       else this.#changed.delete(entity)
     }
-    this.#news.resolve()
+    this.#news.notify()
   }
 
   *#report(entity: EntityName, status: EntityStatus): Generator<EntityStatus> {

@@ -4,7 +4,9 @@
  * The rules are in `src/election`, the steps of a challenge in `challenge.ts`. It must not lead: `term/leadership.ts` does.
  */
 import { coordinationError, retriableError, thrownMessage } from '../../base/errors.js'
-import { instantOf, wallNow } from '../../base/runtime.js'
+import { whenAborted } from '../../base/linked-signal.js'
+import { Notifier } from '../../base/notifier.js'
+import { instantOf, waitAtMost, wallNow } from '../../base/runtime.js'
 import { expiryOf } from '../../election/lease-entry.js'
 import type { LeasePolicy } from '../../election/policy.js'
 import type { Receipt } from '../../election/receipt.js'
@@ -45,8 +47,8 @@ export class Campaign {
   readonly #challenge: Challenge
   readonly #outage: Outage
   readonly #health: Pick<CampaignHealth, 'failed' | 'succeeded'>
+  readonly #news = new Notifier()
   #self: Self | undefined
-  #wake: (() => void) | undefined
   #isOnePass = false
   #failures = 0
   #busyLookups = 0
@@ -89,8 +91,9 @@ export class Campaign {
     this.#isOnePass = onePass
     const unlisten = this.#log.listen(this.#role, {
       changed: () => this.#changed(),
-      topicChanged: () => this.#wake?.(),
+      topicChanged: () => this.#news.notify(),
     })
+    const unlink = whenAborted(this.#signal, () => this.#news.notify())
     try {
       await this.#begin()
       for (;;) {
@@ -101,6 +104,7 @@ export class Campaign {
       }
     } finally {
       unlisten()
+      unlink()
     }
   }
 
@@ -290,7 +294,7 @@ export class Campaign {
         this.#self = { ...self, ownRegistration: present }
       }
     }
-    this.#wake?.()
+    this.#news.notify()
   }
 
   /** Writes the registration and reads the log up to it: its offset is an end that was asked for just now. */
@@ -398,19 +402,9 @@ export class Campaign {
         holder?.kind === 'lease' ? `held by '${holder.member}' under ${holder.token}` : 'waiting for its slot'
       this.#say('waiting', reason)
     }
-    return new Promise((resolve, reject) => {
-      const settle = (finish: () => void): void => {
-        timer.cancel()
-        this.#signal.removeEventListener('abort', onAbort)
-        this.#wake = undefined
-        finish()
-      }
-      const onAbort = (): void => settle(() => reject(this.#signal.reason))
-      const delayMs = Math.min((until ?? Number.POSITIVE_INFINITY) - now, this.#policy.leaseMs)
-      const timer = runtime.setTimer(delayMs, () => settle(resolve))
-      this.#wake = () => settle(resolve)
-      this.#signal.addEventListener('abort', onAbort, { once: true })
-    })
+    this.#signal.throwIfAborted()
+    const delayMs = Math.min((until ?? Number.POSITIVE_INFINITY) - now, this.#policy.leaseMs)
+    return waitAtMost(runtime, delayMs, this.#news.wait())
   }
 
   #say(outcome: string, reason: string): void {

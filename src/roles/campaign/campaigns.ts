@@ -6,7 +6,7 @@
  */
 import { type CoordinationError, coordinationError, isCoordinationError } from '../../base/errors.js'
 import { linkedSignal, withSignal } from '../../base/linked-signal.js'
-import { sleep } from '../../base/runtime.js'
+import { sleep, waitAtMost } from '../../base/runtime.js'
 import { expiryOf } from '../../election/lease-entry.js'
 import { type LeasePolicy, leasePolicy } from '../../election/policy.js'
 import type { Role } from '../../format/names.js'
@@ -218,9 +218,7 @@ export class Campaigns {
 
   /** Waits for a task, but not for long: its caller was aborted. */
   async #promptly(task: Promise<void>): Promise<void> {
-    const done = new AbortController()
-    await Promise.race([task, sleep(this.#services.runtime, promptMs, done.signal).catch(() => undefined)])
-    done.abort()
+    await waitAtMost(this.#services.runtime, promptMs, task)
   }
 
   /** Lets `resignAll` wait for a task. */

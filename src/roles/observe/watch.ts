@@ -7,6 +7,7 @@
 
 import { isCoordinationError, isPermanent } from '../../base/errors.js'
 import { linkedSignal, whenAborted, withSignal } from '../../base/linked-signal.js'
+import { Notifier } from '../../base/notifier.js'
 import { sleep, type Timer } from '../../base/runtime.js'
 import { type Authority, authorityOf } from '../../election/authority.js'
 import { expiryOf } from '../../election/lease-entry.js'
@@ -59,7 +60,7 @@ export class Watch implements AsyncIterableIterator<LeadershipStatus> {
   #signal: AbortSignal = this.#own.signal
   #transactionVersion = 0
   #isDescribing = false
-  #wake: (() => void) | undefined
+  readonly #news = new Notifier()
   #turn: Promise<unknown> = Promise.resolve()
   #state: 'open' | 'returned' | 'failed' = 'open'
 
@@ -100,7 +101,7 @@ export class Watch implements AsyncIterableIterator<LeadershipStatus> {
         this.#signal.throwIfAborted()
         const status = this.#take(log)
         if (status !== undefined) return { done: false, value: status }
-        await this.#somethingNew()
+        await withSignal(this.#news.wait(), this.#signal)
       }
     } catch (error) {
       // `return` was called while this step waited.
@@ -118,7 +119,7 @@ export class Watch implements AsyncIterableIterator<LeadershipStatus> {
   #end(): void {
     this.#own.abort(new Error('the watch has ended'))
     this.#free()
-    this.#wake?.()
+    this.#news.notify()
   }
 
   #free(): void {
@@ -203,7 +204,7 @@ export class Watch implements AsyncIterableIterator<LeadershipStatus> {
       this.#wanted.add(role)
       void this.#describeWanted(log)
     }
-    this.#wake?.()
+    this.#news.notify()
   }
 
   /** A caller that has not taken the role's last change yet must still get it, so that role stays. */
@@ -241,18 +242,6 @@ export class Watch implements AsyncIterableIterator<LeadershipStatus> {
     }
     this.#reported.set(role, { state: status.state, holder, token, term, note })
     return status
-  }
-
-  #somethingNew(): Promise<void> {
-    return new Promise((resolve) => {
-      const finish = (): void => {
-        unlink()
-        this.#wake = undefined
-        resolve()
-      }
-      const unlink = whenAborted(this.#signal, finish)
-      this.#wake = finish
-    })
   }
 
   /** Sets a timer for the end of the lease, because no record says that a lease has expired. */
@@ -294,7 +283,7 @@ export class Watch implements AsyncIterableIterator<LeadershipStatus> {
     try {
       await this.#persist((deadline) => log.readAllToEnd(roles, deadline))
       for (const role of roles) this.#changed.add(role)
-      this.#wake?.()
+      this.#news.notify()
     } catch (error) {
       this.#own.abort(error)
     }
@@ -352,7 +341,7 @@ export class Watch implements AsyncIterableIterator<LeadershipStatus> {
         this.#describedAt.delete(role)
         this.#changed.add(role)
       }
-      this.#wake?.()
+      this.#news.notify()
     }
   }
 }
