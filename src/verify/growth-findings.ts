@@ -5,7 +5,7 @@
  * quiet topic of an earlier release.
  */
 import { maxOf } from '../base/extremes.js'
-import type { Node } from '../kafka/requests/connection.js'
+import { type Node, shortestMarkerBytes } from '../kafka/requests/connection.js'
 import { growthSettings, stateGrowthSettings } from '../kafka/requests/topic.js'
 import { numberOf, type TopicCheck } from './cluster-findings.js'
 import type { Judgement, VerifySize } from './finding.js'
@@ -156,7 +156,7 @@ function judgeSlowStart(facts: GrowthFacts, changes: readonly Change[]): readonl
       `${hasWrongSettings ? 'If that does not help, see' : 'See'} that the brokers' log cleaner runs (log.cleaner.enable, log-cleaner.log, the metric uncleanable-partitions-count), and that no open transaction holds it back.`,
     !uncleaned &&
       !hasWrongSettings &&
-      `If ${retention} was lowered lately, wait until the old one has passed. Else commit less often: each commit leaves 78 bytes in each partition that it wrote to.`,
+      `If ${retention} was lowered lately, wait until the old one has passed. Else commit less often: each commit leaves ${shortestMarkerBytes} bytes in each partition that it wrote to.`,
   ]
   return [
     {

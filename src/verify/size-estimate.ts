@@ -4,7 +4,7 @@
  * Pure. Offsets say little about the size of a compacted log: after a month nearly all its bytes lie in the last thousandth of them. So the
  * next stretch is read where the known ones differ most.
  */
-import type { FetchedBatch } from '../kafka/requests/connection.js'
+import { type FetchedBatch, shortestMarkerBytes } from '../kafka/requests/connection.js'
 import type { VerifySize } from './finding.js'
 
 /** The batches between two offsets. `to` is the first offset behind them. */
@@ -55,7 +55,7 @@ export class SizeEstimate {
     for (const { baseOffset, lastOffset, control, bytes = 0 } of batches) {
       const isBeyond = baseOffset >= below
       // A marker's bytes include those of the markers that were left out before it, which may lie on both sides of `below`.
-      const leftOut = control === undefined ? 0 : Math.max(0, bytes - markerBytes)
+      const leftOut = control === undefined ? 0 : Math.max(0, bytes - shortestMarkerBytes)
       const counted = isBeyond ? (leftOut * Number(below - stretch.to)) / Number(baseOffset - stretch.to) : bytes
       stretch.bytes += counted
       if (control !== undefined) stretch.markerBytes += counted
@@ -92,7 +92,6 @@ export class SizeEstimate {
 
 type Measure = 'bytes' | 'markerBytes'
 
-const markerBytes = 78
 /** The bytes for each offset that the unread end of a log is suspected to have more than what lies before it. */
 const tailDensity = 100
 

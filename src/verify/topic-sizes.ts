@@ -4,12 +4,11 @@
  * The measurement needs READ on the topic. It keeps only the keys of one partition's samples for each broker.
  */
 import { isCoordinationError } from '../base/errors.js'
-import { fetchAt, listOffset, readingOf, type TopicPartition } from '../kafka/requests/at-leader.js'
+import { fetchAt, listOffset, retryRead, type TopicPartition } from '../kafka/requests/at-leader.js'
 import type { Cluster } from '../kafka/requests/cluster.js'
-import { type FetchedBatch, type MetadataTopic, type Node, RequestFailure } from '../kafka/requests/connection.js'
-import { type Deadline, isPast, withinTime } from '../kafka/requests/deadline.js'
-import { checkRetriable, isOperatingFailure } from '../kafka/requests/failures.js'
-import { retry } from '../kafka/requests/retry.js'
+import type { FetchedBatch, MetadataTopic, Node } from '../kafka/requests/connection.js'
+import { type Deadline, isPast } from '../kafka/requests/deadline.js'
+import { isOperatingFailure } from '../kafka/requests/failures.js'
 import { type Asked, byLeader, mayRead } from '../kafka/requests/survey.js'
 import type { PartitionScan } from '../topics/read/scan.js'
 import { keyText } from '../topics/table/judge.js'
@@ -19,6 +18,7 @@ import { SizeEstimate } from './size-estimate.js'
 /** 64 MiB in steps of 128 KiB. */
 const fetchesOfTopic = 512
 const fetchesOfPartition = { min: 12, max: 32 }
+const maxAttempts = 3
 
 /** Empty if the topic is not there or may not be read. What fails or comes too late is `at-least`. */
 export async function measureTopic(
@@ -68,16 +68,11 @@ async function measurePartition(
   fetches: number,
   deadline: Deadline,
 ): Promise<PartitionSize | undefined> {
-  const { runtime } = cluster
-  const check = (error: unknown, attempt: number): void => {
-    checkRetriable(error, readingOf(place))
-    if (attempt >= 2 || (error instanceof RequestFailure && error.kind === 'timeout')) throw error
-  }
   const ask = async <T>(request: () => Promise<T>): Promise<T | undefined> => {
     deadline.signal?.throwIfAborted()
-    if (isPast(runtime, deadline)) return undefined
+    if (isPast(cluster.runtime, deadline)) return undefined
     try {
-      return await retry(runtime, deadline, { check }, () => withinTime(runtime, request(), deadline))
+      return await retryRead(cluster, place, maxAttempts, deadline, request)
     } catch (error) {
       deadline.signal?.throwIfAborted()
       if (isCoordinationError(error, 'CLOSED') || !isOperatingFailure(error)) throw error

@@ -1,15 +1,17 @@
 /**
  * Single requests to the leader of a partition, on the `work` channel.
  *
- * Each is sent once. A leader that fails or has moved is forgotten, so that the caller's next attempt looks it up again.
+ * Each is sent once, unless `retryRead` repeats it. A leader that fails or has moved is forgotten, so that the
+ * next attempt looks it up again.
  */
 
 import type { Cluster } from './cluster.js'
 import { type ApiName, type ApiResponse, type FetchedBatch, RequestFailure, type RequestOptions } from './connection.js'
-import { type Deadline, requestDeadline } from './deadline.js'
+import { type Deadline, requestDeadline, withinTime } from './deadline.js'
 import { type Attempted, dispositionOf } from './error-table.js'
-import { checkAnswer, OperatingFailure } from './failures.js'
+import { checkAnswer, checkRetriable, OperatingFailure } from './failures.js'
 import type { PartitionLeader } from './metadata.js'
+import { retry } from './retry.js'
 
 export interface TopicPartition {
   readonly topic: string
@@ -176,4 +178,20 @@ export async function atLeader<T>(
     if (error instanceof RequestFailure) metadata.forget(topic, partition)
     throw error
   }
+}
+
+/** Makes up to `maxAttempts` attempts. None follows a timeout, which resets the socket that this client's leaders share. */
+export function retryRead<T>(
+  { runtime }: Cluster,
+  place: TopicPartition,
+  maxAttempts: number,
+  deadline: Deadline,
+  request: () => Promise<T>,
+): Promise<T> {
+  deadline.signal?.throwIfAborted()
+  const check = (error: unknown, attempt: number): void => {
+    checkRetriable(error, readingOf(place))
+    if (attempt + 1 >= maxAttempts || (error instanceof RequestFailure && error.kind === 'timeout')) throw error
+  }
+  return retry(runtime, deadline, { check }, () => withinTime(runtime, request(), deadline))
 }

@@ -93,6 +93,9 @@ export interface FetchedRecord {
  */
 export type RecordSelection = 'keys' | readonly bigint[]
 
+/** The size of a transaction marker in the log. It grows by a few bytes when the cleaner gives it a delete horizon. */
+export const shortestMarkerBytes = 78
+
 /** One record batch as a Fetch brought it; compaction may have emptied it. */
 export interface FetchedBatch {
   readonly baseOffset: bigint

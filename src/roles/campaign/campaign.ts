@@ -1,9 +1,9 @@
 /**
  * One member's campaign for a role: register, wait for the slot that the rules of succession give, challenge, and again until it has won.
  *
- * The rules are in `src/election`, the steps of a challenge in `challenge.ts`. It must not lead: `term/leadership.ts` does.
+ * The rules are in `election/`, and the steps of a challenge in `challenge.ts`. `roles/term/` takes over the won term.
  */
-import { coordinationError, retriableError, thrownMessage } from '../../base/errors.js'
+import { thrownMessage } from '../../base/errors.js'
 import { whenAborted } from '../../base/linked-signal.js'
 import { Notifier } from '../../base/notifier.js'
 import { instantOf, waitAtMost, wallNow } from '../../base/runtime.js'
@@ -19,7 +19,7 @@ import type { ProducedRecord } from '../../kafka/requests/connection.js'
 import { type Deadline, pause } from '../../kafka/requests/deadline.js'
 import { transportError } from '../../kafka/requests/failures.js'
 import type { TransactionLookup } from '../../kafka/requests/mint.js'
-import { type PartitionBatch, produceUntilAnswered } from '../../kafka/requests/produce.js'
+import { appendPlain } from '../../kafka/requests/plain-append.js'
 import { backoffMs, concurrentTransactionsDelayMs } from '../../kafka/requests/retry.js'
 import type { CampaignHealth } from '../../services/health.js'
 import { nextIncarnation } from '../../services/role-memory.js'
@@ -115,15 +115,15 @@ export class Campaign {
   async withdraw(): Promise<void> {
     const self = this.#self
     if (self === undefined) return
-    const { runtime, settings, cluster } = this.#services
+    const { runtime, settings } = this.#services
     const deadline: Deadline = { expiresAt: runtime.monotonicNow() + Math.min(withdrawMs, settings.requestTimeoutMs) }
     try {
       await this.#log.readToEnd(this.#role, deadline)
       const state = this.#log.stateOf(this.#role)
       const present = state === undefined ? undefined : registrationOf(state, self.memberId)
       if (present?.incarnation === undefined || compareIncarnations(present.incarnation, self.incarnation) !== 0) return
-      const records = [registrationTombstone(this.#role, self.memberId, runtime)]
-      await produceUntilAnswered(cluster, null, [this.#plainBatch(records)], deadline)
+      const tombstone = registrationTombstone(this.#role, self.memberId, runtime)
+      await this.#append(`the withdrawal of member '${self.memberId}'`, tombstone, deadline)
     } catch (error) {
       this.#say('withdrawn', thrownMessage(error))
     }
@@ -299,28 +299,15 @@ export class Campaign {
 
   /** Writes the registration and reads the log up to it: its offset is an end that was asked for just now. */
   async #register(): Promise<Reading> {
-    const { runtime, cluster, settings } = this.#services
+    const { runtime } = this.#services
     const { memberId, incarnation } = this.#me()
     const record = registrationRecord({ role: this.#role, memberId, incarnation }, runtime)
     const deadline = this.#shortly()
     const begunAt = instantOf(runtime)
-    const [outcome] = await produceUntilAnswered(cluster, null, [this.#plainBatch([record])], deadline)
-    if (outcome?.kind === 'appended') {
-      await this.#log.readTo(this.#role, outcome.baseOffset, deadline)
-      this.#outage.noteStep(begunAt.monotonic)
-      const end = { end: outcome.baseOffset + 1n, askedAt: begunAt.monotonic }
-      return { begunAt, end, transactionVersion: undefined }
-    }
-    if (outcome?.kind === 'permanent') throw outcome.error
-    if (outcome?.kind === 'refused') {
-      throw coordinationError(
-        'TOPIC',
-        `Topic '${settings.topic}' refused the registration of member '${memberId}': ${outcome.message}`,
-        { topic: settings.topic },
-      )
-    }
-    if (outcome?.kind !== 'unanswered') throw new Error(`a registration was answered '${outcome?.kind}'`)
-    throw retriableError(outcome.message, outcome.cause)
+    const [offset = 0n] = await this.#append(`the registration of member '${memberId}'`, record, deadline)
+    await this.#log.readTo(this.#role, offset, deadline)
+    this.#outage.noteStep(begunAt.monotonic)
+    return { begunAt, end: { end: offset + 1n, askedAt: begunAt.monotonic }, transactionVersion: undefined }
   }
 
   async #untilRegistered(registering: Promise<Reading>): Promise<void> {
@@ -333,9 +320,10 @@ export class Campaign {
   }
 
   /** Registrations are written outside transactions: they grant nothing. */
-  #plainBatch(records: readonly ProducedRecord[]): PartitionBatch {
-    const batch = { producerId: -1n, producerEpoch: -1, baseSequence: -1, transactional: false, records }
-    return { topic: this.#services.settings.topic, partition: this.#log.partitionOf(this.#role), batch }
+  #append(what: string, record: ProducedRecord, deadline: Deadline): Promise<readonly bigint[]> {
+    const { cluster, settings } = this.#services
+    const target = { topic: settings.topic, partition: this.#log.partitionOf(this.#role), records: [record] }
+    return appendPlain(cluster, what, [target], deadline)
   }
 
   /** A lease under a producer id that is new to the role counts only once a lookup names that id (I7). */

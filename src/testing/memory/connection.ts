@@ -21,14 +21,13 @@ import {
   type RequestOptions,
   type RequestTimes,
   resetCostsAnother,
+  shortestMarkerBytes,
 } from '../../kafka/requests/connection.js'
 import { offsetsOfPartitions } from './group-offsets.js'
 import { bytesOf } from './log.js'
 import { ofEachPartition } from './refusal.js'
 import { seamVersions } from './seam-versions.js'
 import type { Outcome, ServedName, ServedRequest, ServedResponse, ServingCluster, StoredBatch } from './served.js'
-
-const markerBytes = 78
 
 /** A request or an answer on its way through the network. */
 export interface Passage {
@@ -467,7 +466,7 @@ function asItIs(request: ServedRequest): Adapted {
 }
 
 function withSize(batch: StoredBatch): FetchedBatch {
-  return { ...batch, bytes: batch.control === undefined ? bytesOf(batch) : markerBytes }
+  return { ...batch, bytes: batch.control === undefined ? bytesOf(batch) : shortestMarkerBytes }
 }
 
 function encoded(batch: StoredBatch): EncodedBatch {

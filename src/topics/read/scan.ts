@@ -5,13 +5,12 @@
  * there.
  */
 import { type CoordinationError, isCoordinationError, thrownMessage } from '../../base/errors.js'
-import { fetchAt, listOffset, readingOf, stepBytes, type TopicPartition } from '../../kafka/requests/at-leader.js'
+import { fetchAt, listOffset, retryRead, stepBytes, type TopicPartition } from '../../kafka/requests/at-leader.js'
 import type { Cluster } from '../../kafka/requests/cluster.js'
-import { type FetchedBatch, type MissingCodec, RequestFailure } from '../../kafka/requests/connection.js'
-import { type Deadline, isPast, withinTime } from '../../kafka/requests/deadline.js'
-import { checkRetriable, isOperatingFailure, OperatingFailure } from '../../kafka/requests/failures.js'
+import type { FetchedBatch, MissingCodec } from '../../kafka/requests/connection.js'
+import { type Deadline, isPast } from '../../kafka/requests/deadline.js'
+import { isOperatingFailure, OperatingFailure } from '../../kafka/requests/failures.js'
 import { hasHoles } from '../../kafka/requests/holes.js'
-import { retry } from '../../kafka/requests/retry.js'
 import { codecError } from '../../kafka/requests/topic.js'
 import { ClearedBits } from './cleared-bits.js'
 import { bytesOf, nextFetchBytes } from './fetch-size.js'
@@ -57,15 +56,7 @@ export async function scanPartition(
   const { runtime } = cluster
   const log = new Log(place.partition)
   const clearedBits = new ClearedBits(cluster, place)
-  const check = (error: unknown, attempt: number): void => {
-    checkRetriable(error, readingOf(place))
-    // Each timeout resets the socket that this client's leaders share.
-    if (attempt + 1 >= maxAttempts || (error instanceof RequestFailure && error.kind === 'timeout')) throw error
-  }
-  const ask = <T>(request: () => Promise<T>): Promise<T> => {
-    deadline.signal?.throwIfAborted()
-    return retry(runtime, deadline, { check }, () => withinTime(runtime, request(), deadline))
-  }
+  const ask = <T>(request: () => Promise<T>): Promise<T> => retryRead(cluster, place, maxAttempts, deadline, request)
   let progress: FirstRead | undefined
   try {
     const askEnd = (): Promise<bigint> => ask(() => listOffset(cluster, place, 'latest', deadline))

@@ -3,6 +3,8 @@
  *
  * An old compacted log is mostly markers whose records the cleaner has removed, and a starting process reads them all.
  */
+
+import { shortestMarkerBytes } from '../../requests/connection.js'
 import { crc32c } from './crc32c.js'
 import { MalformedError } from './reader.js'
 import { headerLength } from './record-buffer.js'
@@ -16,9 +18,7 @@ const attributesAt = 21
 const producerIdAt = 43
 const controlBit = 0x20
 const compressionMask = 0x07
-/** A marker has 78 bytes, and a few more once the cleaner has given it a delete horizon. */
-const shortestMarker = 78
-const longestMarker = 96
+const longestMarkerBytes = 96
 /** An offset delta of 0, and the zigzag varint of 4, which is the length of a marker's key. */
 const beforeKey = 0x0008
 
@@ -31,7 +31,8 @@ export function markerAt(view: DataView, at: number, end: number): Marker | unde
 }
 
 function uncheckedMarkerAt(view: DataView, at: number, end: number): Marker | undefined {
-  if (end - at < shortestMarker || end - at > longestMarker || view.getInt8(at + magicAt) !== 2) return undefined
+  if (end - at < shortestMarkerBytes || end - at > longestMarkerBytes || view.getInt8(at + magicAt) !== 2)
+    return undefined
   if ((view.getInt16(at + attributesAt) & (controlBit | compressionMask)) !== controlBit) return undefined
   const record = at + headerLength
   if (view.getInt32(record - 4) !== 1 || view.getUint8(record) !== 2 * (end - record - 1)) return undefined
@@ -67,7 +68,7 @@ export function passMarkers(
 ): number {
   const length = view.getInt32(from + lengthAt)
   const size = lengthAt + 4 + length
-  const last = view.byteLength - Math.max(size, shortestMarker)
+  const last = view.byteLength - Math.max(size, shortestMarkerBytes)
   let given = from
   for (let at = from; at <= last && view.getInt32(at + lengthAt) === length; at += size) {
     const marker = uncheckedMarkerAt(view, at, at + size)
@@ -83,7 +84,7 @@ export function passMarkers(
 
 /** Markers whose bytes stay in the processor's cache while they are summed word by word. */
 const markersAtOnce = 255
-const sum = Buffer.alloc(longestMarker)
+const sum = Buffer.alloc(longestMarkerBytes)
 
 /**
  * A CRC is linear: the XOR of an odd number of batches of one size has the XOR of their checksums. So one CRC checks many
