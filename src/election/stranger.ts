@@ -31,7 +31,8 @@ export interface StrangerJudgement {
 const standMs = 1000
 
 /**
- * What to do about `lookup`, asked in the tick of its answer.
+ * What to do about `lookup`, asked in the tick of its answer. The caller must have read the log to its end since the
+ * previous lookup. Otherwise the stranger's lease could be in the log, unread.
  *
  * `mint` when the same pair was in two earlier lookups at least 1 s apart, the log was read to its end after each,
  * neither partition nor coordinator gave an error since, and the pair is still there; or one lease length after the
@@ -48,11 +49,9 @@ export function judgeStranger(
     /** Monotonic ms from which the challenger may challenge. */
     readonly slot: number
     readonly leaseMs: number
-    /** Whether the log was read to an end that was asked for after the answer of the lookup *before* this one. */
-    readonly readToEndSinceLastLookup: boolean
   },
 ): StrangerJudgement {
-  const { now, lastErrorAt, readToEndSinceLastLookup } = context
+  const { now, lastErrorAt } = context
   const pair: HeaderPair = lookup.found
     ? { producerId: lookup.producerId, producerEpoch: lookup.producerEpoch }
     : { producerId: -1n, producerEpoch: -1 }
@@ -65,12 +64,11 @@ export function judgeStranger(
     memory.pair.producerId === pair.producerId &&
     memory.pair.producerEpoch === pair.producerEpoch &&
     (lastErrorAt === undefined || lastErrorAt < memory.stoodSince)
-  // Without a read after the first lookup, the stranger's lease may be in the log and not read yet.
-  if (!unbroken || (!readToEndSinceLastLookup && !memory.stoodLongEnough)) {
+  if (!unbroken) {
     const fresh: StrangerMemory = { since, pair, stoodSince: lookup.answeredAt, stoodLongEnough: false }
     return { verdict, until: Math.min(lookup.answeredAt + standMs, giveUpAt), memory: fresh }
   }
-  if (readToEndSinceLastLookup && memory.stoodLongEnough) return { verdict: 'mint', until: now, memory }
+  if (memory.stoodLongEnough) return { verdict: 'mint', until: now, memory }
   const stoodLongEnough = lookup.sentAt - memory.stoodSince >= standMs
   const until = stoodLongEnough ? now : Math.min(memory.stoodSince + standMs, giveUpAt)
   return { verdict, until, memory: { ...memory, stoodLongEnough } }

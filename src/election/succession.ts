@@ -45,6 +45,7 @@ export interface Superseding {
  */
 export type Evaluation = { readonly reregister: boolean } & (
   | { readonly decision: 'register' }
+  /** A rule that all ports share, checked by the golden vectors. A campaign has no token, so it never gets this. */
   | { readonly decision: 'hold' }
   | { readonly decision: 'superseded'; readonly by: Superseding }
   | {

@@ -9,7 +9,6 @@ interface Step {
   readonly at: number
   readonly pair?: string
   readonly found?: boolean
-  readonly read?: boolean
   readonly lastErrorAt?: number
   readonly expected: readonly [verdict: 'mint' | 'wait', until: number]
 }
@@ -35,7 +34,6 @@ function run(steps: readonly Step[]): void {
       lastErrorAt: step.lastErrorAt,
       slot,
       leaseMs,
-      readToEndSinceLastLookup: step.read ?? true,
     })
     expect([judgement.verdict, judgement.until], `the look sent at ${step.at}`).toEqual(step.expected)
     memory = judgement.memory
@@ -43,9 +41,9 @@ function run(steps: readonly Step[]): void {
 }
 
 describe('judgeStranger', () => {
-  it('mints after the pair stood for a second, read to the end after both looks, and is still there', () => {
+  it('mints after the pair stood for a second and is still there', () => {
     run([
-      { at: 10_000, read: false, expected: ['wait', 11_002] },
+      { at: 10_000, expected: ['wait', 11_002] },
       { at: 11_002, expected: ['wait', 11_004] },
       { at: 11_005, expected: ['mint', 11_007] },
     ])
@@ -84,16 +82,6 @@ describe('judgeStranger', () => {
       { at: 10_000, lastErrorAt: 9_000, expected: ['wait', 11_002] },
       { at: 11_002, lastErrorAt: 9_000, expected: ['wait', 11_004] },
       { at: 11_005, lastErrorAt: 9_000, expected: ['mint', 11_007] },
-    ])
-  })
-
-  it('counts a lookup only if the log was read to its end after it', () => {
-    run([
-      { at: 10_000, expected: ['wait', 11_002] },
-      { at: 11_002, read: false, expected: ['wait', 12_004] },
-      { at: 12_004, expected: ['wait', 12_006] },
-      { at: 12_010, read: false, expected: ['wait', 12_012] },
-      { at: 12_015, expected: ['mint', 12_017] },
     ])
   })
 

@@ -56,10 +56,6 @@ export class Command {
     return new Command(child)
   }
 
-  get pid(): number | undefined {
-    return this.#process.pid
-  }
-
   send(signal: NodeJS.Signals): void {
     if (!this.#hasEnded) this.#process.kill(signal)
   }

@@ -228,11 +228,6 @@ const table: ReadonlyMap<number, CodeRow> = new Map<number, CodeRow>([
   [136, permanent('CONTROLLER_ID_NOT_REGISTERED')],
 ])
 
-/** Every code in the table, for the test that compares it with kafka-clients' own list. */
-export function knownKafkaCodes(): readonly { readonly code: number; readonly name: string }[] {
-  return [...table].map(([code, { name }]) => ({ code, name }))
-}
-
 /** Kafka's name of a code with the number, such as `PRODUCER_FENCED (90)`. */
 export function kafkaErrorName(code: number): string {
   return `${table.get(code)?.name ?? 'unknown Kafka error'} (${code})`

@@ -231,7 +231,6 @@ export class Challenge {
           lastErrorAt: this.#lastErrorAt(),
           slot: evaluation.slot,
           leaseMs,
-          readToEndSinceLastLookup: true,
         })
         this.#stranger = judgement.memory
         if (judgement.verdict === 'wait') {

@@ -3,12 +3,7 @@ import { readFileSync } from 'node:fs'
 import { describe, expect, test } from 'vitest'
 import type { ApiName } from '../../../src/kafka/requests/connection.js'
 import type { Disposition } from '../../../src/kafka/requests/error-table.js'
-import {
-  dispositionOf,
-  kafkaErrorName,
-  knownKafkaCodes,
-  refusalError,
-} from '../../../src/kafka/requests/error-table.js'
+import { dispositionOf, kafkaErrorName, refusalError } from '../../../src/kafka/requests/error-table.js'
 import { projectPath } from '../../support/project-root.js'
 
 interface KafkaError {
@@ -53,10 +48,9 @@ const permanentThoughRetriable: ReadonlyMap<number, string> = new Map([
 
 describe('the error table', () => {
   test('has every code of kafka-clients and no other, by the same name', () => {
-    const known = knownKafkaCodes()
-      .map(({ code, name }) => `${code} ${name}`)
-      .toSorted()
-    expect(known).toEqual(kafkaErrors.map(({ code, name }) => `${code} ${name}`).toSorted())
+    const everyInt16 = Array.from({ length: 2 ** 16 }, (_, index) => index - 2 ** 15)
+    const known = everyInt16.map(kafkaErrorName).filter((name) => !name.startsWith('unknown Kafka error'))
+    expect(known.toSorted()).toEqual(kafkaErrors.map(({ code, name }) => `${name} (${code})`).toSorted())
   })
 
   test('gives up on no code that Kafka calls retriable, save with a reason', () => {

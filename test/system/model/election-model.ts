@@ -268,7 +268,6 @@ class Moves {
         lastErrorAt: undefined,
         slot: evaluation.slot,
         leaseMs,
-        readToEndSinceLastLookup: true,
       })
       if (judgement.verdict === 'wait') {
         const waiting = { until: judgement.until, read: described.read }
