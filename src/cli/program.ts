@@ -1,7 +1,8 @@
 /**
  * What can be typed after `mandate`: the subcommands with their operands, flags and help.
  *
- * It parses the words and calls the subcommand. `main.ts` passes in the code of `subcommands/` as `Subcommands`.
+ * It parses the words and calls the subcommand. Each `act` imports its code on demand, because most of the start-up time
+ * is loading. So import only types from `subcommands/` here: `--help` must load no Kafka client.
  */
 import { Command, CommanderError } from 'commander'
 import { type ExitStatus, exitCodes } from './exit-codes.js'
@@ -34,32 +35,6 @@ import type { ReadFlags } from './subcommands/read.js'
 import type { RunFlags } from './subcommands/run.js'
 import type { VectorsFlags } from './subcommands/vectors.js'
 import type { WatchFlags } from './subcommands/watch.js'
-
-/** What each subcommand does. All resolve with how this process is to end. */
-export interface Subcommands {
-  run(role: string, command: readonly string[], flags: RunFlags): Promise<ExitStatus>
-  forget(role: string, flags: ClusterFlags): Promise<number>
-  describe(roles: readonly string[], flags: DescribeFlags): Promise<number>
-  watch(roles: readonly string[], flags: WatchFlags): Promise<number>
-  read(topic: string, flags: ReadFlags): Promise<number>
-  checkToken(role: string, token: string, flags: CheckTokenFlags): Promise<number>
-  depose(role: string, flags: DeposeFlags): Promise<number>
-  showFleet(fleet: string, entity: string | undefined, flags: FleetShowFlags): Promise<number>
-  showState(fleet: string, entity: string, flags: FleetShowFlags): Promise<number>
-  watchFleet(fleet: string, entities: readonly string[], flags: WatchFlags): Promise<number>
-  planFleet(fleet: string, flags: FleetShowFlags): Promise<number>
-  drainMember(fleet: string, member: string, flags: DrainFlags): Promise<number>
-  moveEntity(fleet: string, entity: string, to: string | undefined, flags: MoveFlags): Promise<number>
-  setWeight(fleet: string, member: string, weight: string, flags: RequestFlags): Promise<number>
-  showLeftovers(fleet: string, flags: LeftoversFlags): Promise<number>
-  pruneFleet(fleet: string, flags: PruneFlags): Promise<number>
-  init(flags: InitFlags): Promise<number>
-  doctor(flags: DoctorFlags): Promise<ExitStatus>
-  openConsole(flags: ConsoleFlags): Promise<ExitStatus>
-  openDevBroker(flags: DevBrokerFlags): Promise<number>
-  printVectors(flags: VectorsFlags): Promise<number>
-  verifyVectors(file: string): Promise<number>
-}
 
 const clusterFlags: FlagTable<ClusterFlags> = {
   brokers: {
@@ -154,16 +129,12 @@ interface Subcommand<Flags> {
 }
 
 /** Parses `words` and calls the subcommand. Resolves with how this process is to end. @throws what that throws. */
-export async function callSubcommand(
-  words: readonly string[],
-  version: string,
-  subcommands: Subcommands,
-): Promise<ExitStatus> {
+export async function callSubcommand(words: readonly string[], version: string): Promise<ExitStatus> {
   // `run` starts the words behind the first `--` as its command, so they are not parsed here.
   const end = words[0] === 'run' ? words.indexOf('--') : -1
   const [own, commandWords] = end < 0 ? [words, []] : [words.slice(0, end), words.slice(end + 1)]
   let status: ExitStatus = exitCodes.ok
-  const program = programOf(version, subcommands, commandWords, (ending) => {
+  const program = programOf(version, commandWords, (ending) => {
     status = ending
   })
   try {
@@ -179,7 +150,6 @@ export async function callSubcommand(
 /** The subcommands with their flags. `ended` gets the exit code of the subcommand that is called. */
 export function programOf(
   version: string,
-  subcommands: Subcommands,
   commandWords: readonly string[],
   ended: (status: ExitStatus) => void,
 ): Command {
@@ -208,7 +178,7 @@ export function programOf(
     operands: { '<role>': 'the role to lead' },
     flags: runFlags,
     example: 'mandate run nightly-report --wait-ms 0 -- node report.js --all',
-    act: ([role = ''], flags) => subcommands.run(role, commandWords, flags),
+    act: async ([role = ''], flags) => (await import('./subcommands/run.js')).run(role, commandWords, flags),
   })
     .usage('[options] ROLE -- COMMAND [ARGUMENT...]')
     .showHelpAfterError('(the command stands behind --, as in: mandate run nightly-report -- node report.js --all)')
@@ -219,7 +189,7 @@ export function programOf(
     operands: { '[role...]': 'roles; none for all' },
     flags: describeFlags,
     example: 'mandate describe orders -o json',
-    act: (roles, flags) => subcommands.describe(roles, flags),
+    act: async (roles, flags) => (await import('./subcommands/describe.js')).describe(roles, flags),
   })
 
   add<DescribeFlags>(program, 'roles', {
@@ -227,7 +197,7 @@ export function programOf(
     description: 'Lists every role that is led, was not given up, or is waited for.',
     flags: describeFlags,
     example: 'mandate roles -o ndjson',
-    act: (_, flags) => subcommands.describe([], flags),
+    act: async (_, flags) => (await import('./subcommands/describe.js')).describe([], flags),
   })
 
   add<WatchFlags>(program, 'watch', {
@@ -236,7 +206,7 @@ export function programOf(
     operands: { '[role...]': 'roles; none for all' },
     flags: { ...clusterFlags, output },
     example: 'mandate watch orders -o ndjson',
-    act: (roles, flags) => subcommands.watch(roles, flags),
+    act: async (roles, flags) => (await import('./subcommands/watch.js')).watch(roles, flags),
   })
 
   add<ReadFlags>(program, 'read', {
@@ -245,7 +215,7 @@ export function programOf(
     operands: { '<topic>': 'the topic to read' },
     flags: readFlags,
     example: 'mandate read commands --from latest --follow',
-    act: ([topic = ''], flags) => subcommands.read(topic, flags),
+    act: async ([topic = ''], flags) => (await import('./subcommands/read.js')).read(topic, flags),
   })
 
   add<CheckTokenFlags>(program, 'check-token', {
@@ -254,7 +224,8 @@ export function programOf(
     operands: { '<role>': 'the role', '<token>': 'producer id and epoch, such as 4242:7' },
     flags: { ...clusterFlags, output, timeoutMs: timeoutMs(15_000) },
     example: 'mandate check-token orders "$MANDATE_TOKEN" && ./ship',
-    act: ([role = '', token = ''], flags) => subcommands.checkToken(role, token, flags),
+    act: async ([role = '', token = ''], flags) =>
+      (await import('./subcommands/check-token.js')).checkToken(role, token, flags),
   })
 
   add<ClusterFlags>(program, 'forget', {
@@ -263,7 +234,7 @@ export function programOf(
     operands: { '<role>': 'the role' },
     flags: clusterFlags,
     example: 'mandate forget nightly-report',
-    act: ([role = ''], flags) => subcommands.forget(role, flags),
+    act: async ([role = ''], flags) => (await import('./subcommands/forget.js')).forget(role, flags),
   })
 
   add<DeposeFlags>(program, 'depose', {
@@ -272,7 +243,7 @@ export function programOf(
     operands: { '<role>': 'the role' },
     flags: { yes: given('do not ask'), ...clusterFlags, output, timeoutMs: timeoutMs(15_000) },
     example: 'mandate depose orders --yes',
-    act: ([role = ''], flags) => subcommands.depose(role, flags),
+    act: async ([role = ''], flags) => (await import('./subcommands/depose.js')).depose(role, flags),
   })
 
   const fleet = program
@@ -286,7 +257,7 @@ export function programOf(
     operands: { '<fleet>': 'the name of the fleet', '[entity]': 'an entity, or a shard as /SET/NUMBER' },
     flags: fleetFlags,
     example: 'mandate fleet show tenants acme',
-    act: ([name = '', entity], flags) => subcommands.showFleet(name, entity, flags),
+    act: async ([name = '', entity], flags) => (await import('./subcommands/fleet.js')).showFleet(name, entity, flags),
   })
   add<FleetShowFlags>(fleet, 'state', {
     summary: 'print the state of a durable entity',
@@ -294,7 +265,8 @@ export function programOf(
     operands: { '<fleet>': 'the name of the fleet', '<entity>': 'the entity' },
     flags: fleetFlags,
     example: 'mandate fleet state accounts acme -o json',
-    act: ([name = '', entity = ''], flags) => subcommands.showState(name, entity, flags),
+    act: async ([name = '', entity = ''], flags) =>
+      (await import('./subcommands/fleet-state.js')).showState(name, entity, flags),
   })
   add<WatchFlags>(fleet, 'watch', {
     summary: 'print each change of owner, state or term',
@@ -302,7 +274,8 @@ export function programOf(
     operands: { '<fleet>': 'the name of the fleet', '[entity...]': 'entities; none for all' },
     flags: { ...clusterFlags, output },
     example: 'mandate fleet watch tenants -o ndjson',
-    act: ([name = '', ...entities], flags) => subcommands.watchFleet(name, entities, flags),
+    act: async ([name = '', ...entities], flags) =>
+      (await import('./subcommands/fleet.js')).watchFleet(name, entities, flags),
   })
   add<DrainFlags>(fleet, 'drain', {
     summary: 'have a member give everything away',
@@ -316,7 +289,8 @@ export function programOf(
       ...fleetFlags,
     },
     example: 'mandate fleet drain tenants pod-2 --wait-ms 60000',
-    act: ([name = '', member = ''], flags) => subcommands.drainMember(name, member, flags),
+    act: async ([name = '', member = ''], flags) =>
+      (await import('./subcommands/fleet-requests.js')).drainMember(name, member, flags),
   })
   add<MoveFlags>(fleet, 'move', {
     summary: 'move an entity to another member',
@@ -332,7 +306,8 @@ export function programOf(
       ...fleetFlags,
     },
     example: 'mandate fleet move tenants acme pod-3',
-    act: ([name = '', entity = '', to], flags) => subcommands.moveEntity(name, entity, to, flags),
+    act: async ([name = '', entity = '', to], flags) =>
+      (await import('./subcommands/fleet-requests.js')).moveEntity(name, entity, to, flags),
   })
   add<RequestFlags>(fleet, 'weight', {
     summary: "change a member's part of the work",
@@ -340,7 +315,8 @@ export function programOf(
     operands: { '<fleet>': 'the name of the fleet', '<member>': "the member's id", '<weight>': '0.001 to 1000000' },
     flags: { waitMs: waitUntilDone, ...fleetFlags },
     example: 'mandate fleet weight tenants pod-2 0.5',
-    act: ([name = '', member = '', weight = ''], flags) => subcommands.setWeight(name, member, weight, flags),
+    act: async ([name = '', member = '', weight = ''], flags) =>
+      (await import('./subcommands/fleet-requests.js')).setWeight(name, member, weight, flags),
   })
   add<FleetShowFlags>(fleet, 'plan', {
     summary: 'show what the members would move to spread the load',
@@ -348,7 +324,7 @@ export function programOf(
     operands: { '<fleet>': 'the name of the fleet' },
     flags: fleetFlags,
     example: 'mandate fleet plan tenants',
-    act: ([name = ''], flags) => subcommands.planFleet(name, flags),
+    act: async ([name = ''], flags) => (await import('./subcommands/fleet.js')).planFleet(name, flags),
   })
   const contains = text('<text>', 'only names that contain this text')
   add<LeftoversFlags>(fleet, 'leftovers', {
@@ -357,7 +333,7 @@ export function programOf(
     operands: { '<fleet>': 'the name of the fleet' },
     flags: { contains, ...fleetFlags },
     example: 'mandate fleet leftovers tenants',
-    act: ([name = ''], flags) => subcommands.showLeftovers(name, flags),
+    act: async ([name = ''], flags) => (await import('./subcommands/fleet-leftovers.js')).showLeftovers(name, flags),
   })
   add<PruneFlags>(fleet, 'prune', {
     summary: 'remove the leftovers',
@@ -371,7 +347,7 @@ export function programOf(
       timeoutMs: timeoutMs(120_000),
     },
     example: 'mandate fleet prune tenants --notes --contains trial-',
-    act: ([name = ''], flags) => subcommands.pruneFleet(name, flags),
+    act: async ([name = ''], flags) => (await import('./subcommands/fleet-leftovers.js')).pruneFleet(name, flags),
   })
 
   add<InitFlags>(program, 'init', {
@@ -379,7 +355,7 @@ export function programOf(
     description: 'Makes the coordination topic if it is missing, and prints what to do after it was deleted.',
     flags: initFlags,
     example: 'mandate init --min-offset 48211',
-    act: (_, flags) => subcommands.init(flags),
+    act: async (_, flags) => (await import('./subcommands/init.js')).init(flags),
   })
 
   add<DoctorFlags>(program, 'doctor', {
@@ -395,7 +371,7 @@ export function programOf(
       timeoutMs: timeoutMs(30_000),
     },
     example: 'mandate doctor',
-    act: (_, flags) => subcommands.doctor(flags),
+    act: async (_, flags) => (await import('./subcommands/doctor.js')).doctor(flags),
   })
 
   add<ConsoleFlags>(program, 'console', {
@@ -404,7 +380,7 @@ export function programOf(
       'Serves a read-only page of all roles, live, and prints its address. It has no log-in: keep it on the loopback.',
     flags: consoleFlags,
     example: 'mandate console --port 0',
-    act: (_, flags) => subcommands.openConsole(flags),
+    act: async (_, flags) => (await import('./subcommands/console.js')).openConsole(flags),
   })
 
   add<DevBrokerFlags>(program, 'dev-broker', {
@@ -413,7 +389,7 @@ export function programOf(
       "Serves Kafka's protocol on 127.0.0.1 from memory, for development without a Kafka: it keeps nothing and has no passwords. Prints KAFKA_BROKERS=... when clients can connect.",
     flags: devBrokerFlags,
     example: 'mandate dev-broker --port 9092',
-    act: (_, flags) => subcommands.openDevBroker(flags),
+    act: async (_, flags) => (await import('./subcommands/dev-broker.js')).openDevBroker(flags),
   })
 
   const vectors = add<VectorsFlags>(program, 'vectors', {
@@ -424,14 +400,14 @@ export function programOf(
       notes: given('print those of notes and runs, as JSON'),
     },
     example: 'mandate vectors > vectors.tsv',
-    act: (_, flags) => subcommands.printVectors(flags),
+    act: async (_, flags) => (await import('./subcommands/vectors.js')).printVectors(flags),
   })
   add<object>(vectors, 'verify', {
     description: 'Compares the vectors that another implementation printed with these, and prints the differences.',
     operands: { '<file>': 'what it printed; - for standard input' },
     flags: {},
     example: './port-vectors | mandate vectors verify -',
-    act: ([file = '']) => subcommands.verifyVectors(file),
+    act: async ([file = '']) => (await import('./subcommands/vectors.js')).verifyVectors(file),
   })
   return program
 }

@@ -2,14 +2,13 @@
 import type { Command } from 'commander'
 import { describe, expect, test } from 'vitest'
 import { exitCodes } from '../../src/cli/exit-codes.js'
-import type { Subcommands } from '../../src/cli/program.js'
 import { programOf } from '../../src/cli/program.js'
 import { variableNames } from '../../src/cli/settings/setting-sources.js'
 import { tableOf, unquoted } from '../project/docs/pages.js'
 
 const page = 'docs/reference/command-line.md'
 // No subcommand is called.
-const { commands } = programOf('0.0.0', {} as Subcommands, [], () => undefined)
+const { commands } = programOf('0.0.0', [], () => undefined)
 /** `fleet` has no flags of its own, only its subcommands have. */
 const verbsWithFlags = commands.flatMap((command): (readonly [string, Command])[] =>
   command.name() === 'fleet'

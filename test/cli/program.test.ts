@@ -1,44 +1,35 @@
 /** What is typed reaches the subcommand: its operands, and its flags as typed values. */
-import { describe, expect, test } from 'vitest'
+import { readdirSync } from 'node:fs'
+import { describe, expect, test, vi } from 'vitest'
 import type { FlagTable } from '../../src/cli/flags.js'
 import { wholeNumber } from '../../src/cli/flags.js'
-import type { Subcommands } from '../../src/cli/program.js'
 import { callSubcommand } from '../../src/cli/program.js'
+import { projectPath } from '../support/project-root.js'
+
+type Subcommands = Record<string, (...given: readonly unknown[]) => unknown>
+
+const folder = projectPath('src/cli/subcommands')
+const modules: readonly Subcommands[] = await Promise.all(
+  readdirSync(folder).map((file) => import(`${folder}/${file}`)),
+)
 
 /** Calls the subcommand that was typed, and returns what it was called with. Every subcommand ends with 42. */
 async function typed(words: readonly string[]): Promise<{ readonly code: unknown; readonly call: readonly unknown[] }> {
   let call: readonly unknown[] = []
-  const subcommand =
-    (name: keyof Subcommands) =>
-    (...given: readonly unknown[]): Promise<number> => {
-      call = [name, ...given]
-      return Promise.resolve(42)
-    }
-  const code = await callSubcommand(words, '0.0.0', {
-    run: subcommand('run'),
-    forget: subcommand('forget'),
-    describe: subcommand('describe'),
-    watch: subcommand('watch'),
-    read: subcommand('read'),
-    checkToken: subcommand('checkToken'),
-    depose: subcommand('depose'),
-    showFleet: subcommand('showFleet'),
-    showState: subcommand('showState'),
-    watchFleet: subcommand('watchFleet'),
-    planFleet: subcommand('planFleet'),
-    showLeftovers: subcommand('showLeftovers'),
-    pruneFleet: subcommand('pruneFleet'),
-    drainMember: subcommand('drainMember'),
-    moveEntity: subcommand('moveEntity'),
-    setWeight: subcommand('setWeight'),
-    init: subcommand('init'),
-    doctor: subcommand('doctor'),
-    openConsole: subcommand('openConsole'),
-    openDevBroker: subcommand('openDevBroker'),
-    printVectors: subcommand('printVectors'),
-    verifyVectors: subcommand('verifyVectors'),
-  })
-  return { code, call }
+  const spies = modules.flatMap((module) =>
+    Object.keys(module).map((name) =>
+      vi.spyOn(module, name).mockImplementation((...given) => {
+        call = [name, ...given]
+        return 42
+      }),
+    ),
+  )
+  try {
+    const code = await callSubcommand(words, '0.0.0')
+    return { code, call }
+  } finally {
+    for (const spy of spies) spy.mockRestore()
+  }
 }
 
 const cluster = { logLevel: 'warn' }

@@ -10,7 +10,7 @@ import { given, type PromiseLine } from './promise-line.js'
 /** The promises of the command line. */
 export function promisesOfCommandLine(errorCodes: readonly string[]): readonly PromiseLine[] {
   // No subcommand is called.
-  const program = programOf('', {} as never, [], () => undefined)
+  const program = programOf('', [], () => undefined)
   return [...commandPromises(program, ''), ...exitPromises(errorCodes), ...environmentPromises()]
 }
 
