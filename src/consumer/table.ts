@@ -22,7 +22,10 @@ interface Row {
 interface PartitionRows {
   readonly feed: Feed
   readonly jumps: number
-  /** In the order of the newest writes. A key that is not UTF-8 stands as `notText` and its bytes in hex. */
+  /**
+   * The row that was written last comes last. The map's key is the record's key as text. If that is not UTF-8, it is
+   * `notText` followed by the bytes in hex.
+   */
   readonly rows: Map<string, Row>
 }
 

@@ -142,7 +142,7 @@ async function obstacleOf(client: WaitingClient, role: string, signal: AbortSign
   return { kind: 'free', problem: isRecent ? lastError.message : undefined }
 }
 
-/** Whether the role's partition has not answered for so long that it will hardly take the news that this member stops waiting. */
+/** Whether the role's partition seems unreachable. Then it is no use to wait long for the registration to be removed. */
 export function isSilent(client: Pick<WaitingClient, 'health'>, role: string): boolean {
   return (healthOf(client, role).heardMsAgo ?? 0) > hopelessSilenceMs
 }

@@ -38,7 +38,7 @@ export function isOperatingFailure(error: unknown): boolean {
   return error instanceof OperatingFailure || error instanceof RequestFailure || isCoordinationError(error)
 }
 
-/** Whether a broker lacks the request, or has refused it for good and not for want of a permission. */
+/** Whether the broker does not support the request, or answered it with a permanent error other than `UNAUTHORIZED`. */
 export function isUnserved(error: unknown): error is CoordinationError {
   if (isCoordinationError(error, 'UNSUPPORTED')) return true
   return isCoordinationError(error, 'TRANSPORT') && !error.retriable && error.kafkaCode !== undefined

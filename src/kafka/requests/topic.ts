@@ -1,5 +1,5 @@
 /**
- * Finds the coordination topic, creates it where that is allowed, and checks its settings.
+ * Finds one of the library's topics, creates it where that is allowed, and checks its settings.
  *
  * An existing topic is never changed: a wrong setting is refused, with the value found and the value wanted.
  */
