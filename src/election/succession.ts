@@ -8,7 +8,6 @@ import { compareIncarnations, type Incarnation } from '../format/headers.js'
 import type { MemberId } from '../format/names.js'
 import type { FencingToken } from '../format/token.js'
 import { headStartMs } from './head-start.js'
-import { leaseholder, registrant } from './incarnations.js'
 import { type CountedLease, expiryOf } from './lease-entry.js'
 import type { LeasePolicy } from './policy.js'
 import { type Receipt, seenAt } from './receipt.js'
@@ -200,4 +199,20 @@ function wroteLease(registration: RegistrationEntry, lease: CountedLease): boole
 
 function isSame(a: Incarnation, b: Incarnation): boolean {
   return compareIncarnations(a, b) === 0
+}
+
+/**
+ * Records of other ports carry no incarnation. They get one that is derived from the offset, so that any two of one
+ * member can be ordered (rule 5). Those of different members have no order.
+ */
+const unnamed = new Uint8Array(16)
+
+/** The incarnation that registered; without the header, born at the record's offset. */
+function registrant(entry: RegistrationEntry): Incarnation {
+  return entry.incarnation ?? { id: unnamed, birth: entry.offset, registeredAt: entry.registeredAt }
+}
+
+/** The incarnation that holds the lease; without the header, born at its term. */
+function leaseholder(lease: CountedLease): Incarnation {
+  return lease.incarnation ?? { id: unnamed, birth: lease.term, registeredAt: lease.grantedAt }
 }

@@ -7,10 +7,9 @@ import { checkNames } from '../base/option-checks.js'
 import { internalsOf } from '../client/internals.js'
 import type { CoordinationClient } from '../index.js'
 import { type GaugeSource, registerGauges } from './gauges.js'
-import { type AnyRegistry, type Instruments, registerInstruments } from './instruments.js'
+import { type AnyRegistry, type Instruments, registerInstruments, zeroFleet, zeroRole } from './instruments.js'
 import { observerFor } from './observer.js'
 import { type KnownLabels, roleLabeller } from './role-labels.js'
-import { zeroFleet, zeroRole } from './zeros.js'
 
 /** Options of `collectMetrics`. */
 export interface MetricsOptions {

@@ -1,5 +1,6 @@
 /** The metrics that events change. Their names and labels are under semver; `observer.ts` feeds them. */
 import { Counter, exponentialBuckets, Gauge, Histogram, type Registry, type RegistryContentType } from 'prom-client'
+import type { ErrorCode } from '../base/errors.js'
 
 /** A registry of either text format. */
 export type AnyRegistry = Registry<RegistryContentType>
@@ -59,4 +60,47 @@ export function registerInstruments(registry: AnyRegistry): Instruments {
     ),
     entityStepSeconds: histogram('mandate_entity_step_duration_seconds', ['fleet', 'step'], 'Time of a step.'),
   }
+}
+
+const labelsOf = (...codes: ErrorCode[]): string[] => codes.map((code) => code.toLowerCase())
+
+const ofCluster = labelsOf('TRANSPORT', 'TOPIC', 'UNAUTHORIZED', 'UNSUPPORTED', 'CONFIG')
+const ofTerm = labelsOf('FENCED', 'LEASE_EXPIRED', 'TERM_ENDED', 'SUPERSEDED', 'CLOSED')
+const ofCommit = labelsOf('COMMIT_UNKNOWN', 'TRANSACTION_ABORTED', 'REFUSED', 'RESIGNED', 'NOT_OWNER')
+
+const acquisitions = ['won', 'taken', 'aborted', ...ofCluster, ...labelsOf('WEDGED', 'SUPERSEDED')]
+const losses = [...ofTerm, ...labelsOf('TOPIC', 'UNAUTHORIZED')]
+const writeFailures = ['error', ...ofCluster, ...ofTerm, ...ofCommit]
+const runs = [
+  ...['done', 'failed', 'interrupted'].flatMap((outcome) =>
+    ['none', 'no-leader', 'overlap'].map((reason) => ({ outcome, reason })),
+  ),
+  ...['no-leader', 'overlap', 'late'].map((reason) => ({ outcome: 'skipped', reason })),
+]
+const steps = {
+  claim: ['won', 'taken', 'aborted', ...writeFailures.filter((label) => label !== 'error' && label !== 'closed')],
+  start: ['done', 'error'],
+  finish: ['done', 'error'],
+  release: ['handed-off', 'vacated', ...writeFailures],
+}
+const durableSteps = {
+  load: ['done', ...labelsOf('TRANSPORT', 'TOPIC', 'UNAUTHORIZED', 'SCHEMA', 'CLOSED')],
+  update: ['done', ...writeFailures, ...labelsOf('SCHEMA', 'REGISTRY')],
+}
+
+/** Starts the series of counters at zero: `increase` misses the event with which a series begins. */
+export function zeroRole(instruments: Instruments, role: string): void {
+  for (const outcome of acquisitions) instruments.acquisitions.inc({ role, outcome }, 0)
+  for (const reason of losses) instruments.losses.inc({ role, reason }, 0)
+  for (const outcome of ['committed', ...writeFailures]) instruments.writes.inc({ role, outcome }, 0)
+  for (const run of runs) instruments.runs.inc({ role, ...run }, 0)
+  instruments.lateRenewals.inc({ role }, 0)
+  instruments.handoverSeconds.zero({ role })
+  instruments.failoverSeconds.zero({ role })
+}
+
+/** As `zeroRole`. It may be called again: no value changes. */
+export function zeroFleet(instruments: Instruments, fleet: string, isDurable: boolean): void {
+  for (const [step, outcomes] of Object.entries({ ...steps, ...(isDurable && durableSteps) }))
+    for (const outcome of outcomes) instruments.entitySteps.inc({ fleet, step, outcome }, 0)
 }

@@ -3,21 +3,29 @@
 /// <reference lib="esnext.disposable" preserve="true" />
 import { tracingChannel } from 'node:diagnostics_channel'
 import {
+  type Attributes,
   context,
   diag,
   propagation,
   ROOT_CONTEXT,
   type Span,
   SpanKind,
+  SpanStatusCode,
   type Tracer,
   type TracerProvider,
   trace,
 } from '@opentelemetry/api'
 import { badValueError } from '../base/config-errors.js'
 import { checkNames } from '../base/option-checks.js'
-import { type TraceName, traceNames, tracingChannelName } from '../telemetry/tracing.js'
+import { type Action, traceOutcome } from '../telemetry/trace-outcome.js'
+import {
+  type TraceFields,
+  type TraceMessage,
+  type TraceName,
+  traceNames,
+  tracingChannelName,
+} from '../telemetry/tracing.js'
 import { packageVersion } from '../version.js'
-import { attributesOf, type Operation, recordEnd, spanName } from './spans.js'
 
 /** Options of `startTracing`. */
 export interface TracingOptions {
@@ -110,4 +118,45 @@ function checkOptions(options: TracingOptions): void {
   }
   if (typeof scheduledRenewals !== 'boolean')
     throw badValueError('scheduledRenewals', scheduledRenewals, 'true or false')
+}
+
+/** The message of any channel. */
+type Operation = TraceMessage<'acquire'> & Partial<TraceFields['write'] & TraceFields['entity']>
+
+function spanName(name: TraceName, { step }: Operation): string {
+  return step === undefined ? `mandate.${name}` : `mandate.${name}.${step}`
+}
+
+/** OpenTelemetry's conventions for messaging are not stable, so all attributes but `error.type` are the library's own. */
+const attributeNames = (['role', 'member', 'fleet', 'entity', 'term', 'messages'] as const).map(
+  (field) => [field, `mandate.${field}`] as const,
+)
+
+function attributesOf(operation: Operation): Attributes {
+  const attributes: Attributes = {}
+  for (const [field, name] of attributeNames) if (operation[field] !== undefined) attributes[name] = operation[field]
+  if (operation.topics !== undefined) attributes['mandate.topics'] = [...operation.topics]
+  return attributes
+}
+
+function recordEnd(span: Span, name: TraceName, operation: Operation): void {
+  const { step, result: value, error: reason } = operation
+  const outcome = traceOutcome(
+    step ?? (name as Action),
+    'error' in operation ? { status: 'rejected', reason } : { status: 'fulfilled', value },
+  )
+  if (outcome === undefined) recordError(span, reason)
+  else if (outcome !== 'done') span.setAttribute('mandate.outcome', outcome)
+  if (outcome === 'won') span.setAttribute('mandate.term', String((value as { readonly term: bigint }).term))
+}
+
+function recordError(span: Span, error: unknown): void {
+  if (error instanceof Error) {
+    span.recordException(error)
+    span.setAttribute('error.type', 'code' in error && typeof error.code === 'string' ? error.code : error.name)
+    span.setStatus({ code: SpanStatusCode.ERROR, message: error.message })
+  } else {
+    span.setAttribute('error.type', '_OTHER')
+    span.setStatus({ code: SpanStatusCode.ERROR, ...(typeof error === 'string' && { message: error }) })
+  }
 }

@@ -9,8 +9,7 @@ import { isCoordinationError } from '../../base/errors.js'
 import { versioned } from '../output/results.js'
 import type { ReadableRuns } from '../readable-runs.js'
 import type { EventStreams } from './event-streams.js'
-import { type FleetAnswer, fleetAnswers } from './fleet-answers.js'
-import type { FleetRegistry } from './fleet-registry.js'
+import type { FleetRegistry, ObservedFleet } from './fleet-registry.js'
 import { type Histories, timelineOf } from './histories.js'
 import { hostName, mayCall } from './host-check.js'
 import type { ConsoleClient, Observer } from './observer.js'
@@ -45,6 +44,25 @@ const safety = {
 const json = 'application/json; charset=utf-8'
 const eventStream = 'text/event-stream'
 const oneRole = '/api/roles/'
+
+type FleetAnswer = (fleet: ObservedFleet, query: URLSearchParams, signal: AbortSignal) => Promise<object>
+
+/** The JSON of a fleet, by path. Names stand in the query, because browsers remove `.` and `..` from a path. */
+const fleetAnswers: ReadonlyMap<string, FleetAnswer> = new Map<string, FleetAnswer>([
+  ['/api/fleet/members', async (fleet, _, signal) => ({ members: await fleet.members({ signal }) })],
+  [
+    '/api/fleet/entities',
+    (fleet, query, signal) => {
+      const { owner, contains, after } = Object.fromEntries(query)
+      return fleet.entities({ owner, contains, after, signal })
+    },
+  ],
+  ['/api/fleet/entity', (fleet, query, signal) => fleet.describe(query.get('entity') ?? '', { signal })],
+  [
+    '/api/fleet/history',
+    async (fleet, query, signal) => ({ owners: await fleet.history(query.get('entity') ?? '', { signal }) }),
+  ],
+])
 
 export function answerTo(
   services: AnswerServices,

@@ -8,7 +8,6 @@ import { type Deferred, deferred } from '../../base/deferred.js'
 import { coordinationError, isCoordinationError, thrownMessage } from '../../base/errors.js'
 import { Notifier } from '../../base/notifier.js'
 import { callOfKept, noStamp, type PreparedSend } from '../../client/internals.js'
-import { blameFor, type Part } from './blame.js'
 import { type Encoded, named } from './encoding.js'
 import { charactersOf, type NewId, type RememberedIds } from './remembered-ids.js'
 import type { EntityStorage, StateRecord } from './storage.js'
@@ -228,4 +227,40 @@ export class EntityWrites {
     this.dropNext(behind)
     this.#options.settled({ error, behind })
   }
+}
+
+interface Part {
+  /** `repeat`: its id was known. `read`: it changed nothing. */
+  readonly kind: 'wrote' | 'repeat' | 'read' | 'threw'
+  readonly sends: readonly PreparedSend[]
+}
+
+interface Blame<P> {
+  readonly blamed: readonly P[]
+  /** How many updates may have sent the refused record, if it is unknown which did. None of them is blamed. */
+  readonly suspects: number
+}
+
+const unknownTopicOrPartition = 3
+const topicAuthorizationFailed = 29
+
+/** Decides which updates of a failed write get its error. The others had no effect, and can be repeated. */
+function blameFor<P extends Part>(error: unknown, parts: readonly P[]): Blame<P> {
+  // A repeat may be that of an update in the same write.
+  if (isCoordinationError(error, 'COMMIT_UNKNOWN')) {
+    return { blamed: parts.filter(({ kind }) => kind === 'wrote' || kind === 'repeat'), suspects: 0 }
+  }
+  if (!isCoordinationError(error, 'REFUSED')) return { blamed: parts, suspects: 0 }
+  const writers = parts.filter(({ kind }) => kind === 'wrote')
+  const senders = writers.filter(({ sends }) => sends.some(({ topic }) => topic === error.topic))
+  // The refused topic is that of the state.
+  if (senders.length === 0) return { blamed: writers, suspects: 0 }
+  if (error.kafkaCode === unknownTopicOrPartition) {
+    const namesIt = ({ topic, partitionsNamed }: PreparedSend): boolean =>
+      topic === error.topic && partitionsNamed > error.partition
+    const naming = senders.filter(({ sends }) => sends.some(namesIt))
+    return { blamed: naming.length > 0 ? naming : senders, suspects: 0 }
+  }
+  const isCertain = senders.length === 1 || error.kafkaCode === topicAuthorizationFailed
+  return isCertain ? { blamed: senders, suspects: 0 } : { blamed: [], suspects: senders.length }
 }

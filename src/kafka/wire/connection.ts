@@ -22,7 +22,6 @@ import { compressBatches, encodeAhead } from './bytes/compression.js'
 import { missingCodec } from './bytes/decompression.js'
 import { decompressBatches, needsDecompressing } from './bytes/record-batch.js'
 import { Channel, type LogIns, type OnThrottled } from './channel.js'
-import { findCoordinatorsByKey } from './coordinators-by-key.js'
 import { kafkajsConfigOf } from './kafka-settings.js'
 import { brokerPoolOf, isSettings, type KafkajsBrokerPool } from './kafkajs-internals.js'
 import type { Destination } from './link.js'
@@ -168,4 +167,24 @@ async function withRecords(response: ApiResponse<'Fetch'>, decoders: Decoders): 
 /** The request's `api` is its name, which the type system cannot follow through the table. */
 function codecOf<A extends ApiName>(request: { readonly api: ApiName }): Codec<A> {
   return codecs[request.api] as unknown as Codec<A>
+}
+
+/**
+ * `FindCoordinators` for a broker that takes only one key in a request. Asks for all keys at once.
+ * Keys without an answer are left out, so that the next try asks for fewer. Rejects if none has one.
+ */
+async function findCoordinatorsByKey(
+  { keyType, keys }: ApiRequest<'FindCoordinators'>,
+  ask: (request: ApiRequest<'FindCoordinator'>) => Promise<ApiResponse<'FindCoordinator'>>,
+): Promise<ApiResponse<'FindCoordinators'>> {
+  const outcomes = await Promise.allSettled(
+    keys.map(async (key) => {
+      const { errorCode, node } = await ask({ api: 'FindCoordinator', keyType, key })
+      return { key, errorCode, node }
+    }),
+  )
+  const coordinators = outcomes.flatMap((outcome) => (outcome.status === 'fulfilled' ? [outcome.value] : []))
+  const [first] = outcomes
+  if (coordinators.length === 0 && first?.status === 'rejected') throw first.reason
+  return { coordinators }
 }

@@ -8,8 +8,10 @@
 import { isCoordinationError, isPermanent, retriableError } from '../../base/errors.js'
 import { type Instant, instantOf, longestSince } from '../../base/runtime.js'
 import { mayOvertake } from '../../election/head-start.js'
+import type { LeaseEntry } from '../../election/lease-entry.js'
 import { freshnessLimits, isFresh, judgeLookup, needsSecondMint } from '../../election/lookup.js'
 import type { LeasePolicy } from '../../election/policy.js'
+import type { Receipt } from '../../election/receipt.js'
 import type { RoleState } from '../../election/role-state.js'
 import { judgeStranger, type StrangerMemory } from '../../election/stranger.js'
 import { type Evaluation, type Self, staggeredMs, supersededBy } from '../../election/succession.js'
@@ -30,7 +32,6 @@ import { leaseRecord, registrationTombstone } from '../../topics/coordination-re
 import type { EndReached } from '../../topics/read/follower.js'
 import type { WonTerm } from '../term/won-term.js'
 import { supersededError } from '../term-errors.js'
-import { takeOverTime } from './take-over-time.js'
 
 export type ChallengeOutcome =
   | { readonly kind: 'led'; readonly won: WonTerm }
@@ -400,4 +401,18 @@ export function failedOrThrow(error: unknown, signal: AbortSignal): Extract<Chal
   if (isPermanent(cause)) throw cause
   if (!isOperatingFailure(cause)) throw cause
   return { kind: 'failed', cause }
+}
+
+/**
+ * For how long the role had no leader, as its winner saw that. `last` is the last record of the term before.
+ * A member that registered after it has no time: nobody may have wanted the role for days.
+ */
+function takeOverTime(
+  last: LeaseEntry | undefined,
+  registration: Receipt | undefined,
+  now: number,
+): Pick<AcquireSplit, 'handoverMs' | 'failoverMs'> {
+  if (last === undefined || registration === undefined || last.offset < registration.offset) return {}
+  const ms = now - last.receivedAt
+  return last.kind === 'tombstone' ? { handoverMs: ms } : { failoverMs: ms }
 }

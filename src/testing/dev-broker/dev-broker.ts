@@ -5,12 +5,11 @@
  * `src/testing/memory` is the cluster.
  */
 import type { Socket } from 'node:net'
-import { systemRuntime } from '../../base/runtime.js'
+import { type Runtime, systemRuntime, type Timer } from '../../base/runtime.js'
 import type { Node } from '../../kafka/requests/connection.js'
 import { MemoryCluster } from '../memory/cluster.js'
 import type { ServingCluster } from '../memory/served.js'
 import { converse } from './conversation.js'
-import { endingRuntime } from './ending-runtime.js'
 import { Listener, loopback } from './listener.js'
 import { safeLogger } from './log.js'
 import { bad, type ClusterServerOptions, type DevBrokerOptions, settingsOf } from './options.js'
@@ -97,4 +96,46 @@ function listenError(error: unknown): unknown {
   }
   if (error.code === 'EACCES') return bad('port', `names ${String(error.port)}, which this user may not listen on`)
   return error
+}
+
+/**
+ * A runtime whose timers can all be cancelled at once. Otherwise a long poll, or the next search for timed-out
+ * transactions, would keep the process alive for seconds after the dev broker is closed.
+ */
+interface EndingRuntime extends Runtime {
+  /** Cancels every timer. Timers that are set later are never called. */
+  end(): void
+}
+
+const inert: Timer = { cancel: () => {} }
+
+function endingRuntime(runtime: Runtime): EndingRuntime {
+  const timers = new Set<Timer>()
+  let hasEnded = false
+  return {
+    monotonicNow: () => runtime.monotonicNow(),
+    wallNow: () => runtime.wallNow(),
+    randomBytes: (length) => runtime.randomBytes(length),
+    random: () => runtime.random(),
+    processName: () => runtime.processName(),
+    setTimer(delayMs, callback) {
+      if (hasEnded) return inert
+      const timer = runtime.setTimer(delayMs, () => {
+        timers.delete(timer)
+        callback()
+      })
+      timers.add(timer)
+      return {
+        cancel: () => {
+          timers.delete(timer)
+          timer.cancel()
+        },
+      }
+    },
+    end() {
+      hasEnded = true
+      for (const timer of timers) timer.cancel()
+      timers.clear()
+    },
+  }
 }

@@ -76,3 +76,6 @@ export function servedApi<Request, Response>(codec: ServerCodec<Request, Respons
     },
   }
 }
+
+/** The delay that the broker asks of a client, in ms: always 0, because there are no quotas. */
+export const noThrottle = 0

@@ -1,7 +1,6 @@
 /** AddOffsetsToTxn 0 to 3: enlists a group's offsets in a transaction. */
 import type { ServedRequest, ServedResponse } from '../../memory/served.js'
-import type { ServerCodec } from '../server-codec.js'
-import { noThrottle } from './throttle.js'
+import { noThrottle, type ServerCodec } from '../server-codec.js'
 import { readTransactionIdentity } from './transaction-identity.js'
 
 export const addOffsetsToTxn: ServerCodec<ServedRequest<'AddOffsetsToTxn'>, ServedResponse<'AddOffsetsToTxn'>> = {

@@ -1,7 +1,6 @@
 /** AddPartitionsToTxn 0 to 3: enlists partitions in a transaction. The later versions are those of brokers among themselves. */
 import type { ServedRequest, ServedResponse } from '../../memory/served.js'
-import type { ServerCodec } from '../server-codec.js'
-import { noThrottle } from './throttle.js'
+import { noThrottle, type ServerCodec } from '../server-codec.js'
 import { readTopicPartitions, writeTopicErrors } from './topic-partitions.js'
 import { readTransactionIdentity } from './transaction-identity.js'
 

@@ -1,8 +1,7 @@
 /** AlterConfigs 0 to 2, of topics. The settings of a broker are refused, as Kafka refuses those that cannot change while it runs. */
 import type { ServedResponse } from '../../memory/served.js'
-import type { Ask, ServerCodec } from '../server-codec.js'
+import { type Ask, noThrottle, type ServerCodec } from '../server-codec.js'
 import { wireCode } from '../wire-codes.js'
-import { noThrottle } from './throttle.js'
 
 export interface AlteredResource {
   readonly type: number

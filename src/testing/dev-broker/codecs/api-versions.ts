@@ -3,8 +3,7 @@
  *
  * The answer names the versions of the codecs in this folder and not those of the cluster's own answer.
  */
-import type { Range, ServerCodec } from '../server-codec.js'
-import { noThrottle } from './throttle.js'
+import { noThrottle, type Range, type ServerCodec } from '../server-codec.js'
 
 const supportedFeaturesTag = 0
 const finalizedFeaturesEpochTag = 1

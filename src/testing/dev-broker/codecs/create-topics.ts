@@ -1,8 +1,7 @@
 /** CreateTopics 2 to 5. Requests that assign replicas or only validate are refused. */
 import type { ServedResponse } from '../../memory/served.js'
-import type { ServerCodec } from '../server-codec.js'
+import { noThrottle, type ServerCodec } from '../server-codec.js'
 import { wireCode } from '../wire-codes.js'
-import { noThrottle } from './throttle.js'
 
 export interface CreateTopicsQuestion {
   readonly timeoutMs: number

@@ -1,6 +1,5 @@
 /** DeleteGroups 0 to 2: groups with the offsets that they committed. */
-import type { ServerCodec } from '../server-codec.js'
-import { noThrottle } from './throttle.js'
+import { noThrottle, type ServerCodec } from '../server-codec.js'
 
 export interface DeletedGroup {
   readonly groupId: string

@@ -1,7 +1,6 @@
 /** DeleteRecords 0 to 2: deletes the records of partitions below an offset. */
 import type { ServedResponse } from '../../memory/served.js'
-import type { ServerCodec } from '../server-codec.js'
-import { noThrottle } from './throttle.js'
+import { noThrottle, type ServerCodec } from '../server-codec.js'
 
 export interface CutTopic {
   readonly topic: string

@@ -1,6 +1,5 @@
 /** DeleteTopics 1 to 5: topics by their names. */
-import type { ServerCodec } from '../server-codec.js'
-import { noThrottle } from './throttle.js'
+import { noThrottle, type ServerCodec } from '../server-codec.js'
 
 export interface DeletedTopic {
   readonly topic: string

@@ -1,8 +1,7 @@
 /** DescribeConfigs 1 to 4: the configuration of topics, and of the broker that is asked. */
 import type { ServedResponse } from '../../memory/served.js'
-import type { Ask, ServerCodec } from '../server-codec.js'
+import { type Ask, noThrottle, type ServerCodec } from '../server-codec.js'
 import { wireCode } from '../wire-codes.js'
-import { noThrottle } from './throttle.js'
 
 export interface ConfigResource {
   readonly type: number

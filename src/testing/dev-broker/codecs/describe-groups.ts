@@ -1,7 +1,6 @@
 /** DescribeGroups 0 to 5: members and state of consumer groups. No member is static (KIP-345). */
 import type { ServedResponse } from '../../memory/served.js'
-import type { ServerCodec } from '../server-codec.js'
-import { noThrottle } from './throttle.js'
+import { noThrottle, type ServerCodec } from '../server-codec.js'
 
 type Described = ServedResponse<'DescribeGroups'> & { readonly groupId: string }
 

@@ -1,8 +1,7 @@
 /** DescribeProducers 0: the producers that a leader knows of its partitions (KIP-664). */
 import type { TopicPartitions } from '../../../kafka/requests/connection.js'
 import type { ServedResponse } from '../../memory/served.js'
-import type { ServerCodec } from '../server-codec.js'
-import { noThrottle } from './throttle.js'
+import { noThrottle, type ServerCodec } from '../server-codec.js'
 import { readTopicPartitions } from './topic-partitions.js'
 
 export interface ProducersOfTopic {

@@ -1,7 +1,6 @@
 /** DescribeTransactions 0: what the coordinator knows of transactional ids (KIP-664). */
 import type { ServedRequest, ServedResponse } from '../../memory/served.js'
-import type { ServerCodec } from '../server-codec.js'
-import { noThrottle } from './throttle.js'
+import { noThrottle, type ServerCodec } from '../server-codec.js'
 
 type Api = 'DescribeTransactions'
 

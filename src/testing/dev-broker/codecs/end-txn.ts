@@ -1,7 +1,6 @@
 /** EndTxn 0 to 5: commits or aborts; from version 5 on the answer carries the pair to go on with (KIP-890). */
 import type { ServedRequest, ServedResponse } from '../../memory/served.js'
-import type { ServerCodec } from '../server-codec.js'
-import { noThrottle } from './throttle.js'
+import { noThrottle, type ServerCodec } from '../server-codec.js'
 import { readTransactionIdentity } from './transaction-identity.js'
 
 export const endTxn: ServerCodec<ServedRequest<'EndTxn'>, ServedResponse<'EndTxn'>> = {

@@ -7,10 +7,9 @@
 
 import type { FieldWriter, TaggedField } from '../../../kafka/wire/bytes/fields.js'
 import type { FetchedPartition, ServedRequest, ServedResponse } from '../../memory/served.js'
-import type { ServerCodec } from '../server-codec.js'
+import { noThrottle, type ServerCodec } from '../server-codec.js'
 import { encodeStored } from '../stored-batch.js'
 import { wireCode } from '../wire-codes.js'
-import { noThrottle } from './throttle.js'
 
 type Asked = Omit<ServedRequest<'Fetch'>, 'api'>
 

@@ -1,7 +1,6 @@
 /** FindCoordinator 0 to 4: the broker that coordinates a group or a transactional id; from version 4 on of many keys at once. */
 import type { Node } from '../../../kafka/requests/connection.js'
-import { NoAnswer, type ServerCodec } from '../server-codec.js'
-import { noThrottle } from './throttle.js'
+import { NoAnswer, noThrottle, type ServerCodec } from '../server-codec.js'
 
 type KeyType = 'group' | 'transaction'
 

@@ -1,8 +1,7 @@
 /** Heartbeat 1 to 2: the versions before static members (KIP-345). */
 import type { ServedRequest, ServedResponse } from '../../memory/served.js'
-import type { ServerCodec } from '../server-codec.js'
+import { noThrottle, type ServerCodec } from '../server-codec.js'
 import { readGroupMember } from './group-member.js'
-import { noThrottle } from './throttle.js'
 
 export const heartbeat: ServerCodec<ServedRequest<'Heartbeat'>, ServedResponse<'Heartbeat'>> = {
   name: 'Heartbeat',

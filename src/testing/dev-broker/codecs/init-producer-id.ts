@@ -1,7 +1,6 @@
 /** InitProducerId 0 to 4: a producer id, and a mint of its epoch; from version 3 on with the pair that is expected (KIP-360). */
 import type { ServedRequest, ServedResponse } from '../../memory/served.js'
-import type { ServerCodec } from '../server-codec.js'
-import { noThrottle } from './throttle.js'
+import { noThrottle, type ServerCodec } from '../server-codec.js'
 
 const noProducerId = -1n
 const noProducerEpoch = -1

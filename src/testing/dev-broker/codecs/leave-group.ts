@@ -1,7 +1,6 @@
 /** LeaveGroup 1 to 2: the versions before static members (KIP-345). */
 import type { ServedRequest, ServedResponse } from '../../memory/served.js'
-import type { ServerCodec } from '../server-codec.js'
-import { noThrottle } from './throttle.js'
+import { noThrottle, type ServerCodec } from '../server-codec.js'
 
 export const leaveGroup: ServerCodec<ServedRequest<'LeaveGroup'>, ServedResponse<'LeaveGroup'>> = {
   name: 'LeaveGroup',

@@ -1,7 +1,6 @@
 /** ListGroups 0 to 3: the groups that this broker coordinates. */
 import type { ServedResponse } from '../../memory/served.js'
-import type { ServerCodec } from '../server-codec.js'
-import { noThrottle } from './throttle.js'
+import { noThrottle, type ServerCodec } from '../server-codec.js'
 
 export const listGroups: ServerCodec<undefined, ServedResponse<'ListGroups'>> = {
   name: 'ListGroups',

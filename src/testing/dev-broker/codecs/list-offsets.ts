@@ -1,7 +1,6 @@
 /** ListOffsets 1 to 8: the first offset of a partition, its end, or the first one at or after a timestamp. */
 import type { ServedRequest, ServedResponse } from '../../memory/served.js'
-import { NoAnswer, type ServerCodec } from '../server-codec.js'
-import { noThrottle } from './throttle.js'
+import { NoAnswer, noThrottle, type ServerCodec } from '../server-codec.js'
 
 type Position = ServedRequest<'ListOffsets'>['topics'][number]['partitions'][number]['at']
 

@@ -1,7 +1,6 @@
 /** ListTransactions 0 and 1: the transactions that this broker coordinates, by state and from version 1 on by age (KIP-664, KIP-994). */
 import type { ServedRequest, ServedResponse } from '../../memory/served.js'
-import type { ServerCodec } from '../server-codec.js'
-import { noThrottle } from './throttle.js'
+import { noThrottle, type ServerCodec } from '../server-codec.js'
 
 export interface ListTransactionsQuestion {
   readonly states: readonly string[]

@@ -2,8 +2,7 @@
 import type { MetadataPartition } from '../../../kafka/requests/connection.js'
 import type { FieldWriter } from '../../../kafka/wire/bytes/fields.js'
 import type { ServedRequest, ServedResponse } from '../../memory/served.js'
-import { NoAnswer, type ServerCodec } from '../server-codec.js'
-import { noThrottle } from './throttle.js'
+import { NoAnswer, noThrottle, type ServerCodec } from '../server-codec.js'
 
 const internalTopics: ReadonlySet<string> = new Set(['__consumer_offsets', '__transaction_state'])
 const noTopicId = ''

@@ -1,9 +1,8 @@
 /** OffsetCommit 2 to 6: the versions before static members (KIP-345). Offsets are kept for good, whatever retention is asked for. */
 import type { ServedRequest, ServedResponse } from '../../memory/served.js'
-import type { ServerCodec } from '../server-codec.js'
+import { noThrottle, type ServerCodec } from '../server-codec.js'
 import { readGroupMember } from './group-member.js'
 import { readOffsetsToCommit } from './offsets-to-commit.js'
-import { noThrottle } from './throttle.js'
 import { writeTopicErrors } from './topic-partitions.js'
 
 export const offsetCommit: ServerCodec<ServedRequest<'OffsetCommit'>, ServedResponse<'OffsetCommit'>> = {

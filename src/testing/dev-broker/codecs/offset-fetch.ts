@@ -2,8 +2,7 @@
 import type { ApiResponse, TopicPartitions } from '../../../kafka/requests/connection.js'
 import { offsetsOfPartitions } from '../../memory/group-offsets.js'
 import type { ServedResponse } from '../../memory/served.js'
-import type { ServerCodec } from '../server-codec.js'
-import { noThrottle } from './throttle.js'
+import { noThrottle, type ServerCodec } from '../server-codec.js'
 
 export interface OffsetFetchQuestion {
   readonly groupId: string

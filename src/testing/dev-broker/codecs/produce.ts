@@ -6,9 +6,8 @@
  */
 import type { ServedRequest, ServedResponse } from '../../memory/served.js'
 import { decodeProduced } from '../produced-batch.js'
-import { NoAnswer, type ServerCodec } from '../server-codec.js'
+import { NoAnswer, noThrottle, type ServerCodec } from '../server-codec.js'
 import { wireCode } from '../wire-codes.js'
-import { noThrottle } from './throttle.js'
 
 export interface ProduceQuestion {
   readonly transactionalId: string | null

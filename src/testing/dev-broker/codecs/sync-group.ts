@@ -1,8 +1,7 @@
 /** SyncGroup 1 to 2: the versions before static members (KIP-345). */
 import type { ServedRequest, ServedResponse } from '../../memory/served.js'
-import type { ServerCodec } from '../server-codec.js'
+import { noThrottle, type ServerCodec } from '../server-codec.js'
 import { readGroupMember, readKeptBytes } from './group-member.js'
-import { noThrottle } from './throttle.js'
 
 export const syncGroup: ServerCodec<ServedRequest<'SyncGroup'>, ServedResponse<'SyncGroup'>> = {
   name: 'SyncGroup',

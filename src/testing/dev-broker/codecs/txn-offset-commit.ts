@@ -1,8 +1,7 @@
 /** TxnOffsetCommit 0 to 3: commits a group's offsets in a transaction. */
 import type { ServedRequest, ServedResponse } from '../../memory/served.js'
-import type { ServerCodec } from '../server-codec.js'
+import { noThrottle, type ServerCodec } from '../server-codec.js'
 import { readOffsetsToCommit } from './offsets-to-commit.js'
-import { noThrottle } from './throttle.js'
 import { writeTopicErrors } from './topic-partitions.js'
 
 export const txnOffsetCommit: ServerCodec<ServedRequest<'TxnOffsetCommit'>, ServedResponse<'TxnOffsetCommit'>> = {
