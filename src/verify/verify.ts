@@ -19,28 +19,23 @@ import { sentVersions } from '../services/connect.js'
 import type { Services } from '../services/services.js'
 import type { SettledRecord } from '../topics/read/markers.js'
 import { type PartitionScan, scanPartition } from '../topics/read/scan.js'
-import {
-  type BrokerFacts,
-  judgeBrokers,
-  judgeOptionalTopic,
-  judgeProducers,
-  judgeRolePermissions,
-  judgeRowWriters,
-  judgeStateTopic,
-  judgeTopic,
-  judgeTopicPermissions,
-  judgeTransactionLog,
-  judgeTransactions,
-  numberOf,
-  type TopicCheck,
-} from './cluster-findings.js'
+import { type BrokerFacts, judgeBrokers, numberOf } from './broker-findings.js'
 import { type Judgement, notChecked, orderedFindings, type VerifyFinding } from './finding.js'
 import { type GrowthFacts, judgeGrowth } from './growth-findings.js'
 import { LogReading, type RoleLookup } from './log-findings.js'
 import { MemberAddresses } from './member-findings.js'
+import { judgeRolePermissions, judgeRowWriters, judgeTopicPermissions } from './permission-findings.js'
 import { StampClashes } from './stamp-findings.js'
 import { explainedForState, storedCountFindings } from './state-findings.js'
+import {
+  judgeOptionalTopic,
+  judgeStateTopic,
+  judgeTopic,
+  judgeTransactionLog,
+  type TopicCheck,
+} from './topic-findings.js'
 import { measureTopic, withScans } from './topic-sizes.js'
+import { judgeProducers, judgeTransactions } from './transaction-findings.js'
 
 const transactionLog = '__transaction_state'
 /** Roles mostly share their permissions, and to ask for those of one takes a request. */

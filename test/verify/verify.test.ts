@@ -12,21 +12,16 @@ import { sentVersions } from '../../src/services/connect.js'
 import type { SettledRecord } from '../../src/topics/read/markers.js'
 import type { PartitionScan } from '../../src/topics/read/scan.js'
 import { scanPartition } from '../../src/topics/read/scan.js'
-import type { BrokerFacts, TopicCheck } from '../../src/verify/cluster-findings.js'
-import {
-  judgeBrokers,
-  judgeOptionalTopic,
-  judgeProducers,
-  judgeRolePermissions,
-  judgeTopic,
-  judgeTopicPermissions,
-  judgeTransactionLog,
-  judgeTransactions,
-} from '../../src/verify/cluster-findings.js'
+import type { BrokerFacts } from '../../src/verify/broker-findings.js'
+import { judgeBrokers } from '../../src/verify/broker-findings.js'
 import type { Judgement } from '../../src/verify/finding.js'
 import { notChecked, orderedFindings } from '../../src/verify/finding.js'
 import type { LogContext, RoleLookup } from '../../src/verify/log-findings.js'
 import { LogReading } from '../../src/verify/log-findings.js'
+import { judgeRolePermissions, judgeTopicPermissions } from '../../src/verify/permission-findings.js'
+import type { TopicCheck } from '../../src/verify/topic-findings.js'
+import { judgeOptionalTopic, judgeTopic, judgeTransactionLog } from '../../src/verify/topic-findings.js'
+import { judgeProducers, judgeTransactions } from '../../src/verify/transaction-findings.js'
 import { node, otherNode, requestTimeoutMs, watched, world } from '../kafka/requests/support.js'
 import type { HandMadeRecord } from '../support/hand-made.js'
 import { leaseRecord, registrationRecord } from '../support/hand-writer.js'

@@ -1,0 +1,147 @@
+/** Judges the brokers by their request versions, features and settings. Pure. */
+import type { ApiRange, ApiResponse, Node } from '../kafka/requests/connection.js'
+import type { Asked } from '../kafka/requests/survey.js'
+import { commonVersion, describeVersions, servesUpTo, versionRemedy } from '../kafka/requests/versions.js'
+import { type Judgement, notChecked, type VerifySeverity } from './finding.js'
+
+/** A request that the library sends, with the versions that it can send. */
+export interface SentVersions extends ApiRange {
+  readonly api: string
+  /** Only checks send it, and they go on without it. */
+  readonly isOptional: boolean
+}
+
+export interface BrokerFacts {
+  readonly node: Node
+  readonly versions: Asked<ApiResponse<'ApiVersions'>>
+  readonly settings: Asked<Configs>
+}
+
+export type Configs = ReadonlyMap<string, string | null>
+
+export function judgeBrokers(
+  brokers: readonly BrokerFacts[],
+  sent: readonly SentVersions[],
+  transactionTimeoutMs: number,
+): readonly Judgement[] {
+  const findings = brokers.flatMap(({ node, versions, settings }) =>
+    versions.kind === 'answered'
+      ? [
+          ...judgeVersions(node, versions.value, sent),
+          ...judgeVerification(node, versions.value, settings),
+          ...(settings.kind === 'answered' ? judgeBrokerSettings(node, settings.value, transactionTimeoutMs) : []),
+        ]
+      : [unreachable(node, versions.reason)],
+  )
+  // A permission counts for the whole cluster, so one finding is enough.
+  const unread = brokers.find(({ versions, settings }) => versions.kind === 'answered' && settings.kind !== 'answered')
+  if (unread !== undefined && unread.settings.kind !== 'answered') {
+    findings.push(notChecked("the brokers' settings", unread.settings))
+  }
+  return [...findings, ...judgeTransactionVersion(brokers)]
+}
+
+function unreachable(node: Node, reason: string): Judgement {
+  return {
+    code: 'broker-unreachable',
+    severity: 'error',
+    found: `no answer from ${node.host}:${node.port}: ${reason}`,
+    wanted: 'an answer from every broker that the cluster names',
+    remedy: 'see that the broker runs, and that this process can reach the address that it advertises',
+    broker: node.id,
+  }
+}
+
+function judgeVersions(
+  node: Node,
+  { apis }: ApiResponse<'ApiVersions'>,
+  sent: readonly SentVersions[],
+): readonly Judgement[] {
+  return sent.flatMap((versions): readonly Judgement[] => {
+    const { api, apiKey, isOptional } = versions
+    const range = apis.find((candidate) => candidate.apiKey === apiKey)
+    if (commonVersion(versions, range) !== undefined) return []
+    const served = range === undefined ? 'not at all' : `in ${describeVersions(range)}`
+    return [
+      {
+        code: 'api-unsupported',
+        severity: isOptional ? 'info' : 'error',
+        found: `${api} is served ${served}`,
+        wanted: `${api} in ${describeVersions(versions)}`,
+        remedy: isOptional
+          ? 'nothing: only checks need it; docs/operations/cluster.md#missing-requests names them'
+          : versionRemedy(versions, range),
+        broker: node.id,
+      },
+    ]
+  })
+}
+
+function judgeBrokerSettings(node: Node, settings: Configs, transactionTimeoutMs: number): readonly Judgement[] {
+  const longest = numberOf(settings, 'transaction.max.timeout.ms')
+  if (longest === undefined || longest >= transactionTimeoutMs) return []
+  return [
+    {
+      code: 'transaction-timeout',
+      severity: 'error',
+      found: `transaction.max.timeout.ms = ${longest}`,
+      wanted: `at least ${transactionTimeoutMs}, the client's transactionTimeoutMs`,
+      remedy: 'raise it on every broker, or lower transactionTimeoutMs or leaseMs',
+      broker: node.id,
+    },
+  ]
+}
+
+const verification = 'transaction.partition.verification.enable'
+
+/** Whether the broker checks that a write belongs to an open transaction (KIP-890). */
+function judgeVerification(
+  node: Node,
+  { apis, features }: ApiResponse<'ApiVersions'>,
+  settings: Asked<Configs>,
+): readonly Judgement[] {
+  const finding = (severity: VerifySeverity, found: string, remedy: string): readonly Judgement[] => [
+    {
+      code: 'transaction-version',
+      severity,
+      found,
+      wanted: `Kafka 3.7 or newer with ${verification} = true`,
+      remedy: `${remedy}; until then see docs/reference/guarantees.md#brokers-that-do-not-verify-writes`,
+      broker: node.id,
+    },
+  ]
+  const setting = settings.kind === 'answered' ? settings.value.get(verification) : undefined
+  if (setting === 'false') return finding('warning', `${verification} = false`, 'set it to true')
+  // Settings may be forbidden. AddPartitionsToTxn 4 came with Kafka 3.6, and Produce 10 with 3.7.
+  if (servesUpTo(apis, 24, 4)) {
+    return servesUpTo(apis, 0, 10)
+      ? []
+      : finding('info', 'Kafka 3.6 does not verify offsets of transactions', 'upgrade it')
+  }
+  if (setting === 'true' || features.has('transaction.version')) return []
+  return finding('warning', 'the broker shows no sign of verifying writes of transactions, as before 3.6', 'upgrade it')
+}
+
+function judgeTransactionVersion(brokers: readonly BrokerFacts[]): readonly Judgement[] {
+  const levels = brokers.flatMap(({ versions }) =>
+    versions.kind === 'answered' ? [versions.value.features.get('transaction.version') ?? 0] : [],
+  )
+  const lowest = Math.min(...levels)
+  if (levels.length === 0 || lowest >= 2) return []
+  return [
+    {
+      code: 'transaction-version',
+      severity: 'info',
+      found: `transaction.version = ${[...new Set(levels)].sort().join(' and ')}`,
+      wanted: 'transaction.version = 2 (Kafka 4.0 and newer)',
+      remedy:
+        'the library works with either; to protect other producers too: kafka-features.sh upgrade --feature transaction.version=2',
+    },
+  ]
+}
+
+/** The setting as a number; undefined where there is none. */
+export function numberOf(settings: Configs, name: string): number | undefined {
+  const value = Number(settings.get(name) ?? Number.NaN)
+  return Number.isFinite(value) ? value : undefined
+}
