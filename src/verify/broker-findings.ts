@@ -145,3 +145,16 @@ export function numberOf(settings: Configs, name: string): number | undefined {
   const value = Number(settings.get(name) ?? Number.NaN)
   return Number.isFinite(value) ? value : undefined
 }
+
+export function reachableBroker(facts: readonly BrokerFacts[]): Node | undefined {
+  return facts.find(({ versions }) => versions.kind === 'answered')?.node
+}
+
+/** The greatest value of a setting among the brokers that answered. */
+export function settingOf(facts: readonly BrokerFacts[], name: string): number | undefined {
+  const values = facts.flatMap(({ settings }) => {
+    const value = settings.kind === 'answered' ? numberOf(settings.value, name) : undefined
+    return value === undefined ? [] : [value]
+  })
+  return values.length === 0 ? undefined : Math.max(...values)
+}

@@ -1,4 +1,4 @@
-/** Judges the addresses that members of fleets have published. Pure: `verify.ts` reads the topic. */
+/** Judges the addresses that members of fleets have published. Pure: `log-checks.ts` reads the topic. */
 
 import { decodeFleetKey } from '../format/fleet/key.js'
 import { decodeMemberRow } from '../format/fleet/member.js'

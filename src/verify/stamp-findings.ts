@@ -1,4 +1,4 @@
-/** Finds roles whose records have the same stamp as those of an entity. Pure: `verify.ts` reads the topics. */
+/** Finds roles whose records have the same stamp as those of an entity. Pure: `log-checks.ts` reads the topics. */
 
 import { decodeFleetKey } from '../format/fleet/key.js'
 import { entityRole, memberRole } from '../format/fleet/names.js'
