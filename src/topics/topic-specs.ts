@@ -4,7 +4,7 @@ import type { FleetName } from '../format/fleet/names.js'
 import { stateTopic } from '../format/fleet/state.js'
 import { fleetPartitions, fleetTopic } from '../format/fleet/topic.js'
 import { notesPartitions, notesTopic } from '../format/notes/topic.js'
-import { stateGrowthSettings, type TopicSpec } from '../kafka/requests/topic.js'
+import { stateGrowthSettings, type TopicSpec } from '../kafka/requests/topic-creation.js'
 import { defaultTopic, type Settings } from '../options/settings.js'
 import { stateRunbook } from './state-partitions.js'
 

@@ -6,7 +6,7 @@
  */
 import { maxOf } from '../base/extremes.js'
 import { type Node, shortestMarkerBytes } from '../kafka/requests/connection.js'
-import { growthSettings, stateGrowthSettings } from '../kafka/requests/topic.js'
+import { growthSettings, stateGrowthSettings } from '../kafka/requests/topic-creation.js'
 import { numberOf } from './broker-findings.js'
 import type { Judgement, VerifySize } from './finding.js'
 import type { TopicCheck } from './topic-findings.js'

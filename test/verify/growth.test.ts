@@ -1,7 +1,7 @@
 /** The findings of `verify` on the size of topics: its rules, its estimate against logs of a known size, and both on a cluster in memory. */
 import { describe, expect, test } from 'vitest'
 import { CoordinationClient, type VerifyFinding } from '../../src/index.js'
-import { growthSettings } from '../../src/kafka/requests/topic.js'
+import { growthSettings } from '../../src/kafka/requests/topic-creation.js'
 import { bytesOf } from '../../src/testing/memory/log.js'
 import { seededRandom } from '../../src/testing/seeded-random.js'
 import { type GrowthFacts, judgeGrowth, type PartitionSize } from '../../src/verify/growth-findings.js'

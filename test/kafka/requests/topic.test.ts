@@ -1,7 +1,7 @@
 /** The coordination topic: made once where that is allowed, never changed, refused by name and value. */
 import { describe, expect, test } from 'vitest'
-import type { TopicSpec } from '../../../src/kafka/requests/topic.js'
 import { ensureTopic } from '../../../src/kafka/requests/topic.js'
+import type { TopicSpec } from '../../../src/kafka/requests/topic-creation.js'
 import { LazyTopic } from '../../../src/topics/table/lazy-topic.js'
 import { lost, unreachable } from '../../support/scripted-connection.js'
 import type { World } from './support.js'

@@ -1,0 +1,192 @@
+/** Finds one of the library's topics, or creates it with as many of the wanted settings as the cluster accepts. */
+import { coordinationError } from '../../base/errors.js'
+import { askAnyBroker } from './any-broker.js'
+import type { Cluster } from './cluster.js'
+import type { ApiResponse, MetadataTopic } from './connection.js'
+import { type Deadline, requestDeadline } from './deadline.js'
+import { dispositionOf, isInvalidTopicName, kafkaErrorName, refusalError } from './error-table.js'
+import { checkAnswer, OperatingFailure } from './failures.js'
+import { retryRequest } from './retry.js'
+
+export interface TopicSpec {
+  readonly topic: string
+  readonly create: boolean
+  /** Partitions to create it with; an existing topic must have as many where `partitionsAreFixed`. */
+  readonly partitions: number
+  readonly partitionsAreFixed: boolean
+  /** Undefined = 3, or as many as there are brokers. */
+  readonly replicationFactor: number | undefined
+  /** The settings that limit its growth, to create it with. Undefined = `growthSettings`. */
+  readonly growth?: ReadonlyMap<string, string> | undefined
+  /** Refuse a topic whose records do not have the broker's time. Otherwise that is a warning. */
+  readonly needsAppendTime?: boolean
+  /** Refuse a topic whose settings cannot be read. Otherwise that is a warning. */
+  readonly needsSettings?: boolean
+  /** What errors advise for a topic that is missing or has a wrong setting, in place of the usual advice. */
+  readonly remedies?: { readonly missing: string; readonly misfit: string } | undefined
+}
+
+const policy = 'cleanup.policy'
+
+/**
+ * These settings limit what a starting process reads to the stored records and a little over an hour of markers and
+ * tombstones. Without them everything works, but a start reads more. Earlier releases assume a retention of an hour at least.
+ */
+export const growthSettings: ReadonlyMap<string, string> = new Map([
+  ['segment.bytes', String(16 * 1024 * 1024)],
+  ['segment.ms', '60000'],
+  ['max.compaction.lag.ms', '3600000'],
+  ['min.cleanable.dirty.ratio', '0.02'],
+  ['delete.retention.ms', '3600000'],
+])
+
+/** Each pass of the cleaner writes a whole partition anew, and one of state may have gigabytes. So it is cleaned less often. */
+export const stateGrowthSettings: ReadonlyMap<string, string> = new Map([
+  ...growthSettings,
+  ['min.cleanable.dirty.ratio', '0.1'],
+])
+
+/** Some services refuse a lower `segment.ms` than this. */
+const longerSegmentMs = '600000'
+
+/** Without the first, a crash of one broker can lose leases. Fleets, lease stores and notes need the second. */
+const essentials = ['min.insync.replicas', 'message.timestamp.type']
+/** The order in which the other settings are given up. */
+const givenUpInOrder = ['unclean.leader.election.enable', 'compression.type', ...essentials]
+
+/** `uncompressed` lets every port's producer be read by every other, whatever codec it prefers. */
+function settingsFor(replicationFactor: number, growth = growthSettings): ReadonlyMap<string, string> {
+  return new Map([
+    [policy, 'compact'],
+    ['compression.type', 'uncompressed'],
+    ['message.timestamp.type', 'LogAppendTime'],
+    ['min.insync.replicas', replicationFactor >= 3 ? '2' : '1'],
+    ['unclean.leader.election.enable', 'false'],
+    ...growth,
+  ])
+}
+
+/** The default names begin with `_`, which Azure Event Hubs forbids. */
+function namingHint(topic: string): string {
+  return topic.startsWith('_')
+    ? "; if the service forbids names that begin with '_', set the option topic (--topic)"
+    : ''
+}
+
+interface FoundTopic {
+  readonly found: MetadataTopic
+  readonly warnings: readonly string[]
+}
+
+export async function findOrCreate(cluster: Cluster, spec: TopicSpec, deadline: Deadline): Promise<FoundTopic> {
+  const { connection, metadata, runtime } = cluster
+  let warnings: readonly string[] = []
+  const describe = { operation: 'Describe', resource: `topic '${spec.topic}'` }
+  let asked = false
+  const found = await retryRequest(runtime, describe, deadline, async () => {
+    const expiresAt = requestDeadline(runtime, cluster.requestTimeoutMs, deadline)
+    const lookup = await metadata.fetchMetadata(spec.topic, { expiresAt })
+    if (lookup.kind === 'found') {
+      const leaderless = lookup.topic.partitions.filter(({ leaderId }) => leaderId < 0)
+      if (asked && leaderless.length > 0)
+        throw new OperatingFailure(`${leaderless.length} partitions have no leader yet`)
+      return lookup.topic
+    }
+    if (lookup.kind === 'refused') {
+      if (isInvalidTopicName(lookup.errorCode)) {
+        const message = `The cluster refuses the name of topic '${spec.topic}'${namingHint(spec.topic)}`
+        throw coordinationError('TOPIC', message, { topic: spec.topic })
+      }
+      // READ includes DESCRIBE, and would be refused next.
+      checkAnswer('Metadata', lookup.errorCode, { ...describe, operation: 'Read' })
+    }
+    if (asked) throw new OperatingFailure('the topic was made and is not known everywhere yet')
+    if (!spec.create) {
+      if (lookup.kind !== 'absent' || !lookup.isCertain) throw new OperatingFailure('the topic does not exist')
+      const remedy = spec.remedies?.missing ?? `make it with ${spec.partitions} partitions and cleanup.policy=compact`
+      throw coordinationError('TOPIC', `Topic '${spec.topic}' does not exist and createTopic is false; ${remedy}`, {
+        topic: spec.topic,
+        setting: 'existence',
+        found: 'missing',
+        wanted: 'present',
+      })
+    }
+    const { brokers, controllerId } = await askAnyBroker(
+      connection,
+      runtime,
+      { api: 'Metadata', topics: [] },
+      { expiresAt },
+    )
+    if (brokers.length === 0) throw new OperatingFailure('the broker that was asked knows no brokers yet')
+    const replicationFactor = spec.replicationFactor ?? Math.min(3, brokers.length)
+    const create = async (configs: ReadonlyMap<string, string>): Promise<ApiResponse<'CreateTopics'>> => {
+      const { topic, partitions } = spec
+      const timeoutMs = cluster.requestTimeoutMs
+      const request = { api: 'CreateTopics', topic, partitions, replicationFactor, configs, timeoutMs } as const
+      const answer = await connection.request('seed', 'work', request, { expiresAt })
+      // With ZooKeeper only the controller makes topics. With KRaft any broker does, and `controllerId` is a random one.
+      const controller = brokers.find(({ id }) => id === controllerId)
+      if (dispositionOf('CreateTopics', answer.errorCode) !== 'find-again' || controller === undefined) return answer
+      return await connection.request(controller, 'work', request, { expiresAt })
+    }
+    const leftOutWarnings: string[] = []
+    let configs = settingsFor(replicationFactor, spec.growth)
+    let created = await create(configs)
+    let disposition = dispositionOf('CreateTopics', created.errorCode)
+    while (disposition === 'refuse' && configs.size > 1) {
+      const accepted = withoutRefused(configs, created.errorMessage ?? '')
+      const leftOut = [...configs.keys()].filter((setting) => !accepted.has(setting)).join(', ')
+      if (leftOut !== '') {
+        leftOutWarnings.push(
+          `Topic '${spec.topic}' is made without ${leftOut}, which the cluster refused (${created.errorMessage ?? kafkaErrorName(created.errorCode)}); mandate doctor explains what that means`,
+        )
+      }
+      configs = accepted
+      created = await create(configs)
+      disposition = dispositionOf('CreateTopics', created.errorCode)
+    }
+    if (disposition === 'permanent' || disposition === 'refuse') {
+      const refusal = refusalError('CreateTopics', created.errorCode, {
+        operation: 'Create',
+        resource: `topic '${spec.topic}'`,
+      })
+      if (refusal.code === 'UNAUTHORIZED') throw refusal
+      throw coordinationError(
+        'TOPIC',
+        `Topic '${spec.topic}' could not be made with ${spec.partitions} partitions and replication ${replicationFactor}: ${created.errorMessage ?? refusal.message}${namingHint(spec.topic)}`,
+        { topic: spec.topic },
+        { cause: refusal },
+      )
+    }
+    if (disposition === 'ok') {
+      asked = true
+      warnings = leftOutWarnings
+    }
+    throw new OperatingFailure(
+      disposition === 'ok'
+        ? 'the topic was made just now'
+        : `CreateTopics answered ${kafkaErrorName(created.errorCode)}`,
+    )
+  })
+  return { found, warnings }
+}
+
+/**
+ * The settings to try after a refusal: without those that the broker names; else without those that only save time;
+ * else without the next of `givenUpInOrder`. A longer `segment.ms` is tried before it is left out. What is missing then is checked like the settings of any topic.
+ */
+function withoutRefused(configs: ReadonlyMap<string, string>, message: string): ReadonlyMap<string, string> {
+  const given = [...configs.keys()]
+  const named = given.filter((setting) => message.includes(setting))
+  const choices = [
+    // A text that names several settings may list those that are allowed, or repeat the request.
+    named.filter((setting) => setting !== policy && (!essentials.includes(setting) || named.length === 1)),
+    given.filter((setting) => growthSettings.has(setting)),
+    givenUpInOrder.filter((setting) => configs.has(setting)).slice(0, 1),
+  ]
+  const refused = choices.find((settings) => settings.length > 0) ?? []
+  if (refused.includes('segment.ms') && configs.get('segment.ms') !== longerSegmentMs) {
+    return new Map(configs).set('segment.ms', longerSegmentMs)
+  }
+  return new Map([...configs].filter(([setting]) => !refused.includes(setting)))
+}
