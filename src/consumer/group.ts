@@ -12,7 +12,7 @@ import type { ApiRequest, ApiResponse } from '../kafka/requests/connection.js'
 import { dispositionOf, isTopicForbidden, isUndecidedOffset } from '../kafka/requests/error-table.js'
 import { checkAnswer, isUnserved, OperatingFailure } from '../kafka/requests/failures.js'
 import { backoffMs } from '../kafka/requests/retry.js'
-import { nameOf, oneRequest, persist, type Source } from '../kafka/requests/source.js'
+import { nameOf, persist, type Source } from '../kafka/requests/source.js'
 import { servesUpTo } from '../kafka/requests/versions.js'
 import type { OldTransactions } from './fetch/old-transactions.js'
 
@@ -228,7 +228,7 @@ export class Group {
   async #ask<A extends GroupApi>(request: ApiRequest<A> & { readonly api: A }): Promise<ApiResponse<A>> {
     const attempted = { operation: 'Read', resource: `group '${this.id}'` }
     const key = { keyType: 'group', key: this.id } as const
-    const deadline = oneRequest(this.#cluster)
+    const deadline = this.#cluster.deadline(1)
     const answer = await this.#cluster.coordinators.ask<A>(
       key,
       'work',

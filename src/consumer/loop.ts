@@ -9,7 +9,7 @@ import { linkedSignal, whenAborted, withSignal } from '../base/linked-signal.js'
 import { Notifier } from '../base/notifier.js'
 import { sleep } from '../base/runtime.js'
 import { partitionCountOf } from '../kafka/requests/partition-count.js'
-import { nameOf, offsetAt, oneRequest, type ReadPosition, type Source } from '../kafka/requests/source.js'
+import { nameOf, offsetAt, type ReadPosition, type Source } from '../kafka/requests/source.js'
 import { Cursor, offsetsOf } from './cursor.js'
 import { Feed, type ReadRecord } from './fetch/feed.js'
 import type { LogChange } from './fetch/log-change.js'
@@ -186,7 +186,7 @@ export class Loop {
 
   async #count(topic: string): Promise<void> {
     const { services } = this.#owner
-    const deadline = { ...oneRequest(services.cluster), signal: this.#signal }
+    const deadline = services.cluster.deadline(1, this.#signal)
     // A cached partition count is used only if it is at least the number given, so Infinity forces a fresh lookup.
     const counting = partitionCountOf(services, topic, Number.POSITIVE_INFINITY, deadline, 'Read')
     const count = await withSignal(counting, this.#signal).catch(throwAsReader)

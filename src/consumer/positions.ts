@@ -65,10 +65,10 @@ export function positionRecords(
  * @throws `TRANSPORT`, `CLOSED`
  */
 export async function notesTopicForPositions(services: Services, role: string): Promise<string | undefined> {
-  const { cluster, settings, diagnostics, runtime } = services
+  const { cluster, settings, diagnostics } = services
   try {
     const spec = notesTopicSpec(settings, true)
-    const deadline = { expiresAt: runtime.monotonicNow() + 3 * settings.requestTimeoutMs }
+    const deadline = cluster.deadline(3)
     await ensureTopic(cluster, spec, deadline)
     const asked = await new Survey(cluster).metadata([spec.topic], deadline)
     if (asked.kind !== 'answered') throw retriableError(asked.reason)

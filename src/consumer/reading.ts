@@ -2,7 +2,6 @@
 
 import type { Timer } from '../base/runtime.js'
 import type { Cluster } from '../kafka/requests/cluster.js'
-import { oneRequest } from '../kafka/requests/source.js'
 import type { Services } from '../services/services.js'
 import { Fetcher } from './fetch/fetcher.js'
 import { OldTransactions } from './fetch/old-transactions.js'
@@ -77,7 +76,7 @@ export class Reading {
   }
 
   async #checkTopic(topic: string, loops: readonly WatchedLoop[]): Promise<void> {
-    const lookup = await this.#cluster.metadata.fetchMetadata(topic, oneRequest(this.#cluster))
+    const lookup = await this.#cluster.metadata.fetchMetadata(topic, this.#cluster.deadline(1))
     if (lookup.kind === 'refused' || (lookup.kind === 'absent' && !lookup.isCertain)) return
     const partitions = lookup.kind === 'found' ? lookup.topic.partitions.length : undefined
     for (const loop of loops) if (loop.topics.includes(topic)) loop.topicChecked(topic, partitions)

@@ -2,7 +2,7 @@
 
 import { coordinationError, retriableError } from '../base/errors.js'
 import { withSignal } from '../base/linked-signal.js'
-import { nameOf, oneRequest } from '../kafka/requests/source.js'
+import { nameOf } from '../kafka/requests/source.js'
 import { readSettings } from '../kafka/requests/topic.js'
 import type { Services } from '../services/services.js'
 import type { Feed, ReadRecord } from './fetch/feed.js'
@@ -92,7 +92,7 @@ async function tombstoneMs({ services, signal }: ReadOwner, plan: ReadPlan, topi
   undescribed.set(services, refused)
   if (refused.has(topic)) return defaultTombstoneMs
   const { cluster } = services
-  const asking = readSettings(cluster, topic, oneRequest(cluster)).then(
+  const asking = readSettings(cluster, topic, cluster.deadline(1)).then(
     (settings) => {
       if (settings === undefined) refused.add(topic)
       return Number(settings?.get('delete.retention.ms') ?? defaultTombstoneMs)

@@ -148,9 +148,8 @@ export class Participation<State> {
     if (this.#membership === undefined && this.#entry !== undefined) {
       // Other members send requests here as soon as they read this member's row in the log. That can be before `join`
       // has resolved in this process, so wait for the join instead of turning the request away.
-      const { runtime, settings } = this.#client.services
-      const expiresAt = runtime.monotonicNow() + settings.requestTimeoutMs
-      await withinTime(runtime, this.#entry.membership, { expiresAt }).catch(() => undefined)
+      const { runtime, cluster } = this.#client.services
+      await withinTime(runtime, this.#entry.membership, cluster.deadline(1)).catch(() => undefined)
     }
     return await this.#membership?.entities.hold(entity, undefined)
   }
@@ -261,7 +260,7 @@ export class Participation<State> {
     const { fleet, facts, hooks, idleMs, placement, hasStart, capacity, cost, durable } = this.#settings
     // If an earlier `leave` timed out, the old membership may still be ending. Wait for that before starting a new one.
     await this.#lastMember?.leave(signal)
-    await checkPermissions(services, fleet, { expiresAt: runtime.monotonicNow() + settings.requestTimeoutMs, signal })
+    await checkPermissions(services, fleet, services.cluster.deadline(1, signal))
     const log = await this.#source.create(signal)
     const store = durable && (await openStateStore(services, fleet, durable, untilAborted(signal)))
     await fenceFormerMembers(services, log, store?.topic, signal).catch((error: unknown) => {

@@ -74,12 +74,7 @@ export function openServices(settings: Settings, opened: ClusterConnection, diag
     metadata.forgetNode(id)
     coordinators.forgetNode(id)
   }
-  const removedBrokers = new RemovedBrokers({
-    runtime,
-    requestTimeoutMs,
-    connection: () => connection,
-    removed: forget,
-  })
+  const removedBrokers = new RemovedBrokers({ runtime, cluster: () => cluster, removed: forget })
   const connection: ClusterConnection = closableConnection(opened, {
     inPlaceOfSeed: () => removedBrokers.answering,
     sent: (to, channel) => {
@@ -96,7 +91,7 @@ export function openServices(settings: Settings, opened: ClusterConnection, diag
     },
   })
   const { transactionTimeoutMs } = settings.policy
-  const cluster = clusterOf(connection, { runtime, requestTimeoutMs, transactionTimeoutMs })
+  const cluster: Cluster = clusterOf(connection, { runtime, requestTimeoutMs, transactionTimeoutMs })
   const { metadata, coordinators, minting } = cluster
   const memory = emptyRoleMemory()
   const followers = new Set<Follower>()
@@ -116,8 +111,7 @@ export function openServices(settings: Settings, opened: ClusterConnection, diag
       facts.deleteRetentionMs === undefined ? defaultLongestSilenceMs : Math.max(1_000, facts.deleteRetentionMs / 4)
     const identity = { partitionCount: facts.partitions, topicId: facts.topicId }
     const warn = (message: string): void => diagnostics.warn({ topic }, message)
-    const follower = new Follower({
-      ...cluster,
+    const follower = new Follower(cluster, {
       channel,
       topic,
       identity,

@@ -121,7 +121,7 @@ export function fakeLeadership(options: FakeLeadershipOptions): FakeLeadership {
 function logOf({ cluster, runtime, settings, diagnostics }: ClientServices): CoordinationLog {
   const identity = { partitionCount: 1, topicId: undefined }
   const longestSilenceMs = Number.POSITIVE_INFINITY
-  const follower = new Follower({ ...cluster, topic: settings.topic, identity, longestSilenceMs })
+  const follower = new Follower(cluster, { topic: settings.topic, identity, longestSilenceMs })
   return new CoordinationLog(follower, runtime, diagnostics)
 }
 

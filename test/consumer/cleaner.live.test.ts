@@ -48,7 +48,7 @@ async function openView(services: Services, view: OwnView, topic: string, logs: 
   const identity = { partitionCount, topicId: found.topicId }
   const channel = `state ${channels++}` as const
   const options = { topic, identity, channel, longestSilenceMs: segmentMs, needsKeysOnly: view === ownViews.state }
-  const follower = new Follower({ ...services.cluster, ...options })
+  const follower = new Follower(services.cluster, options)
   const inPartition = view.open(services, follower)
   const lookups = logs.map((log) => ({ log, lookup: inPartition(log.partition) }))
   const rowsOf = ({ log, lookup }: (typeof lookups)[number]) =>

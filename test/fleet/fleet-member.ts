@@ -67,15 +67,13 @@ export class FleetMember {
   readonly session: bigint
 
   private constructor(client: CoordinationClient, log: FleetLog, leadership: Leadership, session: bigint) {
-    const { runtime, settings } = internalsOf(client).services
     this.client = client
     this.log = log
     this.leadership = leadership
     this.session = session
     this.claims = new Claims({
       role: leadership.role,
-      runtime,
-      requestTimeoutMs: settings.requestTimeoutMs,
+      cluster: internalsOf(client).services.cluster,
       log,
       transact: (job) => termOf(this.leadership).runTransaction(job),
     })

@@ -14,7 +14,7 @@ import type { ApiRequest, ApiResponse, CommittedPartition, Node } from '../../ka
 import { dispositionOf } from '../../kafka/requests/error-table.js'
 import { checkAnswer } from '../../kafka/requests/failures.js'
 import { isDisplaced, needsLandmark, unseenAfterMs } from '../../kafka/requests/landmark.js'
-import { oneRequest, topicIdOf } from '../../kafka/requests/source.js'
+import { topicIdOf } from '../../kafka/requests/source.js'
 import type { Feed } from './feed.js'
 import { isOtherTopic } from './log-change.js'
 import type { ReadBudget } from './read-budget.js'
@@ -153,7 +153,7 @@ export class BrokerPoll {
         skipsMarkers: true,
         topics: topicsOf(wanted.values()),
       } as const
-      const expiresAt = oneRequest(this.#cluster).expiresAt + pollMs
+      const expiresAt = this.#cluster.deadline(1).expiresAt + pollMs
       const { errorCode, topics } = await connection.request(this.#node, channel, request, { expiresAt })
       this.#inFlight = undefined
       inFlight.isCancelled = false
@@ -196,7 +196,7 @@ export class BrokerPoll {
     for (const polled of unseen) polled.isAfterBreak = true
     const topics = new Set(unseen.map(({ feed }) => feed.source.topic))
     await Promise.all(
-      [...topics].map((topic) => this.#cluster.metadata.fetchMetadata(topic, oneRequest(this.#cluster))),
+      [...topics].map((topic) => this.#cluster.metadata.fetchMetadata(topic, this.#cluster.deadline(1))),
     )
   }
 
@@ -219,7 +219,7 @@ export class BrokerPoll {
     const { source, fetchFrom } = polled.feed
     if (fetchFrom.landmark === undefined) return
     try {
-      if (!(await isDisplaced(this.#cluster, source, fetchFrom.landmark, oneRequest(this.#cluster)))) return
+      if (!(await isDisplaced(this.#cluster, source, fetchFrom.landmark, this.#cluster.deadline(1)))) return
       if (this.#polled.delete(polled)) polled.refusal.resolve(answer)
     } catch (error) {
       if (this.#polled.delete(polled)) polled.refusal.reject(error)

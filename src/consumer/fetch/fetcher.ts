@@ -8,17 +8,7 @@ import { dispositionOf } from '../../kafka/requests/error-table.js'
 import { checkAnswer, checkRetriable } from '../../kafka/requests/failures.js'
 import { isDisplaced } from '../../kafka/requests/landmark.js'
 import { backoffMs } from '../../kafka/requests/retry.js'
-import {
-  leaderOf,
-  nameOf,
-  offsetAt,
-  oneRequest,
-  persist,
-  type StallCause,
-  topicIdOf,
-  unavailable,
-  withheld,
-} from '../../kafka/requests/source.js'
+import { leaderOf, nameOf, offsetAt, persist, type StallCause, topicIdOf, unavailable, withheld } from '../../kafka/requests/source.js'
 import { BrokerPoll } from './broker-poll.js'
 import type { Feed } from './feed.js'
 import { changeOf, isOtherTopic, type LogChange } from './log-change.js'
@@ -102,7 +92,7 @@ export class Fetcher {
       cutAt === undefined &&
       (landmark.lastOffset >= end ||
         (await persist(this.#cluster, source, () =>
-          isDisplaced(this.#cluster, source, landmark, oneRequest(this.#cluster)),
+          isDisplaced(this.#cluster, source, landmark, this.#cluster.deadline(1)),
         )))
     const change = changeOf(fetchFrom, { topicId, start, end, cutAt, isLandmarkDisplaced })
     // The leader may lack the epoch and no record. Without the epoch the next Fetch goes on.
@@ -123,9 +113,9 @@ export class Fetcher {
     this.#probing.add(feed)
     try {
       // Asked first, so that no second Fetch spends the quota of tiered storage.
-      this.#localStarts.set(feed, (await localStartAt(this.#cluster, source, oneRequest(this.#cluster))) ?? 0n)
+      this.#localStarts.set(feed, (await localStartAt(this.#cluster, source, this.#cluster.deadline(1))) ?? 0n)
       if (isRemote()) return
-      const next = await nextBatchAt(this.#cluster, source, fetchFrom.offset, oneRequest(this.#cluster))
+      const next = await nextBatchAt(this.#cluster, source, fetchFrom.offset, this.#cluster.deadline(1))
       if (feed.fetchFrom !== fetchFrom || (next.kind !== 'found' && next.kind !== 'none')) return
       const gapEnd = next.kind === 'found' ? next.batch.baseOffset : next.end
       // Otherwise the next Fetch brings a batch, or the leader has changed and has another end.

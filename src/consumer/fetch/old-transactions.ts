@@ -3,7 +3,7 @@
 import { wallNow } from '../../base/runtime.js'
 import type { Cluster } from '../../kafka/requests/cluster.js'
 import type { TransactionDescription } from '../../kafka/requests/connection.js'
-import { oneRequest, patienceMs } from '../../kafka/requests/source.js'
+import { patienceMs } from '../../kafka/requests/source.js'
 import { type Asked, Survey } from '../../kafka/requests/survey.js'
 
 interface Listing {
@@ -45,7 +45,7 @@ export class OldTransactions {
       unserved = reason
     })
     const oldMs = patienceMs / 2
-    const deadline = oneRequest(this.#cluster)
+    const deadline = this.#cluster.deadline(1)
     const brokers = answersIn([await survey.metadata([], deadline)]).flatMap((answer) => answer.brokers)
     const ids = await Promise.all(brokers.map((node) => survey.unfinishedTransactions(node, oldMs, deadline)))
     const described = answersIn((await survey.transactions(answersIn(ids).flat(), deadline)).values())

@@ -81,8 +81,7 @@ export class Ageing {
   }
 
   #deadline(): Deadline {
-    const { runtime, settings } = this.#options.services
-    return { expiresAt: runtime.monotonicNow() + 2 * settings.requestTimeoutMs, signal: this.#stopping.signal }
+    return this.#options.services.cluster.deadline(2, this.#stopping.signal)
   }
 
   async #ageRows(): Promise<void> {

@@ -112,7 +112,7 @@ export class Evictions {
     const peers = [...log.view.members.newest.keys()].filter(
       (peer) => peer !== member && sessionOf(log.view, peer) !== undefined,
     )
-    const deadline = { expiresAt: runtime.monotonicNow() + settings.requestTimeoutMs, signal: this.#stopping.signal }
+    const deadline = services.cluster.deadline(1, this.#stopping.signal)
     const coordination = await services.log(deadline)
     const unread = peers
       .map((peer) => memberRole(log.view.fleet, peer))
@@ -212,11 +212,8 @@ export class Evictions {
 
   async #takeDown(coordination: CoordinationLog, peer: MemberId, session: bigint): Promise<void> {
     const { services, log } = this.#options
-    const { runtime, settings } = services
-    const patience = {
-      expiresAt: runtime.monotonicNow() + 2 * settings.requestTimeoutMs,
-      signal: this.#stopping.signal,
-    }
+    const { runtime, cluster } = services
+    const patience = cluster.deadline(2, this.#stopping.signal)
     const role = memberRole(log.view.fleet, peer)
     const beganAt = runtime.monotonicNow()
     const headStarts = this.#headStarts.get(session) ?? 0

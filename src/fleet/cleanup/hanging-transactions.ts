@@ -100,7 +100,6 @@ export class HangingTransactions {
   }
 
   #deadline(): Deadline {
-    const { runtime, settings } = this.#services
-    return { expiresAt: runtime.monotonicNow() + 2 * settings.requestTimeoutMs, signal: this.#stopping.signal }
+    return this.#services.cluster.deadline(2, this.#stopping.signal)
   }
 }

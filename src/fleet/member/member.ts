@@ -102,7 +102,7 @@ export class Member implements Membership {
       facts,
     )
     this.#rows = rowWriter(fleet, runtime)
-    this.#place = { log, runtime, requestTimeoutMs: settings.requestTimeoutMs }
+    this.#place = { log, cluster: client.services.cluster }
     this.#terms = new RoleTerms(client, memberRole(fleet, this.member), {
       begin: (roleTerm) => this.#beginSession(roleTerm),
       running: () => this.#serve(),
@@ -121,8 +121,7 @@ export class Member implements Membership {
     })
     this.#claims = new Claims({
       role: memberRole(fleet, this.member),
-      runtime,
-      requestTimeoutMs: settings.requestTimeoutMs,
+      cluster: client.services.cluster,
       // Wait without limit to learn whether a claim was committed. A committed claim replaces the row with the last
       // owner's note, so giving up would lose that note. Callers of `open` still time out at their own deadline.
       markerWaitMs: Number.POSITIVE_INFINITY,
@@ -339,8 +338,7 @@ export class Member implements Membership {
 
   /** Runs whenever this member wins its role. Continues the membership if the log still shows it, or joins anew. */
   async #beginSession(roleTerm: Term): Promise<void> {
-    const { runtime, settings } = this.#client.services
-    const deadline = { expiresAt: runtime.monotonicNow() + 2 * settings.requestTimeoutMs, signal: roleTerm.signal }
+    const deadline = this.#client.services.cluster.deadline(2, roleTerm.signal)
     // Others may have evicted this member before it got the new token, so read the log to its end before any write.
     // The members of a new fleet topic fence only the tokens that they find, so this one must not serve the old topic.
     await Promise.all([this.log.readToEnd(deadline), this.log.confirmTopic(deadline)])

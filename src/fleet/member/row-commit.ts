@@ -1,16 +1,16 @@
 /** Writes rows to a fleet's log in a transaction that holds no records of users. */
-import type { Runtime } from '../../base/runtime.js'
 import type { Term } from '../../client/internals.js'
 import type { ProducedRecord } from '../../kafka/requests/connection.js'
 import type { PartitionRecords } from '../../kafka/requests/transaction.js'
 import { Withdrawn } from '../../topics/table/claims.js'
 import { hasHangingRows } from '../../topics/table/judge.js'
 import type { FleetLog } from '../log/fleet-log.js'
+import type { Cluster } from '../../kafka/requests/cluster.js'
+import { cappedAt } from '../../kafka/requests/deadline.js'
 
 export interface RowPlace {
   readonly log: FleetLog
-  readonly runtime: Runtime
-  readonly requestTimeoutMs: number
+  readonly cluster: Cluster
 }
 
 export interface RowCommit {
@@ -24,10 +24,10 @@ export interface RowCommit {
 
 /** Commits rows, and waits until this process has read the commit from the log. Returns the last row's offset. */
 export async function commitRows(place: RowPlace, roleTerm: Term, rows: RowCommit): Promise<bigint> {
-  const { log, runtime, requestTimeoutMs } = place
+  const { log, cluster } = place
   const { producerId, offset } = await transactRows(place, roleTerm, rows)
   try {
-    await log.readMarker(producerId, offset, { expiresAt: runtime.monotonicNow() + requestTimeoutMs })
+    await log.readMarker(producerId, offset, cluster.deadline(1))
   } catch (error) {
     // The commit marker was not read, so this process's view of the log may lack these rows. End the role's term, so
     // that no write relies on that view. The next term reads the log to its end before it writes.
@@ -46,7 +46,7 @@ export async function transactRows(
   roleTerm: Term,
   rows: RowCommit,
 ): Promise<{ readonly producerId: bigint; readonly offset: bigint }> {
-  const { log, runtime, requestTimeoutMs } = place
+  const { log, cluster } = place
   const { topic, partition } = log
   let isBehindHanging = false
   try {
@@ -54,8 +54,7 @@ export async function transactRows(
       const { producerId } = transaction
       const [offsets = []] = await transaction.send([{ topic, partition, records: rows.records() }], deadline)
       const offset = offsets.at(-1) ?? -1n
-      const expiresAt = Math.min(deadline.expiresAt, runtime.monotonicNow() + requestTimeoutMs)
-      await log.readTo(offset, { ...deadline, expiresAt })
+      await log.readTo(offset, cappedAt(deadline, cluster.deadline(1)))
       isBehindHanging = hasHangingRows(log.openRows(), producerId, offsets[0] ?? -1n)
       if (isBehindHanging) throw new Withdrawn()
       rows.check?.(producerId)

@@ -119,13 +119,12 @@ async function removeRows(
   { signal = client.closing }: Deadline,
 ): Promise<readonly Leftover[]> {
   if (leftovers.length === 0) return []
-  const { runtime, settings } = services
-  const place = { log, runtime, requestTimeoutMs: settings.requestTimeoutMs }
+  const { runtime, cluster } = services
   const leadership = await client.acquire(parseRole(`${log.view.fleet}//`), signal)
   try {
     return await rewriteRows(log, runtime, leftovers, (rows) => {
       signal.throwIfAborted()
-      return commitRows(place, termOf(leadership), rows)
+      return commitRows({ log, cluster }, termOf(leadership), rows)
     })
   } finally {
     await leadership.resign()

@@ -137,8 +137,8 @@ export class Router {
   }
 
   async #findLog(signal: AbortSignal | undefined): Promise<FleetLog | Unserved> {
-    const { runtime, settings } = this.#client.services
-    const deadline = { expiresAt: runtime.monotonicNow() + settings.requestTimeoutMs }
+    const { runtime, cluster } = this.#client.services
+    const deadline = cluster.deadline(1)
     try {
       return (await withinTime(runtime, this.#source.find(signal), deadline)) ?? unserved('the fleet has no member')
     } catch (error) {

@@ -20,6 +20,11 @@ export interface Deadline {
   readonly signal?: AbortSignal
 }
 
+/** A copy of `deadline` that expires no later than `limit`. */
+export function cappedAt(deadline: Deadline, limit: Deadline): Deadline {
+  return { ...deadline, expiresAt: Math.min(deadline.expiresAt, limit.expiresAt) }
+}
+
 /** When a request that is sent now has to be answered. */
 export function requestDeadline(runtime: Runtime, requestTimeoutMs: number, deadline: Deadline): number {
   return Math.min(deadline.answersUntil ?? deadline.expiresAt, runtime.monotonicNow() + requestTimeoutMs)

@@ -88,7 +88,7 @@ export class LostMarkers {
     deadline: Deadline,
   ): Promise<ReadonlyMap<number, ActiveProducer>> {
     const { cluster, pair } = this.#options
-    const expiresAt = Math.min(deadline.expiresAt, cluster.runtime.monotonicNow() + cluster.requestTimeoutMs)
+    const expiresAt = Math.min(deadline.expiresAt, cluster.deadline(1).expiresAt)
     const brokers = new Map<number, { readonly node: Node; readonly led: number[] }>()
     for (const partition of partitions) {
       const node = (await cluster.metadata.leaderOf(topic, partition, { expiresAt }))?.node

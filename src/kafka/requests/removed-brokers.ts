@@ -6,12 +6,13 @@
  */
 import type { Runtime, Timer } from '../../base/runtime.js'
 import { askAnyBroker } from './any-broker.js'
-import type { Channel, ClusterConnection, Node } from './connection.js'
+import type { Channel, Node } from './connection.js'
+import type { Cluster } from './cluster.js'
 
 export interface RemovedBrokersOptions {
   readonly runtime: Runtime
-  readonly requestTimeoutMs: number
-  connection(): ClusterConnection
+  /** A function, because the connection of the cluster reports to this object and is made after it. */
+  cluster(): Cluster
   /** Called before the broker's requests fail, so that their repetitions go elsewhere. */
   removed(node: Node): void
 }
@@ -87,10 +88,10 @@ export class RemovedBrokers {
     const key = asked === 'seed' ? asked : asked.id
     if (this.#asking.has(key)) return
     this.#asking.add(key)
-    const { runtime, requestTimeoutMs } = this.#options
-    const connection = this.#options.connection()
+    const cluster = this.#options.cluster()
+    const { connection, runtime } = cluster
     const request = { api: 'Metadata', topics: [] } as const
-    const options = { expiresAt: runtime.monotonicNow() + requestTimeoutMs }
+    const options = cluster.deadline(1)
     const answer =
       asked === 'seed'
         ? askAnyBroker(connection, runtime, request, options)
@@ -111,7 +112,7 @@ export class RemovedBrokers {
       if (quietChecks < 2 || brokers.some((broker) => broker.id === id)) continue
       this.#used.delete(id)
       this.#options.removed(node)
-      for (const channel of channels) this.#options.connection().reset(node, channel)
+      for (const channel of channels) this.#options.cluster().connection.reset(node, channel)
     }
   }
 }

@@ -31,8 +31,8 @@ export class SilentBrokers {
   }
 
   async #probe(): Promise<void> {
-    const { connection, runtime, requestTimeoutMs } = this.#cluster
-    const options = { expiresAt: runtime.monotonicNow() + requestTimeoutMs }
+    const { connection, runtime } = this.#cluster
+    const options = this.#cluster.deadline(1)
     const { brokers } = await askAnyBroker(connection, runtime, { api: 'Metadata', topics: [] }, options)
     const at = runtime.monotonicNow()
     for (const node of brokers) {
@@ -42,7 +42,7 @@ export class SilentBrokers {
       }
       this.#asked.add(node.id)
       void connection
-        .request(node, 'work', { api: 'ApiVersions' }, { expiresAt: at + requestTimeoutMs })
+        .request(node, 'work', { api: 'ApiVersions' }, this.#cluster.deadline(1))
         .catch(() => {
           this.#last = { node, at: Math.max(at, this.#last?.at ?? at) }
         })

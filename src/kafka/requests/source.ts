@@ -50,10 +50,6 @@ export function withheld({ topic }: Source): StallCause {
   return { reason: 'unavailable', text }
 }
 
-export function oneRequest({ runtime, requestTimeoutMs }: Cluster): { readonly expiresAt: number } {
-  return { expiresAt: runtime.monotonicNow() + requestTimeoutMs }
-}
-
 /** The id that the latest Metadata answer gave the topic. */
 export function topicIdOf({ metadata }: Cluster, topic: string): string | undefined {
   const found = metadata.latestLookup(topic)?.found
@@ -72,7 +68,7 @@ export async function persist<T>({ runtime }: Cluster, source: Source, ask: () =
 
 export function leaderOf(cluster: Cluster, source: Source): Promise<PartitionLeader> {
   return persist(cluster, source, async () => {
-    const leader = await cluster.metadata.leaderOf(source.topic, source.partition, oneRequest(cluster))
+    const leader = await cluster.metadata.leaderOf(source.topic, source.partition, cluster.deadline(1))
     if (leader === undefined) throw new OperatingFailure(`${nameOf(source)} has no leader`)
     return leader
   })
@@ -84,5 +80,5 @@ export function offsetAt(
   source: Source,
   at: 'earliest' | 'latest' | 'stable' | bigint,
 ): Promise<bigint> {
-  return persist(cluster, source, () => listOffset(cluster, source, at, oneRequest(cluster)))
+  return persist(cluster, source, () => listOffset(cluster, source, at, cluster.deadline(1)))
 }

@@ -98,8 +98,7 @@ export class Swaps {
     const newest = (name: string): bigint | undefined => log.view.rows.newest.get(name)?.offset
     const claims = new Claims<Swap, 'replaced'>({
       role: this.#writer.transactionalId,
-      runtime: this.#services.runtime,
-      requestTimeoutMs: this.#services.settings.requestTimeoutMs,
+      cluster: this.#services.cluster,
       transact: (job) => this.#writer.transact(job),
       log: {
         topic: log.topic,

@@ -131,10 +131,10 @@ export class Campaign {
 
   /** Reads the partition to its end and becomes an incarnation. */
   async #begin(): Promise<void> {
-    this.#services.minting.prepare(this.#role, this.#shortly())
+    this.#services.minting.prepare(this.#role, this.#stepDeadline())
     for (;;) {
       try {
-        const { end } = await this.#watched(this.#log.readToEnd(this.#role, this.#shortly()))
+        const { end } = await this.#watched(this.#log.readToEnd(this.#role, this.#stepDeadline()))
         const { memberId } = this.#services.settings
         const incarnation = nextIncarnation(this.#services.memory, this.#services.runtime, this.#role, end)
         this.#self = { memberId, incarnation, ownRegistration: undefined, token: undefined, endedTokens: [] }
@@ -177,7 +177,7 @@ export class Campaign {
 
   async #probe(): Promise<ChallengeOutcome> {
     try {
-      const lookup = await this.#outage.probe(this.#shortly())
+      const lookup = await this.#outage.probe(this.#stepDeadline())
       if (lookup !== undefined) return { kind: 'busy', lookup }
       return { kind: 'over', reason: 'Kafka works again after an outage, so the former leader goes first' }
     } catch (error) {
@@ -302,7 +302,7 @@ export class Campaign {
     const { runtime } = this.#services
     const { memberId, incarnation } = this.#me()
     const record = registrationRecord({ role: this.#role, memberId, incarnation }, runtime)
-    const deadline = this.#shortly()
+    const deadline = this.#stepDeadline()
     const begunAt = instantOf(runtime)
     const [offset = 0n] = await this.#append(`the registration of member '${memberId}'`, record, deadline)
     await this.#log.readTo(this.#role, offset, deadline)
@@ -331,7 +331,7 @@ export class Campaign {
     try {
       this.#log.applyLookup(
         this.#role,
-        await this.#services.minting.describeTransaction(this.#role, this.#shortly(), 'Write'),
+        await this.#services.minting.describeTransaction(this.#role, this.#stepDeadline(), 'Write'),
       )
       this.#failures = 0
     } catch (error) {
@@ -402,7 +402,7 @@ export class Campaign {
   }
 
   /** The deadline of one step that asks the cluster. A step that fails is repeated as long as the campaign goes on. */
-  #shortly(): Deadline {
+  #stepDeadline(): Deadline {
     const { firstReads, settings } = this.#services
     return firstReads.deadline(2 * settings.requestTimeoutMs, { signal: this.#signal })
   }

@@ -32,6 +32,7 @@ import { leaseRecord, registrationTombstone } from '../../topics/coordination-re
 import type { EndReached } from '../../topics/read/follower.js'
 import type { WonTerm } from '../term/won-term.js'
 import { supersededError } from '../term-errors.js'
+import { cappedAt } from '../../kafka/requests/deadline.js'
 
 export type ChallengeOutcome =
   | { readonly kind: 'led'; readonly won: WonTerm }
@@ -111,17 +112,17 @@ export class Challenge {
     try {
       let ahead: Promise<Reading> | undefined
       const readAhead = (): void => {
-        const reading = Promise.resolve(registering).then(() => this.#read(this.#patience()))
+        const reading = Promise.resolve(registering).then(() => this.#read(this.#turnDeadline()))
         // A reading that failed before the turn came is made again within the turn.
         reading.catch(() => {
           ahead = undefined
         })
         ahead = reading
       }
-      const turn = await this.#services.minting.takeTurn(this.#role, 'challenge', this.#patience(), readAhead)
+      const turn = await this.#services.minting.takeTurn(this.#role, 'challenge', this.#turnDeadline(), readAhead)
       try {
         // Counted anew, so that a long wait for the turn leaves whole timeouts for its requests.
-        const deadline = this.#patience()
+        const deadline = this.#turnDeadline()
         const reading =
           ahead ?? (registering === undefined ? this.#read(deadline) : this.#whileYoung(registering, turn))
         succession = await this.#mintInTurn(turn, reading, deadline)
@@ -135,7 +136,7 @@ export class Challenge {
     }
   }
 
-  #patience(): Deadline {
+  #turnDeadline(): Deadline {
     const { runtime, settings } = this.#services
     const patienceMs = Math.max(this.#policy.leaseMs, settings.requestTimeoutMs)
     return { expiresAt: runtime.monotonicNow() + patienceMs, signal: this.#signal }
@@ -151,8 +152,8 @@ export class Challenge {
   async #read(deadline: Deadline): Promise<Reading> {
     const begunAt = instantOf(this.#services.runtime)
     const [end, transactionVersion] = await Promise.all([
-      this.#log.readToEnd(this.#role, this.#briefly(deadline)),
-      this.#isLastLeaderForeign() ? this.#services.transactionVersion(this.#briefly(deadline)) : undefined,
+      this.#log.readToEnd(this.#role, this.#readDeadline(deadline)),
+      this.#isLastLeaderForeign() ? this.#services.transactionVersion(this.#readDeadline(deadline)) : undefined,
     ])
     return { begunAt, end, transactionVersion }
   }
@@ -242,7 +243,7 @@ export class Challenge {
       if (lookup.found && state.lease === undefined && !wasSoughtElsewhere) {
         // The role was led once, and its partition has no lease. It was resigned long ago, or lies in another partition, because the count
         // was changed: then this read rejects with `TOPIC`.
-        await this.#log.readElsewhere(this.#briefly(deadline))
+        await this.#log.readElsewhere(this.#readDeadline(deadline))
         wasSoughtElsewhere = true
         readAgain()
         continue
@@ -387,10 +388,8 @@ export class Challenge {
   }
 
   /** A short deadline for reads within a turn: the seals and challenges of other roles wait for the same turn. */
-  #briefly({ expiresAt, signal }: Deadline): Deadline {
-    const { runtime, settings } = this.#services
-    const briefly = Math.min(expiresAt, runtime.monotonicNow() + settings.requestTimeoutMs)
-    return signal === undefined ? { expiresAt: briefly } : { expiresAt: briefly, signal }
+  #readDeadline(turn: Deadline): Deadline {
+    return cappedAt(turn, this.#services.cluster.deadline(1))
   }
 }
 

@@ -105,9 +105,9 @@ async function mintInTurn(
  * The deadline for what follows the first mint. It ignores the caller's time and signal: the holder is deposed by
  * then, and without tombstones the next member would wait for the lease to expire.
  */
-export function untilVacant({ runtime, settings }: Services): Deadline {
+export function untilVacant({ cluster, settings }: Services): Deadline {
   return {
-    expiresAt: runtime.monotonicNow() + 2 * settings.requestTimeoutMs,
+    ...cluster.deadline(2),
     answersUntil: Number.POSITIVE_INFINITY,
     replicationTimeoutMs: replicationTimeoutMs(settings, settings.policy),
   }

@@ -30,6 +30,7 @@ import { bytesOf, nextFetchBytes } from './fetch-size.js'
 import type { FirstRead, FirstReads } from './first-reads.js'
 import { type OpenBatch, type OpenTransactions, oldestOpenOffset, type SettledRecord, settleBatch } from './markers.js'
 import { type TopicChange, TopicIdentityCheck, type TopicIdentityOptions } from './topic-identity.js'
+import type { Cluster } from '../../kafka/requests/cluster.js'
 
 /** Receives what happens in a followed partition, synchronously and in log order. */
 export interface PartitionReader {
@@ -154,15 +155,17 @@ const maxSlowReads = 3
 const noSlowReads = { all: 0, errorFree: 0 }
 
 export class Follower {
+  readonly #cluster: Cluster
   readonly #options: FollowerOptions
   readonly #identity: TopicIdentityCheck
   readonly #followed = new Map<number, Followed>()
   readonly #polls = new Map<number, Poll>()
   readonly #closed = new AbortController()
 
-  constructor(options: FollowerOptions) {
+  constructor(cluster: Cluster, options: FollowerOptions) {
+    this.#cluster = cluster
     this.#options = options
-    this.#identity = new TopicIdentityCheck(options, (change) => this.#stopForChange(change))
+    this.#identity = new TopicIdentityCheck(cluster, options, (change) => this.#stopForChange(change))
   }
 
   get topic(): string {
@@ -210,17 +213,17 @@ export class Follower {
       landmark: undefined,
       isAfterBreak: false,
       open: new Map(),
-      clearedBits: new ClearedBits(this.#options, { topic: this.topic, partition }),
+      clearedBits: new ClearedBits(this.#cluster, { topic: this.topic, partition }),
       holesEnd: 0n,
-      readAsOf: instantOf(this.#options.runtime),
+      readAsOf: instantOf(this.#cluster.runtime),
       milestone: undefined,
-      lastAnswerAt: instantOf(this.#options.runtime),
+      lastAnswerAt: instantOf(this.#cluster.runtime),
       lastErrorAt: undefined,
       lastError: undefined,
       attempts: 0,
       assigning: false,
       waiters: new Set(),
-      ends: new SharedRequests(this.#options.runtime, (_, deadline) => this.#askEnd(followed, deadline)),
+      ends: new SharedRequests(this.#cluster.runtime, (_, deadline) => this.#askEnd(followed, deadline)),
     }
     this.#followed.set(partition, followed)
     reader.started()
@@ -255,7 +258,7 @@ export class Follower {
     this.#closed.signal.throwIfAborted()
     const followed = this.#followed.get(partition)
     if (followed === undefined) throw new Error(`partition ${partition} is not followed`)
-    const { runtime } = this.#options
+    const { runtime } = this.#cluster
     // The initial read will request the end offset itself: wait for that one.
     if (followed.reading !== undefined && followed.reading.endAskedAt === undefined) {
       return await this.#reached(followed, { end: undefined, producerId: undefined }, deadline)
@@ -285,7 +288,7 @@ export class Follower {
     this.#closed.signal.throwIfAborted()
     const followed = this.#followed.get(partition)
     if (followed === undefined) throw new Error(`partition ${partition} is not followed`)
-    const end = { end: offset + 1n, askedAt: this.#options.runtime.monotonicNow() }
+    const end = { end: offset + 1n, askedAt: this.#cluster.runtime.monotonicNow() }
     await this.#reached(followed, { end, producerId }, deadline)
   }
 
@@ -303,7 +306,7 @@ export class Follower {
   close(): void {
     this.#stop(coordinationError('CLOSED', 'The client is closed', {}))
     // Otherwise the next follower on this channel would wait behind a long poll that nobody needs.
-    for (const { node } of this.#polls.values()) this.#options.connection.reset(node, this.#channel)
+    for (const { node } of this.#polls.values()) this.#cluster.connection.reset(node, this.#channel)
   }
 
   #stop(error: CoordinationError): readonly Followed[] {
@@ -347,7 +350,7 @@ export class Follower {
   }
 
   async #place(followed: Followed): Promise<void> {
-    const { runtime } = this.#options
+    const { runtime } = this.#cluster
     while (!this.#closed.signal.aborted) {
       try {
         if (followed.attempts > 0) await sleep(runtime, backoffMs(runtime, followed.attempts), this.#closed.signal)
@@ -361,9 +364,9 @@ export class Follower {
   }
 
   async #tryToPlace(followed: Followed): Promise<boolean> {
-    const leader = await this.#leaderOf(followed, this.#soon())
+    const leader = await this.#leaderOf(followed, this.#cluster.deadline(1))
     if (!this.#identity.isSame()) {
-      this.#options.metadata.forget(this.#options.topic, followed.partition)
+      this.#cluster.metadata.forget(this.#options.topic, followed.partition)
       return false
     }
     if (leader === undefined) return false
@@ -373,10 +376,10 @@ export class Follower {
     if (followed.position === undefined) {
       const reading = this.#readFromEarliest()
       followed.reading = reading
-      const earliest = await this.#offsetOf(followed, 'earliest', this.#soon())
+      const earliest = await this.#offsetOf(followed, 'earliest', this.#cluster.deadline(1))
       if (earliest === undefined) return false
-      reading.endAskedAt = this.#options.runtime.monotonicNow()
-      const latest = await this.#offsetOf(followed, 'latest', this.#soon())
+      reading.endAskedAt = this.#cluster.runtime.monotonicNow()
+      const latest = await this.#offsetOf(followed, 'latest', this.#cluster.deadline(1))
       if (latest === undefined) return false
       if (followed.readBefore !== undefined && latest < followed.readBefore) {
         this.#stopForChange({ setting: 'end', found: String(latest), wanted: `at least ${followed.readBefore}` })
@@ -390,7 +393,7 @@ export class Follower {
       followed.position = earliest
       followed.lastFetchedEpoch = -1
       followed.open = new Map()
-      followed.clearedBits = new ClearedBits(this.#options, { topic: this.topic, partition: followed.partition })
+      followed.clearedBits = new ClearedBits(this.#cluster, { topic: this.topic, partition: followed.partition })
       followed.holesEnd = 0n
       this.#noteProgress(followed)
       // `#noteProgress` starts the read again when it took too long.
@@ -405,15 +408,12 @@ export class Follower {
   }
 
   #readFromEarliest(): ReadFromEarliest {
-    return { startedAt: instantOf(this.#options.runtime), endAskedAt: undefined, end: undefined, progress: undefined }
-  }
-
-  #soon(): Deadline {
-    return { expiresAt: this.#options.runtime.monotonicNow() + this.#options.requestTimeoutMs }
+    return { startedAt: instantOf(this.#cluster.runtime), endAskedAt: undefined, end: undefined, progress: undefined }
   }
 
   async #leaderOf(followed: Followed, deadline: Deadline): Promise<PartitionLeader | undefined> {
-    const { metadata, topic } = this.#options
+    const { metadata } = this.#cluster
+    const { topic } = this.#options
     try {
       const leader = await metadata.leaderOf(topic, followed.partition, { expiresAt: deadline.expiresAt })
       if (leader === undefined) followed.lastError = 'the partition has no leader'
@@ -425,7 +425,7 @@ export class Follower {
   }
 
   async #askEnd(followed: Followed, deadline: Deadline): Promise<AskedEnd> {
-    const askedAt = this.#options.runtime.monotonicNow()
+    const askedAt = this.#cluster.runtime.monotonicNow()
     const readBefore = followed.position
     // The records that the log has by now arrive while its end is asked for.
     this.#endRest(followed)
@@ -435,7 +435,7 @@ export class Follower {
   /** Asks the leader for an offset once. Undefined after a failure; the next call looks the leader up again. */
   async #offsetOf(followed: Followed, at: 'earliest' | 'latest', deadline: Deadline): Promise<bigint | undefined> {
     try {
-      return await listOffset(this.#options, { topic: this.topic, partition: followed.partition }, at, deadline)
+      return await listOffset(this.#cluster, { topic: this.topic, partition: followed.partition }, at, deadline)
     } catch (error) {
       this.#noteFailure(followed, error)
       return undefined
@@ -444,13 +444,13 @@ export class Follower {
 
   /** @throws a failure that no further attempt can overcome. */
   #noteFailure(followed: Followed, error: unknown): void {
-    if (error instanceof RequestFailure) this.#options.metadata.forget(this.topic, followed.partition)
+    if (error instanceof RequestFailure) this.#cluster.metadata.forget(this.topic, followed.partition)
     if (error instanceof RequestFailure || error instanceof OperatingFailure) this.#noteError(followed, error.message)
     checkRetriable(error, readingOf(this))
   }
 
   #noteError(followed: Followed, message: string): void {
-    followed.lastErrorAt = this.#options.runtime.monotonicNow()
+    followed.lastErrorAt = this.#cluster.runtime.monotonicNow()
     followed.lastError = message
   }
 
@@ -460,7 +460,7 @@ export class Follower {
     deadline: Deadline,
   ): Promise<EndReached> {
     if (end !== undefined && hasReached(followed, end.end, producerId)) return end
-    const wait = waitWithin<EndReached>(this.#options.runtime, deadline, () => this.#unreached(followed, end))
+    const wait = waitWithin<EndReached>(this.#cluster.runtime, deadline, () => this.#unreached(followed, end))
     const waiter: EndWaiter = { end, producerId, wait }
     followed.waiters.add(waiter)
     this.#endRest(followed)
@@ -489,7 +489,7 @@ export class Follower {
       this.#polls.set(node.id, started)
       void this.#run(started)
     } else if (poll.asked !== undefined && poll.asked.get(followed.partition) !== followed.position) {
-      this.#options.connection.reset(node, this.#channel)
+      this.#cluster.connection.reset(node, this.#channel)
     } else poll.endRest?.()
   }
 
@@ -531,9 +531,9 @@ export class Follower {
     const followed = this.#followed.get(partition)
     if (followed === undefined) return undefined
     const { clearedBits, readAsOf, reading } = followed
-    if (reading === undefined && longestSince(this.#options.runtime, readAsOf) > 2 * longPollMs)
+    if (reading === undefined && longestSince(this.#cluster.runtime, readAsOf) > 2 * longPollMs)
       clearedBits.forgetProducers()
-    return clearedBits.check(batches, this.#soon())
+    return clearedBits.check(batches, this.#cluster.deadline(1))
   }
 
   /** The partitions whose batches in the answer may be of another log. */
@@ -541,7 +541,7 @@ export class Follower {
     return partitions.flatMap((answer) => {
       const followed = this.#followed.get(answer.partition)
       if (followed === undefined) return []
-      followed.isAfterBreak ||= longestSince(this.#options.runtime, followed.lastAnswerAt) > unseenAfterMs
+      followed.isAfterBreak ||= longestSince(this.#cluster.runtime, followed.lastAnswerAt) > unseenAfterMs
       if (answer.batches.length === 0 || !followed.isAfterBreak) return []
       followed.isAfterBreak = false
       return needsLandmark(this.topicId, followed.lastFetchedEpoch, answer) ? [followed] : []
@@ -560,7 +560,7 @@ export class Follower {
     const { partition, landmark } = followed
     if (landmark === undefined) return true
     try {
-      if (!(await isDisplaced(this.#options, { topic: this.topic, partition }, landmark, this.#soon()))) return true
+      if (!(await isDisplaced(this.#cluster, { topic: this.topic, partition }, landmark, this.#cluster.deadline(1)))) return true
       const wanted = `the one that was read at offset ${landmark.lastOffset} of partition ${partition}`
       this.#stopForChange({ setting: 'record batch', found: 'another one', wanted })
     } catch (error) {
@@ -572,9 +572,9 @@ export class Follower {
   /** Rests while nobody waits for the partitions of the poll: each renewal of an own lease would take two Fetches, for its record and its marker. */
   async #rest(poll: Poll, response: ApiResponse<'Fetch'>): Promise<void> {
     // In this process a whole takeover fits into one rest, and a deposed leader would hear of it after its successor.
-    if (this.#options.connection.isInProcess === true) {
+    if (this.#cluster.connection.isInProcess === true) {
       // Such answers arrive without a turn of the event loop, so the first read of a long log would block it.
-      if (this.#isFarBehind(response)) await sleep(this.#options.runtime, 0)
+      if (this.#isFarBehind(response)) await sleep(this.#cluster.runtime, 0)
       return
     }
     const isAwaited = [...this.#followed.values()].some(
@@ -584,7 +584,7 @@ export class Follower {
     )
     if (isAwaited || this.#closed.signal.aborted) return
     await new Promise<void>((resolve) => {
-      const timer = this.#options.runtime.setTimer(restMs, resolve)
+      const timer = this.#cluster.runtime.setTimer(restMs, resolve)
       poll.endRest = () => {
         timer.cancel()
         resolve()
@@ -605,7 +605,8 @@ export class Follower {
   }
 
   async #fetch(poll: Poll, targets: readonly Target[]): Promise<ApiResponse<'Fetch'>> {
-    const { connection, runtime, topic, requestTimeoutMs, longestSilenceMs, needsKeysOnly = false } = this.#options
+    const { connection, runtime, requestTimeoutMs } = this.#cluster
+    const { topic, longestSilenceMs, needsKeysOnly = false } = this.#options
     const askedBytes = poll.bytes
     const askedAt = runtime.monotonicNow()
     // After a failure the next Fetch is a small one.
@@ -666,7 +667,8 @@ export class Follower {
   }
 
   #take(response: ApiResponse<'Fetch'>, asked: ReadonlyMap<number, bigint>): void {
-    const { metadata, runtime, topic, longestSilenceMs } = this.#options
+    const { metadata, runtime } = this.#cluster
+    const { topic, longestSilenceMs } = this.#options
     const now = runtime.monotonicNow()
     const answers =
       dispositionOf('Fetch', response.errorCode) === 'ok'
@@ -740,7 +742,8 @@ export class Follower {
   }
 
   #noteProgress(followed: Followed): void {
-    const { runtime, longestSilenceMs } = this.#options
+    const { runtime } = this.#cluster
+    const { longestSilenceMs } = this.#options
     const { position, reading } = followed
     if (position === undefined) return
     // During a read this long, the cleaner may have removed a tombstone that the read had not reached.
@@ -788,7 +791,7 @@ export class Follower {
 
   #readAgain(followed: Followed): void {
     followed.reading?.progress?.end()
-    this.#options.metadata.forget(this.#options.topic, followed.partition)
+    this.#cluster.metadata.forget(this.#options.topic, followed.partition)
     followed.readBefore = followed.position
     followed.position = undefined
     followed.reading = this.#readFromEarliest()

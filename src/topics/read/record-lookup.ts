@@ -13,7 +13,7 @@ import { dispositionOf } from '../../kafka/requests/error-table.js'
 import { OperatingFailure } from '../../kafka/requests/failures.js'
 import { retryRequest, untilAborted } from '../../kafka/requests/retry.js'
 import { SharedRequests } from '../../kafka/requests/shared-requests.js'
-import { nameOf, oneRequest } from '../../kafka/requests/source.js'
+import { nameOf } from '../../kafka/requests/source.js'
 
 export interface FoundRecord extends FetchedRecord {
   /** The newest timestamp of its batch, in ms since 1970. */
@@ -85,7 +85,7 @@ export class RecordLookup {
   }
 
   async #run(lookups: Lookups): Promise<void> {
-    const { runtime, requestTimeoutMs } = this.#cluster
+    const { runtime } = this.#cluster
     this.#running.set(lookups.partition, lookups)
     // Calls of the same tick can then share a pass.
     await Promise.resolve()
@@ -93,7 +93,7 @@ export class RecordLookup {
       while (lookups.later.length > 0) {
         lookups.pass = lookups.later.splice(0).sort((a, b) => Number(b.offset - a.offset))
         while (this.#dropExpired(lookups) > 0) {
-          const deadline = { expiresAt: runtime.monotonicNow() + 2 * requestTimeoutMs, signal: this.#signal }
+          const deadline = this.#cluster.deadline(2, this.#signal)
           await retryRequest(runtime, readingOf(lookups), deadline, () => this.#step(lookups))
         }
       }
@@ -152,7 +152,7 @@ export class RecordLookup {
     const sizes = { maxWaitMs: 0, minBytes: 1, maxBytes: maxBytesInAll, partitionMaxBytes }
     const partitions = all.map(({ partition }) => partition)
     const request = { api: 'Fetch', ...sizes, topic: this.#topic, partitions } as const
-    return this.#cluster.connection.request(node, 'lookup', request, oneRequest(this.#cluster))
+    return this.#cluster.connection.request(node, 'lookup', request, this.#cluster.deadline(1))
   }
 }
 

@@ -21,7 +21,7 @@ export interface TopicChange {
   readonly wanted: string
 }
 
-export interface TopicIdentityOptions extends Cluster {
+export interface TopicIdentityOptions {
   readonly topic: string
   /** What the topic was when it was first checked. */
   readonly identity: TopicIdentity
@@ -31,6 +31,7 @@ export interface TopicIdentityOptions extends Cluster {
 const checkMs = 10_000
 
 export class TopicIdentityCheck {
+  readonly #cluster: Cluster
   readonly #options: TopicIdentityOptions
   readonly #changed: (change: TopicChange) => void
   #timer: Timer | undefined
@@ -39,7 +40,8 @@ export class TopicIdentityCheck {
   #changedSince: number | undefined
 
   /** `changed` is called at most once, and ends the watch. */
-  constructor(options: TopicIdentityOptions, changed: (change: TopicChange) => void) {
+  constructor(cluster: Cluster, options: TopicIdentityOptions, changed: (change: TopicChange) => void) {
+    this.#cluster = cluster
     this.#options = options
     this.#changed = changed
   }
@@ -56,7 +58,8 @@ export class TopicIdentityCheck {
 
   /** Whether the newest answer shows the same topic. Reports a change that has lasted. */
   isSame(): boolean {
-    const { metadata, topic, identity } = this.#options
+    const { metadata } = this.#cluster
+    const { topic, identity } = this.#options
     const lookup = metadata.latestLookup(topic)
     const change = lookup === undefined ? undefined : changeOf(identity, lookup.found)
     if (lookup === undefined || change === undefined) {
@@ -79,13 +82,14 @@ export class TopicIdentityCheck {
    * @throws the reason of `stopped` or of the deadline's signal; `TRANSPORT` at the deadline.
    */
   async confirm(partition: number, deadline: Deadline, stopped: AbortSignal): Promise<void> {
-    const { connection, metadata, runtime, topic, identity } = this.#options
+    const { connection, metadata, runtime } = this.#cluster
+    const { topic, identity } = this.#options
     if (identity.topicId === undefined) return
     await retryRequest(runtime, readingOf({ topic }), deadline, async () => {
       // The answers of earlier attempts count towards the report of a change, which aborts `stopped`.
       this.isSame()
       stopped.throwIfAborted()
-      const { topics } = await atLeader(this.#options, { topic, partition }, deadline, ({ node }, options) =>
+      const { topics } = await atLeader(this.#cluster, { topic, partition }, deadline, ({ node }, options) =>
         connection.request(node, 'work', { api: 'Metadata', topics: [topic] }, options),
       )
       if (topics.some(({ errorCode, topicId = identity.topicId }) => errorCode === 0 && topicId === identity.topicId))
@@ -96,13 +100,12 @@ export class TopicIdentityCheck {
   }
 
   #checkIn(delayMs: number): Timer {
-    return this.#options.runtime.setTimer(delayMs, () => void this.#check())
+    return this.#cluster.runtime.setTimer(delayMs, () => void this.#check())
   }
 
   async #check(): Promise<void> {
-    const { metadata, runtime, topic, requestTimeoutMs } = this.#options
     try {
-      await metadata.fetchMetadata(topic, { expiresAt: runtime.monotonicNow() + requestTimeoutMs })
+      await this.#cluster.metadata.fetchMetadata(this.#options.topic, this.#cluster.deadline(1))
     } catch (error) {
       // No answer is no change. The follower reports errors of the cluster.
       if (!(error instanceof RequestFailure) && !isCoordinationError(error)) throw error

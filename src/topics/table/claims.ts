@@ -9,12 +9,14 @@ import { Deadlines } from '../../base/deadlines.js'
 import { coordinationError, isCoordinationError, retriableError } from '../../base/errors.js'
 import { maxOf } from '../../base/extremes.js'
 import { whenAborted } from '../../base/linked-signal.js'
-import { type Runtime, sleep } from '../../base/runtime.js'
+import { sleep } from '../../base/runtime.js'
 import { recordBytes } from '../../kafka/requests/batches.js'
 import type { ProducedRecord } from '../../kafka/requests/connection.js'
 import type { Deadline } from '../../kafka/requests/deadline.js'
 import type { Transaction } from '../../kafka/requests/transaction.js'
 import { firstOpenOffsets, hasHangingRows, keyText, type Objection, type OpenRow, objectionTo } from './judge.js'
+import type { Cluster } from '../../kafka/requests/cluster.js'
+import { cappedAt } from '../../kafka/requests/deadline.js'
 
 /** `won`: the claim at `offset` is now the name's newest row. `lost`: somebody else owns the name. */
 export type ClaimOutcome<Owner> =
@@ -39,8 +41,7 @@ export interface ClaimedLog<Name, Owner> {
 export interface ClaimsOptions<Name, Owner> {
   /** The claimant's transactional id, for error messages. */
   readonly role: string
-  readonly runtime: Runtime
-  readonly requestTimeoutMs: number
+  readonly cluster: Cluster
   /** The minimum wait for a commit's marker, even past the claim's deadline. Default `requestTimeoutMs`. */
   readonly markerWaitMs?: number
   readonly log: ClaimedLog<Name, Owner>
@@ -93,7 +94,7 @@ export class Claims<Name, Owner> {
 
   constructor(options: ClaimsOptions<Name, Owner>) {
     this.#options = options
-    this.#deadlines = new Deadlines(options.runtime, (claim) => {
+    this.#deadlines = new Deadlines(options.cluster.runtime, (claim) => {
       const message = `It was not decided in time who gets ${claim.name}; try again`
       this.#giveUp(claim, retriableError(message))
     })
@@ -149,7 +150,7 @@ export class Claims<Name, Owner> {
   async #run(): Promise<void> {
     if (this.#isRunning) return
     this.#isRunning = true
-    const { runtime } = this.#options
+    const { runtime } = this.#options.cluster
     while (this.#queue.length > 0) {
       const isContested = this.#areAllContested() || (await this.#writeSome())
       if (isContested) await sleep(runtime, runtime.random() * longestPauseMs)
@@ -224,14 +225,13 @@ export class Claims<Name, Owner> {
 
   async #append(written: readonly Written<Name, Owner>[], transaction: Transaction, deadline: Deadline): Promise<void> {
     if (written.length === 0) throw new Withdrawn()
-    const { log, runtime, requestTimeoutMs } = this.#options
+    const { log, cluster } = this.#options
     const { topic, partition } = log
     const records = written.map(({ record }) => record)
     const [offsets = []] = await transaction.send([{ topic, partition, records }], deadline)
     for (const [index, one] of written.entries()) one.offset = offsets[index] ?? one.offset
     // Keep the read short, because this member's other writes wait for this transaction.
-    const expiresAt = Math.min(deadline.expiresAt, runtime.monotonicNow() + requestTimeoutMs)
-    await log.readTo(lastOffset(written), { ...deadline, expiresAt })
+    await log.readTo(lastOffset(written), cappedAt(deadline, cluster.deadline(1)))
     if (hasHangingRows(log.openRows(), transaction.producerId, offsets[0] ?? -1n)) throw new Withdrawn()
   }
 
@@ -269,10 +269,10 @@ export class Claims<Name, Owner> {
 
   /** Settles each claim after the transaction's marker is read, since only then does the view show the outcome. */
   async #settleOutcomes(written: readonly Written<Name, Owner>[], unknown: unknown): Promise<void> {
-    const { log, runtime, requestTimeoutMs, markerWaitMs = requestTimeoutMs } = this.#options
+    const { log, cluster, markerWaitMs = cluster.requestTimeoutMs } = this.#options
     const expiresAt = maxOf(
       written.map(({ claim }) => claim.deadline),
-      runtime.monotonicNow() + markerWaitMs,
+      cluster.runtime.monotonicNow() + markerWaitMs,
     )
     try {
       await log.readMarker(this.#producerId, lastOffset(written), { expiresAt })

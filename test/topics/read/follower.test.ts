@@ -130,8 +130,7 @@ function begin(
 ): World & { follower: Follower; broker: Broker } {
   const cluster = world()
   const broker = new Broker(cluster)
-  const follower = new Follower({
-    ...cluster,
+  const follower = new Follower(cluster, {
     topic,
     identity: { partitionCount: 4, topicId: undefined, ...identity },
     longestSilenceMs: silenceMs,

@@ -167,7 +167,7 @@ test('the follower hands on what the reference reader sees, and says that it is 
       const broker = new FickleBroker(cluster, chance)
       const identity = { partitionCount: 4, topicId: undefined }
       const longestSilenceMs = 900_000
-      const follower = new Follower({ ...cluster, topic, identity, longestSilenceMs })
+      const follower = new Follower(cluster, { topic, identity, longestSilenceMs })
       let handed: bigint[] = []
       let handedBefore: readonly bigint[] = []
       let caughtUp = 0

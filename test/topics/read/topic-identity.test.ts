@@ -12,7 +12,7 @@ function watch() {
   connection.always('ApiVersions', { errorCode: 0, apis: [], features: new Map() })
   const changes: string[] = []
   const identity = { partitionCount: 4, topicId: undefined }
-  const check = new TopicIdentityCheck({ ...cluster, topic: 'jobs', identity }, ({ found }) => changes.push(found))
+  const check = new TopicIdentityCheck(cluster, { topic: 'jobs', identity }, ({ found }) => changes.push(found))
   check.start()
   return { connection, runtime, changes, check }
 }
