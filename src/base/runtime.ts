@@ -28,6 +28,11 @@ export interface Runtime {
    * client sets must keep the process alive.
    */
   setTimer(delayMs: number, callback: () => void): Timer
+  /**
+   * Resolves in the next turn of the event loop. Without it, a timer of 0 ms stands in. Leave it out of a clock that could jump to its
+   * next timer meanwhile.
+   */
+  nextTurn?(): Promise<void>
   /** `length` random bytes, fit for identities. */
   randomBytes(length: number): Uint8Array
   /** A number in 0..1 (1 excluded), fit for jitter. */
@@ -87,6 +92,7 @@ export const systemRuntime: Runtime = {
   monotonicNow: () => performance.now(),
   wallNow: () => Date.now(),
   setTimer: (delayMs, callback) => setTimer(delayMs, callback, true),
+  nextTurn,
   randomBytes: (length) => new Uint8Array(randomBytes(length)),
   random: () => Math.random(),
   processName: () => `${hostname()}-${process.pid}-${randomBytes(4).toString('hex')}`,

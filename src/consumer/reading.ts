@@ -20,9 +20,8 @@ export interface WatchedLoop {
 const checkIntervalMs = 10_000
 const readings = new WeakMap<Services, Reading>()
 
-/** `isClockStill` counts only in the first call for a client; see `Fetcher`. */
-export function sharedReading(services: Services, isClockStill = false): Reading {
-  const reading = readings.get(services) ?? new Reading(services, isClockStill)
+export function sharedReading(services: Services): Reading {
+  const reading = readings.get(services) ?? new Reading(services)
   readings.set(services, reading)
   return reading
 }
@@ -37,11 +36,11 @@ export class Reading {
   readonly #watched = new Set<WatchedLoop>()
   #nextCheck: Timer | undefined
 
-  constructor({ cluster, diagnostics, firstReads }: Services, isClockStill: boolean) {
+  constructor({ cluster, diagnostics, firstReads }: Services) {
     this.#warn = (text) => diagnostics.alert({}, text)
     this.#cluster = cluster
     this.#transactions = new OldTransactions(cluster)
-    this.fetcher = new Fetcher(cluster, this.#transactions, isClockStill, this.#warn)
+    this.fetcher = new Fetcher(cluster, this.#transactions, this.#warn)
     this.positions = new PositionLookups(cluster, this.#warn, firstReads)
   }
 

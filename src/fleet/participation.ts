@@ -256,7 +256,7 @@ export class Participation<State> {
 
   async #beginMembership(isJoined: boolean, signal: AbortSignal): Promise<ActiveMembership<State>> {
     const { services } = this.#client
-    const { runtime, diagnostics, settings } = services
+    const { runtime, diagnostics } = services
     const { fleet, facts, hooks, idleMs, placement, hasStart, capacity, cost, durable } = this.#settings
     // If an earlier `leave` timed out, the old membership may still be ending. Wait for that before starting a new one.
     await this.#lastMember?.leave(signal)

@@ -19,7 +19,6 @@ export interface RequestObserver {
 export function closableConnection(cluster: ClusterConnection, observer: RequestObserver): ClusterConnection {
   let isClosed = false
   return {
-    isInProcess: cluster.isInProcess,
     request(given, givenChannel, request, options) {
       if (isClosed) return Promise.reject(coordinationError('CLOSED', 'The client is closed; make a new one', {}))
       const node = given === 'seed' ? (observer.inPlaceOfSeed() ?? given) : given
@@ -38,6 +37,8 @@ export function closableConnection(cluster: ClusterConnection, observer: Request
       )
     },
     expect: (batches) => cluster.expect?.(batches),
+    hurry: (node, channel) => cluster.hurry?.(node, channel),
+    resting: (endRest) => cluster.resting?.(endRest),
     missingCodec: async (compressionType) => await cluster.missingCodec?.(compressionType),
     reset: (node, channel) => cluster.reset(node, channel),
     leaveSeed: () => cluster.leaveSeed(),

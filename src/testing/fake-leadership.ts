@@ -8,7 +8,6 @@
 import { badValueError, unknownNameError } from '../base/config-errors.js'
 import { type CoordinationError, isCoordinationError, type TermDetails } from '../base/errors.js'
 import { instantOf } from '../base/runtime.js'
-import { sharedReading } from '../consumer/reading.js'
 import { leasePolicy } from '../election/policy.js'
 import { type MemberId, parseRole, type Role } from '../format/names.js'
 import { notesPartitions, notesTopic } from '../format/notes/topic.js'
@@ -29,6 +28,7 @@ import { diagnosticsTo } from '../telemetry/diagnostics.js'
 import { CoordinationLog } from '../topics/coordination-log.js'
 import { Follower } from '../topics/read/follower.js'
 import { ManualClock } from './clock.js'
+import { HurriedConnection } from './hurried-connection.js'
 import { MemoryCluster } from './memory/cluster.js'
 import type { CommittedRecord } from './memory/committed-record.js'
 import { type CommittedGroupOffsets, RecordedConnection } from './recorded-connection.js'
@@ -102,8 +102,7 @@ export function fakeLeadership(options: FakeLeadershipOptions): FakeLeadership {
   const settings = settingsOf({ kafka: cluster, runtime: clock, memberId })
   const configs = { 'cleanup.policy': 'compact', 'message.timestamp.type': 'LogAppendTime' }
   cluster.createTopic(notesTopic(settings.topic), { partitions: notesPartitions, configs })
-  const services = openServices(settings, connection, diagnosticsTo(undefined))
-  sharedReading(services, true)
+  const services = openServices(settings, new HurriedConnection(connection), diagnosticsTo(undefined))
   return new FakeHandle(services, cluster, connection, {
     role,
     policy: { ...leasePolicy({}), leaseMs: remainingMs },

@@ -16,10 +16,6 @@ export class ForwardingConnection implements ClusterConnection {
     this.#inner = inner
   }
 
-  get isInProcess(): boolean | undefined {
-    return this.#inner.isInProcess
-  }
-
   request<A extends ApiName>(
     node: Node | 'seed',
     channel: Channel,
@@ -27,6 +23,10 @@ export class ForwardingConnection implements ClusterConnection {
     options: RequestOptions,
   ): Promise<ApiResponse<A>> {
     return this.#inner.request<A>(node, channel, request, options)
+  }
+
+  resting(endRest: () => void): void {
+    this.#inner.resting?.(endRest)
   }
 
   reset(node: Node, channel: Channel): void {

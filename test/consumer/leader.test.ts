@@ -156,3 +156,15 @@ test('a fake leadership reads what the test appends, while no time passes', asyn
   leadership.lose()
   await expect(waiting).rejects.toMatchObject({ code: 'FENCED' })
 })
+
+test('a fake leadership reads more than it buffers, while another partition is idle', async () => {
+  const leadership = fakeLeadership({ role: 'copier', partitions: 2 })
+  const value = Buffer.alloc(500_000)
+  for (const key of numbers(12)) leadership.append({ topic: 'in', messages: [{ key, value, partition: 0 }] })
+  const keys: string[] = []
+  for await (const { messages, offsets } of leadership.read('in', { ...group, from: 'earliest', maxMessages: 1 })) {
+    await leadership.send({ topic: 'out', messages: [{ value: 'seen' }] }, { offsets })
+    if (keys.push(String(messages[0]?.key)) === 12) break
+  }
+  expect(keys).toEqual(numbers(12))
+})

@@ -58,7 +58,6 @@ export class BrokerPoll {
   readonly #cluster: Cluster
   readonly #node: Node
   readonly #budget: ReadBudget
-  readonly #isClockStill: boolean
   // The feeds, in the order in which the next Fetch lists them. The broker fills its answer in that order until it
   // reaches `maxBytes`. A feed that got records moves to the end, so that a busy partition cannot starve the others.
   readonly #polled = new Set<Polled>()
@@ -66,11 +65,10 @@ export class BrokerPoll {
   #inFlight: { readonly waitsUntil: number; isCancelled: boolean } | undefined
   #isRunning = false
 
-  constructor(cluster: Cluster, node: Node, budget: ReadBudget, isClockStill: boolean) {
+  constructor(cluster: Cluster, node: Node, budget: ReadBudget) {
     this.#cluster = cluster
     this.#node = node
     this.#budget = budget
-    this.#isClockStill = isClockStill
   }
 
   /**
@@ -97,9 +95,11 @@ export class BrokerPoll {
   }
 
   #wake(isUrgent: boolean): void {
-    if (this.#inFlight?.isCancelled === false && (isUrgent || this.#isClockStill)) {
-      this.#inFlight.isCancelled = true
-      this.#cluster.connection.reset(this.#node, channel)
+    if (this.#inFlight?.isCancelled === false) {
+      const { connection } = this.#cluster
+      this.#inFlight.isCancelled = isUrgent
+      if (isUrgent) connection.reset(this.#node, channel)
+      else connection.hurry?.(this.#node, channel)
     }
     void this.#run()
   }

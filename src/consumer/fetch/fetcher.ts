@@ -8,7 +8,16 @@ import { dispositionOf } from '../../kafka/requests/error-table.js'
 import { checkAnswer, checkRetriable } from '../../kafka/requests/failures.js'
 import { isDisplaced } from '../../kafka/requests/landmark.js'
 import { backoffMs } from '../../kafka/requests/retry.js'
-import { leaderOf, nameOf, offsetAt, persist, type StallCause, topicIdOf, unavailable, withheld } from '../../kafka/requests/source.js'
+import {
+  leaderOf,
+  nameOf,
+  offsetAt,
+  persist,
+  type StallCause,
+  topicIdOf,
+  unavailable,
+  withheld,
+} from '../../kafka/requests/source.js'
 import { BrokerPoll } from './broker-poll.js'
 import type { Feed } from './feed.js'
 import { changeOf, isOtherTopic, type LogChange } from './log-change.js'
@@ -22,7 +31,6 @@ export class Fetcher {
   readonly budget: ReadBudget = new ReadBudget()
   readonly #cluster: Cluster
   readonly #transactions: OldTransactions
-  readonly #isClockStill: boolean
   readonly #warn: (text: string) => void
   readonly #polls = new Map<string, BrokerPoll>()
   readonly #probing = new Set<Feed>()
@@ -31,11 +39,9 @@ export class Fetcher {
   /** Partitions and offsets whose gap was warned of, because each `table` would meet it again. */
   readonly #warnedGaps = new Map<string, bigint>()
 
-  /** `isClockStill` is for tests whose time never passes, so that a long poll never ends by itself. */
-  constructor(cluster: Cluster, transactions: OldTransactions, isClockStill: boolean, warn: (text: string) => void) {
+  constructor(cluster: Cluster, transactions: OldTransactions, warn: (text: string) => void) {
     this.#cluster = cluster
     this.#transactions = transactions
-    this.#isClockStill = isClockStill
     this.#warn = warn
   }
 
@@ -154,7 +160,7 @@ export class Fetcher {
 
   #pollAt(node: Node): BrokerPoll {
     const key = `${node.id} ${node.host} ${node.port}`
-    const poll = this.#polls.get(key) ?? new BrokerPoll(this.#cluster, node, this.budget, this.#isClockStill)
+    const poll = this.#polls.get(key) ?? new BrokerPoll(this.#cluster, node, this.budget)
     this.#polls.set(key, poll)
     return poll
   }

@@ -212,7 +212,7 @@ export class Evictions {
 
   async #takeDown(coordination: CoordinationLog, peer: MemberId, session: bigint): Promise<void> {
     const { services, log } = this.#options
-    const { runtime, cluster } = services
+    const { runtime, settings, cluster } = services
     const patience = cluster.deadline(2, this.#stopping.signal)
     const role = memberRole(log.view.fleet, peer)
     const beganAt = runtime.monotonicNow()

@@ -3,7 +3,7 @@ import { coordinationError, retriableError } from '../../base/errors.js'
 import { type FailingCalls, isCallersDoing } from '../../base/failing-calls.js'
 import { whenAborted } from '../../base/linked-signal.js'
 import { inCallersContext, innermostOwner, isCalledWithin, trackCallback } from '../../base/reentrancy.js'
-import { nextTurn, type Runtime, sleep, systemRuntime, type Timer } from '../../base/runtime.js'
+import { nextTurn, type Runtime, sleep, type Timer } from '../../base/runtime.js'
 import {
   decodeState,
   type Encoded,
@@ -442,8 +442,7 @@ async function rejectedInNextTurn(error: Error): Promise<never> {
 
 function gathered(context: UpdatesContext): Promise<void> {
   const { runtime } = context
-  // A test's clock would leap to its next timer during a turn of the real event loop.
-  context.gathering ??= (runtime === systemRuntime ? nextTurn() : sleep(runtime, 0)).then(() => {
+  context.gathering ??= (runtime.nextTurn?.() ?? sleep(runtime, 0)).then(() => {
     context.gathering = undefined
   })
   return context.gathering

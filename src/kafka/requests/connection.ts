@@ -630,8 +630,6 @@ export function resetCostsAnother(timedOut: RequestTimes, inFlight: Iterable<Req
  * - Every rejection is a `RequestFailure`.
  */
 export interface ClusterConnection {
-  /** The cluster runs in this process, so a request costs next to nothing and takes no time. */
-  readonly isInProcess?: boolean | undefined
   /** `seed` = any broker of the list the user gave, the next one after each failure. Only with channel `work`. */
   request<A extends ApiName>(
     node: Node | 'seed',
@@ -641,6 +639,10 @@ export interface ClusterConnection {
   ): Promise<ApiResponse<A>>
   /** A hint that these batches will probably be produced next, so that they are sealed now, while a broker works. Sends nothing. */
   expect?(batches: readonly ProducedBatch[]): void
+  /** A hint that the caller waits for the long poll of this channel to return. The connection may have it answered now. */
+  hurry?(node: Node, channel: Channel): void
+  /** A hint that a poll rests only to save requests. A connection whose requests cost nothing may call `endRest`. */
+  resting?(endRest: () => void): void
   /** Undefined if this process can read a topic with this `compression.type`. Sends nothing. */
   missingCodec?(compressionType: string): Promise<MissingCodec | undefined>
   /** Closes the channel; requests in flight reject with `closed` in this tick. The next request dials afresh. */

@@ -6,8 +6,8 @@
  */
 import type { Runtime, Timer } from '../../base/runtime.js'
 import { askAnyBroker } from './any-broker.js'
-import type { Channel, Node } from './connection.js'
 import type { Cluster } from './cluster.js'
+import type { Channel, Node } from './connection.js'
 
 export interface RemovedBrokersOptions {
   readonly runtime: Runtime

@@ -18,7 +18,7 @@ import { type Evaluation, type Self, staggeredMs, supersededBy } from '../../ele
 import { sweepOf } from '../../election/sweep.js'
 import type { Role } from '../../format/names.js'
 import { FencingToken } from '../../format/token.js'
-import { type Deadline, withinTime } from '../../kafka/requests/deadline.js'
+import { cappedAt, type Deadline, withinTime } from '../../kafka/requests/deadline.js'
 import { isOperatingFailure } from '../../kafka/requests/failures.js'
 import { LookupFailure, type TransactionLookup, type Turn } from '../../kafka/requests/mint.js'
 import { mintTwice } from '../../kafka/requests/mint-twice.js'
@@ -32,7 +32,6 @@ import { leaseRecord, registrationTombstone } from '../../topics/coordination-re
 import type { EndReached } from '../../topics/read/follower.js'
 import type { WonTerm } from '../term/won-term.js'
 import { supersededError } from '../term-errors.js'
-import { cappedAt } from '../../kafka/requests/deadline.js'
 
 export type ChallengeOutcome =
   | { readonly kind: 'led'; readonly won: WonTerm }

@@ -4,7 +4,7 @@
  * It behaves like TCP: requests of one connection are served one at a time and answered in order, a request that was sent before a
  * reset may still arrive, and neither side notices a silent network.
  */
-import type { Runtime, Timer } from '../../base/runtime.js'
+import { type Runtime, sleep, type Timer } from '../../base/runtime.js'
 import {
   type ApiName,
   type ApiRequest,
@@ -28,6 +28,8 @@ import { bytesOf } from './log.js'
 import { ofEachPartition } from './refusal.js'
 import { seamVersions } from './seam-versions.js'
 import type { Outcome, ServedName, ServedRequest, ServedResponse, ServingCluster, StoredBatch } from './served.js'
+
+const offsetsPerTurn = 10_000n
 
 /** A request or an answer on its way through the network. */
 export interface Passage {
@@ -64,7 +66,7 @@ export class MemoryLink {
 
   /** @hidden */
   connectCluster(runtime: Runtime): ClusterConnection {
-    const connection = new MemoryConnection({ cluster: this.#cluster, network: this, runtime })
+    const connection = new LinkConnection({ cluster: this.#cluster, network: this, runtime })
     this.#connections.add(connection)
     return connection
   }
@@ -115,8 +117,6 @@ export interface MemoryConnectionOptions {
 }
 
 export class MemoryConnection implements ClusterConnection {
-  /** False over a simulated network, whose clients are to behave as on Kafka. */
-  readonly isInProcess: boolean
   readonly #options: MemoryConnectionOptions
   readonly #channels = new Map<string, Channel>()
   readonly #unlink: () => void
@@ -125,7 +125,6 @@ export class MemoryConnection implements ClusterConnection {
 
   constructor(options: MemoryConnectionOptions) {
     this.#options = options
-    this.isInProcess = options.network instanceof MemoryLink
     this.#unlink = options.cluster.onBrokers((nodeId, isUp) => {
       if (isUp) return
       for (const channel of this.#channels.values()) if (channel.nodeId === nodeId) channel.wireLost()
@@ -174,6 +173,42 @@ export class MemoryConnection implements ClusterConnection {
   breakAll(): void {
     for (const channel of this.#channels.values()) channel.wireLost()
   }
+}
+
+/** A connection over a `MemoryLink`, where a request takes no time at all. */
+class LinkConnection extends MemoryConnection {
+  readonly #runtime: Runtime
+
+  constructor(options: MemoryConnectionOptions) {
+    super(options)
+    this.#runtime = options.runtime
+  }
+
+  override request<A extends ApiName>(
+    node: Node | 'seed',
+    channel: ChannelName,
+    request: ApiRequest<A> & { readonly api: A },
+    options: RequestOptions,
+  ): Promise<ApiResponse<A>> {
+    const answer = super.request<A>(node, channel, request, options)
+    const asked: ApiRequest<ApiName> = request
+    if (asked.api !== 'Fetch' || asked.minBytes === 0 || asked.maxWaitMs === 0) return answer
+    // Answers arrive without a turn of the event loop, so a poll that reads a long log would block it.
+    return answer.then((response) =>
+      isFarBehind(response as ApiResponse<'Fetch'>) ? sleep(this.#runtime, 0).then(() => response) : response,
+    )
+  }
+
+  /** A whole take-over fits into one rest here, so a deposed leader would hear of it after its successor. */
+  resting(endRest: () => void): void {
+    endRest()
+  }
+}
+
+function isFarBehind({ partitions }: ApiResponse<'Fetch'>): boolean {
+  return partitions.some(
+    ({ batches, highWatermark }) => highWatermark - (batches.at(-1)?.lastOffset ?? highWatermark) > offsetsPerTurn,
+  )
 }
 
 interface Exchange extends RequestTimes {

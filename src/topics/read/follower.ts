@@ -9,6 +9,7 @@
 import { type CoordinationError, coordinationError, retriableError } from '../../base/errors.js'
 import { type Instant, instantOf, longestSince, sleep } from '../../base/runtime.js'
 import { listOffset, readingOf } from '../../kafka/requests/at-leader.js'
+import type { Cluster } from '../../kafka/requests/cluster.js'
 import {
   type ApiResponse,
   type Channel,
@@ -30,7 +31,6 @@ import { bytesOf, nextFetchBytes } from './fetch-size.js'
 import type { FirstRead, FirstReads } from './first-reads.js'
 import { type OpenBatch, type OpenTransactions, oldestOpenOffset, type SettledRecord, settleBatch } from './markers.js'
 import { type TopicChange, TopicIdentityCheck, type TopicIdentityOptions } from './topic-identity.js'
-import type { Cluster } from '../../kafka/requests/cluster.js'
 
 /** Receives what happens in a followed partition, synchronously and in log order. */
 export interface PartitionReader {
@@ -150,7 +150,6 @@ export const restMs = 20
 /** Decoded records take several times their bytes. Those of larger answers outlive the young generation, and the heap grows by hundreds of megabytes. */
 const fetchBytes = 256 * 1024
 const keysFetchBytes = 8 * fetchBytes
-const offsetsPerTurn = 10_000n
 const maxSlowReads = 3
 const noSlowReads = { all: 0, errorFree: 0 }
 
@@ -514,7 +513,7 @@ export class Follower {
         }
         if (this.#closed.signal.aborted) break
         this.#take(response, asked)
-        await this.#rest(poll, response)
+        await this.#rest(poll)
       } catch (error) {
         poll.asked = undefined
         if (this.#closed.signal.aborted) break
@@ -560,7 +559,8 @@ export class Follower {
     const { partition, landmark } = followed
     if (landmark === undefined) return true
     try {
-      if (!(await isDisplaced(this.#cluster, { topic: this.topic, partition }, landmark, this.#cluster.deadline(1)))) return true
+      if (!(await isDisplaced(this.#cluster, { topic: this.topic, partition }, landmark, this.#cluster.deadline(1))))
+        return true
       const wanted = `the one that was read at offset ${landmark.lastOffset} of partition ${partition}`
       this.#stopForChange({ setting: 'record batch', found: 'another one', wanted })
     } catch (error) {
@@ -570,13 +570,7 @@ export class Follower {
   }
 
   /** Rests while nobody waits for the partitions of the poll: each renewal of an own lease would take two Fetches, for its record and its marker. */
-  async #rest(poll: Poll, response: ApiResponse<'Fetch'>): Promise<void> {
-    // In this process a whole takeover fits into one rest, and a deposed leader would hear of it after its successor.
-    if (this.#cluster.connection.isInProcess === true) {
-      // Such answers arrive without a turn of the event loop, so the first read of a long log would block it.
-      if (this.#isFarBehind(response)) await sleep(this.#cluster.runtime, 0)
-      return
-    }
+  async #rest(poll: Poll): Promise<void> {
     const isAwaited = [...this.#followed.values()].some(
       ({ leader, reader, reading, waiters }) =>
         leader?.node.id === poll.node.id &&
@@ -589,15 +583,9 @@ export class Follower {
         timer.cancel()
         resolve()
       }
+      this.#cluster.connection.resting?.(poll.endRest)
     })
     poll.endRest = undefined
-  }
-
-  #isFarBehind({ partitions }: ApiResponse<'Fetch'>): boolean {
-    return partitions.some(({ partition }) => {
-      const { reading, position } = this.#followed.get(partition) ?? {}
-      return reading?.end !== undefined && position !== undefined && reading.end - position > offsetsPerTurn
-    })
   }
 
   #endRest({ leader }: Followed): void {

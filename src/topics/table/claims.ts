@@ -11,12 +11,12 @@ import { maxOf } from '../../base/extremes.js'
 import { whenAborted } from '../../base/linked-signal.js'
 import { sleep } from '../../base/runtime.js'
 import { recordBytes } from '../../kafka/requests/batches.js'
+import type { Cluster } from '../../kafka/requests/cluster.js'
 import type { ProducedRecord } from '../../kafka/requests/connection.js'
 import type { Deadline } from '../../kafka/requests/deadline.js'
+import { cappedAt } from '../../kafka/requests/deadline.js'
 import type { Transaction } from '../../kafka/requests/transaction.js'
 import { firstOpenOffsets, hasHangingRows, keyText, type Objection, type OpenRow, objectionTo } from './judge.js'
-import type { Cluster } from '../../kafka/requests/cluster.js'
-import { cappedAt } from '../../kafka/requests/deadline.js'
 
 /** `won`: the claim at `offset` is now the name's newest row. `lost`: somebody else owns the name. */
 export type ClaimOutcome<Owner> =

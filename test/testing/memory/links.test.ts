@@ -176,3 +176,19 @@ test('a seed is the next broker of the list after each failure', async () => {
   expect(await clock.settle(ask('seed'))).toBe(0)
   expect(await clock.settle(ask('seed'))).toBe(0)
 })
+
+test('a poll that is far behind its log lets other timers run, and one that is near is answered at once', async () => {
+  const { clock, cluster, connection, node, within } = start()
+  const record = { key: null, value: Buffer.from('x'), headers: [], timestamp: 0n }
+  for (const length of [1, 10_000, 1]) cluster.append('topic', 0, { records: Array.from({ length }, () => record) })
+  const events: string[] = []
+  const poll = async (offset: bigint): Promise<void> => {
+    const sizes = { maxWaitMs: 500, minBytes: 1, maxBytes: 1, partitionMaxBytes: 1 }
+    const partitions = [{ partition: 0, currentLeaderEpoch: -1, offset, lastFetchedEpoch: -1 }]
+    await connection.request(node, 'poll', { api: 'Fetch', ...sizes, topic: 'topic', partitions }, within(1_000))
+    events.push(`answer from ${offset}`)
+  }
+  clock.setTimer(0, () => events.push('timer'))
+  await clock.settle(Promise.all([poll(0n), poll(1n)]))
+  expect(events).toEqual(['answer from 1', 'timer', 'answer from 0'])
+})

@@ -1,0 +1,33 @@
+/** A connection for a clock that stands still. No long poll times out there, so one is answered when its caller waits for it. */
+import type { ApiName, ApiRequest, ApiResponse, Channel, Node, RequestOptions } from '../kafka/requests/connection.js'
+import { ForwardingConnection } from './forwarding-connection.js'
+
+export class HurriedConnection extends ForwardingConnection {
+  /** The latest poll of users' topics at each broker, by node id. */
+  readonly #polls = new Map<number, { isHurried: boolean }>()
+
+  override request<A extends ApiName>(
+    node: Node | 'seed',
+    channel: Channel,
+    request: ApiRequest<A> & { readonly api: A },
+    options: RequestOptions,
+  ): Promise<ApiResponse<A>> {
+    const answer = super.request<A>(node, channel, request, options)
+    const asked: ApiRequest<ApiName> = request
+    if (asked.api !== 'FetchCommitted' || node === 'seed') return answer
+    const poll = { isHurried: false }
+    this.#polls.set(node.id, poll)
+    return answer.catch((error: unknown) => {
+      if (!poll.isHurried) throw error
+      const atOnce = { ...asked, maxWaitMs: 0 }
+      return super.request<'FetchCommitted'>(node, channel, atOnce, options) as Promise<ApiResponse<A>>
+    })
+  }
+
+  hurry(node: Node, channel: Channel): void {
+    const poll = this.#polls.get(node.id)
+    if (poll === undefined || poll.isHurried) return
+    poll.isHurried = true
+    this.reset(node, channel)
+  }
+}
