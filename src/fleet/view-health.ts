@@ -1,5 +1,5 @@
 /** The problems that any process sees in the fleet's log, whether it is a member or only routes. */
-import { longPollMs } from '../topics/read/follower.js'
+import { longPollMs } from '../topics/read/long-poll.js'
 import { type FleetLog, staleView } from './log/fleet-log.js'
 import { loadOf } from './log/fleet-view.js'
 import { isSeenExpired } from './observe/peers.js'

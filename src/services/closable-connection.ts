@@ -4,13 +4,13 @@
  * It also reports which requests got an answer. It must not repeat or change a request.
  */
 import { coordinationError } from '../base/errors.js'
-import { type Channel, type ClusterConnection, type Node, RequestFailure } from '../kafka/requests/connection.js'
+import { type ChannelName, type ClusterConnection, type Node, RequestFailure } from '../kafka/requests/connection.js'
 
 /** Each method is called before the request settles. */
 export interface RequestObserver {
   /** A broker that gets the requests for a seed, on the channel `probe`. */
   inPlaceOfSeed(): Node | undefined
-  sent(to: Node | 'seed', channel: Channel): void
+  sent(to: Node | 'seed', channel: ChannelName): void
   answered(by: Node | 'seed'): void
   /** The broker cannot be reached or did not answer in time. */
   silent(broker: Node | 'seed', failure: RequestFailure): void

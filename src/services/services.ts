@@ -6,7 +6,7 @@
 import type { Runtime } from '../base/runtime.js'
 import type { Cluster } from '../kafka/requests/cluster.js'
 import { clusterOf } from '../kafka/requests/cluster.js'
-import type { Channel, ClusterConnection, Node } from '../kafka/requests/connection.js'
+import type { ChannelName, ClusterConnection, Node } from '../kafka/requests/connection.js'
 import { type Coordinators, transactionKey } from '../kafka/requests/coordinator.js'
 import type { Deadline } from '../kafka/requests/deadline.js'
 import { SharedLookups } from '../kafka/requests/describe-transactions.js'
@@ -22,7 +22,8 @@ import type { Diagnostics } from '../telemetry/diagnostics.js'
 import { CoordinationLog } from '../topics/coordination-log.js'
 import { NotesLog } from '../topics/notes-log.js'
 import { FirstReads } from '../topics/read/first-reads.js'
-import { Follower, longPollMs } from '../topics/read/follower.js'
+import { Follower } from '../topics/read/follower.js'
+import { longPollMs } from '../topics/read/long-poll.js'
 import { LazyTopic } from '../topics/table/lazy-topic.js'
 import { Backlog } from './backlog.js'
 import { ClockJumpDetector } from './clock-jump-detector.js'
@@ -50,7 +51,7 @@ export interface Services {
   /** The log of the coordination topic, found, made and checked at first use. */
   log(deadline: Deadline): Promise<CoordinationLog>
   /** Finds a topic, creates it if the spec says so, checks it, and returns a follower that closes with the client. */
-  follow(spec: TopicSpec, channel: Channel, deadline: Deadline, needsKeysOnly?: boolean): Promise<Follower>
+  follow(spec: TopicSpec, channel: ChannelName, deadline: Deadline, needsKeysOnly?: boolean): Promise<Follower>
   /** The cluster's `transaction.version`, asked for until the deadline. */
   transactionVersion(deadline: Deadline): Promise<number>
 }
@@ -100,7 +101,7 @@ export function openServices(settings: Settings, opened: ClusterConnection, diag
 
   async function follow(
     spec: TopicSpec,
-    channel: Channel,
+    channel: ChannelName,
     deadline: Deadline,
     needsKeysOnly = false,
   ): Promise<Follower> {

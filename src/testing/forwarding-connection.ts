@@ -3,7 +3,7 @@ import type {
   ApiName,
   ApiRequest,
   ApiResponse,
-  Channel,
+  ChannelName,
   ClusterConnection,
   Node,
   RequestOptions,
@@ -18,7 +18,7 @@ export class ForwardingConnection implements ClusterConnection {
 
   request<A extends ApiName>(
     node: Node | 'seed',
-    channel: Channel,
+    channel: ChannelName,
     request: ApiRequest<A> & { readonly api: A },
     options: RequestOptions,
   ): Promise<ApiResponse<A>> {
@@ -29,7 +29,7 @@ export class ForwardingConnection implements ClusterConnection {
     this.#inner.resting?.(endRest)
   }
 
-  reset(node: Node, channel: Channel): void {
+  reset(node: Node, channel: ChannelName): void {
     this.#inner.reset(node, channel)
   }
 

@@ -1,5 +1,12 @@
 /** A connection for a clock that stands still. No long poll times out there, so one is answered when its caller waits for it. */
-import type { ApiName, ApiRequest, ApiResponse, Channel, Node, RequestOptions } from '../kafka/requests/connection.js'
+import type {
+  ApiName,
+  ApiRequest,
+  ApiResponse,
+  ChannelName,
+  Node,
+  RequestOptions,
+} from '../kafka/requests/connection.js'
 import { ForwardingConnection } from './forwarding-connection.js'
 
 export class HurriedConnection extends ForwardingConnection {
@@ -8,7 +15,7 @@ export class HurriedConnection extends ForwardingConnection {
 
   override request<A extends ApiName>(
     node: Node | 'seed',
-    channel: Channel,
+    channel: ChannelName,
     request: ApiRequest<A> & { readonly api: A },
     options: RequestOptions,
   ): Promise<ApiResponse<A>> {
@@ -24,7 +31,7 @@ export class HurriedConnection extends ForwardingConnection {
     })
   }
 
-  hurry(node: Node, channel: Channel): void {
+  hurry(node: Node, channel: ChannelName): void {
     const poll = this.#polls.get(node.id)
     if (poll === undefined || poll.isHurried) return
     poll.isHurried = true

@@ -7,7 +7,7 @@ import type {
   ApiName,
   ApiRequest,
   ApiResponse,
-  Channel,
+  ChannelName,
   ClusterConnection,
   Node,
   RequestOptions,
@@ -48,7 +48,7 @@ export class RecordedConnection extends ForwardingConnection {
 
   override async request<A extends ApiName>(
     node: Node | 'seed',
-    channel: Channel,
+    channel: ChannelName,
     request: ApiRequest<A> & { readonly api: A },
     options: RequestOptions,
   ): Promise<ApiResponse<A>> {

@@ -28,7 +28,8 @@ import { type Deadline, withoutSignal } from '../kafka/requests/deadline.js'
 import type { TransactionLookup } from '../kafka/requests/mint.js'
 import type { Diagnostics } from '../telemetry/diagnostics.js'
 import { formerCountOf } from './former-partition-count.js'
-import type { EndReached, Follower, PartitionReader } from './read/follower.js'
+import type { EndReached, PartitionReader } from './read/followed.js'
+import type { Follower } from './read/follower.js'
 import type { SettledRecord } from './read/markers.js'
 
 interface PartitionFold {

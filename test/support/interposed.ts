@@ -3,7 +3,7 @@ import type {
   ApiName,
   ApiRequest,
   ApiResponse,
-  Channel,
+  ChannelName,
   ClusterConnection,
   ConnectableCluster,
   Node,
@@ -34,7 +34,7 @@ export function interposed(
       return {
         request: <A extends ApiName>(
           node: Node | 'seed',
-          channel: Channel,
+          channel: ChannelName,
           request: ApiRequest<A> & { readonly api: A },
           options: RequestOptions,
         ) => answer<A>({ node, request, options }, () => inner.request<A>(node, channel, request, options)),

@@ -9,7 +9,7 @@ import type {
   ApiName,
   ApiRequest,
   ApiResponse,
-  Channel,
+  ChannelName,
   ClusterConnection,
   ConnectableCluster,
   Node,
@@ -22,7 +22,7 @@ import type { ManualClock } from '../../src/testing/clock.js'
 /** A request as it came. */
 export interface SeenRequest<A extends ApiName = ApiName> {
   readonly node: Node | 'seed'
-  readonly channel: Channel
+  readonly channel: ChannelName
   readonly request: ApiRequest<A>
   readonly options: RequestOptions
   readonly at: number
@@ -48,7 +48,7 @@ type Reply<A extends ApiName> = Settled<A> | Promise<Settled<A>>
 
 interface Pending {
   readonly node: Node | 'seed'
-  readonly channel: Channel
+  readonly channel: ChannelName
   readonly fail: (kind: RequestFailureKind) => void
 }
 
@@ -59,7 +59,7 @@ export const unreachable: Failing = { fails: 'unreachable', written: false }
 
 export class ScriptedConnection implements ClusterConnection {
   readonly seen: SeenRequest[] = []
-  readonly resets: { readonly node: number | 'seed'; readonly channel: Channel }[] = []
+  readonly resets: { readonly node: number | 'seed'; readonly channel: ChannelName }[] = []
   readonly #runtime: ManualClock
   readonly #behind: ClusterConnection | undefined
   readonly #steps = new Map<ApiName, Step<ApiName>[]>()
@@ -104,7 +104,7 @@ export class ScriptedConnection implements ClusterConnection {
 
   request<A extends ApiName>(
     node: Node | 'seed',
-    channel: Channel,
+    channel: ChannelName,
     request: ApiRequest<A> & { readonly api: A },
     options: RequestOptions,
   ): Promise<ApiResponse<A>> {
@@ -157,7 +157,7 @@ export class ScriptedConnection implements ClusterConnection {
     this.#behind?.leaveSeed()
   }
 
-  reset(node: Node, channel: Channel): void {
+  reset(node: Node, channel: ChannelName): void {
     this.resets.push({ node: node.id, channel })
     this.#behind?.reset(node, channel)
     for (const pending of [...this.#pending]) if (isSame(pending, node, channel)) pending.fail('closed')
@@ -170,7 +170,7 @@ export class ScriptedConnection implements ClusterConnection {
   }
 }
 
-function isSame(pending: Pending, node: Node | 'seed', channel: Channel): boolean {
+function isSame(pending: Pending, node: Node | 'seed', channel: ChannelName): boolean {
   const idOf = (one: Node | 'seed'): number | 'seed' => (one === 'seed' ? one : one.id)
   return pending.channel === channel && idOf(pending.node) === idOf(node)
 }

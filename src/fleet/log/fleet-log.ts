@@ -8,7 +8,9 @@ import { fleetPartitions } from '../../format/fleet/topic.js'
 import { rolePartition } from '../../format/partition.js'
 import type { Deadline } from '../../kafka/requests/deadline.js'
 import type { Diagnostics } from '../../telemetry/diagnostics.js'
-import { type EndReached, type Follower, longPollMs } from '../../topics/read/follower.js'
+import type { EndReached } from '../../topics/read/followed.js'
+import type { Follower } from '../../topics/read/follower.js'
+import { longPollMs } from '../../topics/read/long-poll.js'
 import { TableView } from '../../topics/table/table-view.js'
 import {
   type EntityOwner,

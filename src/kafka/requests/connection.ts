@@ -25,7 +25,7 @@ export interface Node {
  * - `probe` asks which brokers are left, while requests on other channels are held up,
  * - `work` carries all other requests.
  */
-export type Channel =
+export type ChannelName =
   | 'poll'
   | `fleet ${string}`
   | `state ${string}`
@@ -633,20 +633,20 @@ export interface ClusterConnection {
   /** `seed` = any broker of the list the user gave, the next one after each failure. Only with channel `work`. */
   request<A extends ApiName>(
     node: Node | 'seed',
-    channel: Channel,
+    channel: ChannelName,
     request: ApiRequest<A> & { readonly api: A },
     options: RequestOptions,
   ): Promise<ApiResponse<A>>
   /** A hint that these batches will probably be produced next, so that they are sealed now, while a broker works. Sends nothing. */
   expect?(batches: readonly ProducedBatch[]): void
   /** A hint that the caller waits for the long poll of this channel to return. The connection may have it answered now. */
-  hurry?(node: Node, channel: Channel): void
+  hurry?(node: Node, channel: ChannelName): void
   /** A hint that a poll rests only to save requests. A connection whose requests cost nothing may call `endRest`. */
   resting?(endRest: () => void): void
   /** Undefined if this process can read a topic with this `compression.type`. Sends nothing. */
   missingCodec?(compressionType: string): Promise<MissingCodec | undefined>
   /** Closes the channel; requests in flight reject with `closed` in this tick. The next request dials afresh. */
-  reset(node: Node, channel: Channel): void
+  reset(node: Node, channel: ChannelName): void
   /** The next request to `seed` goes to the next broker of the list, unless the present one is still being dialled. Requests in flight still get their answers. */
   leaveSeed(): void
   /** Closes everything. Requests in flight, and all later ones, reject with `closed`. */

@@ -11,7 +11,7 @@ import {
   type ApiName,
   type ApiRequest,
   type ApiResponse,
-  type Channel,
+  type ChannelName,
   type ClusterConnection,
   type Node,
   RequestFailure,
@@ -229,7 +229,7 @@ export class Coordinators {
    */
   async ask<A extends ApiName>(
     key: CoordinatorKey,
-    channel: Channel,
+    channel: ChannelName,
     request: ApiRequest<A> & { readonly api: A },
     errorCodeOf: (response: ApiResponse<A>) => number,
     attempted: Attempted,

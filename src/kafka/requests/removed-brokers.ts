@@ -7,7 +7,7 @@
 import type { Runtime, Timer } from '../../base/runtime.js'
 import { askAnyBroker } from './any-broker.js'
 import type { Cluster } from './cluster.js'
-import type { Channel, Node } from './connection.js'
+import type { ChannelName, Node } from './connection.js'
 
 export interface RemovedBrokersOptions {
   readonly runtime: Runtime
@@ -19,7 +19,7 @@ export interface RemovedBrokersOptions {
 
 interface Used {
   node: Node
-  readonly channels: Set<Channel>
+  readonly channels: Set<ChannelName>
   /** Checks since its last answer. A broker that answers is kept, because a list may come from one that lags behind. */
   quietChecks: number
 }
@@ -39,7 +39,7 @@ export class RemovedBrokers {
     this.#options = options
   }
 
-  noteRequest(node: Node, channel: Channel): void {
+  noteRequest(node: Node, channel: ChannelName): void {
     const used = this.#used.get(node.id)
     if (used === undefined) this.#used.set(node.id, { node, channels: new Set([channel]), quietChecks: 0 })
     else {

@@ -6,7 +6,7 @@
  */
 import type { Runtime } from '../../base/runtime.js'
 import {
-  type Channel,
+  type ChannelName,
   type ClusterConnection,
   type Node,
   RequestFailure,
@@ -25,7 +25,7 @@ export interface Described {
 export async function settleUnknownIds(
   { connection, runtime }: { readonly connection: ClusterConnection; readonly runtime: Runtime },
   node: Node,
-  channel: Channel,
+  channel: ChannelName,
   { transactions }: Described,
   options: RequestOptions,
 ): Promise<Described> {

@@ -9,7 +9,7 @@ import {
   type ApiName,
   type ApiRequest,
   type ApiResponse,
-  type Channel as ChannelName,
+  type ChannelName,
   type ClusterConnection,
   type Decoders,
   type MissingCodec,

@@ -6,150 +6,46 @@
  * stays the same: the follower stops when the topic was made again, gained partitions or lost records.
  */
 
-import { type CoordinationError, coordinationError, retriableError } from '../../base/errors.js'
-import { type Instant, instantOf, longestSince, sleep } from '../../base/runtime.js'
+import { type CoordinationError, coordinationError } from '../../base/errors.js'
+import { instantOf, longestSince, sleep } from '../../base/runtime.js'
 import { listOffset, readingOf } from '../../kafka/requests/at-leader.js'
 import type { Cluster } from '../../kafka/requests/cluster.js'
-import {
-  type ApiResponse,
-  type Channel,
-  type FetchedBatch,
-  type Node,
-  RequestFailure,
-} from '../../kafka/requests/connection.js'
-import { type Deadline, isPast, pause, type Waiting, waitWithin } from '../../kafka/requests/deadline.js'
+import { type ApiResponse, type FetchedBatch, type Node, RequestFailure } from '../../kafka/requests/connection.js'
+import { type Deadline, isPast, pause, waitWithin } from '../../kafka/requests/deadline.js'
 import { dispositionOf, refusalError } from '../../kafka/requests/error-table.js'
 import { checkRetriable, OperatingFailure } from '../../kafka/requests/failures.js'
 import { hasHoles } from '../../kafka/requests/holes.js'
-import { isDisplaced, type Landmark, landmarkOf, needsLandmark, unseenAfterMs } from '../../kafka/requests/landmark.js'
+import { isDisplaced, landmarkOf, needsLandmark, unseenAfterMs } from '../../kafka/requests/landmark.js'
 import type { PartitionLeader } from '../../kafka/requests/metadata.js'
 import { backoffMs } from '../../kafka/requests/retry.js'
 import { SharedRequests } from '../../kafka/requests/shared-requests.js'
 import { codecError } from '../../kafka/requests/topic.js'
 import { ClearedBits } from './cleared-bits.js'
-import { bytesOf, nextFetchBytes } from './fetch-size.js'
-import type { FirstRead, FirstReads } from './first-reads.js'
-import { type OpenBatch, type OpenTransactions, oldestOpenOffset, type SettledRecord, settleBatch } from './markers.js'
+import { bytesOf } from './fetch-size.js'
+import type { FirstReads } from './first-reads.js'
+import {
+  type AskedEnd,
+  type EndReached,
+  type EndWaiter,
+  type Followed,
+  failWaiters,
+  hasReached,
+  noteHighWatermark,
+  type PartitionReader,
+  type ReadFromEarliest,
+  unreachedError,
+} from './followed.js'
+import { type FetchTarget, LongPoll, longPollMs, type PollOptions } from './long-poll.js'
+import { type OpenBatch, oldestOpenOffset, type SettledRecord, settleBatch } from './markers.js'
 import { type TopicChange, TopicIdentityCheck, type TopicIdentityOptions } from './topic-identity.js'
 
-/** Receives what happens in a followed partition, synchronously and in log order. */
-export interface PartitionReader {
-  /** The partition is read from its earliest offset: what was known of it is uncertain until `caughtUp`. */
-  started(): void
-  /** Records in the order in which they settled; nothing below `settledBelow` can still settle. */
-  records(records: readonly SettledRecord[], settledBelow: bigint): void
-  /** The read has reached the end of the partition, which was asked for after `started`. */
-  caughtUp(): void
-  /** The topic is no longer the one that was read, or cannot be read here. The follower has stopped; `error` is `TOPIC`. */
-  topicChanged(error: CoordinationError): void
-  /** Bytes of a batch could not be read. */
-  undecodable(offset: bigint, reason: string): void
-  /** Whether records may come `restMs` later, so that several of them share a Fetch. Default: they may not. */
-  isPatient?(): boolean
-}
-
-/** A proof that the partition was read to an end. */
-export interface EndReached {
-  readonly end: bigint
-  /** Monotonic instant at which the ListOffsets that named the end was sent. */
-  readonly askedAt: number
-}
-
-interface EndWaiter {
-  /** Undefined = the end of the read from earliest, which is not known yet. */
-  readonly end: EndReached | undefined
-  /** Waits also for the marker that decides what this producer wrote below the end. */
-  readonly producerId: bigint | undefined
-  readonly wait: Waiting<EndReached>
-}
-
-/** A read from the earliest offset, until it has reached the end that was asked for on its way. */
-interface ReadFromEarliest {
-  readonly startedAt: Instant
-  /** Monotonic instant at which its end was asked for. */
-  endAskedAt: number | undefined
-  end: bigint | undefined
-  progress: FirstRead | undefined
-}
-
-interface Followed {
-  readonly partition: number
-  readonly reader: PartitionReader
-  /** The broker whose poll the partition is in; undefined while it is looked up. */
-  leader: PartitionLeader | undefined
-  /** The next offset to be read; undefined while a read from earliest looks for its first. */
-  position: bigint | undefined
-  /** Where the log was read to before the current read from earliest began. */
-  readBefore: bigint | undefined
-  /** The read from earliest that is in progress; undefined once it has caught up. */
-  reading: ReadFromEarliest | undefined
-  /** How many reads from earliest in a row have taken too long, and how many of those had no error. */
-  slowReads: { readonly all: number; readonly errorFree: number }
-  lastFetchedEpoch: number
-  landmark: Landmark | undefined
-  /** No batch has been taken since the partition was placed, or since a long gap between two answers. */
-  isAfterBreak: boolean
-  open: OpenTransactions
-  clearedBits: ClearedBits
-  /** The records that have replaced those in the holes so far lie below this offset. */
-  holesEnd: bigint
-  /** All records that the log had at this instant were read. */
-  readAsOf: Instant
-  /** A high watermark that was not reached yet, and when it was received. */
-  milestone: { readonly end: bigint; readonly at: Instant } | undefined
-  lastAnswerAt: Instant
-  lastErrorAt: number | undefined
-  lastError: string | undefined
-  attempts: number
-  assigning: boolean
-  readonly waiters: Set<EndWaiter>
-  readonly ends: SharedRequests<AskedEnd>
-}
-
-interface AskedEnd {
-  /** Undefined after a failure. */
-  readonly end: bigint | undefined
-  readonly askedAt: number
-  /** The position at that instant. */
-  readonly readBefore: bigint | undefined
-}
-
-interface Target {
-  readonly followed: Followed
-  readonly position: bigint
-  readonly leaderEpoch: number
-}
-
-interface Poll {
-  readonly node: Node
-  /** Partition -> offset asked for in the Fetch in flight; undefined between two. */
-  asked: ReadonlyMap<number, bigint> | undefined
-  /** Ends the rest between two Fetches; undefined during a Fetch. */
-  endRest: (() => void) | undefined
-  /** The size limit of the next Fetch. */
-  bytes: number
-}
-
-export interface FollowerOptions extends TopicIdentityOptions {
-  /** The channel of the long polls, which no other follower of the connection may use; default `poll`. */
-  readonly channel?: Channel
-  /** A partition that is silent or lags for longer than this may have missed tombstones and is read again. */
-  readonly longestSilenceMs: number
-  /** The readers need only offsets, keys, and whether a record is a tombstone. */
-  readonly needsKeysOnly?: boolean
+export interface FollowerOptions extends PollOptions, TopicIdentityOptions {
   readonly firstReads?: FirstReads
   readonly warn?: (message: string) => void
 }
 
-/** How long a broker may hold a Fetch while there is nothing new. */
-export const longPollMs = 5_000
 /** The `setting` of the error with which a follower stops if its first read keeps taking too long. */
 export const retentionSetting = 'delete.retention.ms'
-/** How long a poll rests behind an answer that nobody waits for. */
-export const restMs = 20
-/** Decoded records take several times their bytes. Those of larger answers outlive the young generation, and the heap grows by hundreds of megabytes. */
-const fetchBytes = 256 * 1024
-const keysFetchBytes = 8 * fetchBytes
 const maxSlowReads = 3
 const noSlowReads = { all: 0, errorFree: 0 }
 
@@ -158,7 +54,7 @@ export class Follower {
   readonly #options: FollowerOptions
   readonly #identity: TopicIdentityCheck
   readonly #followed = new Map<number, Followed>()
-  readonly #polls = new Map<number, Poll>()
+  readonly #polls = new Map<number, LongPoll>()
   readonly #closed = new AbortController()
 
   constructor(cluster: Cluster, options: FollowerOptions) {
@@ -186,14 +82,6 @@ export class Follower {
   /** Whether the newest Metadata answer shows another topic, or none. */
   get isTopicInDoubt(): boolean {
     return !this.#identity.isSame()
-  }
-
-  get #channel(): Channel {
-    return this.#options.channel ?? 'poll'
-  }
-
-  get #usualBytes(): number {
-    return this.#options.needsKeysOnly === true ? keysFetchBytes : fetchBytes
   }
 
   /** Follows a partition until the follower closes. */
@@ -266,7 +154,7 @@ export class Follower {
       deadline.signal?.throwIfAborted()
       this.#closed.signal.throwIfAborted()
       const { end, askedAt, readBefore } = await followed.ends.ask(deadline).catch((error: unknown) => {
-        throw error instanceof OperatingFailure ? this.#unreached(followed, undefined) : error
+        throw error instanceof OperatingFailure ? unreachedError(this.topic, followed, undefined) : error
       })
       // An end below what was read comes from a log that was cut back, or from a broker that no longer leads the partition.
       if (end !== undefined && (readBefore === undefined || end >= readBefore)) {
@@ -275,7 +163,7 @@ export class Follower {
       }
       if (end !== undefined) this.#noteError(followed, `ListOffsets answered ${end}, below what was read`)
       await pause(runtime, backoffMs(runtime, attempt), deadline)
-      if (isPast(runtime, deadline)) throw this.#unreached(followed, undefined)
+      if (isPast(runtime, deadline)) throw unreachedError(this.topic, followed, undefined)
     }
   }
 
@@ -305,14 +193,14 @@ export class Follower {
   close(): void {
     this.#stop(coordinationError('CLOSED', 'The client is closed', {}))
     // Otherwise the next follower on this channel would wait behind a long poll that nobody needs.
-    for (const { node } of this.#polls.values()) this.#cluster.connection.reset(node, this.#channel)
+    for (const poll of this.#polls.values()) poll.cut()
   }
 
   #stop(error: CoordinationError): readonly Followed[] {
     if (this.#closed.signal.aborted) return []
     this.#closed.abort(error)
     this.#identity.stop()
-    for (const { endRest } of this.#polls.values()) endRest?.()
+    for (const poll of this.#polls.values()) poll.endRest()
     const stopped = [...this.#followed.values()]
     this.#followed.clear()
     for (const followed of stopped) {
@@ -459,7 +347,9 @@ export class Follower {
     deadline: Deadline,
   ): Promise<EndReached> {
     if (end !== undefined && hasReached(followed, end.end, producerId)) return end
-    const wait = waitWithin<EndReached>(this.#cluster.runtime, deadline, () => this.#unreached(followed, end))
+    const wait = waitWithin<EndReached>(this.#cluster.runtime, deadline, () =>
+      unreachedError(this.topic, followed, end),
+    )
     const waiter: EndWaiter = { end, producerId, wait }
     followed.waiters.add(waiter)
     this.#endRest(followed)
@@ -470,29 +360,19 @@ export class Follower {
     }
   }
 
-  #unreached({ partition, position, lastError }: Followed, end: EndReached | undefined): CoordinationError {
-    const name = `${this.#options.topic}-${partition}`
-    const why = lastError === undefined ? '' : `; its last error was: ${lastError}`
-    const message =
-      end === undefined
-        ? `The end of ${name} could not be asked for in time${why}`
-        : `${name} was not read to its end at ${end.end} in time (position ${position ?? 'unknown'})${why}`
-    return retriableError(message)
-  }
-
   /** Adds the partition to its leader's poll. A long poll in flight without the partition is cut short: its records would wait for the end of that poll. */
   #join(node: Node, followed: Followed): void {
     const poll = this.#polls.get(node.id)
     if (poll === undefined) {
-      const started: Poll = { node, asked: undefined, endRest: undefined, bytes: this.#usualBytes }
+      const started = new LongPoll(this.#cluster, this.#options, node)
       this.#polls.set(node.id, started)
       void this.#run(started)
     } else if (poll.asked !== undefined && poll.asked.get(followed.partition) !== followed.position) {
-      this.#cluster.connection.reset(node, this.#channel)
-    } else poll.endRest?.()
+      poll.cut()
+    } else poll.endRest()
   }
 
-  async #run(poll: Poll): Promise<void> {
+  async #run(poll: LongPoll): Promise<void> {
     for (let turn = 1; !this.#closed.signal.aborted; turn++) {
       const led = this.#targetsOf(poll.node)
       if (led.length === 0) break
@@ -502,7 +382,7 @@ export class Follower {
       for (const { followed, position } of targets) asked.set(followed.partition, position)
       poll.asked = asked
       try {
-        const response = await this.#fetch(poll, targets)
+        const response = await poll.fetch(targets)
         poll.asked = undefined
         const doubted = this.#doubtedIn(response)
         if (doubted.length > 0) await Promise.all(doubted.map((followed) => this.#keepIfSameLog(followed, asked)))
@@ -513,7 +393,7 @@ export class Follower {
         }
         if (this.#closed.signal.aborted) break
         this.#take(response, asked)
-        await this.#rest(poll)
+        await poll.restUnless(this.isClosed || this.#isAwaited(poll.node))
       } catch (error) {
         poll.asked = undefined
         if (this.#closed.signal.aborted) break
@@ -569,62 +449,16 @@ export class Follower {
     return false
   }
 
-  /** Rests while nobody waits for the partitions of the poll: each renewal of an own lease would take two Fetches, for its record and its marker. */
-  async #rest(poll: Poll): Promise<void> {
-    const isAwaited = [...this.#followed.values()].some(
+  /** Whether somebody waits for the records of a partition that this broker leads. */
+  #isAwaited(node: Node): boolean {
+    return [...this.#followed.values()].some(
       ({ leader, reader, reading, waiters }) =>
-        leader?.node.id === poll.node.id &&
-        (reading !== undefined || waiters.size > 0 || reader.isPatient?.() !== true),
+        leader?.node.id === node.id && (reading !== undefined || waiters.size > 0 || reader.isPatient?.() !== true),
     )
-    if (isAwaited || this.#closed.signal.aborted) return
-    await new Promise<void>((resolve) => {
-      const timer = this.#cluster.runtime.setTimer(restMs, resolve)
-      poll.endRest = () => {
-        timer.cancel()
-        resolve()
-      }
-      this.#cluster.connection.resting?.(poll.endRest)
-    })
-    poll.endRest = undefined
   }
 
   #endRest({ leader }: Followed): void {
-    if (leader !== undefined) this.#polls.get(leader.node.id)?.endRest?.()
-  }
-
-  async #fetch(poll: Poll, targets: readonly Target[]): Promise<ApiResponse<'Fetch'>> {
-    const { connection, runtime, requestTimeoutMs } = this.#cluster
-    const { topic, longestSilenceMs, needsKeysOnly = false } = this.#options
-    const askedBytes = poll.bytes
-    const askedAt = runtime.monotonicNow()
-    // After a failure the next Fetch is a small one.
-    poll.bytes = this.#usualBytes
-    // Poll at least twice per silence limit, so an idle partition is not treated as stale.
-    const maxWaitMs = Math.min(longPollMs, Math.floor(longestSilenceMs / 2))
-    const response = await connection.request(
-      poll.node,
-      this.#channel,
-      {
-        api: 'Fetch',
-        maxWaitMs,
-        minBytes: 1,
-        maxBytes: askedBytes,
-        partitionMaxBytes: askedBytes,
-        skipsMarkers: true,
-        topic,
-        partitions: targets.map(({ followed, position, leaderEpoch }) => ({
-          partition: followed.partition,
-          currentLeaderEpoch: leaderEpoch,
-          offset: position,
-          lastFetchedEpoch: followed.lastFetchedEpoch,
-          ...(needsKeysOnly && { needs: 'keys' as const }),
-        })),
-      },
-      { expiresAt: askedAt + maxWaitMs + requestTimeoutMs },
-    )
-    const tookMs = runtime.monotonicNow() - askedAt
-    poll.bytes = nextFetchBytes(this.#usualBytes, { askedBytes, tookMs, partitions: response.partitions })
-    return response
+    if (leader !== undefined) this.#polls.get(leader.node.id)?.endRest()
   }
 
   /** Takes the partition out of its poll and looks up its leader again. */
@@ -646,7 +480,7 @@ export class Follower {
     return this.#targetsOf(node).some(({ followed, position }) => asked.get(followed.partition) !== position)
   }
 
-  #targetsOf(node: Node): readonly Target[] {
+  #targetsOf(node: Node): readonly FetchTarget[] {
     return [...this.#followed.values()].flatMap((followed) => {
       const { leader, position } = followed
       if (leader?.node.id !== node.id || position === undefined) return []
@@ -786,32 +620,4 @@ export class Follower {
     followed.reader.started()
     this.#assign(followed)
   }
-}
-
-/** A reader that gets answers can still fall so far behind that the cleaner removes tombstones in front of it. */
-function noteHighWatermark(followed: Followed, end: bigint): void {
-  const { position, milestone, lastAnswerAt } = followed
-  if (position === undefined) return
-  if (position >= end) {
-    followed.readAsOf = lastAnswerAt
-    followed.milestone = undefined
-    followed.clearedBits.forgetSuspects()
-  } else if (milestone === undefined || position >= milestone.end) {
-    followed.readAsOf = milestone?.at ?? followed.readAsOf
-    followed.milestone = { end, at: lastAnswerAt }
-  }
-}
-
-function hasReached(
-  { position, reading, open, holesEnd }: Followed,
-  end: bigint,
-  producerId: bigint | undefined,
-): boolean {
-  if (position === undefined || reading !== undefined || position < end || position < holesEnd) return false
-  const batches = producerId === undefined ? undefined : open.get(producerId)
-  return batches === undefined || batches.every(({ baseOffset }) => baseOffset >= end)
-}
-
-function failWaiters({ waiters }: Followed, error: unknown): void {
-  for (const { wait } of waiters) wait.reject(error)
 }

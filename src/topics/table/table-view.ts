@@ -9,7 +9,8 @@
 import type { CoordinationError } from '../../base/errors.js'
 import type { Deadline } from '../../kafka/requests/deadline.js'
 import type { Diagnostics } from '../../telemetry/diagnostics.js'
-import type { EndReached, Follower } from '../read/follower.js'
+import type { EndReached } from '../read/followed.js'
+import type { Follower } from '../read/follower.js'
 import type { SettledRecord } from '../read/markers.js'
 import type { TakenRecord } from './rows.js'
 

@@ -2,7 +2,7 @@
 import { describe, expect, test } from 'vitest'
 import type { DurableEntity } from '../../../src/fleet/index.js'
 import { rolePartition } from '../../../src/format/partition.js'
-import { longPollMs } from '../../../src/topics/read/follower.js'
+import { longPollMs } from '../../../src/topics/read/long-poll.js'
 import { interposed } from '../../support/interposed.js'
 import { balanceOf, joined, outcomes, type Pod, pod, type Wallet, wallet } from '../durable/stage.js'
 import { clock, cluster, join, open, pause, record, stageEachTest, written } from '../memory-stage.js'

@@ -10,7 +10,7 @@ import type {
   ApiName,
   ApiRequest,
   ApiResponse,
-  Channel,
+  ChannelName,
   ClusterConnection,
   Node,
   RequestOptions,
@@ -50,7 +50,7 @@ describeWithKafka('the connection seam on a broker', kind, (cluster) => {
 
   function send<A extends ApiName>(
     request: ApiRequest<A> & { readonly api: A },
-    channel: Channel = 'work',
+    channel: ChannelName = 'work',
     options: Partial<RequestOptions> = {},
   ): Promise<ApiResponse<A>> {
     return connection.request<A>(nodeFor(request.api), channel, request, {

@@ -9,7 +9,7 @@ import { systemRuntime } from '../../../src/base/runtime.js'
 import type {
   ApiRequest,
   ApiResponse,
-  Channel,
+  ChannelName,
   ClusterConnection,
   Node,
   RequestOptions,
@@ -44,7 +44,7 @@ interface Setup {
   readonly complaints: string[]
   /** Sockets that the user's socket factory made. */
   readonly sockets: Socket[]
-  send(channel?: Channel, options?: Partial<RequestOptions>): Promise<ApiResponse<'EndTxn'>>
+  send(channel?: ChannelName, options?: Partial<RequestOptions>): Promise<ApiResponse<'EndTxn'>>
 }
 
 async function setUp(

@@ -10,7 +10,7 @@ import type {
   ApiName,
   ApiRequest,
   ApiResponse,
-  Channel,
+  ChannelName,
   Compression,
   Node,
   ProducedRecord,
@@ -51,7 +51,7 @@ export class ContractClient {
   async send<A extends ApiName>(
     node: Node | 'seed',
     request: ApiRequest<A> & { readonly api: A },
-    channel: Channel = 'work',
+    channel: ChannelName = 'work',
   ): Promise<ApiResponse<A>> {
     const expiresAt = this.target.runtime.monotonicNow() + requestMs
     return await this.target.connection.request<A>(node, channel, request, { expiresAt })

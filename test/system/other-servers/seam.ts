@@ -5,7 +5,7 @@ import {
   type ApiName,
   type ApiRequest,
   type ApiResponse,
-  type Channel,
+  type ChannelName,
   type ClusterConnection,
   type Node,
   RequestFailure,
@@ -56,7 +56,7 @@ class ServerConnection extends ForwardingConnection {
 
   override async request<A extends ApiName>(
     node: Node | 'seed',
-    channel: Channel,
+    channel: ChannelName,
     request: ApiRequest<A> & { readonly api: A },
     options: RequestOptions,
   ): Promise<ApiResponse<A>> {

@@ -9,8 +9,9 @@ import type {
   Node,
 } from '../../../src/kafka/requests/connection.js'
 import type { TopicIdentity } from '../../../src/kafka/requests/metadata.js'
-import type { PartitionReader } from '../../../src/topics/read/follower.js'
-import { Follower, restMs } from '../../../src/topics/read/follower.js'
+import type { PartitionReader } from '../../../src/topics/read/followed.js'
+import { Follower } from '../../../src/topics/read/follower.js'
+import { restMs } from '../../../src/topics/read/long-poll.js'
 import type { World } from '../../kafka/requests/support.js'
 import { metadataOf, node, otherNode, topicOf, watched, world } from '../../kafka/requests/support.js'
 import { LongPolls } from '../../support/long-polls.js'

@@ -6,7 +6,7 @@ import type {
   ApiName,
   ApiRequest,
   ApiResponse,
-  Channel,
+  ChannelName,
   Node,
   RequestOptions,
 } from '../../../../src/kafka/requests/connection.js'
@@ -22,7 +22,7 @@ class LossyConnection extends ForwardingConnection {
 
   override async request<A extends ApiName>(
     node: Node | 'seed',
-    channel: Channel,
+    channel: ChannelName,
     request: ApiRequest<A> & { readonly api: A },
     options: RequestOptions,
   ): Promise<ApiResponse<A>> {

@@ -1,0 +1,134 @@
+/** What the follower knows of one partition, and the rules that decide how far the partition has been read. */
+import { type CoordinationError, retriableError } from '../../base/errors.js'
+import type { Instant } from '../../base/runtime.js'
+import type { Waiting } from '../../kafka/requests/deadline.js'
+import type { Landmark } from '../../kafka/requests/landmark.js'
+import type { PartitionLeader } from '../../kafka/requests/metadata.js'
+import type { SharedRequests } from '../../kafka/requests/shared-requests.js'
+import type { ClearedBits } from './cleared-bits.js'
+import type { FirstRead } from './first-reads.js'
+import type { OpenTransactions, SettledRecord } from './markers.js'
+
+/** Receives what happens in a followed partition, synchronously and in log order. */
+export interface PartitionReader {
+  /** The partition is read from its earliest offset: what was known of it is uncertain until `caughtUp`. */
+  started(): void
+  /** Records in the order in which they settled; nothing below `settledBelow` can still settle. */
+  records(records: readonly SettledRecord[], settledBelow: bigint): void
+  /** The read has reached the end of the partition, which was asked for after `started`. */
+  caughtUp(): void
+  /** The topic is no longer the one that was read, or cannot be read here. The follower has stopped; `error` is `TOPIC`. */
+  topicChanged(error: CoordinationError): void
+  /** Bytes of a batch could not be read. */
+  undecodable(offset: bigint, reason: string): void
+  /** Whether records may come `restMs` later, so that several of them share a Fetch. Default: they may not. */
+  isPatient?(): boolean
+}
+
+/** A proof that the partition was read to an end. */
+export interface EndReached {
+  readonly end: bigint
+  /** Monotonic instant at which the ListOffsets that named the end was sent. */
+  readonly askedAt: number
+}
+
+export interface EndWaiter {
+  /** Undefined = the end of the read from earliest, which is not known yet. */
+  readonly end: EndReached | undefined
+  /** Waits also for the marker that decides what this producer wrote below the end. */
+  readonly producerId: bigint | undefined
+  readonly wait: Waiting<EndReached>
+}
+
+/** A read from the earliest offset, until it has reached the end that was asked for on its way. */
+export interface ReadFromEarliest {
+  readonly startedAt: Instant
+  /** Monotonic instant at which its end was asked for. */
+  endAskedAt: number | undefined
+  end: bigint | undefined
+  progress: FirstRead | undefined
+}
+
+export interface Followed {
+  readonly partition: number
+  readonly reader: PartitionReader
+  /** The broker whose poll the partition is in; undefined while it is looked up. */
+  leader: PartitionLeader | undefined
+  /** The next offset to be read; undefined while a read from earliest looks for its first. */
+  position: bigint | undefined
+  /** Where the log was read to before the current read from earliest began. */
+  readBefore: bigint | undefined
+  /** The read from earliest that is in progress; undefined once it has caught up. */
+  reading: ReadFromEarliest | undefined
+  /** How many reads from earliest in a row have taken too long, and how many of those had no error. */
+  slowReads: { readonly all: number; readonly errorFree: number }
+  lastFetchedEpoch: number
+  landmark: Landmark | undefined
+  /** No batch has been taken since the partition was placed, or since a long gap between two answers. */
+  isAfterBreak: boolean
+  open: OpenTransactions
+  clearedBits: ClearedBits
+  /** The records that have replaced those in the holes so far lie below this offset. */
+  holesEnd: bigint
+  /** All records that the log had at this instant were read. */
+  readAsOf: Instant
+  /** A high watermark that was not reached yet, and when it was received. */
+  milestone: { readonly end: bigint; readonly at: Instant } | undefined
+  lastAnswerAt: Instant
+  lastErrorAt: number | undefined
+  lastError: string | undefined
+  attempts: number
+  assigning: boolean
+  readonly waiters: Set<EndWaiter>
+  readonly ends: SharedRequests<AskedEnd>
+}
+
+export interface AskedEnd {
+  /** Undefined after a failure. */
+  readonly end: bigint | undefined
+  readonly askedAt: number
+  /** The position at that instant. */
+  readonly readBefore: bigint | undefined
+}
+
+/** A reader that gets answers can still fall so far behind that the cleaner removes tombstones in front of it. */
+export function noteHighWatermark(followed: Followed, end: bigint): void {
+  const { position, milestone, lastAnswerAt } = followed
+  if (position === undefined) return
+  if (position >= end) {
+    followed.readAsOf = lastAnswerAt
+    followed.milestone = undefined
+    followed.clearedBits.forgetSuspects()
+  } else if (milestone === undefined || position >= milestone.end) {
+    followed.readAsOf = milestone?.at ?? followed.readAsOf
+    followed.milestone = { end, at: lastAnswerAt }
+  }
+}
+
+export function hasReached(
+  { position, reading, open, holesEnd }: Followed,
+  end: bigint,
+  producerId: bigint | undefined,
+): boolean {
+  if (position === undefined || reading !== undefined || position < end || position < holesEnd) return false
+  const batches = producerId === undefined ? undefined : open.get(producerId)
+  return batches === undefined || batches.every(({ baseOffset }) => baseOffset >= end)
+}
+
+export function failWaiters({ waiters }: Followed, error: unknown): void {
+  for (const { wait } of waiters) wait.reject(error)
+}
+
+export function unreachedError(
+  topic: string,
+  { partition, position, lastError }: Followed,
+  end: EndReached | undefined,
+): CoordinationError {
+  const name = `${topic}-${partition}`
+  const why = lastError === undefined ? '' : `; its last error was: ${lastError}`
+  const message =
+    end === undefined
+      ? `The end of ${name} could not be asked for in time${why}`
+      : `${name} was not read to its end at ${end.end} in time (position ${position ?? 'unknown'})${why}`
+  return retriableError(message)
+}
