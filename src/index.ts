@@ -54,7 +54,7 @@ export type {
   HeaderValue,
   RecordPosition,
 } from './producer/records.js'
-export type { SendOptions } from './producer/send-call.js'
+export type { SendOptions } from './producer/call.js'
 export type { PaddingProgress, PreparedTopic } from './roles/operate/prepare-topic.js'
 export type {
   Admission,

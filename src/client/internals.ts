@@ -12,28 +12,19 @@ export { Stalls } from '../consumer/stalls.js'
 export { tableOf } from '../consumer/table.js'
 export { parseCron, previewOf } from '../jobs/cron.js'
 export { type EncodedStamp, encodeStamp, noStamp } from '../kafka/wire/bytes/record-buffer.js'
-export { encodedValue } from '../producer/codec.js'
+export { encodedValue, prepareRecords } from '../producer/codec.js'
 export { checkNotOwn, ownTopics } from '../producer/own-topics.js'
 export { type PreparedSend, prepareSend } from '../producer/records.js'
-export {
-  type Caller,
-  callOfKept,
-  checkNoNote,
-  kept,
-  memoryOf,
-  messageCount,
-  noOptions,
-  type PreparedCall,
-  prepareCall,
-} from '../producer/send-call.js'
+export { copiesOf } from '../producer/byte-copy.js'
+export { bytesOfSends, Call, type Caller, checkNoNote, noOptions, type Positions } from '../producer/call.js'
+export { Producer } from '../producer/producer.js'
 export { tracedSend } from '../producer/traced-send.js'
-export type { Settle } from '../producer/user-call.js'
 export { type LeadTools, leadForEver } from '../roles/campaign/lead.js'
 export { describeRole, statusOf } from '../roles/observe/describe.js'
 export { Watch } from '../roles/observe/watch.js'
 export { mintUntilAnswered, untilVacant, vacateDeposed } from '../roles/operate/depose.js'
 export { termOf } from '../roles/term/leadership.js'
-export { Term } from '../roles/term/term.js'
+export type { Term } from '../roles/term/term.js'
 export { vacate } from '../roles/vacate.js'
 export type { Backlog } from '../services/backlog.js'
 export type { Services } from '../services/services.js'

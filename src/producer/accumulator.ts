@@ -1,5 +1,5 @@
 /**
- * The calls that share one transaction. Each record is encoded straight into a batch of its partition, and a call keeps little more than its caller.
+ * The calls that share one transaction. Each record is encoded straight into a batch of its partition.
  *
  * Calls that have to run again are read back from the batches.
  */
@@ -9,64 +9,46 @@ import { keyPartition } from '../format/partition.js'
 import type { ProducedRecord } from '../kafka/requests/connection.js'
 import { type Appended, type GroupOffsets, offsetsOf, type PartitionBuffers } from '../kafka/requests/transaction.js'
 import { contentLength, type EncodedStamp, noStamp, RecordBuffer } from '../kafka/wire/bytes/record-buffer.js'
-import { mergeOffsets } from './merge-offsets.js'
+import type { Call, Positions } from './call.js'
 import type { PreparedMessage, PreparedSend, RecordPosition } from './records.js'
-import { type Caller, messageCount, type PreparedCall, type WaitingCall } from './send-call.js'
-
-/** The facts about a topic that decide which batch a record goes into. */
-export interface TopicShape {
-  readonly partitionCount: number
-  readonly maxBatchBytes: number
-}
+import type { TopicShape } from './topic-waits.js'
 
 /** Where a message went: its partition, and its index among the records for that partition. */
-export interface Place {
+export interface MessagePlace {
   readonly topic: string
   readonly partition: number
   readonly index: number
 }
 
-interface Topic extends TopicShape {
+interface TopicEntries extends TopicShape {
   /** By partition. */
-  readonly entries: Entry[]
+  readonly entries: PartitionEntry[]
 }
 
-interface Entry extends PartitionBuffers {
+interface PartitionEntry extends PartitionBuffers {
   readonly buffers: RecordBuffer[]
   /** Its place in `entries`. */
   readonly index: number
   records: number
 }
 
-/** A call without its records, which are in the batches. Its messages are numbered from `first`: `count` of the caller's, then the library's own. */
-interface AddedCall extends Pick<PreparedCall, 'stamp' | 'offsets' | 'hasNote' | 'bytes'> {
-  readonly caller: Caller
-  readonly number: number
-  readonly first: number
-  readonly count: number
-  /** Set if the call had its own copies already. */
-  readonly kept: WaitingCall | undefined
-}
-
 export class Accumulator {
+  readonly calls: Call[] = []
   bytes = 0
   readonly #shapeOf: (topic: string) => TopicShape | undefined
-  readonly #topics = new Map<string, Topic>()
-  readonly #entries: Entry[] = []
-  readonly #calls: AddedCall[] = []
+  readonly #topics = new Map<string, TopicEntries>()
+  readonly #entries: PartitionEntry[] = []
   readonly #offsets: GroupOffsets[] = []
   /** By message: its entry, its index among the records of that entry, and whether it named its partition. */
-  readonly #entryOf: Entry[] = []
+  readonly #entryOf: PartitionEntry[] = []
   readonly #indexOf: number[] = []
   readonly #isNamed: boolean[] = []
+  /** By call. */
+  #positions: readonly Positions[] = []
   #records: readonly (readonly ProducedRecord[])[] | undefined
 
   constructor(shapeOf: (topic: string) => TopicShape | undefined) {
     this.#shapeOf = shapeOf
-  }
-
-  get callCount(): number {
-    return this.#calls.length
   }
 
   get entries(): readonly PartitionBuffers[] {
@@ -74,7 +56,7 @@ export class Accumulator {
   }
 
   get offsets(): readonly GroupOffsets[] {
-    return mergeOffsets(this.#offsets)
+    return this.#offsets.length === 0 ? this.#offsets : mergeOffsets(this.#offsets)
   }
 
   get topics(): ReadonlyMap<string, TopicShape> {
@@ -82,61 +64,61 @@ export class Accumulator {
   }
 
   /** Whether all topics of the call are known, and have the partitions that it names. */
-  canPlace({ sends, own }: PreparedCall): boolean {
+  canPlace({ sends, own }: Call): boolean {
     for (const send of sends) if (!this.#hasPartitions(send)) return false
     for (const send of own) if (!this.#hasPartitions(send)) return false
     return true
   }
 
   /** Only for a call that `canPlace`. */
-  add(call: WaitingCall): void {
-    const { prepared, caller, number } = call
-    const { stamp, offsets, hasNote, bytes } = prepared
-    const first = this.#entryOf.length
-    for (const send of prepared.sends) this.#encode(send, stamp, number)
-    for (const send of prepared.own) this.#encode(send, noStamp, number)
-    const kept = prepared.isKept ? call : undefined
-    this.#calls.push({ caller, number, first, count: messageCount(prepared), stamp, offsets, hasNote, bytes, kept })
-    if (offsets !== undefined) this.#offsets.push(offsets)
-    this.bytes += bytes
+  add(call: Call): void {
+    call.firstMessage = this.#entryOf.length
+    for (const send of call.sends) this.#encode(send, call.stamp, call.number)
+    for (const send of call.own) this.#encode(send, noStamp, call.number)
+    call.endMessage = this.#entryOf.length
+    call.encodedIn(this)
+    this.calls.push(call)
+    if (call.offsets !== undefined) this.#offsets.push(call.offsets)
+    this.bytes += call.bytes
   }
 
-  /** Tells each caller where its messages were appended. Returns how to resolve the calls, which also ends the use of the batches. */
-  reportAppended(appended: readonly Appended[]): () => void {
+  /** Tells each caller where its messages were appended. `appended` is in the order of `entries`. */
+  appendedAt(appended: readonly Appended[]): void {
     const offsets = appended.map(offsetsOf)
-    const byCall = this.#calls.map((call) => {
+    this.#positions = this.calls.map((call) => {
       const positions = this.#positionsOf(call, offsets)
-      call.caller.appended?.(positions)
+      call.caller.appended?.(call, positions)
       return positions
     })
-    return () => {
-      for (const { buffers } of this.#entries) for (const buffer of buffers) buffer.recycle()
-      byCall.forEach((positions, call) => void this.#calls[call]?.caller.resolve(positions))
-    }
   }
 
-  reject(error: unknown): void {
-    for (const [index, call] of this.#calls.entries())
-      call.caller.reject(error, () => this.#readBack(call, index).prepared)
+  /** Settles the calls with the positions of `appendedAt`, and ends the use of the batches. */
+  succeed(): void {
+    for (const { buffers } of this.#entries) for (const buffer of buffers) buffer.recycle()
+    this.#positions.forEach((positions, index) => void this.calls[index]?.succeed(positions))
   }
 
-  /** The calls, in their order, with copies of their records. */
-  readBack(): WaitingCall[] {
-    return this.#calls.map((call, index) => this.#readBack(call, index))
+  fail(error: unknown): void {
+    for (const call of this.calls) call.fail(error)
   }
 
-  placesOf(call: number): readonly Place[] {
-    const first = this.#calls[call]?.first ?? 0
+  placesOf({ firstMessage: first, endMessage }: Call): readonly MessagePlace[] {
     return this.#entryOf
-      .slice(first, this.#calls[call + 1]?.first)
+      .slice(first, endMessage)
       .map(({ topic, partition }, message) => ({ topic, partition, index: this.#indexOf[first + message] ?? -1 }))
+  }
+
+  /** Copies of the call's records. The caller's messages come first, and then the library's own. */
+  recordsOf({ firstMessage, messageCount, endMessage, stamp }: Call): Pick<Call, 'sends' | 'own'> {
+    const firstOwn = firstMessage + messageCount
+    return { sends: this.#sendsOf(firstMessage, firstOwn, stamp), own: this.#sendsOf(firstOwn, endMessage, noStamp) }
   }
 
   #hasPartitions({ topic, partitionsNamed }: PreparedSend): boolean {
     return partitionsNamed <= (this.#topicOf(topic)?.partitionCount ?? -1)
   }
 
-  #topicOf(name: string): Topic | undefined {
+  #topicOf(name: string): TopicEntries | undefined {
     const known = this.#topics.get(name)
     if (known !== undefined) return known
     const shape = this.#shapeOf(name)
@@ -170,13 +152,13 @@ export class Accumulator {
     }
   }
 
-  #addEntry(topic: string, partition: number): Entry {
+  #addEntry(topic: string, partition: number): PartitionEntry {
     const entry = { topic, partition, buffers: [], index: this.#entries.length, records: 0 }
     this.#entries.push(entry)
     return entry
   }
 
-  #positionsOf({ first, count }: AddedCall, offsets: readonly (readonly bigint[])[]): readonly RecordPosition[] {
+  #positionsOf({ firstMessage: first, messageCount: count }: Call, offsets: readonly (readonly bigint[])[]): Positions {
     const positions = new Array<RecordPosition>(count)
     for (let index = 0; index < count; index++) {
       const entry = this.#entryOf[first + index]
@@ -185,13 +167,6 @@ export class Accumulator {
       positions[index] = newWithJson({ topic: entry.topic, partition: entry.partition, offset })
     }
     return positions
-  }
-
-  #readBack({ caller, number, first, count, kept, ...rest }: AddedCall, index: number): WaitingCall {
-    if (kept !== undefined) return kept
-    const sends = this.#sendsOf(first, first + count, rest.stamp)
-    const own = this.#sendsOf(first + count, this.#calls[index + 1]?.first ?? this.#entryOf.length, noStamp)
-    return { caller, number, prepared: { sends, own, ...rest, isKept: true } }
   }
 
   /** One send for each run of messages of a topic, without their stamp. */
@@ -214,4 +189,30 @@ export class Accumulator {
     }
     return sends
   }
+}
+
+type CommittedOffset = GroupOffsets['topics'][number]['partitions'][number]
+
+/** One entry for each group. Of several offsets for one partition, the last one counts. */
+function mergeOffsets(calls: readonly GroupOffsets[]): readonly GroupOffsets[] {
+  const groups = new Map<string, Map<string, Map<number, CommittedOffset>>>()
+  for (const { consumerGroupId, topics } of calls) {
+    const group = entryOf(groups, consumerGroupId, () => new Map())
+    for (const { topic, partitions } of topics) {
+      const ofTopic = entryOf(group, topic, () => new Map())
+      for (const committed of partitions) ofTopic.set(committed.partition, committed)
+    }
+  }
+  return [...groups].map(([consumerGroupId, topics]) => ({
+    consumerGroupId,
+    topics: [...topics].map(([topic, partitions]) => ({ topic, partitions: [...partitions.values()] })),
+  }))
+}
+
+function entryOf<Key, Value>(map: Map<Key, Value>, key: Key, make: () => Value): Value {
+  const known = map.get(key)
+  if (known !== undefined) return known
+  const made = make()
+  map.set(key, made)
+  return made
 }

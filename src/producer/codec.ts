@@ -5,7 +5,9 @@
  * transaction waits for a codec.
  */
 import { badValueError } from '../base/config-errors.js'
-import type { GuardedMessage, GuardedRecord } from './records.js'
+import { coordinationError, isCoordinationError } from '../base/errors.js'
+import type { EncodedStamp } from '../kafka/wire/bytes/record-buffer.js'
+import type { GuardedMessage, GuardedRecord, PreparedSend } from './records.js'
 
 /** Turns the value of a message into bytes or text. `mandate/schema-registry` makes codecs; `{ encode: JSON.stringify }` is one too. */
 export interface Codec<Value> {
@@ -24,7 +26,7 @@ export interface CodecRecord<Value> {
   readonly codec: Codec<Value>
 }
 
-export type AnyRecord = GuardedRecord | CodecRecord<unknown>
+type AnyRecord = GuardedRecord | CodecRecord<unknown>
 
 /** The first argument of `send`. The records of a list may have different codecs. */
 export type Sendable<Value = unknown> =
@@ -33,11 +35,37 @@ export type Sendable<Value = unknown> =
   | readonly (GuardedRecord | CodecRecord<unknown>)[]
 
 /**
+ * Encodes the values of the records, and checks each record with `prepare`.
+ *
+ * @throws `CONFIG` naming the field and its value; what a codec throws.
+ */
+export function prepareRecords(
+  records: Sendable,
+  stamp: EncodedStamp,
+  prepare: (record: GuardedRecord, stamp: EncodedStamp) => PreparedSend,
+): readonly PreparedSend[] {
+  if (!isList(records)) return [prepare(encoded(records), stamp)]
+  return records.map((record, index) => {
+    try {
+      return prepare(encoded(record), stamp)
+    } catch (error) {
+      if (!isCoordinationError(error, 'CONFIG')) throw error
+      const option = `records[${index}].${error.option}`
+      throw coordinationError('CONFIG', `records[${index}]: ${error.message}`, { option })
+    }
+  })
+}
+
+function isList(records: Sendable): records is readonly AnyRecord[] {
+  return Array.isArray(records)
+}
+
+/**
  * The record with its values encoded; the same object if it has no codec. Anything malformed is left for `prepareSend` to refuse.
  *
  * @throws what the codec throws; `CONFIG` for a bad codec.
  */
-export function encoded(record: AnyRecord): GuardedRecord {
+function encoded(record: AnyRecord): GuardedRecord {
   if (!hasCodec(record)) return record
   const { codec, topic, messages, ...unknownFields } = record
   if (typeof codec?.encode !== 'function') {

@@ -2,19 +2,20 @@
  * The object that a `transact` callback writes with: its sends run in call order within one transaction, until the callback ends or its time is
  * up.
  *
- * After a send that failed, the transaction is aborted even if the callback catches the error. Commit and abort are in `term-transactions.ts`.
+ * After a send that failed, the transaction is aborted even if the callback catches the error. Commit and abort are in `transactions.ts`.
  */
 
 import { coordinationError } from '../base/errors.js'
 import { whenAborted } from '../base/linked-signal.js'
-import type { Runtime } from '../base/runtime.js'
-import type { Role } from '../format/names.js'
 import type { Deadline } from '../kafka/requests/deadline.js'
-import type { PartitionBuffers, Transaction } from '../kafka/requests/transaction.js'
+import { metadataLagMs } from '../kafka/requests/metadata.js'
+import type { Transaction } from '../kafka/requests/transaction.js'
+import { type Call, type Caller, noOptions, plainCaller, type SendOptions } from './call.js'
 import type { Sendable } from './codec.js'
+import type { ProducerParts } from './parts.js'
 import type { GuardedOffsets, RecordPosition } from './records.js'
-import { kept, type PreparedCall, rejectCall, type SendOptions, type WaitingCall } from './send-call.js'
-import { shareTransaction, type Topics } from './share-transaction.js'
+import { shareTransaction } from './share-transaction.js'
+import { tracedSend } from './traced-send.js'
 
 /** What a `transact` callback writes with. It rejects after the callback has ended or its time is up. */
 export interface TransactionScope {
@@ -24,39 +25,37 @@ export interface TransactionScope {
   sendOffsets(offsets: GuardedOffsets): Promise<void>
 }
 
-export interface ScopeTools extends Topics {
-  trace<Given extends Sendable, T>(records: Given, send: (records: Given) => Promise<T>): Promise<T>
-  prepare(records: Sendable, options: SendOptions): PreparedCall
-  nextNumber(): number
-  /** The records as they are to be sent. */
-  compressed(entries: readonly PartitionBuffers[]): readonly PartitionBuffers[]
-  /** The error for the caller of a failed send. */
-  explain(error: unknown): Promise<unknown>
-}
-
 export class GuardedTransaction implements TransactionScope {
-  readonly #role: Role
+  readonly #parts: ProducerParts
   readonly #transaction: Transaction
   readonly #deadline: Deadline
-  readonly #tools: ScopeTools
-  readonly #waiting: WaitingCall[] = []
+  readonly #waiting: Call[] = []
   #pumping: Promise<void> | undefined
   #closed: unknown
   #failure: { readonly error: unknown } | undefined
+  readonly #caller: Caller = {
+    committed: plainCaller.committed,
+    failed: (call, error) => {
+      this.#failure ??= { error }
+      call.reject(error)
+    },
+  }
 
-  constructor(role: Role, transaction: Transaction, deadline: Deadline, tools: ScopeTools) {
-    this.#role = role
+  constructor(parts: ProducerParts, transaction: Transaction, deadline: Deadline) {
+    this.#parts = parts
     this.#transaction = transaction
-    this.#deadline = deadline
-    this.#tools = tools
+    const restMs = deadline.expiresAt - parts.services.runtime.monotonicNow()
+    this.#deadline = { ...deadline, unknownTopicMs: Math.min(metadataLagMs, restMs / 2) }
   }
 
   /**
-   * Runs the callback and settles its sends. `over` aborts when the term ends: a callback that hangs is not waited for then.
+   * Runs the callback and settles its sends. A callback that hangs is not waited for once the term has ended.
    *
-   * @throws what the callback threw, the error of the first send that failed, or the reason of `over`.
+   * @throws what the callback threw, the error of the first send that failed, or the reason of the term's end.
    */
-  async run<T>(work: () => Promise<T>, runtime: Runtime, over: AbortSignal): Promise<T> {
+  async run<T>(work: (scope: TransactionScope) => Promise<T>): Promise<T> {
+    const { runtime, diagnostics } = this.#parts.services
+    const { signal, state } = this.#parts.term
     let overrun: (error: unknown) => void = () => undefined
     const cutShort = new Promise<never>((_resolve, reject) => {
       overrun = (error) => {
@@ -65,6 +64,9 @@ export class GuardedTransaction implements TransactionScope {
       }
     })
     const limitMs = this.#deadline.expiresAt - runtime.monotonicNow()
+    const halfway = runtime.setTimer(limitMs / 2, () =>
+      diagnostics.warn(state.fields, 'a transact() callback has used half of its time'),
+    )
     const timer = runtime.setTimer(limitMs, () =>
       overrun(
         this.#aborted(
@@ -72,9 +74,9 @@ export class GuardedTransaction implements TransactionScope {
         ),
       ),
     )
-    const unlisten = whenAborted(over, () => overrun(over.reason))
+    const unlisten = whenAborted(signal, () => overrun(signal.reason))
     try {
-      const result = await Promise.race([work(), cutShort])
+      const result = await Promise.race([work(this), cutShort])
       await this.#pumping
       if (this.#failure !== undefined) throw this.#failure.error
       return result
@@ -82,26 +84,36 @@ export class GuardedTransaction implements TransactionScope {
       timer.cancel()
       unlisten()
       this.#closed ??= this.#aborted('it was used after its callback had ended')
-      for (const call of this.#waiting.splice(0)) rejectCall(call, this.#closed)
+      for (const call of this.#waiting.splice(0)) call.fail(this.#closed)
       await this.#pumping
+      halfway.cancel()
     }
   }
 
-  send<Value>(records: Sendable<Value>, options: SendOptions = {}): Promise<readonly RecordPosition[]> {
-    return handled(this.#tools.trace(records, (given) => this.#send(given, options)))
+  send<Value>(records: Sendable<Value>, options: SendOptions = noOptions): Promise<readonly RecordPosition[]> {
+    const { services, term } = this.#parts
+    const subject = { ...term.state.fields, isInTransact: true }
+    return handled(tracedSend(services.diagnostics, subject, records, (given) => this.#send(given, options)))
   }
 
   #send(records: Sendable, options: SendOptions): Promise<readonly RecordPosition[]> {
-    return new Promise((resolve, reject) => {
-      if (this.#closed !== undefined) throw this.#closed
-      const prepared = this.#orDoom(() => kept(this.#tools.prepare(records, options)))
-      const doom = (error: unknown): void => {
-        this.#failure ??= { error }
-        reject(error)
+    if (this.#closed !== undefined) return Promise.reject(this.#closed)
+    const { calls, parked } = this.#parts
+    try {
+      const call = calls.make(this.#caller, records, options).keep()
+      // A transaction can neither wait for a parked call, which needs the lane, nor overtake it.
+      if (parked.blocks(call)) {
+        throw this.#aborted('it would overtake an earlier send() that waits for its topic; await that send first')
       }
-      this.#waiting.push({ prepared, number: this.#tools.nextNumber(), caller: { resolve, reject: doom } })
+      call.number = calls.nextNumber()
+      this.#waiting.push(call)
       this.#pumping ??= this.#pump()
-    })
+      return call.promise
+    } catch (error) {
+      // The transaction is aborted, because the callback may not await the send that was refused.
+      this.#failure ??= { error }
+      return Promise.reject(error)
+    }
   }
 
   sendOffsets(offsets: GuardedOffsets): Promise<void> {
@@ -109,19 +121,8 @@ export class GuardedTransaction implements TransactionScope {
   }
 
   #aborted(why: string): Error {
-    return coordinationError('TRANSACTION_ABORTED', `A transaction of '${this.#role}' was aborted: ${why}`, {
-      role: this.#role,
-    })
-  }
-
-  /** Runs a check. If it throws, the transaction is aborted, because the callback may not await the send that was refused. */
-  #orDoom<T>(check: () => T): T {
-    try {
-      return check()
-    } catch (error) {
-      this.#failure ??= { error }
-      throw error
-    }
+    const { role } = this.#parts.term.won
+    return coordinationError('TRANSACTION_ABORTED', `A transaction of '${role}' was aborted: ${why}`, { role })
   }
 
   async #pump(): Promise<void> {
@@ -135,17 +136,20 @@ export class GuardedTransaction implements TransactionScope {
     }
   }
 
-  async #write(waiting: readonly WaitingCall[]): Promise<void> {
-    const shared = await shareTransaction(waiting, this.#tools)
-    if (shared.callCount === 0) return
+  async #write(calls: readonly Call[]): Promise<void> {
+    const { services, topics, transactions } = this.#parts
+    // A wait for a topic takes half of the time that is left, so that a missing one is reported before the time is up.
+    const until = (services.runtime.monotonicNow() + this.#deadline.expiresAt) / 2
+    const shared = await shareTransaction(calls, (topic, atLeast) => topics.shapeWithin(topic, atLeast, until))
+    if (shared.calls.length === 0) return
     try {
       if (this.#failure !== undefined) throw this.#failure.error
-      const entries = this.#tools.compressed(shared.entries)
-      const resolveCalls = shared.reportAppended(await this.#transaction.write(entries, shared.offsets, this.#deadline))
-      resolveCalls()
+      const entries = transactions.compressed(shared.entries)
+      shared.appendedAt(await this.#transaction.write(entries, shared.offsets, this.#deadline))
+      shared.succeed()
     } catch (error) {
       this.#failure ??= { error }
-      shared.reject(await this.#tools.explain(error))
+      shared.fail(await transactions.explain(error))
     }
   }
 }

@@ -3,6 +3,8 @@
  * After an urgent job, one that waits has its turn. Otherwise renewals that take longer than their interval would keep all writes waiting.
  */
 
+import { Notifier } from '../base/notifier.js'
+
 /** A job settles the promises of its callers and never rejects. */
 export interface Job {
   run(): Promise<void>
@@ -17,7 +19,7 @@ export class Lane {
   /** The queue is `#front` from its end, then `#back`. `shift` would take time that grows with the length. */
   #front: Job[] = []
   readonly #back: Job[] = []
-  readonly #idleWaiters: (() => void)[] = []
+  readonly #idle = new Notifier()
   #running = false
   #stopped: { readonly error: unknown } | undefined
 
@@ -53,8 +55,7 @@ export class Lane {
 
   /** Resolves when no job is in progress or waiting. */
   drained(): Promise<void> {
-    if (!this.#running) return Promise.resolve()
-    return new Promise((resolve) => this.#idleWaiters.push(resolve))
+    return this.#running ? this.#idle.wait() : Promise.resolve()
   }
 
   /** Refuses all waiting and later jobs; the one in progress goes on. */
@@ -84,6 +85,6 @@ export class Lane {
       else job.refuse(this.#stopped.error)
     }
     this.#running = false
-    for (const resolve of this.#idleWaiters.splice(0)) resolve()
+    this.#idle.notify()
   }
 }

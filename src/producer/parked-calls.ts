@@ -4,12 +4,11 @@
  */
 import { isCoordinationError } from '../base/errors.js'
 import type { Job } from './lane.js'
-import { type PreparedCall, rejectCall, type WaitingCall } from './send-call.js'
-import type { Parking } from './share-transaction.js'
+import type { Call } from './call.js'
 
-export class ParkedCalls implements Parking {
+export class ParkedCalls {
   /** All parked calls were made before any call that waits in the lane, but a call that runs again after a refusal may be older. */
-  readonly #calls: WaitingCall[] = []
+  readonly #calls: Call[] = []
   /** By target: the number of the oldest call. */
   readonly #targets = new Map<string, number>()
 
@@ -18,29 +17,30 @@ export class ParkedCalls implements Parking {
   }
 
   /** Whether a call has to stay behind an older one that is parked. */
-  blocks(prepared: PreparedCall, number: number = Number.POSITIVE_INFINITY): boolean {
+  blocks(call: Call, number: number = Number.POSITIVE_INFINITY): boolean {
     return (
-      this.#calls.length > 0 && targetsOf(prepared).some((target) => (this.#targets.get(target) ?? number) < number)
+      this.#calls.length > 0 && targetsOf(call).some((target) => (this.#targets.get(target) ?? number) < number)
     )
   }
 
-  takes(call: WaitingCall): boolean {
+  /** Parks or rejects a call that may not run now. False if it may. */
+  takes(call: Call): boolean {
     if (rejectIfFailed(call)) return true
-    if (call.wait?.isOver !== false && !this.blocks(call.prepared, call.number)) return false
+    if (call.wait?.isOver !== false && !this.blocks(call, call.number)) return false
     this.park(call)
     return true
   }
 
   /** The call's wait may be over already: its release is a later job than the one that parks it. */
-  park(call: WaitingCall): void {
+  park(call: Call): void {
     this.#calls.push(call)
-    for (const target of targetsOf(call.prepared)) {
+    for (const target of targetsOf(call)) {
       this.#targets.set(target, Math.min(call.number, this.#targets.get(target) ?? call.number))
     }
   }
 
   /** A job that runs all calls that are parked when its turn comes. Those that still have to wait are parked again. */
-  release(group: Job & { add(call: WaitingCall): void }): Job {
+  release(group: Job & { add(call: Call): void }): Job {
     let isFilled = false
     const fill = (): void => {
       if (isFilled) return
@@ -65,16 +65,16 @@ export class ParkedCalls implements Parking {
   }
 }
 
-function rejectIfFailed(call: WaitingCall): boolean {
+function rejectIfFailed(call: Call): boolean {
   const { wait, refused } = call
   if (wait?.failure === undefined) return false
   const { error } = wait.failure
-  rejectCall(call, refused !== undefined && isCoordinationError(error, 'REFUSED') ? refused.error : error)
+  call.fail(refused !== undefined && isCoordinationError(error, 'REFUSED') ? refused.error : error)
   return true
 }
 
 /** No name of a topic has a blank, so the three kinds of targets cannot be confused. */
-function targetsOf({ sends, offsets, hasNote }: PreparedCall): readonly string[] {
+function targetsOf({ sends, offsets, hasNote }: Call): readonly string[] {
   const targets = sends.map(({ topic }) => topic)
   if (hasNote) targets.push(' note')
   for (const { topic, partitions } of offsets?.topics ?? []) {

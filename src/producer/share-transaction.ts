@@ -1,69 +1,53 @@
 /** Finds the partitions for calls that could not be encoded when they were made, and puts those that may run into one transaction. */
 import { coordinationError } from '../base/errors.js'
 import { Accumulator } from './accumulator.js'
+import type { Call } from './call.js'
+import type { ParkedCalls } from './parked-calls.js'
 import type { PreparedSend } from './records.js'
-import { type PreparedCall, rejectCall, type WaitingCall } from './send-call.js'
-import { TopicWait } from './topic-waits.js'
+import { type TopicShape, TopicWait } from './topic-waits.js'
 
-export interface Topics {
-  /** @throws a `TopicWait` where the count is not known yet. */
-  partitionCount(topic: string, atLeast: number): Promise<number>
-  maxBatchBytes(topic: string): number
-}
+/** @throws a `TopicWait` where the partitions are not known yet. */
+type AskShape = (topic: string, atLeast: number) => Promise<TopicShape>
 
-/** Where calls wait that may not run yet. */
-export interface Parking {
-  readonly isEmpty: boolean
-  /** Parks or rejects a call that may not run now. False if it may. */
-  takes(call: WaitingCall): boolean
-  park(call: WaitingCall): void
-}
-
-/** Each topic is asked for once, also where the answer is an error. The result throws that error. */
-async function countPartitions(topics: Topics, named: ReadonlyMap<string, number>): Promise<(topic: string) => number> {
-  const counts = new Map<string, PromiseSettledResult<number>>()
-  await Promise.all(
-    [...named].map(async ([topic, atLeast]) => {
-      const [count] = await Promise.allSettled([topics.partitionCount(topic, atLeast)])
-      counts.set(topic, count)
-    }),
-  )
-  return (topic) => {
-    const count = counts.get(topic)
-    if (count?.status !== 'fulfilled') throw count?.reason
-    return count.value
-  }
-}
-
-/** Encodes the calls whose partitions exist, and rejects the others. `parking` is offered each call in order, and keeps those that may not run yet. */
+/** Encodes the calls whose partitions exist, and rejects the others. `parked` is offered each call in order, and keeps those that may not run yet. */
 export async function shareTransaction(
-  waiting: readonly WaitingCall[],
-  topics: Topics,
-  parking?: Parking,
+  calls: readonly Call[],
+  ask: AskShape,
+  parked?: ParkedCalls,
 ): Promise<Accumulator> {
-  const named = new Map<string, number>()
-  for (const { prepared } of waiting) {
-    for (const { topic, partitionsNamed } of allSends(prepared)) {
-      if (partitionsNamed > (named.get(topic) ?? -1)) named.set(topic, partitionsNamed)
-    }
-  }
-  const countOf = await countPartitions(topics, named)
-  const shared = new Accumulator((topic) => ({
-    partitionCount: countOf(topic),
-    maxBatchBytes: topics.maxBatchBytes(topic),
-  }))
-  for (const call of waiting) {
-    if (parking?.takes(call) === true) continue
+  const shapeOf = await shapesFor(calls, ask)
+  const shared = new Accumulator(shapeOf)
+  for (const call of calls) {
+    if (parked?.takes(call) === true) continue
     try {
-      for (const send of allSends(call.prepared)) checkPartitions(send, countOf(send.topic))
+      for (const send of allSends(call)) checkPartitions(send, shapeOf(send.topic).partitionCount)
     } catch (error) {
-      if (error instanceof TopicWait && parking !== undefined) parking.park({ ...call, wait: error })
-      else rejectCall(call, error)
+      if (error instanceof TopicWait && parked !== undefined) {
+        call.wait = error
+        parked.park(call)
+      } else call.fail(error)
       continue
     }
     shared.add(call)
   }
   return shared
+}
+
+/** Each topic is asked for once, also where the answer is an error. The result throws that error. */
+async function shapesFor(calls: readonly Call[], ask: AskShape): Promise<(topic: string) => TopicShape> {
+  const named = new Map<string, number>()
+  for (const call of calls) {
+    for (const { topic, partitionsNamed } of allSends(call)) {
+      if (partitionsNamed > (named.get(topic) ?? -1)) named.set(topic, partitionsNamed)
+    }
+  }
+  const answers = await Promise.allSettled([...named].map(([topic, atLeast]) => ask(topic, atLeast)))
+  const shapes = new Map([...named.keys()].map((topic, index) => [topic, answers[index]]))
+  return (topic) => {
+    const shape = shapes.get(topic)
+    if (shape?.status !== 'fulfilled') throw shape?.reason
+    return shape.value
+  }
 }
 
 /** @throws `REFUSED` (Kafka code 3) if a message names a partition that the topic does not have. */
@@ -77,6 +61,6 @@ export function checkPartitions({ topic, partitionsNamed }: PreparedSend, partit
   )
 }
 
-function allSends({ sends, own }: PreparedCall): readonly PreparedSend[] {
+function allSends({ sends, own }: Call): readonly PreparedSend[] {
   return own.length === 0 ? sends : [...sends, ...own]
 }

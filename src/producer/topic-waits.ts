@@ -1,14 +1,18 @@
 /**
- * Waits for topics that may have been made just now. They run beside the lane, so that they hold up no renewal.
+ * Finds the partitions of topics, and waits for topics that may have been made just now. The waits run beside the lane, so that they hold up no renewal.
  *
  * A missing topic is believed only after `metadataLagMs`, which can be longer than a lease.
  */
 import { coordinationError, isCoordinationError } from '../base/errors.js'
 import { withSignal } from '../base/linked-signal.js'
-import { type Runtime, sleep } from '../base/runtime.js'
+import { sleep } from '../base/runtime.js'
+import { notesTopic } from '../format/notes/topic.js'
 import { withinTime } from '../kafka/requests/deadline.js'
-import { type Metadata, metadataLagMs } from '../kafka/requests/metadata.js'
+import { metadataLagMs } from '../kafka/requests/metadata.js'
 import { askPartitionCount, missingTopicError, partitionCountOf } from '../kafka/requests/partition-count.js'
+import { maxBatchBytes } from '../kafka/requests/transaction.js'
+import type { Services } from '../services/services.js'
+import type { TermView } from './term-view.js'
 
 /** Thrown in place of a partition count that is not known yet. */
 export class TopicWait extends Error {
@@ -29,68 +33,70 @@ export class TopicWait extends Error {
   }
 }
 
-export interface TopicWaitsOptions {
-  readonly metadata: Metadata
-  readonly runtime: Runtime
-  readonly requestTimeoutMs: number
-  readonly notesTopic: string
-  /** Makes the notes topic if it is missing. */
-  openNotes(): Promise<unknown>
-  /** Aborts when the term has ended. */
-  readonly signal: AbortSignal
-  /** Called after each wait. */
-  ended(): void
+/** The facts about a topic that decide which batch a record goes into. */
+export interface TopicShape {
+  readonly partitionCount: number
+  readonly maxBatchBytes: number
 }
 
 const shortestPauseMs = 20
 
 export class TopicWaits {
-  readonly #options: TopicWaitsOptions
+  readonly #services: Services
+  readonly #term: TermView
+  readonly #notesTopic: string
+  readonly #onWaitEnded: () => void
   readonly #pending = new Map<string, TopicWait>()
   #areNotesOpen = false
 
-  constructor(options: TopicWaitsOptions) {
-    this.#options = options
+  constructor(services: Services, term: TermView, onWaitEnded: () => void) {
+    this.#services = services
+    this.#term = term
+    this.#notesTopic = notesTopic(services.settings.topic)
+    this.#onWaitEnded = onWaitEnded
   }
 
-  /** The topic's partition count, if it is known without a request or a wait. */
-  knownPartitionCount(topic: string): number | undefined {
-    const mustWait = this.#pending.has(topic) || (topic === this.#options.notesTopic && !this.#areNotesOpen)
-    return mustWait ? undefined : this.#options.metadata.knownPartitionCount(topic, 0)
+  /** The topic's shape, if it is known without a request or a wait. */
+  readonly knownShape = (topic: string): TopicShape | undefined => {
+    if (this.#pending.has(topic) || this.#mustOpen(topic)) return undefined
+    const partitionCount = this.#services.cluster.metadata.knownPartitionCount(topic, 0)
+    return partitionCount === undefined ? undefined : this.#shape(topic, partitionCount)
   }
 
   /**
-   * The topic's partition count, by one request at most.
+   * The topic's shape, by one request at most.
    *
    * @throws a `TopicWait`; `REFUSED`.
    */
-  async partitionCount(topic: string, atLeast: number, expiresAt: number): Promise<number> {
+  async shapeOf(topic: string, atLeast: number): Promise<TopicShape> {
+    const { cluster } = this.#services
     const pending = this.#pending.get(topic)
     if (pending !== undefined) throw pending
-    if (topic === this.#options.notesTopic && !this.#areNotesOpen) throw this.#wait(topic, () => this.#openNotes())
+    if (this.#mustOpen(topic)) throw this.#wait(topic, () => this.#openNotes())
+    const expiresAt = Math.min(cluster.deadline(1).expiresAt, this.#term.clock.deadline)
     try {
-      return await askPartitionCount(this.#options.metadata, topic, atLeast, { expiresAt })
+      return this.#shape(topic, await askPartitionCount(cluster.metadata, topic, atLeast, { expiresAt }))
     } catch (error) {
       throw isCoordinationError(error) ? error : this.#wait(topic, () => this.#find(topic, atLeast))
     }
   }
 
   /**
-   * The outcome of `count` for a caller that cannot leave the lane. It waits until the monotonic instant `until`, and
-   * then believes the last answer.
+   * As `shapeOf`, for a caller that cannot leave the lane. It waits until the monotonic instant `until`, and then
+   * believes the last answer.
    */
-  async within(topic: string, until: number, count: () => Promise<number>): Promise<number> {
-    const { runtime, metadata, notesTopic } = this.#options
+  async shapeWithin(topic: string, atLeast: number, until: number): Promise<TopicShape> {
+    const { runtime, metadata } = this.#services.cluster
     try {
-      return await count()
+      return await this.shapeOf(topic, atLeast)
     } catch (wait) {
       if (!(wait instanceof TopicWait)) throw wait
       await withinTime(runtime, wait.ended, { expiresAt: until }).catch(() => {
-        if (topic !== notesTopic && metadata.latestLookup(topic)?.found === 'absent') throw missingTopicError(topic)
-        throw coordinationError('TRANSPORT', wait.message, { retriable: true })
+        const isAbsent = topic !== this.#notesTopic && metadata.latestLookup(topic)?.found === 'absent'
+        throw isAbsent ? missingTopicError(topic) : coordinationError('TRANSPORT', wait.message, { retriable: true })
       })
       if (wait.failure !== undefined) throw wait.failure.error
-      return await this.within(topic, until, count)
+      return await this.shapeWithin(topic, atLeast, until)
     }
   }
 
@@ -100,39 +106,47 @@ export class TopicWaits {
    */
   afterRefusal(
     topic: string,
-    since: number = this.#options.runtime.monotonicNow(),
+    since: number = this.#services.runtime.monotonicNow(),
   ): { wait: TopicWait; since: number } | undefined {
-    const { runtime, metadata, requestTimeoutMs, signal } = this.#options
-    const now = runtime.monotonicNow()
-    const waitedMs = now - since
+    const { runtime, cluster } = this.#services
+    const waitedMs = runtime.monotonicNow() - since
     if (waitedMs >= metadataLagMs) return undefined
     const wait = this.#wait(topic, async () => {
       // The answer replaces the known count of a topic that was deleted.
-      await metadata.fetchMetadata(topic, { expiresAt: now + requestTimeoutMs }).catch(() => undefined)
+      await cluster.metadata.fetchMetadata(topic, cluster.deadline(1)).catch(() => undefined)
       await this.#find(topic, 0)
-      await sleep(runtime, Math.min(Math.max(shortestPauseMs, waitedMs), metadataLagMs - waitedMs), signal)
+      await sleep(runtime, Math.min(Math.max(shortestPauseMs, waitedMs), metadataLagMs - waitedMs), this.#term.signal)
     })
     return { wait, since }
+  }
+
+  #shape(topic: string, partitionCount: number): TopicShape {
+    return { partitionCount, maxBatchBytes: maxBatchBytes(this.#term.won.epoch, topic) }
   }
 
   #wait(topic: string, find: () => Promise<unknown>): TopicWait {
     const pending = this.#pending.get(topic)
     if (pending !== undefined) return pending
-    const found = withSignal(find(), this.#options.signal).finally(() => this.#pending.delete(topic))
+    const found = withSignal(find(), this.#term.signal).finally(() => this.#pending.delete(topic))
     const wait = new TopicWait(topic, found)
     this.#pending.set(topic, wait)
-    void wait.ended.then(() => this.#options.ended())
+    void wait.ended.then(this.#onWaitEnded)
     return wait
   }
 
   #find(topic: string, atLeast: number): Promise<number> {
-    const { runtime, requestTimeoutMs, signal } = this.#options
-    const expiresAt = runtime.monotonicNow() + Math.max(requestTimeoutMs, 2 * metadataLagMs)
-    return partitionCountOf(this.#options, topic, atLeast, { expiresAt, signal })
+    const { cluster } = this.#services
+    const expiresAt = cluster.runtime.monotonicNow() + Math.max(cluster.requestTimeoutMs, 2 * metadataLagMs)
+    return partitionCountOf(cluster, topic, atLeast, { expiresAt, signal: this.#term.signal })
+  }
+
+  /** The notes topic is checked, and made if it is missing, before a term's first write to it. */
+  #mustOpen(topic: string): boolean {
+    return topic === this.#notesTopic && !this.#areNotesOpen
   }
 
   async #openNotes(): Promise<void> {
-    await this.#options.openNotes()
+    await this.#services.notes.open(this.#term.won.role, this.#term.signal)
     this.#areNotesOpen = true
   }
 }

@@ -10,7 +10,7 @@ const minBytes = 16 * 1024
 const maxBytes = 8 * 1024 * 1024
 /** The first transaction of a term takes no longer than a renewal interval over a link, or under a quota, of 64 KiB a second. */
 const firstBytesPerSecond = 64 * 1024
-/** Takes 11 s over such a link, and a Produce may take 12 s. */
+/** So many bytes take 11 s at that rate, which is within the 12 s that a Produce may take. */
 const maxFirstBytes = 704 * 1024
 /** After a slow transaction the size does not grow for this time. Kafka counts a quota over 11 s by default. */
 const restMs = 30_000

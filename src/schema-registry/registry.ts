@@ -7,7 +7,7 @@
 import { coordinationError } from '../base/errors.js'
 import { withSignal } from '../base/linked-signal.js'
 import { isCalledWithinAny } from '../base/reentrancy.js'
-import { Term } from '../client/internals.js'
+import { Producer } from '../client/internals.js'
 import type { Codec } from '../index.js'
 import { lookUpSchema, lookUpVersion, type RegisteredSchema, type Scope } from './lookups.js'
 import {
@@ -114,7 +114,7 @@ export class SchemaRegistry {
 
 /** Refuses also when the schema is cached, so that the mistake shows in the first test and not at the first new version. */
 function refuseInTransaction(call: string): void {
-  if (!isCalledWithinAny(Term)) return
+  if (!isCalledWithinAny(Producer)) return
   const message = `${call}() was called inside transact(), where a slow registry would hold the transaction open; call it before`
   throw coordinationError('CONFIG', message, {})
 }

@@ -17,7 +17,7 @@ import { noStamp } from '../kafka/wire/bytes/record-buffer.js'
 import { settingsOf } from '../options/settings.js'
 import { Accumulator } from '../producer/accumulator.js'
 import { type GuardedRecord, prepareSend } from '../producer/records.js'
-import { noOptions, prepareCall } from '../producer/send-call.js'
+import { Call, plainCaller } from '../producer/call.js'
 import { checkPartitions } from '../producer/share-transaction.js'
 import { Leadership, termOf } from '../roles/term/leadership.js'
 import { Term } from '../roles/term/term.js'
@@ -149,8 +149,7 @@ class FakeHandle extends Leadership {
     const partitionCount = this.#connection.make(record.topic)
     checkPartitions(send, partitionCount)
     const accumulator = new Accumulator(() => ({ partitionCount, maxBatchBytes: Number.POSITIVE_INFINITY }))
-    const caller = { resolve: () => undefined, reject: () => undefined }
-    accumulator.add({ prepared: prepareCall(record, noOptions, noStamp, () => send), number: 0, caller })
+    accumulator.add(new Call(plainCaller, [send], noStamp))
     for (const { topic, partition, buffers } of accumulator.entries) {
       this.#cluster.append(topic, partition, { records: buffers.flatMap((buffer) => buffer.readBack()) })
     }

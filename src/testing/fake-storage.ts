@@ -7,9 +7,10 @@ import type { EntityStorage, LoadedEntity, StateRecord } from '../fleet/durable/
 import type { EntityName, FleetName } from '../format/fleet/names.js'
 import { stampHeaders } from '../format/stamp.js'
 import { type EncodedStamp, encodeStamp } from '../kafka/wire/bytes/record-buffer.js'
-import type { Sendable } from '../producer/codec.js'
+import { prepareRecords, type Sendable } from '../producer/codec.js'
 import { type PreparedSend, prepareSend } from '../producer/records.js'
-import { callOfKept, kept, noOptions, prepareCall } from '../producer/send-call.js'
+import { copiesOf } from '../producer/byte-copy.js'
+import { Call, plainCaller } from '../producer/call.js'
 import { termOf } from '../roles/term/leadership.js'
 import type { FakeLeadership } from './fake-leadership.js'
 
@@ -43,13 +44,14 @@ export class FakeStorage implements EntityStorage {
 
   prepare(records: Sendable): readonly PreparedSend[] {
     const { runtime } = termOf(this.#leadership).services
-    return kept(prepareCall(records, noOptions, this.#stamp, (record) => prepareSend(record, this.#stamp, runtime)))
-      .sends
+    return copiesOf(prepareRecords(records, this.#stamp, (record, stamp) => prepareSend(record, stamp, runtime)))
   }
 
   commit(state: readonly StateRecord[], sends: readonly PreparedSend[]): Promise<unknown> {
     const term = termOf(this.#leadership)
-    const call = callOfKept([stateSend(this.#place, state, wallNow(term.services.runtime)), ...sends], this.#stamp)
-    return new Promise((resolve, reject) => term.sendPrepared(call, { resolve, reject }))
+    const all = [stateSend(this.#place, state, wallNow(term.services.runtime)), ...sends]
+    const call = new Call(plainCaller, all, this.#stamp)
+    term.producer.add(call)
+    return call.promise
   }
 }

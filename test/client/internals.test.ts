@@ -40,7 +40,7 @@ const write = (value: string) => async (transaction: Transaction, deadline: Dead
 
 describe('a transaction with a look at it', () => {
   test('is committed when the job returns, and gives what it returned', async () => {
-    expect(await clock.settle(termOf(leadership).runTransaction(write('a')))).toBe(0n)
+    expect(await clock.settle(termOf(leadership).producer.runTransaction(write('a')))).toBe(0n)
     expect(committed()).toEqual(['a'])
   })
 
@@ -50,14 +50,14 @@ describe('a transaction with a look at it', () => {
       await write('b')(transaction, deadline)
       throw doubt
     }
-    await expect(clock.settle(termOf(leadership).runTransaction(job))).rejects.toBe(doubt)
+    await expect(clock.settle(termOf(leadership).producer.runTransaction(job))).rejects.toBe(doubt)
     await clock.settle(leadership.send({ topic: 'jobs', messages: [{ value: 'c' }] }))
     expect(committed()).toEqual(['c'])
   })
 
   test('shares nothing with sends that wait beside it', async () => {
     const sends = ['d', 'e'].map((value) => leadership.send({ topic: 'jobs', messages: [{ value }] }))
-    const failed = termOf(leadership).runTransaction(async (transaction, deadline) => {
+    const failed = termOf(leadership).producer.runTransaction(async (transaction, deadline) => {
       await write('f')(transaction, deadline)
       throw new Error('no')
     })
@@ -69,8 +69,8 @@ describe('a transaction with a look at it', () => {
 
   test('is refused once the term has ended, and where the broker refuses the token', async () => {
     await cluster.mint('pump')
-    await expect(clock.settle(termOf(leadership).runTransaction(write('g')))).rejects.toMatchObject({ code: 'FENCED' })
-    await expect(clock.settle(termOf(leadership).runTransaction(write('h')))).rejects.toMatchObject({ code: 'FENCED' })
+    await expect(clock.settle(termOf(leadership).producer.runTransaction(write('g')))).rejects.toMatchObject({ code: 'FENCED' })
+    await expect(clock.settle(termOf(leadership).producer.runTransaction(write('h')))).rejects.toMatchObject({ code: 'FENCED' })
     expect(committed()).toEqual([])
   })
 })

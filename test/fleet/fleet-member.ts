@@ -75,7 +75,7 @@ export class FleetMember {
       role: leadership.role,
       cluster: internalsOf(client).services.cluster,
       log,
-      transact: (job) => termOf(this.leadership).runTransaction(job),
+      transact: (job) => termOf(this.leadership).producer.runTransaction(job),
     })
   }
 
@@ -112,7 +112,7 @@ async function writeRows(
   records: readonly ProducedRecord[],
 ): Promise<bigint> {
   const { topic, partition } = log
-  const offset = await termOf(leadership).runTransaction(async (transaction, deadline) => {
+  const offset = await termOf(leadership).producer.runTransaction(async (transaction, deadline) => {
     const [offsets] = await transaction.send([{ topic, partition, records }], deadline)
     return offsets?.at(-1) ?? -1n
   })

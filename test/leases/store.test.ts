@@ -327,7 +327,7 @@ describe('the log', () => {
       })
       const later = await client.acquire('later-version')
       const records = [{ key: key(1), value: Buffer.of(0, 1), headers: [], timestamp: 0n }]
-      await termOf(later).runTransaction((transaction, deadline) =>
+      await termOf(later).producer.runTransaction((transaction, deadline) =>
         transaction.send([{ topic, partition: place, records }], deadline),
       )
       await world.pass(100)

@@ -9,7 +9,9 @@ import { GroupCommit } from '../../src/producer/group-commit.js'
 import { ParkedCalls } from '../../src/producer/parked-calls.js'
 import type { GuardedOffsets, GuardedRecord } from '../../src/producer/records.js'
 import { prepareSend } from '../../src/producer/records.js'
-import { prepareCall } from '../../src/producer/send-call.js'
+import { Call, type Caller } from '../../src/producer/call.js'
+import type { Accumulator } from '../../src/producer/accumulator.js'
+import type { ProducerParts } from '../../src/producer/parts.js'
 import { TransactionSize } from '../../src/producer/transaction-size.js'
 import { ManualClock } from '../../src/testing/clock.js'
 import { codeOf } from '../support/code-of.js'
@@ -73,36 +75,37 @@ function beginWith(isKnown: boolean, script: readonly Commit[]) {
   const outcomes: string[] = []
   const counted: string[] = []
   const last = script.at(-1) ?? commits
-  const group = new GroupCommit(
-    {
-      commit: async (encoded, offsets, appended) => {
-        const entries = encoded.map((entry) => ({ ...entry, records: entry.buffers.flatMap((one) => one.readBack()) }))
+  const shape = { partitionCount: 4, maxBatchBytes: 950_000 }
+  const parts = {
+    transactions: {
+      async commit(shared: Accumulator) {
+        const entries = shared.entries.map((one) => ({ ...one, records: one.buffers.flatMap((b) => b.readBack()) }))
         transactions.push(valuesOf(entries))
-        committed.push(offsetsOf(offsets))
+        committed.push(offsetsOf(shared.offsets))
         if (transactions.length > 50) throw new Error('it goes round in circles')
-        appended((script[transactions.length - 1] ?? last)(entries, offsets))
+        shared.appendedAt((script[transactions.length - 1] ?? last)(entries, shared.offsets))
       },
-      partitionCount: async (topic) => {
+    },
+    topics: {
+      async shapeOf(topic: string) {
         counted.push(topic)
         if (topic === 'gone') throw coordinationError('REFUSED', 'gone', { topic, partition: -1, kafkaCode: 3 })
-        return 4
+        return shape
       },
-      knownPartitionCount: (topic) => (isKnown && topic !== 'gone' ? 4 : undefined),
-      maxBatchBytes: () => 950_000,
-      parking: new ParkedCalls(),
-      waits: { afterRefusal: () => undefined },
+      knownShape: (topic: string) => (isKnown && topic !== 'gone' ? shape : undefined),
+      afterRefusal: () => undefined,
     },
-    new TransactionSize(runtime, 10_000),
-  )
+    parked: new ParkedCalls(),
+    size: new TransactionSize(runtime, 10_000),
+  }
+  const group = new GroupCommit(parts as unknown as ProducerParts)
   const call = (name: string, records: readonly GuardedRecord[], offsets?: GuardedOffsets): void => {
-    group.add({
-      prepared: prepareCall(records, { offsets }, noStamp, (record) => prepareSend(record, noStamp, runtime)),
-      number: 2,
-      caller: {
-        resolve: (positions) => outcomes.push(`${name} ${positions.map((at) => `${at.partition}@${at.offset}`)}`),
-        reject: (error) => outcomes.push(`${name} ${codeOf(error)}`),
-      },
-    })
+    const caller: Caller = {
+      committed: (_, positions) => outcomes.push(`${name} ${positions.map((at) => `${at.partition}@${at.offset}`)}`),
+      failed: (_, error) => outcomes.push(`${name} ${codeOf(error)}`),
+    }
+    const sends = records.map((record) => prepareSend(record, noStamp, runtime))
+    group.add(Object.assign(new Call(caller, sends, noStamp, { offsets }), { number: 2 }))
   }
   const add = (value: string, partition: number | 'any' = 0, topic = 'jobs'): void => {
     const message = partition === 'any' ? { value } : { value, partition }

@@ -4,7 +4,7 @@ import { describe, expect, onTestFinished, test } from 'vitest'
 import { CoordinationClient, type Leadership, type Sendable } from '../../src/index.js'
 import { noStamp } from '../../src/kafka/wire/bytes/record-buffer.js'
 import { prepareSend } from '../../src/producer/records.js'
-import type { SendOptions } from '../../src/producer/send-call.js'
+import type { SendOptions } from '../../src/producer/call.js'
 import { TrackedOffsets } from '../../src/producer/tracked-offsets.js'
 import { fakeEntity, fakeLeadership } from '../../src/testing/index.js'
 import {

@@ -7,7 +7,7 @@
 import { type Deferred, deferred } from '../../base/deferred.js'
 import { coordinationError, isCoordinationError, thrownMessage } from '../../base/errors.js'
 import { Notifier } from '../../base/notifier.js'
-import { callOfKept, noStamp, type PreparedSend } from '../../client/internals.js'
+import { bytesOfSends, noStamp, type PreparedSend } from '../../client/internals.js'
 import { type Encoded, named } from './encoding.js'
 import { charactersOf, type NewId, type RememberedIds } from './remembered-ids.js'
 import type { EntityStorage, StateRecord } from './storage.js'
@@ -121,7 +121,7 @@ export class EntityWrites {
     write.parts.push({ update, kind, result, sends })
     write.state = state ?? write.state
     for (const send of sends) write.sends.push(send)
-    write.bytes += callOfKept(sends, noStamp).bytes
+    write.bytes += bytesOfSends(sends, noStamp)
     if (id !== undefined) {
       write.ids ??= new Map()
       write.ids.set(id.id, id)

@@ -2,14 +2,12 @@
 
 import type { Timer } from '../../base/runtime.js'
 import {
-  checkNoNote,
   checkNotOwn,
   encodeStamp,
   noStamp,
   ownTopics,
-  type PreparedCall,
   type PreparedSend,
-  prepareCall,
+  prepareRecords,
   prepareSend,
   type Services,
   type EncodedStamp as Stamp,
@@ -19,7 +17,7 @@ import { stateTopicPrefix } from '../../format/fleet/state.js'
 import { fleetTopic } from '../../format/fleet/topic.js'
 import { stampHeaders } from '../../format/stamp.js'
 import type { FencingToken } from '../../format/token.js'
-import type { GuardedRecord, Sendable, SendOptions } from '../../index.js'
+import type { GuardedRecord, Sendable } from '../../index.js'
 import type { EntityTerm } from './membership.js'
 
 /**
@@ -41,9 +39,9 @@ export class EntityRecords {
     this.#fleet = fleet
   }
 
-  prepare(records: Sendable, options: SendOptions, stamp: Stamp): PreparedCall {
-    checkNoNote(options)
-    return prepareCall(records, options, stamp, this.#prepareSend)
+  /** @throws `CONFIG` naming the field and its value; what a codec throws. */
+  prepare(records: Sendable, stamp: Stamp): readonly PreparedSend[] {
+    return prepareRecords(records, stamp, this.#prepareSend)
   }
 
   readonly #prepareSend = (record: GuardedRecord, stamp: Stamp): PreparedSend => {

@@ -126,7 +126,7 @@ export class Member implements Membership {
       // owner's note, so giving up would lose that note. Callers of `open` still time out at their own deadline.
       markerWaitMs: Number.POSITIVE_INFINITY,
       log,
-      transact: async (job) => await (await this.#terms.next()).runTransaction(job),
+      transact: async (job) => await (await this.#terms.next()).producer.runTransaction(job),
     })
     this.#changes = new EntityChanges({
       membership: this,

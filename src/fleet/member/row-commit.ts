@@ -50,7 +50,7 @@ export async function transactRows(
   const { topic, partition } = log
   let isBehindHanging = false
   try {
-    return await roleTerm.runTransaction(async (transaction, deadline) => {
+    return await roleTerm.producer.runTransaction(async (transaction, deadline) => {
       const { producerId } = transaction
       const [offsets = []] = await transaction.send([{ topic, partition, records: rows.records() }], deadline)
       const offset = offsets.at(-1) ?? -1n

@@ -6,23 +6,21 @@
  */
 
 import { rejectedWithCallerLines } from '../../base/caller-lines.js'
-import { type Deferred, deferred } from '../../base/deferred.js'
 import { isCoordinationError } from '../../base/errors.js'
+import { Notifier } from '../../base/notifier.js'
 import {
   type Backlog,
+  Call,
   type Caller,
-  callOfKept,
+  checkNoNote,
+  copiesOf,
   type EncodedStamp,
-  kept,
-  memoryOf,
-  messageCount,
   noOptions,
-  type PreparedCall,
+  type Positions,
   type PreparedSend,
-  type Settle,
   type Term,
 } from '../../client/internals.js'
-import type { RecordPosition, Sendable, SendOptions } from '../../index.js'
+import type { Sendable, SendOptions } from '../../index.js'
 import type { AppendedRecord, Outcome } from '../../topics/read/outcome.js'
 import type { EntityRecords } from './entity-records.js'
 import type { EntityTerm } from './membership.js'
@@ -46,55 +44,24 @@ export interface SendProgress {
   readonly settled: number
 }
 
-type Positions = readonly RecordPosition[]
-
-/** Told how each attempt of a call ends. */
-interface Attempts {
-  committed(call: Call, positions: Positions): void
-  failed(call: Call, error: unknown, readBack: () => PreparedCall): void
-}
-
 const noPositions: Positions = []
 
-/** A call of an entity. It is the caller of each of its attempts. */
-class Call implements Caller {
+/** A call of an entity. The same object goes to the producer of each term in which it is tried. */
+class EntityCall extends Call {
   /** The partitions and offsets at which the last attempt appended the records. */
   positions = noPositions
   /** The `COMMIT_UNKNOWN` error of an attempt that may have been committed. */
   doubt: Error | undefined
+  /** Rises with each call of the member. */
+  order = 0
   readonly term: EntityTerm
   readonly signal: AbortSignal
-  readonly number: number
-  readonly settle: Settle
-  readonly fail: (reason: unknown) => void
-  readonly #attempts: Attempts
 
-  constructor(attempts: Attempts, fields: Pick<Call, 'term' | 'signal' | 'number' | 'settle' | 'fail'>) {
-    this.#attempts = attempts
-    this.term = fields.term
-    this.signal = fields.signal
-    this.number = fields.number
-    this.settle = fields.settle
-    this.fail = fields.fail
+  constructor(term: EntityTerm, signal: AbortSignal, ...call: ConstructorParameters<typeof Call>) {
+    super(...call)
+    this.term = term
+    this.signal = signal
   }
-
-  appended(positions: Positions): void {
-    this.positions = positions
-  }
-
-  resolve(positions: Positions): void {
-    this.#attempts.committed(this, positions)
-  }
-
-  reject(error: unknown, readBack: () => PreparedCall): void {
-    this.#attempts.failed(this, error, readBack)
-  }
-}
-
-/** A call between two terms, with its records. */
-interface HeldCall {
-  readonly call: Call
-  readonly prepared: PreparedCall
 }
 
 export class Sends {
@@ -104,17 +71,20 @@ export class Sends {
   // they have settled, because they may need a retry, and it must not overtake them.
   #roleTerm: Term | undefined
   #inFlight = 0
-  #settled: Deferred<void> | undefined
-  #waiting: HeldCall[] = []
+  readonly #noneInFlight = new Notifier()
+  #waiting: EntityCall[] = []
   /** The calls of the one transaction whose commit was not answered. */
-  readonly #inDoubt: HeldCall[] = []
+  readonly #inDoubt: EntityCall[] = []
   #isResuming = false
-  readonly #attempts: Attempts = {
-    committed: (call, positions) => {
+  readonly #caller: Caller = {
+    appended: (call: EntityCall, positions) => {
+      call.positions = positions
+    },
+    committed: (call: EntityCall, positions) => {
       this.#noteSettled()
       this.#end(call, positions)
     },
-    failed: (call, error, readBack) => this.#noteFailure(call, error, readBack),
+    failed: (call: EntityCall, error) => this.#noteFailure(call, error),
   }
 
   constructor(options: SendsOptions) {
@@ -130,35 +100,36 @@ export class Sends {
     try {
       const { records, backlog } = this.#options
       signal.throwIfAborted()
-      const prepared = records.prepare(given, options, this.#stampOf(term))
-      if (term.hasSends !== false && backlog.isFullFor(prepared)) return backlog.refuse()
-      return this.#add(prepared, term, signal)
+      checkNoNote(options)
+      const stamp = this.#stampOf(term)
+      const call = new EntityCall(term, signal, this.#caller, records.prepare(given, stamp), stamp, options)
+      return term.hasSends !== false && backlog.isFullFor(call) ? backlog.refuse() : this.#add(call)
     } catch (error) {
       return Promise.reject(error)
     }
   }
 
   prepare(given: Sendable, term: EntityTerm): readonly PreparedSend[] {
-    return kept(this.#options.records.prepare(given, noOptions, this.#stampOf(term))).sends
+    return copiesOf(this.#options.records.prepare(given, this.#stampOf(term)))
   }
 
+  /** As `send`, for records whose bytes nobody changes any more. */
   sendPrepared(sends: readonly PreparedSend[], term: EntityTerm, signal: AbortSignal): Promise<Positions> {
-    return signal.aborted
-      ? Promise.reject(signal.reason)
-      : this.#add(callOfKept(sends, this.#stampOf(term)), term, signal)
+    if (signal.aborted) return Promise.reject(signal.reason)
+    const call = new EntityCall(term, signal, this.#caller, sends, this.#stampOf(term), noOptions)
+    call.isKept = true
+    return this.#add(call)
   }
 
   /** Rejects every queued call whose signal has aborted. */
   dropAborted(): void {
     this.#options.records.forgetStamps()
-    for (const held of this.#takeWaiting()) this.#hold(held)
+    for (const call of this.#takeWaiting()) this.#hold(call)
   }
 
   /** Resolves when no call is in flight. Calls that wait for the next term do not count. */
   async settled(): Promise<void> {
-    if (this.#inFlight === 0) return
-    this.#settled ??= deferred()
-    await this.#settled.promise
+    if (this.#inFlight > 0) await this.#noneInFlight.wait()
   }
 
   #stampOf(term: EntityTerm): EncodedStamp {
@@ -167,69 +138,63 @@ export class Sends {
     return records.stampOf(term, terms.lastToken)
   }
 
-  #add(prepared: PreparedCall, term: EntityTerm, signal: AbortSignal): Promise<Positions> {
+  #add(call: EntityCall): Promise<Positions> {
     const { terms, traffic } = this.#options
     const roleTerm = terms.current
-    traffic.count(term.name, messageCount(prepared), prepared.bytes)
-    return new Promise((settle, fail) => {
-      const call = new Call(this.#attempts, { term, signal, number: this.#calls++, settle, fail })
-      term.countSends?.(1)
-      const isInOrder = !this.#isResuming && (roleTerm === this.#roleTerm || this.#inFlight === 0)
-      if (roleTerm !== undefined && isInOrder) this.#write(roleTerm, call, prepared)
-      else this.#hold({ call, prepared: kept(prepared) })
-    })
+    traffic.count(call.term.name, call.messageCount, call.bytes)
+    call.order = this.#calls++
+    call.term.countSends?.(1)
+    const isInOrder = !this.#isResuming && (roleTerm === this.#roleTerm || this.#inFlight === 0)
+    if (roleTerm !== undefined && isInOrder) this.#write(roleTerm, call)
+    else this.#hold(call)
+    return call.promise
   }
 
-  #write(roleTerm: Term, call: Call, prepared: PreparedCall): void {
+  #write(roleTerm: Term, call: EntityCall): void {
     this.#roleTerm = roleTerm
     this.#inFlight += 1
-    roleTerm.sendPrepared(prepared, call)
+    roleTerm.producer.add(call)
   }
 
-  #noteFailure(call: Call, error: unknown, readBack: () => PreparedCall): void {
+  #noteFailure(call: EntityCall, error: unknown): void {
     this.#noteSettled()
     if (this.#roleTerm?.ended === undefined) this.#end(call, rejectedWithCallerLines(call.doubt ?? error))
     else if (isCoordinationError(error, 'COMMIT_UNKNOWN')) {
       call.doubt = error
-      this.#inDoubt.push({ call, prepared: readBack() })
+      this.#inDoubt.push(call.keep())
       void this.#resume()
-    } else if (call.signal.aborted) this.#fail(call, call.signal.reason)
-    else this.#hold({ call, prepared: readBack() })
+    } else this.#hold(call)
   }
 
   /** `reason` is that of a signal, which callers recognise by its identity. */
-  #fail(call: Call, reason: unknown): void {
+  #fail(call: EntityCall, reason: unknown): void {
     call.term.countSends?.(-1)
-    if (call.doubt === undefined) call.fail(reason)
-    else call.settle(rejectedWithCallerLines(call.doubt))
+    if (call.doubt === undefined) call.reject(reason)
+    else call.resolve(rejectedWithCallerLines(call.doubt))
   }
 
-  #end(call: Call, outcome: Positions | Promise<never>): void {
+  #end(call: EntityCall, outcome: Positions | Promise<never>): void {
     call.term.countSends?.(-1)
-    call.settle(outcome)
+    call.resolve(outcome)
   }
 
   #noteSettled(): void {
     this.#inFlight -= 1
-    if (this.#inFlight > 0) return
-    this.#settled?.resolve()
-    this.#settled = undefined
+    if (this.#inFlight === 0) this.#noneInFlight.notify()
   }
 
-  #hold(held: HeldCall): void {
-    const { call, prepared } = held
-    const { signal } = call
-    if (signal.aborted) {
-      this.#fail(call, signal.reason)
+  #hold(call: EntityCall): void {
+    if (call.signal.aborted) {
+      this.#fail(call, call.signal.reason)
       return
     }
-    this.#waiting.push(held)
-    this.#options.backlog.bytes += memoryOf(prepared)
+    this.#waiting.push(call.keep())
+    this.#options.backlog.bytes += call.memory
     void this.#resume()
   }
 
-  #takeWaiting(): HeldCall[] {
-    for (const { prepared } of this.#waiting) this.#options.backlog.bytes -= memoryOf(prepared)
+  #takeWaiting(): EntityCall[] {
+    for (const call of this.#waiting) this.#options.backlog.bytes -= call.memory
     return this.#waiting.splice(0)
   }
 
@@ -241,34 +206,32 @@ export class Sends {
     const [next] = await Promise.allSettled([this.#options.terms.next()])
     // Before the calls are written, because one that fails at once has to resume again.
     this.#isResuming = false
-    for (const { call, prepared } of this.#takeWaiting().sort((a, b) => a.call.number - b.call.number)) {
+    for (const call of this.#takeWaiting().sort((a, b) => a.order - b.order)) {
       if (next.status === 'rejected') this.#fail(call, next.reason)
-      else
-        this.#write(next.value, call, {
-          ...prepared,
-          stamp: this.#options.records.stampOf(call.term, next.value.token),
-        })
+      else {
+        call.stamp = this.#options.records.stampOf(call.term, next.value.token)
+        this.#write(next.value, call)
+      }
     }
   }
 
   /** Settles or repeats the calls of a transaction whose commit was not answered. */
-  async #inquire({ token }: Term, calls: readonly HeldCall[]): Promise<void> {
+  async #inquire({ token }: Term, calls: readonly EntityCall[]): Promise<void> {
     const { producerId, producerEpoch } = token
     // A transaction commits or aborts as a whole, so reading back any one of its records shows the outcome. Try one
     // record of each topic, because this client may lack READ permission on some of them.
-    const byTopic = new Map(calls.flatMap(({ call }) => call.positions.map((position) => [position.topic, position])))
+    const byTopic = new Map(calls.flatMap((call) => call.positions.map((position) => [position.topic, position])))
     const outcome = await Promise.any(
       [...byTopic.values()].map(({ topic, partition, offset }) =>
         this.#options.outcomeOf({ topic, partition, offset, producerId, producerEpoch }),
       ),
     ).catch(() => undefined)
-    for (const held of calls) {
-      const { call } = held
+    for (const call of calls) {
       if (outcome === 'aborted' && call.positions.length > 0) call.doubt = undefined
       if (outcome === 'committed') this.#end(call, call.positions)
       // If `byTopic` is empty, the transaction held only consumer offsets, and its outcome cannot be read. Committing
       // the same offsets twice is harmless, so its calls are retried like those of an aborted transaction.
-      else if (outcome === 'aborted' || byTopic.size === 0) this.#hold(held)
+      else if (outcome === 'aborted' || byTopic.size === 0) this.#hold(call)
       else this.#fail(call, call.doubt)
     }
   }

@@ -716,7 +716,7 @@ function refusedGroup({ consumerGroupId, topics }: GroupOffsets, kafkaCode: numb
 }
 
 /** The refusals that a failure consists of; undefined for any other failure. */
-function refusalsOf(failure: unknown): readonly Refusal[] | undefined {
+export function refusalsOf(failure: unknown): readonly Refusal[] | undefined {
   const reason = failure instanceof TransactionFailure ? failure.reason : undefined
   return reason?.kind === 'refused' ? reason.refusals : undefined
 }

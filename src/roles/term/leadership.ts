@@ -1,4 +1,4 @@
-/** The handle that users get of a term. `term.ts` does the work. */
+/** The handle that users get of a term. `term.ts` and its producer do the work. */
 // For the declarations of users whose `lib` does not name it.
 /// <reference lib="esnext.disposable" preserve="true" />
 
@@ -13,7 +13,7 @@ import type { FencingToken } from '../../format/token.js'
 import type { Sendable } from '../../producer/codec.js'
 import type { TransactionScope } from '../../producer/guarded-transaction.js'
 import type { RecordPosition } from '../../producer/records.js'
-import { noOptions, type SendOptions } from '../../producer/send-call.js'
+import { noOptions, type SendOptions } from '../../producer/call.js'
 import type { RoleNote } from '../../topics/notes-view.js'
 import type { ResignOutcome, Term } from './term.js'
 import { type TermReader, termReader } from './term-reader.js'
@@ -78,10 +78,10 @@ export class Leadership implements AsyncDisposable {
   send<Value>(records: Sendable<Value>, options: SendOptions = noOptions): Promise<readonly RecordPosition[]> {
     const commits = this.#reader?.writer.commits
     if (commits !== undefined && options?.offsets !== undefined) {
-      return commits.during((track) => this.#term.send(records, track(options)))
+      return commits.during((track) => this.#term.producer.send(records, track(options)))
     }
     commits?.noteSendWithoutOffsets()
-    return this.#term.send(records, options)
+    return this.#term.producer.send(records, options)
   }
 
   /**
@@ -97,13 +97,13 @@ export class Leadership implements AsyncDisposable {
     work: (transaction: TransactionScope) => Promise<T>,
     options: { timeoutMs?: number | undefined } = {},
   ): Promise<T> {
-    if (this.#reader === undefined || typeof work !== 'function') return this.#term.transact(work, options)
+    if (this.#reader === undefined || typeof work !== 'function') return this.#term.producer.transact(work, options)
     return this.#reader.writer.commits.during((track) => {
       const tracked = (scope: TransactionScope): TransactionScope => ({
         send: (records, sendOptions) => scope.send(records, track(sendOptions)),
         sendOffsets: (offsets) => scope.sendOffsets(track({ offsets }).offsets),
       })
-      return this.#term.transact((scope) => work(tracked(scope)), options)
+      return this.#term.producer.transact((scope) => work(tracked(scope)), options)
     })
   }
 
@@ -149,7 +149,7 @@ export class Leadership implements AsyncDisposable {
    * @throws as `send`; `TOPIC`, `UNAUTHORIZED` for the notes topic.
    */
   async note(text: string): Promise<void> {
-    this.#term.throwIfClosed('note')
+    this.#term.producer.throwIfClosed('note')
     if (typeof text !== 'string') throw badValueError('text', text, 'a string, such as JSON.stringify gives')
     const { role, memberId, term } = this
     await this.#term.notes.write([[{ kind: 'note', role }, encodeNoteRow({ memberId, term, text })]])

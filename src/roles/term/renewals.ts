@@ -10,9 +10,9 @@ import type { Services } from '../../services/services.js'
 import { traced } from '../../telemetry/tracing.js'
 import type { LeaseClock } from './lease-clock.js'
 import type { TermState } from './term-state.js'
-import type { TermTransactions } from './term-transactions.js'
+import type { Transactions } from '../../producer/transactions.js'
 
-interface Caller {
+interface RenewalCaller {
   resolve(): void
   reject(error: unknown): void
 }
@@ -21,11 +21,11 @@ export class Renewals {
   readonly #services: Services
   readonly #clock: LeaseClock
   readonly #state: TermState
-  readonly #transactions: TermTransactions
-  readonly #callers: Caller[] = []
+  readonly #transactions: Transactions
+  readonly #callers: RenewalCaller[] = []
   #failures = 0
 
-  constructor(services: Services, clock: LeaseClock, state: TermState, transactions: TermTransactions) {
+  constructor(services: Services, clock: LeaseClock, state: TermState, transactions: Transactions) {
     this.#services = services
     this.#clock = clock
     this.#state = state
@@ -53,7 +53,7 @@ export class Renewals {
     for (const { reject } of this.#callers.splice(0)) reject(error)
   }
 
-  async #renewOnce(callers: readonly Caller[], refuse: (error: unknown) => void): Promise<void> {
+  async #renewOnce(callers: readonly RenewalCaller[], refuse: (error: unknown) => void): Promise<void> {
     try {
       // An empty transaction carries the lease.
       const renew = (): Promise<void> => this.#transactions.run(this.#clock.deadline, async () => undefined)

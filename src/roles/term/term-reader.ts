@@ -15,7 +15,7 @@ export function termReader(term: Term): TermReader {
     ...plainOwner(services, { role }, term.signal, term.stalls),
     async sendsSettled() {
       // Inside `transact` a loop would wait for the transaction that waits for it.
-      term.throwIfClosed('read')
+      term.producer.throwIfClosed('read')
       await commits.settled()
     },
     writer: {
@@ -28,7 +28,7 @@ export function termReader(term: Term): TermReader {
         })
         return positionsTopic
       },
-      commit: (offsets) => commits.during((track) => term.send([], track({ offsets }))),
+      commit: (offsets) => commits.during((track) => term.producer.send([], track({ offsets }))),
     },
   }
 }

@@ -1,7 +1,7 @@
 /**
  * Whether a term goes on, and why it ended: it ends once, for one reason, and never goes on again (I8).
  *
- * It finds the reason where the broker gives none, and sends nothing under the token. What an end sets off is the leadership's.
+ * It finds the reason where the broker gives none, and sends nothing under the token. `term.ts` handles the end.
  */
 import type { CoordinationError, TermDetails } from '../../base/errors.js'
 import { type LossSeen, lossSeen } from '../../election/loss.js'

@@ -35,16 +35,15 @@ export class WedgeDetector {
     return this.#found?.busySince === this.#busySince ? this.#found?.error : undefined
   }
 
-  /** Runs `act`, a transaction or a seal, and checks for a wedge meanwhile: sooner if little of the lease remains. */
-  async during<T>(remainingMs: number, act: () => Promise<T>): Promise<T> {
+  /** Checks for a wedge during a transaction or a seal: sooner if little of the lease remains. */
+  start(remainingMs: number): void {
     const patienceMs = Math.min(wedgedAfterMs, remainingMs / 2)
     this.#wait(patienceMs, patienceMs)
-    try {
-      return await act()
-    } finally {
-      this.#timer?.cancel()
-      this.#timer = undefined
-    }
+  }
+
+  stop(): void {
+    this.#timer?.cancel()
+    this.#timer = undefined
   }
 
   get #busySince(): number | undefined {
@@ -71,7 +70,7 @@ export class WedgeDetector {
     }
     // A lookup that fails shows nothing; the next one may.
     const unfinished = await this.#describeTransaction().catch(() => undefined)
-    // `act` has settled since.
+    // The transaction or seal has settled since.
     if (this.#timer !== timer) return
     const isNew = this.error === undefined
     if (unfinished !== undefined) this.#found = { busySince, error: wedgedError(this.#role, unfinished) }

@@ -55,7 +55,7 @@ export class LargeFleet {
   async #write(records: readonly ProducedRecord[]): Promise<void> {
     const partition = rolePartition(fleet, fleetPartitions)
     if (this.#writer === undefined) throw new Error('The fleet has not been filled')
-    await termOf(this.#writer).runTransaction((transaction, deadline) =>
+    await termOf(this.#writer).producer.runTransaction((transaction, deadline) =>
       transaction.send([{ topic: '__coordination_fleet', partition, records }], deadline),
     )
   }

@@ -85,7 +85,7 @@ describe('reading', () => {
     const { told } = listenTo(other.log)
     let offset = -1n
     const { session, client } = one
-    const written = termOf(one.leadership).runTransaction(async (transaction, within) => {
+    const written = termOf(one.leadership).producer.runTransaction(async (transaction, within) => {
       const records = [entityRecord(entity, { client, session })]
       const [offsets] = await transaction.send([{ topic, partition: one.log.partition, records }], within)
       offset = offsets?.[0] ?? -1n
@@ -105,7 +105,7 @@ describe('reading', () => {
   test('to an end that was asked for now, past the open transactions of others', async () => {
     const [one, other] = [await join('one'), await join('other')]
     const { partition } = one.log
-    const hanging = termOf(one.leadership).runTransaction(async (transaction, within) => {
+    const hanging = termOf(one.leadership).producer.runTransaction(async (transaction, within) => {
       await transaction.send([{ topic, partition, records: [memberRecord(one.client)] }], within)
       await new Promise(() => undefined)
     })

@@ -2,7 +2,7 @@
 import { beforeEach, expect, test } from 'vitest'
 import { parseRole } from '../../../src/format/names.js'
 import { CoordinationClient, type Leadership } from '../../../src/index.js'
-import { notesPlace } from '../../../src/roles/term/term-notes.js'
+import { notesPlace } from '../../../src/format/notes/topic.js'
 import { ManualClock } from '../../../src/testing/clock.js'
 import { MemoryCluster } from '../../../src/testing/memory/cluster.js'
 import { loseMarkers } from '../../support/lost-markers.js'

@@ -48,7 +48,7 @@ async function occupy(member: FleetMember, entities: readonly EntityName[]): Pro
   let abort: () => void = () => undefined
   const { log, client, session, leadership } = member
   const records = entities.map((entity) => entityRecord(entity, { client, session }))
-  const aborted = termOf(leadership).runTransaction(async (transaction, deadline) => {
+  const aborted = termOf(leadership).producer.runTransaction(async (transaction, deadline) => {
     await transaction.send([{ topic: log.topic, partition: log.partition, records }], deadline)
     await new Promise((_resolve, reject) => {
       abort = () => reject(new Error('enough'))
@@ -150,8 +150,8 @@ describe('several members', () => {
     const abort = await occupy(one, [acme])
     let transactions = 0
     const { leadership } = other
-    const run = termOf(leadership).runTransaction.bind(termOf(leadership))
-    termOf(leadership).runTransaction = (job) => {
+    const run = termOf(leadership).producer.runTransaction.bind(termOf(leadership).producer)
+    termOf(leadership).producer.runTransaction = (job) => {
       transactions += 1
       return run(job)
     }

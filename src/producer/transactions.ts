@@ -2,42 +2,40 @@
  * The transactions of one term: each is filled by its caller, then committed, or aborted where anything failed.
  *
  * A commit is reported only when the broker has answered it (I2), and an answer that was lost ends the term (I9). One transaction at a time:
- * the leadership's lane sees to it.
+ * the producer's lane sees to it.
  */
-import { coordinationError, isPermanent } from '../../base/errors.js'
-import type { Deadline } from '../../kafka/requests/deadline.js'
-import type { LostMarkers } from '../../kafka/requests/lost-markers.js'
+import { coordinationError, isPermanent } from '../base/errors.js'
+import { stateTopicPrefix } from '../format/fleet/state.js'
+import { fleetTopic } from '../format/fleet/topic.js'
+import { notesPlace, notesTopic } from '../format/notes/topic.js'
+import type { Deadline } from '../kafka/requests/deadline.js'
+import { LostMarkers } from '../kafka/requests/lost-markers.js'
 import {
   type Appended,
-  type GroupOffsets,
   isFencedFailure,
   type PartitionBuffers,
   type PartitionRecords,
   Transaction,
   TransactionFailure,
-} from '../../kafka/requests/transaction.js'
-import { endTimeoutMs, replicationTimeoutMs } from '../../options/timeouts.js'
-import { refusedError } from '../../producer/group-commit.js'
-import { ownTopics } from '../../producer/own-topics.js'
-import type { ClientServices } from '../../services/services.js'
-import { leaseRecord } from '../../topics/coordination-records.js'
-import type { LeaseClock } from './lease-clock.js'
-import { lostMarkersOf } from './term-markers.js'
-import { notesPlace } from './term-notes.js'
-import type { TermState } from './term-state.js'
-import type { WedgeDetector } from './wedge-detector.js'
-import type { WonTerm } from './won-term.js'
+} from '../kafka/requests/transaction.js'
+import { endTimeoutMs, replicationTimeoutMs } from '../options/timeouts.js'
+import type { ClientServices } from '../services/services.js'
+import { leaseRecord } from '../topics/coordination-records.js'
+import type { Accumulator } from './accumulator.js'
+import { ownTopics } from './own-topics.js'
+import { refusedError } from './refusals.js'
+import type { LeaseTimes, TermIdentity, TermStanding, TermView, WedgeWatch } from './term-view.js'
 
-type Fill<T> = (transaction: Transaction, deadline: Deadline) => Promise<T>
+export type Fill<T> = (transaction: Transaction, deadline: Deadline) => Promise<T>
 
-export class TermTransactions {
+export class Transactions {
   readonly #services: ClientServices
-  readonly #won: WonTerm
+  readonly #won: TermIdentity
   /** For failures that came when the transaction's time was up. */
   readonly #advice = new WeakMap<TransactionFailure, string>()
-  readonly #clock: LeaseClock
-  readonly #wedge: WedgeDetector
-  readonly #state: TermState
+  readonly #clock: LeaseTimes
+  readonly #wedge: WedgeWatch
+  readonly #state: TermStanding
   /** The partition of the coordination topic that holds the lease. */
   readonly #partition: number
   readonly #ownTopics: readonly string[]
@@ -45,7 +43,7 @@ export class TermTransactions {
   readonly #lostMarkers: LostMarkers
   #lastNotesOffset: bigint | undefined
 
-  constructor(services: ClientServices, won: WonTerm, clock: LeaseClock, wedge: WedgeDetector, state: TermState) {
+  constructor(services: ClientServices, { won, clock, wedge, state }: TermView) {
     this.#services = services
     this.#won = won
     this.#clock = clock
@@ -68,19 +66,15 @@ export class TermTransactions {
     return { expiresAt: this.#clock.deadline, replicationTimeoutMs: replicationTimeoutMs(settings, this.#won.policy) }
   }
 
-  /** Commits records and offsets atomically. `appended` gets the offsets, by entry, during the commit. */
-  commit(
-    entries: readonly PartitionBuffers[],
-    offsets: readonly GroupOffsets[],
-    appended: (offsets: readonly Appended[]) => void,
-  ): Promise<unknown> {
+  /** Commits the records and offsets of the calls atomically. Their positions are worked out while the broker commits. */
+  commit(shared: Accumulator): Promise<unknown> {
     const fill: Fill<readonly Appended[]> = (transaction, deadline) => {
       // The lease goes in the same Produce, which saves a round trip.
       const lease = this.#clock.isRenewalHalfDue ? [this.#leaseEntry()] : []
       // Group commit waits for an unknown topic outside the lane.
-      return transaction.write([...this.compressed(entries), ...lease], offsets, { ...deadline, unknownTopicMs: 0 })
+      return transaction.write([...this.compressed(shared.entries), ...lease], shared.offsets, { ...deadline, unknownTopicMs: 0 })
     }
-    return this.run(this.#clock.budgetDeadline, fill, appended)
+    return this.run(this.#clock.budgetDeadline, fill, (appended) => shared.appendedAt(appended))
   }
 
   /** Guarded records as the client's option has them. The library's own records are never compressed, so that members of any language can read them. */
@@ -99,7 +93,12 @@ export class TermTransactions {
    */
   async run<T>(until: number, fill: Fill<T>, meanwhile?: (result: T) => void): Promise<T> {
     this.#state.throwIfEnded()
-    return await this.#wedge.during(this.#clock.remainingMs, () => this.#runOnce(until, fill, meanwhile))
+    this.#wedge.start(this.#clock.remainingMs)
+    try {
+      return await this.#runOnce(until, fill, meanwhile)
+    } finally {
+      this.#wedge.stop()
+    }
   }
 
   /** The error that the caller of a failed send or transaction is given. */
@@ -225,4 +224,30 @@ export class TermTransactions {
     // Group commit needs the refusal itself, to tell the senders at fault from the others.
     return error.reason.kind === 'refused' ? error : await this.explain(error)
   }
+}
+
+/**
+ * The check for lost markers covers notes, positions and the state of entities. A lease needs no check, because it replaces an older one that its
+ * commit takes along. The rows of a fleet are read back before their commit, and are checked there.
+ */
+function lostMarkersOf({ cluster, settings, memory, diagnostics }: ClientServices, won: TermIdentity): LostMarkers {
+  const { role, epoch } = won
+  const [notes, fleet, state] = [
+    notesTopic(settings.topic),
+    fleetTopic(settings.topic),
+    stateTopicPrefix(settings.topic),
+  ]
+  const lastCommits = memory.lastCommits.get(role) ?? new Map()
+  memory.lastCommits.set(role, lastCommits)
+  return new LostMarkers({
+    cluster,
+    pair: epoch.pair,
+    lastCommits,
+    covers: (topic, isGuarded) => topic === notes || (isGuarded && topic === fleet) || topic.startsWith(state),
+    found: ({ topic, partition }, offset) =>
+      diagnostics.warn(
+        { role, topic, partition, offset: String(offset), transactionalId: role },
+        `Aborting the transaction of '${role}' at offset ${offset} of ${topic}-${partition}, because Kafka has left it without a marker. Its records may have been acknowledged; the runbook is in docs/operations/runbooks.md#hanging-transactions`,
+      ),
+  })
 }

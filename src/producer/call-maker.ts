@@ -1,0 +1,55 @@
+/** Turns the arguments of a leader's `send` into a call, with the term's stamp and the role's note. */
+import { wallNow } from '../base/runtime.js'
+import { encodeNotesKey } from '../format/notes/key.js'
+import { encodeNoteRow } from '../format/notes/rows.js'
+import { notesPlace } from '../format/notes/topic.js'
+import { stampHeaders } from '../format/stamp.js'
+import { type EncodedStamp, encodeStamp, noStamp } from '../kafka/wire/bytes/record-buffer.js'
+import type { Services } from '../services/services.js'
+import { Call, type Caller, type SendOptions } from './call.js'
+import { prepareRecords, type Sendable } from './codec.js'
+import { checkNotOwn, ownTopics } from './own-topics.js'
+import { type GuardedRecord, type PreparedSend, prepareSend } from './records.js'
+import type { TermIdentity } from './term-view.js'
+
+export class CallMaker {
+  readonly #services: Services
+  readonly #won: TermIdentity
+  /** The headers that name the term in each guarded record. */
+  readonly #stamp: EncodedStamp
+  readonly #ownTopics: readonly string[]
+  #nextNumber: number
+
+  constructor(services: Services, won: TermIdentity, firstNumber: number) {
+    this.#services = services
+    this.#won = won
+    this.#stamp = services.settings.stampRecords ? encodeStamp(stampHeaders(won)) : noStamp
+    this.#ownTopics = ownTopics(services.settings.topic)
+    this.#nextNumber = firstNumber
+  }
+
+  /** @throws `CONFIG` naming the field and its value; what a codec throws. */
+  make(caller: Caller, records: Sendable, options: SendOptions): Call {
+    const call = new Call(caller, prepareRecords(records, this.#stamp, this.#prepare), this.#stamp, options)
+    if (options?.note !== undefined) this.#addNote(call, options.note)
+    return call
+  }
+
+  nextNumber(): number {
+    return this.#nextNumber++
+  }
+
+  readonly #prepare = (record: GuardedRecord, stamp: EncodedStamp): PreparedSend => {
+    const prepared = prepareSend(record, stamp, this.#services.runtime)
+    checkNotOwn(prepared.topic, this.#ownTopics)
+    return prepared
+  }
+
+  #addNote(call: Call, text: string): void {
+    const { runtime, settings } = this.#services
+    const { role, term } = this.#won
+    const key = encodeNotesKey({ kind: 'note', role })
+    const value = encodeNoteRow({ memberId: settings.memberId, term, text })
+    call.addNote(notesPlace(settings.topic, role), { key, value, headers: [], timestamp: wallNow(runtime) })
+  }
+}

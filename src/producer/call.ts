@@ -1,0 +1,187 @@
+/**
+ * One call of `send`: records of any topics and consumer offsets, which are committed together or not at all.
+ *
+ * The same object waits in each queue until its promise settles. Its records are in one of three places:
+ *
+ * - in the caller's own buffers, which are valid only until `send` returns;
+ * - encoded in the batches of a transaction (`accumulator.ts`);
+ * - in copies, if the call cannot be encoded yet or has to run again. The call is then *kept*.
+ */
+import { coordinationError } from '../base/errors.js'
+import { recordBytes, recordOverheadBytes } from '../kafka/requests/batches.js'
+import type { ProducedRecord } from '../kafka/requests/connection.js'
+import type { GroupOffsets } from '../kafka/requests/transaction.js'
+import { contentLength, type EncodedStamp } from '../kafka/wire/bytes/record-buffer.js'
+import { checkCallOptions } from '../options/call-options.js'
+import { copiesOf } from './byte-copy.js'
+import { type GuardedOffsets, type PreparedSend, prepareOffsets, type RecordPosition } from './records.js'
+import type { TopicWait } from './topic-waits.js'
+import { TrackedOffsets } from './tracked-offsets.js'
+
+/** Options of `send`. */
+export interface SendOptions {
+  /** Consumer offsets that are committed in the same transaction. The broker checks the token, not the group's generation (KIP-447). */
+  readonly offsets?: GuardedOffsets | undefined
+  /** The role's note, as `Leadership.note` stores it, committed in the same transaction. Entities and shards refuse it. */
+  readonly note?: string | undefined
+}
+
+/** The options of a call that gives none. They need no check. */
+export const noOptions: SendOptions = Object.freeze({})
+
+export type Positions = readonly RecordPosition[]
+
+/** Decides what the outcome of a call means for its promise. Many calls share one caller. No method may throw. */
+export interface Caller {
+  /** The broker has appended the records. Their commit is not answered yet, and may never be. */
+  appended?(call: Call, positions: Positions): void
+  committed(call: Call, positions: Positions): void
+  /** A caller that wants to repeat the call must `keep` it before it returns. */
+  failed(call: Call, error: unknown): void
+}
+
+/** Settles the promise with the outcome as it is. */
+export const plainCaller: Caller = {
+  committed: (call, positions) => call.resolve(positions),
+  failed: (call, error) => call.reject(error),
+}
+
+interface CallQueue {
+  remove(call: Call, failure?: { readonly error: unknown }): void
+}
+
+interface CallBatches {
+  recordsOf(call: Call): Pick<Call, 'sends' | 'own'>
+}
+
+const noSends: readonly PreparedSend[] = []
+
+export class Call {
+  readonly caller: Caller
+  readonly promise: Promise<Positions>
+  resolve!: (outcome: Positions | Promise<never>) => void
+  reject!: (error: unknown) => void
+
+  /** Empty while the records are only in `batches`. */
+  sends: readonly PreparedSend[]
+  /** Records for topics of the library, which commit with the call. They have no stamp, and the caller gets no position of them. */
+  own: readonly PreparedSend[]
+  readonly offsets: GroupOffsets | undefined
+  hasNote = false
+  stamp: EncodedStamp
+  /** Whether nobody changes the bytes of `sends` any more. */
+  isKept = false
+  /** About the size on the wire of what the caller gave. */
+  bytes: number
+  /** How many messages the caller gave. */
+  readonly messageCount: number
+  /** The topics of the caller's messages, for `health`. */
+  readonly topics: string | readonly string[]
+  /** Rises with each call of a term. Modulo the topic's count, it is the partition of messages that have neither key nor partition. */
+  number = 0
+
+  // Set by `send-queue.ts`, whose list these fields link.
+  queue: CallQueue | undefined
+  previous: Call | undefined
+  next: Call | undefined
+  beganAt = 0
+  isOutsideLane = false
+
+  // Set by `accumulator.ts`, which numbers the messages of all its calls.
+  batches: CallBatches | undefined
+  firstMessage = 0
+  endMessage = 0
+
+  /** The call may not run before this wait is over. */
+  wait: TopicWait | undefined
+  /** Set once a coordinator has not known a topic of the call: since when, and what the caller gets if that is true. */
+  refused: { readonly since: number; readonly error: Error } | undefined
+
+  /** @throws `CONFIG` for a bad option. */
+  constructor(caller: Caller, sends: readonly PreparedSend[], stamp: EncodedStamp, options: SendOptions = noOptions) {
+    if (options !== noOptions) checkCallOptions('send', options)
+    const tracked = options.offsets instanceof TrackedOffsets ? options.offsets : undefined
+    const offsets = tracked ?? (options.offsets === undefined ? undefined : prepareOffsets(options.offsets))
+    this.caller = caller
+    this.sends = sends
+    this.own = tracked?.positions ?? noSends
+    this.offsets = offsets?.topics.length === 0 ? undefined : offsets
+    this.stamp = stamp
+    this.bytes = bytesOfSends(sends, stamp) + (this.offsets === undefined ? 0 : offsetBytes(this.offsets))
+    let messageCount = 0
+    for (const { messages } of sends) messageCount += messages.length
+    this.messageCount = messageCount
+    this.topics = (sends.length === 1 ? sends[0]?.topic : undefined) ?? sends.map(({ topic }) => topic)
+    this.promise = new Promise((resolve, reject) => {
+      this.resolve = resolve
+      this.reject = reject
+    })
+  }
+
+  /** About the memory of the call while it waits: its bytes, and its objects on the heap. */
+  get memory(): number {
+    return this.bytes + 1_024 + 256 * this.messageCount
+  }
+
+  addNote({ topic, partition }: { readonly topic: string; readonly partition: number }, record: ProducedRecord): void {
+    this.own = [...this.own, { topic, messages: [{ partition, ...record }], partitionsNamed: partition + 1 }]
+    this.hasNote = true
+    this.bytes += recordBytes(record)
+  }
+
+  /** Lets go of the caller's buffers, because the records are now encoded in `batches`. */
+  encodedIn(batches: CallBatches): void {
+    if (this.isKept) return
+    this.batches = batches
+    this.sends = this.own = noSends
+  }
+
+  /** Gives the call copies of its records, from the caller's buffers or from the batches. */
+  keep(): this {
+    if (this.isKept) return this
+    const { sends, own } = this.batches?.recordsOf(this) ?? { sends: copiesOf(this.sends), own: this.own }
+    this.sends = sends
+    this.own = own
+    this.batches = undefined
+    this.isKept = true
+    return this
+  }
+
+  succeed(positions: Positions): void {
+    this.queue?.remove(this)
+    this.caller.committed(this, positions)
+  }
+
+  fail(error: unknown): void {
+    // The next term's producer may get the call again, and has waits of its own.
+    this.wait = this.refused = undefined
+    this.queue?.remove(this, { error })
+    this.caller.failed(this, error)
+  }
+}
+
+/** @throws `CONFIG` if the options of an entity's `send` have a note. */
+export function checkNoNote(options: SendOptions | undefined): void {
+  if (options?.note === undefined) return
+  const message = 'send() of an entity or a shard takes no note; only a leadership does. Write the state as a record'
+  throw coordinationError('CONFIG', message, { option: 'note' })
+}
+
+/** About what the messages take on the wire. */
+export function bytesOfSends(sends: readonly PreparedSend[], stamp: EncodedStamp): number {
+  let bytes = 0
+  for (const { messages } of sends) {
+    for (const message of messages) bytes += recordOverheadBytes + contentLength(message, stamp)
+  }
+  return bytes
+}
+
+/** About what a commit of offsets takes on the wire. */
+function offsetBytes({ consumerGroupId, topics }: GroupOffsets): number {
+  let bytes = consumerGroupId.length
+  for (const { topic, partitions } of topics) {
+    bytes += topic.length
+    for (const { metadata } of partitions) bytes += 32 + (metadata?.length ?? 0)
+  }
+  return bytes
+}

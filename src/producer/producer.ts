@@ -1,0 +1,233 @@
+/**
+ * Owns each write of a term from the call to its transaction. `docs/internals/write-path.md` draws the path.
+ *
+ * A transactional id has one transaction at a time. So sends, transactions and renewals all go through one lane.
+ */
+import { rejectedWithCallerLines, withCallerLines } from '../base/caller-lines.js'
+import { type CoordinationError, coordinationError, isCoordinationError } from '../base/errors.js'
+import { type FailingCalls, isCallersDoing } from '../base/failing-calls.js'
+import { checkWork } from '../base/option-checks.js'
+import { isCalledWithin, trackCallback } from '../base/reentrancy.js'
+import { workTimeoutMs } from '../base/work-timeout.js'
+import { missingPermissionIn } from '../kafka/requests/transaction.js'
+import { checkCallOptions } from '../options/call-options.js'
+import type { ClientServices } from '../services/services.js'
+import { isTraced, traced } from '../telemetry/tracing.js'
+import { type Call, type Caller, type Positions, plainCaller, type SendOptions } from './call.js'
+import { CallMaker } from './call-maker.js'
+import type { Sendable } from './codec.js'
+import { GroupCommit } from './group-commit.js'
+import { GuardedTransaction, type TransactionScope } from './guarded-transaction.js'
+import { type Job, Lane } from './lane.js'
+import { ParkedCalls } from './parked-calls.js'
+import type { ProducerParts } from './parts.js'
+import { SendQueue } from './send-queue.js'
+import type { TermView } from './term-view.js'
+import { TopicWaits } from './topic-waits.js'
+import { tracedSend } from './traced-send.js'
+import { TransactionSize } from './transaction-size.js'
+import { type Fill, Transactions } from './transactions.js'
+
+export interface ProducerOptions {
+  /** The number of the first call. Terms begin at random, so that they spread messages without a key over the partitions. */
+  readonly firstNumber: number
+  /** Gives the renewal that has to run before the next write, if one is due. */
+  dueRenewal(): Job | undefined
+}
+
+type Work<T> = (transaction: TransactionScope) => Promise<T>
+
+export class Producer {
+  readonly transactions: Transactions
+  readonly #parts: ProducerParts
+  readonly #lane: Lane
+  readonly #queue: SendQueue
+  readonly #writes: FailingCalls
+  readonly #user: Caller
+  #lastSendWithNote: Promise<unknown> | undefined
+  #refusal: (() => CoordinationError) | undefined
+
+  constructor(services: ClientServices, term: TermView, { firstNumber, dueRenewal }: ProducerOptions) {
+    const { won, state } = term
+    const parked = new ParkedCalls()
+    this.transactions = new Transactions(services, term)
+    this.#parts = {
+      services,
+      term,
+      parked,
+      calls: new CallMaker(services, won, firstNumber),
+      topics: new TopicWaits(services, term, () => this.#lane.add(parked.release(new GroupCommit(this.#parts)))),
+      size: new TransactionSize(services.runtime, won.policy.renewIntervalMs),
+      transactions: this.transactions,
+    }
+    this.#lane = new Lane(dueRenewal)
+    this.#writes = services.health.writesOf(won.role, won.policy.leaseMs)
+    this.#queue = new SendQueue(this.#parts, this.#lane, this.#writes)
+    this.#user = {
+      committed: plainCaller.committed,
+      // Callers recognise the reason of the term's end by its identity, so it is not copied.
+      failed: (call, error) =>
+        error === state.ended ? call.reject(error) : call.resolve(rejectedWithCallerLines(error)),
+    }
+  }
+
+  send<Value>(records: Sendable<Value>, options: SendOptions): Promise<Positions> {
+    const { diagnostics } = this.#parts.services
+    if (!isTraced(diagnostics, 'write')) return this.#send(records, options)
+    return tracedSend(diagnostics, this.#parts.term.state.fields, records, (given) => this.#send(given, options))
+  }
+
+  #send(records: Sendable, options: SendOptions): Promise<Positions> {
+    let call: Call
+    try {
+      this.throwIfClosed('send')
+      call = this.#parts.calls.make(this.#user, records, options)
+    } catch (error) {
+      return Promise.reject(error)
+    }
+    const { backlog } = this.#parts.services
+    if (!this.#queue.isEmpty && backlog.isFullFor(call)) return backlog.refuse()
+    this.#queue.add(call)
+    if (!call.hasNote) return call.promise
+    this.#lastSendWithNote = call.promise.catch(() => undefined)
+    // A promise of its own, so that a rejection which the caller ignores is still reported as unhandled.
+    return call.promise.then()
+  }
+
+  /** As `send`, for a call with any stamp, such as an entity's. The call may fail before this returns. */
+  add(call: Call): void {
+    try {
+      this.throwIfClosed('send')
+    } catch (error) {
+      call.fail(error)
+      return
+    }
+    this.#queue.add(call)
+  }
+
+  /** Settles with the last `send` that has a note, which may wait outside the lane. */
+  get lastSendWithNote(): Promise<unknown> | undefined {
+    return this.#lastSendWithNote
+  }
+
+  transact<T>(work: Work<T>, options: { timeoutMs?: number | undefined }): Promise<T> {
+    const { services, term } = this.#parts
+    return traced(services.diagnostics, 'transact', term.state.fields, () => this.#transact(work, options))
+  }
+
+  async #transact<T>(work: Work<T>, options: { timeoutMs?: number | undefined }): Promise<T> {
+    this.throwIfClosed('transact')
+    checkWork(work)
+    checkCallOptions('transact', options)
+    const timeoutMs = options.timeoutMs ?? Number.POSITIVE_INFINITY
+    // The lane runs in the async context of whoever woke it. The callback must run in the context of this call.
+    const { run, end } = trackCallback(this, work)
+    let thrown: unknown
+    const runAndNote: Work<T> = async (transaction) => {
+      try {
+        return await run(transaction)
+      } catch (error) {
+        thrown = error
+        throw error
+      }
+    }
+    try {
+      return await this.#inLane('transactions', () => this.#runWork(runAndNote, timeoutMs).finally(end))
+    } catch (error) {
+      throw error === thrown ? error : withCallerLines(error, this.#parts.term.state.ended)
+    }
+  }
+
+  #runWork<T>(work: Work<T>, timeoutMs: number): Promise<T> {
+    const { services, term } = this.#parts
+    const until = Math.min(term.clock.budgetDeadline, services.runtime.monotonicNow() + timeoutMs)
+    return this.transactions
+      .run(until, (transaction, deadline) => new GuardedTransaction(this.#parts, transaction, deadline).run(work))
+      .catch(async (error: unknown) => {
+        throw await this.transactions.explain(error)
+      })
+  }
+
+  /**
+   * Runs `fill` in a transaction of its own when its turn comes. The transaction is committed when `fill` returns and aborted when it
+   * throws, and `fill` may read what it wrote before it decides.
+   *
+   * @throws as `transact`; what `fill` threw.
+   */
+  async runTransaction<T>(fill: Fill<T>): Promise<T> {
+    this.throwIfClosed('runTransaction')
+    return await this.#inLane("writes to the library's topics", () =>
+      this.transactions.run(this.#parts.term.clock.budgetDeadline, fill).catch(async (error: unknown) => {
+        throw missingPermissionIn(error) ?? (await this.transactions.explain(error))
+      }),
+    )
+  }
+
+  /** Runs a transaction when its turn comes, and notes its end for `health`. A callback's own error is no failure: it may throw to abort. */
+  async #inLane<T>(subject: string, transaction: () => Promise<T>): Promise<T> {
+    const beganAt = this.#parts.services.runtime.monotonicNow()
+    try {
+      const result = await new Promise<T>((resolve, reject) =>
+        this.#lane.add({ run: () => transaction().then(resolve, reject), refuse: reject }),
+      )
+      this.#writes.succeeded(() => subject)
+      return result
+    } catch (error) {
+      if (isCoordinationError(error) && !isCallersDoing(error)) this.#writes.failed(subject, error, beganAt)
+      throw error
+    }
+  }
+
+  /** Whether the running code was called from a callback of `transact`. */
+  get isInTransact(): boolean {
+    return isCalledWithin(this)
+  }
+
+  /** @throws if the term has ended or takes no more calls, and within `transact`, where `call` would wait for itself. */
+  throwIfClosed(call: string): void {
+    const { won, state } = this.#parts.term
+    if (this.isInTransact) {
+      const message = `${call}() was called inside transact() of '${won.role}'; use the transaction it was given`
+      throw coordinationError('TRANSACTION_ABORTED', message, { role: won.role })
+    }
+    state.throwIfEnded()
+    if (this.#refusal !== undefined) throw this.#refusal()
+  }
+
+  /** Why writes fail or pile up, for `health`. */
+  get problem(): string | undefined {
+    const { services, term, size } = this.#parts
+    const { bytes, waitedMs } = this.#queue.backlog
+    const patienceMs = workTimeoutMs(term.won.policy.leaseMs)
+    // One slow transaction is no backlog.
+    const isLong = waitedMs > patienceMs / 2 && bytes > size.bytes
+    const backlog = `its sends have a backlog of ${bytes} bytes, and the oldest has waited ${Math.round(waitedMs)} ms`
+    return this.#writes.problem ?? services.backlog.problemWithin(patienceMs) ?? (isLong ? backlog : undefined)
+  }
+
+  /** Makes an idle lane ask whether a renewal is due. */
+  wake(): void {
+    this.#lane.wake()
+  }
+
+  /** Refuses later calls with the error of `refusal`. The earlier ones go on. */
+  refuseNewCalls(refusal: () => CoordinationError): void {
+    this.#refusal = refusal
+  }
+
+  /** Resolves when all sends have settled, also those that wait for a topic. */
+  sendsSettled(): Promise<void> {
+    return this.#queue.drained()
+  }
+
+  /** Resolves when no transaction is in flight or waits. */
+  idle(): Promise<void> {
+    return this.#lane.drained()
+  }
+
+  /** Rejects all that waits, because the term has ended. The transaction in flight goes on. */
+  stop(error: CoordinationError): void {
+    this.#lane.stop(error)
+    this.#queue.refuseWaiting()
+  }
+}

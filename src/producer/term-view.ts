@@ -1,0 +1,60 @@
+/** What a producer knows of the term under which it writes. `roles/term/` implements it, and decides when the term ends. */
+import type { CoordinationError } from '../base/errors.js'
+import type { Instant } from '../base/runtime.js'
+import type { LeasePolicy } from '../election/policy.js'
+import type { Incarnation } from '../format/headers.js'
+import type { Role } from '../format/names.js'
+import type { FencingToken } from '../format/token.js'
+import type { ProducerEpoch } from '../kafka/requests/transaction.js'
+import type { TermFields } from '../telemetry/diagnostics.js'
+import type { CoordinationLog } from '../topics/coordination-log.js'
+
+export interface TermView {
+  readonly won: TermIdentity
+  readonly state: TermStanding
+  readonly clock: LeaseTimes
+  readonly wedge: WedgeWatch
+  /** Aborts when the term has ended. */
+  readonly signal: AbortSignal
+}
+
+export interface TermIdentity {
+  readonly role: Role
+  readonly policy: LeasePolicy
+  readonly incarnation: Incarnation
+  readonly token: FencingToken
+  readonly term: bigint
+  readonly epoch: ProducerEpoch
+  readonly log: CoordinationLog
+}
+
+/** See `roles/term/term-state.ts`. */
+export interface TermStanding {
+  readonly fields: TermFields
+  readonly ended: CoordinationError | undefined
+  readonly isUp: boolean
+  readonly isFenced: boolean
+  throwIfEnded(): void
+  endIfExpired(): void
+  endInDoubt(why: string, cause?: unknown): void
+  fence(): Promise<CoordinationError>
+  noteFailure(error: unknown): void
+  noteLease(offset: bigint): void
+}
+
+/** See `roles/term/lease-clock.ts`. */
+export interface LeaseTimes {
+  readonly deadline: number
+  readonly budgetDeadline: number
+  readonly answersDeadline: number
+  readonly remainingMs: number
+  readonly isRenewalHalfDue: boolean
+  confirm(sentAt: Instant, startedAt: number): void
+}
+
+/** See `roles/term/wedge-detector.ts`. */
+export interface WedgeWatch {
+  readonly error: CoordinationError | undefined
+  start(remainingMs: number): void
+  stop(): void
+}
