@@ -45,6 +45,7 @@ export type {
   LeaseOptions,
 } from './options/call-options.js'
 export type { ClientOptions, KafkaOptions, SaslOptions } from './options/settings.js'
+export type { SendOptions } from './producer/call.js'
 export type { Codec, CodecRecord, Sendable } from './producer/codec.js'
 export type { TransactionScope } from './producer/guarded-transaction.js'
 export type {
@@ -54,7 +55,6 @@ export type {
   HeaderValue,
   RecordPosition,
 } from './producer/records.js'
-export type { SendOptions } from './producer/call.js'
 export type { PaddingProgress, PreparedTopic } from './roles/operate/prepare-topic.js'
 export type {
   Admission,

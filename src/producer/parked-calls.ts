@@ -3,8 +3,8 @@
  * write to the same topic, commit the same offset of a group, or both store a note.
  */
 import { isCoordinationError } from '../base/errors.js'
-import type { Job } from './lane.js'
 import type { Call } from './call.js'
+import type { Job } from './lane.js'
 
 export class ParkedCalls {
   /** All parked calls were made before any call that waits in the lane, but a call that runs again after a refusal may be older. */
@@ -18,9 +18,7 @@ export class ParkedCalls {
 
   /** Whether a call has to stay behind an older one that is parked. */
   blocks(call: Call, number: number = Number.POSITIVE_INFINITY): boolean {
-    return (
-      this.#calls.length > 0 && targetsOf(call).some((target) => (this.#targets.get(target) ?? number) < number)
-    )
+    return this.#calls.length > 0 && targetsOf(call).some((target) => (this.#targets.get(target) ?? number) < number)
   }
 
   /** Parks or rejects a call that may not run now. False if it may. */

@@ -3,7 +3,7 @@
  *
  * A missing topic is believed only after `metadataLagMs`, which can be longer than a lease.
  */
-import { coordinationError, isCoordinationError } from '../base/errors.js'
+import { isCoordinationError, retriableError } from '../base/errors.js'
 import { withSignal } from '../base/linked-signal.js'
 import { sleep } from '../base/runtime.js'
 import { notesTopic } from '../format/notes/topic.js'
@@ -93,7 +93,7 @@ export class TopicWaits {
       if (!(wait instanceof TopicWait)) throw wait
       await withinTime(runtime, wait.ended, { expiresAt: until }).catch(() => {
         const isAbsent = topic !== this.#notesTopic && metadata.latestLookup(topic)?.found === 'absent'
-        throw isAbsent ? missingTopicError(topic) : coordinationError('TRANSPORT', wait.message, { retriable: true })
+        throw isAbsent ? missingTopicError(topic) : retriableError(wait.message)
       })
       if (wait.failure !== undefined) throw wait.failure.error
       return await this.shapeWithin(topic, atLeast, until)

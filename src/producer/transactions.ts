@@ -72,7 +72,10 @@ export class Transactions {
       // The lease goes in the same Produce, which saves a round trip.
       const lease = this.#clock.isRenewalHalfDue ? [this.#leaseEntry()] : []
       // Group commit waits for an unknown topic outside the lane.
-      return transaction.write([...this.compressed(shared.entries), ...lease], shared.offsets, { ...deadline, unknownTopicMs: 0 })
+      return transaction.write([...this.compressed(shared.entries), ...lease], shared.offsets, {
+        ...deadline,
+        unknownTopicMs: 0,
+      })
     }
     return this.run(this.#clock.budgetDeadline, fill, (appended) => shared.appendedAt(appended))
   }

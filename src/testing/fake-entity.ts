@@ -17,8 +17,8 @@ import {
   type WithUpdate,
 } from '../fleet/entities/handle.js'
 import { entityRole, parseEntityName, parseFleetName } from '../format/fleet/names.js'
-import type { Sendable } from '../producer/codec.js'
 import { checkNoNote, type SendOptions } from '../producer/call.js'
+import type { Sendable } from '../producer/codec.js'
 import { diagnosticsTo } from '../telemetry/diagnostics.js'
 import { type FakeLeadership, fakeLeadership, type LossCode } from './fake-leadership.js'
 import { FakeStorage, fakeStateTopic } from './fake-storage.js'

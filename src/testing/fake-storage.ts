@@ -7,10 +7,10 @@ import type { EntityStorage, LoadedEntity, StateRecord } from '../fleet/durable/
 import type { EntityName, FleetName } from '../format/fleet/names.js'
 import { stampHeaders } from '../format/stamp.js'
 import { type EncodedStamp, encodeStamp } from '../kafka/wire/bytes/record-buffer.js'
-import { prepareRecords, type Sendable } from '../producer/codec.js'
-import { type PreparedSend, prepareSend } from '../producer/records.js'
 import { copiesOf } from '../producer/byte-copy.js'
 import { Call, plainCaller } from '../producer/call.js'
+import { prepareRecords, type Sendable } from '../producer/codec.js'
+import { type PreparedSend, prepareSend } from '../producer/records.js'
 import { termOf } from '../roles/term/leadership.js'
 import type { FakeLeadership } from './fake-leadership.js'
 

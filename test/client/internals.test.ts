@@ -69,8 +69,12 @@ describe('a transaction with a look at it', () => {
 
   test('is refused once the term has ended, and where the broker refuses the token', async () => {
     await cluster.mint('pump')
-    await expect(clock.settle(termOf(leadership).producer.runTransaction(write('g')))).rejects.toMatchObject({ code: 'FENCED' })
-    await expect(clock.settle(termOf(leadership).producer.runTransaction(write('h')))).rejects.toMatchObject({ code: 'FENCED' })
+    await expect(clock.settle(termOf(leadership).producer.runTransaction(write('g')))).rejects.toMatchObject({
+      code: 'FENCED',
+    })
+    await expect(clock.settle(termOf(leadership).producer.runTransaction(write('h')))).rejects.toMatchObject({
+      code: 'FENCED',
+    })
     expect(committed()).toEqual([])
   })
 })

@@ -5,6 +5,7 @@
  * credentials, and refuses `onlyIfIdle` requests that would have to wait (I10). Nothing is repeated: after a failure the next request opens
  * a new link. Every rejection is a `RequestFailure`; its `written` is false only while no byte was handed to the socket (I9).
  */
+import { thrownMessage } from '../../base/errors.js'
 import type { Runtime, Timer } from '../../base/runtime.js'
 import {
   type ApiName,
@@ -304,7 +305,7 @@ export class Channel {
     try {
       this.#throttle(exchange.succeed(version, payload))
     } catch (error) {
-      const message = `the answer of ${exchange.label} cannot be read: ${error instanceof Error ? error.message : error}`
+      const message = `the answer of ${exchange.label} cannot be read: ${thrownMessage(error)}`
       this.reset('closed', `the connection was reset: ${message}`, error)
       this.#fail(exchange, 'malformed', message, error)
       return

@@ -8,6 +8,7 @@
  */
 import type { Socket } from 'node:net'
 import { TLSSocket } from 'node:tls'
+import { thrownMessage } from '../../base/errors.js'
 import { longestTimeoutMs, type Runtime, type Timer } from '../../base/runtime.js'
 import { type ApiRange, type Node, RequestFailure } from '../requests/connection.js'
 import { isLogInRefusal } from '../requests/error-table.js'
@@ -263,7 +264,7 @@ export class Link {
     return socket
   }
 
-  /** A listener that speaks TLS says nothing to a client that does not. */
+  /** A broker that expects TLS closes a plain connection without an error. */
   #hintFor(socket: Socket): string {
     const isDialling = this.#connection === undefined
     return isDialling && !(socket instanceof TLSSocket) ? ' while it was being opened; does it speak TLS?' : ''
@@ -272,7 +273,7 @@ export class Link {
   #dialFailure(error: unknown): RequestFailure {
     if (error instanceof RequestFailure) return error
     const kind = kindOfDialError(error)
-    const message = `${dialMessage[kind]} ${this.#address}: ${error instanceof Error ? error.message : String(error)}`
+    const message = `${dialMessage[kind]} ${this.#address}: ${thrownMessage(error)}`
     return new RequestFailure(kind, message, { written: false, cause: error })
   }
 }

@@ -6,11 +6,11 @@
 import { isCoordinationError, isPermanent } from '../../base/errors.js'
 import { backoffMs } from '../../kafka/requests/retry.js'
 import type { Job } from '../../producer/lane.js'
+import type { Transactions } from '../../producer/transactions.js'
 import type { Services } from '../../services/services.js'
 import { traced } from '../../telemetry/tracing.js'
 import type { LeaseClock } from './lease-clock.js'
 import type { TermState } from './term-state.js'
-import type { Transactions } from '../../producer/transactions.js'
 
 interface RenewalCaller {
   resolve(): void

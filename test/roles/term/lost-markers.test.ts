@@ -1,8 +1,8 @@
 /** Notes whose transaction has ended without a marker in the notes topic. */
 import { beforeEach, expect, test } from 'vitest'
 import { parseRole } from '../../../src/format/names.js'
-import { CoordinationClient, type Leadership } from '../../../src/index.js'
 import { notesPlace } from '../../../src/format/notes/topic.js'
+import { CoordinationClient, type Leadership } from '../../../src/index.js'
 import { ManualClock } from '../../../src/testing/clock.js'
 import { MemoryCluster } from '../../../src/testing/memory/cluster.js'
 import { loseMarkers } from '../../support/lost-markers.js'
