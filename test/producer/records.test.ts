@@ -3,7 +3,7 @@
 import { describe, expect, test } from 'vitest'
 import { encodeStamp } from '../../src/kafka/wire/bytes/record-buffer.js'
 import { Accumulator } from '../../src/producer/accumulator.js'
-import { kept, prepareCall } from '../../src/producer/call.js'
+import { Call, type Caller, plainCaller } from '../../src/producer/call.js'
 import { prepareOffsets, prepareSend, type RecordPosition } from '../../src/producer/records.js'
 import { checkPartitions } from '../../src/producer/share-transaction.js'
 import { tracedSend } from '../../src/producer/traced-send.js'
@@ -15,14 +15,14 @@ const stampHeader = ['mandate-role', Buffer.from('orders')] as const
 const stamp = encodeStamp([stampHeader])
 
 const prepare = (record: unknown) => prepareSend(record as never, stamp, runtime)
-const callOf = (record: unknown) => prepareCall(record as never, {}, stamp, prepare)
+const callOf = (record: unknown, caller = plainCaller) => new Call(caller, [prepare(record)], stamp)
 
 /** One call for each record, all in one transaction. */
 function accumulate(records: readonly unknown[], partitionCount = 1, fallback = 0) {
   const accumulator = new Accumulator(() => ({ partitionCount, maxBatchBytes: 950_000 }))
   const positions: (readonly RecordPosition[])[] = []
-  const caller = { resolve: (ofCall: readonly RecordPosition[]) => positions.push(ofCall), reject: () => undefined }
-  for (const record of records) accumulator.add({ prepared: callOf(record), number: fallback, caller })
+  const caller: Caller = { committed: (_, ofCall) => positions.push(ofCall), failed: () => undefined }
+  for (const record of records) accumulator.add(Object.assign(callOf(record, caller), { number: fallback }))
   return { accumulator, positions }
 }
 
@@ -31,9 +31,8 @@ const encoded = (record: unknown) => encodedIn(accumulate([record]).accumulator)
 
 /** The partition of each message of a record, alone in its transaction. */
 function partitionsOf(record: unknown, partitionCount: number, fallback: number): readonly number[] {
-  return accumulate([record], partitionCount, fallback)
-    .accumulator.placesOf(0)
-    .map(({ partition }) => partition)
+  const { accumulator } = accumulate([record], partitionCount, fallback)
+  return accumulator.calls.flatMap((call) => accumulator.placesOf(call)).map(({ partition }) => partition)
 }
 
 describe('a record', () => {
@@ -106,7 +105,7 @@ describe('a record', () => {
       ]),
     })
     const { accumulator } = accumulate([record])
-    const [copy] = kept(callOf(record)).sends[0]?.messages ?? []
+    const [copy] = callOf(record).keep().sends[0]?.messages ?? []
     value.fill(0)
     header.fill(0)
     const [message] = encodedIn(accumulator)
@@ -195,7 +194,8 @@ test('calls are laid out by partition in call order, and each finds its own offs
     [0, ['00', '11']],
     [1, ['01', '10']],
   ])
-  accumulator.reportAppended([100n, 200n].map((baseOffset) => [{ baseOffset, count: 2 }]))()
+  accumulator.appendedAt([100n, 200n].map((baseOffset) => [{ baseOffset, count: 2 }]))
+  accumulator.succeed()
   expect(positions[1]).toMatchObject([
     { topic: 't', partition: 1, offset: 201n },
     { topic: 't', partition: 0, offset: 101n },

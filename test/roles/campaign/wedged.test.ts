@@ -166,16 +166,10 @@ test('each wedge of a term is told of, and none is the cause of what the broker 
   const request = { api: 'EndTxn', transactionalId: role, producerId: 7n, producerEpoch: 3, committed: true } as const
   const ended = async (afterMs: number): Promise<void> => {
     state.current = 'PrepareCommit'
-    const ending = watch.during(30_000, () =>
-      services.coordinators.ask<'EndTxn'>(
-        transactionKey(role),
-        'work',
-        request,
-        (it) => it.errorCode,
-        attempted,
-        deadline,
-      ),
-    )
+    watch.start(30_000)
+    const ending = services.coordinators
+      .ask<'EndTxn'>(transactionKey(role), 'work', request, (it) => it.errorCode, attempted, deadline)
+      .finally(() => watch.stop())
     await runtime.advance(afterMs)
     if (afterMs < 5_000) expect(watch.error).toBeUndefined()
     state.current = 'CompleteCommit'
