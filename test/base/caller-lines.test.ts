@@ -1,20 +1,14 @@
 /** Errors of calls that the cluster refuses name the line of the program that called. */
 import { afterEach, beforeEach, expect, test } from 'vitest'
-import type { Leadership } from '../../src/index.js'
-import { CoordinationClient } from '../../src/index.js'
-import { ManualClock } from '../../src/testing/clock.js'
-import { MemoryCluster } from '../../src/testing/memory/cluster.js'
+import type { CoordinationClient, Leadership } from '../../src/index.js'
+import { clock, cluster, newClient, useCluster } from '../support/memory.js'
 
-let clock: ManualClock
-let cluster: MemoryCluster
 let client: CoordinationClient
 let leadership: Leadership
 
+useCluster({ topics: ['jobs'] })
 beforeEach(async () => {
-  clock = new ManualClock()
-  cluster = new MemoryCluster({ runtime: clock })
-  cluster.createTopic('jobs')
-  client = new CoordinationClient({ kafka: cluster, runtime: clock })
+  client = newClient()
   leadership = await clock.settle(client.acquire('pump'))
 })
 

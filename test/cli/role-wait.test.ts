@@ -2,29 +2,25 @@
 import { afterEach, beforeEach, expect, test } from 'vitest'
 import { exitCodeOf } from '../../src/cli/exit-codes.js'
 import { isSilent, waitForRole } from '../../src/cli/run/role-wait.js'
-import type { Leadership } from '../../src/index.js'
-import { CoordinationClient } from '../../src/index.js'
-import { ManualClock, MemoryCluster } from '../../src/testing/index.js'
+import type { CoordinationClient, Leadership } from '../../src/index.js'
+import { clock, cluster, newClient, useCluster } from '../support/memory.js'
 
 const role = 'orders'
 const leaseMs = 30_000
 const coordinatorNotAvailable = 15
 
-let clock: ManualClock
-let cluster: MemoryCluster
 let clients: CoordinationClient[]
 let told: string[]
 
+useCluster()
 beforeEach(() => {
-  clock = new ManualClock()
-  cluster = new MemoryCluster({ runtime: clock })
   clients = []
   told = []
 })
 afterEach(async () => await clock.settle(Promise.all(clients.map((client) => client.close()))))
 
 function clientOf(memberId: string): CoordinationClient {
-  const client = new CoordinationClient({ kafka: cluster, runtime: clock, memberId })
+  const client = newClient({ memberId })
   clients.push(client)
   return client
 }
@@ -111,7 +107,7 @@ test('an outage of the partition is told of while another member holds the role'
 test('a free role is taken also behind a member that died while it waited', async () => {
   const holder = await clock.settle(clientOf('pod-1').acquire(role))
   const link = cluster.link()
-  const dead = new CoordinationClient({ kafka: link, runtime: clock, memberId: 'dead' })
+  const dead = newClient({ kafka: link, memberId: 'dead' })
   dead.acquire(role).catch(() => undefined)
   await clock.advance(1_000)
   link.cut()

@@ -1,22 +1,19 @@
 /** The options of `close`. */
 import { beforeEach, expect, test } from 'vitest'
-import { CoordinationClient } from '../../src/index.js'
-import { ManualClock } from '../../src/testing/clock.js'
-import { MemoryCluster } from '../../src/testing/memory/cluster.js'
+import type { CoordinationClient } from '../../src/index.js'
 import { distantKafka } from '../support/distant-kafka.js'
+import { clock, cluster, newClient, useCluster } from '../support/memory.js'
 
 let isSilent: boolean
-let clock: ManualClock
 let client: CoordinationClient
 let other: CoordinationClient
 
+useCluster()
 beforeEach(async () => {
-  clock = new ManualClock()
-  const cluster = new MemoryCluster({ runtime: clock })
   isSilent = false
   const kafka = distantKafka(clock, cluster, 10, () => isSilent)
-  client = new CoordinationClient({ kafka, runtime: clock, memberId: 'one' })
-  other = new CoordinationClient({ kafka: cluster, runtime: clock, memberId: 'other' })
+  client = newClient({ kafka, memberId: 'one' })
+  other = newClient({ memberId: 'other' })
   await clock.settle(client.acquire('pump'))
 })
 

@@ -1,14 +1,12 @@
 /** What the layers above a client get of it: its internals, and transactions that they may look at before these end. */
 import { beforeEach, describe, expect, test } from 'vitest'
 import { internalsOf } from '../../src/client/internals.js'
-import type { Leadership } from '../../src/index.js'
-import { CoordinationClient } from '../../src/index.js'
+import type { CoordinationClient, Leadership } from '../../src/index.js'
 import type { ProducedRecord } from '../../src/kafka/requests/connection.js'
 import type { Deadline } from '../../src/kafka/requests/deadline.js'
 import type { Transaction } from '../../src/kafka/requests/transaction.js'
 import { termOf } from '../../src/roles/term/leadership.js'
-import { ManualClock } from '../../src/testing/clock.js'
-import { MemoryCluster } from '../../src/testing/memory/cluster.js'
+import { clock, cluster, newClient, useCluster } from '../support/memory.js'
 
 const record = (value: string): ProducedRecord => ({
   key: null,
@@ -17,16 +15,12 @@ const record = (value: string): ProducedRecord => ({
   timestamp: 0n,
 })
 
-let clock: ManualClock
-let cluster: MemoryCluster
 let client: CoordinationClient
 let leadership: Leadership
 
+useCluster({ topics: ['jobs'] })
 beforeEach(async () => {
-  clock = new ManualClock()
-  cluster = new MemoryCluster({ runtime: clock })
-  cluster.createTopic('jobs')
-  client = new CoordinationClient({ kafka: cluster, runtime: clock, memberId: 'one' })
+  client = newClient({ memberId: 'one' })
   leadership = await clock.settle(client.acquire('pump'))
 })
 

@@ -4,8 +4,8 @@ import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest'
 import { CoordinationClient } from '../../src/index.js'
 import { brokerPoolOf } from '../../src/kafka/wire/kafkajs-internals.js'
 import { nextSeedBroker } from '../../src/kafka/wire/seed-broker.js'
-import { ManualClock } from '../../src/testing/clock.js'
-import { MemoryCluster } from '../../src/testing/memory/cluster.js'
+import { warningsTo } from '../support/logger.js'
+import { clock, cluster, newClient, useCluster } from '../support/memory.js'
 
 const kafkaOf = (brokers: string[]): Kafka => new Kafka({ brokers, logLevel: logLevel.NOTHING })
 
@@ -34,13 +34,10 @@ describe('a list of brokers with which nothing can work', () => {
 })
 
 describe('a cluster that is away', () => {
-  let clock: ManualClock
-  let cluster: MemoryCluster
   const warnings: string[] = []
 
+  useCluster({ brokers: 1 })
   beforeEach(() => {
-    clock = new ManualClock()
-    cluster = new MemoryCluster({ runtime: clock, brokers: 1 })
     cluster.stopBroker(1)
     warnings.length = 0
     vi.spyOn(process, 'emitWarning').mockImplementation((message) => warnings.push(String(message)))
@@ -49,7 +46,7 @@ describe('a cluster that is away', () => {
   afterEach(() => vi.restoreAllMocks())
 
   test('is reported once, within seconds, to a program without a logger', async () => {
-    const client = new CoordinationClient({ kafka: cluster, runtime: clock })
+    const client = newClient()
     const acquired = client.acquire('pump')
     await clock.advance(4_900)
     expect(warnings).toEqual([])
@@ -65,7 +62,7 @@ describe('a cluster that is away', () => {
   test('with a coordinator that is not available is reported once for each role', async () => {
     cluster.startBroker(1)
     const refusal = cluster.rule({ api: 'FindCoordinator', times: 100_000 }, { do: 'answer', errorCode: 15 })
-    const client = new CoordinationClient({ kafka: cluster, runtime: clock })
+    const client = newClient()
     const acquired = client.acquire('pump')
     await clock.advance(120_000)
     expect(warnings).toEqual([
@@ -78,10 +75,8 @@ describe('a cluster that is away', () => {
 
   test('is reported to the logger alone where there is one', async () => {
     const warned: string[] = []
-    const ignore = (): void => undefined
-    const logger = { debug: ignore, info: ignore, warn: (_: object, text: string) => warned.push(text), error: ignore }
-    const client = new CoordinationClient({ kafka: cluster, runtime: clock, logger })
-    client.acquire('pump').catch(ignore)
+    const client = newClient({ logger: warningsTo(warned) })
+    client.acquire('pump').catch(() => undefined)
     await clock.advance(20_000)
     expect(warned).toContain('the coordination topic could not be opened; trying again')
     expect(warnings).toEqual([])
@@ -89,7 +84,7 @@ describe('a cluster that is away', () => {
   })
 
   test('is named by the error of a call that got no answer', async () => {
-    const client = new CoordinationClient({ kafka: cluster, runtime: clock })
+    const client = newClient()
     const described = clock.settle(client.describe('pump', { timeoutMs: 2_000 }))
     await expect(described).rejects.toMatchObject({
       code: 'TRANSPORT',

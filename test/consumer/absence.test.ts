@@ -1,13 +1,13 @@
 /** What `read` and `table` conclude from records that do not come: tiered storage, gaps, and an eager cleaner. */
 import { describe, expect, test } from 'vitest'
-import { CoordinationClient } from '../../src/index.js'
+import type { CoordinationClient } from '../../src/index.js'
 import type { ApiName, ApiRequest, ApiResponse, CommittedPartition } from '../../src/kafka/requests/connection.js'
-import { clock, cluster, stageEachTest } from '../fleet/memory-stage.js'
-import { ask, createTopics, numbers, openTransaction, recordOf, warningsTo, write } from '../fleet/shards/stage.js'
+import { ask, createTopics, numbers, openTransaction, recordOf, write } from '../support/input-topic.js'
 import { type Answerer, interposed } from '../support/interposed.js'
-import { connect, follow, valuesOf } from './stage.js'
+import { clock, cluster, useCluster, watchedClient, withOrders } from '../support/memory.js'
+import { connect, follow, valuesOf } from './readers.js'
 
-stageEachTest()
+useCluster(withOrders)
 
 const toEnd = { until: 'end' } as const
 const pause = (ms: number): Promise<void> => new Promise((resolve) => clock.setTimer(ms, resolve))
@@ -67,9 +67,7 @@ function behind(tier: Tier) {
     const { partitions } = response as ApiResponse<'ListOffsets'>
     return { ...response, partitions: partitions.map((found) => ({ ...found, offset: tier.localStart })) }
   }
-  const warnings: string[] = []
-  const kafka = interposed(cluster, answerer)
-  return { client: new CoordinationClient({ kafka, runtime: clock, logger: warningsTo(warnings) }), warnings, seen }
+  return { ...watchedClient({ kafka: interposed(cluster, answerer) }), seen }
 }
 
 function fill(partitions: number): void {
@@ -220,8 +218,7 @@ describe('a table under an eager cleaner', () => {
       between()
       return response
     })
-    const warnings: string[] = []
-    return { client: new CoordinationClient({ kafka, runtime: clock, logger: warningsTo(warnings) }), warnings }
+    return watchedClient({ kafka })
   }
 
   test('has no older value than that of the call', async () => {

@@ -1,15 +1,15 @@
 /** `client.read` and `client.table` on the cluster in memory. */
 import { describe, expect, test } from 'vitest'
 import type { ReadOptions } from '../../src/index.js'
-import { clock, cluster, failure, stageEachTest } from '../fleet/memory-stage.js'
-import { ask, createTopics, numbers, openTransaction, recordOf, until, write } from '../fleet/shards/stage.js'
-import { connect, follow, valuesOf } from './stage.js'
+import { ask, createTopics, numbers, openTransaction, recordOf, write } from '../support/input-topic.js'
+import { clock, cluster, failure, until, useCluster, withOrders } from '../support/memory.js'
+import { connect, follow, valuesOf } from './readers.js'
 
 const toEnd = { until: 'end' } as const
 const read = (options: ReadOptions = {}) => valuesOf(connect().client.read('in', { ...toEnd, ...options }))
 
 describe('on one broker', () => {
-  stageEachTest()
+  useCluster(withOrders)
 
   test.each<[string, ReadOptions, string[]]>([
     ['nothing', {}, ['0', '1', '2', 'other']],
@@ -174,7 +174,7 @@ describe('on one broker', () => {
 })
 
 describe('on three brokers', () => {
-  stageEachTest({ brokers: 3 })
+  useCluster({ ...withOrders, brokers: 3 })
 
   test('a partition whose leader is frozen holds up no other', async () => {
     createTopics(2)

@@ -5,22 +5,13 @@ import { notesPartitions } from '../../src/format/notes/topic.js'
 import { keyPartition } from '../../src/format/partition.js'
 import { encodePositionKey } from '../../src/format/position.js'
 import type { GroupReadOptions } from '../../src/index.js'
-import { clock, cluster, stageEachTest } from '../fleet/memory-stage.js'
-import {
-  ask,
-  createTopics,
-  group,
-  lead,
-  offsetOf,
-  offsetsAt,
-  openTransaction,
-  until,
-  write,
-} from '../fleet/shards/stage.js'
+import { lead } from '../fleet/shards/leaders.js'
+import { ask, createTopics, group, offsetOf, offsetsAt, openTransaction, write } from '../support/input-topic.js'
+import { clock, cluster, until, useCluster, withOrders } from '../support/memory.js'
 import { connectTo, redpanda } from '../system/other-servers/seam.js'
-import { connect, follow, valuesOf } from './stage.js'
+import { connect, follow, valuesOf } from './readers.js'
 
-stageEachTest()
+useCluster(withOrders)
 
 const skipped = (partition: number) => expect.stringMatching(`none for in-${partition}.*skips the messages from 0`)
 const grow = (count: number) => ask({ api: 'CreatePartitions', topic: 'in', count })

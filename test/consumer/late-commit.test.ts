@@ -1,11 +1,11 @@
 /** Offsets that the user commits long after their batch. */
 import { expect, test } from 'vitest'
 import type { GuardedOffsets } from '../../src/index.js'
-import { clock, cluster, stageEachTest } from '../fleet/memory-stage.js'
-import { createTopics, group, numbers, until, write } from '../fleet/shards/stage.js'
-import { follow, leader, valuesOf } from './stage.js'
+import { createTopics, group, numbers, write } from '../support/input-topic.js'
+import { clock, cluster, until, useCluster, withOrders } from '../support/memory.js'
+import { follow, leader, valuesOf } from './readers.js'
 
-stageEachTest()
+useCluster(withOrders)
 
 test('an offset of a deleted topic does not count for the new one that the loop has moved to', async () => {
   createTopics(1)

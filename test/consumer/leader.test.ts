@@ -2,11 +2,11 @@
 import { expect, test } from 'vitest'
 import type { GroupReadOptions, Leadership } from '../../src/index.js'
 import { fakeLeadership } from '../../src/testing/index.js'
-import { clock, cluster, failure, stageEachTest } from '../fleet/memory-stage.js'
-import { ask, copied, createTopics, group, numbers, offsetOf, offsetsAt, until, write } from '../fleet/shards/stage.js'
-import { follow, leader, valuesOf } from './stage.js'
+import { ask, copied, createTopics, group, numbers, offsetOf, offsetsAt, write } from '../support/input-topic.js'
+import { clock, cluster, failure, until, useCluster, withOrders } from '../support/memory.js'
+import { follow, leader, valuesOf } from './readers.js'
 
-stageEachTest()
+useCluster(withOrders)
 
 const toEnd = { ...group, until: 'end', from: 'earliest' } as const
 const copyAll = (leadership: Leadership, options: Partial<GroupReadOptions> = {}) =>

@@ -1,11 +1,11 @@
 /** Streams and other wrappers end a loop by `return`, at any time and not only between two batches. */
 import { getEventListeners } from 'node:events'
 import { expect, test } from 'vitest'
-import { clock, stageEachTest } from '../fleet/memory-stage.js'
-import { createTopics, group, write } from '../fleet/shards/stage.js'
-import { connect, leader, valuesOf } from './stage.js'
+import { createTopics, group, write } from '../support/input-topic.js'
+import { clock, useCluster, withOrders } from '../support/memory.js'
+import { connect, leader, valuesOf } from './readers.js'
 
-stageEachTest()
+useCluster(withOrders)
 
 test('a loop that is left before its first batch lets go of its signal', async () => {
   createTopics(1)

@@ -1,10 +1,10 @@
 /** A loop must not wait for things that go on beside it and have nothing to do with it. */
 import { expect, test } from 'vitest'
-import { clock, cluster, stageEachTest } from '../fleet/memory-stage.js'
-import { createTopics, numbers, recordOf, write } from '../fleet/shards/stage.js'
-import { connect, follow, leader } from './stage.js'
+import { createTopics, numbers, recordOf, write } from '../support/input-topic.js'
+import { clock, cluster, useCluster, withOrders } from '../support/memory.js'
+import { connect, follow, leader } from './readers.js'
 
-stageEachTest()
+useCluster(withOrders)
 
 test('a transaction can await a table that was asked for before it', async () => {
   createTopics(1)

@@ -7,19 +7,20 @@ import { encodeFleetKey } from '../../src/format/fleet/key.js'
 import { parseEntityName } from '../../src/format/fleet/names.js'
 import { parseMemberId } from '../../src/format/names.js'
 import { rolePartition } from '../../src/format/partition.js'
-import { CoordinationClient } from '../../src/index.js'
 import { diagnosticChannelName } from '../../src/telemetry/diagnostics.js'
 import { MemoryCluster } from '../../src/testing/memory/cluster.js'
 import type { ArrivedRequest } from '../../src/testing/memory/fault-rules.js'
 import { rounds } from '../support/form.js'
+import { warningsTo } from '../support/logger.js'
+import { clock, cluster, failure, newClient, record, useCluster, values, withOrders } from '../support/memory.js'
 import { fleet } from './fleet-member.js'
-import { clock, cluster, failure, join, open, record, stageEachTest, values } from './memory-stage.js'
+import { join, open } from './members.js'
 
-stageEachTest()
+useCluster(withOrders)
 
 describe('an option that cannot be used is refused before any request, and named', () => {
   const make = (options: Partial<FleetOptions<undefined>>, memberId = 'one') => {
-    const client = new CoordinationClient({ kafka: cluster, runtime: clock, memberId })
+    const client = newClient({ memberId })
     return () => new Fleet({ client, name: 'tenants', ...options })
   }
 
@@ -57,10 +58,8 @@ describe('an option that cannot be used is refused before any request, and named
 
 test('a member with the address of another one is reported, because callers reach only one of them', async () => {
   const warnings: string[] = []
-  const ignore = (): void => undefined
-  const logger = { debug: ignore, info: ignore, error: ignore, warn: (_: object, text: string) => warnings.push(text) }
   for (const memberId of ['one', 'two']) {
-    const client = new CoordinationClient({ kafka: cluster, runtime: clock, memberId, logger })
+    const client = newClient({ memberId, logger: warningsTo(warnings) })
     await clock.settle(new Fleet({ client, name: 'tenants', address: 'http://localhost:3000' }).join())
   }
   expect(warnings).toEqual([
@@ -166,7 +165,7 @@ describe('the fleet topic', () => {
   const topic = '__coordination_fleet'
 
   test('is named when it is missing and may not be made', async () => {
-    const client = new CoordinationClient({ kafka: cluster, runtime: clock, createTopic: false })
+    const client = newClient({ createTopic: false })
     const joining = new Fleet({ client, name: 'tenants', address: 'http://one:3000' }).join()
     expect(await failure(joining)).toMatchObject({ code: 'TOPIC', topic })
   })
@@ -217,9 +216,7 @@ test.each(['here', 'count'] as const)(
   async (placement) => {
     for (let round = 0; round < rounds(1, 30); round++) {
       const started: string[] = []
-      const clients = [...'abcdef'].map(
-        (memberId) => new CoordinationClient({ kafka: cluster, runtime: clock, memberId }),
-      )
+      const clients = [...'abcdef'].map((memberId) => newClient({ memberId }))
       const opens = clients.map(async (client) => {
         const start = () => started.push(client.memberId)
         const member = new Fleet({

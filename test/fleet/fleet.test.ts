@@ -2,9 +2,10 @@
 import { describe, expect, test } from 'vitest'
 import { isCoordinationError } from '../../src/base/errors.js'
 import { rounds } from '../support/form.js'
-import { clock, cluster, failure, join, open, pause, record, stageEachTest, use, values } from './memory-stage.js'
+import { clock, cluster, failure, pause, record, useCluster, values, withOrders } from '../support/memory.js'
+import { join, open, use } from './members.js'
 
-stageEachTest()
+useCluster(withOrders)
 
 describe('an entity', () => {
   test('is started once for all callers, and writes in its own name', async () => {

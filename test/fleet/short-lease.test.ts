@@ -1,24 +1,26 @@
 /** The parts of the library under a lease of 2 s, on virtual time. */
 import { expect, test } from 'vitest'
 import { Fleet, type FleetOptions } from '../../src/fleet/index.js'
-import { CoordinationClient } from '../../src/index.js'
 import { aborted } from '../support/aborted.js'
-import { clock, cluster, failure, pause, record, stageEachTest, written } from './memory-stage.js'
-import { lead, warningsTo } from './shards/stage.js'
+import {
+  clock,
+  cluster,
+  failure,
+  pause,
+  record,
+  useCluster,
+  watchedClient,
+  withOrders,
+  written,
+} from '../support/memory.js'
+import { lead } from './shards/leaders.js'
 
-stageEachTest()
+useCluster(withOrders)
 
 const leaseMs = 2_000
 
 function processOf(memberId: string, hooks: Pick<FleetOptions<undefined>, 'start' | 'finish'> = {}) {
-  const warnings: string[] = []
-  const client = new CoordinationClient({
-    kafka: cluster,
-    runtime: clock,
-    memberId,
-    leaseMs,
-    logger: warningsTo(warnings),
-  })
+  const { client, warnings } = watchedClient({ memberId, leaseMs })
   const fleet = new Fleet({ client, name: 'tenants', address: `http://${memberId}:3000`, ...hooks })
   return { client, fleet, warnings }
 }

@@ -1,10 +1,10 @@
-/** Members on the stage in memory whose networks can be cut and whose warnings are kept. Each owns the entity of its own name. */
+/** Members on the cluster in memory whose networks can be cut and whose warnings are kept. Each owns the entity of its own name. */
 import type { OwnedEntity } from '../../src/fleet/index.js'
 import { Fleet } from '../../src/fleet/index.js'
 import { decodeFleetKey } from '../../src/format/fleet/key.js'
-import { CoordinationClient } from '../../src/index.js'
 import type { MemoryLink } from '../../src/testing/memory/connection.js'
-import { clock, cluster } from './memory-stage.js'
+import { silentLogger } from '../support/logger.js'
+import { clock, cluster, newClient } from '../support/memory.js'
 
 export const leaseMs = 6_000
 
@@ -25,8 +25,8 @@ export async function joinWatched(memberId: string): Promise<Watched> {
   const link = cluster.link()
   const warnings: object[] = []
   const warn = (fields: object, message: string): void => void warnings.push({ ...fields, message })
-  const logger = { debug: () => undefined, info: () => undefined, warn, error: warn }
-  const client = new CoordinationClient({ kafka: link, runtime: clock, memberId, leaseMs, logger })
+  const logger = { ...silentLogger, warn, error: warn }
+  const client = newClient({ kafka: link, memberId, leaseMs, logger })
   const fleet = new Fleet({ client, name: 'tenants', placement: 'here' })
   await clock.settle(fleet.join())
   const entity = await clock.settle(fleet.open(memberId))

@@ -1,16 +1,14 @@
-import { afterEach, beforeEach, expect, test } from 'vitest'
+import { expect, test } from 'vitest'
 import { readableRuns } from '../../src/cli/readable-runs.js'
 import { encodeNotesKey } from '../../src/format/notes/key.js'
 import { rolePartition } from '../../src/index.js'
 import { fakeLeadership } from '../../src/testing/index.js'
-import { Stage } from '../system/known-failures/stage.js'
+import { clock, cluster } from '../support/memory.js'
+import { killProcess, startProcess, useProcesses } from '../support/memory-processes.js'
 
 const topic = '__coordination_notes'
-let stage: Stage
-beforeEach(() => {
-  stage = new Stage()
-})
-afterEach(() => stage.close())
+
+useProcesses()
 
 const requestsOfNotes = {
   when: (arrived: object) =>
@@ -19,61 +17,61 @@ const requestsOfNotes = {
 }
 
 test('a client that uses no notes never names their topic', async () => {
-  const { treated } = stage.cluster.rule(requestsOfNotes, { do: 'delay', ms: 1 })
-  const { client } = stage.member('a')
-  await stage.settle(client.acquire('orders'))
-  await stage.settle(Promise.all([client.describe('orders'), client.watch().next(), client.prepareTopic()]))
+  const { treated } = cluster.rule(requestsOfNotes, { do: 'delay', ms: 1 })
+  const { client } = startProcess('a')
+  await clock.settle(client.acquire('orders'))
+  await clock.settle(Promise.all([client.describe('orders'), client.watch().next(), client.prepareTopic()]))
   expect(treated).toHaveLength(0)
-  expect(await stage.settle(client.runs('orders'))).toEqual([])
+  expect(await clock.settle(client.runs('orders'))).toEqual([])
   expect(treated).toHaveLength(1)
 })
 
 test('a watch that began before the topic was made tells each note, and no unfenced record', async () => {
-  const leadership = await stage.settle(stage.member('a').client.acquire('orders'))
-  const { client } = stage.member('observer')
+  const leadership = await clock.settle(startProcess('a').client.acquire('orders'))
+  const { client } = startProcess('observer')
   const watch = client.watch(undefined, { notes: true })
-  expect((await stage.settle(watch.next())).value).not.toHaveProperty('note')
+  expect((await clock.settle(watch.next())).value).not.toHaveProperty('note')
   for (const text of ['first', '']) {
-    await stage.settle(leadership.note(text))
-    const { value } = await stage.settle(watch.next())
+    await clock.settle(leadership.note(text))
+    const { value } = await clock.settle(watch.next())
     expect(JSON.parse(JSON.stringify(value)).note).toEqual({ text, memberId: 'a', term: String(leadership.term) })
   }
   const key = encodeNotesKey({ kind: 'note', role: leadership.role })
-  stage.cluster.append(topic, rolePartition('orders', 16), {
+  cluster.append(topic, rolePartition('orders', 16), {
     records: [{ key, value: null, headers: [], timestamp: 0n }],
   })
-  expect((await stage.settle(client.describe('orders', { notes: true }))).note?.text).toBe('')
-  expect(await stage.settle(client.describe('orders'))).not.toHaveProperty('note')
+  expect((await clock.settle(client.describe('orders', { notes: true }))).note?.text).toBe('')
+  expect(await clock.settle(client.describe('orders'))).not.toHaveProperty('note')
 })
 
 test('a note whose commit a crash prevented does not count', async () => {
-  const member = stage.member('a')
-  const leadership = await stage.settle(member.client.acquire('orders'))
-  await stage.settle(leadership.note('committed'))
-  stage.cluster.rule({ api: 'EndTxn' }, { do: 'drop' })
+  const member = startProcess('a')
+  const leadership = await clock.settle(member.client.acquire('orders'))
+  await clock.settle(leadership.note('committed'))
+  cluster.rule({ api: 'EndTxn' }, { do: 'drop' })
   leadership.note('open').catch(() => undefined)
-  await stage.clock.advance(100)
-  stage.kill(member)
-  const next = await stage.settle(stage.member('b').client.acquire('orders'))
-  expect(await stage.settle(next.lastNote())).toEqual({ text: 'committed', memberId: 'a', term: leadership.term })
+  await clock.advance(100)
+  killProcess(member)
+  const next = await clock.settle(startProcess('b').client.acquire('orders'))
+  expect(await clock.settle(next.lastNote())).toEqual({ text: 'committed', memberId: 'a', term: leadership.term })
 })
 
 test('a topic with wrong settings is refused, and verify names it', async () => {
-  stage.cluster.createTopic(topic, { partitions: 3 })
-  const { client } = stage.member('a')
-  await expect(stage.settle(client.prepareTopic({ notes: true }))).rejects.toMatchObject({ code: 'TOPIC', topic })
-  expect(await stage.settle(client.verify())).toContainEqual(
+  cluster.createTopic(topic, { partitions: 3 })
+  const { client } = startProcess('a')
+  await expect(clock.settle(client.prepareTopic({ notes: true }))).rejects.toMatchObject({ code: 'TOPIC', topic })
+  expect(await clock.settle(client.verify())).toContainEqual(
     expect.objectContaining({ code: 'partition-count', topic }),
   )
-  expect((await stage.settle(readableRuns(client, 'orders', 5_000))).problem).toContain(topic)
+  expect((await clock.settle(readableRuns(client, 'orders', 5_000))).problem).toContain(topic)
 })
 
 test('the command line and the console do without rights to the topic', async () => {
   const topicAuthorizationFailed = 29
-  stage.cluster.rule(requestsOfNotes, { do: 'answer', errorCode: topicAuthorizationFailed })
-  const { client } = stage.member('a')
-  await expect(stage.settle(client.runs('orders'))).rejects.toMatchObject({ code: 'UNAUTHORIZED' })
-  expect(await stage.settle(readableRuns(client, 'orders', 5_000))).toEqual({ runs: [] })
+  cluster.rule(requestsOfNotes, { do: 'answer', errorCode: topicAuthorizationFailed })
+  const { client } = startProcess('a')
+  await expect(clock.settle(client.runs('orders'))).rejects.toMatchObject({ code: 'UNAUTHORIZED' })
+  expect(await clock.settle(readableRuns(client, 'orders', 5_000))).toEqual({ runs: [] })
 })
 
 test('a fake leadership keeps notes in call order, and refuses bad and late ones', async () => {

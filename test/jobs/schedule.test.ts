@@ -1,6 +1,6 @@
 /** What goes wrong in other schedulers, tried on whole clients and a cluster in memory. Long waits are steps of all wall clocks. */
 import { Registry } from 'prom-client'
-import { afterEach, beforeAll, beforeEach, expect, test, vi } from 'vitest'
+import { beforeAll, beforeEach, expect, test, vi } from 'vitest'
 import { sleep } from '../../src/base/runtime.js'
 import type { Leadership, ScheduleOptions } from '../../src/index.js'
 import { rolePartition } from '../../src/index.js'
@@ -9,21 +9,21 @@ import { planFrom } from '../../src/jobs/plan.js'
 import type { DueRun } from '../../src/jobs/runs.js'
 import { collectMetrics } from '../../src/metrics/index.js'
 import { rounds } from '../support/form.js'
-import { Stage } from '../system/known-failures/stage.js'
+import { clock, cluster, values } from '../support/memory.js'
+import { killProcess, startProcess, useProcesses } from '../support/memory-processes.js'
 
 vi.setConfig({ testTimeout: 300_000 })
 
 const minute = 60_000
 const eachMinute = '* * * * *'
-let stage: Stage
 let ran: { readonly due: string; readonly attempt: number; readonly by: string; readonly lateMs: number }[]
 
 const msOf = (time: string): number => Date.parse(`2026-${time}Z`)
 const textOf = (ms: number): string => new Date(ms).toISOString().slice(5, 16)
-const setTime = (time: string): void => stage.clock.stepWall(msOf(time) - stage.clock.wallNow())
-const until = (time: string): Promise<void> => stage.clock.advance(msOf(time) - stage.clock.wallNow())
+const setTime = (time: string): void => clock.stepWall(msOf(time) - clock.wallNow())
+const until = (time: string): Promise<void> => clock.advance(msOf(time) - clock.wallNow())
 const dues = (): string[] => ran.map(({ due }) => due)
-const runs = () => stage.settle(stage.member('observer').client.runs('job'))
+const runs = () => clock.settle(startProcess('observer').client.runs('job'))
 
 interface Replica extends ScheduleOptions {
   readonly wallOffsetMs?: number
@@ -31,12 +31,12 @@ interface Replica extends ScheduleOptions {
 }
 
 function start(by: string, cron: string, { wallOffsetMs = 0, job, ...options }: Replica = {}) {
-  const member = stage.member(by, { wallOffsetMs })
+  const member = startProcess(by, { wallOffsetMs })
   void member.client.schedule(
     'job',
     cron,
     async (leadership, { dueAt, attempt }) => {
-      ran.push({ due: textOf(dueAt), attempt, by, lateMs: stage.clock.wallNow() - dueAt })
+      ran.push({ due: textOf(dueAt), attempt, by, lateMs: clock.wallNow() - dueAt })
       await job?.(leadership, (ms) => sleep(member.process, ms))
     },
     options,
@@ -45,12 +45,12 @@ function start(by: string, cron: string, { wallOffsetMs = 0, job, ...options }: 
 }
 
 beforeAll(async () => void (await parseCron(eachMinute)))
+
+useProcesses()
 beforeEach(() => {
-  stage = new Stage()
   ran = []
   setTime('10-02T09:59:50')
 })
-afterEach(() => stage.close())
 
 test.each([
   ['0 2 * * *', '10-23T12:00', ['10-24T00:00', '10-25T00:00', '10-26T01:00', '10-27T01:00']],
@@ -78,8 +78,8 @@ test('a new leader does not repeat the job in the hour that comes twice', async 
   for (const time of ['10-24T23:59:50', '10-25T00:59:50', '10-26T00:59:50']) {
     setTime(time)
     const { client } = start(time, '0 2 * * *', { timeZone: 'Europe/Berlin' })
-    await stage.clock.advance(20_000)
-    await stage.settle(client.close())
+    await clock.advance(20_000)
+    await clock.settle(client.close())
   }
   expect(dues()).toEqual(['10-25T00:00', '10-26T01:00'])
 })
@@ -89,11 +89,11 @@ test.each([
   ['0 0 29 2 *', '2028-02-29T00:00Z'],
 ])('%s waits longer than a timer of Node can', async (cron, due) => {
   const timers = vi.spyOn(start('a', cron, { leaseMs: 900_000 }).process, 'setTimer')
-  await stage.clock.advance(minute)
-  stage.clock.stepWall(Date.parse(due) - 11 * minute - stage.clock.wallNow())
-  await stage.clock.advance(11 * minute - 1)
+  await clock.advance(minute)
+  clock.stepWall(Date.parse(due) - 11 * minute - clock.wallNow())
+  await clock.advance(11 * minute - 1)
   expect(ran).toEqual([])
-  await stage.clock.advance(1_000)
+  await clock.advance(1_000)
   expect(dues()).toEqual([textOf(Date.parse(due))])
   expect(Math.max(...timers.mock.calls.map(([ms]) => ms).filter(Number.isFinite))).toBeLessThan(2 ** 31)
 })
@@ -116,10 +116,10 @@ test.each([
 ] as const)('%s, missed: %s, when all members are down until %s', async (cron, missed, back, wanted, lastSkipped) => {
   const { client } = start('a', cron)
   await until('10-02T09:59:55')
-  await stage.settle(client.close())
+  await clock.settle(client.close())
   setTime(back)
   start('b', cron, { missed })
-  await stage.clock.advance(minute)
+  await clock.advance(minute)
   expect(dues()).toEqual(wanted)
   const how = lastSkipped === undefined ? { outcome: 'done' } : { outcome: 'skipped', lastDueAt: msOf(lastSkipped) }
   expect((await runs()).at(-1)).toMatchObject({ dueAt: msOf('10-02T10:00'), reason: 'no-leader', ...how })
@@ -132,10 +132,10 @@ test('each minute runs once, with clocks 3 min apart and leaders killed 500 ms b
   await until('10-02T09:59:59.500')
   const kills = rounds(2, 10)
   for (let kill = 0; kill < kills; kill++) {
-    await stage.clock.advance(3 * minute)
-    for (const member of members) if (member.client.memberId === ran.at(-1)?.by) stage.kill(member)
+    await clock.advance(3 * minute)
+    for (const member of members) if (member.client.memberId === ran.at(-1)?.by) killProcess(member)
     members.push(replica(members.length))
-    await stage.clock.advance(3 * minute)
+    await clock.advance(3 * minute)
   }
   const wanted = Array.from({ length: 6 * kills }, (_, index) => textOf(msOf('10-02T10:00') + index * minute))
   expect(dues()).toEqual(wanted)
@@ -146,7 +146,7 @@ test('each minute runs once, with clocks 3 min apart and leaders killed 500 ms b
 test('compaction leaves the last 32 runs', async () => {
   start('a', '* * * * * *')
   await until('10-02T10:00:31.500')
-  stage.cluster.clean('__coordination_notes', rolePartition('job', 16))
+  cluster.clean('__coordination_notes', rolePartition('job', 16))
   expect((await runs()).map(({ dueAt }) => (dueAt - msOf('10-02T10:00')) / 1_000)).toEqual(
     [...Array(33).keys()].reverse(),
   )
@@ -167,7 +167,7 @@ test.each([-5, -1_000, 6_000])(
 test("a run is not repeated after the broker's clock was set back", async () => {
   const { client } = start('a', eachMinute)
   await until('10-02T10:00:10')
-  await stage.settle(client.close())
+  await clock.settle(client.close())
   setTime('10-02T09:59:30')
   start('b', eachMinute)
   await until('10-02T10:01:10')
@@ -180,7 +180,7 @@ test("during a deploy the leader's schedule counts, and the new one makes up for
   await until('10-02T10:14:30')
   start('new', '*/15 * * * *')
   await until('10-02T10:16')
-  await stage.settle(client.close())
+  await clock.settle(client.close())
   await until('10-02T10:31')
   expect(dues()).toEqual(['10-02T10:30'])
 })
@@ -188,9 +188,9 @@ test("during a deploy the leader's schedule counts, and the new one makes up for
 test('a job that is gone from the code has no next due time, even while its role is led', async () => {
   const { client } = start('a', eachMinute)
   await until('10-02T10:00:10')
-  await stage.settle(client.close())
+  await clock.settle(client.close())
   expect(await runs()).toMatchObject([{ outcome: 'done' }])
-  await stage.settle(stage.member('b').client.acquire('job'))
+  await clock.settle(startProcess('b').client.acquire('job'))
   expect(await runs()).toMatchObject([{ outcome: 'done' }])
 })
 
@@ -198,7 +198,7 @@ test.each(['run', 'skip'] as const)(
   'a job outlives its lease unless it blocks; interrupted: %s',
   async (interrupted) => {
     const ends: unknown[] = []
-    stage.cluster.createTopic('commands', { partitions: 1 })
+    cluster.createTopic('commands', { partitions: 1 })
     const { process } = start('a', eachMinute, {
       leaseMs: 3_000,
       async job(leadership, wait) {
@@ -215,7 +215,7 @@ test.each(['run', 'skip'] as const)(
     await until('10-02T10:01:11')
     process.continue()
     await until('10-02T10:01:20')
-    expect([ends, stage.written()]).toEqual([[false, true], ['sent']])
+    expect([ends, values('commands')]).toEqual([[false, true], ['sent']])
     expect(ran.slice(2)).toMatchObject(interrupted === 'run' ? [{ by: 'b', due: '10-02T10:01', attempt: 2 }] : [])
     expect((await runs()).slice(-2)).toMatchObject([{ outcome: 'interrupted', memberId: 'a' }, { outcome: 'done' }])
     expect(await registry.metrics()).toContain('mandate_runs_total{role="job",outcome="interrupted",reason="none"} 1')
@@ -229,7 +229,7 @@ test.each([
 ] as const)('the run of 23:00 ends at %s, missed: %s', async (end, missed, wanted) => {
   setTime('10-02T22:59:50')
   start('a', '0 23 * * *', { missed, job: async () => setTime(end) })
-  await stage.clock.advance(20_000)
+  await clock.advance(20_000)
   expect((await runs()).at(-2)).toMatchObject({ dueAt: msOf('10-03T23:00'), ...wanted })
 })
 
@@ -247,11 +247,11 @@ test('a job that throws fails its own run only, and the metric tells each outcom
 
 test.each([true, false])('at a shutdown a job is repeated only if it throws: %s', async (throws) => {
   const { client } = start('a', eachMinute, {
-    job: ({ signal }) => sleep(stage.clock, 5_000, throws ? signal : undefined),
+    job: ({ signal }) => sleep(clock, 5_000, throws ? signal : undefined),
   })
   await until('10-02T10:00:01')
   start('b', eachMinute)
-  await stage.settle(client.close())
+  await clock.settle(client.close())
   await until('10-02T10:00:30')
   expect(ran.map(({ attempt }) => attempt)).toEqual(throws ? [1, 2] : [1])
 })
@@ -260,10 +260,10 @@ test.each([
   [undefined, [1, 2]],
   [20_000, [1]],
 ])('a job that returns 15 s after close with timeoutMs %s has the attempts %j', async (timeoutMs, wanted) => {
-  const { client } = start('a', '0 10 * * *', { job: () => sleep(stage.clock, 16_000) })
+  const { client } = start('a', '0 10 * * *', { job: () => sleep(clock, 16_000) })
   await until('10-02T10:00:01')
   start('b', '0 10 * * *')
-  await stage.settle(client.close({ timeoutMs }))
+  await clock.settle(client.close({ timeoutMs }))
   await until('10-02T10:01')
   expect(ran.map(({ attempt }) => attempt)).toEqual(wanted)
 })
@@ -276,9 +276,9 @@ test.each([
   async (interrupted, by) => {
     const { client } = start('a', eachMinute, { interrupted, leaseMs: 900_000 })
     await until('10-02T09:59:59')
-    stage.cluster.rule({ api: 'EndTxn' }, { do: 'delayAnswer', ms: 1_000 })
+    cluster.rule({ api: 'EndTxn' }, { do: 'delayAnswer', ms: 1_000 })
     await until('10-02T10:00:00.500')
-    await stage.settle(client.close())
+    await clock.settle(client.close())
     start('b', eachMinute, { interrupted })
     await until('10-02T10:00:30')
     expect(ran).toMatchObject([{ due: '10-02T10:00', by }])
@@ -286,22 +286,22 @@ test.each([
 )
 
 test('a signal ends a start that waits for the notes topic', async () => {
-  const { client } = stage.member('a')
-  const leadership = await stage.settle(client.acquire('job'))
-  stage.cluster.rule({ api: 'CreateTopics', times: 1_000_000 }, { do: 'answer', errorCode: 41 })
+  const { client } = startProcess('a')
+  const leadership = await clock.settle(client.acquire('job'))
+  cluster.rule({ api: 'CreateTopics', times: 1_000_000 }, { do: 'answer', errorCode: 41 })
   const stop = new AbortController()
   const ended = vi.fn()
   client.runOncePer(leadership, minute, async () => undefined, { signal: stop.signal }).then(ended, ended)
-  await stage.clock.advance(20_000)
+  await clock.advance(20_000)
   stop.abort('TERM')
-  await stage.clock.advance(20_000)
+  await clock.advance(20_000)
   expect(ended.mock.calls).toEqual([['TERM']])
 })
 
 test('a second job of a client under the same role is refused', async () => {
   const { client } = start('a', eachMinute)
   await until('10-02T09:59:55')
-  await expect(stage.settle(client.schedule('job', '@daily', async () => undefined))).rejects.toMatchObject({
+  await expect(clock.settle(client.schedule('job', '@daily', async () => undefined))).rejects.toMatchObject({
     code: 'CONFIG',
   })
 })
@@ -309,14 +309,14 @@ test('a second job of a client under the same role is refused', async () => {
 test.each(['drop', 'dropAnswer', 'cut'] as const)(
   'a run is not repeated when the commit of its end meets a %s',
   async (fault) => {
-    start('a', '0 10 * * *', { job: async () => stage.cluster.rule({ api: 'EndTxn' }, { do: fault }) })
+    start('a', '0 10 * * *', { job: async () => cluster.rule({ api: 'EndTxn' }, { do: fault }) })
     await until('10-02T10:02')
     expect(await runs()).toMatchObject([{ outcome: 'due' }, { outcome: 'done', attempt: 1 }])
   },
 )
 
 test('once an hour holds for starts around the full hour, long waits and runs that were cut off', async () => {
-  const { client } = stage.member('a')
+  const { client } = startProcess('a')
   const attemptAt = async (time: string, outcome: 'done' | 'interrupted' = 'done', waitedMs = 0) => {
     setTime(time)
     const cutOff = new AbortController()
@@ -328,7 +328,7 @@ test('once an hour holds for starts around the full hour, long waits and runs th
     }
     const options = { waitedMs, signal: cutOff.signal }
     const led = client.lead('job', (leadership) => client.runOncePer(leadership, 60 * minute, work, options))
-    expect(await stage.settle(led.catch((error) => error))).toBe(outcome === 'done' ? attempt !== undefined : 'cut off')
+    expect(await clock.settle(led.catch((error) => error))).toBe(outcome === 'done' ? attempt !== undefined : 'cut off')
     return attempt
   }
   expect(await attemptAt('10-02T09:59:59')).toBe(1)
@@ -339,21 +339,21 @@ test('once an hour holds for starts around the full hour, long waits and runs th
 })
 
 test('a work of runOncePer that throws is recorded as failed, and is not repeated in its period', async () => {
-  const { client } = stage.member('a')
-  const leadership = await stage.settle(client.acquire('job'))
+  const { client } = startProcess('a')
+  const leadership = await clock.settle(client.acquire('job'))
   const failure = new Error('no report')
-  const once = () => stage.settle(client.runOncePer(leadership, minute, () => Promise.reject(failure)))
+  const once = () => clock.settle(client.runOncePer(leadership, minute, () => Promise.reject(failure)))
   await expect(once()).rejects.toBe(failure)
   expect(await once()).toBe(false)
   expect(await runs()).toMatchObject([{ outcome: 'failed', attempt: 1 }])
 })
 
 test('runOncePer is refused beside another run of the same leadership', async () => {
-  const { client } = stage.member('a')
-  const leadership = await stage.settle(client.acquire('job'))
+  const { client } = startProcess('a')
+  const leadership = await clock.settle(client.acquire('job'))
   const work = vi.fn(async () => undefined)
   const calls = [1, 2].map(() => client.runOncePer(leadership, minute, work))
-  expect(await stage.settle(Promise.allSettled(calls))).toMatchObject([{ value: true }, { reason: { code: 'CONFIG' } }])
+  expect(await clock.settle(Promise.allSettled(calls))).toMatchObject([{ value: true }, { reason: { code: 'CONFIG' } }])
   expect(work.mock.calls).toEqual([[leadership, { dueAt: expect.any(Number), attempt: 1 }]])
 })
 
@@ -364,25 +364,25 @@ test.each([
   ['interrupted', minute, { interrupted: 'again' }],
   ['wait', minute, { wait: 1 }],
 ])('runOncePer refuses a bad %s: %s %j', async (option, periodMs, options) => {
-  const { client } = stage.member('a')
-  const leadership = await stage.settle(client.acquire('job'))
+  const { client } = startProcess('a')
+  const leadership = await clock.settle(client.acquire('job'))
   const called = client.runOncePer(leadership, periodMs as number, async () => undefined, options as object)
   await expect(called).rejects.toMatchObject({ code: 'CONFIG', option })
 })
 
 test('forget removes the note and the runs of a free role, and leaves it free', async () => {
-  const { client } = stage.member('a')
-  const other = stage.member('b').client
-  expect(await stage.settle(other.forget('job'))).toBe('no-topic')
-  const leadership = await stage.settle(client.acquire('job'))
-  await stage.settle(client.runOncePer(leadership, minute, () => leadership.note('page 3')))
-  expect(await stage.settle(other.forget('job'))).toBe('not-free')
+  const { client } = startProcess('a')
+  const other = startProcess('b').client
+  expect(await clock.settle(other.forget('job'))).toBe('no-topic')
+  const leadership = await clock.settle(client.acquire('job'))
+  await clock.settle(client.runOncePer(leadership, minute, () => leadership.note('page 3')))
+  expect(await clock.settle(other.forget('job'))).toBe('not-free')
   expect(await runs()).toHaveLength(1)
-  await stage.settle(leadership.resign())
-  expect(await stage.settle(other.forget('job'))).toBe('removed')
+  await clock.settle(leadership.resign())
+  expect(await clock.settle(other.forget('job'))).toBe('removed')
   expect(await runs()).toEqual([])
-  for (const role of ['job', 'never-was']) expect(await stage.settle(other.forget(role))).toBe('nothing')
-  const { state, note } = await stage.settle(client.describe('job', { notes: true }))
+  for (const role of ['job', 'never-was']) expect(await clock.settle(other.forget(role))).toBe('nothing')
+  const { state, note } = await clock.settle(client.describe('job', { notes: true }))
   expect({ state, note }).toEqual({ state: 'vacant', note: undefined })
 })
 
@@ -397,6 +397,6 @@ test.each([
   ['missed', eachMinute, { missed: 'all' }],
   ['clockSetBack', eachMinute, { clockSetBack: 'skip' }],
 ])('a bad %s is refused at once: %s %j', async (option, cron, options) => {
-  const scheduled = stage.member('a').client.schedule('job', cron, async () => undefined, options as ScheduleOptions)
+  const scheduled = startProcess('a').client.schedule('job', cron, async () => undefined, options as ScheduleOptions)
   await expect(scheduled).rejects.toMatchObject({ code: 'CONFIG', option })
 })

@@ -1,21 +1,21 @@
 /** What a job's author is told when it would run at other times than meant: dialects, zones, and a clock that was ahead. */
-import { afterEach, beforeAll, beforeEach, describe, expect, test } from 'vitest'
+import { beforeAll, beforeEach, describe, expect, test } from 'vitest'
 import type { ScheduleOptions } from '../../src/index.js'
 import { parseCron } from '../../src/jobs/cron.js'
 import { TimeZone } from '../../src/jobs/time-zone.js'
-import { Stage } from '../system/known-failures/stage.js'
+import { warningsTo } from '../support/logger.js'
+import { clock } from '../support/memory.js'
+import { startProcess, useProcesses } from '../support/memory-processes.js'
 
 const minute = 60_000
 const day = 1_440 * minute
-let stage: Stage
 let warnings: string[]
 let infos: object[]
 let ran: string[]
 
 function member(id: string) {
-  const warn = (_: object, message: string) => warnings.push(message)
-  const logger = { debug() {}, error() {}, warn, info: (fields: object) => infos.push(fields) }
-  return stage.member(id, { logger, leaseMs: 900_000 }).client
+  const logger = { ...warningsTo(warnings), info: (fields: object) => infos.push(fields) }
+  return startProcess(id, { logger, leaseMs: 900_000 }).client
 }
 
 async function start(cron: string, options: ScheduleOptions = {}, id = 'a') {
@@ -23,19 +23,19 @@ async function start(cron: string, options: ScheduleOptions = {}, id = 'a') {
   const job = async (_: unknown, { dueAt }: { dueAt: number }) =>
     void ran.push(new Date(dueAt).toISOString().slice(8, 16))
   void client.schedule('job', cron, job, options)
-  await stage.clock.advance(5_000)
+  await clock.advance(5_000)
   return client
 }
 
 beforeAll(async () => void (await parseCron('@daily')))
+
+useProcesses()
 beforeEach(() => {
-  stage = new Stage()
-  stage.clock.stepWall(Date.parse('2027-03-26T10:15Z') - stage.clock.wallNow())
+  clock.stepWall(Date.parse('2027-03-26T10:15Z') - clock.wallNow())
   warnings = []
   infos = []
   ran = []
 })
-afterEach(() => stage.close())
 
 test.each([
   ['0 9 1 * */1', 'UTC', 12],
@@ -96,11 +96,11 @@ test("a zone that is not IANA's is taken with a warning", async () => {
 describe("after the broker's clock was a day ahead", () => {
   /** An idle leader reads the clock every ten minutes. */
   async function stepAheadAndBack(): Promise<void> {
-    await stage.clock.advance(9 * minute)
-    stage.clock.stepWall(day)
-    await stage.clock.advance(2 * minute)
-    stage.clock.stepWall(-day)
-    await stage.clock.advance(20 * minute)
+    await clock.advance(9 * minute)
+    clock.stepWall(day)
+    await clock.advance(2 * minute)
+    clock.stepWall(-day)
+    await clock.advance(20 * minute)
   }
   const bothTimes = /shows 2027-03-26T10:.* for 2027-03-27T10:00:00/
 
@@ -108,10 +108,10 @@ describe("after the broker's clock was a day ahead", () => {
     const client = await start('0 * * * *')
     await stepAheadAndBack()
     expect(client.health()).toMatchObject({ isHealthy: false, roles: [{ problem: expect.stringMatching(bothTimes) }] })
-    await stage.clock.advance(30 * minute)
+    await clock.advance(30 * minute)
     expect(warnings.filter((text) => bothTimes.test(text))).toEqual([expect.stringContaining("clockSetBack: 'run'")])
-    stage.clock.stepWall(day - 30 * minute)
-    await stage.clock.advance(20 * minute)
+    clock.stepWall(day - 30 * minute)
+    await clock.advance(20 * minute)
     expect([ran, client.health().isHealthy]).toEqual([['27T10:00', '27T11:00'], true])
   })
 
@@ -119,30 +119,30 @@ describe("after the broker's clock was a day ahead", () => {
     let client = await start('0 * * * *', who === 'a new' ? {} : { clockSetBack: 'run' })
     await stepAheadAndBack()
     if (who === 'a new') {
-      await stage.settle(client.close())
+      await clock.settle(client.close())
       client = await start('0 * * * *', { clockSetBack: 'run' }, 'b')
     }
     expect(client.health().isHealthy).toBe(true)
-    await stage.clock.advance(80 * minute)
+    await clock.advance(80 * minute)
     expect(ran).toEqual(['27T10:00', '26T11:00', '26T12:00'])
     expect(warnings).toContainEqual(expect.stringContaining('may run a second time'))
   })
 
   test('a leader that began meanwhile and ran nothing goes on by itself', async () => {
-    stage.clock.stepWall(day)
+    clock.stepWall(day)
     const client = await start('0 * * * *', { missed: 'skip' })
-    stage.clock.stepWall(-day)
-    await stage.clock.advance(50 * minute)
+    clock.stepWall(-day)
+    await clock.advance(50 * minute)
     expect([ran, client.health().isHealthy]).toEqual([['26T11:00'], true])
   })
 
   test('runOncePer warns, and takes the same way out', async () => {
     const client = member('a')
-    const leadership = await stage.settle(client.acquire('job'))
-    const once = (options = {}) => stage.settle(client.runOncePer(leadership, minute, async () => undefined, options))
-    stage.clock.stepWall(day)
+    const leadership = await clock.settle(client.acquire('job'))
+    const once = (options = {}) => clock.settle(client.runOncePer(leadership, minute, async () => undefined, options))
+    clock.stepWall(day)
     await once()
-    stage.clock.stepWall(-day)
+    clock.stepWall(-day)
     expect(await once()).toBe(false)
     expect(warnings).toContainEqual(expect.stringMatching(/shows 2027-03-26T10:15.* for 2027-03-27T10:15/))
     expect([await once({ clockSetBack: 'run' }), await once({ clockSetBack: 'run' })]).toEqual([true, false])

@@ -1,10 +1,11 @@
 /** The contract on the lease store in memory, on another store, and on wrong ones. */
 import { AssertionError } from 'node:assert'
 import { describe, expect, test } from 'vitest'
+import { pause } from '../support/memory.js'
 import { contract } from './contract.js'
 import type { Flaw } from './map-store.js'
 import { mapStage } from './map-store.js'
-import { inWorld } from './memory-world.js'
+import { onRunningClock, startStore } from './stores.js'
 
 describe.each(Object.entries(contract))('%s', (name, run) => {
   test('on maps', () => run(mapStage()))
@@ -12,14 +13,14 @@ describe.each(Object.entries(contract))('%s', (name, run) => {
   for (const api of name.includes('frozen') ? ['Produce', 'EndTxn'] : [undefined]) {
     test(
       `on a cluster in memory${api === undefined ? '' : `, before ${api}`}`,
-      inWorld(async (world) => {
-        const [a, b, c] = [world.start('a'), world.start('b'), world.start('c')]
+      onRunningClock(async () => {
+        const [a, b, c] = [startStore('a'), startStore('b'), startStore('c')]
         await run({
           a: a.store,
           b: b.store,
           c: c.store,
           name: 'billing',
-          pass: (ms) => world.pass(ms),
+          pass: pause,
           async stepWall(caller, ms) {
             for (const { store, wall } of [a, b, c]) if (store === caller) wall.aheadMs += ms
           },

@@ -2,16 +2,17 @@
 import { expect, test } from 'vitest'
 import { rolePartition } from '../../src/format/partition.js'
 import { loseMarkers } from '../support/lost-markers.js'
-import { inWorld } from './memory-world.js'
+import { cluster } from '../support/memory.js'
+import { onRunningClock, startStore } from './stores.js'
 
 test.each(['another', 'a restarted'])('%s process aborts such a row, and gets the lease', (which) =>
-  inWorld(async (world) => {
-    const a = world.start('a')
+  onRunningClock(async () => {
+    const a = startStore('a')
     await a.store.acquire('g', 1, 'a', 30_000)
-    loseMarkers(world.cluster, '__coordination_fleet', rolePartition('g', 16))
+    loseMarkers(cluster, '__coordination_fleet', rolePartition('g', 16))
     await expect(a.store.acquire('g', 0, 'a', 30_000)).rejects.toThrow()
     a.link.cut()
-    const { store } = world.start(which === 'another' ? 'b' : 'a')
+    const { store } = startStore(which === 'another' ? 'b' : 'a')
     expect(await store.acquire('g', 0, 'b', 30_000)).toMatchObject({ owner: 'b' })
   })(),
 )

@@ -5,15 +5,15 @@ import { decodeStoreKey, encodeStoreKey } from '../../src/format/fleet/store-key
 import { rolePartition } from '../../src/format/partition.js'
 import { LeaseStore } from '../../src/leases/index.js'
 import { aborted } from '../support/aborted.js'
-import type { World } from './memory-world.js'
-import { inWorld } from './memory-world.js'
+import { clock, cluster, pause } from '../support/memory.js'
+import { brokersWall, onRunningClock, startStore } from './stores.js'
 
 const topic = '__coordination_fleet'
 const place = rolePartition('g', 16)
 const ttl = 30_000
 const day = 86_400_000
 const upTo = (count: number): number[] => [...Array(count).keys()]
-const markers = ({ cluster }: World): number => cluster.batches(topic, place).filter(({ control }) => control).length
+const markers = (): number => cluster.batches(topic, place).filter(({ control }) => control).length
 
 async function signalOf(store: LeaseStore, partition = 0, owner = 'a'): Promise<AbortSignal> {
   const lease = await store.acquire('g', partition, owner, ttl)
@@ -23,14 +23,14 @@ async function signalOf(store: LeaseStore, partition = 0, owner = 'a'): Promise<
 
 test(
   'a holder from a deleted topic does not overwrite the owner in the new one',
-  inWorld(async (world) => {
-    const [a, b] = [world.start('a'), world.start('b')]
+  onRunningClock(async () => {
+    const [a, b] = [startStore('a'), startStore('b')]
     const signal = await signalOf(a.store)
     for (const _ of upTo(5)) await a.store.renew('g', [0], 'a', ttl)
     const held = a.holdNext('Produce')
     const renewal = a.store.renew('g', [0], 'a', ttl).catch((error: unknown) => error)
     const go = await held
-    world.cluster.deleteTopic(topic)
+    cluster.deleteTopic(topic)
     await signalOf(b.store, 0, 'b')
     go()
     expect(await renewal).toMatchObject({ code: 'TOPIC' })
@@ -42,31 +42,31 @@ test(
 describe('the signal of a lease', () => {
   test(
     'lasts across renewals, and aborts before another owner begins',
-    inWorld(async (world) => {
-      const [a, b] = [world.start('a'), world.start('b')]
+    onRunningClock(async () => {
+      const [a, b] = [startStore('a'), startStore('b')]
       const signal = await signalOf(a.store)
-      await world.pass(20_000)
+      await pause(20_000)
       await b.store.owners('g')
-      world.cluster.rule({ api: 'EndTxn' }, { do: 'delay', ms: 2_000 })
+      cluster.rule({ api: 'EndTxn' }, { do: 'delay', ms: 2_000 })
       expect((await a.store.renew('g', [0], 'a', ttl))[0]?.signal).toBe(signal)
       a.link.cut()
-      await world.pass(27_000)
+      await pause(27_000)
       expect(signal.aborted).toBe(false)
-      while (!(await b.store.acquire('g', 0, 'b', ttl))) await world.pass(50)
+      while (!(await b.store.acquire('g', 0, 'b', ttl))) await pause(50)
       expect(signal.reason).toMatchObject({ code: 'LEASE_EXPIRED', role: 'g/0', member: 'a' })
     }),
   )
 
   test(
     'distinguishes a release from a loss and from a deleted topic',
-    inWorld(async (world) => {
-      const { store } = world.start('a')
+    onRunningClock(async () => {
+      const { store } = startStore('a')
       const signals = await Promise.all(upTo(3).map((partition) => signalOf(store, partition)))
       await store.release('g', 0, 'a')
       await store.release('g', 2, 'another')
-      await world.start('b').store.release('g', 1, 'a')
+      await startStore('b').store.release('g', 1, 'a')
       await store.owners('g')
-      world.cluster.deleteTopic(topic)
+      cluster.deleteTopic(topic)
       await Promise.all(signals.map(aborted))
       expect(signals.map(({ reason }) => reason.code)).toEqual(['RESIGNED', 'TERM_ENDED', 'TOPIC'])
     }),
@@ -74,13 +74,13 @@ describe('the signal of a lease', () => {
 
   test(
     'follows a shorter ttl whose commit is not confirmed',
-    inWorld(async (world) => {
-      const a = world.start('a')
+    onRunningClock(async () => {
+      const a = startStore('a')
       const signal = await signalOf(a.store)
       const held = a.holdNext('EndTxn')
       const renewal = a.store.renew('g', [0], 'a', 1_000)
       const go = await held
-      await world.pass(1_000)
+      await pause(1_000)
       expect(signal.aborted).toBe(true)
       go()
       expect(await renewal).toEqual([])
@@ -89,15 +89,15 @@ describe('the signal of a lease', () => {
 
   test(
     'is not replaced by renewals once it has aborted, but by acquire',
-    inWorld(async (world) => {
-      const { store } = world.start('a')
+    onRunningClock(async () => {
+      const { store } = startStore('a')
       const first = await store.acquire('g', 0, 'a', 1_000)
-      world.cluster.rule({ api: 'EndTxn' }, { do: 'delay', ms: 2_000 })
+      cluster.rule({ api: 'EndTxn' }, { do: 'delay', ms: 2_000 })
       expect(await store.renew('g', [0], 'a', ttl)).toEqual([])
       expect(first?.signal.aborted).toBe(true)
-      const before = markers(world)
+      const before = markers()
       expect(await store.renew('g', [0], 'a', ttl)).toEqual([])
-      expect(markers(world)).toBe(before)
+      expect(markers()).toBe(before)
       const second = await store.acquire('g', 0, 'a', ttl)
       expect([second?.epoch, second?.signal.aborted]).toEqual([first?.epoch, false])
       expect((await store.renew('g', [0], 'a', ttl))[0]).toBe(second)
@@ -106,8 +106,8 @@ describe('the signal of a lease', () => {
 
   test(
     'is not replaced by a renewal that a release has overtaken',
-    inWorld(async (world) => {
-      const { store } = world.start('a')
+    onRunningClock(async () => {
+      const { store } = startStore('a')
       await signalOf(store)
       expect(await Promise.all([store.renew('g', [0], 'a', ttl), store.release('g', 0, 'a')])).toEqual([[], true])
     }),
@@ -115,8 +115,8 @@ describe('the signal of a lease', () => {
 
   test(
     'is not part of its JSON',
-    inWorld(async (world) => {
-      const lease = await world.start('a').store.acquire('g', 3, 'a', ttl)
+    onRunningClock(async () => {
+      const lease = await startStore('a').store.acquire('g', 3, 'a', ttl)
       expect(JSON.stringify(lease)).toBe('{"group":"g","partition":3,"owner":"a","epoch":"0"}')
     }),
   )
@@ -125,22 +125,22 @@ describe('the signal of a lease', () => {
 describe('transactions', () => {
   test(
     'one holds 1,000 acquisitions or renewals, also after contention',
-    inWorld(async (world) => {
-      const [a, b] = [world.start('a').store, world.start('b').store]
+    onRunningClock(async () => {
+      const [a, b] = [startStore('a').store, startStore('b').store]
       await Promise.all(upTo(1_000).map((partition) => signalOf(a, partition)))
-      expect(markers(world)).toBe(1)
+      expect(markers()).toBe(1)
       await signalOf(b, 1_001, 'b')
       await Promise.all([b.acquire('g', 1_000, 'b', ttl), a.acquire('g', 1_000, 'a', ttl)])
-      const before = markers(world)
+      const before = markers()
       expect(await a.renew('g', upTo(1_000), 'a', ttl)).toHaveLength(1_000)
-      expect(markers(world)).toBe(before + 1)
+      expect(markers()).toBe(before + 1)
     }),
   )
 
   test(
     'calls for one lease take effect in their order',
-    inWorld(async (world) => {
-      const { store } = world.start('a')
+    onRunningClock(async () => {
+      const { store } = startStore('a')
       const [first, isReleased, second] = await Promise.all([
         signalOf(store),
         store.release('g', 0, 'a'),
@@ -152,12 +152,12 @@ describe('transactions', () => {
 
   test(
     'a release is reported although a new owner came before its answer',
-    inWorld(async (world) => {
-      const [a, b] = [world.start('a').store, world.start('b').store]
+    onRunningClock(async () => {
+      const [a, b] = [startStore('a').store, startStore('b').store]
       await signalOf(a)
-      world.cluster.rule({ api: 'EndTxn' }, { do: 'delayAnswer', ms: 2_000 })
+      cluster.rule({ api: 'EndTxn' }, { do: 'delayAnswer', ms: 2_000 })
       const release = a.release('g', 0, 'a')
-      await world.pass(500)
+      await pause(500)
       await signalOf(b, 0, 'b')
       expect(await release).toBe(true)
     }),
@@ -166,9 +166,9 @@ describe('transactions', () => {
   for (const api of ['InitProducerId', 'AddPartitionsToTxn', 'Produce', 'EndTxn'] as const) {
     test(
       `a lost answer to ${api} fails no call`,
-      inWorld(async (world) => {
-        const { store } = world.start('a')
-        const rule = world.cluster.rule({ api }, { do: 'dropAnswer' })
+      onRunningClock(async () => {
+        const { store } = startStore('a')
+        const rule = cluster.rule({ api }, { do: 'dropAnswer' })
         await signalOf(store)
         expect(rule.treated).toHaveLength(1)
         expect(await store.release('g', 0, 'a')).toBe(true)
@@ -178,14 +178,14 @@ describe('transactions', () => {
 
   test(
     'that of a dead process holds up its own leases only, for less than 3 s',
-    inWorld(async (world) => {
-      const [a, b] = [world.start('a'), world.start('b')]
+    onRunningClock(async () => {
+      const [a, b] = [startStore('a'), startStore('b')]
       const held = a.holdNext('EndTxn')
       a.store.acquire('g', 0, 'a', ttl).catch(() => undefined)
       await held
-      const start = world.clock.monotonicNow()
+      const start = clock.monotonicNow()
       const [blocked, other] = await Promise.all(
-        [0, 1].map((partition) => signalOf(b.store, partition, 'b').then(() => world.clock.monotonicNow() - start)),
+        [0, 1].map((partition) => signalOf(b.store, partition, 'b').then(() => clock.monotonicNow() - start)),
       )
       expect(other).toBeLessThan(100)
       expect(blocked).toBeLessThan(3_000)
@@ -194,8 +194,8 @@ describe('transactions', () => {
 
   test(
     'two processes with one member id still get each lease once',
-    inWorld(async (world) => {
-      const stores = [world.start('twin').store, world.start('twin').store]
+    onRunningClock(async () => {
+      const stores = [startStore('twin').store, startStore('twin').store]
       for (const partition of upTo(5)) {
         const leases = await Promise.all(stores.map((store, index) => store.acquire('g', partition, `o${index}`, ttl)))
         expect(leases.filter(Boolean)).toHaveLength(1)
@@ -217,9 +217,9 @@ describe('transactions', () => {
   for (const [api, errorCode] of passing) {
     test(
       `error ${errorCode} of ${api} fails no call`,
-      inWorld(async (world) => {
-        const rule = world.cluster.rule({ api }, { do: 'answer', errorCode })
-        await signalOf(world.start('a').store)
+      onRunningClock(async () => {
+        const rule = cluster.rule({ api }, { do: 'answer', errorCode })
+        await signalOf(startStore('a').store)
         expect(rule.treated).toHaveLength(1)
       }),
     )
@@ -228,11 +228,11 @@ describe('transactions', () => {
   for (const fault of ['cut', 'silence'] as const) {
     test(
       `all calls reject in time during a ${fault} of the network, and work after it`,
-      inWorld(async (world) => {
-        const { store, link } = world.start('a')
+      onRunningClock(async () => {
+        const { store, link } = startStore('a')
         for (const partition of [0, 1]) {
           link[fault]()
-          const start = world.clock.monotonicNow()
+          const start = clock.monotonicNow()
           const outcomes = await Promise.allSettled([
             store.acquire('g', 9, 'a', ttl),
             store.renew('g', [0], 'a', ttl),
@@ -243,7 +243,7 @@ describe('transactions', () => {
             store.members('s'),
           ])
           expect(outcomes).toMatchObject(Array(7).fill({ reason: { code: 'TRANSPORT' } }))
-          expect(world.clock.monotonicNow() - start).toBeLessThanOrEqual(15_001)
+          expect(clock.monotonicNow() - start).toBeLessThanOrEqual(15_001)
           link.heal()
           await signalOf(store, partition)
         }
@@ -255,15 +255,15 @@ describe('transactions', () => {
 describe('a new process', () => {
   test(
     'knows how old the leases of a quiet log are',
-    inWorld(async (world) => {
-      await signalOf(world.start('a').store)
-      await world.pass(20_000)
-      const { store } = world.start('b')
+    onRunningClock(async () => {
+      await signalOf(startStore('a').store)
+      await pause(20_000)
+      const { store } = startStore('b')
       expect(await store.owners('g')).toHaveLength(1)
-      expect(markers(world)).toBe(1)
-      await world.pass(10_100)
+      expect(markers()).toBe(1)
+      await pause(10_100)
       expect(await store.owners('g')).toEqual([])
-      await signalOf(world.start('c').store, 0, 'c')
+      await signalOf(startStore('c').store, 0, 'c')
     }),
   )
 
@@ -271,16 +271,16 @@ describe('a new process', () => {
     for (const ms of [day, -day]) {
       test(
         `respects a lease for its ttl if the clock of the ${wrong} is off by ${ms} ms`,
-        inWorld(async (world) => {
-          const a = world.start('a', wrong === 'writer' ? ms : 0).store
+        onRunningClock(async () => {
+          const a = startStore('a', wrong === 'writer' ? ms : 0).store
           const signal = await signalOf(a)
-          world.brokersWall.aheadMs = wrong === 'brokers' ? ms : 0
+          brokersWall.aheadMs = wrong === 'brokers' ? ms : 0
           await signalOf(a, 1)
-          const b = world.start('b', wrong === 'reader' ? ms : 0).store
+          const b = startStore('b', wrong === 'reader' ? ms : 0).store
           await b.owners('g')
-          await world.pass(29_000)
+          await pause(29_000)
           expect([await b.acquire('g', 0, 'b', ttl), signal.aborted]).toEqual([undefined, false])
-          await world.pass(1_100)
+          await pause(1_100)
           await signalOf(b, 0, 'b')
         }),
       )
@@ -291,26 +291,24 @@ describe('a new process', () => {
 describe('the log', () => {
   test(
     'loses the rows of dead nodes and abandoned groups, and epochs still rise',
-    inWorld(async (world) => {
+    onRunningClock(async () => {
       const abandoned =
         upTo(200)
           .map(String)
           .find((name) => rolePartition(name, 16) === place) ?? ''
-      const { store, link } = world.start('a')
+      const { store, link } = startStore('a')
       const [first] = await Promise.all(upTo(600).map((partition) => store.acquire(abandoned, partition, 'a', ttl)))
       await store.heartbeat(abandoned, 'a', '', ttl)
       await store.acquire('g', 7, 'a', day)
       link.cut()
-      await world.pass(100_000)
-      const brief = world.start('b')
+      await pause(100_000)
+      const brief = startStore('b')
       await signalOf(brief.store, 0, 'b')
       await brief.client.close()
-      world.cluster.clean(topic, place)
-      const rows = world.cluster
-        .committed(topic)
-        .flatMap(({ key, value }) => (key && value ? [decodeStoreKey(key)] : []))
+      cluster.clean(topic, place)
+      const rows = cluster.committed(topic).flatMap(({ key, value }) => (key && value ? [decodeStoreKey(key)] : []))
       expect(rows).toEqual([{ kind: 'lease', group: 'g', partition: 7 }])
-      expect((await world.start('c').store.acquire(abandoned, 0, 'c', ttl))?.epoch).toBeGreaterThan(
+      expect((await startStore('c').store.acquire(abandoned, 0, 'c', ttl))?.epoch).toBeGreaterThan(
         first?.epoch ?? Number.NaN,
       )
     }),
@@ -318,11 +316,11 @@ describe('the log', () => {
 
   test(
     'may hold records of tools, which change nothing, and of later versions, which are left alone',
-    inWorld(async (world) => {
-      const { store, client } = world.start('a')
+    onRunningClock(async () => {
+      const { store, client } = startStore('a')
       const signal = await signalOf(store)
       const key = (partition: number) => Buffer.from(encodeStoreKey({ kind: 'lease', group: 'g', partition }))
-      world.cluster.append(topic, place, {
+      cluster.append(topic, place, {
         records: [key(0), null].map((one) => ({ key: one, value: null, headers: [], timestamp: 0n })),
       })
       const later = await client.acquire('later-version')
@@ -330,7 +328,7 @@ describe('the log', () => {
       await termOf(later).producer.runTransaction((transaction, deadline) =>
         transaction.send([{ topic, partition: place, records }], deadline),
       )
-      await world.pass(100)
+      await pause(100)
       expect(await store.acquire('g', 1, 'a', ttl)).toBeUndefined()
       expect(await store.owners('g')).toMatchObject([{ partition: 0 }])
       expect(signal.aborted).toBe(false)
@@ -341,13 +339,13 @@ describe('the log', () => {
 describe('close', () => {
   test(
     'removes what this store wrote last, and nothing of a successor or a sibling',
-    inWorld(async (world) => {
-      const { store, client } = world.start('a')
+    onRunningClock(async () => {
+      const { store, client } = startStore('a')
       const sibling = new LeaseStore({ client })
       const [signal] = await Promise.all([signalOf(store, 0), signalOf(store, 1), signalOf(sibling, 2)])
       await store.heartbeat('s', 'a', '', ttl, new Set(['g', 'h']).values())
       expect(await store.members('s')).toMatchObject([{ groups: ['g', 'h'] }])
-      await signalOf(world.start('successor').store, 1)
+      await signalOf(startStore('successor').store, 1)
       await store.close()
       expect(signal.reason).toMatchObject({ code: 'CLOSED' })
       expect(await sibling.owners('g')).toMatchObject([{ partition: 1 }, { partition: 2 }])
@@ -361,8 +359,8 @@ describe('close', () => {
   for (const api of ['ListOffsets', 'InitProducerId', 'Produce', 'EndTxn']) {
     test(
       `of the client during ${api} leaves no lease and no open transaction`,
-      inWorld(async (world) => {
-        const a = world.start('a')
+      onRunningClock(async () => {
+        const a = startStore('a')
         const held = a.holdNext(api)
         const call = a.store.acquire('g', 0, 'a', ttl).catch((error: unknown) => error)
         const go = await held
@@ -370,17 +368,17 @@ describe('close', () => {
         go()
         await closed
         expect(await call).toMatchObject({ code: 'CLOSED' })
-        await world.pass(100)
-        expect(world.cluster.transactionalId('/leases/a')?.state).not.toBe('Ongoing')
-        await signalOf(world.start('b').store, 0, 'b')
+        await pause(100)
+        expect(cluster.transactionalId('/leases/a')?.state).not.toBe('Ongoing')
+        await signalOf(startStore('b').store, 0, 'b')
       }),
     )
   }
 
   test(
     'releases the leases of a renewal that is committed in part',
-    inWorld(async (world) => {
-      const [a, b] = [world.start('a'), world.start('b')]
+    onRunningClock(async () => {
+      const [a, b] = [startStore('a'), startStore('b')]
       await Promise.all([signalOf(a.store, 0), signalOf(a.store, 1)])
       const inTheWay = b.holdNext('EndTxn')
       const released = b.store.release('g', 1, 'a')
@@ -398,31 +396,31 @@ describe('close', () => {
 
   test(
     'of the client without a time limit releases the leases',
-    inWorld(async (world) => {
-      const { store, client } = world.start('a')
+    onRunningClock(async () => {
+      const { store, client } = startStore('a')
       await signalOf(store)
       await client.close({ timeoutMs: Number.POSITIVE_INFINITY })
-      expect(await world.start('b').store.owners('g')).toEqual([])
+      expect(await startStore('b').store.owners('g')).toEqual([])
     }),
   )
 
   test(
     'ends in time without Kafka',
-    inWorld(async (world) => {
-      const { store, link } = world.start('a')
+    onRunningClock(async () => {
+      const { store, link } = startStore('a')
       await signalOf(store)
       link.silence()
-      const start = world.clock.monotonicNow()
+      const start = clock.monotonicNow()
       await store.close()
-      expect(world.clock.monotonicNow() - start).toBeLessThanOrEqual(5_001)
+      expect(clock.monotonicNow() - start).toBeLessThanOrEqual(5_001)
     }),
   )
 })
 
 test(
   'bad arguments are refused by name',
-  inWorld(async (world) => {
-    const { store, client } = world.start('a')
+  onRunningClock(async () => {
+    const { store, client } = startStore('a')
     const calls: [string, () => Promise<unknown>][] = [
       ['group', () => store.owners('')],
       ['service', () => store.members(undefined as never)],

@@ -1,15 +1,18 @@
 /** The page of a real prom-client registry, for whole clients on the cluster in memory. */
 import { Gauge, type OpenMetricsContentType, Registry, register } from 'prom-client'
 import { beforeEach, describe, expect, test } from 'vitest'
-import { type ClientOptions, CoordinationClient } from '../../src/index.js'
+import type { ClientOptions, CoordinationClient } from '../../src/index.js'
 import { parseCron } from '../../src/jobs/cron.js'
 import { collectMetrics, type MetricsOptions } from '../../src/metrics/index.js'
-import { debit, joined, outcomes, overwrite, wallet } from '../fleet/durable/stage.js'
-import { clock, cluster, failure, join, open, pause, record, stageEachTest } from '../fleet/memory-stage.js'
-import { copy, createTopics, lead, openTransaction } from '../fleet/shards/stage.js'
+import { debit, joined, outcomes, overwrite, wallet } from '../fleet/durable/wallets.js'
+import { join, open } from '../fleet/members.js'
+import { copy, lead } from '../fleet/shards/leaders.js'
+import { createTopics, openTransaction } from '../support/input-topic.js'
+import { warningsTo } from '../support/logger.js'
+import { clock, cluster, failure, newClient, pause, record, useCluster, withOrders } from '../support/memory.js'
 import { scrape } from './scrape.js'
 
-stageEachTest()
+useCluster(withOrders)
 
 let registry: Registry
 let events: object[]
@@ -21,13 +24,8 @@ beforeEach(() => {
 })
 
 function member(memberId: string, options: Partial<MetricsOptions> = {}, kafka: ClientOptions['kafka'] = cluster) {
-  const logger = {
-    debug: (fields: object) => events.push(fields),
-    info() {},
-    error() {},
-    warn: (_: object, message: string) => warnings.push(message),
-  }
-  const client = new CoordinationClient({ kafka, runtime: clock, memberId, logger, leaseMs: 6_000 })
+  const logger = { ...warningsTo(warnings), debug: (fields: object) => events.push(fields) }
+  const client = newClient({ kafka, memberId, logger, leaseMs: 6_000 })
   collectMetrics({ client, registry, ...options })
   return client
 }

@@ -6,11 +6,13 @@ import { join as joinPath } from 'node:path'
 import { Registry } from 'prom-client'
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { collectMetrics } from '../../src/metrics/index.js'
-import { joined } from '../fleet/durable/stage.js'
-import { clock, join, open, record, stageEachTest } from '../fleet/memory-stage.js'
-import { copy, createTopics, lead, openTransaction } from '../fleet/shards/stage.js'
+import { joined } from '../fleet/durable/wallets.js'
+import { join, open } from '../fleet/members.js'
+import { copy, lead } from '../fleet/shards/leaders.js'
 import { tableOf, unquoted } from '../project/docs/pages.js'
 import { describeUnless } from '../support/describe-unless.js'
+import { createTopics, openTransaction } from '../support/input-topic.js'
+import { clock, record, useCluster, withOrders } from '../support/memory.js'
 import { projectPath } from '../support/project-root.js'
 import { scrape } from './scrape.js'
 
@@ -48,7 +50,7 @@ const alerts = [
   ],
 ] as const
 
-stageEachTest()
+useCluster(withOrders)
 
 /** A registry in which every metric has a series. */
 async function busyRegistry(): Promise<Registry> {

@@ -1,10 +1,11 @@
 /** The spans of a fleet's entities, with the real SDK on the cluster in memory. */
 import { expect, test } from 'vitest'
-import { debit, joined, outcomes, stateTopic, wallet } from '../fleet/durable/stage.js'
-import { clock, cluster, join, open, record, stageEachTest, written } from '../fleet/memory-stage.js'
+import { debit, joined, outcomes, stateTopic, wallet } from '../fleet/durable/wallets.js'
+import { join, open } from '../fleet/members.js'
+import { clock, cluster, record, useCluster, withOrders, written } from '../support/memory.js'
 import { inSpan, named, pathOfHeader, paths, recordEachTest, spans } from './recorded-spans.js'
 
-stageEachTest()
+useCluster(withOrders)
 recordEachTest()
 
 test('an entity is traced from its claim through a handoff, and only its first steps belong to the request', async () => {

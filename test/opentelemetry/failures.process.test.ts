@@ -3,14 +3,15 @@ import { setImmediate } from 'node:timers/promises'
 import { setFlagsFromString } from 'node:v8'
 import { runInNewContext } from 'node:vm'
 import { expect, test } from 'vitest'
-import { clock, join, record, stageEachTest } from '../fleet/memory-stage.js'
+import { join } from '../fleet/members.js'
 import { rounds, tell } from '../support/form.js'
+import { clock, record, useCluster, withOrders } from '../support/memory.js'
 import { processor, recordEachTest } from './recorded-spans.js'
 
 setFlagsFromString('--expose-gc')
 const collectGarbage: () => void = runInNewContext('gc')
 
-stageEachTest()
+useCluster(withOrders)
 recordEachTest()
 
 function fail(): never {

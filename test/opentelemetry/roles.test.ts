@@ -3,17 +3,17 @@ import { tracingChannel } from 'node:diagnostics_channel'
 import { SpanKind, SpanStatusCode } from '@opentelemetry/api'
 import { beforeEach, expect, test } from 'vitest'
 import type { GuardedRecord, Leadership } from '../../src/index.js'
-import { CoordinationClient, tracingChannelName } from '../../src/index.js'
+import { tracingChannelName } from '../../src/index.js'
 import type { TracingOptions } from '../../src/opentelemetry/index.js'
 import { linksTo, startTracing } from '../../src/opentelemetry/index.js'
 import { termOf } from '../../src/roles/term/leadership.js'
-import { clock, cluster, failure, record, stageEachTest, written } from '../fleet/memory-stage.js'
+import { clock, failure, newClient, record, useCluster, withOrders, written } from '../support/memory.js'
 import { inSpan, named, pathOfHeader, paths, processor, recordEachTest, spans, tracing } from './recorded-spans.js'
 
-stageEachTest()
+useCluster(withOrders)
 recordEachTest()
 
-const member = (memberId: string) => new CoordinationClient({ kafka: cluster, runtime: clock, memberId })
+const member = (memberId: string) => newClient({ memberId })
 const carried = async () => (await written()).map(({ headers }) => pathOfHeader(headers.traceparent))
 let leadership: Leadership
 beforeEach(async () => {

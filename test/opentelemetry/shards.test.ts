@@ -2,11 +2,12 @@
 import { propagation } from '@opentelemetry/api'
 import { expect, test } from 'vitest'
 import { contextOf, linksTo } from '../../src/opentelemetry/index.js'
-import { clock, stageEachTest, written } from '../fleet/memory-stage.js'
-import { copied, createTopics, group, lead, numbers, until } from '../fleet/shards/stage.js'
+import { lead } from '../fleet/shards/leaders.js'
+import { copied, createTopics, group, numbers } from '../support/input-topic.js'
+import { clock, until, useCluster, withOrders, written } from '../support/memory.js'
 import { inSpan, named, pathOfHeader, recordEachTest } from './recorded-spans.js'
 
-stageEachTest()
+useCluster(withOrders)
 recordEachTest()
 
 test('a batch of ten traces links to all of them, and each output continues the trace of its input', async () => {

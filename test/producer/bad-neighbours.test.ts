@@ -1,13 +1,13 @@
 /** A call that cannot be written changes neither the order of the others nor what they write. */
 import { expect, test } from 'vitest'
-import { CoordinationClient, type Leadership } from '../../src/index.js'
-import { clock, cluster, failure, record, stageEachTest, values } from '../fleet/memory-stage.js'
+import type { Leadership } from '../../src/index.js'
+import { clock, cluster, failure, newClient, record, useCluster, values, withOrders } from '../support/memory.js'
 
-stageEachTest()
+useCluster(withOrders)
 
 /** A leadership that has looked the topic up, so that its calls are encoded at once. */
 async function acquire(): Promise<Leadership> {
-  const leadership = await clock.settle(new CoordinationClient({ kafka: cluster, runtime: clock }).acquire('pump'))
+  const leadership = await clock.settle(newClient().acquire('pump'))
   await clock.settle(leadership.send({ topic: 'orders', messages: [] }))
   return leadership
 }

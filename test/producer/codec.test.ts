@@ -1,13 +1,14 @@
 /** `send` with a codec, on a leadership and on an entity. */
 import { describe, expect, test } from 'vitest'
-import { type Codec, CoordinationClient, type Leadership } from '../../src/index.js'
-import { clock, cluster, failure, join, open, record, stageEachTest, values } from '../fleet/memory-stage.js'
+import type { Codec, Leadership } from '../../src/index.js'
+import { join, open } from '../fleet/members.js'
+import { clock, cluster, failure, newClient, record, useCluster, values, withOrders } from '../support/memory.js'
 
 const topic = 'orders'
 const codec: Codec<{ count: number }> = { encode: ({ count }) => `count ${count}` }
-const acquire = () => clock.settle(new CoordinationClient({ kafka: cluster, runtime: clock }).acquire('shop'))
+const acquire = () => clock.settle(newClient().acquire('shop'))
 
-stageEachTest()
+useCluster(withOrders)
 
 describe.each<[string, () => Promise<Pick<Leadership, 'send'>>]>([
   ['a leadership', acquire],

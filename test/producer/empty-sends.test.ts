@@ -1,21 +1,15 @@
 /** Sends of no messages: as with kafkajs they succeed, and as all guarded writes only while the broker accepts the token. */
 import { beforeEach, expect, test } from 'vitest'
 import type { Leadership } from '../../src/index.js'
-import { CoordinationClient } from '../../src/index.js'
-import { ManualClock } from '../../src/testing/clock.js'
-import { MemoryCluster } from '../../src/testing/memory/cluster.js'
+import { clock, cluster, newClient, useCluster } from '../support/memory.js'
 
 const nothing = { topic: 'jobs', messages: [] }
 
-let clock: ManualClock
-let cluster: MemoryCluster
 let leadership: Leadership
 
+useCluster({ topics: ['jobs'] })
 beforeEach(async () => {
-  clock = new ManualClock()
-  cluster = new MemoryCluster({ runtime: clock })
-  cluster.createTopic('jobs')
-  leadership = await clock.settle(new CoordinationClient({ kafka: cluster, runtime: clock }).acquire('pump'))
+  leadership = await clock.settle(newClient().acquire('pump'))
 })
 
 test('resolve with no positions, alone and beside others', async () => {

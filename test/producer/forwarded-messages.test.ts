@@ -4,11 +4,12 @@ import type { GuardedMessage } from '../../src/index.js'
 import type { ProducedRecord, RecordHeader } from '../../src/kafka/requests/connection.js'
 import { fakeLeadership } from '../../src/testing/index.js'
 import { seededRandom } from '../../src/testing/seeded-random.js'
-import { leader, valuesOf } from '../consumer/stage.js'
-import { clock, cluster, stageEachTest } from '../fleet/memory-stage.js'
-import { createTopics, group, lead, until } from '../fleet/shards/stage.js'
+import { leader, valuesOf } from '../consumer/readers.js'
+import { lead } from '../fleet/shards/leaders.js'
+import { createTopics, group } from '../support/input-topic.js'
+import { clock, cluster, until, useCluster, withOrders } from '../support/memory.js'
 
-stageEachTest()
+useCluster(withOrders)
 
 const stampNames = ['mandate-role', 'mandate-term', 'mandate-token']
 const names = ['a', 'b', '', 'ü', '0', '__proto__', 'constructor', 'toString', ...stampNames]

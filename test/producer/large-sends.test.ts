@@ -1,22 +1,17 @@
 /** Sends whose records together are larger than a batch of their topic may be. */
 import { afterEach, beforeEach, expect, test } from 'vitest'
-import type { Leadership } from '../../src/index.js'
-import { CoordinationClient } from '../../src/index.js'
-import { ManualClock } from '../../src/testing/clock.js'
-import { MemoryCluster } from '../../src/testing/memory/cluster.js'
+import type { CoordinationClient, Leadership } from '../../src/index.js'
+import { clock, cluster, newClient, useCluster } from '../support/memory.js'
 
 const limit = 65_536
 
-let clock: ManualClock
-let cluster: MemoryCluster
 let client: CoordinationClient
 let leadership: Leadership
 
+useCluster()
 beforeEach(async () => {
-  clock = new ManualClock()
-  cluster = new MemoryCluster({ runtime: clock })
   cluster.createTopic('images', { configs: { 'max.message.bytes': String(limit) } })
-  client = new CoordinationClient({ kafka: cluster, runtime: clock })
+  client = newClient()
   leadership = await clock.settle(client.acquire('camera'))
 })
 

@@ -1,16 +1,16 @@
 /** A lease that is shorter than the wait for a missing topic: the call is refused, and nothing else suffers. */
 import { beforeEach, describe, expect, test } from 'vitest'
 import { Fleet } from '../../src/fleet/index.js'
-import { CoordinationClient, type Leadership } from '../../src/index.js'
-import { clock, cluster, failure, record, stageEachTest, written } from '../fleet/memory-stage.js'
+import type { CoordinationClient, Leadership } from '../../src/index.js'
+import { clock, cluster, failure, newClient, record, useCluster, withOrders, written } from '../support/memory.js'
 
-stageEachTest()
+useCluster(withOrders)
 
 let client: CoordinationClient
 let leadership: Leadership
 
 beforeEach(async () => {
-  client = new CoordinationClient({ kafka: cluster, runtime: clock, leaseMs: 2_000 })
+  client = newClient({ leaseMs: 2_000 })
   leadership = await clock.settle(client.acquire('pump'))
 })
 

@@ -1,13 +1,12 @@
 /** More calls of `send` than the broker takes: they wait in order, up to a limit, and health tells of it. */
 import { describe, expect, test } from 'vitest'
 import { internalsOf } from '../../src/client/internals.js'
-import { type ClientOptions, CoordinationClient } from '../../src/index.js'
-import { clock, cluster, failure, join, open, record, stageEachTest, written } from '../fleet/memory-stage.js'
+import type { CoordinationClient } from '../../src/index.js'
+import { join, open } from '../fleet/members.js'
+import { clock, cluster, failure, newClient, record, useCluster, withOrders, written } from '../support/memory.js'
 
-stageEachTest()
+useCluster(withOrders)
 
-const clientWith = (options: Partial<ClientOptions>): CoordinationClient =>
-  new CoordinationClient({ kafka: cluster, runtime: clock, ...options })
 const backlogOf = (client: CoordinationClient): number => internalsOf(client).services.backlog.bytes
 const sized = (name: string | number, bytes: number) => record(`${name}`.padEnd(bytes))
 const namesWritten = async (): Promise<readonly string[]> => (await written()).map(({ value }) => String(value).trim())
@@ -15,7 +14,7 @@ const full = { code: 'TRANSPORT', retriable: true, message: expect.stringContain
 
 describe('calls beyond maxQueuedBytes', () => {
   test('keep their order, whatever their size, and let a transaction pass', async () => {
-    const leadership = await clock.settle(clientWith({ maxQueuedBytes: 3_000 }).acquire('pump'))
+    const leadership = await clock.settle(newClient({ maxQueuedBytes: 3_000 }).acquire('pump'))
     const sizes = { a: 1_000, b: 1_000, large: 10_000, small: 1 }
     const sends = Object.entries(sizes).map(([name, bytes]) => leadership.send(sized(name, bytes)))
     const passing = leadership.transact((transaction) => transaction.send(record('passing')))
@@ -24,7 +23,7 @@ describe('calls beyond maxQueuedBytes', () => {
   })
 
   test('have their own copy of the bytes', async () => {
-    const leadership = await clock.settle(clientWith({ maxQueuedBytes: 1 }).acquire('pump'))
+    const leadership = await clock.settle(newClient({ maxQueuedBytes: 1 }).acquire('pump'))
     const value = Buffer.alloc(1)
     const sends = [...'abc'].map((name) =>
       leadership.send({ topic: 'orders', messages: [{ value: value.fill(name) }] }),
@@ -34,14 +33,14 @@ describe('calls beyond maxQueuedBytes', () => {
   })
 
   test('are written before a resignation', async () => {
-    const leadership = await clock.settle(clientWith({ maxQueuedBytes: 1 }).acquire('pump'))
+    const leadership = await clock.settle(newClient({ maxQueuedBytes: 1 }).acquire('pump'))
     const sends = [...'abc'].map((name) => leadership.send(record(name)))
     await clock.settle(Promise.all([leadership.resign(), ...sends]))
     expect(await namesWritten()).toEqual([...'abc'])
   })
 
   test('all reject with the reason of the end of their term, and leave no backlog', async () => {
-    const client = clientWith({ maxQueuedBytes: 1_000 })
+    const client = newClient({ maxQueuedBytes: 1_000 })
     const leadership = await clock.settle(client.acquire('pump'))
     await clock.advance(50)
     await clock.settle(cluster.mint('pump'))
@@ -56,7 +55,7 @@ describe('calls beyond maxQueuedBytes', () => {
 
 describe('above maxBacklogBytes', () => {
   test('a call rejects at once, nothing of it is written, and later calls succeed', async () => {
-    const client = clientWith({ maxBacklogBytes: 25_000 })
+    const client = newClient({ maxBacklogBytes: 25_000 })
     const leadership = await clock.settle(client.acquire('pump'))
     const taken = [...'abc'].map((name) => leadership.send(sized(name, 10_000)))
     await expect(leadership.send(record('refused'))).rejects.toMatchObject(full)
@@ -67,7 +66,7 @@ describe('above maxBacklogBytes', () => {
   })
 
   test('health is bad for a lease, although other calls succeed', async () => {
-    const client = clientWith({ maxBacklogBytes: 1 })
+    const client = newClient({ maxBacklogBytes: 1 })
     const leadership = await clock.settle(client.acquire('pump'))
     await clock.settle(Promise.allSettled([...'ab'].map((name) => leadership.send(record(name)))))
     await clock.advance(29_000)
@@ -77,7 +76,7 @@ describe('above maxBacklogBytes', () => {
   })
 
   test('a caller that repeats at once lets the backlog drain', async () => {
-    const leadership = await clock.settle(clientWith({ maxBacklogBytes: 1 }).acquire('pump'))
+    const leadership = await clock.settle(newClient({ maxBacklogBytes: 1 }).acquire('pump'))
     const repeat = async (): Promise<void> => {
       for (let left = 10_000; left > 0; left--) if (await leadership.send(record('b')).catch(() => false)) return
     }
@@ -86,7 +85,7 @@ describe('above maxBacklogBytes', () => {
   })
 
   test('a bad call is still CONFIG, and offsets alone are committed', async () => {
-    const leadership = await clock.settle(clientWith({ maxBacklogBytes: 1 }).acquire('pump'))
+    const leadership = await clock.settle(newClient({ maxBacklogBytes: 1 }).acquire('pump'))
     const offsets = { consumerGroupId: 'g', topics: [{ topic: 'orders', partitions: [{ partition: 0, offset: '1' }] }] }
     const taken = [leadership.send(record('a')), leadership.send([], { offsets })]
     await expect(leadership.send({ topic: '', messages: [] })).rejects.toMatchObject({ code: 'CONFIG' })
@@ -94,7 +93,7 @@ describe('above maxBacklogBytes', () => {
   })
 
   test('all roles of a client share the limit, but one that has no other call may send', async () => {
-    const client = clientWith({ maxBacklogBytes: 25_000 })
+    const client = newClient({ maxBacklogBytes: 25_000 })
     const [loud, quiet] = await clock.settle(Promise.all([client.acquire('loud'), client.acquire('quiet')]))
     const taken = [loud.send(sized('loud', 50_000)), quiet.send(record('quiet'))]
     await expect(quiet.send(record('refused'))).rejects.toMatchObject(full)
@@ -125,7 +124,7 @@ describe('above maxBacklogBytes', () => {
 })
 
 test('health names a backlog that has waited for half a lease, while renewals go on', async () => {
-  const client = clientWith({ maxQueuedBytes: 100_000 })
+  const client = newClient({ maxQueuedBytes: 100_000 })
   const leadership = await clock.settle(client.acquire('pump'))
   cluster.rule({ api: 'Produce', times: 1_000 }, { do: 'delay', ms: 1_000 })
   const sends = Array.from({ length: 40 }, (_, index) => leadership.send(sized(index, 90_000)))

@@ -1,31 +1,22 @@
 /** Records of the library that commit with a `send`: the positions of tracked offsets, and the role's note. */
 import { subscribe, unsubscribe } from 'node:diagnostics_channel'
 import { describe, expect, onTestFinished, test } from 'vitest'
-import { CoordinationClient, type Leadership, type Sendable } from '../../src/index.js'
+import type { Leadership, Sendable } from '../../src/index.js'
 import { noStamp } from '../../src/kafka/wire/bytes/record-buffer.js'
 import type { SendOptions } from '../../src/producer/call.js'
 import { prepareSend } from '../../src/producer/records.js'
 import { TrackedOffsets } from '../../src/producer/tracked-offsets.js'
 import { fakeEntity, fakeLeadership } from '../../src/testing/index.js'
-import {
-  clock,
-  cluster,
-  failure,
-  join,
-  leaveInDoubt,
-  open,
-  record,
-  stageEachTest,
-  written,
-} from '../fleet/memory-stage.js'
+import { join, leaveInDoubt, open } from '../fleet/members.js'
+import { clock, cluster, failure, newClient, record, useCluster, withOrders, written } from '../support/memory.js'
 
-stageEachTest()
+useCluster(withOrders)
 
 const notes = '__coordination_notes'
 const fleet = '__coordination_fleet'
 
 const acquire = (options: { compression?: 'gzip' } = {}): Promise<Leadership> =>
-  clock.settle(new CoordinationClient({ kafka: cluster, runtime: clock, ...options }).acquire('pump'))
+  clock.settle(newClient(options).acquire('pump'))
 
 const ways = {
   send: (leadership: Leadership, records: Sendable, options: SendOptions) => leadership.send(records, options),

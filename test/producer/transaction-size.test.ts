@@ -1,16 +1,15 @@
 import { expect, test } from 'vitest'
-import { CoordinationClient } from '../../src/index.js'
 import { TransactionSize } from '../../src/producer/transaction-size.js'
 import { ManualClock } from '../../src/testing/clock.js'
-import { MemoryCluster } from '../../src/testing/memory/cluster.js'
+import { clock, cluster, freshCluster, newClient } from '../support/memory.js'
 
 const renewIntervalMs = 10_000
 
 function begin() {
-  const clock = new ManualClock()
+  freshCluster()
   const size = new TransactionSize(clock, renewIntervalMs)
   const transaction = (bytes: number, tookMs: number) => size.learnFrom(bytes, async () => await clock.advance(tookMs))
-  return { clock, size, transaction }
+  return { size, transaction }
 }
 
 test('grows to 8 MiB while full transactions are quick, and not by small ones', async () => {
@@ -23,7 +22,7 @@ test('grows to 8 MiB while full transactions are quick, and not by small ones', 
 })
 
 test('shrinks by as much as a transaction was too slow, also one that failed, and grows again later', async () => {
-  const { clock, size, transaction } = begin()
+  const { size, transaction } = begin()
   for (let count = 0; count < 10; count++) await transaction(size.bytes, 20)
   const slow = size.learnFrom(size.bytes, async () => {
     await clock.advance(8_000)
@@ -48,10 +47,8 @@ test.each([
 })
 
 test('lets 512 records of 1 KB share the first transaction of a term', async () => {
-  const clock = new ManualClock()
-  const cluster = new MemoryCluster({ runtime: clock })
-  cluster.createTopic('jobs')
-  const client = new CoordinationClient({ kafka: cluster, runtime: clock })
+  freshCluster({ topics: ['jobs'] })
+  const client = newClient()
   const leadership = await clock.settle(client.acquire('pump'))
   const commits = cluster.rule({ api: 'EndTxn', times: 100 }, { do: 'delay', ms: 0 })
   const value = Buffer.alloc(1_000)

@@ -5,11 +5,10 @@ import { coordinationError } from '../../src/base/errors.js'
 import { leasePolicy } from '../../src/election/policy.js'
 import { parseMemberId, parseRole } from '../../src/format/names.js'
 import { FencingToken } from '../../src/format/token.js'
-import { CoordinationClient } from '../../src/index.js'
 import type { TermHealth } from '../../src/services/health.js'
 import { HealthRegistry } from '../../src/services/health.js'
 import { ManualClock } from '../../src/testing/clock.js'
-import { MemoryCluster } from '../../src/testing/memory/cluster.js'
+import { clock, cluster, freshCluster, newClient } from '../support/memory.js'
 
 const policy = leasePolicy({ leaseMs: 10_000 })
 const role = parseRole('controller')
@@ -186,11 +185,8 @@ describe('a leader', () => {
 
 describe('who leads, without a request', () => {
   test('is told by a leader, a standby, and both while the cluster is away', async () => {
-    const clock = new ManualClock()
-    const cluster = new MemoryCluster({ runtime: clock, brokers: 1 })
-    const [one, two] = ['one', 'two'].map(
-      (memberId) => new CoordinationClient({ kafka: cluster, runtime: clock, memberId }),
-    )
+    freshCluster({ brokers: 1 })
+    const [one, two] = ['one', 'two'].map((memberId) => newClient({ memberId }))
     if (one === undefined || two === undefined) throw new Error('there are two clients')
     const holders = (): unknown[] => [one, two].map((client) => client.health().roles[0]?.holder)
     await clock.settle(one.acquire('pump'))

@@ -6,7 +6,7 @@ import { Fleet } from '../../src/fleet/index.js'
 import { CoordinationClient } from '../../src/index.js'
 import { transactionKey } from '../../src/kafka/requests/coordinator.js'
 import { ManualClock } from '../../src/testing/index.js'
-import { clusterWithStates } from '../support/memory-stage.js'
+import { clusterWithStates } from '../support/states-topic.js'
 
 test('the roles of former members are dropped with their coordinators, and a forgotten role can be led again', async () => {
   const clock = new ManualClock()

@@ -1,17 +1,16 @@
 /** A client that starts after the coordination topic was given partitions: it must not take the roles of before for vacant. */
 import { expect, test } from 'vitest'
-import { CoordinationClient, parseRole, rolePartition } from '../../src/index.js'
+import { parseRole, rolePartition } from '../../src/index.js'
 import type { ConnectableCluster } from '../../src/kafka/requests/connection.js'
-import { ManualClock } from '../../src/testing/clock.js'
-import { MemoryCluster } from '../../src/testing/memory/cluster.js'
 import { interposed } from '../support/interposed.js'
+import { clock, cluster, freshCluster, newClient } from '../support/memory.js'
 
 const topic = '__coordination_state'
 const before = 10
 const now = 12
 
 /** The cluster as it was before the topic got its last partitions. */
-const withFewerPartitions = (cluster: MemoryCluster): ConnectableCluster =>
+const withFewerPartitions = (): ConnectableCluster =>
   interposed(cluster, async ({ request }, pass) => {
     const answer = await pass()
     if (request.api !== 'Metadata' || !('topics' in answer)) return answer
@@ -22,15 +21,14 @@ const withFewerPartitions = (cluster: MemoryCluster): ConnectableCluster =>
   })
 
 test('the role of a live leader is not taken, and the error names the former count', async () => {
-  const clock = new ManualClock()
-  const cluster = new MemoryCluster({ runtime: clock })
-  const maker = new CoordinationClient({ kafka: cluster, runtime: clock, partitions: now })
+  freshCluster()
+  const maker = newClient({ partitions: now })
   await clock.settle(maker.prepareTopic())
-  const leader = new CoordinationClient({ kafka: withFewerPartitions(cluster), runtime: clock })
+  const leader = newClient({ kafka: withFewerPartitions() })
   const roles = Array.from({ length: 200 }, (_, index) => parseRole(`role-${index}`))
   const moved = roles.filter((role) => rolePartition(role, before) !== rolePartition(role, now)).slice(0, 20)
   const leaderships = await clock.settle(Promise.all(moved.map((role) => leader.acquire(role))))
-  const newcomer = new CoordinationClient({ kafka: cluster, runtime: clock })
+  const newcomer = newClient()
   for (const role of moved.slice(0, 5)) {
     await expect(clock.settle(newcomer.acquire(role))).rejects.toMatchObject({
       code: 'TOPIC',
@@ -38,7 +36,7 @@ test('the role of a live leader is not taken, and the error names the former cou
       found: String(now),
     })
   }
-  const observer = new CoordinationClient({ kafka: cluster, runtime: clock })
+  const observer = newClient()
   await expect(clock.settle(observer.describe(moved[0] ?? ''))).rejects.toMatchObject({ code: 'TOPIC' })
   await clock.advance(20_000)
   expect(leaderships.every(({ signal }) => !signal.aborted)).toBe(true)

@@ -1,13 +1,13 @@
 /** The findings of `verify` on the size of topics: its rules, its estimate against logs of a known size, and both on a cluster in memory. */
 import { describe, expect, test } from 'vitest'
-import { CoordinationClient, type VerifyFinding } from '../../src/index.js'
+import type { VerifyFinding } from '../../src/index.js'
 import { growthSettings } from '../../src/kafka/requests/topic-creation.js'
 import { bytesOf } from '../../src/testing/memory/log.js'
 import { seededRandom } from '../../src/testing/seeded-random.js'
 import { type GrowthFacts, judgeGrowth, type PartitionSize } from '../../src/verify/growth-findings.js'
 import { SizeEstimate } from '../../src/verify/size-estimate.js'
-import { clock, cluster, stageEachTest } from '../fleet/memory-stage.js'
 import { registrationRecord } from '../support/hand-writer.js'
+import { clock, cluster, newClient, useCluster, withOrders } from '../support/memory.js'
 
 const mebibyte = 1024 * 1024
 const hourMs = 3_600_000
@@ -123,9 +123,8 @@ test('the estimate of a compacted log is within a quarter of its size, at any ag
 })
 
 describe('on a cluster', () => {
-  stageEachTest()
+  useCluster(withOrders)
   const state = '__coordination_fleet-wallets'
-  const newClient = (): CoordinationClient => new CoordinationClient({ kafka: cluster, runtime: clock })
   const prepare = (durable = ['wallets']) =>
     clock.settle(newClient().prepareTopic({ notes: true, durable, statePartitions: 1 }))
   const verify = async (code: string): Promise<readonly VerifyFinding[]> =>
@@ -186,7 +185,7 @@ describe('on a cluster', () => {
 
   test('a role is not called dead because the time ended before its lease was read', async () => {
     const topic = '__coordination_state'
-    await clock.settle(new CoordinationClient({ kafka: cluster, runtime: clock, partitions: 1 }).prepareTopic())
+    await clock.settle(newClient({ partitions: 1 }).prepareTopic())
     const registration = registrationRecord('role', 'm')
     const record = { key: Buffer.from(registration.key ?? ''), value: Buffer.from(registration.value ?? '') }
     cluster.append(topic, 0, { records: [{ ...record, headers: [], timestamp: 0n }] })

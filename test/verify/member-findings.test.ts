@@ -1,25 +1,18 @@
 /** The findings of `verify` about the addresses of a fleet's members. */
-import { beforeEach, expect, test } from 'vitest'
+import { expect, test } from 'vitest'
 import { Fleet } from '../../src/fleet/index.js'
-import { CoordinationClient } from '../../src/index.js'
-import { ManualClock, MemoryCluster } from '../../src/testing/index.js'
+import { clock, newClient, useCluster } from '../support/memory.js'
 
-let runtime: ManualClock
-let kafka: MemoryCluster
-
-beforeEach(() => {
-  runtime = new ManualClock()
-  kafka = new MemoryCluster({ runtime })
-})
+useCluster()
 
 async function join(memberId: string, address: string | undefined, name = 'tenants'): Promise<Fleet> {
-  const fleet = new Fleet({ client: new CoordinationClient({ kafka, runtime, memberId }), name, address })
-  await runtime.settle(fleet.join())
+  const fleet = new Fleet({ client: newClient({ memberId }), name, address })
+  await clock.settle(fleet.join())
   return fleet
 }
 
 async function warnings(): Promise<readonly string[]> {
-  const findings = await runtime.settle(new CoordinationClient({ kafka, runtime }).verify())
+  const findings = await clock.settle(newClient().verify())
   return findings
     .filter(({ code, severity }) => code === 'member-address' && severity === 'warning')
     .map(({ found }) => found)
@@ -34,7 +27,7 @@ test('equal addresses are found however they are spelt, until one of the members
   await join('a', 'http://tenants.invalid')
   const second = await join('b', 'http://Tenants.invalid:80/')
   expect(await warnings()).toEqual(["in the fleet 'tenants', 'a' and 'b' have the same address http://tenants.invalid"])
-  await runtime.settle(second.leave())
+  await clock.settle(second.leave())
   expect(await warnings()).toEqual([])
 })
 

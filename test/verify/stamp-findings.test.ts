@@ -1,28 +1,21 @@
 /** The findings of `verify` about roles that are named like entities. */
-import { beforeEach, expect, test } from 'vitest'
+import { expect, test } from 'vitest'
 import { Fleet } from '../../src/fleet/index.js'
-import { CoordinationClient } from '../../src/index.js'
-import { ManualClock, MemoryCluster } from '../../src/testing/index.js'
 import type { VerifyFinding } from '../../src/verify/finding.js'
+import { clock, newClient, useCluster } from '../support/memory.js'
 
-let runtime: ManualClock
-let kafka: MemoryCluster
-
-beforeEach(() => {
-  runtime = new ManualClock()
-  kafka = new MemoryCluster({ runtime })
-})
+useCluster()
 
 async function serve(memberId: string, entities: readonly string[]): Promise<void> {
-  const fleet = new Fleet({ client: new CoordinationClient({ kafka, runtime, memberId }), name: 'f' })
-  await runtime.settle(fleet.join())
-  for (const entity of entities) await runtime.settle(fleet.open(entity))
+  const fleet = new Fleet({ client: newClient({ memberId }), name: 'f' })
+  await clock.settle(fleet.join())
+  for (const entity of entities) await clock.settle(fleet.open(entity))
 }
 
 async function clashesWith(roles: readonly string[]): Promise<readonly VerifyFinding[]> {
-  const client = new CoordinationClient({ kafka, runtime })
-  for (const role of roles) await runtime.settle(client.acquire(role))
-  return (await runtime.settle(client.verify())).filter(({ code }) => code === 'stamp-clash')
+  const client = newClient()
+  for (const role of roles) await clock.settle(client.acquire(role))
+  return (await clock.settle(client.verify())).filter(({ code }) => code === 'stamp-clash')
 }
 
 test('each role that is named like an entity gets a warning', async () => {

@@ -2,10 +2,10 @@
 import { describe, expect, test } from 'vitest'
 import type { ClientOptions, PrepareTopicOptions } from '../../src/index.js'
 import type { ArrivedRequest } from '../../src/testing/memory/fault-rules.js'
-import { balanceOf, joined, overwrite, pod, stateTopic, wallet } from '../fleet/durable/stage.js'
-import { clock, cluster, failure, stageEachTest } from '../fleet/memory-stage.js'
+import { balanceOf, joined, overwrite, pod, stateTopic, wallet } from '../fleet/durable/wallets.js'
+import { clock, cluster, failure, useCluster, withOrders } from '../support/memory.js'
 
-stageEachTest({ brokers: 3 })
+useCluster({ ...withOrders, brokers: 3 })
 
 const configs = {
   'cleanup.policy': 'compact',

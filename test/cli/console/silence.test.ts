@@ -1,16 +1,17 @@
 /** What the console says of a member that was killed, on virtual time. */
-import { expect, onTestFinished, test } from 'vitest'
+import { expect, test } from 'vitest'
 import { FleetRegistry } from '../../../src/cli/console/fleet-registry.js'
 import { roleJson } from '../../../src/cli/console/role-json.js'
 import { Fleet } from '../../../src/fleet/index.js'
-import { Stage } from '../../system/known-failures/stage.js'
+import { clock } from '../../support/memory.js'
+import { killProcess, startProcess, useProcesses } from '../../support/memory-processes.js'
+
+useProcesses()
 
 async function start(wallOffsetMs = 0) {
-  const stage = new Stage()
-  onTestFinished(() => stage.close())
-  const pod = stage.member('pod', { wallOffsetMs })
-  await stage.settle(new Fleet({ client: pod.client, name: 'f' }).join())
-  const { client } = stage.member('console')
+  const pod = startProcess('pod', { wallOffsetMs })
+  await clock.settle(new Fleet({ client: pod.client, name: 'f' }).join())
+  const { client } = startProcess('console')
   const fleet = new Fleet({ client, name: 'f' })
   const changed: string[] = []
   const registry = new FleetRegistry(
@@ -20,19 +21,19 @@ async function start(wallOffsetMs = 0) {
   /** Lists every 2 s, as the console does while a page is open. */
   async function watch(ms: number) {
     for (let left = ms; ; left -= 2_000) {
-      const roles = await stage.settle(client.roles())
-      await stage.settle(registry.refresh(roles, {}))
+      const roles = await clock.settle(client.roles())
+      await clock.settle(registry.refresh(roles, {}))
       if (left <= 0) return roles[0] && registry.placeOf(roles[0])?.member
-      await stage.clock.advance(2_000)
+      await clock.advance(2_000)
     }
   }
-  return { stage, pod, client, registry, changed, watch }
+  return { pod, client, registry, changed, watch }
 }
 
 test.each([0, -600_000, 600_000])('it is late after half a lease, with its clock off by %i ms', async (offsetMs) => {
-  const { stage, pod, changed, watch } = await start(offsetMs)
+  const { pod, changed, watch } = await start(offsetMs)
   expect(await watch(22_000)).toMatchObject({ state: 'live', isLate: false })
-  stage.kill(pod)
+  killProcess(pod)
   changed.length = 0
   const member = await watch(18_000)
   expect(member).toMatchObject({ state: 'live', isLate: true })
@@ -46,18 +47,18 @@ test.each([
   [45_000, 'unproven', false],
   [900_000, 'expired', false],
 ])('a console that starts %i ms later calls it %s', async (ms, state, isLate) => {
-  const { stage, pod, watch } = await start()
-  stage.kill(pod)
-  await stage.clock.advance(ms)
+  const { pod, watch } = await start()
+  killProcess(pod)
+  await clock.advance(ms)
   expect(await watch(0)).toMatchObject({ state, isLate, silentMs: expect.closeTo(ms, -4) })
 })
 
 test('the time since it was heard goes on while nothing is listed', async () => {
-  const { stage, pod, client, registry, watch } = await start()
-  stage.kill(pod)
-  await stage.clock.advance(900_000)
+  const { pod, client, registry, watch } = await start()
+  killProcess(pod)
+  await clock.advance(900_000)
   await watch(0)
-  const status = await stage.settle(client.describe('f/pod'))
+  const status = await clock.settle(client.describe('f/pod'))
   const view = { status, putAt: 0, changedAt: undefined, findings: [], isOutdated: false }
   expect(roleJson('f/pod', view, registry, 3_600_000)).toMatchObject({
     state: 'expired',
@@ -67,12 +68,12 @@ test('the time since it was heard goes on while nothing is listed', async () => 
 })
 
 test('it is expired as soon as the watch says so, without a further list', async () => {
-  const { stage, pod, client, registry, watch } = await start()
+  const { pod, client, registry, watch } = await start()
   expect(await watch(12_000)).toMatchObject({ state: 'live' })
-  stage.kill(pod)
+  killProcess(pod)
   async function untilExpired() {
     for await (const status of client.watch()) if (status.state === 'expired') return registry.placeOf(status)
     return undefined
   }
-  expect(await stage.settle(untilExpired())).toMatchObject({ member: { state: 'expired', silentMs: 30_000 } })
+  expect(await clock.settle(untilExpired())).toMatchObject({ member: { state: 'expired', silentMs: 30_000 } })
 })

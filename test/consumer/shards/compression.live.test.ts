@@ -9,10 +9,10 @@ import { ZSTDDecoder } from 'zstddec'
 import type { ConsumedMessage } from '../../../src/fleet/index.js'
 import { CoordinationClient } from '../../../src/index.js'
 import { LiveStage } from '../../fleet/shards/live-stage.js'
-import { numbers } from '../../fleet/shards/stage.js'
 import { aborted } from '../../support/aborted.js'
 import { eventually } from '../../support/eventually.js'
 import { rounds, tell } from '../../support/form.js'
+import { numbers } from '../../support/input-topic.js'
 import { describeWithKafka } from '../../tools/brokers/suites.js'
 
 const { CompressionCodecs, CompressionTypes } = kafkajs

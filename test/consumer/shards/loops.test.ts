@@ -1,10 +1,11 @@
 /** Read loops that do not await a send, catch its error, or break off. */
 import { describe, expect, test } from 'vitest'
 import type { Batch, Shard } from '../../../src/fleet/index.js'
-import { clock, cluster, failure, pause, stageEachTest } from '../../fleet/memory-stage.js'
-import { copied, copy, createTopics, group, lead, numbers, offsetOf, until, write } from '../../fleet/shards/stage.js'
+import { copy, lead } from '../../fleet/shards/leaders.js'
+import { copied, createTopics, group, numbers, offsetOf, write } from '../../support/input-topic.js'
+import { clock, cluster, failure, pause, until, useCluster, withOrders } from '../../support/memory.js'
 
-stageEachTest()
+useCluster(withOrders)
 
 const send = (shard: Shard, { messages, offsets }: Batch) =>
   shard.send({ topic: 'out', messages: messages.map(({ value }) => ({ value })) }, { offsets })

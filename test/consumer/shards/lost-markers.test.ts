@@ -3,11 +3,12 @@ import { expect, test } from 'vitest'
 import type { Shard } from '../../../src/fleet/index.js'
 import { keyPartition } from '../../../src/format/partition.js'
 import { decodePositionRow } from '../../../src/format/position.js'
-import { clock, cluster, stageEachTest } from '../../fleet/memory-stage.js'
-import { copied, createTopics, lead, until, write } from '../../fleet/shards/stage.js'
+import { lead } from '../../fleet/shards/leaders.js'
+import { copied, createTopics, write } from '../../support/input-topic.js'
 import { loseMarkers } from '../../support/lost-markers.js'
+import { clock, cluster, until, useCluster, withOrders } from '../../support/memory.js'
 
-stageEachTest()
+useCluster(withOrders)
 
 const groupId = 'copies'
 const [topic, partition] = ['__coordination_fleet', keyPartition(Buffer.from(groupId), 16)]

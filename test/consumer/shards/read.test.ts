@@ -5,26 +5,23 @@ import { sleep } from '../../../src/base/runtime.js'
 import type { Batch, Shard } from '../../../src/fleet/index.js'
 import type { RequestMatch } from '../../../src/testing/memory/fault-rules.js'
 import { Partition } from '../../../src/testing/memory/partition.js'
-import { clock, cluster, failure, stageEachTest } from '../../fleet/memory-stage.js'
+import { copy, lead, leaseMs } from '../../fleet/shards/leaders.js'
+import { aborted } from '../../support/aborted.js'
 import {
   ask,
   copied,
-  copy,
   createTopics,
   group,
-  lead,
-  leaseMs,
   numbers,
   offsetOf,
   offsetsAt,
   openTransaction,
   recordOf,
-  until,
   write,
-} from '../../fleet/shards/stage.js'
-import { aborted } from '../../support/aborted.js'
+} from '../../support/input-topic.js'
+import { clock, cluster, failure, until, useCluster, withOrders } from '../../support/memory.js'
 
-stageEachTest()
+useCluster(withOrders)
 
 const storeOffset = (offset: bigint) =>
   ask({ api: 'OffsetCommit', generationId: -1, memberId: '', ...offsetsAt(offset) })

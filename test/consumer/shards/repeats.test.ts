@@ -1,21 +1,11 @@
 /** Cases in which a shard could repeat or skip messages without a word. */
 import { expect, test } from 'vitest'
 import { deferred } from '../../../src/base/deferred.js'
-import { clock, cluster, stageEachTest } from '../../fleet/memory-stage.js'
-import {
-  ask,
-  copied,
-  copy,
-  createTopics,
-  group,
-  lead,
-  numbers,
-  offsetOf,
-  until,
-  write,
-} from '../../fleet/shards/stage.js'
+import { copy, lead } from '../../fleet/shards/leaders.js'
+import { ask, copied, createTopics, group, numbers, offsetOf, write } from '../../support/input-topic.js'
+import { clock, cluster, until, useCluster, withOrders } from '../../support/memory.js'
 
-stageEachTest()
+useCluster(withOrders)
 
 test('a group that has lost its offsets goes on at the stored position', async () => {
   createTopics(2)

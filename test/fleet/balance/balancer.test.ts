@@ -3,11 +3,12 @@ import { once } from 'node:events'
 import { expect, test } from 'vitest'
 import { decodeFleetKey } from '../../../src/format/fleet/key.js'
 import { decodeLoadRow } from '../../../src/format/fleet/load.js'
-import type { Process } from '../memory-stage.js'
-import { clock, cluster, join, open, pause, record, stageEachTest, use } from '../memory-stage.js'
+import { clock, cluster, pause, record, useCluster, withOrders } from '../../support/memory.js'
+import type { Process } from '../members.js'
+import { join, open, use } from '../members.js'
 import { carryOut, operatorOf } from '../operate/operator.js'
 
-stageEachTest()
+useCluster(withOrders)
 
 const membersOf = ({ fleet }: Process) => clock.settle(fleet.members())
 

@@ -1,10 +1,10 @@
 /** What requests through `forward` count towards `maxHandles` and `maxBytesPerSecond`. */
 import { once } from 'node:events'
 import { expect, test } from 'vitest'
-import { clock, stageEachTest } from '../memory-stage.js'
-import { call, driven, member, nextRequest, ownerAndOther } from '../routing/http-stage.js'
+import { clock, useCluster, withOrders } from '../../support/memory.js'
+import { call, driven, member, nextRequest, ownerAndOther } from '../routing/http-members.js'
 
-stageEachTest()
+useCluster(withOrders)
 
 test('a request and its `open` are one handle, and a request over the limit gets 503', async () => {
   const { owner, other } = await ownerAndOther({ maxHandles: 2 })

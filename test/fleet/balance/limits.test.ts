@@ -1,9 +1,10 @@
 /** The options `cost`, `maxBytesPerSecond` and `maxHandles`, on a cluster in memory. */
 import { expect, test } from 'vitest'
-import type { Process } from '../memory-stage.js'
-import { clock, failure, join, open, record, stageEachTest, use } from '../memory-stage.js'
+import { clock, failure, record, useCluster, withOrders } from '../../support/memory.js'
+import type { Process } from '../members.js'
+import { join, open, use } from '../members.js'
 
-stageEachTest()
+useCluster(withOrders)
 
 const membersOf = ({ fleet }: Process) => clock.settle(fleet.members())
 

@@ -4,10 +4,11 @@ import type { DurableEntity } from '../../../src/fleet/index.js'
 import { rolePartition } from '../../../src/format/partition.js'
 import { longPollMs } from '../../../src/topics/read/long-poll.js'
 import { interposed } from '../../support/interposed.js'
-import { balanceOf, joined, outcomes, type Pod, pod, type Wallet, wallet } from '../durable/stage.js'
-import { clock, cluster, join, open, pause, record, stageEachTest, written } from '../memory-stage.js'
+import { clock, cluster, pause, record, useCluster, withOrders, written } from '../../support/memory.js'
+import { balanceOf, joined, outcomes, type Pod, pod, type Wallet, wallet } from '../durable/wallets.js'
+import { join, open } from '../members.js'
 
-stageEachTest({ brokers: 3 })
+useCluster({ ...withOrders, brokers: 3 })
 
 const fleetTopic = '__coordination_fleet'
 const coordinationTopic = '__coordination_state'

@@ -3,10 +3,10 @@ import { expect, test } from 'vitest'
 import { lastOutage } from '../../../src/fleet/cleanup/eviction-order.js'
 import { code } from '../../../src/testing/memory/codes.js'
 import type { Rule } from '../../../src/testing/memory/fault-rules.js'
-import { clock, cluster, stageEachTest } from '../memory-stage.js'
+import { clock, cluster, useCluster, withOrders } from '../../support/memory.js'
 import { joinWatched, leaseMs, removedRows } from '../watched-fleet.js'
 
-stageEachTest()
+useCluster(withOrders)
 
 const evictions = (): number => removedRows().filter((kind) => kind === 'member').length
 const isOf = (member: string) => (arrived: { readonly request: object }) =>

@@ -4,13 +4,12 @@ import { sleep, wallNow } from '../../../src/base/runtime.js'
 import { parseEntityName } from '../../../src/format/fleet/names.js'
 import { fleetPartitions } from '../../../src/format/fleet/topic.js'
 import { rolePartition } from '../../../src/format/partition.js'
-import { CoordinationClient } from '../../../src/index.js'
 import type { ProducedRecord } from '../../../src/kafka/requests/connection.js'
+import { clock, cluster, failure, newClient, record, useCluster, values, withOrders } from '../../support/memory.js'
 import { entityRecord, fleet } from '../fleet-member.js'
-import { clock, cluster, failure, record, stageEachTest, values } from '../memory-stage.js'
 import { joinWatched, leaseMs, removedRows } from '../watched-fleet.js'
 
-stageEachTest()
+useCluster(withOrders)
 
 function hang(id: string, topic = 'orders', partition = 0, row?: ProducedRecord): void {
   const { producerId = -1n, producerEpoch = -1 } = cluster.transactionalId(id) ?? {}
@@ -46,7 +45,7 @@ test('that of another id is reported once, and its id is not minted', async () =
 test('a transaction that is only long is left alone', async () => {
   const { entity, warnings } = await joinWatched('a')
   await clock.settle(entity.send(record('first')))
-  const client = new CoordinationClient({ kafka: cluster, runtime: clock, leaseMs: 20 * leaseMs })
+  const client = newClient({ leaseMs: 20 * leaseMs })
   const leadership = await clock.settle(client.acquire('tenants/slow'))
   await clock.settle(
     leadership.transact(async (transaction) => {

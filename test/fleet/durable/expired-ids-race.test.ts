@@ -4,10 +4,10 @@ import { deferred } from '../../../src/base/deferred.js'
 import { sleep } from '../../../src/base/runtime.js'
 import { VacantWrites } from '../../../src/fleet/member/vacant-writes.js'
 import { interposed } from '../../support/interposed.js'
-import { clock, cluster, stageEachTest } from '../memory-stage.js'
-import { balanceOf, debit, joined, partitionOf, stateTopic, wallet } from './stage.js'
+import { clock, cluster, useCluster, withOrders } from '../../support/memory.js'
+import { balanceOf, debit, joined, partitionOf, stateTopic, wallet } from './wallets.js'
 
-stageEachTest()
+useCluster(withOrders)
 
 const idMs = 20_000
 const invalidRecord = 87

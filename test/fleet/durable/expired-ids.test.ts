@@ -5,8 +5,8 @@ import type { LastTerm } from '../../../src/fleet/index.js'
 import { fleetTopic } from '../../../src/format/fleet/topic.js'
 import type { ArrivedRequest } from '../../../src/testing/memory/fault-rules.js'
 import { rounds } from '../../support/form.js'
-import { SimulatedProcess } from '../../system/sim/simulated-process.js'
-import { clock, cluster, stageEachTest } from '../memory-stage.js'
+import { clock, cluster, useCluster, withOrders } from '../../support/memory.js'
+import { SimulatedProcess } from '../../support/simulated-process.js'
 import {
   balanceOf,
   debit,
@@ -19,9 +19,9 @@ import {
   stateTopic,
   stored,
   wallet,
-} from './stage.js'
+} from './wallets.js'
 
-stageEachTest()
+useCluster(withOrders)
 // Two of these tests take seconds of CPU time, and a busy machine must not fail them.
 vi.setConfig({ testTimeout: 120_000 })
 

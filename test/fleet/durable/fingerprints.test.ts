@@ -1,10 +1,10 @@
 /** A known id with another fingerprint is refused. */
 import { expect, test } from 'vitest'
 import { fakeEntity } from '../../../src/testing/index.js'
-import { clock, failure, stageEachTest } from '../memory-stage.js'
-import { balanceOf, debit, joined, outcomes, type Wallet, wallet } from './stage.js'
+import { clock, failure, useCluster, withOrders } from '../../support/memory.js'
+import { balanceOf, debit, joined, outcomes, type Wallet, wallet } from './wallets.js'
 
-stageEachTest()
+useCluster(withOrders)
 
 const hold = { id: '4711', fingerprint: 'hold' }
 const capture = { id: '4711', fingerprint: 'capture' }

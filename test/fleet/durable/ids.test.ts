@@ -4,11 +4,11 @@ import { expect, test } from 'vitest'
 import type { Runtime } from '../../../src/base/runtime.js'
 import { type LoadedIds, type RememberedId, RememberedIds } from '../../../src/fleet/durable/remembered-ids.js'
 import { decodeIdsHeader, decodeIdsRecord, type StoredId } from '../../../src/format/fleet/state.js'
-import { SimulatedProcess } from '../../system/sim/simulated-process.js'
-import { clock, cluster, failure, stageEachTest } from '../memory-stage.js'
-import { balanceOf, debit, joined, outcomes, partitionOf, stateTopic, stored, wallet } from './stage.js'
+import { clock, cluster, failure, useCluster, withOrders } from '../../support/memory.js'
+import { SimulatedProcess } from '../../support/simulated-process.js'
+import { balanceOf, debit, joined, outcomes, partitionOf, stateTopic, stored, wallet } from './wallets.js'
 
-stageEachTest()
+useCluster(withOrders)
 
 const never = (): never => {
   throw new Error('it ran again')

@@ -2,10 +2,11 @@
 import { expect, test } from 'vitest'
 import type { ArrivedRequest } from '../../../src/testing/memory/fault-rules.js'
 import { loseMarkers } from '../../support/lost-markers.js'
-import { clock, cluster, failure, leaveInDoubt, stageEachTest, values } from '../memory-stage.js'
-import { balanceAfter, debit, joined, type Pod, partitionOf, stateTopic, stored, wallet } from './stage.js'
+import { clock, cluster, failure, useCluster, values, withOrders } from '../../support/memory.js'
+import { leaveInDoubt } from '../members.js'
+import { balanceAfter, debit, joined, type Pod, partitionOf, stateTopic, stored, wallet } from './wallets.js'
 
-stageEachTest()
+useCluster(withOrders)
 
 const partition = partitionOf('acme')
 const neighbour = ['a', 'b', 'c', 'd', 'e', 'f'].find((name) => partitionOf(name) === partition) ?? ''

@@ -3,10 +3,10 @@ import { setFlagsFromString } from 'node:v8'
 import { runInNewContext } from 'node:vm'
 import { describe, expect, test } from 'vitest'
 import type { Change, DurableEntity } from '../../../src/fleet/index.js'
-import { clock, pause, stageEachTest } from '../memory-stage.js'
-import { balanceOf, debit, joined, outcomes, type Wallet, wallet } from './stage.js'
+import { clock, pause, useCluster, withOrders } from '../../support/memory.js'
+import { balanceOf, debit, joined, outcomes, type Wallet, wallet } from './wallets.js'
 
-stageEachTest()
+useCluster(withOrders)
 
 type Account = DurableEntity<Wallet>
 

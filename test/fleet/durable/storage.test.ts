@@ -3,7 +3,7 @@ import { describe, expect, test } from 'vitest'
 import { Fleet, type StateCodec } from '../../../src/fleet/index.js'
 import { fakeEntity } from '../../../src/testing/index.js'
 import type { ArrivedRequest } from '../../../src/testing/memory/fault-rules.js'
-import { clock, cluster, failure, stageEachTest } from '../memory-stage.js'
+import { clock, cluster, failure, useCluster, withOrders } from '../../support/memory.js'
 import {
   balanceAfter,
   balanceOf,
@@ -17,9 +17,9 @@ import {
   stored,
   type Wallet,
   wallet,
-} from './stage.js'
+} from './wallets.js'
 
-stageEachTest({ brokers: 3 })
+useCluster({ ...withOrders, brokers: 3 })
 
 const compacted = { 'cleanup.policy': 'compact', 'message.timestamp.type': 'LogAppendTime' }
 const commitsOf =

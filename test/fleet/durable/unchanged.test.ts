@@ -3,10 +3,10 @@ import { describe, expect, test } from 'vitest'
 import type { StateCodec, Turn } from '../../../src/fleet/index.js'
 import { avroRecord } from '../../schema-registry/orders.js'
 import { StubRegistry } from '../../schema-registry/stub.js'
-import { clock, cluster, stageEachTest, values } from '../memory-stage.js'
-import { debit, joined, outcomes, overwrite, type Pod, stateTopic, stored, type Wallet, wallet } from './stage.js'
+import { clock, cluster, useCluster, values, withOrders } from '../../support/memory.js'
+import { debit, joined, outcomes, overwrite, type Pod, stateTopic, stored, type Wallet, wallet } from './wallets.js'
 
-stageEachTest()
+useCluster(withOrders)
 
 const read = ({ balance }: Wallet): number => balance
 const readAndSend = (state: Wallet, turn: Turn): number => debit(0)(state, turn)

@@ -5,7 +5,8 @@ import type { Turn } from '../../../src/fleet/index.js'
 import { Fleet } from '../../../src/fleet/index.js'
 import type { GuardedMessage } from '../../../src/index.js'
 import { aborted } from '../../support/aborted.js'
-import { clock, cluster, failure, leaveInDoubt, pause, stageEachTest, values, written } from '../memory-stage.js'
+import { clock, cluster, failure, pause, useCluster, values, withOrders, written } from '../../support/memory.js'
+import { leaveInDoubt } from '../members.js'
 import {
   balanceAfter,
   balanceOf,
@@ -17,9 +18,9 @@ import {
   stored,
   type Wallet,
   wallet,
-} from './stage.js'
+} from './wallets.js'
 
-stageEachTest()
+useCluster(withOrders)
 
 const forEver = (): Promise<never> => new Promise(() => undefined)
 

@@ -3,10 +3,10 @@ import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { datesOf } from '../../../src/fleet/durable/id-dates.js'
 import type { ArrivedRequest } from '../../../src/testing/memory/fault-rules.js'
-import { clock, cluster, pause, stageEachTest } from '../memory-stage.js'
-import { balanceOf, debit, joined, outcomes, stateTopic, type Wallet, wallet } from './stage.js'
+import { clock, cluster, pause, useCluster, withOrders } from '../../support/memory.js'
+import { balanceOf, debit, joined, outcomes, stateTopic, type Wallet, wallet } from './wallets.js'
 
-stageEachTest({ brokers: 3 })
+useCluster({ ...withOrders, brokers: 3 })
 
 const idMs = 5_000
 const isOfState =

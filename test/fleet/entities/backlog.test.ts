@@ -1,8 +1,9 @@
 /** A member that was handed more entities than it starts at a time, while the others have no term yet. */
 import { expect, test } from 'vitest'
-import { clock, join, open, pause, stageEachTest, use } from '../memory-stage.js'
+import { clock, pause, useCluster, withOrders } from '../../support/memory.js'
+import { join, open, use } from '../members.js'
 
-stageEachTest()
+useCluster(withOrders)
 
 const lastOne = { name: 't39', last: { memberId: 'one', isClean: true, note: 'saved' } }
 

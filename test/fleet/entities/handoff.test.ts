@@ -7,23 +7,21 @@ import { Participation } from '../../../src/fleet/participation.js'
 import { parseEntityName } from '../../../src/format/fleet/names.js'
 import { parseMemberId } from '../../../src/format/names.js'
 import { rolePartition } from '../../../src/format/partition.js'
-import { CoordinationClient } from '../../../src/index.js'
-import { fleet } from '../fleet-member.js'
 import {
   clock,
   cluster,
   failure,
-  join,
-  leaveInDoubt,
-  open,
+  newClient,
   pause,
   record,
-  stageEachTest,
-  use,
+  useCluster,
   values,
-} from '../memory-stage.js'
+  withOrders,
+} from '../../support/memory.js'
+import { fleet } from '../fleet-member.js'
+import { join, leaveInDoubt, open, use } from '../members.js'
 
-stageEachTest()
+useCluster(withOrders)
 
 test('a leave that runs out of time writes the note of every finish that returned, and begins no other', async () => {
   const returned: string[] = []
@@ -170,7 +168,7 @@ describe('a handoff to a named member', () => {
   const acme = parseEntityName(fleet, 'acme')
 
   async function source() {
-    const client = new CoordinationClient({ kafka: cluster, runtime: clock, memberId: 'one' })
+    const client = newClient({ memberId: 'one' })
     const lasts: unknown[] = []
     const settings = fleetSettingsOf({
       client,

@@ -1,9 +1,10 @@
 /** Calls of one process that overlap: `open`, `forget`, `join` and `leave`. */
 import { expect, test } from 'vitest'
 import type { Ownership } from '../../../src/fleet/index.js'
-import { clock, cluster, failure, join, open, stageEachTest, use } from '../memory-stage.js'
+import { clock, cluster, failure, useCluster, withOrders } from '../../support/memory.js'
+import { join, open, use } from '../members.js'
 
-stageEachTest()
+useCluster(withOrders)
 
 const untilAborted = ({ signal }: Ownership): Promise<never> =>
   new Promise((_, reject) => signal.addEventListener('abort', () => reject(new Error('the query was cancelled'))))

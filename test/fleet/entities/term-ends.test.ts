@@ -2,21 +2,10 @@
 import { describe, expect, test } from 'vitest'
 import type { Ownership } from '../../../src/fleet/index.js'
 import type { ArrivedRequest } from '../../../src/testing/memory/fault-rules.js'
-import {
-  clock,
-  cluster,
-  failure,
-  join,
-  leaveInDoubt,
-  open,
-  pause,
-  record,
-  stageEachTest,
-  use,
-  values,
-} from '../memory-stage.js'
+import { clock, cluster, failure, pause, record, useCluster, values, withOrders } from '../../support/memory.js'
+import { join, leaveInDoubt, open, use } from '../members.js'
 
-stageEachTest()
+useCluster(withOrders)
 
 const state = { owner: 'one' }
 

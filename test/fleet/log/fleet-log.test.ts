@@ -1,5 +1,5 @@
 /** The log of a fleet as a client reads it, on the cluster in memory. */
-import { beforeEach, describe, expect, test } from 'vitest'
+import { describe, expect, test } from 'vitest'
 import { internalsOf } from '../../../src/client/internals.js'
 import type { FleetLog } from '../../../src/fleet/log/fleet-log.js'
 import { openFleetLog } from '../../../src/fleet/log/fleet-log.js'
@@ -8,26 +8,18 @@ import type { FleetKey } from '../../../src/format/fleet/key.js'
 import type { FleetName } from '../../../src/format/fleet/names.js'
 import { parseEntityName, parseFleetName } from '../../../src/format/fleet/names.js'
 import { parseMemberId } from '../../../src/format/names.js'
-import { CoordinationClient } from '../../../src/index.js'
+import type { CoordinationClient } from '../../../src/index.js'
 import { termOf } from '../../../src/roles/term/leadership.js'
-import { ManualClock } from '../../../src/testing/clock.js'
-import { MemoryCluster } from '../../../src/testing/memory/cluster.js'
 import type { TableListener } from '../../../src/topics/table/table-view.js'
+import { clock, cluster, newClient, useCluster } from '../../support/memory.js'
 import { entityRecord, FleetMember, fleet, memberRecord } from '../fleet-member.js'
 
 const topic = '__coordination_fleet'
 const entity = parseEntityName(fleet, 'acme')
 
-let clock: ManualClock
-let cluster: MemoryCluster
+useCluster({ timings: { markerMs: 20 } })
 
-beforeEach(() => {
-  clock = new ManualClock()
-  cluster = new MemoryCluster({ runtime: clock, timings: { markerMs: 20 } })
-})
-
-const clientOf = (memberId: string, options: object = {}): CoordinationClient =>
-  new CoordinationClient({ kafka: cluster, runtime: clock, memberId, ...options })
+const clientOf = (memberId: string, options: object = {}): CoordinationClient => newClient({ memberId, ...options })
 
 const deadline = (ms = 10_000): { expiresAt: number } => ({ expiresAt: clock.monotonicNow() + ms })
 

@@ -1,20 +1,10 @@
 /** `leave` in each state of a membership, on the cluster in memory. */
 import { expect, test } from 'vitest'
 import type { Ownership } from '../../../src/fleet/index.js'
-import {
-  clock,
-  cluster,
-  failure,
-  join,
-  leaveInDoubt,
-  open,
-  pause,
-  record,
-  stageEachTest,
-  use,
-} from '../memory-stage.js'
+import { clock, cluster, failure, pause, record, useCluster, withOrders } from '../../support/memory.js'
+import { join, leaveInDoubt, open, use } from '../members.js'
 
-stageEachTest()
+useCluster(withOrders)
 
 const never = (): Promise<void> => new Promise(() => undefined)
 

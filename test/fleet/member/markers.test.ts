@@ -2,10 +2,11 @@
 import { expect, onTestFinished, test, vi } from 'vitest'
 import type { ArrivedRequest } from '../../../src/testing/memory/fault-rules.js'
 import { PartitionLog } from '../../../src/testing/memory/log.js'
-import type { Process } from '../memory-stage.js'
-import { clock, cluster, failure, join, open, stageEachTest } from '../memory-stage.js'
+import { clock, cluster, failure, useCluster, withOrders } from '../../support/memory.js'
+import type { Process } from '../members.js'
+import { join, open } from '../members.js'
 
-stageEachTest()
+useCluster(withOrders)
 
 /** Kafka 4.3 and 4.4 do this to a partition without a leader. Here the marker goes to an unused producer id. */
 function loseNextMarker(): void {

@@ -7,12 +7,11 @@ import { Member } from '../../../src/fleet/member/member.js'
 import type { EntityName } from '../../../src/format/fleet/names.js'
 import { memberRole, parseEntityName } from '../../../src/format/fleet/names.js'
 import { parseMemberId } from '../../../src/format/names.js'
-import type { ClientOptions } from '../../../src/index.js'
-import { CoordinationClient } from '../../../src/index.js'
-import { ManualClock } from '../../../src/testing/clock.js'
-import { MemoryCluster } from '../../../src/testing/memory/cluster.js'
+import type { ClientOptions, CoordinationClient } from '../../../src/index.js'
+import type { MemoryCluster } from '../../../src/testing/memory/cluster.js'
 import type { MemoryLink } from '../../../src/testing/memory/connection.js'
 import type { ArrivedRequest } from '../../../src/testing/memory/fault-rules.js'
+import { clock, cluster, newClient, useCluster, withDelays } from '../../support/memory.js'
 import { fleet } from '../fleet-member.js'
 
 const facts = {
@@ -26,13 +25,7 @@ const facts = {
 const patienceMs = 30_000
 const acme = parseEntityName(fleet, 'acme')
 
-let clock: ManualClock
-let cluster: MemoryCluster
-
-beforeEach(() => {
-  clock = new ManualClock()
-  cluster = new MemoryCluster({ runtime: clock, timings: { markerMs: 3, replicationMs: 1 } })
-})
+useCluster(withDelays)
 
 interface Joined {
   readonly client: CoordinationClient
@@ -45,7 +38,7 @@ async function join(
   kafka: MemoryCluster | MemoryLink = cluster,
   lease: Pick<ClientOptions, 'leaseMs'> = {},
 ): Promise<Joined> {
-  const client = new CoordinationClient({ kafka, runtime: clock, memberId, ...lease })
+  const client = newClient({ kafka, memberId, ...lease })
   const internals = internalsOf(client)
   const expiresAt = clock.monotonicNow() + patienceMs
   const log = await clock.settle(openFleetLog(internals.services, fleet, { create: true }, { expiresAt }))
@@ -79,7 +72,7 @@ describe('a session', () => {
     await clock.settle(
       internalsOf(client).services.minting.describeTransaction('x', { expiresAt: clock.monotonicNow() + 1_000 }),
     )
-    const other = new CoordinationClient({ kafka: cluster, runtime: clock, memberId: 'operator' })
+    const other = newClient({ memberId: 'operator' })
     await clock.settle(other.depose(memberRole(fleet, parseMemberId('one'))))
     await clock.settle(member.renew())
     expect(member.session).toBe(session)

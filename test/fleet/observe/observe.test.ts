@@ -2,13 +2,13 @@
 import { expect, test } from 'vitest'
 import type { EntityStatus } from '../../../src/fleet/index.js'
 import { Fleet } from '../../../src/fleet/index.js'
-import { CoordinationClient } from '../../../src/index.js'
-import { clock, cluster, failure, join, open, stageEachTest } from '../memory-stage.js'
+import { clock, cluster, failure, newClient, useCluster, withOrders } from '../../support/memory.js'
+import { join, open } from '../members.js'
 
-stageEachTest()
+useCluster(withOrders)
 
 function observer() {
-  const client = new CoordinationClient({ kafka: cluster, runtime: clock })
+  const client = newClient()
   return { client, fleet: new Fleet({ client, name: 'tenants' }) }
 }
 

@@ -2,22 +2,12 @@
 import { describe, expect, test } from 'vitest'
 import type { Fleet } from '../../../src/fleet/index.js'
 import { isCoordinationError } from '../../../src/index.js'
-import type { Process } from '../memory-stage.js'
-import {
-  clock,
-  cluster,
-  failure,
-  join,
-  leaveInDoubt,
-  open,
-  pause,
-  record,
-  stageEachTest,
-  use,
-} from '../memory-stage.js'
+import { clock, cluster, failure, pause, record, useCluster, withOrders } from '../../support/memory.js'
+import type { Process } from '../members.js'
+import { join, leaveInDoubt, open, use } from '../members.js'
 import { carryOut, membersOf, never, operatorOf, standingRequests } from './operator.js'
 
-stageEachTest()
+useCluster(withOrders)
 
 const barred = { code: 'DECOMMISSIONED', member: 'one' }
 

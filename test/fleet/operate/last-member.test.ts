@@ -2,15 +2,15 @@
 import { describe, expect, test } from 'vitest'
 import { Fleet } from '../../../src/fleet/index.js'
 import { decodeRequestRow, encodeRequestRow } from '../../../src/format/fleet/request.js'
-import { CoordinationClient } from '../../../src/index.js'
-import { clock, cluster, failure, join, open, pause, record, stageEachTest, use } from '../memory-stage.js'
+import { clock, cluster, failure, newClient, pause, record, useCluster, withOrders } from '../../support/memory.js'
+import { join, open, use } from '../members.js'
 import { carryOut, membersOf, operatorOf, standingRequests } from './operator.js'
 
-stageEachTest()
+useCluster(withOrders)
 
 function leadShards(memberId: string, fleet?: Pick<Fleet, 'lead'>): Set<string> {
   const running = new Set<string>()
-  const client = new CoordinationClient({ kafka: cluster, runtime: clock, memberId })
+  const client = newClient({ memberId })
   void (fleet ?? new Fleet({ client, name: 'tenants' })).lead('counts', 2, async ({ name, signal }) => {
     running.add(name)
     await new Promise((resolve) => signal.addEventListener('abort', resolve))

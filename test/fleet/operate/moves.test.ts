@@ -2,11 +2,12 @@
 import { once } from 'node:events'
 import { expect, test } from 'vitest'
 import type { Ownership, Shard } from '../../../src/fleet/index.js'
-import { clock, failure, join, open, pause, record, stageEachTest, use } from '../memory-stage.js'
-import { lead, until } from '../shards/stage.js'
+import { clock, failure, pause, record, until, useCluster, withOrders } from '../../support/memory.js'
+import { join, open, use } from '../members.js'
+import { lead } from '../shards/leaders.js'
 import { carryOut, membersOf, never, operatorOf, standingRequests } from './operator.js'
 
-stageEachTest()
+useCluster(withOrders)
 
 test('moves each name once, and keeps its owners over time', async () => {
   const names = ['a b', 'a/b', 'a%2Fb', 'a?b#c', 'A', 'a', 'ä']

@@ -1,14 +1,13 @@
-/** An operator beside the members of `memory-stage.ts`. */
+/** An operator beside the members of `members.ts`. */
 import type { MemberStatus } from '../../../src/fleet/index.js'
 import { Fleet } from '../../../src/fleet/index.js'
 import { decodeFleetKey } from '../../../src/format/fleet/key.js'
-import { CoordinationClient } from '../../../src/index.js'
-import { clock, cluster } from '../memory-stage.js'
+import { clock, cluster, newClient } from '../../support/memory.js'
 
 export const never = (): Promise<never> => new Promise(() => undefined)
 
 export function operatorOf(name = 'tenants'): Fleet {
-  return new Fleet({ client: new CoordinationClient({ kafka: cluster, runtime: clock }), name })
+  return new Fleet({ client: newClient(), name })
 }
 
 /** Awaits a request, and gives the members time for it. */

@@ -2,17 +2,26 @@
 import { expect, test } from 'vitest'
 import { Fleet, type FleetOptions, type LastTerm } from '../../../src/fleet/index.js'
 import { decodeFleetKey } from '../../../src/format/fleet/key.js'
-import { CoordinationClient } from '../../../src/index.js'
 import type { ArrivedRequest } from '../../../src/testing/memory/fault-rules.js'
-import { clock, cluster, failure, pause, record, stageEachTest, values } from '../memory-stage.js'
+import { silentLogger } from '../../support/logger.js'
+import {
+  clock,
+  cluster,
+  failure,
+  newClient,
+  pause,
+  record,
+  useCluster,
+  values,
+  withOrders,
+} from '../../support/memory.js'
 import { carryOut, operatorOf } from './operator.js'
 
-stageEachTest()
+useCluster(withOrders)
 
 const leaseMs = 6_000
 const minute = 60_000
 const ignore = (): void => undefined
-const logger = { debug: ignore, info: ignore, warn: ignore, error: ignore }
 
 function clockAhead(aheadMs: () => number): typeof clock {
   return new Proxy(clock, {
@@ -23,7 +32,7 @@ function clockAhead(aheadMs: () => number): typeof clock {
 
 function processOf(memberId: string, options: Partial<FleetOptions<undefined>> = {}, runtime = clock) {
   const link = cluster.link()
-  const client = new CoordinationClient({ kafka: link, runtime, memberId, leaseMs, logger })
+  const client = newClient({ kafka: link, runtime, memberId, leaseMs, logger: silentLogger })
   const lasts = new Map<string, LastTerm | undefined>()
   const fleet = new Fleet({
     client,
@@ -121,7 +130,7 @@ test('removes a member although another process mints during the first attempt',
 test('spares a live member that looks dead because the clock of the operator is a day ahead', async () => {
   const live = await join('live', ['x'])
   const runtime = clockAhead(() => 86_400_000)
-  const operator = new Fleet({ client: new CoordinationClient({ kafka: cluster, runtime }), name: 'tenants' })
+  const operator = new Fleet({ client: newClient({ runtime }), name: 'tenants' })
   expect(await words(operator.leftovers())).toEqual(['entity x', 'member live'])
   expect(await words(operator.prune())).toEqual([])
   expect((await clock.settle(live.fleet.open('x'))).term).toBe(live.handles[0]?.term)

@@ -12,7 +12,7 @@ import { selfSignedCertificate } from '../../support/certificate.js'
 import { Child, type ChildOptions } from '../../support/child.js'
 import { describeUnless } from '../../support/describe-unless.js'
 import { projectPath } from '../../support/project-root.js'
-import { call } from './http-stage.js'
+import { call } from './http-members.js'
 
 function start(program: string, options: ChildOptions = {}): Child {
   const child = Child.start(`test/fleet/programs/${program}.js`, options)

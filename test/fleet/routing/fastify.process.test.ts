@@ -3,11 +3,10 @@ import type { FastifyReply, FastifyRequest } from 'fastify'
 import { fastify } from 'fastify'
 import { expect, test } from 'vitest'
 import { Fleet } from '../../../src/fleet/index.js'
-import { CoordinationClient } from '../../../src/index.js'
-import { clock, cluster, record, stageEachTest, values } from '../memory-stage.js'
-import { call, driven, listen } from './http-stage.js'
+import { clock, newClient, record, useCluster, values, withOrders } from '../../support/memory.js'
+import { call, driven, listen } from './http-members.js'
 
-stageEachTest()
+useCluster(withOrders)
 
 type Route = { Params: { id: string } }
 
@@ -15,7 +14,7 @@ async function pod(memberId: string) {
   const app = fastify()
   const address = await listen(app.server)
   const fleet = new Fleet({
-    client: new CoordinationClient({ kafka: cluster, runtime: clock, memberId }),
+    client: newClient({ memberId }),
     name: 'tenants',
     address,
     placement: 'here',

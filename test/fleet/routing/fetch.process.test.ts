@@ -3,10 +3,10 @@ import { getEventListeners } from 'node:events'
 import { setFlagsFromString } from 'node:v8'
 import { runInNewContext } from 'node:vm'
 import { expect, onTestFinished, test, vi } from 'vitest'
-import { clock, stageEachTest } from '../memory-stage.js'
-import { driven, gateway, leaseMs, member, nextRequest, ownerAndOther, stopListening, tenants } from './http-stage.js'
+import { clock, useCluster, withOrders } from '../../support/memory.js'
+import { driven, gateway, leaseMs, member, nextRequest, ownerAndOther, stopListening, tenants } from './http-members.js'
 
-stageEachTest()
+useCluster(withOrders)
 
 const stage = async () => ({ ...(await ownerAndOther()), fleet: (await gateway('gate')).fleet })
 const notSent = { code: 'TRANSPORT', retriable: true }

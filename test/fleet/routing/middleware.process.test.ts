@@ -3,10 +3,10 @@ import http, { type IncomingMessage, type RequestOptions } from 'node:http'
 import { connect } from 'node:net'
 import { duplexPair } from 'node:stream'
 import { expect, onTestFinished, test, vi } from 'vitest'
-import { stageEachTest } from '../memory-stage.js'
-import { call, driven, gateway, ownerAndOther, type Pod } from './http-stage.js'
+import { useCluster, withOrders } from '../../support/memory.js'
+import { call, driven, gateway, ownerAndOther, type Pod } from './http-members.js'
 
-stageEachTest()
+useCluster(withOrders)
 
 const headers = { authorization: 'Bearer x', 'x-role': 'admin' }
 

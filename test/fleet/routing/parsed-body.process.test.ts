@@ -7,14 +7,13 @@ import express, { type ErrorRequestHandler, type RequestHandler } from 'express'
 import { fastify } from 'fastify'
 import { expect, test } from 'vitest'
 import { Fleet } from '../../../src/fleet/index.js'
-import { CoordinationClient } from '../../../src/index.js'
-import { clock, cluster, stageEachTest } from '../memory-stage.js'
-import { driven, listen, nextRequest, ownerAndOther } from './http-stage.js'
+import { clock, newClient, useCluster, withOrders } from '../../support/memory.js'
+import { driven, listen, nextRequest, ownerAndOther } from './http-members.js'
 
-stageEachTest()
+useCluster(withOrders)
 
 async function joined(memberId: string, address: string): Promise<Fleet> {
-  const client = new CoordinationClient({ kafka: cluster, runtime: clock, memberId })
+  const client = newClient({ memberId })
   const fleet = new Fleet({ client, name: 'tenants', address, placement: 'here' })
   await clock.settle(fleet.join())
   return fleet

@@ -5,10 +5,10 @@ import { connect } from 'node:net'
 import { text } from 'node:stream/consumers'
 import { expect, test } from 'vitest'
 import { deferred } from '../../../src/base/deferred.js'
-import { stageEachTest } from '../memory-stage.js'
-import { call, driven, listen, member, nextRequest, ownerAndOther } from './http-stage.js'
+import { useCluster, withOrders } from '../../support/memory.js'
+import { call, driven, listen, member, nextRequest, ownerAndOther } from './http-members.js'
 
-stageEachTest()
+useCluster(withOrders)
 
 test('end-to-end headers, status and trailers pass, and those of the connection do not', async () => {
   const { owner, other } = await ownerAndOther()

@@ -3,8 +3,8 @@ import { once } from 'node:events'
 import { describe, expect, test } from 'vitest'
 import { Fleet } from '../../../src/fleet/index.js'
 import type { ArrivedRequest } from '../../../src/testing/memory/fault-rules.js'
-import { clock, cluster, stageEachTest } from '../memory-stage.js'
-import type { Answer, Pod } from './http-stage.js'
+import { clock, cluster, useCluster, withOrders } from '../../support/memory.js'
+import type { Answer, Pod } from './http-members.js'
 import {
   call,
   driven,
@@ -15,9 +15,9 @@ import {
   ownerAndOther,
   stopListening,
   tenants,
-} from './http-stage.js'
+} from './http-members.js'
 
-stageEachTest()
+useCluster(withOrders)
 
 const ask = (pod: Pod, entity = 'acme', headers = {}): Promise<Answer> =>
   call(`${pod.address}/${encodeURIComponent(entity)}`, { method: 'POST', headers }, 'hello')

@@ -9,7 +9,7 @@ import { describe, expect, onTestFinished, test } from 'vitest'
 import { type ClientOptions, WebSocket, WebSocketServer } from 'ws'
 import { deferred } from '../../../src/base/deferred.js'
 import type { ForwardUpgradeOptions } from '../../../src/fleet/index.js'
-import { clock, stageEachTest } from '../memory-stage.js'
+import { clock, useCluster, withOrders } from '../../support/memory.js'
 import {
   call,
   driven,
@@ -21,9 +21,9 @@ import {
   type Pod,
   stopListening,
   tenants,
-} from './http-stage.js'
+} from './http-members.js'
 
-stageEachTest()
+useCluster(withOrders)
 
 interface SocketPod extends Pod {
   readonly upgrades: IncomingMessage[]

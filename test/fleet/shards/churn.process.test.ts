@@ -4,10 +4,11 @@ import { sleep } from '../../../src/base/runtime.js'
 import type { Shard } from '../../../src/fleet/index.js'
 import { seededRandom } from '../../../src/testing/seeded-random.js'
 import { rounds } from '../../support/form.js'
-import { clock, cluster, stageEachTest } from '../memory-stage.js'
-import { copied, copy, createTopics, lead, leaseMs, numbers, offsetOf, until, write } from './stage.js'
+import { copied, createTopics, numbers, offsetOf, write } from '../../support/input-topic.js'
+import { clock, cluster, until, useCluster, withOrders } from '../../support/memory.js'
+import { copy, lead, leaseMs } from './leaders.js'
 
-stageEachTest({ brokers: 3 })
+useCluster({ ...withOrders, brokers: 3 })
 
 const shards = 7
 const steps = 40

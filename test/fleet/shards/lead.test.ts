@@ -3,11 +3,11 @@ import { describe, expect, test } from 'vitest'
 import { sleep } from '../../../src/base/runtime.js'
 import type { Shard } from '../../../src/fleet/index.js'
 import { aborted } from '../../support/aborted.js'
-import { clock, failure, record, stageEachTest } from '../memory-stage.js'
-import type { Leader } from './stage.js'
-import { lead, leaseMs, until } from './stage.js'
+import { clock, failure, record, until, useCluster, withOrders } from '../../support/memory.js'
+import type { Leader } from './leaders.js'
+import { lead, leaseMs } from './leaders.js'
 
-stageEachTest()
+useCluster(withOrders)
 
 const idle = (shard: Shard): Promise<void> => aborted(shard.signal)
 const sizes = (...leaders: Leader[]): string => leaders.map(({ serving }) => serving.size).join(' ')

@@ -7,11 +7,12 @@ import type { Shard } from '../../../src/fleet/index.js'
 import { Fleet } from '../../../src/fleet/index.js'
 import { CoordinationClient } from '../../../src/index.js'
 import { eventually } from '../../support/eventually.js'
+import { numbers } from '../../support/input-topic.js'
+import { warningsTo } from '../../support/logger.js'
 import { readCommittedLog } from '../../support/raw-log.js'
 import { makeTopics } from '../../support/topics.js'
 import { unmeasuredRuntime } from '../../support/unmeasured-runtime.js'
 import { freshName } from '../../tools/brokers/suites.js'
-import { numbers, warningsTo } from './stage.js'
 
 /** A slow machine must neither restart a work nor lose the one inquiry after old transactions. */
 const patient = { leaseMs: 120_000, requestTimeoutMs: 30_000 }

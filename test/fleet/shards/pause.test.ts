@@ -1,9 +1,10 @@
 /** Counts the round trips for which nobody reads a shard when its member leaves. */
 import { expect, test } from 'vitest'
-import { clock, stageEachTest } from '../memory-stage.js'
-import { createTopics, group, lead, until, write } from './stage.js'
+import { createTopics, group, write } from '../../support/input-topic.js'
+import { clock, until, useCluster, withOrders } from '../../support/memory.js'
+import { lead } from './leaders.js'
 
-stageEachTest()
+useCluster(withOrders)
 
 const roundTripMs = 20
 

@@ -8,12 +8,12 @@ import { type DevBroker, startDevBroker } from '../../../src/testing/index.js'
 import { aborted } from '../../support/aborted.js'
 import { eventually } from '../../support/eventually.js'
 import { isLongForm, rounds, tell, testWhere } from '../../support/form.js'
+import { numbers } from '../../support/input-topic.js'
 import { kindsByTurn } from '../../support/kinds.js'
 import { projectPath } from '../../support/project-root.js'
 import { defaultKafkaVersion, kafkaArtifacts } from '../../tools/brokers/artifacts.js'
 import { describeWithKafka, describeWithOwnKafka } from '../../tools/brokers/suites.js'
 import { LiveStage, underLoad } from './live-stage.js'
-import { numbers } from './stage.js'
 
 function stories(brokers: () => readonly string[]): void {
   test.concurrent('take over from a running kafkajs consumer, and go through a deploy', async () => {

@@ -1,24 +1,18 @@
 /** A work that throws while the term lasts: who leads afterwards, and what `health` says. */
 import { afterEach, beforeEach, expect, test, vi } from 'vitest'
-import type { Leadership, LeadOptions } from '../../../src/index.js'
-import { CoordinationClient } from '../../../src/index.js'
-import { ManualClock } from '../../../src/testing/clock.js'
-import { MemoryCluster } from '../../../src/testing/memory/cluster.js'
+import type { CoordinationClient, Leadership, LeadOptions } from '../../../src/index.js'
 import { aborted } from '../../support/aborted.js'
+import { clock, newClient, useCluster } from '../../support/memory.js'
 
 const outageMs = 5_000
 
-let clock: ManualClock
 let clients: readonly CoordinationClient[]
 let working: number
 let warnings: unknown[]
 
+useCluster()
 beforeEach(() => {
-  clock = new ManualClock()
-  const cluster = new MemoryCluster({ runtime: clock })
-  clients = ['one', 'two', 'three'].map(
-    (memberId) => new CoordinationClient({ kafka: cluster, runtime: clock, memberId }),
-  )
+  clients = ['one', 'two', 'three'].map((memberId) => newClient({ memberId }))
   working = 0
   warnings = []
   vi.spyOn(process, 'emitWarning').mockImplementation((...given) => warnings.push(given))

@@ -1,9 +1,8 @@
 /** A leader learns of its commit before the marker is in the log. A challenger that has read its lease by then must not mint (I10). */
 import { describe, expect, test } from 'vitest'
-import { CoordinationClient, isCoordinationError } from '../../../src/index.js'
-import { ManualClock } from '../../../src/testing/clock.js'
-import { MemoryCluster } from '../../../src/testing/memory/cluster.js'
+import { isCoordinationError } from '../../../src/index.js'
 import { distantKafka } from '../../support/distant-kafka.js'
+import { clock, cluster, freshCluster, newClient } from '../../support/memory.js'
 
 const role = 'controller'
 const roundTripMs = 10
@@ -20,12 +19,11 @@ interface Scene {
 
 /** The challenger looks, and its registration is delayed. Meanwhile the member 'leader' acquires the role. */
 async function outcomeOf({ transactionVersion, wasLedBefore, challengerId }: Scene, markerMs: number): Promise<object> {
-  const clock = new ManualClock()
-  const cluster = new MemoryCluster({ runtime: clock, transactionVersion, timings: { markerMs } })
-  const options = { runtime: clock, partitions: 1, staggerMs: 10 }
-  const leader = new CoordinationClient({ ...options, kafka: cluster, memberId: 'leader' })
+  freshCluster({ transactionVersion, timings: { markerMs } })
+  const options = { partitions: 1, staggerMs: 10 }
+  const leader = newClient({ ...options, memberId: 'leader' })
   const kafka = distantKafka(clock, cluster, roundTripMs)
-  const challenger = new CoordinationClient({ ...options, kafka, memberId: challengerId })
+  const challenger = newClient({ ...options, kafka, memberId: challengerId })
   // Connected, the challenger sends its lookup and its registration at the same time.
   await clock.settle(challenger.acquire(wasLedBefore ? role : 'another').then((one) => one.resign()))
   await clock.advance(1_000)

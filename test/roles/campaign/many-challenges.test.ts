@@ -1,17 +1,14 @@
 /** A process that takes many roles over one after the other: what each costs the next, in round trips. */
 import { expect, test } from 'vitest'
-import { CoordinationClient } from '../../../src/index.js'
-import { ManualClock } from '../../../src/testing/clock.js'
-import { MemoryCluster } from '../../../src/testing/memory/cluster.js'
 import { distantKafka } from '../../support/distant-kafka.js'
+import { clock, cluster, freshCluster, newClient } from '../../support/memory.js'
 
 // At 150 ms what was read before a turn is nearly too old for it (I10).
 test.each([20, 150])(
   'at %d ms a role holds the next one up for two round trips: a lookup and a mint',
   async (roundTripMs) => {
-    const clock = new ManualClock()
-    const cluster = new MemoryCluster({ runtime: clock })
-    const client = new CoordinationClient({ kafka: distantKafka(clock, cluster, roundTripMs), runtime: clock })
+    freshCluster()
+    const client = newClient({ kafka: distantKafka(clock, cluster, roundTripMs) })
     const ledAt: number[] = []
     const roles = Array.from({ length: 50 }, (_, index) => `role-${index}`)
     await clock.settle(

@@ -1,30 +1,22 @@
 /** Two processes with one member id: the older one stops for good, whatever it lost and however it comes back. */
-import { beforeEach, expect, test } from 'vitest'
-import { CoordinationClient } from '../../../src/index.js'
-import { ManualClock } from '../../../src/testing/clock.js'
-import { MemoryCluster } from '../../../src/testing/memory/cluster.js'
+import { expect, test } from 'vitest'
 import { aborted } from '../../support/aborted.js'
-import { SimulatedProcess } from '../../system/sim/simulated-process.js'
+import { clock, cluster, newClient, useCluster } from '../../support/memory.js'
+import { SimulatedProcess } from '../../support/simulated-process.js'
 
 const role = 'controller'
 
-let clock: ManualClock
-let cluster: MemoryCluster
-
-beforeEach(() => {
-  clock = new ManualClock()
-  cluster = new MemoryCluster({ runtime: clock })
-})
+useCluster()
 
 test('one that was cut off and replaced does not stop the one that came in its place', async () => {
   const link = cluster.link()
-  const older = new CoordinationClient({ kafka: link, runtime: clock, memberId: 'pod-0' })
+  const older = newClient({ kafka: link, memberId: 'pod-0' })
   const leading = older.lead(role, async ({ signal }) => await aborted(signal))
   await clock.advance(1_000)
   link.silence()
   await clock.advance(60_000)
 
-  const younger = new CoordinationClient({ kafka: cluster, runtime: clock, memberId: 'pod-0' })
+  const younger = newClient({ memberId: 'pod-0' })
   const leadership = await clock.settle(younger.acquire(role))
   link.heal()
   await expect(clock.settle(leading)).rejects.toMatchObject({ code: 'SUPERSEDED' })
@@ -37,7 +29,7 @@ test('one that was cut off and replaced does not stop the one that came in its p
 
 test('one whose wall clock was set back still follows itself', async () => {
   const runtime = new SimulatedProcess('pod-0', clock, { seed: 1, wallOffsetMs: 0 })
-  const client = new CoordinationClient({ kafka: cluster, runtime, memberId: 'pod-0' })
+  const client = newClient({ runtime, memberId: 'pod-0' })
   const first = await clock.settle(client.acquire(role))
   await cluster.mint(role)
   await expect(clock.settle(first.renew())).rejects.toMatchObject({ code: 'FENCED' })
@@ -49,7 +41,7 @@ test('one whose wall clock was set back still follows itself', async () => {
 
 test('one whose wall clock is set while it first asks for the offsets of a partition reads it all the same', async () => {
   const runtime = new SimulatedProcess('pod-0', clock, { seed: 1, wallOffsetMs: 0 })
-  const client = new CoordinationClient({ kafka: cluster, runtime, memberId: 'pod-0' })
+  const client = newClient({ runtime, memberId: 'pod-0' })
   const asked = cluster.rule({ api: 'ListOffsets', skip: 1 }, { do: 'delay', ms: 10 })
   const leading = client.acquire(role)
   await clock.settle(asked.hit())

@@ -1,16 +1,13 @@
 /** How many round trips a connected member needs to lead: what it waits for one after the other. `docs/internals/design.md` names them. */
 import { afterEach, beforeEach, expect, test } from 'vitest'
-import { CoordinationClient } from '../../../src/index.js'
-import { ManualClock } from '../../../src/testing/clock.js'
-import { MemoryCluster } from '../../../src/testing/memory/cluster.js'
+import type { CoordinationClient } from '../../../src/index.js'
 import { distantKafka } from '../../support/distant-kafka.js'
+import { clock, cluster, newClient, useCluster } from '../../support/memory.js'
 
 const roundTripMs = 1
 const leaseMs = 6_000
 const role = 'pump'
 
-let clock: ManualClock
-let cluster: MemoryCluster
 let isFirstDead: boolean
 let first: CoordinationClient
 let second: CoordinationClient
@@ -21,13 +18,12 @@ async function roundTripsOf(work: Promise<unknown>): Promise<number> {
   return (clock.monotonicNow() - startedAt) / roundTripMs
 }
 
+useCluster()
 beforeEach(async () => {
-  clock = new ManualClock()
-  cluster = new MemoryCluster({ runtime: clock })
   isFirstDead = false
   const open = (memberId: string, isSilent?: () => boolean): CoordinationClient => {
     const kafka = distantKafka(clock, cluster, roundTripMs, isSilent)
-    return new CoordinationClient({ kafka, runtime: clock, memberId, partitions: 1, leaseMs })
+    return newClient({ kafka, memberId, partitions: 1, leaseMs })
   }
   first = open('first', () => isFirstDead)
   second = open('second')

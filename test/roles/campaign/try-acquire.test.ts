@@ -1,23 +1,15 @@
 /** One attempt of a process that has just started, as a job that is started every so often makes it. */
-import { beforeEach, expect, test } from 'vitest'
-import { CoordinationClient } from '../../../src/index.js'
-import { ManualClock } from '../../../src/testing/clock.js'
-import { MemoryCluster } from '../../../src/testing/memory/cluster.js'
-import { SimulatedProcess } from '../../system/sim/simulated-process.js'
+import { expect, test } from 'vitest'
+import { clock, cluster, newClient, useCluster } from '../../support/memory.js'
+import { SimulatedProcess } from '../../support/simulated-process.js'
 
 const role = 'nightly'
 
-let clock: ManualClock
-let cluster: MemoryCluster
-
-beforeEach(() => {
-  clock = new ManualClock()
-  cluster = new MemoryCluster({ runtime: clock })
-})
+useCluster()
 
 /** What a new process gets, and who waits when it is gone. */
 async function attempt(): Promise<readonly [isLed: boolean, waiting: number]> {
-  const client = new CoordinationClient({ kafka: cluster, runtime: clock })
+  const client = newClient()
   const leadership = await clock.settle(client.tryAcquire(role))
   const { roster } = await clock.settle(client.describe(role))
   await clock.settle(client.close())
@@ -26,7 +18,7 @@ async function attempt(): Promise<readonly [isLed: boolean, waiting: number]> {
 
 test('has the role of a holder that died, as soon as its lease has expired', async () => {
   const link = cluster.link()
-  const holder = new CoordinationClient({ kafka: link, runtime: clock })
+  const holder = newClient({ kafka: link })
   await clock.settle(holder.acquire(role))
   link.cut()
   await clock.advance(29_000)
@@ -38,7 +30,7 @@ test('has the role of a holder that died, as soon as its lease has expired', asy
 
 test('leaves a holder alone whose clock is behind, and nothing of itself', async () => {
   const behind = new SimulatedProcess('behind', clock, { seed: 1, wallOffsetMs: -3_600_000 })
-  const holder = new CoordinationClient({ kafka: cluster, runtime: behind })
+  const holder = newClient({ runtime: behind })
   const leadership = await clock.settle(holder.acquire(role))
   await clock.advance(60_000)
   expect(await attempt()).toEqual([false, 0])

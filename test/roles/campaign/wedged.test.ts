@@ -13,6 +13,7 @@ import { openServices } from '../../../src/services/services.js'
 import type { Logger } from '../../../src/telemetry/diagnostics.js'
 import { diagnosticsTo } from '../../../src/telemetry/diagnostics.js'
 import { ManualClock } from '../../../src/testing/clock.js'
+import { silentLogger } from '../../support/logger.js'
 import { ScriptedConnection } from '../../support/scripted-connection.js'
 
 const node = { id: 1, host: 'one', port: 9092 }
@@ -101,12 +102,7 @@ async function campaignOf(state: { current: string }) {
   const runtime = new ManualClock()
   const connection = stuckCluster(runtime, state)
   const warnings: { readonly fields: object; readonly message: string }[] = []
-  const logger: Logger = {
-    debug: () => undefined,
-    info: () => undefined,
-    warn: (fields, message) => warnings.push({ fields, message }),
-    error: () => undefined,
-  }
+  const logger: Logger = { ...silentLogger, warn: (fields, message) => warnings.push({ fields, message }) }
   const settings = settingsOf({ kafka: {}, runtime, partitions: 1 })
   const services = openServices(settings, connection, diagnosticsTo(logger))
   const opening = services.log({ expiresAt: runtime.monotonicNow() + 10_000 })

@@ -4,14 +4,13 @@
  */
 import { expect, test } from 'vitest'
 import { rolePartition } from '../../../src/format/partition.js'
-import { CoordinationClient } from '../../../src/index.js'
+import type { CoordinationClient } from '../../../src/index.js'
 import type { ApiName, ApiRequest, ApiResponse } from '../../../src/kafka/requests/connection.js'
 import { RequestFailure } from '../../../src/kafka/requests/connection.js'
-import { ManualClock } from '../../../src/testing/clock.js'
-import { MemoryCluster } from '../../../src/testing/memory/cluster.js'
 import { aborted } from '../../support/aborted.js'
 import type { Sent } from '../../support/interposed.js'
 import { interposed } from '../../support/interposed.js'
+import { clock, cluster, freshCluster, newClient } from '../../support/memory.js'
 
 const topic = '__coordination_state'
 const role = 'pump'
@@ -20,8 +19,7 @@ const cutOff = 1
 const newLeader = 3
 
 test('a standby whose brokers know nothing new finds others', async () => {
-  const clock = new ManualClock()
-  const cluster = new MemoryCluster({ runtime: clock, brokers: 3 })
+  freshCluster({ brokers: 3 })
   const partition = rolePartition(role, partitions)
   const soon = <T>(ms: number, act: () => T): Promise<T> =>
     new Promise((resolve, reject) =>
@@ -79,8 +77,8 @@ test('a standby whose brokers know nothing new finds others', async () => {
     },
   )
 
-  const healthy = new CoordinationClient({ kafka: cluster, runtime: clock, memberId: 'healthy' })
-  const misled = new CoordinationClient({ kafka, runtime: clock, memberId: 'misled' })
+  const healthy = newClient({ memberId: 'healthy' })
+  const misled = newClient({ kafka, memberId: 'misled' })
   let losses = 0
   const leadFor = (client: CoordinationClient): Promise<void> =>
     client

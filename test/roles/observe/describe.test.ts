@@ -16,8 +16,8 @@ import { openServices } from '../../../src/services/services.js'
 import { diagnosticsTo } from '../../../src/telemetry/diagnostics.js'
 import { ManualClock } from '../../../src/testing/clock.js'
 import { watched } from '../../kafka/requests/support.js'
-import { clusterWithStates } from '../../support/memory-stage.js'
 import { lost, ScriptedConnection, unreachable } from '../../support/scripted-connection.js'
+import { clusterWithStates } from '../../support/states-topic.js'
 
 const role = parseRole('orders')
 const member = parseMemberId('m')

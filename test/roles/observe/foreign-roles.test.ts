@@ -1,10 +1,8 @@
 /** Roles of others on the same topic, which this client may not ask about: they hide nothing of its own. */
 import { expect, test } from 'vitest'
-import { CoordinationClient } from '../../../src/index.js'
 import type { ApiName, ApiRequest, ApiResponse, ConnectableCluster } from '../../../src/kafka/requests/connection.js'
-import { ManualClock } from '../../../src/testing/clock.js'
-import { MemoryCluster } from '../../../src/testing/memory/cluster.js'
 import { interposed } from '../../support/interposed.js'
+import { clock, cluster, freshCluster, newClient } from '../../support/memory.js'
 
 const errorCode = 53
 const isForeign = (role: string): boolean => role.startsWith('billing')
@@ -20,7 +18,7 @@ const refusals: { readonly [A in ApiName]?: (request: ApiRequest<A>, answer: Api
   FindCoordinator: ({ key }, answer) => (isForeign(key) ? { ...answer, errorCode } : answer),
 }
 
-const withoutRights = (cluster: MemoryCluster, refusing: readonly ApiName[]): ConnectableCluster =>
+const withoutRights = (refusing: readonly ApiName[]): ConnectableCluster =>
   interposed(cluster, async ({ request }, pass) => {
     const answer = await pass()
     return refusing.includes(request.api) ? (refusals[request.api]?.(request, answer) ?? answer) : answer
@@ -30,10 +28,9 @@ test.each<{ readonly refusing: readonly ApiName[] }>([
   { refusing: ['DescribeTransactions'] },
   { refusing: ['FindCoordinators', 'FindCoordinator'] },
 ])('refused by $refusing', async ({ refusing }) => {
-  const clock = new ManualClock()
-  const cluster = new MemoryCluster({ runtime: clock })
-  const member = new CoordinationClient({ kafka: cluster, runtime: clock, memberId: 'member' })
-  const observer = new CoordinationClient({ kafka: withoutRights(cluster, refusing), runtime: clock })
+  freshCluster()
+  const member = newClient({ memberId: 'member' })
+  const observer = newClient({ kafka: withoutRights(refusing) })
   await clock.settle(member.acquire('orders'))
   const seen = new Map<string, string>()
   const watching = (async () => {

@@ -1,24 +1,20 @@
 /** Questions that are asked at the same time share requests, and still get answers that are newer than their call. */
 import { expect, onTestFinished, test } from 'vitest'
-import { CoordinationClient } from '../../../src/index.js'
-import { ManualClock, MemoryCluster } from '../../../src/testing/index.js'
+import type { CoordinationClient } from '../../../src/index.js'
+import { clock, cluster, newClient, useCluster } from '../../support/memory.js'
 
-function world() {
-  const clock = new ManualClock()
-  const cluster = new MemoryCluster({ runtime: clock, brokers: 3 })
-  const connect = (memberId: string) => {
-    const client = new CoordinationClient({ kafka: cluster, runtime: clock, memberId })
-    onTestFinished(() => clock.settle(client.close()))
-    return client
-  }
-  return { clock, cluster, connect }
+useCluster({ brokers: 3 })
+
+function connect(memberId: string): CoordinationClient {
+  const client = newClient({ memberId })
+  onTestFinished(() => clock.settle(client.close()))
+  return client
 }
 
 test.each([
   [{}, 2_000],
   [{ notes: true }, 4_000],
 ])('5,000 calls of describe with %j, 500 at a time, take fewer than %i requests', async (options, requests) => {
-  const { clock, cluster, connect } = world()
   const client = connect('observer')
   await clock.settle(client.prepareTopic({ notes: true }))
   await clock.settle(client.roles())
@@ -32,7 +28,6 @@ test.each([
 })
 
 test('a call does not take the answer of a request that was sent before it', async () => {
-  const { clock, cluster, connect } = world()
   const [observer, leader] = [connect('observer'), connect('leader')]
   await clock.settle(observer.describe('orders'))
   const slow = cluster.rule({ api: 'ListOffsets', times: 2 }, { do: 'delayAnswer', ms: 2_000 })
@@ -45,7 +40,6 @@ test('a call does not take the answer of a request that was sent before it', asy
 })
 
 test('a caller that gives up takes no answer from those who share its request', async () => {
-  const { clock, cluster, connect } = world()
   const client = connect('observer')
   await clock.settle(client.roles())
   cluster.rule({ times: Number.POSITIVE_INFINITY }, { do: 'delayAnswer', ms: 50 })

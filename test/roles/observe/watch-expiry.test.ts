@@ -1,15 +1,12 @@
 /** When a watch says that a lease expired: by what stands in the log, also where the observer was cut off meanwhile. */
 import { expect, test } from 'vitest'
-import { CoordinationClient } from '../../../src/index.js'
-import { ManualClock } from '../../../src/testing/clock.js'
-import { MemoryCluster } from '../../../src/testing/memory/cluster.js'
+import { clock, cluster, freshCluster, newClient } from '../../support/memory.js'
 
 test('an observer that was cut off takes no healthy leader for expired, and a dead one within a moment', async () => {
-  const clock = new ManualClock()
-  const cluster = new MemoryCluster({ runtime: clock })
+  freshCluster()
   const [leadersLink, observersLink] = [cluster.link(), cluster.link()]
-  const leader = new CoordinationClient({ kafka: leadersLink, runtime: clock })
-  const observer = new CoordinationClient({ kafka: observersLink, runtime: clock })
+  const leader = newClient({ kafka: leadersLink })
+  const observer = newClient({ kafka: observersLink })
   const leadership = await clock.settle(leader.acquire('orders'))
   const told: string[] = []
   const stop = new AbortController()

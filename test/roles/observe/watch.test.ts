@@ -20,9 +20,9 @@ import { ManualClock } from '../../../src/testing/clock.js'
 import type { MemoryCluster } from '../../../src/testing/memory/cluster.js'
 import type { CoordinationLog } from '../../../src/topics/coordination-log.js'
 import { watched } from '../../kafka/requests/support.js'
-import { clusterWithStates, commitAsStranger, states } from '../../support/memory-stage.js'
 import type { SeenRequest } from '../../support/scripted-connection.js'
 import { ScriptedConnection } from '../../support/scripted-connection.js'
+import { clusterWithStates, commitAsStranger, states } from '../../support/states-topic.js'
 
 const role: Role = parseRole('orders')
 const leaseMs = 9_000

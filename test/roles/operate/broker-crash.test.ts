@@ -1,21 +1,13 @@
 /** A transaction that waits for a crashed broker is not a wedged one. */
 import { expect, onTestFinished, test } from 'vitest'
-import { CoordinationClient } from '../../../src/index.js'
-import { ManualClock, MemoryCluster } from '../../../src/testing/index.js'
+import { clock, cluster, freshCluster, newClient } from '../../support/memory.js'
 
 /** A deposed leader's open transaction cannot get its marker, because the leader of its partition has just failed. */
 async function afterCrash(fail: 'killBroker' | 'pauseBroker', replicationFactor = 3) {
-  const clock = new ManualClock()
   let markerMs = 0
-  const cluster = new MemoryCluster({ runtime: clock, brokers: 3, timings: { markerMs: () => markerMs } })
+  freshCluster({ brokers: 3, timings: { markerMs: () => markerMs } })
   const connect = (memberId: string) => {
-    const client = new CoordinationClient({
-      kafka: cluster,
-      runtime: clock,
-      memberId,
-      partitions: 1,
-      replicationFactor: 1,
-    })
+    const client = newClient({ memberId, partitions: 1, replicationFactor: 1 })
     onTestFinished(() => clock.settle(client.close()))
     return client
   }
@@ -42,11 +34,11 @@ async function afterCrash(fail: 'killBroker' | 'pauseBroker', replicationFactor 
   clock.setTimer(9_000, () => {
     markerMs = 0
   })
-  return { clock, operator }
+  return { operator }
 }
 
 test.each(['killBroker', 'pauseBroker'] as const)('depose outlasts %s', async (fail) => {
-  const { clock, operator } = await afterCrash(fail)
+  const { operator } = await afterCrash(fail)
   const from = clock.monotonicNow()
   expect(await clock.settle(operator.depose('orders'))).toMatchObject({ holder: 'leader' })
   expect(clock.monotonicNow() - from).toBeGreaterThan(5_000)
@@ -54,13 +46,13 @@ test.each(['killBroker', 'pauseBroker'] as const)('depose outlasts %s', async (f
 })
 
 test.each(['killBroker', 'pauseBroker'] as const)('depose with less time says TRANSPORT after %s', async (fail) => {
-  const { clock, operator } = await afterCrash(fail)
+  const { operator } = await afterCrash(fail)
   await expect(clock.settle(operator.depose('orders', { timeoutMs: 7_000 }))).rejects.toMatchObject({
     code: 'TRANSPORT',
   })
 })
 
 test('depose says WEDGED when the partition stays offline', async () => {
-  const { clock, operator } = await afterCrash('killBroker', 1)
+  const { operator } = await afterCrash('killBroker', 1)
   await expect(clock.settle(operator.depose('orders', { timeoutMs: 30_000 }))).rejects.toMatchObject({ code: 'WEDGED' })
 })

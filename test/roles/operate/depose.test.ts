@@ -15,8 +15,8 @@ import { diagnosticsTo } from '../../../src/telemetry/diagnostics.js'
 import { ManualClock } from '../../../src/testing/clock.js'
 import type { MemoryCluster } from '../../../src/testing/memory/cluster.js'
 import { watched } from '../../kafka/requests/support.js'
-import { clusterWithStates, states } from '../../support/memory-stage.js'
 import { ScriptedConnection } from '../../support/scripted-connection.js'
+import { clusterWithStates, states } from '../../support/states-topic.js'
 
 const role: Role = parseRole('orders')
 /** Of virtual time. A stranger is waited for by a second and more. */

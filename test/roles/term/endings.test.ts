@@ -1,21 +1,16 @@
 /** What may be done in the moment in which a term or a client comes to its end, by whoever hears of it. */
 import { beforeEach, expect, test } from 'vitest'
-import { CoordinationClient } from '../../../src/index.js'
-import { ManualClock } from '../../../src/testing/clock.js'
-import { MemoryCluster } from '../../../src/testing/memory/cluster.js'
+import type { CoordinationClient } from '../../../src/index.js'
 import { aborted } from '../../support/aborted.js'
+import { clock, cluster, newClient, useCluster } from '../../support/memory.js'
 
-let clock: ManualClock
-let cluster: MemoryCluster
 let client: CoordinationClient
 let other: CoordinationClient
 
+useCluster({ topics: ['commands'] })
 beforeEach(() => {
-  clock = new ManualClock()
-  cluster = new MemoryCluster({ runtime: clock })
-  cluster.createTopic('commands')
-  client = new CoordinationClient({ kafka: cluster, runtime: clock, memberId: 'first' })
-  other = new CoordinationClient({ kafka: cluster, runtime: clock, memberId: 'other' })
+  client = newClient({ memberId: 'first' })
+  other = newClient({ memberId: 'other' })
 })
 
 test('the listener of a loss may acquire the role again', async () => {

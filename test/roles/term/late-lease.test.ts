@@ -1,8 +1,6 @@
 /** A first lease whose commit takes most of its length, as after the crash of a broker. */
 import { expect, test } from 'vitest'
-import { CoordinationClient } from '../../../src/index.js'
-import { ManualClock } from '../../../src/testing/clock.js'
-import { MemoryCluster } from '../../../src/testing/memory/cluster.js'
+import { clock, cluster, freshCluster, newClient } from '../../support/memory.js'
 
 const leaseMs = 15_000
 
@@ -10,9 +8,8 @@ test.each([4_000, 8_000, 11_000, 11_600, 11_900])(
   'that takes %d ms is handed out in time to be renewed',
   async (ms) => {
     for (let seed = 1; seed <= 10; seed++) {
-      const clock = new ManualClock({ seed })
-      const cluster = new MemoryCluster({ runtime: clock })
-      const client = new CoordinationClient({ kafka: cluster, runtime: clock, leaseMs })
+      freshCluster({ seed })
+      const client = newClient({ leaseMs })
       const first = cluster.rule({ api: 'EndTxn' }, { do: 'delayAnswer', ms })
       const leadership = await clock.settle(client.acquire('pump'))
       expect(first.treated).toHaveLength(1)

@@ -19,8 +19,8 @@ import { registrationRecord } from '../../../src/topics/coordination-records.js'
 import { restMs } from '../../../src/topics/read/long-poll.js'
 import { addAnswer, watched } from '../../kafka/requests/support.js'
 import { codeOf } from '../../support/code-of.js'
-import { clusterWithStates, commitAsStranger, states } from '../../support/memory-stage.js'
 import { lost, ScriptedConnection, unreachable } from '../../support/scripted-connection.js'
+import { clusterWithStates, commitAsStranger, states } from '../../support/states-topic.js'
 
 const role: Role = parseRole('orders')
 const job = (value: string) => ({ topic: 'jobs', messages: [{ value, partition: 0 }] })

@@ -2,27 +2,21 @@
 import { beforeEach, expect, test } from 'vitest'
 import { parseRole } from '../../../src/format/names.js'
 import { notesPlace } from '../../../src/format/notes/topic.js'
-import { CoordinationClient, type Leadership } from '../../../src/index.js'
-import { ManualClock } from '../../../src/testing/clock.js'
-import { MemoryCluster } from '../../../src/testing/memory/cluster.js'
+import type { CoordinationClient, Leadership } from '../../../src/index.js'
+import { warningsTo } from '../../support/logger.js'
 import { loseMarkers } from '../../support/lost-markers.js'
+import { clock, cluster, newClient, useCluster, withOrders } from '../../support/memory.js'
 
 const { topic, partition } = notesPlace('__coordination_state', parseRole('job'))
-let clock: ManualClock
-let cluster: MemoryCluster
 let warnings: string[]
 
+useCluster(withOrders)
 beforeEach(() => {
-  clock = new ManualClock()
-  cluster = new MemoryCluster({ runtime: clock, timings: { markerMs: 3, replicationMs: 1 } })
-  cluster.createTopic('orders')
   warnings = []
 })
 
 function clientOf(memberId: string): CoordinationClient {
-  const ignore = (): void => undefined
-  const logger = { debug: ignore, info: ignore, error: ignore, warn: (_: object, text: string) => warnings.push(text) }
-  return new CoordinationClient({ kafka: cluster, runtime: clock, memberId, logger })
+  return newClient({ memberId, logger: warningsTo(warnings) })
 }
 
 /** Stores the note 'old', and then 'new' without a marker. */

@@ -1,18 +1,13 @@
 /** A broker that stands still while it holds a commit: the term goes on when the answer comes within the lease, whatever else waits there. */
 import { beforeEach, expect, test } from 'vitest'
-import { CoordinationClient, type Leadership } from '../../../src/index.js'
-import { ManualClock } from '../../../src/testing/clock.js'
-import { MemoryCluster } from '../../../src/testing/memory/cluster.js'
+import type { CoordinationClient, Leadership } from '../../../src/index.js'
+import { clock, cluster, newClient, useCluster } from '../../support/memory.js'
 
-let clock: ManualClock
-let cluster: MemoryCluster
 let client: CoordinationClient
 
+useCluster({ topics: ['commands'] })
 beforeEach(() => {
-  clock = new ManualClock()
-  cluster = new MemoryCluster({ runtime: clock })
-  cluster.createTopic('commands')
-  client = new CoordinationClient({ kafka: cluster, runtime: clock, memberId: 'first' })
+  client = newClient({ memberId: 'first' })
 })
 
 /** The broker stops, is asked something, then gets the commit of a transaction that was filled before, and answers after `pausedMs`. */

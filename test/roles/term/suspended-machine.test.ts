@@ -3,18 +3,15 @@
  * Whole clients on the cluster in memory, one of them in a process whose machine can be suspended.
  */
 import { afterEach, beforeEach, expect, test } from 'vitest'
-import { CoordinationClient } from '../../../src/index.js'
-import { ManualClock } from '../../../src/testing/clock.js'
-import { MemoryCluster } from '../../../src/testing/memory/cluster.js'
+import type { CoordinationClient } from '../../../src/index.js'
 import type { Passage } from '../../../src/testing/memory/connection.js'
 import { MemoryConnection } from '../../../src/testing/memory/connection.js'
-import { SimulatedProcess } from '../../system/sim/simulated-process.js'
+import { clock, cluster, newClient, useCluster } from '../../support/memory.js'
+import { SimulatedProcess } from '../../support/simulated-process.js'
 
 const role = 'controller'
 const leaseMs = 9_000
 
-let clock: ManualClock
-let cluster: MemoryCluster
 let machine: SimulatedProcess
 /** The machine is suspended once its process has sent a request of this API. */
 let sleepsAt: Passage['api'] | undefined
@@ -22,9 +19,8 @@ let minted: number
 let sleeper: CoordinationClient
 let others: CoordinationClient
 
+useCluster()
 beforeEach(() => {
-  clock = new ManualClock()
-  cluster = new MemoryCluster({ runtime: clock })
   machine = new SimulatedProcess('sleeper', clock, { seed: 1, wallOffsetMs: 0 })
   sleepsAt = undefined
   minted = 0
@@ -43,8 +39,8 @@ beforeEach(() => {
     enter: (event: () => void) => machine.enter(event),
   }
   const kafka = { connectCluster: () => new MemoryConnection({ cluster, network, runtime: machine }) }
-  sleeper = new CoordinationClient({ kafka, runtime: machine, memberId: 'sleeper', leaseMs })
-  others = new CoordinationClient({ kafka: cluster, runtime: clock, memberId: 'other', leaseMs })
+  sleeper = newClient({ kafka, runtime: machine, memberId: 'sleeper', leaseMs })
+  others = newClient({ memberId: 'other', leaseMs })
 })
 
 afterEach(async () => {

@@ -1,12 +1,12 @@
 /** A first read that takes longer than every timeout, on a cluster in memory whose link gives one batch in half a second. */
-import { beforeEach, expect, test } from 'vitest'
+import { expect, test } from 'vitest'
 import { sleep } from '../../../src/base/runtime.js'
 import { Fleet } from '../../../src/fleet/index.js'
-import { CoordinationClient } from '../../../src/index.js'
+import type { CoordinationClient } from '../../../src/index.js'
 import { type ApiResponse, RequestFailure } from '../../../src/kafka/requests/connection.js'
 import { LeaseStore } from '../../../src/leases/index.js'
-import { ManualClock, MemoryCluster } from '../../../src/testing/index.js'
 import { interposed } from '../../support/interposed.js'
+import { clock, cluster, newClient, useCluster } from '../../support/memory.js'
 
 const name = 'orders'
 const commits = 40
@@ -18,9 +18,6 @@ const shortRetention = {
   'message.timestamp.type': 'LogAppendTime',
   'delete.retention.ms': '40000',
 }
-
-let clock: ManualClock
-let cluster: MemoryCluster
 
 const fleetOf = (client: CoordinationClient) =>
   new Fleet({ client, name, placement: 'here', durable: { initial: () => ({ count: 0 }), partitions: 1 } })
@@ -36,7 +33,7 @@ async function update(client: CoordinationClient, times = 1): Promise<number> {
 
 /** Leaves a long log in each of the library's topics. */
 async function fill(): Promise<void> {
-  await using client = new CoordinationClient({ kafka: cluster, runtime: clock })
+  await using client = newClient()
   const store = new LeaseStore({ client })
   for (let commit = 1; commit <= commits; commit++) {
     const leadership = await client.acquire(name)
@@ -64,14 +61,10 @@ function slowClient(slowTopic?: string) {
     return { errorCode, partitions: cut } as typeof answer
   })
   const logger = { debug: () => undefined, info: log, warn: log, error: log }
-  return { client: new CoordinationClient({ kafka, runtime: clock, logger }), logged, link }
+  return { client: newClient({ kafka, logger }), logged, link }
 }
 
-beforeEach(() => {
-  clock = new ManualClock()
-  cluster = new MemoryCluster({ runtime: clock })
-  cluster.createTopic('input', { partitions: 1 })
-})
+useCluster({ topics: ['input'] })
 
 test.each<[string, (client: CoordinationClient) => Promise<unknown>, unknown, string?]>([
   ['describe', async (client) => (await client.describe(name)).state, 'vacant'],

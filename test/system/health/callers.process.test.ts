@@ -3,8 +3,9 @@ import fc from 'fast-check'
 import { afterEach, expect, test, vi } from 'vitest'
 import { sleep } from '../../../src/base/runtime.js'
 import { rounds } from '../../support/form.js'
+import { clock } from '../../support/memory.js'
+import { AnsweredWithError, type Caller, memberIds, type ProcessName, processNames, Service } from './service.js'
 import { type Trouble, troubles } from './troubles.js'
-import { AnsweredWithError, type Caller, memberIds, type ProcessName, processNames, World } from './world.js'
 
 afterEach(() => void vi.unstubAllGlobals())
 
@@ -22,7 +23,7 @@ const settings = fc.record({
 })
 
 class Judge {
-  readonly world: World
+  readonly service: Service
   /** Failures of a lease that no health told of. */
   readonly untold = new Set<string>()
   /** What health said of the others. */
@@ -32,29 +33,29 @@ class Judge {
   #healedAt = Number.POSITIVE_INFINITY
 
   constructor({ seed, leaseMs }: Setting) {
-    this.world = new World(seed, leaseMs)
+    this.service = new Service(seed, leaseMs)
   }
 
   get problems(): readonly string[] {
-    return processNames.flatMap((name) => this.world.problemsOf(name).map((problem) => `${name}: ${problem}`))
+    return processNames.flatMap((name) => this.service.problemsOf(name).map((problem) => `${name}: ${problem}`))
   }
 
   async begin({ pauseMs }: Setting): Promise<void> {
-    for (const name of processNames) this.world.restart(name)
-    await this.world.clock.advance(3_000)
-    for (const caller of this.world.callers) void this.#keepCalling(caller, pauseMs)
+    for (const name of processNames) this.service.restart(name)
+    await clock.advance(3_000)
+    for (const caller of this.service.callers) void this.#keepCalling(caller, pauseMs)
   }
 
   async staysCalm(ms: number): Promise<void> {
     for (let passedMs = 0; passedMs < ms; passedMs += 1_000) {
-      await this.world.clock.advance(1_000)
+      await clock.advance(1_000)
       expect([...this.problems, ...this.failing]).toEqual([])
     }
   }
 
   /** The bound allows for a takeover, and for the 10 s or the lease in which health still reports the last failure. */
   async recovers(): Promise<void> {
-    const { clock, leaseMs } = this.world
+    const { leaseMs } = this.service
     this.#healedAt = clock.monotonicNow()
     const isCalm = (): boolean => this.problems.length + this.failing.size === 0
     for (let ms = 0, calmMs = 0; calmMs < 3_000; ms += 1_000) {
@@ -66,7 +67,7 @@ class Judge {
   }
 
   async #keepCalling({ name, process, call }: Caller, pauseMs: number): Promise<void> {
-    const { clock, leaseMs } = this.world
+    const { leaseMs } = this.service
     let run: { readonly since: number; readonly restarts: number; readonly path: Set<ProcessName> } | undefined
     while (!this.#isOver) {
       const calledAt = clock.monotonicNow()
@@ -77,14 +78,14 @@ class Judge {
       } catch (error) {
         this.failing.add(name)
         // A new process knows nothing of earlier failures.
-        const { restarts } = this.world
+        const { restarts } = this.service
         if (run?.restarts !== restarts) run = { since: clock.monotonicNow(), restarts, path: new Set([process]) }
         if (error instanceof AnsweredWithError) for (const member of memberIds) run.path.add(member)
         // A call that was in flight when the trouble ended may time out after others have succeeded again.
         const spansHealing = calledAt < this.#healedAt && this.#healedAt < clock.monotonicNow()
         if (!spansHealing && clock.monotonicNow() - run.since >= leaseMs) {
           const problems = [...run.path]
-            .flatMap((one) => this.world.problemsOf(one))
+            .flatMap((one) => this.service.problemsOf(one))
             .filter((problem) => problem !== '')
           if (problems.length === 0) this.untold.add(`${name} at ${Math.round(clock.monotonicNow())} ms: ${error}`)
           for (const problem of this.problems) this.told.add(problem)
@@ -97,12 +98,12 @@ class Judge {
 
 async function run(setting: Setting, chosen: readonly Trouble[]): Promise<Judge> {
   const judge = new Judge(setting)
-  const { clock, leaseMs } = judge.world
+  const { leaseMs } = judge.service
   await judge.begin(setting)
   await judge.staysCalm(3_000)
   const ends: (() => void)[] = []
   for (const trouble of chosen) {
-    ends.push(trouble.begin(judge.world))
+    ends.push(trouble.begin(judge.service))
     await clock.advance(setting.seed % leaseMs)
   }
   await clock.advance(2 * leaseMs + 32_000)

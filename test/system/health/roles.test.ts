@@ -1,20 +1,16 @@
 /** Troubles of a leader that its renewals do not show, and the limits of what health remembers. */
 import { beforeEach, expect, test } from 'vitest'
 import { FailingCalls } from '../../../src/base/failing-calls.js'
-import { CoordinationClient } from '../../../src/index.js'
-import { ManualClock, MemoryCluster } from '../../../src/testing/index.js'
+import type { CoordinationClient } from '../../../src/index.js'
+import { silentLogger } from '../../support/logger.js'
+import { clock, cluster, newClient, useCluster } from '../../support/memory.js'
 
 const ignore = (): void => undefined
-const logger = { debug: ignore, info: ignore, warn: ignore, error: ignore }
-let clock: ManualClock
-let kafka: MemoryCluster
 let client: CoordinationClient
 
+useCluster({ topics: ['orders'] })
 beforeEach(() => {
-  clock = new ManualClock()
-  kafka = new MemoryCluster({ runtime: clock })
-  kafka.createTopic('orders')
-  client = new CoordinationClient({ kafka, runtime: clock, logger, leaseMs: 10_000 })
+  client = newClient({ logger: silentLogger, leaseMs: 10_000 })
 })
 
 const problem = (): string | undefined => client.health().roles[0]?.problem
@@ -24,10 +20,10 @@ test("a leader's read that waits is a problem until it goes on", async () => {
   const batch = leadership.read('orders', { groupId: 'copier' })[Symbol.asyncIterator]().next()
   await clock.advance(20_000)
   expect(problem()).toBeUndefined()
-  kafka.deleteTopic('orders')
+  cluster.deleteTopic('orders')
   await clock.advance(20_000)
   expect(problem()).toMatch(/Reading has waited for \d+ ms, because .*orders/)
-  kafka.createTopic('orders')
+  cluster.createTopic('orders')
   await clock.settle(leadership.send({ topic: 'orders', messages: [{ value: 'a' }] }))
   await clock.settle(batch)
   expect(problem()).toBeUndefined()
@@ -53,7 +49,7 @@ test.each(['send', 'transact'])(
       await clock.settle(leadership.send({ ...record, topic: 'orders' }))
     }
     expect(problem()).toMatch(/have failed for \d+ ms: .*missing/)
-    kafka.createTopic('missing')
+    cluster.createTopic('missing')
     await clock.settle(write())
     expect(problem()).toBeUndefined()
   },

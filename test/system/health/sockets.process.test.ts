@@ -8,10 +8,9 @@ import { Fleet } from '../../../src/fleet/index.js'
 import { type ClientOptions, CoordinationClient } from '../../../src/index.js'
 import { MemoryCluster, startDevBroker } from '../../../src/testing/index.js'
 import { startFrameProxy } from '../../support/frame-proxy.js'
+import { silentLogger } from '../../support/logger.js'
 import { unmeasuredRuntime } from '../../support/unmeasured-runtime.js'
 
-const ignore = (): void => undefined
-const logger = { debug: ignore, info: ignore, warn: ignore, error: ignore }
 const patiently = { timeout: 60_000, interval: 200 }
 
 async function listen(listener: RequestListener): Promise<{ server: Server; address: string }> {
@@ -22,7 +21,7 @@ async function listen(listener: RequestListener): Promise<{ server: Server; addr
 }
 
 function fleetOf(options: ClientOptions, address?: string): Fleet {
-  const client = new CoordinationClient({ runtime: unmeasuredRuntime, logger, ...options })
+  const client = new CoordinationClient({ runtime: unmeasuredRuntime, logger: silentLogger, ...options })
   onTestFinished(() => client.close({ timeoutMs: 0 }))
   return new Fleet({ client, name: 'tenants', address, placement: 'here', idleMs: 600_000 })
 }

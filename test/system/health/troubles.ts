@@ -1,12 +1,14 @@
-/** What can go wrong around the service of `world.ts`, and how an operator ends it. */
-import { memberIds, type ProcessName, processNames, type World } from './world.js'
+/** What can go wrong around the service of `service.ts`, and how an operator ends it. */
+
+import { cluster } from '../../support/memory.js'
+import { memberIds, type ProcessName, processNames, type Service } from './service.js'
 
 export interface Trouble {
   readonly name: string
   /** What some health has to say when this is the only trouble. */
   readonly says: RegExp
   /** Begins the trouble, and returns how to end it. */
-  begin(world: World): () => void
+  begin(service: Service): () => void
 }
 
 const topicAuthorizationFailed = 29
@@ -18,8 +20,8 @@ function network(how: 'silence' | 'cut', names: readonly ProcessName[], says: Re
   return {
     name: `${how} of the connections of ${names.join(' and ')}`,
     says,
-    begin(world) {
-      const processes = names.map((name) => world.process(name))
+    begin(service) {
+      const processes = names.map((name) => service.process(name))
       for (const { link, isKilled } of processes) if (!isKilled) link[how]()
       return () => {
         for (const { link, isKilled } of processes) if (!isKilled) link.heal()
@@ -33,11 +35,11 @@ function blindGateway(how: 'silence' | 'cut'): Trouble {
   return {
     name: `${how} of the gateway's connections, and the owners that it knows are gone`,
     says: /view of the fleet is \d+ ms old/,
-    begin(world) {
-      const heal = network(how, ['gateway'], /./).begin(world)
-      world.servers = 'refuse'
+    begin(service) {
+      const heal = network(how, ['gateway'], /./).begin(service)
+      service.servers = 'refuse'
       return () => {
-        world.servers = 'answer'
+        service.servers = 'answer'
         heal()
       }
     },
@@ -55,16 +57,16 @@ function refusal(
   return {
     name,
     says,
-    begin(world) {
+    begin(service) {
       const mentions = (request: object): boolean =>
         JSON.stringify(request, ['topics', 'topic', 'transactionalId']).includes(about)
-      const rule = world.cluster.rule(
+      const rule = cluster.rule(
         { api, when: ({ request }) => mentions(request), times: Number.POSITIVE_INFINITY },
         { do: 'answer', errorCode },
       )
       return () => {
         rule.remove()
-        if (!about.includes('"topic":"orders"')) restartAll(world)
+        if (!about.includes('"topic":"orders"')) restartAll(service)
       }
     },
   }
@@ -74,39 +76,39 @@ function deletion(topic: string, says: RegExp): Trouble {
   return {
     name: `the topic ${topic} is deleted`,
     says,
-    begin(world) {
-      world.cluster.deleteTopic(topic)
-      return () => (topic === 'orders' ? world.cluster.createTopic(topic) : restartAll(world))
+    begin(service) {
+      cluster.deleteTopic(topic)
+      return () => (topic === 'orders' ? cluster.createTopic(topic) : restartAll(service))
     },
   }
 }
 
-function setting<Key extends 'start' | 'servers'>(key: Key, value: World[Key], says: RegExp): Trouble {
+function setting<Key extends 'start' | 'servers'>(key: Key, value: Service[Key], says: RegExp): Trouble {
   return {
     name: `${key}: ${value}`,
     says,
-    begin(world) {
-      const before = world[key]
-      world[key] = value
+    begin(service) {
+      const before = service[key]
+      service[key] = value
       return () => {
-        if (key === 'start') world.start = 'works'
-        else world.servers = 'answer'
-        if (before !== value) world.endHangs()
+        if (key === 'start') service.start = 'works'
+        else service.servers = 'answer'
+        if (before !== value) service.endHangs()
       }
     },
   }
 }
 
-function ofAllMembers(name: string, says: RegExp, begin: (world: World, member: 'one' | 'two') => void): Trouble {
+function ofAllMembers(name: string, says: RegExp, begin: (service: Service, member: 'one' | 'two') => void): Trouble {
   return {
     name: `all members are ${name}`,
     says,
-    begin(world) {
-      for (const member of memberIds) begin(world, member)
+    begin(service) {
+      for (const member of memberIds) begin(service, member)
       return () => {
         for (const member of memberIds) {
-          if (name === 'barred') world.ids[member] += '-new'
-          world.restart(member)
+          if (name === 'barred') service.ids[member] += '-new'
+          service.restart(member)
         }
       }
     },
@@ -116,9 +118,9 @@ function ofAllMembers(name: string, says: RegExp, begin: (world: World, member: 
 const overload: Trouble = {
   name: 'all members are overloaded, and sends time out',
   says: /sends to 'orders' have failed/,
-  begin(world) {
-    world.isLoaded = true
-    const rule = world.cluster.rule(
+  begin(service) {
+    service.isLoaded = true
+    const rule = cluster.rule(
       {
         when: ({ request }) => request.api === 'Produce' && request.topics.some(({ topic }) => topic === 'orders'),
         times: Number.POSITIVE_INFINITY,
@@ -126,14 +128,14 @@ const overload: Trouble = {
       { do: 'delay', ms: 6_000 },
     )
     return () => {
-      world.isLoaded = false
+      service.isLoaded = false
       rule.remove()
     }
   },
 }
 
-function restartAll(world: World): void {
-  for (const name of processNames) world.restart(name)
+function restartAll(service: Service): void {
+  for (const name of processNames) service.restart(name)
 }
 
 const orders = '"topic":"orders"'
@@ -173,10 +175,10 @@ export const troubles: readonly Trouble[] = [
   setting('servers', 'refuse', /cannot be reached/),
   setting('servers', 'reset', /broke off/),
   setting('servers', 'hang', /timed out/),
-  ofAllMembers('drained', /Nobody serves/, (world, id) => void world.operator.drain(world.ids[id]).catch(ignore)),
-  ofAllMembers('barred', /barred/, (world, id) => {
-    world.operator.drain(world.ids[id], { forGood: true }).catch(ignore)
+  ofAllMembers('drained', /Nobody serves/, (service, id) => void service.operator.drain(service.ids[id]).catch(ignore)),
+  ofAllMembers('barred', /barred/, (service, id) => {
+    service.operator.drain(service.ids[id], { forGood: true }).catch(ignore)
   }),
-  ofAllMembers('killed', /Dead members|lease of every member/, (world, id) => world.kill(id)),
+  ofAllMembers('killed', /Dead members|lease of every member/, (service, id) => service.kill(id)),
   overload,
 ]

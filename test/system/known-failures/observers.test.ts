@@ -1,20 +1,16 @@
 /** Failures of observers and callbacks: events for nothing, events that come twice, leaders from the past. */
-import { afterEach, beforeEach, expect, test } from 'vitest'
+import { expect, test } from 'vitest'
 import type { LeadershipStatus } from '../../../src/index.js'
 import { aborted } from '../../support/aborted.js'
-import type { Member } from './stage.js'
-import { Stage } from './stage.js'
+import { clock, cluster } from '../../support/memory.js'
+import { type ClientProcess, startProcess, useProcesses } from '../../support/memory-processes.js'
 
 const role = 'controller'
-let stage: Stage
 
-beforeEach(() => {
-  stage = new Stage()
-})
-afterEach(async () => await stage.close())
+useProcesses()
 
 /** Collects what a watch of the role gives, until the test ends. */
-function watching({ client }: Member): readonly LeadershipStatus[] {
+function watching({ client }: ClientProcess): readonly LeadershipStatus[] {
   const seen: LeadershipStatus[] = []
   void (async () => {
     for await (const status of client.watch(role)) seen.push(status)
@@ -23,18 +19,18 @@ function watching({ client }: Member): readonly LeadershipStatus[] {
 }
 
 test('a watch gives one state at the start, and one for each change: none for a renewal', async () => {
-  const seen = watching(stage.member('observer'))
-  const { client } = stage.member('leader')
-  await stage.clock.advance(1_000)
+  const seen = watching(startProcess('observer'))
+  const { client } = startProcess('leader')
+  await clock.advance(1_000)
   expect(seen.map(({ state }) => state)).toEqual(['vacant'])
-  const leadership = await stage.settle(client.acquire(role))
-  await stage.clock.advance(1_000)
-  for (let renewals = 0; renewals < 50; renewals += 1) await stage.settle(leadership.renew())
-  await stage.clock.advance(600_000)
+  const leadership = await clock.settle(client.acquire(role))
+  await clock.advance(1_000)
+  for (let renewals = 0; renewals < 50; renewals += 1) await clock.settle(leadership.renew())
+  await clock.advance(600_000)
   expect(seen.map(({ state }) => state)).toEqual(['vacant', 'held'])
-  await stage.settle(leadership.resign())
-  await stage.settle(client.acquire(role))
-  await stage.clock.advance(1_000)
+  await clock.settle(leadership.resign())
+  await clock.settle(client.acquire(role))
+  await clock.advance(1_000)
   expect(seen.map(({ state }) => state)).toEqual(['vacant', 'held', 'vacant', 'held'])
 })
 
@@ -44,11 +40,10 @@ test('a term that two causes end in one instant is lost once, and a wait that wa
     if ('event' in fields && ['acquired', 'lost'].includes(String(fields.event))) events.push(fields.event)
   }
   const logger = { debug: () => undefined, info: note, warn: note, error: note }
-  const { clock, cluster } = stage
-  const leader = stage.member('leader', { requestTimeoutMs: 600_000, logger })
-  const leadership = await stage.settle(leader.client.acquire(role))
+  const leader = startProcess('leader', { requestTimeoutMs: 600_000, logger })
+  const leadership = await clock.settle(leader.client.acquire(role))
   const abandoned = new AbortController()
-  const waiting = stage.member('waiting', { logger }).client.acquire(role, { signal: abandoned.signal })
+  const waiting = startProcess('waiting', { logger }).client.acquire(role, { signal: abandoned.signal })
   waiting.catch(() => {})
   await clock.advance(1_000)
   abandoned.abort()
@@ -56,32 +51,32 @@ test('a term that two causes end in one instant is lost once, and a wait that wa
 
   const resigned = aborted(leadership.signal).then(async () => await leadership.resign())
   const deadline = clock.monotonicNow() + leadership.remainingMs()
-  await stage.settle(cluster.mint(role))
+  await clock.settle(cluster.mint(role))
   cluster.rule({ api: 'AddPartitionsToTxn' }, { do: 'delayAnswer', ms: leadership.remainingMs() })
-  await expect(stage.settle(leadership.renew())).rejects.toThrow()
+  await expect(clock.settle(leadership.renew())).rejects.toThrow()
   expect(clock.monotonicNow()).toBe(deadline)
-  expect(await stage.settle(resigned)).toBe('already-ended')
+  expect(await clock.settle(resigned)).toBe('already-ended')
   await clock.advance(60_000)
   expect(events).toEqual(['acquired', 'lost'])
 })
 
 test('a watch that was cut off while the role changed hands ends on the newest holder, and never goes back', async () => {
-  const observer = stage.member('observer')
+  const observer = startProcess('observer')
   const seen = watching(observer)
-  let leadership = await stage.settle(stage.member('a').client.acquire(role))
+  let leadership = await clock.settle(startProcess('a').client.acquire(role))
   for (const names of [
     ['c', 'd'],
     ['b', 'a2'],
   ]) {
-    await stage.clock.advance(1_000)
+    await clock.advance(1_000)
     observer.link.cut()
     for (const name of names) {
-      await stage.settle(leadership.resign())
-      leadership = await stage.settle(stage.member(name).client.acquire(role))
+      await clock.settle(leadership.resign())
+      leadership = await clock.settle(startProcess(name).client.acquire(role))
     }
-    await stage.clock.advance(10_000)
+    await clock.advance(10_000)
     observer.link.heal()
-    await stage.clock.advance(10_000)
+    await clock.advance(10_000)
     expect(seen.at(-1)).toMatchObject({ holder: names.at(-1), term: leadership.term })
   }
   const terms = seen.flatMap(({ term }) => term ?? [])

@@ -1,24 +1,24 @@
 /** Failures of fencing tokens: a take-over sent as a recovery, epochs that run out, ids that the broker forgets, mints by strangers. */
-import { afterEach, beforeEach, expect, test } from 'vitest'
+import { beforeEach, expect, test } from 'vitest'
 import { sleep } from '../../../src/base/runtime.js'
 import type { Leadership } from '../../../src/index.js'
-import { Stage } from './stage.js'
+import { clock, cluster, durationOf } from '../../support/memory.js'
+import { startProcess, useProcesses } from '../../support/memory-processes.js'
+import { commands } from './commands.js'
 
 const role = 'prod.orders'
-let stage: Stage
 
+useProcesses()
 beforeEach(() => {
-  stage = new Stage()
-  stage.cluster.createTopic('commands')
+  cluster.createTopic('commands')
 })
-afterEach(async () => await stage.close())
 
 /** The next member leads once the last one is silent; every earlier leader is refused from then on. */
 async function succession(count: number): Promise<readonly Leadership[]> {
   const terms: Leadership[] = []
   for (let index = 0; index < count; index += 1) {
-    const { client, link } = stage.member(`member-${index}`)
-    terms.push(await stage.settle(client.acquire(role)))
+    const { client, link } = startProcess(`member-${index}`)
+    terms.push(await clock.settle(client.acquire(role)))
     link.silence()
   }
   return terms
@@ -31,8 +31,8 @@ function expectRising(terms: readonly Leadership[]): void {
 test.each([0n, 4_001n])(
   'each take-over mints a token of its own where the first producer id is %d',
   async (producerId) => {
-    if (producerId > 0n) stage.cluster.assumeTransactionalId(role, { producerId, producerEpoch: 0 })
-    const minted = stage.cluster.rule({ api: 'InitProducerId', times: 100 }, { do: 'delay', ms: 0 })
+    if (producerId > 0n) cluster.assumeTransactionalId(role, { producerId, producerEpoch: 0 })
+    const minted = cluster.rule({ api: 'InitProducerId', times: 100 }, { do: 'delay', ms: 0 })
     const terms = await succession(3)
     expect(minted.treated[0]?.request).toMatchObject({ transactionalId: role, producerId: -1n, producerEpoch: -1 })
     expectRising(terms)
@@ -42,29 +42,28 @@ test.each([0n, 4_001n])(
 
 test('terms rise while the epochs of the producer id run out', async () => {
   const first = await succession(1)
-  await stage.clock.advance(60_000)
-  stage.cluster.ageTransactionalId(role, 32_760)
+  await clock.advance(60_000)
+  cluster.ageTransactionalId(role, 32_760)
   const terms = [...first, ...(await succession(8))]
   expectRising(terms)
   expect(new Set(terms.map(({ token }) => token.producerId)).size).toBeGreaterThan(1)
 })
 
 test('an id that the coordinator forgets costs its leader the term, and the next term is greater', async () => {
-  const { cluster } = stage
-  const leader = stage.member('leader')
-  const leadership = await stage.settle(leader.client.acquire(role))
+  const leader = startProcess('leader')
+  const leadership = await clock.settle(leader.client.acquire(role))
   cluster.forgetTransactionalId(role)
   const write = leadership.send({ topic: 'commands', messages: [{ value: 'lost' }] })
-  expect(await stage.msOf(write.catch(() => {}))).toBeLessThan(5_000)
+  expect(await durationOf(write.catch(() => {}))).toBeLessThan(5_000)
   await expect(write).rejects.toMatchObject({ code: 'FENCED' })
-  const next = await stage.settle(leader.client.acquire(role))
+  const next = await clock.settle(leader.client.acquire(role))
   expectRising([leadership, next])
   expect(next.token.producerEpoch).toBeLessThanOrEqual(1)
-  expect(stage.written()).toEqual([])
+  expect(commands()).toEqual([])
 })
 
 test('a stranger that mints the id and writes no lease costs one term, and `lead` leads again', async () => {
-  const { client } = stage.member('worker')
+  const { client } = startProcess('worker')
   const terms: Leadership[] = []
   const ending = new AbortController()
   const leading = client.lead(
@@ -73,33 +72,32 @@ test('a stranger that mints the id and writes no lease costs one term, and `lead
       terms.push(leadership)
       while (!leadership.signal.aborted) {
         await leadership.send({ topic: 'commands', messages: [{ value: 'work' }] })
-        await sleep(stage.clock, 1_000)
+        await sleep(clock, 1_000)
       }
     },
     { signal: ending.signal },
   )
-  await stage.clock.advance(1_000)
-  await stage.settle(stage.cluster.mint(role))
-  await stage.clock.advance(60_000)
+  await clock.advance(1_000)
+  await clock.settle(cluster.mint(role))
+  await clock.advance(60_000)
   expect(terms).toHaveLength(2)
   expectRising(terms)
   expect(terms[0]?.signal.reason).toMatchObject({ code: 'FENCED' })
   expect(terms[1]?.signal.aborted).toBe(false)
   ending.abort()
-  await stage.settle(leading)
+  await clock.settle(leading)
 })
 
 test('nobody leads before the first lease is committed and the log up to it is read', async () => {
-  const { cluster } = stage
   const refused = cluster.rule({ api: 'Produce', skip: 1, times: 3 }, { do: 'answer', errorCode: 6 })
   // The first poll brings the registration, the second one the lease.
   const unread = cluster.rule({ api: 'Fetch', skip: 1 }, { do: 'delayAnswer', ms: 2_000 })
   cluster.rule({ api: 'EndTxn' }, { do: 'delay', ms: 1_000 })
-  const leadership = await stage.settle(stage.member('leader').client.acquire(role))
+  const leadership = await clock.settle(startProcess('leader').client.acquire(role))
   expect([refused.treated.length, unread.treated.length]).toEqual([3, 1])
-  expect(stage.clock.monotonicNow()).toBeGreaterThan(3_000)
+  expect(clock.monotonicNow()).toBeGreaterThan(3_000)
   const committed = cluster.committed('__coordination_state').map(({ offset }) => offset)
   expect(committed).toContain(leadership.term)
-  const status = await stage.settle(stage.member('observer').client.describe(role))
+  const status = await clock.settle(startProcess('observer').client.describe(role))
   expect(status).toMatchObject({ holder: 'leader', term: leadership.term, termExact: true })
 })

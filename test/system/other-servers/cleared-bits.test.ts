@@ -1,19 +1,21 @@
 /** Every view stops on a log whose transactional bits were cleared, and none stops at a stray record that looks alike. */
 import { describe, expect, test } from 'vitest'
 import { Fleet } from '../../../src/fleet/index.js'
-import { CoordinationClient } from '../../../src/index.js'
+import type { CoordinationClient } from '../../../src/index.js'
 import type { ConnectableCluster } from '../../../src/kafka/requests/connection.js'
 import { LeaseStore } from '../../../src/leases/index.js'
-import { clock, cluster, failure, join, open, stageEachTest } from '../../fleet/memory-stage.js'
-import { ask, recordOf, warningsTo } from '../../fleet/shards/stage.js'
+import { join, open } from '../../fleet/members.js'
+import { ask, recordOf } from '../../support/input-topic.js'
+import { warningsTo } from '../../support/logger.js'
+import { clock, cluster, failure, newClient, useCluster, withOrders } from '../../support/memory.js'
 import { clearingBits } from './cleared-bits.js'
 
-stageEachTest()
+useCluster(withOrders)
 
 const [states, fleets, notes] = ['__coordination_state', '__coordination_fleet', '__coordination_notes']
 
 function clientOf(memberId: string, kafka: ConnectableCluster = cluster, warnings: string[] = []): CoordinationClient {
-  return new CoordinationClient({ kafka, runtime: clock, memberId, logger: warningsTo(warnings) })
+  return newClient({ kafka, memberId, logger: warningsTo(warnings) })
 }
 
 async function readFrom(client: CoordinationClient): Promise<void> {

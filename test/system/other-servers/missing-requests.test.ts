@@ -2,12 +2,12 @@
 import { describe, expect, test } from 'vitest'
 import { Fleet } from '../../../src/fleet/index.js'
 import type { ApiName, ApiRange } from '../../../src/kafka/requests/connection.js'
-import { follow, valuesOf } from '../../consumer/stage.js'
-import { clock, cluster, record, stageEachTest, written } from '../../fleet/memory-stage.js'
-import { createTopics, group, numbers, openTransaction, until, write } from '../../fleet/shards/stage.js'
+import { follow, valuesOf } from '../../consumer/readers.js'
+import { createTopics, group, numbers, openTransaction, write } from '../../support/input-topic.js'
+import { clock, cluster, record, until, useCluster, withOrders, written } from '../../support/memory.js'
 import { connectTo, type Server } from './seam.js'
 
-stageEachTest()
+useCluster(withOrders)
 
 const ways: readonly (readonly [string, (...apis: ApiName[]) => Server])[] = [
   ['is missing', (...lacks) => ({ lacks })],

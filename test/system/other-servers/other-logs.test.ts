@@ -2,13 +2,13 @@
 import { describe, expect, test } from 'vitest'
 import type { ArrivedRequest } from '../../../src/testing/memory/fault-rules.js'
 import { seededRandom } from '../../../src/testing/seeded-random.js'
-import { follow, valuesOf } from '../../consumer/stage.js'
-import { clock, cluster, stageEachTest } from '../../fleet/memory-stage.js'
-import { ask, group, numbers, recordOf, until } from '../../fleet/shards/stage.js'
+import { follow, valuesOf } from '../../consumer/readers.js'
 import { rounds } from '../../support/form.js'
+import { ask, group, numbers, recordOf } from '../../support/input-topic.js'
+import { clock, cluster, until, useCluster, withOrders } from '../../support/memory.js'
 import { connectTo, redpanda, redpandaFields } from './seam.js'
 
-stageEachTest()
+useCluster(withOrders)
 
 /** Batches of 1 to 4 records, which have the time of their writing. */
 function fill(values: readonly string[], random: () => number, keyOf = (value: string) => value): void {

@@ -1,6 +1,5 @@
 /** Clients of the cluster in memory that get what a server with fewer requests, fields or codes would answer. */
 
-import { CoordinationClient } from '../../../src/index.js'
 import {
   type ApiName,
   type ApiRequest,
@@ -13,8 +12,7 @@ import {
 } from '../../../src/kafka/requests/connection.js'
 import { ForwardingConnection } from '../../../src/testing/forwarding-connection.js'
 import { seamVersions } from '../../../src/testing/memory/seam-versions.js'
-import { clock, cluster } from '../../fleet/memory-stage.js'
-import { warningsTo } from '../../fleet/shards/stage.js'
+import { clock, cluster, type WatchedClient, watchedClient } from '../../support/memory.js'
 
 export interface Server {
   /** New values for the fields of these names, at any depth of requests and answers. */
@@ -37,13 +35,9 @@ export const redpandaFields: NonNullable<Server['fields']> = {
 
 export const redpanda: Server = { fields: redpandaFields }
 
-export function connectTo(
-  server: Server,
-  memberId = 'a',
-): { readonly client: CoordinationClient; readonly warnings: string[] } {
-  const warnings: string[] = []
+export function connectTo(server: Server, memberId = 'a'): WatchedClient {
   const kafka = { connectCluster: () => new ServerConnection(cluster.connectCluster(clock), server) }
-  return { client: new CoordinationClient({ kafka, runtime: clock, memberId, logger: warningsTo(warnings) }), warnings }
+  return watchedClient({ kafka, memberId })
 }
 
 class ServerConnection extends ForwardingConnection {

@@ -3,10 +3,10 @@ import { expect, test } from 'vitest'
 import { Fleet } from '../../../src/fleet/index.js'
 import type { CoordinationClient } from '../../../src/index.js'
 import { LeaseStore } from '../../../src/leases/index.js'
-import { clock, failure, stageEachTest } from '../../fleet/memory-stage.js'
+import { clock, failure, useCluster, withOrders } from '../../support/memory.js'
 import { connectTo } from './seam.js'
 
-stageEachTest()
+useCluster(withOrders)
 
 const calls: Readonly<Record<string, (client: CoordinationClient) => Promise<unknown>>> = {
   acquire: (client) => client.acquire('role'),

@@ -1,9 +1,9 @@
 /** A server that answers DescribeTransactions with -1 both for an unknown id and for a failure. */
 import { expect, test } from 'vitest'
-import { clock, cluster, failure, record, stageEachTest } from '../../fleet/memory-stage.js'
+import { clock, cluster, failure, record, useCluster, withOrders } from '../../support/memory.js'
 import { connectTo, redpanda } from './seam.js'
 
-stageEachTest()
+useCluster(withOrders)
 
 const times = Number.POSITIVE_INFINITY
 const failLookups = () => cluster.rule({ api: 'DescribeTransactions', times }, { do: 'answer', errorCode: -1 })

@@ -12,11 +12,12 @@ import type { ManualClock } from '../../../src/testing/clock.js'
 import { MemoryConnection } from '../../../src/testing/memory/connection.js'
 import type { ServingCluster } from '../../../src/testing/memory/served.js'
 import { codeOf } from '../../support/code-of.js'
+import { silentLogger } from '../../support/logger.js'
+import type { SimulatedProcess } from '../../support/simulated-process.js'
 import type { Counts } from './counts.js'
 import type { Attempt, History, Tenure } from './history.js'
 import { ObservedConnection } from './observed-connection.js'
 import type { SimulatedNetwork } from './simulated-network.js'
-import type { SimulatedProcess } from './simulated-process.js'
 
 export interface LifeOptions {
   readonly clock: ManualClock
@@ -52,9 +53,6 @@ const lawfulEnds: ReadonlySet<string> = new Set(['SUPERSEDED', 'CLOSED'])
 /** In 2286, which the broker refuses. */
 const yearNobodyMeans = '9999999999999'
 const largeKey = new Uint8Array(6_000)
-
-const ignore = (): void => undefined
-const silentLogger = { debug: ignore, info: ignore, warn: ignore, error: ignore }
 
 export class MemberLife {
   readonly process: SimulatedProcess

@@ -7,8 +7,8 @@
 import type { ManualClock } from '../../../src/testing/clock.js'
 import type { MemoryCluster } from '../../../src/testing/memory/cluster.js'
 import type { Network, Passage } from '../../../src/testing/memory/connection.js'
+import type { SimulatedProcess } from '../../support/simulated-process.js'
 import type { Counts } from './counts.js'
-import type { SimulatedProcess } from './simulated-process.js'
 
 export interface NetworkWeather {
   /** Least and greatest time of one way, in ms. */

@@ -12,6 +12,7 @@ import { MemoryCluster } from '../../../src/testing/memory/cluster.js'
 import type { Outcome, ServedName, ServedRequest, ServingCluster } from '../../../src/testing/memory/served.js'
 import type { TransactionalState } from '../../../src/testing/memory/transactional-id.js'
 import { seededRandom } from '../../../src/testing/seeded-random.js'
+import { SimulatedProcess } from '../../support/simulated-process.js'
 import { BrokerClocks } from './broker-clocks.js'
 import { Counts } from './counts.js'
 import { History } from './history.js'
@@ -22,7 +23,6 @@ import { PortMember } from './port-member.js'
 import type { Setting } from './setting.js'
 import { settingOf } from './setting.js'
 import { SimulatedNetwork } from './simulated-network.js'
-import { SimulatedProcess } from './simulated-process.js'
 
 /** How long a fault may keep a life from its first registration. */
 const longestStartMs = 10_000

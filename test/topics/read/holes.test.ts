@@ -2,12 +2,12 @@
 import { expect, test } from 'vitest'
 import { parseRole } from '../../../src/format/names.js'
 import { rolePartition } from '../../../src/format/partition.js'
-import { CoordinationClient } from '../../../src/index.js'
+import type { CoordinationClient } from '../../../src/index.js'
 import type { ApiName, ApiResponse } from '../../../src/kafka/requests/connection.js'
-import { clock, cluster, pause, stageEachTest } from '../../fleet/memory-stage.js'
 import { interposed, type Sent } from '../../support/interposed.js'
+import { clock, cluster, newClient, pause, useCluster, withOrders } from '../../support/memory.js'
 
-stageEachTest()
+useCluster(withOrders)
 
 const partition = rolePartition(parseRole('billing'), 16)
 
@@ -23,7 +23,7 @@ function slowReader(topic: string, meanwhile: () => Promise<void>): Coordination
       return { ...answer, partitions: partitions.map((one) => ({ ...one, batches: one.batches.slice(0, 1) })) }
     },
   )
-  return new CoordinationClient({ kafka, runtime: clock, memberId: 'reader' })
+  return newClient({ kafka, memberId: 'reader' })
 }
 
 const clean = (topic: string): void =>
@@ -31,7 +31,7 @@ const clean = (topic: string): void =>
 
 test('a note that is rewritten and compacted during the first read is not missing', async () => {
   const topic = '__coordination_notes'
-  const leadership = await clock.settle(new CoordinationClient({ kafka: cluster, runtime: clock }).acquire('billing'))
+  const leadership = await clock.settle(newClient().acquire('billing'))
   await clock.settle(leadership.note('first'))
   await clock.advance(50)
   let isRewritten = false
@@ -48,7 +48,7 @@ test('a note that is rewritten and compacted during the first read is not missin
 
 test('a history is not empty if the lease is renewed and compacted during its scan', async () => {
   const topic = '__coordination_state'
-  const leadership = await clock.settle(new CoordinationClient({ kafka: cluster, runtime: clock }).acquire('billing'))
+  const leadership = await clock.settle(newClient().acquire('billing'))
   await clock.advance(50)
   let onFetch: (() => Promise<void>) | undefined
   const reader = slowReader(topic, async () => await onFetch?.())

@@ -1,29 +1,20 @@
 /** Claims of members that want the same entities, on the cluster in memory. */
-import { beforeEach, describe, expect, test } from 'vitest'
+import { describe, expect, test } from 'vitest'
 import type { EntityOwner } from '../../../src/fleet/log/fleet-view.js'
 import type { EntityName } from '../../../src/format/fleet/names.js'
 import { parseEntityName } from '../../../src/format/fleet/names.js'
 import { parseMemberId } from '../../../src/format/names.js'
-import { CoordinationClient } from '../../../src/index.js'
 import { termOf } from '../../../src/roles/term/leadership.js'
-import { ManualClock } from '../../../src/testing/clock.js'
-import { MemoryCluster } from '../../../src/testing/memory/cluster.js'
 import type { ClaimOutcome } from '../../../src/topics/table/claims.js'
 import { entityRecord, evictionRecord, FleetMember, fleet } from '../../fleet/fleet-member.js'
 import { watched } from '../../kafka/requests/support.js'
+import { clock, cluster, newClient, useCluster, withDelays } from '../../support/memory.js'
 
 type Outcome = ClaimOutcome<EntityOwner>
 
-let clock: ManualClock
-let cluster: MemoryCluster
+useCluster(withDelays)
 
-beforeEach(() => {
-  clock = new ManualClock()
-  cluster = new MemoryCluster({ runtime: clock, timings: { markerMs: 3, replicationMs: 1 } })
-})
-
-const join = (memberId: string): Promise<FleetMember> =>
-  clock.settle(FleetMember.join(new CoordinationClient({ kafka: cluster, runtime: clock, memberId })))
+const join = (memberId: string): Promise<FleetMember> => clock.settle(FleetMember.join(newClient({ memberId })))
 
 const names = (count: number): readonly EntityName[] =>
   Array.from({ length: count }, (_, index) => parseEntityName(fleet, `t${index}`))

@@ -6,6 +6,7 @@ import { decodeFleetKey } from '../../../../src/format/fleet/key.js'
 import { CoordinationClient } from '../../../../src/index.js'
 import { ManualClock } from '../../../../src/testing/clock.js'
 import { MemoryCluster } from '../../../../src/testing/memory/cluster.js'
+import { warningsTo } from '../../../support/logger.js'
 
 export type Scenario =
   | 'leave'
@@ -63,9 +64,7 @@ function cpuMs(): number {
 
 async function join(memberId: string, options: Partial<FleetOptions<undefined>> = {}) {
   const link = cluster.link()
-  const ignore = (): void => undefined
-  const logger = { debug: ignore, info: ignore, error: ignore, warn: (_: object, text: string) => warnings.push(text) }
-  const client = new CoordinationClient({ kafka: link, runtime: clock, memberId, logger })
+  const client = new CoordinationClient({ kafka: link, runtime: clock, memberId, logger: warningsTo(warnings) })
   const start = (): undefined => {
     counted.calls += 1
     counted.started += 1

@@ -5,7 +5,7 @@
 import { sleep } from '../../../../src/base/runtime.js'
 import type { Turn, Updatable } from '../../../../src/fleet/index.js'
 import { isCoordinationError } from '../../../../src/index.js'
-import type { SimulatedProcess } from '../simulated-process.js'
+import type { SimulatedProcess } from '../../../support/simulated-process.js'
 import { type Applied, truncated, type Version } from './codecs.js'
 import type { UpdateCall } from './history.js'
 import { effectsTopic } from './names.js'

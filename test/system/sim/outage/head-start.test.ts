@@ -7,9 +7,9 @@ import { ManualClock } from '../../../../src/testing/clock.js'
 import { MemoryCluster } from '../../../../src/testing/memory/cluster.js'
 import { MemoryConnection } from '../../../../src/testing/memory/connection.js'
 import { seededRandom } from '../../../../src/testing/seeded-random.js'
+import { SimulatedProcess } from '../../../support/simulated-process.js'
 import { Counts } from '../counts.js'
 import { SimulatedNetwork } from '../simulated-network.js'
-import { SimulatedProcess } from '../simulated-process.js'
 
 const weather = { latencyMs: [1, 3] as const, breaks: 0, late: 0, lateMs: 0, pollMs: 0, fleetPollMs: 0 }
 const fail = () => Promise.reject(coordinationError('TRANSPORT', 'The link is down', { retriable: true }))

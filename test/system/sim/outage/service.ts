@@ -5,9 +5,9 @@ import { CoordinationClient, type Leadership } from '../../../../src/index.js'
 import type { ManualClock } from '../../../../src/testing/clock.js'
 import type { MemoryCluster } from '../../../../src/testing/memory/cluster.js'
 import { MemoryConnection } from '../../../../src/testing/memory/connection.js'
+import { SimulatedProcess } from '../../../support/simulated-process.js'
 import type { Counts } from '../counts.js'
 import { SimulatedNetwork } from '../simulated-network.js'
-import { SimulatedProcess } from '../simulated-process.js'
 
 export const outputTopic = 'output'
 export const leaseMs = 2_000

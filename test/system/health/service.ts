@@ -6,10 +6,11 @@ import { vi } from 'vitest'
 import { withSignal } from '../../../src/base/linked-signal.js'
 import { sleep } from '../../../src/base/runtime.js'
 import { Fleet } from '../../../src/fleet/index.js'
-import { CoordinationClient, type Leadership } from '../../../src/index.js'
+import type { CoordinationClient, Leadership } from '../../../src/index.js'
 import { LeaseStore } from '../../../src/leases/index.js'
-import { ManualClock, MemoryCluster } from '../../../src/testing/index.js'
 import type { MemoryLink } from '../../../src/testing/memory/connection.js'
+import { silentLogger } from '../../support/logger.js'
+import { clock, cluster, freshCluster, newClient, withOrders } from '../../support/memory.js'
 
 export const memberIds = ['one', 'two'] as const
 export const processNames = ['gateway', 'one', 'two', 'leader', 'job', 'store'] as const
@@ -34,12 +35,9 @@ export interface Caller {
 export class AnsweredWithError extends Error {}
 
 const ignore = (): void => undefined
-const logger = { debug: ignore, info: ignore, warn: ignore, error: ignore }
 const jobPeriodMs = 1_000
 
-export class World {
-  readonly clock: ManualClock
-  readonly cluster: MemoryCluster
+export class Service {
   readonly leaseMs: number
   readonly operator: Fleet
   readonly ids: Record<(typeof memberIds)[number], string> = { one: 'one', two: 'two' }
@@ -55,11 +53,9 @@ export class World {
   #names = 0
 
   constructor(seed: number, leaseMs: number) {
-    this.clock = new ManualClock({ seed })
+    freshCluster({ ...withOrders, seed })
     this.leaseMs = leaseMs
-    this.cluster = new MemoryCluster({ runtime: this.clock, timings: { markerMs: 3, replicationMs: 1 } })
-    this.cluster.createTopic('orders')
-    const client = new CoordinationClient({ kafka: this.cluster, runtime: this.clock, logger })
+    const client = newClient({ logger: silentLogger })
     this.operator = new Fleet({ client, name: 'tenants' })
     // As the real one, it rejects when its signal aborts, even while the server is busy.
     vi.stubGlobal('fetch', (url: string | URL, init: RequestInit) =>
@@ -85,9 +81,9 @@ export class World {
     this.kill(name)
     this.restarts += 1
     const isMember = name === 'one' || name === 'two'
-    const link = this.cluster.link()
+    const link = cluster.link()
     const memberId = isMember ? this.ids[name] : name
-    const client = new CoordinationClient({ kafka: link, runtime: this.clock, memberId, leaseMs: this.leaseMs, logger })
+    const client = newClient({ kafka: link, memberId, leaseMs: this.leaseMs, logger: silentLogger })
     const fleet = new Fleet({
       client,
       name: 'tenants',
@@ -148,16 +144,16 @@ export class World {
   }
 
   #run(): void {
-    this.#ranAt = this.clock.monotonicNow()
+    this.#ranAt = clock.monotonicNow()
   }
 
   #checkRun(): void {
-    if (this.clock.monotonicNow() - this.#ranAt > 2 * jobPeriodMs) throw new Error('the job has not run')
+    if (clock.monotonicNow() - this.#ranAt > 2 * jobPeriodMs) throw new Error('the job has not run')
   }
 
   async #fetch(entity: string): Promise<void> {
     const timeout = new AbortController()
-    const timer = this.clock.setTimer(3_000, () => timeout.abort(new DOMException('timed out', 'TimeoutError')))
+    const timer = clock.setTimer(3_000, () => timeout.abort(new DOMException('timed out', 'TimeoutError')))
     try {
       const answer = await this.process('gateway').fleet.fetch(entity, `/${entity}`, { signal: timeout.signal })
       if (!answer.ok) throw new AnsweredWithError(answer.statusText)
@@ -172,7 +168,7 @@ export class World {
       throw fetchFailed('ECONNREFUSED', 'connect')
     }
     if (this.servers === 'reset') throw fetchFailed('ECONNRESET', 'read')
-    if (this.servers === 'hang') await sleep(this.clock, 3_600_000, signal ?? undefined)
+    if (this.servers === 'hang') await sleep(clock, 3_600_000, signal ?? undefined)
     try {
       await this.#write(name, url.pathname.slice(1), signal ?? undefined)
       return new Response(null)

@@ -1,20 +1,10 @@
-/** Readers on the cluster in memory of the fleet's stage, with the topics `in` and `out`. */
-import { CoordinationClient, type Leadership, type ReadBatch } from '../../src/index.js'
-import { clock, cluster } from '../fleet/memory-stage.js'
-import { warningsTo } from '../fleet/shards/stage.js'
+/** Clients that read on the cluster in memory, and their loops. */
+import type { Leadership, ReadBatch } from '../../src/index.js'
+import { clock, type WatchedClient, watchedClient } from '../support/memory.js'
 
-interface Reader {
-  readonly client: CoordinationClient
-  readonly warnings: string[]
-}
+export const connect = (memberId = 'a'): WatchedClient => watchedClient({ memberId })
 
-export function connect(memberId = 'a'): Reader {
-  const warnings: string[] = []
-  const client = new CoordinationClient({ kafka: cluster, runtime: clock, memberId, logger: warningsTo(warnings) })
-  return { client, warnings }
-}
-
-export async function leader(memberId = 'a'): Promise<Reader & { leadership: Leadership }> {
+export async function leader(memberId = 'a'): Promise<WatchedClient & { leadership: Leadership }> {
   const { client, warnings } = connect(memberId)
   const leadership = await clock.settle(client.acquire('copier'))
   return { client, warnings, leadership }

@@ -8,10 +8,10 @@ import { setTimeout as delay } from 'node:timers/promises'
 import { onTestFinished } from 'vitest'
 import type { FleetOptions, ForwardOptions } from '../../../src/fleet/index.js'
 import { Fleet } from '../../../src/fleet/index.js'
-import { CoordinationClient } from '../../../src/index.js'
+import type { CoordinationClient } from '../../../src/index.js'
 import type { MemoryLink } from '../../../src/testing/index.js'
+import { clock, cluster, watchedClient } from '../../support/memory.js'
 import { ownLoopback } from '../../support/own-loopback.js'
-import { clock, cluster } from '../memory-stage.js'
 
 export const leaseMs = 30_000
 
@@ -45,14 +45,7 @@ export async function gateway(memberId: string, { redirect, headersOf, ...option
   })
   const address = await listen(server)
   const link = cluster.link()
-  const warnings: string[] = []
-  const logger = {
-    debug() {},
-    info() {},
-    warn: (_: object, message: string) => void warnings.push(message),
-    error() {},
-  }
-  const client = new CoordinationClient({ kafka: link, runtime: clock, memberId, logger })
+  const { client, warnings } = watchedClient({ kafka: link, memberId })
   const fleet = new Fleet({ client, name: 'tenants', address, idleMs: 3_600_000, ...options })
   async function serve(incoming: IncomingMessage, response: ServerResponse): Promise<void> {
     const body = await text(incoming)

@@ -1,12 +1,12 @@
 /**
- * A process of the simulation: time, timers and incoming events as one process has them. It can be stopped and continued (its clocks go
+ * A simulated process: time, timers and incoming events as one process has them. It can be stopped and continued (its clocks go
  * on), its machine suspended (only the wall clock goes on), its wall clock set, and it can be killed.
  *
  * It knows nothing of Kafka. All of its chance comes from the seed.
  */
-import type { Runtime, Timer } from '../../../src/base/runtime.js'
-import type { ManualClock } from '../../../src/testing/clock.js'
-import { seededRandom } from '../../../src/testing/seeded-random.js'
+import type { Runtime, Timer } from '../../src/base/runtime.js'
+import type { ManualClock } from '../../src/testing/clock.js'
+import { seededRandom } from '../../src/testing/seeded-random.js'
 
 interface Alarm {
   /** Monotonic instant of this process. */

@@ -1,9 +1,9 @@
-/** Wallets on the cluster in memory of `memory-stage.ts`. */
+/** Members of the durable fleet `wallets` on the cluster in memory. */
 import type { DurableEntity, DurableOptions, FleetOptions, Turn } from '../../../src/fleet/index.js'
 import { Fleet } from '../../../src/fleet/index.js'
 import { keyPartition } from '../../../src/format/partition.js'
-import { type ClientOptions, CoordinationClient } from '../../../src/index.js'
-import { clock, cluster } from '../memory-stage.js'
+import type { ClientOptions, CoordinationClient } from '../../../src/index.js'
+import { clock, cluster, watchedClient } from '../../support/memory.js'
 
 export interface Wallet {
   balance: number
@@ -26,10 +26,7 @@ export interface PodOptions extends Partial<DurableOptions<Wallet>> {
 
 /** A process that has not joined yet. */
 export function pod(memberId: string, { fleet: ofFleet, client: ofClient, ...durable }: PodOptions = {}): Pod {
-  const warnings: string[] = []
-  const ignore = (): void => undefined
-  const logger = { debug: ignore, info: ignore, error: ignore, warn: (_: object, text: string) => warnings.push(text) }
-  const client = new CoordinationClient({ kafka: cluster, runtime: clock, memberId, logger, ...ofClient })
+  const { client, warnings } = watchedClient({ memberId, ...ofClient })
   const fleet = new Fleet<undefined, Wallet>({
     client,
     name: 'wallets',
