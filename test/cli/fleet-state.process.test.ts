@@ -1,9 +1,10 @@
 /** `mandate init --durable` and `mandate fleet state` on a dev broker. kafkajs's partitioner places the plain records. */
-import { Kafka, logLevel, type Message, Partitioners } from 'kafkajs'
+import { type Kafka, type Message, Partitioners } from 'kafkajs'
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest'
 import { Fleet } from '../../src/fleet/index.js'
 import { CoordinationClient } from '../../src/index.js'
 import { type DevBroker, startDevBroker } from '../../src/testing/index.js'
+import { kafkaAt } from '../support/kafkajs.js'
 import { endRunningAfterEach, mandate } from './mandate.js'
 
 const topic = '__coordination_fleet-accounts'
@@ -28,7 +29,7 @@ async function produce(to: string, messages: Message[]): Promise<number | undefi
 
 beforeAll(async () => {
   broker = await startDevBroker()
-  kafka = new Kafka({ brokers: [...broker.bootstrap], logLevel: logLevel.NOTHING })
+  kafka = kafkaAt(broker.bootstrap)
   const { stdout } = await run('init --durable accounts --durable carts --state-partitions 5')
   expect(JSON.parse(stdout)).toMatchObject({
     fleetTopic: '__coordination_fleet',

@@ -1,6 +1,7 @@
 /** Runs `mandate doctor --prove`, and asks kafkajs what it left on the cluster. */
-import { type Admin, Kafka, logLevel } from 'kafkajs'
+import type { Admin } from 'kafkajs'
 import type { ProofReport } from '../../src/client/internals.js'
+import { kafkaAt } from '../support/kafkajs.js'
 import { type Finished, type MandateOptions, mandate } from './mandate.js'
 
 export const proofCodes: readonly string[] = [
@@ -38,7 +39,7 @@ export function each(codes: readonly string[], verdict: string): Record<string, 
 }
 
 export async function withAdmin<T>(brokers: readonly string[], use: (admin: Admin) => Promise<T>): Promise<T> {
-  const admin = new Kafka({ brokers: [...brokers], logLevel: logLevel.NOTHING }).admin()
+  const admin = kafkaAt(brokers).admin()
   await admin.connect()
   try {
     return await use(admin)
@@ -56,7 +57,7 @@ export function topicsOf(brokers: readonly string[]): Promise<readonly string[]>
  * would hold that record back.
  */
 export async function committedKeys(brokers: readonly string[], topic: string): Promise<readonly string[]> {
-  const kafka = new Kafka({ brokers: [...brokers], logLevel: logLevel.NOTHING })
+  const kafka = kafkaAt(brokers)
   const [producer, consumer] = [kafka.producer(), kafka.consumer({ groupId: topic, maxWaitTimeInMs: 100 })]
   await Promise.all([producer.connect(), consumer.connect()])
   try {

@@ -1,10 +1,11 @@
 /** `mandate read` on a dev broker. */
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
-import { Kafka, logLevel, type Message, Partitioners } from 'kafkajs'
+import { type Kafka, type Message, Partitioners } from 'kafkajs'
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest'
 import { CoordinationClient } from '../../src/index.js'
 import { type DevBroker, startDevBroker } from '../../src/testing/index.js'
+import { kafkaAt } from '../support/kafkajs.js'
 import { bareEnvironment, endRunningAfterEach, mandate, program, startMandate } from './mandate.js'
 
 let broker: DevBroker
@@ -28,7 +29,7 @@ async function produce(topic: string, messages: Message[]): Promise<void> {
 
 beforeAll(async () => {
   broker = await startDevBroker()
-  kafka = new Kafka({ brokers: [...broker.bootstrap], logLevel: logLevel.NOTHING })
+  kafka = kafkaAt(broker.bootstrap)
   broker.cluster.createTopic('commands', { partitions: 2 })
   const client = new CoordinationClient({ kafka, topic: 'roles' })
   const leadership = await client.acquire('valves')

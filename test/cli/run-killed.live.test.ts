@@ -7,10 +7,10 @@ import { monotonicNow } from '../support/live-member.js'
 import { freshName } from '../tools/brokers/suites.js'
 import { describeOnClusters } from './clusters.js'
 import { bareEnvironment, isAlive, program, startRun, worker } from './mandate.js'
-import { useRunStage } from './run-stage.js'
+import { useRuns } from './runs.js'
 
 describeOnClusters('mandate run that is killed', (cluster) => {
-  const { run, untilWaiting } = useRunStage(cluster)
+  const { run, untilWaiting } = useRuns(cluster)
 
   test('leaves its command running, and the next one leads when the lease has expired', async () => {
     const role = freshName('kill-9')

@@ -7,10 +7,10 @@ import { monotonicNow } from '../support/live-member.js'
 import { freshName } from '../tools/brokers/suites.js'
 import { describeOnClusters } from './clusters.js'
 import { isAlive } from './mandate.js'
-import { coordinationTopic, useRunStage } from './run-stage.js'
+import { coordinationTopic, useRuns } from './runs.js'
 
 describeOnClusters('mandate run that loses its role', (cluster) => {
-  const { client, run, expectNothingLeft, untilWaiting } = useRunStage(cluster)
+  const { client, run, expectNothingLeft, untilWaiting } = useRuns(cluster)
 
   test('tells the command to end and ends with 5, saying why', async () => {
     const role = freshName('lost')

@@ -6,13 +6,13 @@ import { monotonicNow } from '../support/live-member.js'
 import { freshName } from '../tools/brokers/suites.js'
 import { describeOnClusters } from './clusters.js'
 import { allToldMs, isAlive, mandate } from './mandate.js'
-import { coordinationTopic, useRunStage } from './run-stage.js'
+import { coordinationTopic, useRuns } from './runs.js'
 
 /** Whatever a signal ends is gone by then; a lease would take 30 s. */
 const soonMs = 10_000
 
 describeOnClusters('mandate run', (cluster) => {
-  const { client, run, expectNothingLeft, untilWaiting } = useRunStage(cluster)
+  const { client, run, expectNothingLeft, untilWaiting } = useRuns(cluster)
 
   test('starts the command with the term in its environment, and ends with its code when the role is free again', async () => {
     const role = freshName('run')

@@ -7,12 +7,12 @@ import { closeSync, mkdtempSync, openSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { setTimeout as delay } from 'node:timers/promises'
-import { Kafka, logLevel } from 'kafkajs'
 import { afterAll, afterEach, beforeAll, describe, expect, test } from 'vitest'
 import { CoordinationClient } from '../../src/index.js'
 import { type DevBroker, startDevBroker } from '../../src/testing/index.js'
 import type { Child } from '../support/child.js'
 import { rounds } from '../support/form.js'
+import { kafkaAt } from '../support/kafkajs.js'
 import {
   allToldMs,
   bareEnvironment,
@@ -32,7 +32,7 @@ const brokers = (): string => devBroker.bootstrap.join(',')
 beforeAll(async () => {
   devBroker = await startDevBroker()
   client = new CoordinationClient({
-    kafka: new Kafka({ brokers: [...devBroker.bootstrap], logLevel: logLevel.NOTHING }),
+    kafka: kafkaAt(devBroker.bootstrap),
     memberId: 'pod-0',
   })
   await client.acquire('orders')

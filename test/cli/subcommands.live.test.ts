@@ -4,9 +4,9 @@ import { once } from 'node:events'
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { Kafka, logLevel } from 'kafkajs'
 import { afterAll, afterEach, beforeAll, expect, test } from 'vitest'
 import { CoordinationClient, type Leadership } from '../../src/index.js'
+import { kafkaAt } from '../support/kafkajs.js'
 import { makeTopics } from '../support/topics.js'
 import { freshName } from '../tools/brokers/suites.js'
 import { describeOnClusters } from './clusters.js'
@@ -45,8 +45,7 @@ describeOnClusters('the verbs', (cluster) => {
 
   beforeAll(async () => {
     expect(await mandate(['init', ...flags(), '--partitions', '2'])).toMatchObject({ code: 0 })
-    const kafka = new Kafka({ brokers: [...cluster().bootstrap], logLevel: logLevel.NOTHING })
-    client = new CoordinationClient({ kafka, topic, memberId: 'pod-0' })
+    client = new CoordinationClient({ kafka: kafkaAt(cluster().bootstrap), topic, memberId: 'pod-0' })
     held = await client.acquire('orders')
     await client.acquire(hostileRole)
     await (await client.acquire('free')).resign()

@@ -1,13 +1,11 @@
 /** What a program hears whose brokers cannot be reached: at once where that can never change, else within seconds. */
-import { Kafka, logLevel } from 'kafkajs'
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest'
 import { CoordinationClient } from '../../src/index.js'
 import { brokerPoolOf } from '../../src/kafka/wire/kafkajs-internals.js'
 import { nextSeedBroker } from '../../src/kafka/wire/seed-broker.js'
+import { kafkaAt } from '../support/kafkajs.js'
 import { warningsTo } from '../support/logger.js'
 import { clock, cluster, newClient, useCluster } from '../support/memory.js'
-
-const kafkaOf = (brokers: string[]): Kafka => new Kafka({ brokers, logLevel: logLevel.NOTHING })
 
 describe('a list of brokers with which nothing can work', () => {
   test.each([
@@ -17,7 +15,7 @@ describe('a list of brokers with which nothing can work', () => {
     [['localhost:70000'], "'localhost'"],
     [[], 'empty'],
   ])('is refused by every call: %j', async (brokers, named) => {
-    const client = new CoordinationClient({ kafka: kafkaOf(brokers) })
+    const client = new CoordinationClient({ kafka: kafkaAt(brokers) })
     const wanted = { code: 'CONFIG', option: 'kafka', message: expect.stringContaining(named) }
     await expect(client.acquire('pump')).rejects.toMatchObject(wanted)
     await expect(client.lead('pump', async () => undefined)).rejects.toMatchObject(wanted)
@@ -26,7 +24,7 @@ describe('a list of brokers with which nothing can work', () => {
   })
 
   test('is used where one entry has a port', async () => {
-    const brokers = brokerPoolOf(kafkaOf(['localhost', 'kafka:9092']))
+    const brokers = brokerPoolOf(kafkaAt(['localhost', 'kafka:9092']))
     for (let turn = 0; turn < 4; turn++) {
       expect(await nextSeedBroker(brokers)).toMatchObject({ host: 'kafka', port: 9092 })
     }

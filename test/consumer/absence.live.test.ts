@@ -8,6 +8,7 @@ import { CoordinationClient } from '../../src/index.js'
 import { eventually } from '../support/eventually.js'
 import { isLongForm, rounds, tell, testWhere } from '../support/form.js'
 import { startFrameProxy } from '../support/frame-proxy.js'
+import { kafkaAt } from '../support/kafkajs.js'
 import { warningsTo } from '../support/logger.js'
 import { makeTopics } from '../support/topics.js'
 import type { KafkaCluster } from '../tools/brokers/cluster.js'
@@ -29,7 +30,7 @@ async function producerFor(
 ): Promise<Producer> {
   const configEntries = Object.entries(configs).map(([name, value]) => ({ name, value }))
   await makeTopics(bootstrap, [{ topic, numPartitions, configEntries }])
-  const kafka = new Kafka({ brokers: [...bootstrap], logLevel: logLevel.NOTHING })
+  const kafka = kafkaAt(bootstrap)
   const producer = kafka.producer({ createPartitioner: Partitioners.DefaultPartitioner })
   await producer.connect()
   onTestFinished(() => producer.disconnect())

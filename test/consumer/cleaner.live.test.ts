@@ -6,7 +6,6 @@
 import { randomInt } from 'node:crypto'
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { Kafka, logLevel } from 'kafkajs'
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { internalsOf, type Services } from '../../src/client/internals.js'
 import { CoordinationClient } from '../../src/index.js'
@@ -16,6 +15,7 @@ import { Follower } from '../../src/topics/read/follower.js'
 import { scanPartition } from '../../src/topics/read/scan.js'
 import { isLongForm, rounds, tell } from '../support/form.js'
 import { HandMade } from '../support/hand-made.js'
+import { kafkaAt } from '../support/kafkajs.js'
 import { makeTopics } from '../support/topics.js'
 import { CleanedLog, names, segmentMs } from './cleaned-log.js'
 import { describeWithDisk } from './disk-suites.js'
@@ -101,8 +101,7 @@ const overrides = { ...quickCleaner, 'transaction.partition.verification.enable'
 describeWithDisk('logs with aborts, lost markers and tombstones', overrides, (cluster, folder) => {
   test.each(seeds)('no view changes when the cleaner runs, and each is what Java reads (seed %i)', async (seed) => {
     const { bootstrap } = cluster()
-    const kafka = new Kafka({ brokers: [...bootstrap], logLevel: logLevel.NOTHING })
-    await using client = new CoordinationClient({ kafka, requestTimeoutMs: 60_000 })
+    await using client = new CoordinationClient({ kafka: kafkaAt(bootstrap), requestTimeoutMs: 60_000 })
     await using java = await ReferenceReader.start(bootstrap)
     const { services } = internalsOf(client)
     const counts = { commit: 0, abort: 0, removed: 0, judgedByJava: 0 }

@@ -1,9 +1,9 @@
 /** 200 partitions that Java's producers fill from a seed, and that the broker then compacts or shortens. */
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { Kafka, logLevel } from 'kafkajs'
 import { eventually } from '../support/eventually.js'
 import { runJava } from '../support/java.js'
+import { kafkaAt } from '../support/kafkajs.js'
 import { makeTopics } from '../support/topics.js'
 import { batchesIn, type StoredBatch, segmentsIn } from './segments.js'
 
@@ -57,7 +57,7 @@ export async function generateLogs(brokers: readonly string[], folder: string, s
     const start = topic === 'kept' ? startOf(partition, end) : 0
     return { topic, partition, start, end, batches: batches.filter(({ nextOffset }) => nextOffset > start) }
   })
-  const admin = new Kafka({ brokers: [...brokers], logLevel: logLevel.NOTHING }).admin()
+  const admin = kafkaAt(brokers).admin()
   try {
     const partitions = stored
       .filter(({ start }) => start > 0)

@@ -1,7 +1,7 @@
 /** A leader copies 12 partitions with `read` and `send`, and is killed or frozen at each step of a transaction. */
 import { setTimeout as delay } from 'node:timers/promises'
 import { expect, test } from 'vitest'
-import { LiveStage } from '../fleet/shards/live-stage.js'
+import { Pipeline } from '../fleet/shards/pipeline.js'
 import { Child } from '../support/child.js'
 import { eventually } from '../support/eventually.js'
 import { rounds, tell } from '../support/form.js'
@@ -51,9 +51,9 @@ for (const { name, kind } of kindsByTurn({ nodes: 3 })) {
   describeWithKafka(`a leader that copies a topic, on ${name}`, kind, (cluster) => {
     test(`commits one result for each message while it is killed or frozen ${faults} times`, async () => {
       const { bootstrap } = cluster()
-      await using stage = await LiveStage.open(bootstrap, partitions)
+      await using pipeline = await Pipeline.open(bootstrap, partitions)
       await using java = await ReferenceReader.start(bootstrap)
-      const { groupId, input, output } = stage
+      const { groupId, input, output } = pipeline
       const proxy = await startFrameProxy(bootstrap)
       const members = new Map<string | null, Child>()
       const start = (memberId: string): void => {
@@ -65,7 +65,7 @@ for (const { name, kind } of kindsByTurn({ nodes: 3 })) {
       let isOver = false
       const load = async (): Promise<void> => {
         for (; !isOver; await delay(100)) {
-          await stage.write(numbers(2 * partitions, written))
+          await pipeline.write(numbers(2 * partitions, written))
           written += 2 * partitions
         }
       }
@@ -94,7 +94,7 @@ for (const { name, kind } of kindsByTurn({ nodes: 3 })) {
           isOver = true
         })
         await Promise.all([harmed, load()])
-        await eventually(() => stage.hasNoLag())
+        await eventually(() => pipeline.hasNoLag())
         await eventually(async () => (await java.read(output)).length >= written)
       } finally {
         await Promise.all([...members.values()].map((member) => member.kill()))

@@ -2,14 +2,14 @@
 import { expect, onTestFinished, test } from 'vitest'
 import { Fleet, type Shard } from '../../src/fleet/index.js'
 import { CoordinationClient, type ReadBatch } from '../../src/index.js'
-import { LiveStage } from '../fleet/shards/live-stage.js'
+import { Pipeline } from '../fleet/shards/pipeline.js'
 import { eventually } from '../support/eventually.js'
 import { startJava } from '../support/java.js'
 import { warningsTo } from '../support/logger.js'
 import { unmeasuredRuntime } from '../support/unmeasured-runtime.js'
 import { describeWithKafka, freshName } from '../tools/brokers/suites.js'
 
-function clientOf({ kafka, warnings }: LiveStage): CoordinationClient {
+function clientOf({ kafka, warnings }: Pipeline): CoordinationClient {
   const patient = { leaseMs: 120_000, requestTimeoutMs: 30_000, runtime: unmeasuredRuntime }
   const client = new CoordinationClient({ kafka, logger: warningsTo(warnings), ...patient })
   onTestFinished(() => client.close())
@@ -28,13 +28,13 @@ async function valuesOf(batches: AsyncIterable<ReadBatch>): Promise<readonly str
 describeWithKafka('a late start', { nodes: 1, transactionVersion: 2 }, (cluster) => {
   test("beside an open transaction gives what Java's consumer gives", async () => {
     const { bootstrap } = cluster()
-    await using stage = await LiveStage.open(bootstrap, 1)
-    const { input: topic, producer, admin } = stage
+    await using pipeline = await Pipeline.open(bootstrap, 1)
+    const { input: topic, producer, admin } = pipeline
     const base = Date.now() - 60_000
     const at = (ms: number, value: string) => ({ topic, messages: [{ value, timestamp: String(base + ms) }] })
     await producer.send(at(0, 'old'))
     await producer.send(at(10, 'before'))
-    const transaction = await stage.transaction('open')
+    const transaction = await pipeline.transaction('open')
     await transaction.send(at(20, 'first half'))
     await producer.send(at(30, 'beside'))
 
@@ -42,7 +42,7 @@ describeWithKafka('a late start', { nodes: 1, transactionVersion: 2 }, (cluster)
     const java = await startJava('consumer/LateReader', { bootstrap: bootstrap.join(), topic, starts })
     onTestFinished(async () => void (await java.kill()))
     // A reader with a group commits its start, which shows that it has chosen it.
-    const leadership = await clientOf(stage).acquire(freshName('reader'))
+    const leadership = await clientOf(pipeline).acquire(freshName('reader'))
     const readers = starts.map((from) => ({ groupId: freshName('group'), from }))
     const ours = Promise.all(readers.map((options) => valuesOf(leadership.read(topic, options))))
     for (const { groupId } of readers) await eventually(async () => (await admin.fetchOffsets({ groupId })).length > 0)
@@ -57,8 +57,8 @@ describeWithKafka('a late start', { nodes: 1, transactionVersion: 2 }, (cluster)
   })
 
   test('of shards reads a partition from its start that was added while none ran', async () => {
-    await using stage = await LiveStage.open(cluster().bootstrap, 1)
-    const { input: topic, groupId, admin } = stage
+    await using pipeline = await Pipeline.open(cluster().bootstrap, 1)
+    const { input: topic, groupId, admin } = pipeline
     const values: string[] = []
     const work = async (shard: Shard): Promise<void> => {
       for await (const { messages, offsets } of shard.read(topic, { groupId, from: 'latest' })) {
@@ -66,20 +66,20 @@ describeWithKafka('a late start', { nodes: 1, transactionVersion: 2 }, (cluster)
         await shard.send([], { offsets })
       }
     }
-    await stage.write(['old'])
-    const first = stage.lead(work)
-    await eventually(() => stage.hasNoLag())
+    await pipeline.write(['old'])
+    const first = pipeline.lead(work)
+    await eventually(() => pipeline.hasNoLag())
     await first.close()
 
     await admin.createPartitions({ topicPartitions: [{ topic, count: 2 }] })
     await eventually(async () => (await admin.fetchTopicOffsets(topic)).length === 2)
-    const fresh = stage.kafka.producer()
+    const fresh = pipeline.kafka.producer()
     await fresh.connect()
     await fresh.send({ topic, messages: [{ partition: 1, value: 'added' }] })
     await fresh.disconnect()
-    const second = clientOf(stage)
+    const second = clientOf(pipeline)
     const led = new Fleet({ client: second, name: groupId }).lead('set', 2, work)
-    await eventually(() => stage.hasNoLag())
+    await eventually(() => pipeline.hasNoLag())
     await Promise.all([second.close(), led])
     expect(values).toEqual(['added'])
   })

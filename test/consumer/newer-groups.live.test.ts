@@ -3,15 +3,15 @@ import { execFile } from 'node:child_process'
 import { promisify } from 'node:util'
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest'
 import type { GroupBatch, Leadership } from '../../src/index.js'
-import { LiveStage } from '../fleet/shards/live-stage.js'
+import { Pipeline } from '../fleet/shards/pipeline.js'
 import type { Child } from '../support/child.js'
 import { describeUnless } from '../support/describe-unless.js'
 import { eventually } from '../support/eventually.js'
 import { startJava } from '../support/java.js'
 import { projectPath } from '../support/project-root.js'
+import { Audit } from '../system/security/audit.js'
 import { rightsOf } from '../system/security/documented-acls.js'
 import { type SecuredBroker, startSecuredBroker } from '../system/security/secured-broker.js'
-import { Stage } from '../system/security/stage.js'
 import { defaultKafkaVersion } from '../tools/brokers/artifacts.js'
 import { findProgram } from '../tools/brokers/requirements.js'
 import { describeWithBrokers, freshName } from '../tools/brokers/suites.js'
@@ -55,19 +55,19 @@ function suite(): void {
   })
   afterAll(() => broker?.stop())
 
-  /** The leader may read the stage's input. It may describe only the `output` that is named. */
-  async function leaderOf({ groupId: group, input }: LiveStage, output: string = freshName('unused')): Promise<Leader> {
-    const stage = new Stage(broker, { group, input, output })
-    await stage.client().prepareTopic()
-    const client = stage.client(await stage.userWith(rightsOf('consumer')))
-    const leadership = await client.acquire(stage.names.role)
-    const log = (): string => stage.emitted.log.map((entry) => (entry as { message: string }).message).join('\n')
+  /** The leader may read the pipeline's input. It may describe only the `output` that is named. */
+  async function leaderOf({ groupId: group, input }: Pipeline, output: string = freshName('unused')): Promise<Leader> {
+    const audit = new Audit(broker, { group, input, output })
+    await audit.client().prepareTopic()
+    const client = audit.client(await audit.userWith(rightsOf('consumer')))
+    const leadership = await client.acquire(audit.names.role)
+    const log = (): string => audit.emitted.log.map((entry) => (entry as { message: string }).message).join('\n')
     const firstBatch = async () =>
       (await leadership.read(input, { groupId: group })[Symbol.asyncIterator]().next()).value
     return { leadership, log, firstBatch }
   }
 
-  async function memberOf(program: string, { groupId }: LiveStage, topics: readonly string[]): Promise<Child> {
+  async function memberOf(program: string, { groupId }: Pipeline, topics: readonly string[]): Promise<Child> {
     const setup = { bootstrap: broker.bootstrap.join(), groupId, topic: topics.join() }
     const member = await startJava(`consumer/${program}`, setup, [streamsJar])
     onTestFinished(async () => void (await member.kill()))
@@ -78,35 +78,35 @@ function suite(): void {
     ['Kafka Streams', 'StreamsMember'],
     ['a KIP-848 consumer', 'GroupMember'],
   ])('waits beside %s, whether it may describe both topics or one, and goes on at its offset', async (_, program) => {
-    await using stage = await LiveStage.open(broker.bootstrap, 1)
-    const member = await memberOf(program, stage, [stage.input, stage.output])
-    const leaders = [await leaderOf(stage), await leaderOf(stage, stage.output)] as const
-    await stage.write(['first'])
+    await using pipeline = await Pipeline.open(broker.bootstrap, 1)
+    const member = await memberOf(program, pipeline, [pipeline.input, pipeline.output])
+    const leaders = [await leaderOf(pipeline), await leaderOf(pipeline, pipeline.output)] as const
+    await pipeline.write(['first'])
     await member.next('read')
 
     const batches = [leaders[0].firstBatch(), leaders[1].firstBatch()] as const
     const stalled = eventually(() => leaders.every(({ log }) => /consumers of the group .* run/.test(log())))
     expect(await Promise.race([...batches, stalled])).toBe(true)
-    await stage.write(['second'])
+    await pipeline.write(['second'])
     await member.next('read')
     member.send({})
     expect(await member.ended).toMatchObject({ code: 0 })
 
-    await stage.write(['third'])
+    await pipeline.write(['third'])
     for (const { messages } of await Promise.all(batches))
       expect(messages).toMatchObject([{ value: Buffer.from('third') }])
     await leaders[0].leadership.send([], { offsets: (await batches[0]).offsets })
-    await eventually(() => stage.hasNoLag())
+    await eventually(() => pipeline.hasNoLag())
     for (const { log } of leaders) expect(log()).not.toContain('could not be checked')
   })
 
   test('refuses a share group before it gives a message', async () => {
-    await using stage = await LiveStage.open(broker.bootstrap, 1)
-    const member = await memberOf('ShareMember', stage, [stage.input])
-    const { firstBatch } = await leaderOf(stage)
+    await using pipeline = await Pipeline.open(broker.bootstrap, 1)
+    const member = await memberOf('ShareMember', pipeline, [pipeline.input])
+    const { firstBatch } = await leaderOf(pipeline)
     // A share group begins at the end that it finds.
     await eventually(async () => {
-      await stage.write(['message'])
+      await pipeline.write(['message'])
       return member.events.length > 0
     })
     await expect(firstBatch()).rejects.toMatchObject({

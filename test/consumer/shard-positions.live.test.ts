@@ -4,7 +4,7 @@ import { readdirSync, readFileSync, rmSync, statSync, truncateSync } from 'node:
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
 import { deferred } from '../../src/base/deferred.js'
-import { LiveStage } from '../fleet/shards/live-stage.js'
+import { Pipeline } from '../fleet/shards/pipeline.js'
 import { eventually } from '../support/eventually.js'
 import { testWhere } from '../support/form.js'
 import { numbers } from '../support/input-topic.js'
@@ -17,62 +17,62 @@ import { describeWithDisk } from './disk-suites.js'
 import { segmentsIn } from './segments.js'
 
 /** Runs a member until the group has reached the end of the input and the output has `count` records or more. */
-async function copyAll(stage: LiveStage, count: number): Promise<readonly string[]> {
-  const client = stage.lead()
-  await eventually(() => stage.hasNoLag())
+async function copyAll(pipeline: Pipeline, count: number): Promise<readonly string[]> {
+  const client = pipeline.lead()
+  await eventually(() => pipeline.hasNoLag())
   await client.close()
-  await eventually(async () => (await stage.copied()).length >= count)
-  return await stage.copied()
+  await eventually(async () => (await pipeline.copied()).length >= count)
+  return await pipeline.copied()
 }
 
-async function offsetOf({ admin, groupId, input }: LiveStage): Promise<string | undefined> {
+async function offsetOf({ admin, groupId, input }: Pipeline): Promise<string | undefined> {
   const [stored] = await admin.fetchOffsets({ groupId, topics: [input] })
   return stored?.partitions[0]?.offset
 }
 
-const warningsLike = (stage: LiveStage, pattern: RegExp): readonly string[] =>
-  stage.warnings.filter((one) => pattern.test(one))
+const warningsLike = (pipeline: Pipeline, pattern: RegExp): readonly string[] =>
+  pipeline.warnings.filter((one) => pattern.test(one))
 
 const replay = /has lost offsets.*--reset-offsets/
 
 describeWithKafka('a shard', { nodes: 1, transactionVersion: 2 }, (cluster) => {
   test('goes on where it was after its group was deleted, and obeys a later reset', async () => {
-    await using stage = await LiveStage.open(cluster().bootstrap, 1)
-    const { admin, groupId, input } = stage
-    await stage.write(numbers(100))
-    await copyAll(stage, 100)
+    await using pipeline = await Pipeline.open(cluster().bootstrap, 1)
+    const { admin, groupId, input } = pipeline
+    await pipeline.write(numbers(100))
+    await copyAll(pipeline, 100)
     await admin.deleteGroups([groupId])
-    expect(await offsetOf(stage)).toBe('-1')
-    expect(warningsLike(stage, replay)).toEqual([])
+    expect(await offsetOf(pipeline)).toBe('-1')
+    expect(warningsLike(pipeline, replay)).toEqual([])
 
-    await stage.write(numbers(10, 100))
-    expect(await copyAll(stage, 110)).toEqual(numbers(110))
-    expect(warningsLike(stage, replay), stage.warnings.join('\n')).toHaveLength(1)
+    await pipeline.write(numbers(10, 100))
+    expect(await copyAll(pipeline, 110)).toEqual(numbers(110))
+    expect(warningsLike(pipeline, replay), pipeline.warnings.join('\n')).toHaveLength(1)
 
     await admin.setOffsets({ groupId, topic: input, partitions: [{ partition: 0, offset: '108' }] })
-    expect(await copyAll(stage, 112)).toEqual([...numbers(108), '108', '108', '109', '109'])
+    expect(await copyAll(pipeline, 112)).toEqual([...numbers(108), '108', '108', '109', '109'])
   })
 
   const hasProtocol = kafkaHas('group.protocol=consumer (KIP-848)', '4.0')
 
   testWhere(hasProtocol, 'waits while a consumer with group.protocol=consumer is in its group', async () => {
     const { bootstrap } = cluster()
-    await using stage = await LiveStage.open(bootstrap, 1)
-    const setup = { bootstrap: bootstrap.join(), groupId: stage.groupId, topic: stage.input }
+    await using pipeline = await Pipeline.open(bootstrap, 1)
+    const setup = { bootstrap: bootstrap.join(), groupId: pipeline.groupId, topic: pipeline.input }
     const consumer = await startJava('consumer/GroupMember', setup)
     const consumed = (value: string) => consumer.nextWhere((event) => event.value === value, value)
     try {
-      await stage.write(numbers(5))
+      await pipeline.write(numbers(5))
       await consumed('4')
       let batches = 0
-      stage.lead(async (shard) => {
-        for await (const { messages, offsets } of shard.read(stage.input, { groupId: stage.groupId })) {
+      pipeline.lead(async (shard) => {
+        for await (const { messages, offsets } of shard.read(pipeline.input, { groupId: pipeline.groupId })) {
           batches += 1
-          await shard.send({ topic: stage.output, messages }, { offsets })
+          await shard.send({ topic: pipeline.output, messages }, { offsets })
         }
       })
-      await stage.warned(/consumers of the group .* run/)
-      await stage.write(numbers(5, 5))
+      await pipeline.warned(/consumers of the group .* run/)
+      await pipeline.write(numbers(5, 5))
       await consumed('9')
       expect(batches).toBe(0)
       consumer.send({})
@@ -80,20 +80,20 @@ describeWithKafka('a shard', { nodes: 1, transactionVersion: 2 }, (cluster) => {
     } finally {
       await consumer.kill()
     }
-    await stage.write(numbers(5, 10))
-    await eventually(async () => (await stage.copied()).includes('14'))
-    expect(await stage.copied()).toEqual(numbers(5, 10))
+    await pipeline.write(numbers(5, 10))
+    await eventually(async () => (await pipeline.copied()).includes('14'))
+    expect(await pipeline.copied()).toEqual(numbers(5, 10))
   })
 
   test('reads a topic from its start that was made again while the loop held its first batch', async () => {
     const { bootstrap } = cluster()
-    await using stage = await LiveStage.open(bootstrap, 1)
-    const { groupId, input, output } = stage
+    await using pipeline = await Pipeline.open(bootstrap, 1)
+    const { groupId, input, output } = pipeline
     const writeLarge = async (values: readonly string[]): Promise<void> => {
-      const producer = stage.kafka.producer()
+      const producer = pipeline.kafka.producer()
       await producer.connect()
       for (let first = 0; first < values.length; first += 20) {
-        await stage.write(
+        await pipeline.write(
           values.slice(first, first + 20).map((value) => value.padEnd(10_000)),
           producer,
         )
@@ -102,7 +102,7 @@ describeWithKafka('a shard', { nodes: 1, transactionVersion: 2 }, (cluster) => {
     }
     await writeLarge(numbers(400))
     const [held, released] = [deferred<void>(), deferred<void>()]
-    stage.lead(async (shard) => {
+    pipeline.lead(async (shard) => {
       for await (const { messages, offsets } of shard.read(input, { groupId })) {
         held.resolve()
         await released.promise
@@ -115,15 +115,15 @@ describeWithKafka('a shard', { nodes: 1, transactionVersion: 2 }, (cluster) => {
     try {
       await held.promise
       await deleteTopics(bootstrap, [input])
-      await eventually(async () => !(await stage.admin.listTopics()).includes(input))
+      await eventually(async () => !(await pipeline.admin.listTopics()).includes(input))
       await makeTopics(bootstrap, [{ topic: input, numPartitions: 1 }])
       await writeLarge(numbers(500, 1_000))
     } finally {
       released.resolve()
     }
-    await eventually(async () => (await stage.copied()).includes('1499'))
-    expect((await stage.copied()).filter((value) => Number(value) >= 1_000)).toEqual(numbers(500, 1_000))
-    expect(warningsLike(stage, /the topic was made again/), stage.warnings.join('\n')).not.toEqual([])
+    await eventually(async () => (await pipeline.copied()).includes('1499'))
+    expect((await pipeline.copied()).filter((value) => Number(value) >= 1_000)).toEqual(numbers(500, 1_000))
+    expect(warningsLike(pipeline, /the topic was made again/), pipeline.warnings.join('\n')).not.toEqual([])
   })
 })
 
@@ -136,25 +136,25 @@ describeWithDisk('a shard that was down', shortRetention, (cluster, folder) => {
   const stopped = deferred<void>()
 
   test.concurrent('repeats nothing after its offset has expired', async () => {
-    await using stage = await LiveStage.open(cluster().bootstrap, 1)
-    await stage.write(numbers(100))
-    await copyAll(stage, 100).finally(stopped.resolve)
+    await using pipeline = await Pipeline.open(cluster().bootstrap, 1)
+    await pipeline.write(numbers(100))
+    await copyAll(pipeline, 100).finally(stopped.resolve)
     await restarted.promise
-    await eventually(async () => (await offsetOf(stage)) === '-1')
-    await stage.write(numbers(10, 100))
-    expect(await copyAll(stage, 110)).toEqual(numbers(110))
-    expect(warningsLike(stage, replay), stage.warnings.join('\n')).toHaveLength(1)
+    await eventually(async () => (await offsetOf(pipeline)) === '-1')
+    await pipeline.write(numbers(10, 100))
+    expect(await copyAll(pipeline, 110)).toEqual(numbers(110))
+    expect(warningsLike(pipeline, replay), pipeline.warnings.join('\n')).toHaveLength(1)
   })
 
   test.concurrent('goes on at the cut of a log that has grown again under a new leader epoch', async () => {
-    await using stage = await LiveStage.open(cluster().bootstrap, 1)
-    const partition = join(folder, `${stage.input}-0`)
+    await using pipeline = await Pipeline.open(cluster().bootstrap, 1)
+    const partition = join(folder, `${pipeline.input}-0`)
     try {
-      await stage.write(numbers(60))
+      await pipeline.write(numbers(60))
       const [segment = ''] = segmentsIn(partition)
       const { size } = statSync(join(partition, segment))
-      await stage.write(numbers(50, 60))
-      await copyAll(stage, 110)
+      await pipeline.write(numbers(50, 60))
+      await copyAll(pipeline, 110)
       await stopped.promise
 
       await cluster().nodes[0]?.stop()
@@ -166,19 +166,22 @@ describeWithDisk('a shard that was down', shortRetention, (cluster, folder) => {
     }
     if (cluster().kind.zooKeeper) {
       // The restart of an only broker keeps its leader epochs there. A reassignment raises them.
-      await reorderReplicas(cluster().bootstrap, stage.input, 1, () => [1])
+      await reorderReplicas(cluster().bootstrap, pipeline.input, 1, () => [1])
       await eventually(async () =>
         /^[1-9]\d* 60$/m.test(readFileSync(join(partition, 'leader-epoch-checkpoint'), 'utf8')),
       )
     }
-    // The stage's idempotent producer would go on with a sequence number that was cut off.
-    const producer = stage.kafka.producer()
+    // The pipeline's idempotent producer would go on with a sequence number that was cut off.
+    const producer = pipeline.kafka.producer()
     await producer.connect()
-    await stage.write(numbers(70, 1_000), producer)
+    await pipeline.write(numbers(70, 1_000), producer)
     await producer.disconnect()
-    expect(await stage.admin.fetchTopicOffsets(stage.input)).toMatchObject([{ high: '130' }])
+    expect(await pipeline.admin.fetchTopicOffsets(pipeline.input)).toMatchObject([{ high: '130' }])
 
-    expect(await copyAll(stage, 130)).toEqual([...numbers(110), ...numbers(70, 1_000)])
-    expect(warningsLike(stage, /a new leader lacks records.*goes on at 60/), stage.warnings.join('\n')).toHaveLength(1)
+    expect(await copyAll(pipeline, 130)).toEqual([...numbers(110), ...numbers(70, 1_000)])
+    expect(
+      warningsLike(pipeline, /a new leader lacks records.*goes on at 60/),
+      pipeline.warnings.join('\n'),
+    ).toHaveLength(1)
   })
 })

@@ -2,10 +2,11 @@
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { AclPermissionTypes, type Admin, ConfigResourceTypes, Kafka, type KafkaConfig, logLevel } from 'kafkajs'
+import { AclPermissionTypes, type Admin, ConfigResourceTypes, type KafkaConfig } from 'kafkajs'
 import { afterAll, beforeAll } from 'vitest'
 import { eventually } from '../support/eventually.js'
 import { isLongForm } from '../support/form.js'
+import { kafkaAt } from '../support/kafkajs.js'
 import { kafkaHas } from '../support/kinds.js'
 import { grantOf, rightsOf } from '../system/security/documented-acls.js'
 import { type KafkaCluster, startCluster } from '../tools/brokers/cluster.js'
@@ -96,7 +97,7 @@ export async function moveToTier(
 }
 
 async function withAdmin(cluster: KafkaCluster, use: (admin: Admin) => Promise<unknown>): Promise<void> {
-  const admin = new Kafka({ brokers: [...cluster.bootstrap], logLevel: logLevel.NOTHING }).admin()
+  const admin = kafkaAt(cluster.bootstrap).admin()
   try {
     await use(admin)
   } finally {

@@ -5,10 +5,10 @@
 import { appendFileSync, readdirSync, readFileSync, statSync } from 'node:fs'
 import { join } from 'node:path'
 import { setTimeout as delay } from 'node:timers/promises'
-import { Kafka, logLevel } from 'kafkajs'
 import { afterAll, afterEach, beforeAll, expect, test } from 'vitest'
 import { Child } from '../support/child.js'
 import { rounds, tell } from '../support/form.js'
+import { kafkaAt } from '../support/kafkajs.js'
 import { type KafkaCluster, type KafkaNode, startCluster } from '../tools/brokers/cluster.js'
 import { describeWithBrokers, freshName } from '../tools/brokers/suites.js'
 import type { IdleCommand, IdleSetup } from './programs/idle-members.js'
@@ -28,7 +28,7 @@ describeWithBrokers('the cost of a lease', () => {
     // The cleaner would change the logs while they are measured.
     cluster = await startCluster({ nodes: 1, transactionVersion: 2, overrides: { 'log.cleaner.enable': 'false' } })
     broker = cluster.nodes[0] as KafkaNode
-    const admin = new Kafka({ brokers: [...cluster.bootstrap], logLevel: logLevel.NOTHING }).admin()
+    const admin = kafkaAt(cluster.bootstrap).admin()
     await admin.connect()
     const asked = { type: brokerResource, name: String(broker.id), configNames: ['log.dirs'] }
     const { resources } = await admin.describeConfigs({ resources: [asked], includeSynonyms: false })

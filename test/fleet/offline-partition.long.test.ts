@@ -1,10 +1,10 @@
 /** Measures how one partition without a leader holds up the other entities of a member. */
 import { setTimeout as delay } from 'node:timers/promises'
-import { Kafka, logLevel } from 'kafkajs'
 import { expect, test } from 'vitest'
 import { Fleet } from '../../src/fleet/index.js'
 import { CoordinationClient } from '../../src/index.js'
 import { tell } from '../support/form.js'
+import { kafkaAt } from '../support/kafkajs.js'
 import { leadersOf } from '../support/placement.js'
 import { readCommittedLog } from '../support/raw-log.js'
 import { makeTopics } from '../support/topics.js'
@@ -21,7 +21,7 @@ describeWithOwnKafka('a topic with one replica', { nodes: 3, transactionVersion:
       { topic: poor, numPartitions: 1, replicationFactor: 1 },
       { topic: sound, numPartitions: 1, replicationFactor: 3 },
     ])
-    const kafka = new Kafka({ brokers: [...bootstrap], logLevel: logLevel.NOTHING })
+    const kafka = kafkaAt(bootstrap)
     await using client = new CoordinationClient({ runtime: unmeasuredRuntime, kafka })
     const fleet = new Fleet({ client, name: sound })
     await fleet.join()

@@ -1,6 +1,6 @@
 /** What operators do to a fleet with Kafka's own tools: they give too few permissions, and they delete rows. */
 
-import { AclOperationTypes, AclPermissionTypes, AclResourceTypes, Kafka, logLevel, ResourcePatternTypes } from 'kafkajs'
+import { AclOperationTypes, AclPermissionTypes, AclResourceTypes, ResourcePatternTypes } from 'kafkajs'
 import { expect, test } from 'vitest'
 import { isCoordinationError } from '../../src/base/errors.js'
 import { Fleet } from '../../src/fleet/index.js'
@@ -10,13 +10,14 @@ import { parseMemberId } from '../../src/format/names.js'
 import { CoordinationClient } from '../../src/index.js'
 import { storable, takesSlashInAcls } from '../support/acl-names.js'
 import { eventually } from '../support/eventually.js'
+import { kafkaAt } from '../support/kafkajs.js'
 import { readCommittedLog } from '../support/raw-log.js'
 import { makeTopics } from '../support/topics.js'
 import { unmeasuredRuntime } from '../support/unmeasured-runtime.js'
 import type { KafkaClusterOptions } from '../tools/brokers/cluster.js'
 import { describeWithOwnKafka } from '../tools/brokers/suites.js'
 import { fleet } from './fleet-member.js'
-import { LiveStage } from './shards/live-stage.js'
+import { Pipeline } from './shards/pipeline.js'
 
 const withRights: KafkaClusterOptions = {
   nodes: 1,
@@ -31,11 +32,11 @@ const withRights: KafkaClusterOptions = {
 describeWithOwnKafka('a fleet on a cluster with ACLs', withRights, (cluster) => {
   test('takes a member only with permission to write under all ids of the fleet, and keeps rows that a tool deletes', async () => {
     const { bootstrap, nodes } = cluster()
-    const operator = new Kafka({ brokers: [...bootstrap], logLevel: logLevel.NOTHING })
+    const operator = kafkaAt(bootstrap)
     const sasl = { mechanism: 'plain', username: 'app', password: 's' } as const
     const client = new CoordinationClient({
       runtime: unmeasuredRuntime,
-      kafka: new Kafka({ brokers: [`127.0.0.1:${nodes[0]?.saslPort}`], logLevel: logLevel.NOTHING, sasl }),
+      kafka: kafkaAt([`127.0.0.1:${nodes[0]?.saslPort}`], { sasl }),
       memberId: 'one',
     })
     const admin = operator.admin()
@@ -96,7 +97,7 @@ describeWithOwnKafka('a fleet on a cluster with ACLs', withRights, (cluster) => 
 
   test('lets a shard name each permission that it lacks, and read with the documented ones', async () => {
     const { bootstrap, nodes } = cluster()
-    await using stage = await LiveStage.open(bootstrap, 1)
+    await using pipeline = await Pipeline.open(bootstrap, 1)
     const { TOPIC, GROUP, TRANSACTIONAL_ID } = AclResourceTypes
     const { READ, WRITE, ALL } = AclOperationTypes
     const grant = {
@@ -107,20 +108,20 @@ describeWithOwnKafka('a fleet on a cluster with ACLs', withRights, (cluster) => 
     }
     const allow = async (operation: AclOperationTypes, resourceType: AclResourceTypes, resourceName: string) => {
       const acl = storable({ ...grant, operation, resourceType, resourceName })
-      await stage.admin.createAcls({ acl: [acl] })
-      await eventually(async () => (await stage.admin.describeAcls(acl)).resources.length > 0)
+      await pipeline.admin.createAcls({ acl: [acl] })
+      await eventually(async () => (await pipeline.admin.describeAcls(acl)).resources.length > 0)
     }
     await allow(ALL, TOPIC, '__coordination')
-    await allow(WRITE, TRANSACTIONAL_ID, `${stage.groupId}/`)
-    await allow(WRITE, TOPIC, stage.output)
-    await stage.write(['0'])
+    await allow(WRITE, TRANSACTIONAL_ID, `${pipeline.groupId}/`)
+    await allow(WRITE, TOPIC, pipeline.output)
+    await pipeline.write(['0'])
     const sasl = { mechanism: 'plain', username: 'reader', password: 's' } as const
-    stage.lead(undefined, { brokers: [`127.0.0.1:${nodes[0]?.saslPort}`], sasl })
-    await stage.warned(/topic '.*\.in'.*TOPIC_AUTHORIZATION_FAILED/)
-    await allow(READ, TOPIC, stage.input)
-    await stage.warned(/Read on group .* is not allowed/)
-    await allow(READ, GROUP, stage.groupId)
-    await eventually(async () => (await stage.copied()).length > 0)
-    expect(await stage.copied()).toEqual(['0'])
+    pipeline.lead(undefined, { brokers: [`127.0.0.1:${nodes[0]?.saslPort}`], sasl })
+    await pipeline.warned(/topic '.*\.in'.*TOPIC_AUTHORIZATION_FAILED/)
+    await allow(READ, TOPIC, pipeline.input)
+    await pipeline.warned(/Read on group .* is not allowed/)
+    await allow(READ, GROUP, pipeline.groupId)
+    await eventually(async () => (await pipeline.copied()).length > 0)
+    expect(await pipeline.copied()).toEqual(['0'])
   })
 })

@@ -3,13 +3,13 @@
  * again in the next term. `short-lease.test.ts` shows on virtual time that no term is lost without a cause.
  */
 import { setTimeout as delay } from 'node:timers/promises'
-import { Kafka, logLevel } from 'kafkajs'
 import { expect, onTestFinished, test } from 'vitest'
 import { Fleet } from '../../src/fleet/index.js'
 import { CoordinationClient, isCoordinationError } from '../../src/index.js'
 import { aborted } from '../support/aborted.js'
 import { eventually } from '../support/eventually.js'
 import { tell } from '../support/form.js'
+import { kafkaAt } from '../support/kafkajs.js'
 import { readCommittedLog } from '../support/raw-log.js'
 import { makeTopics } from '../support/topics.js'
 import { describeWithKafka, freshName } from '../tools/brokers/suites.js'
@@ -22,7 +22,7 @@ describeWithKafka('a lease of 2 s', { nodes: 1, transactionVersion: 2 }, (cluste
       { topic, numPartitions: 1 },
       { topic: large, numPartitions: 4 },
     ])
-    const kafka = new Kafka({ brokers: [...bootstrap], logLevel: logLevel.NOTHING })
+    const kafka = kafkaAt(bootstrap)
     const client = new CoordinationClient({ kafka, topic: freshName('coordination'), leaseMs: 2_000 })
     onTestFinished(() => client.close())
     const record = (value: string) => ({ topic, messages: [{ value }] })

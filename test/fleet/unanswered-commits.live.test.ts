@@ -1,9 +1,9 @@
 /** What a caller of an entity's `send` is told when the answer to a commit is lost and somebody else mints the member's token meanwhile. */
-import { Kafka, logLevel } from 'kafkajs'
 import { expect, test } from 'vitest'
 import { Fleet } from '../../src/fleet/index.js'
 import { CoordinationClient } from '../../src/index.js'
 import { startFrameProxy } from '../support/frame-proxy.js'
+import { kafkaAt } from '../support/kafkajs.js'
 import { kindsByTurn } from '../support/kinds.js'
 import { readCommittedLog } from '../support/raw-log.js'
 import { makeTopics } from '../support/topics.js'
@@ -27,7 +27,7 @@ for (const { name, kind } of kindsByTurn()) {
       const clientAt = (bootstrap: readonly string[], memberId: string) =>
         new CoordinationClient({
           runtime: unmeasuredRuntime,
-          kafka: new Kafka({ brokers: [...bootstrap], logLevel: logLevel.NOTHING }),
+          kafka: kafkaAt(bootstrap),
           memberId,
           leaseMs,
           requestTimeoutMs,

@@ -1,9 +1,9 @@
 /** Notes, and the jobs of the command line, on brokers. */
-import { Kafka, logLevel } from 'kafkajs'
 import { expect, test } from 'vitest'
 import { CoordinationClient } from '../../src/index.js'
 import { describeOnClusters } from '../cli/clusters.js'
 import { endRunningAfterEach, startMandate } from '../cli/mandate.js'
+import { kafkaAt } from '../support/kafkajs.js'
 import { freshName } from '../tools/brokers/suites.js'
 
 describeOnClusters('notes and jobs', (cluster) => {
@@ -23,7 +23,7 @@ describeOnClusters('notes and jobs', (cluster) => {
   })
 
   test('the next leader has a note of 64 KiB, and the broker refuses that of a fenced one', async () => {
-    const kafka = new Kafka({ brokers: [...cluster().bootstrap], logLevel: logLevel.NOTHING })
+    const kafka = kafkaAt(cluster().bootstrap)
     const [role, text] = [freshName('role'), 'é'.repeat(32_768)]
     await using client = new CoordinationClient({ kafka, topic })
     await using other = new CoordinationClient({ kafka, topic })

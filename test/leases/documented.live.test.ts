@@ -1,7 +1,7 @@
 /** The lease store as the manual describes it, on a broker with ACLs: the permissions that it needs, and the loop of its first section as it stands there. */
 
 import { writeFileSync } from 'node:fs'
-import { AclOperationTypes, AclPermissionTypes, AclResourceTypes, Kafka, logLevel, ResourcePatternTypes } from 'kafkajs'
+import { AclOperationTypes, AclPermissionTypes, AclResourceTypes, ResourcePatternTypes } from 'kafkajs'
 import ts from 'typescript'
 import { expect, onTestFinished, test } from 'vitest'
 import { CoordinationClient } from '../../src/index.js'
@@ -12,6 +12,7 @@ import { Child } from '../support/child.js'
 import { eventually } from '../support/eventually.js'
 import { isLongForm } from '../support/form.js'
 import { startFrameProxy } from '../support/frame-proxy.js'
+import { kafkaAt } from '../support/kafkajs.js'
 import { projectPath } from '../support/project-root.js'
 import type { KafkaClusterOptions } from '../tools/brokers/cluster.js'
 import { describeWithOwnKafka } from '../tools/brokers/suites.js'
@@ -30,8 +31,7 @@ const ttlMs = 600_000
 
 function storeOn(brokers: readonly string[], memberId: string, requestTimeoutMs?: number): LeaseStore {
   const login = memberId === 'app' ? ({ sasl: { mechanism: 'plain', username: 'app', password: 's' } } as const) : {}
-  const kafka = new Kafka({ brokers: [...brokers], logLevel: logLevel.NOTHING, ...login })
-  const client = new CoordinationClient({ kafka, memberId, requestTimeoutMs })
+  const client = new CoordinationClient({ kafka: kafkaAt(brokers, login), memberId, requestTimeoutMs })
   onTestFinished(() => client.close({ timeoutMs: 100 }))
   return new LeaseStore({ client })
 }
@@ -39,7 +39,7 @@ function storeOn(brokers: readonly string[], memberId: string, requestTimeoutMs?
 describeWithOwnKafka('the lease store of the manual', withRights, (cluster) => {
   test('needs the documented permissions, and names each that is missing', async () => {
     const { bootstrap, nodes } = cluster()
-    const admin = new Kafka({ brokers: [...bootstrap], logLevel: logLevel.NOTHING }).admin()
+    const admin = kafkaAt(bootstrap).admin()
     const proxy = await startFrameProxy(bootstrap)
     onTestFinished(async () => void (await Promise.all([admin.disconnect(), proxy.close()])))
     await admin.connect()

@@ -1,9 +1,9 @@
 /** Trace context on real brokers: in every guarded record, and in no record of the library's own topics. */
-import { Kafka, logLevel } from 'kafkajs'
 import { expect, test } from 'vitest'
 import { Fleet } from '../../src/fleet/index.js'
 import { fleetTopic } from '../../src/format/fleet/topic.js'
 import { CoordinationClient } from '../../src/index.js'
+import { kafkaAt } from '../support/kafkajs.js'
 import { kindsByTurn } from '../support/kinds.js'
 import { headerText, readCommittedLog } from '../support/raw-log.js'
 import { makeTopics } from '../support/topics.js'
@@ -20,8 +20,7 @@ for (const { name, kind } of kindsByTurn()) {
       await makeTopics(bootstrap, [{ topic }])
       const callers = Array.from({ length: 10 }, (_, index) => `caller-${index}`)
       await inSpan('process', async () => {
-        const kafka = new Kafka({ brokers: [...bootstrap], logLevel: logLevel.NOTHING })
-        await using client = new CoordinationClient({ kafka, topic: coordination, partitions: 1 })
+        await using client = new CoordinationClient({ kafka: kafkaAt(bootstrap), topic: coordination, partitions: 1 })
         const fleet = new Fleet({ client, name: topic, address: 'http://localhost:3000' })
         await fleet.join()
         await using entity = await fleet.open('acme', { signal: AbortSignal.timeout(120_000) })

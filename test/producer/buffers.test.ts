@@ -1,11 +1,11 @@
 /** The memory of batches is used again. Over real sockets, that must never change what is written. */
 import { connect } from 'node:net'
 import fc from 'fast-check'
-import { Kafka, logLevel } from 'kafkajs'
 import { expect, test } from 'vitest'
 import { CoordinationClient } from '../../src/index.js'
 import { startDevBroker } from '../../src/testing/index.js'
 import { rounds } from '../support/form.js'
+import { kafkaAt } from '../support/kafkajs.js'
 
 test.each([
   ['is used again after its answer', false],
@@ -14,9 +14,7 @@ test.each([
   await using broker = await startDevBroker()
   broker.cluster.createTopic('orders', { partitions: 1 })
   const handedOver: { readonly bytes: Buffer; readonly copy: Buffer }[] = []
-  const kafka = new Kafka({
-    brokers: [...broker.bootstrap],
-    logLevel: logLevel.NOTHING,
+  const kafka = kafkaAt(broker.bootstrap, {
     socketFactory: ({ host, port, onConnect }) => {
       const socket = connect({ host, port }, onConnect)
       const write = socket.write.bind(socket)

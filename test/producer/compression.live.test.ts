@@ -1,12 +1,12 @@
 /** Compressed guarded records on a real broker, and what consumers of Java and kafkajs read of them. */
 import { execFile } from 'node:child_process'
 import { promisify } from 'node:util'
-import { Kafka, logLevel } from 'kafkajs'
 import { expect, test } from 'vitest'
 import { CoordinationClient } from '../../src/index.js'
 import type { Compression } from '../../src/kafka/requests/connection.js'
 import { isSupported } from '../../src/kafka/wire/bytes/compression.js'
 import { startFrameProxy } from '../support/frame-proxy.js'
+import { kafkaAt } from '../support/kafkajs.js'
 import { projectPath } from '../support/project-root.js'
 import { readCommittedLog } from '../support/raw-log.js'
 import { makeTopics } from '../support/topics.js'
@@ -22,7 +22,7 @@ describeWithKafka('guarded records with compression', { nodes: 1, transactionVer
     const [topic, coordination] = [freshName('compressed'), freshName('coordination')]
     await makeTopics(bootstrap, [{ topic, numPartitions: 1 }])
     const proxy = await startFrameProxy(bootstrap)
-    const kafka = new Kafka({ brokers: [...proxy.bootstrap], logLevel: logLevel.NOTHING })
+    const kafka = kafkaAt(proxy.bootstrap)
     const client = new CoordinationClient({ kafka, topic: coordination, compression, requestTimeoutMs: 2_000 })
     try {
       const leadership = await client.acquire(freshName('role'))
@@ -46,7 +46,7 @@ describeWithKafka('guarded records with compression', { nodes: 1, transactionVer
   }
 
   async function readByKafkajs(topic: string): Promise<readonly string[]> {
-    const kafka = new Kafka({ brokers: [...cluster().bootstrap], logLevel: logLevel.NOTHING })
+    const kafka = kafkaAt(cluster().bootstrap)
     const consumer = kafka.consumer({ groupId: freshName('group') })
     await consumer.connect()
     try {

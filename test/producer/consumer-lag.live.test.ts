@@ -1,13 +1,13 @@
 /** What the guide says of a consumer's lag on a guarded topic: it comes to rest at 0 where the group commits past the marker. */
-import { Kafka, logLevel } from 'kafkajs'
 import { expect, test } from 'vitest'
 import { CoordinationClient } from '../../src/index.js'
+import { kafkaAt } from '../support/kafkajs.js'
 import { makeTopics } from '../support/topics.js'
 import { describeWithKafka, freshName } from '../tools/brokers/suites.js'
 
 describeWithKafka('the lag of a kafkajs consumer', { nodes: 1, transactionVersion: 2 }, (cluster) => {
   test('is 0 at rest with autoCommitThreshold 1', async () => {
-    const kafka = new Kafka({ brokers: [...cluster().bootstrap], logLevel: logLevel.NOTHING })
+    const kafka = kafkaAt(cluster().bootstrap)
     const topic = freshName('guarded')
     await makeTopics(cluster().bootstrap, [{ topic, numPartitions: 1 }])
     await using client = new CoordinationClient({ kafka, topic: freshName('coordination') })

@@ -1,9 +1,9 @@
 /** What a topic's limits make of a `send`, on a real broker. */
 
-import { Kafka, logLevel } from 'kafkajs'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import type { Leadership } from '../../src/index.js'
 import { CoordinationClient } from '../../src/index.js'
+import { kafkaAt } from '../support/kafkajs.js'
 import { readCommittedLog } from '../support/raw-log.js'
 import { makeTopics } from '../support/topics.js'
 import { describeWithKafka, freshName } from '../tools/brokers/suites.js'
@@ -19,8 +19,7 @@ describeWithKafka('the limits of a topic', { nodes: 1, transactionVersion: 2 }, 
     // The default from Kafka 4.0 on.
     if (isKafkaBefore('4.0')) configEntries.push({ name: 'message.timestamp.difference.max.ms', value: '3600000' })
     await makeTopics(cluster().bootstrap, [{ topic, numPartitions: 1, configEntries }])
-    const kafka = new Kafka({ brokers: [...cluster().bootstrap], logLevel: logLevel.NOTHING })
-    client = new CoordinationClient({ kafka, topic: freshName('coordination') })
+    client = new CoordinationClient({ kafka: kafkaAt(cluster().bootstrap), topic: freshName('coordination') })
     leadership = await client.acquire(freshName('limits'))
   })
 

@@ -1,7 +1,8 @@
 /** More guarded records than a quota lets through while a lease lasts: they arrive late, and the role stays. */
-import { Kafka, logLevel } from 'kafkajs'
 import { expect, test } from 'vitest'
 import { CoordinationClient } from '../../src/index.js'
+import { kafkaAt } from '../support/kafkajs.js'
+import { warningsTo } from '../support/logger.js'
 import { limitProducers } from '../support/quota.js'
 import { makeTopics } from '../support/topics.js'
 import { describeWithOwnKafka } from '../tools/brokers/suites.js'
@@ -18,13 +19,7 @@ describeWithOwnKafka('a produce quota', withQuotas, (cluster) => {
   test('delays sends, and neither loses them nor the role', async () => {
     const { bootstrap } = cluster()
     const warnings: string[] = []
-    const ignore = (): void => undefined
-    const warn = (_fields: object, message: string): void => void warnings.push(message)
-    const client = new CoordinationClient({
-      kafka: new Kafka({ brokers: [...bootstrap], logLevel: logLevel.NOTHING }),
-      leaseMs,
-      logger: { debug: ignore, info: ignore, warn, error: ignore },
-    })
+    const client = new CoordinationClient({ kafka: kafkaAt(bootstrap), leaseMs, logger: warningsTo(warnings) })
     await makeTopics(bootstrap, [{ topic: 'jobs', numPartitions: 3 }])
     const leadership = await client.acquire('orders')
     await limitProducers(bootstrap[0] ?? '', bytesPerSecond)

@@ -2,7 +2,7 @@
  * `send` under concurrency on a real broker: many callers, some of them wrong, share transactions; each gets its own answer, and the
  * raw log agrees with all of them.
  */
-import { Kafka, logLevel } from 'kafkajs'
+import type { Kafka } from 'kafkajs'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import {
   CoordinationClient,
@@ -13,6 +13,7 @@ import {
   type RecordPosition,
 } from '../../src/index.js'
 import { tell } from '../support/form.js'
+import { kafkaAt } from '../support/kafkajs.js'
 import { headerText, type RawRecord, readCommittedLog } from '../support/raw-log.js'
 import { makeTopics } from '../support/topics.js'
 import { describeWithKafka, freshName } from '../tools/brokers/suites.js'
@@ -49,7 +50,7 @@ describeWithKafka('send from many callers', { nodes: 1, transactionVersion: 2 },
   })
 
   beforeAll(async () => {
-    kafka = new Kafka({ brokers: [...cluster().bootstrap], logLevel: logLevel.NOTHING })
+    kafka = kafkaAt(cluster().bootstrap)
     await makeTopics(cluster().bootstrap, [
       { topic: topics.plain, numPartitions: 3 },
       {

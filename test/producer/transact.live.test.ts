@@ -1,8 +1,8 @@
-import { Kafka, logLevel } from 'kafkajs'
 import { expect, test } from 'vitest'
 import type { GuardedOffsets, GuardedRecord } from '../../src/index.js'
 import { tell } from '../support/form.js'
 import { startFrameProxy } from '../support/frame-proxy.js'
+import { kafkaAt } from '../support/kafkajs.js'
 import {
   committedRecords,
   discardMembersAfterEach,
@@ -18,7 +18,7 @@ import { describeWithKafka, freshName } from '../tools/brokers/suites.js'
 
 /** The offset that a group has committed for partition 0 of the topic; -1 where it has none. */
 async function groupOffset(bootstrap: readonly string[], groupId: string, topic: string): Promise<string | undefined> {
-  const admin = new Kafka({ brokers: [...bootstrap], logLevel: logLevel.NOTHING }).admin()
+  const admin = kafkaAt(bootstrap).admin()
   await admin.connect()
   try {
     const [found] = await admin.fetchOffsets({ groupId, topics: [topic] })

@@ -1,12 +1,12 @@
 /** Codecs on a real registry and a real broker. The last test freezes and kills the registry. */
 import { SchemaRegistry as PlainClient } from '@kafkajs/confluent-schema-registry'
-import { Kafka, logLevel } from 'kafkajs'
 import { afterAll, beforeAll, expect, onTestFinished, test, vi } from 'vitest'
 import { Fleet } from '../../src/fleet/index.js'
 import { CoordinationClient } from '../../src/index.js'
 import { SchemaRegistry } from '../../src/schema-registry/index.js'
 import { describeUnless } from '../support/describe-unless.js'
 import { rounds } from '../support/form.js'
+import { kafkaAt } from '../support/kafkajs.js'
 import { kindsByTurn } from '../support/kinds.js'
 import { readCommittedLog } from '../support/raw-log.js'
 import { missingServer, type Server, startServer } from '../support/servers.js'
@@ -31,7 +31,7 @@ async function register(subject: string, schema: object, more: object = {}): Pro
 async function stage(brokers: readonly string[]) {
   const topic = freshName('orders')
   await makeTopics(brokers, [{ topic, numPartitions: 1 }])
-  const client = new CoordinationClient({ kafka: new Kafka({ brokers: [...brokers], logLevel: logLevel.NOTHING }) })
+  const client = new CoordinationClient({ kafka: kafkaAt(brokers) })
   onTestFinished(() => client.close())
   const values = async () =>
     (await readCommittedLog(brokers, topic))

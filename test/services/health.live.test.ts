@@ -2,12 +2,12 @@
  * `health` beside a real broker: that it tells what happens to the roles of a client, and turns false when something has gone wrong.
  */
 import { setTimeout as delay } from 'node:timers/promises'
-import { Kafka, logLevel } from 'kafkajs'
 import { afterEach, describe, expect, test } from 'vitest'
 import type { ClientOptions, RoleHealth } from '../../src/index.js'
 import { CoordinationClient } from '../../src/index.js'
 import { aborted } from '../support/aborted.js'
 import { startFrameProxy } from '../support/frame-proxy.js'
+import { kafkaAt } from '../support/kafkajs.js'
 import { kindsByTurn } from '../support/kinds.js'
 import { describeWithKafka, freshName } from '../tools/brokers/suites.js'
 
@@ -19,8 +19,7 @@ afterEach(async () => {
 })
 
 function openClient(bootstrap: readonly string[], options: Omit<ClientOptions, 'kafka'>): CoordinationClient {
-  const kafka = new Kafka({ brokers: [...bootstrap], logLevel: logLevel.NOTHING })
-  const client = new CoordinationClient({ kafka, ...options })
+  const client = new CoordinationClient({ kafka: kafkaAt(bootstrap), ...options })
   undo.push(() => client.close({ timeoutMs: 3_000 }))
   return client
 }

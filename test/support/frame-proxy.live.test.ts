@@ -1,8 +1,9 @@
-import { Kafka, logLevel, type Producer } from 'kafkajs'
+import type { Producer } from 'kafkajs'
 import { afterEach, beforeEach, describe, expect, test } from 'vitest'
 import { describeWithKafka, freshName } from '../tools/brokers/suites.js'
 import { redirectAddresses } from './frame-addresses.js'
 import { type FrameProxy, startFrameProxy } from './frame-proxy.js'
+import { kafkaAt } from './kafkajs.js'
 import { makeTopics } from './topics.js'
 import { apiKeys, WireConnection, WireReader, WireWriter } from './wire.js'
 
@@ -104,7 +105,7 @@ describe('redirected addresses', () => {
 describeWithKafka('a proxy before three brokers', { nodes: 3, transactionVersion: 2 }, (cluster) => {
   test('every connection of kafkajs goes through it, to each broker', async () => {
     const proxy = await startFrameProxy(cluster().bootstrap.slice(0, 1))
-    const kafka = new Kafka({ brokers: [...proxy.bootstrap], logLevel: logLevel.NOTHING })
+    const kafka = kafkaAt(proxy.bootstrap)
     const admin = kafka.admin()
     await admin.connect()
     const topic = freshName('spread')
@@ -136,9 +137,7 @@ describeWithKafka('a proxy before one broker', { nodes: 1, transactionVersion: 2
 
   beforeEach(async () => {
     proxy = await startFrameProxy(cluster().bootstrap)
-    const kafka = new Kafka({
-      brokers: [...proxy.bootstrap],
-      logLevel: logLevel.NOTHING,
+    const kafka = kafkaAt(proxy.bootstrap, {
       connectionTimeout: 3_000,
       // What is sent in vain waits for all of it, and what is not must get its answer on a busy machine.
       requestTimeout: 3_000,

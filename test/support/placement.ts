@@ -5,11 +5,12 @@
  */
 
 import { setTimeout as delay } from 'node:timers/promises'
-import { Kafka, logLevel } from 'kafkajs'
+import type { Kafka } from 'kafkajs'
 import type { KafkaCluster } from '../tools/brokers/cluster.js'
 import { internalPartitions } from '../tools/brokers/ready.js'
 import { resolveKind } from '../tools/brokers/versions.js'
 import { holdsWithin } from './holds-within.js'
+import { kafkaAt } from './kafkajs.js'
 import { WireConnection, WireWriter } from './wire.js'
 
 /** The topic whose partition leaders are the transaction coordinators. */
@@ -119,7 +120,7 @@ export async function reorderReplicas(
   count: number,
   replicas: (partition: number) => number[],
 ): Promise<void> {
-  const admin = new Kafka({ brokers: [...bootstrap], logLevel: logLevel.NOTHING }).admin()
+  const admin = kafkaAt(bootstrap).admin()
   await admin.connect()
   try {
     const partitionAssignment = Array.from({ length: count }, (_, partition) => ({
@@ -139,7 +140,7 @@ export async function placedTopic(
   replicas: readonly (readonly number[])[],
   configuration: Readonly<Record<string, string>> = {},
 ): Promise<void> {
-  const admin = new Kafka({ brokers: [...bootstrap], logLevel: logLevel.NOTHING }).admin()
+  const admin = kafkaAt(bootstrap).admin()
   await admin.connect()
   try {
     await admin.createTopics({

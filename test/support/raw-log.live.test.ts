@@ -1,15 +1,15 @@
 /**
  * Checks `raw-log.ts` against records of kafkajs producers whose outcome is known: other tests judge the library by that reader.
  */
-import { Kafka, logLevel } from 'kafkajs'
 import { expect, test } from 'vitest'
 import { describeWithKafka, freshName } from '../tools/brokers/suites.js'
+import { kafkaAt } from './kafkajs.js'
 import { headerText, readCommittedLog } from './raw-log.js'
 import { makeTopics } from './topics.js'
 
 describeWithKafka('the raw log reader', { nodes: 1, transactionVersion: 2 }, (cluster) => {
   test('tells committed, aborted, open and plain records apart', async () => {
-    const kafka = new Kafka({ brokers: [...cluster().bootstrap], logLevel: logLevel.NOTHING })
+    const kafka = kafkaAt(cluster().bootstrap)
     const topic = freshName('raw-log')
     await makeTopics(cluster().bootstrap, [{ topic, numPartitions: 2, replicationFactor: 1 }])
     const plain = kafka.producer()
@@ -58,7 +58,7 @@ describeWithKafka('the raw log reader', { nodes: 1, transactionVersion: 2 }, (cl
   })
 
   test('reads more than one answer holds, and an empty topic', async () => {
-    const kafka = new Kafka({ brokers: [...cluster().bootstrap], logLevel: logLevel.NOTHING })
+    const kafka = kafkaAt(cluster().bootstrap)
     const topic = freshName('raw-log')
     const producer = kafka.producer()
     await producer.connect()

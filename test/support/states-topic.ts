@@ -8,10 +8,15 @@ import type { Pair } from '../../src/testing/memory/transactional-id.js'
 
 export const states = '__coordination_state'
 
-export function clusterWithStates(options: MemoryClusterOptions, partitions: number = 1): MemoryCluster {
-  const cluster = new MemoryCluster(options)
+export function createStates(cluster: MemoryCluster, partitions: number = 1): void {
   const configs = { 'cleanup.policy': 'compact', 'message.timestamp.type': 'LogAppendTime' }
   cluster.createTopic(states, { partitions, configs: { ...configs, 'compression.type': 'uncompressed' } })
+}
+
+/** For tests of a client's parts on a scripted connection, which bring their own clock. */
+export function clusterWithStates(options: MemoryClusterOptions, partitions?: number): MemoryCluster {
+  const cluster = new MemoryCluster(options)
+  createStates(cluster, partitions)
   return cluster
 }
 

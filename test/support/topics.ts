@@ -2,12 +2,13 @@
  * Creates topics and waits until every broker knows them. kafkajs's own wait fails if one broker does not know them yet.
  */
 import { setTimeout as delay } from 'node:timers/promises'
-import kafkajs, { type ITopicConfig, Kafka, logLevel } from 'kafkajs'
+import kafkajs, { type Admin, type ITopicConfig, type Kafka } from 'kafkajs'
+import { kafkaAt } from './kafkajs.js'
 import { WireConnection, WireWriter } from './wire.js'
 
 /** Makes the topics, and resolves when each broker names a leader for each of their partitions. */
 export async function makeTopics(bootstrap: readonly string[], topics: readonly ITopicConfig[]): Promise<void> {
-  const admin = new Kafka({ brokers: [...bootstrap], logLevel: logLevel.NOTHING }).admin()
+  const admin = kafkaAt(bootstrap).admin()
   await admin.connect()
   try {
     // With ZooKeeper a deleted topic is no longer listed, but its name stays taken for a moment.
@@ -23,7 +24,7 @@ export async function makeTopics(bootstrap: readonly string[], topics: readonly 
 }
 
 export async function deleteTopics(bootstrap: readonly string[], topics: readonly string[]): Promise<void> {
-  const admin = new Kafka({ brokers: [...bootstrap], logLevel: logLevel.NOTHING }).admin()
+  const admin = kafkaAt(bootstrap).admin()
   try {
     await admin.deleteTopics({ topics: [...topics], timeout: 30_000 })
   } finally {
@@ -52,6 +53,19 @@ export async function configureTopics(
     }
   } finally {
     await admin.disconnect()
+  }
+}
+
+/** The end of each partition, in order. Waits for a broker that is named as the leader and has not taken that up yet. */
+export async function endsOf(admin: Admin, topic: string): Promise<readonly number[]> {
+  for (;;) {
+    try {
+      const offsets = await admin.fetchTopicOffsets(topic)
+      return offsets.toSorted((a, b) => a.partition - b.partition).map(({ high }) => Number(high))
+    } catch (error) {
+      if (!(error instanceof kafkajs.KafkaJSProtocolError && error.type === 'NOT_LEADER_FOR_PARTITION')) throw error
+      await delay(20)
+    }
   }
 }
 

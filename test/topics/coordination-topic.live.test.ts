@@ -3,20 +3,23 @@
  * what is wrong with it.
  */
 import { setTimeout as delay } from 'node:timers/promises'
-import { ConfigResourceTypes, Kafka, logLevel } from 'kafkajs'
-import { describe, expect, test } from 'vitest'
+import { ConfigResourceTypes } from 'kafkajs'
+import { afterAll, describe, expect, test } from 'vitest'
 import { CoordinationClient, rolePartition } from '../../src/index.js'
 import { startFrameProxy } from '../support/frame-proxy.js'
-import { makeTopics } from '../support/topics.js'
+import { kafkaAt } from '../support/kafkajs.js'
+import { useAdmin, useLiveClients } from '../support/live.js'
+import { warningsTo } from '../support/logger.js'
+import { endsOf, makeTopics } from '../support/topics.js'
 import { WireConnection, WireWriter } from '../support/wire.js'
 import { describeWithKafka, freshName } from '../tools/brokers/suites.js'
-import { topicStage } from './topic-stage.js'
 
 describeWithKafka('the coordination topic', { nodes: 1, transactionVersion: 2 }, (cluster) => {
-  const stage = topicStage(cluster)
+  const admin = useAdmin(cluster)
+  const clientOf = useLiveClients(cluster, afterAll)
 
   async function settingsOf(topic: string): Promise<Readonly<Record<string, string>>> {
-    const { resources } = await stage.admin.describeConfigs({
+    const { resources } = await admin().describeConfigs({
       includeSynonyms: false,
       resources: [{ type: ConfigResourceTypes.TOPIC, name: topic }],
     })
@@ -25,7 +28,7 @@ describeWithKafka('the coordination topic', { nodes: 1, transactionVersion: 2 },
   }
 
   async function existing(topic: string): Promise<boolean> {
-    return (await stage.admin.listTopics()).includes(topic)
+    return (await admin().listTopics()).includes(topic)
   }
 
   async function make(settings: Readonly<Record<string, string>>, partitions: number = 1): Promise<string> {
@@ -37,7 +40,7 @@ describeWithKafka('the coordination topic', { nodes: 1, transactionVersion: 2 },
 
   test('is made by the first acquire, with the settings that keep it safe and short', async () => {
     const topic = freshName('coordination')
-    const leadership = await stage.clientOf({ topic }).acquire('role')
+    const leadership = await clientOf({ topic }).acquire('role')
     expect(leadership.term).toBeGreaterThanOrEqual(0n)
     expect(await settingsOf(topic)).toMatchObject({
       'cleanup.policy': 'compact',
@@ -51,11 +54,11 @@ describeWithKafka('the coordination topic', { nodes: 1, transactionVersion: 2 },
       'min.cleanable.dirty.ratio': '0.02',
       'delete.retention.ms': '3600000',
     })
-    const { topics } = await stage.admin.fetchTopicMetadata({ topics: [topic] })
+    const { topics } = await admin().fetchTopicMetadata({ topics: [topic] })
     const partitions = topics[0]?.partitions ?? []
     expect(partitions).toHaveLength(16)
     expect(partitions.every(({ replicas }) => replicas.length === 1)).toBe(true)
-    const ends = await stage.endsOf(topic)
+    const ends = await endsOf(admin(), topic)
     expect(
       ends.flatMap((end, partition) => (end === 0 ? [] : [partition])),
       'everything of the role is in its partition',
@@ -64,26 +67,24 @@ describeWithKafka('the coordination topic', { nodes: 1, transactionVersion: 2 },
 
   test('is made with as many partitions as are asked for', async () => {
     const topic = freshName('coordination')
-    await stage.clientOf({ topic, partitions: 3, replicationFactor: 1 }).acquire('role')
-    const { topics } = await stage.admin.fetchTopicMetadata({ topics: [topic] })
+    await clientOf({ topic, partitions: 3, replicationFactor: 1 }).acquire('role')
+    const { topics } = await admin().fetchTopicMetadata({ topics: [topic] })
     expect(topics[0]?.partitions).toHaveLength(3)
   })
 
   test('is made once when many clients come at the same time', async () => {
     const topic = freshName('coordination')
     const leaderships = await Promise.all(
-      Array.from({ length: 8 }, (_, index) =>
-        stage.clientOf({ topic, memberId: `m${index}` }).acquire(`role-${index}`),
-      ),
+      Array.from({ length: 8 }, (_, index) => clientOf({ topic, memberId: `m${index}` }).acquire(`role-${index}`)),
     )
     await Promise.all(leaderships.map((leadership) => leadership.renew()))
-    const { topics } = await stage.admin.fetchTopicMetadata({ topics: [topic] })
+    const { topics } = await admin().fetchTopicMetadata({ topics: [topic] })
     expect(topics[0]?.partitions).toHaveLength(16)
   })
 
   test('is not made where createTopic is false', async () => {
     const topic = freshName('coordination')
-    const client = stage.clientOf({ topic, createTopic: false })
+    const client = clientOf({ topic, createTopic: false })
     const refusal = { code: 'TOPIC', topic, setting: 'existence', found: 'missing', wanted: 'present' }
     await expect(client.acquire('role')).rejects.toMatchObject(refusal)
     await expect(client.tryAcquire('role')).rejects.toMatchObject(refusal)
@@ -96,7 +97,7 @@ describeWithKafka('the coordination topic', { nodes: 1, transactionVersion: 2 },
     const topic = freshName('coordination')
     const proxy = await startFrameProxy(cluster().bootstrap)
     try {
-      const through = new Kafka({ brokers: [...proxy.bootstrap], logLevel: logLevel.NOTHING })
+      const through = kafkaAt(proxy.bootstrap)
       const rule = proxy.rule({ api: 'CreateTopics' }, { do: 'hold' })
       const client = new CoordinationClient({ kafka: through, topic })
       const abort = new AbortController()
@@ -122,11 +123,7 @@ describeWithKafka('the coordination topic', { nodes: 1, transactionVersion: 2 },
   test('that somebody made rightly is taken as it is', async () => {
     const topic = await make({ 'cleanup.policy': 'compact' }, 5)
     const warnings: string[] = []
-    const warn = (_fields: object, message: string): void => {
-      warnings.push(message)
-    }
-    const ignore = (): void => undefined
-    const client = stage.clientOf({ topic, logger: { debug: ignore, info: ignore, warn, error: ignore } })
+    const client = clientOf({ topic, logger: warningsTo(warnings) })
     await (await client.acquire('role')).renew()
     expect(warnings.filter((message) => message.includes(topic) && message.includes('LogAppendTime'))).toHaveLength(1)
     expect((await settingsOf(topic))['message.timestamp.type'], 'nothing was changed').toBe('CreateTime')
@@ -140,26 +137,26 @@ describeWithKafka('the coordination topic', { nodes: 1, transactionVersion: 2 },
   ])('with $setting = $found', ({ setting, found, wanted }) => {
     test('is refused, naming topic, setting, value found and value wanted', async () => {
       const topic = await make({ 'cleanup.policy': 'compact', [setting]: found })
-      const client = stage.clientOf({ topic })
+      const client = clientOf({ topic })
       for (const call of ['acquire', 'tryAcquire', 'describe'] as const) {
         const error = await client[call]('role').catch((reason: unknown) => reason)
         expect(error).toMatchObject({ code: 'TOPIC', topic, setting, found, wanted })
         for (const part of [topic, setting, found, wanted]) expect(String(error)).toContain(part)
       }
-      expect(await stage.endsOf(topic)).toEqual([0])
+      expect(await endsOf(admin(), topic)).toEqual([0])
     })
   })
 
   test('with another number of partitions than asked for is refused, and taken where none is', async () => {
     const topic = await make({ 'cleanup.policy': 'compact' }, 4)
     const refusal = { code: 'TOPIC', topic, setting: 'partitions', found: '4', wanted: '16' }
-    await expect(stage.clientOf({ topic, partitions: 16 }).acquire('role')).rejects.toMatchObject(refusal)
-    await (await stage.clientOf({ topic }).acquire('role')).renew()
+    await expect(clientOf({ topic, partitions: 16 }).acquire('role')).rejects.toMatchObject(refusal)
+    await (await clientOf({ topic }).acquire('role')).renew()
   })
 
   test('that the broker refuses to make is a TOPIC error with its reason', async () => {
     const topic = freshName('coordination')
-    const client = stage.clientOf({ topic, replicationFactor: 3 })
+    const client = clientOf({ topic, replicationFactor: 3 })
     const error = await client.acquire('role').catch((reason: unknown) => reason)
     expect(error).toMatchObject({ code: 'TOPIC', topic })
     expect(String(error)).toMatch(/replication 3/)
@@ -168,7 +165,7 @@ describeWithKafka('the coordination topic', { nodes: 1, transactionVersion: 2 },
 
   test('cannot be written to as a guarded record', async () => {
     const topic = freshName('coordination')
-    const leadership = await stage.clientOf({ topic }).acquire('role')
+    const leadership = await clientOf({ topic }).acquire('role')
     await expect(leadership.send({ topic, messages: [{ value: 'forged' }] })).rejects.toMatchObject({ code: 'CONFIG' })
     await leadership.renew()
   })
@@ -177,7 +174,7 @@ describeWithKafka('the coordination topic', { nodes: 1, transactionVersion: 2 },
 describeWithKafka('the coordination topic on three brokers', { nodes: 3, transactionVersion: 2 }, (cluster) => {
   test('has three replicas, of which two must have each record', async () => {
     const topic = freshName('coordination')
-    const kafka = new Kafka({ brokers: [...cluster().bootstrap], logLevel: logLevel.NOTHING })
+    const kafka = kafkaAt(cluster().bootstrap)
     const client = new CoordinationClient({ kafka, topic })
     const admin = kafka.admin()
     try {

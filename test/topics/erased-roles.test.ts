@@ -3,16 +3,15 @@ import { expect, test } from 'vitest'
 import { sleep } from '../../src/base/runtime.js'
 import { internalsOf } from '../../src/client/internals.js'
 import { Fleet } from '../../src/fleet/index.js'
-import { CoordinationClient } from '../../src/index.js'
 import { transactionKey } from '../../src/kafka/requests/coordinator.js'
-import { ManualClock } from '../../src/testing/index.js'
-import { clusterWithStates } from '../support/states-topic.js'
+import { clock, cluster, freshCluster, newClient } from '../support/memory.js'
+import { createStates } from '../support/states-topic.js'
 
 test('the roles of former members are dropped with their coordinators, and a forgotten role can be led again', async () => {
-  const clock = new ManualClock()
-  const kafka = clusterWithStates({ runtime: clock })
-  const newClient = (memberId: string) => new CoordinationClient({ kafka, runtime: clock, memberId, leaseMs: 6_000 })
-  const [lasting, other] = [newClient('lasting'), newClient('other')]
+  freshCluster()
+  createStates(cluster)
+  const clientOf = (memberId: string) => newClient({ memberId, leaseMs: 6_000 })
+  const [lasting, other] = [clientOf('lasting'), clientOf('other')]
   const { services } = internalsOf(lasting)
   const story = async (): Promise<void> => {
     await new Fleet({ client: lasting, name: 'tenants' }).join()
@@ -21,7 +20,7 @@ test('the roles of former members are dropped with their coordinators, and a for
     const first = await other.acquire('resigned')
     await first.resign()
     for (const id of ['a', 'b', 'c']) {
-      await using client = newClient(id)
+      await using client = clientOf(id)
       await new Fleet({ client, name: 'tenants' }).join()
       await sleep(clock, 2_000)
     }

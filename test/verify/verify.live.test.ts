@@ -6,7 +6,7 @@
  */
 
 import { setTimeout as delay } from 'node:timers/promises'
-import { AclOperationTypes, AclPermissionTypes, AclResourceTypes, Kafka, logLevel, ResourcePatternTypes } from 'kafkajs'
+import { AclOperationTypes, AclPermissionTypes, AclResourceTypes, ResourcePatternTypes } from 'kafkajs'
 import { afterEach, describe, expect, test } from 'vitest'
 import { systemRuntime } from '../../src/base/runtime.js'
 import type { ClientOptions, VerifyFinding } from '../../src/index.js'
@@ -22,6 +22,7 @@ import {
   registrationRecord,
   writePlainly,
 } from '../support/hand-writer.js'
+import { kafkaAt } from '../support/kafkajs.js'
 import { kindsByTurn } from '../support/kinds.js'
 import { describeRoles } from '../support/lookup.js'
 import { mintUntil } from '../support/mints.js'
@@ -45,14 +46,9 @@ function openClient(
   credentials?: Credentials,
 ): CoordinationClient {
   const sasl = credentials === undefined ? {} : { sasl: { mechanism: 'plain' as const, ...credentials } }
-  const kafka = new Kafka({ brokers: [...bootstrap], logLevel: logLevel.NOTHING, ...sasl })
-  const client = new CoordinationClient({ kafka, ...options })
+  const client = new CoordinationClient({ kafka: kafkaAt(bootstrap, sasl), ...options })
   undo.push(() => client.close({ timeoutMs: 3_000 }))
   return client
-}
-
-function kafkaOf(bootstrap: readonly string[]): Kafka {
-  return new Kafka({ brokers: [...bootstrap], logLevel: logLevel.NOTHING })
 }
 
 /** Resolves when the broker goes by the settings: the controller answers before it has told its brokers. */
@@ -61,7 +57,7 @@ async function alterTopic(
   topic: string,
   settings: Record<string, string>,
 ): Promise<void> {
-  const admin = kafkaOf(bootstrap).admin()
+  const admin = kafkaAt(bootstrap).admin()
   await admin.connect()
   const configEntries = Object.entries(settings).map(([name, value]) => ({ name, value }))
   const resource = { type: 2, name: topic }
@@ -151,7 +147,7 @@ describe.each(kindsByTurn())('$name', ({ name, kind }) => {
         'max.compaction.lag.ms': '9223372036854775807',
         'min.insync.replicas': '2',
       }
-      const topic = await makeTopic(kafkaOf(bootstrap), bad)
+      const topic = await makeTopic(kafkaAt(bootstrap), bad)
       const client = clientOf({ topic, partitions: 4 })
       const findings = await client.verify()
       const settings = ofCode(findings, 'topic-setting').map(({ severity, found }) => `${severity} ${found}`)
@@ -185,7 +181,7 @@ describe.each(kindsByTurn())('$name', ({ name, kind }) => {
 
     test('tells a record of a role outside its partition, and none in it', async () => {
       const { bootstrap } = cluster()
-      const topic = await makeTopic(kafkaOf(bootstrap), tidy, 2)
+      const topic = await makeTopic(kafkaAt(bootstrap), tidy, 2)
       const inPartition = (partition: number): string => {
         for (;;) {
           const role = freshName('role')
@@ -206,7 +202,7 @@ describe.each(kindsByTurn())('$name', ({ name, kind }) => {
 
     test('counts foreign and unreadable records, with the first offset of each', async () => {
       const { bootstrap } = cluster()
-      const topic = await makeTopic(kafkaOf(bootstrap), tidy)
+      const topic = await makeTopic(kafkaAt(bootstrap), tidy)
       const role = freshName('role')
       const leader = await HandWriter.open(bootstrap, role)
       const mallory = await HandWriter.open(bootstrap, freshName('mallory'))
@@ -239,7 +235,7 @@ describe.each(kindsByTurn())('$name', ({ name, kind }) => {
 
     test('tells of registrations that nobody acts on, and of none that is young', async () => {
       const { bootstrap } = cluster()
-      const topic = await makeTopic(kafkaOf(bootstrap), tidy)
+      const topic = await makeTopic(kafkaAt(bootstrap), tidy)
       const role = freshName('role')
       await writePlainly(bootstrap, topic, [registrationRecord(role, 'dead')])
       const lease = { leaseMs: 300, renewIntervalMs: 100, staggerMs: 50 }
@@ -279,7 +275,7 @@ describe.each(kindsByTurn())('$name', ({ name, kind }) => {
 
     testWhere(isLongForm, 'tells of a role near the end of its epochs', async () => {
       const { bootstrap } = cluster()
-      const topic = await makeTopic(kafkaOf(bootstrap), tidy)
+      const topic = await makeTopic(kafkaAt(bootstrap), tidy)
       const role = freshName('role')
       await writePlainly(bootstrap, topic, [registrationRecord(role, 'a')])
       await mintUntil(bootstrap[0] ?? '', role, 30_000)
@@ -290,7 +286,7 @@ describe.each(kindsByTurn())('$name', ({ name, kind }) => {
     })
 
     test('goes on where one question is not answered, and is in time', async () => {
-      const topic = await makeTopic(kafkaOf(cluster().bootstrap), tidy)
+      const topic = await makeTopic(kafkaAt(cluster().bootstrap), tidy)
       await writePlainly(cluster().bootstrap, topic, [registrationRecord(freshName('role'), 'a')])
       const proxy = await startFrameProxy(cluster().bootstrap)
       undo.push(() => proxy.close())
@@ -402,7 +398,7 @@ describeWithOwnKafka('verify on a cluster with log-in', withRights, (cluster) =>
     resourceType: AclResourceTypes,
     resourceName: string,
   ): Promise<void> {
-    const admin = kafkaOf(cluster().bootstrap).admin()
+    const admin = kafkaAt(cluster().bootstrap).admin()
     await admin.connect()
     const resourcePatternType = ResourcePatternTypes.LITERAL
     const permissionType = AclPermissionTypes.ALLOW
@@ -489,7 +485,7 @@ describeWithOwnKafka('verify on a cluster with log-in', withRights, (cluster) =>
   })
 
   test('tells of a transaction that no coordinator will end', async () => {
-    const hanging = await makeTopic(kafkaOf(cluster().bootstrap), { ...tidy, 'message.timestamp.type': 'CreateTime' })
+    const hanging = await makeTopic(kafkaAt(cluster().bootstrap), { ...tidy, 'message.timestamp.type': 'CreateTime' })
     const client = openClient(cluster().bootstrap, { memberId: 'checker', topic: hanging })
     const id = freshName('hanging')
     const wire = await HandMade.open(cluster().bootstrap, id)
@@ -509,7 +505,7 @@ describeWithOwnKafka('verify on a cluster with log-in', withRights, (cluster) =>
   })
 
   test('tells of a wedged role, and of none that is just being finished', async () => {
-    const wedged = await makeTopic(kafkaOf(cluster().bootstrap), tidy)
+    const wedged = await makeTopic(kafkaAt(cluster().bootstrap), tidy)
     const lease = { leaseMs: 3_000, renewIntervalMs: 1_000, staggerMs: 500 }
     const leader = openClient(cluster().bootstrap, { memberId: 'leader', topic: wedged, ...lease })
     const checker = openClient(cluster().bootstrap, { memberId: 'checker', topic: wedged })

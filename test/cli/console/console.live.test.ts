@@ -1,9 +1,9 @@
 /** The console on a real broker: who led before it began, a hand-over, renewals, the queue, and the cluster away and back. */
-import { Kafka, logLevel } from 'kafkajs'
 import { afterEach, expect, test } from 'vitest'
 import { startConsole } from '../../../src/cli/console/server.js'
 import { CoordinationClient } from '../../../src/index.js'
 import { startFrameProxy } from '../../support/frame-proxy.js'
+import { kafkaAt } from '../../support/kafkajs.js'
 import { describeWithKafka, freshName } from '../../tools/brokers/suites.js'
 
 const timing = { leaseMs: 15_000, renewIntervalMs: 500, staggerMs: 300 }
@@ -54,8 +54,7 @@ describeWithKafka('the console on a broker', { nodes: 1, transactionVersion: 2 }
       bootstrap: readonly string[] = cluster().bootstrap,
       requestTimeoutMs = 5_000,
     ): CoordinationClient => {
-      const kafka = new Kafka({ brokers: [...bootstrap], logLevel: logLevel.NOTHING })
-      const client = new CoordinationClient({ kafka, topic, memberId, requestTimeoutMs, ...timing })
+      const client = new CoordinationClient({ kafka: kafkaAt(bootstrap), topic, memberId, requestTimeoutMs, ...timing })
       undo.push(() => client.close({ timeoutMs: 3_000 }))
       return client
     }

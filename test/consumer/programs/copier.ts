@@ -1,6 +1,6 @@
 /** A member of `killed-leader.live.test.ts`: while it leads, it copies a topic and reports each commit. */
-import { Kafka, logLevel } from 'kafkajs'
 import { CoordinationClient, isCoordinationError, type Leadership } from '../../../src/index.js'
+import { kafkaAt } from '../../support/kafkajs.js'
 
 export interface CopierSetup {
   readonly brokers: readonly string[]
@@ -13,8 +13,7 @@ export interface CopierSetup {
 }
 
 const { brokers, memberId, groupId, input, output }: CopierSetup = JSON.parse(process.argv[2] ?? '')
-const kafka = new Kafka({ brokers: [...brokers], clientId: memberId, logLevel: logLevel.NOTHING })
-const client = new CoordinationClient({ kafka, memberId, leaseMs: 2_000 })
+const client = new CoordinationClient({ kafka: kafkaAt(brokers, { clientId: memberId }), memberId, leaseMs: 2_000 })
 
 process.stdin.on('end', () => process.exit()).resume()
 async function copy(leadership: Leadership): Promise<void> {

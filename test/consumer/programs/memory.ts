@@ -1,9 +1,9 @@
 /** Reads a backlog for `memory.live.test.ts`, and reports the memory that this took. It needs `--expose-gc`. */
 import { setTimeout as delay, setImmediate as nextTurn } from 'node:timers/promises'
-import { Kafka, logLevel } from 'kafkajs'
 import { deferred } from '../../../src/base/deferred.js'
 import { type Batch, Fleet, type Shard } from '../../../src/fleet/index.js'
 import { CoordinationClient } from '../../../src/index.js'
+import { kafkaAt } from '../../support/kafkajs.js'
 
 export interface MemorySetup {
   readonly brokers: readonly string[]
@@ -25,7 +25,7 @@ export interface MemoryUse {
 }
 
 const { brokers, scene, topic, partitions, records }: MemorySetup = JSON.parse(process.argv[2] ?? '')
-const kafka = new Kafka({ brokers: [...brokers], logLevel: logLevel.NOTHING, connectionTimeout: 20_000 })
+const kafka = kafkaAt(brokers, { connectionTimeout: 20_000 })
 const client = new CoordinationClient({ kafka, leaseMs: 120_000, requestTimeoutMs: 30_000 })
 const total = partitions * records
 

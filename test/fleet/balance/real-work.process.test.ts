@@ -3,7 +3,6 @@
  * form measures load twice a second and asserts on what moves. The long form also compares the time that calls take.
  */
 import { setTimeout as delay } from 'node:timers/promises'
-import { Kafka, logLevel } from 'kafkajs'
 import { expect, onTestFinished, test } from 'vitest'
 import { Fleet, type MemberStatus } from '../../../src/fleet/index.js'
 import { tickMs } from '../../../src/fleet/placement/saturation.js'
@@ -11,6 +10,7 @@ import { CoordinationClient } from '../../../src/index.js'
 import { startDevBroker } from '../../../src/testing/index.js'
 import { Child } from '../../support/child.js'
 import { isLongForm, percentile, rounds, tell } from '../../support/form.js'
+import { kafkaAt } from '../../support/kafkajs.js'
 import { ask, type PodProcess } from '../routing/pods.js'
 import type { Job, WorkingPodTask } from './work.js'
 
@@ -20,7 +20,7 @@ const patience = { timeout: 240_000, interval: 250 }
 async function stage() {
   const broker = await startDevBroker()
   const client = new CoordinationClient({
-    kafka: new Kafka({ brokers: [...broker.bootstrap], logLevel: logLevel.NOTHING }),
+    kafka: kafkaAt(broker.bootstrap),
   })
   const observer = new Fleet({ client, name })
   const pods = new Map<string, PodProcess>()

@@ -1,10 +1,10 @@
 /** The fleet topic is deleted under a member that keeps updating an entity, and another member starts at once. */
-import { Kafka, logLevel } from 'kafkajs'
 import { expect, test } from 'vitest'
 import { type DurableEntity, Fleet } from '../../../src/fleet/index.js'
 import { fleetTopic } from '../../../src/format/fleet/topic.js'
 import { CoordinationClient } from '../../../src/index.js'
 import { startFrameProxy } from '../../support/frame-proxy.js'
+import { kafkaAt } from '../../support/kafkajs.js'
 import { kindsByTurn } from '../../support/kinds.js'
 import { deleteTopics } from '../../support/topics.js'
 import { unmeasuredRuntime } from '../../support/unmeasured-runtime.js'
@@ -21,7 +21,7 @@ for (const { name, kind } of kindsByTurn()) {
       const proxy = await startFrameProxy(brokers)
       const clients: CoordinationClient[] = []
       const counterAt = async (bootstrap: readonly string[], memberId: string) => {
-        const kafka = new Kafka({ brokers: [...bootstrap], logLevel: logLevel.NOTHING })
+        const kafka = kafkaAt(bootstrap)
         const client = new CoordinationClient({
           runtime: unmeasuredRuntime,
           kafka,

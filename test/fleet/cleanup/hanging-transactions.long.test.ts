@@ -1,10 +1,10 @@
 /** Kafka 4.4 ends a dead member's transaction without a marker in a partition that has no leader. */
-import { Kafka, logLevel } from 'kafkajs'
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { Fleet } from '../../../src/fleet/index.js'
 import { CoordinationClient } from '../../../src/index.js'
 import { tell } from '../../support/form.js'
 import { startFrameProxy } from '../../support/frame-proxy.js'
+import { kafkaAt } from '../../support/kafkajs.js'
 import { kindsByTurn } from '../../support/kinds.js'
 import { placedTopic } from '../../support/placement.js'
 import { readCommittedLog } from '../../support/raw-log.js'
@@ -29,7 +29,7 @@ for (const { name, kind } of kindsByTurn({ nodes: 3 })) {
         onTestFinished(() => proxy.close())
         const logger = { debug: vi.fn(), info: vi.fn(), warn: vi.fn(), error: vi.fn() }
         const join = async (memberId: string, brokers: readonly string[]): Promise<Fleet> => {
-          const kafka = new Kafka({ brokers: brokers.slice(0, 2), logLevel: logLevel.NOTHING })
+          const kafka = kafkaAt(brokers.slice(0, 2))
           const client = new CoordinationClient({
             runtime: unmeasuredRuntime,
             kafka,

@@ -1,10 +1,10 @@
 /** Expired id records leave a real state topic, as another client reads it. */
-import { Kafka, logLevel } from 'kafkajs'
 import { expect, onTestFinished, test } from 'vitest'
 import { Fleet } from '../../../src/fleet/index.js'
 import { fleetTopic } from '../../../src/format/fleet/topic.js'
 import { CoordinationClient } from '../../../src/index.js'
 import { eventually } from '../../support/eventually.js'
+import { kafkaAt } from '../../support/kafkajs.js'
 import { readCommittedLog } from '../../support/raw-log.js'
 import { unmeasuredRuntime } from '../../support/unmeasured-runtime.js'
 import { describeWithKafka, freshName } from '../../tools/brokers/suites.js'
@@ -14,7 +14,7 @@ describeWithKafka('expired ids', { nodes: 1, transactionVersion: 2 }, (cluster) 
     const { bootstrap } = cluster()
     const [topic, name] = [freshName('coordination'), freshName('counters')]
     const join = async (memberId: string) => {
-      const kafka = new Kafka({ brokers: [...bootstrap], logLevel: logLevel.NOTHING })
+      const kafka = kafkaAt(bootstrap)
       const client = new CoordinationClient({ runtime: unmeasuredRuntime, kafka, memberId, topic, partitions: 2 })
       onTestFinished(() => client.close())
       const durable = { initial: () => ({ count: 0 }), partitions: 1, idMs: 2_000 }

@@ -1,10 +1,10 @@
 /** Kafka 4.4 acknowledges an update without a marker in the state's partition, and its cleaner runs afterwards. */
-import { Kafka, logLevel } from 'kafkajs'
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { Fleet } from '../../../src/fleet/index.js'
 import { CoordinationClient } from '../../../src/index.js'
 import { quickCleaner } from '../../consumer/generated-logs.js'
 import { startFrameProxy } from '../../support/frame-proxy.js'
+import { kafkaAt } from '../../support/kafkajs.js'
 import { placedTopic } from '../../support/placement.js'
 import { readCommittedLog } from '../../support/raw-log.js'
 import { unmeasuredRuntime } from '../../support/unmeasured-runtime.js'
@@ -35,7 +35,7 @@ describeWithOwnKafka('an update without a marker on Kafka 4.4', options, (cluste
     onTestFinished(() => proxy.close())
     const logger = { debug: vi.fn(), info: vi.fn(), warn: vi.fn(), error: vi.fn() }
     const join = async (memberId: string, brokers = bootstrap) => {
-      const kafka = new Kafka({ brokers: brokers.slice(0, 2), logLevel: logLevel.NOTHING })
+      const kafka = kafkaAt(brokers.slice(0, 2))
       const settings = { memberId, leaseMs, requestTimeoutMs: 60_000, logger }
       const client = new CoordinationClient({ runtime: unmeasuredRuntime, kafka, ...settings })
       onTestFinished(() => client.close({ timeoutMs: 0 }))

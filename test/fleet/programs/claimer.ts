@@ -5,11 +5,11 @@
  * that it has won. The end of its input ends it.
  */
 import { createInterface } from 'node:readline'
-import { Kafka, logLevel } from 'kafkajs'
 import type { EntityName } from '../../../src/format/fleet/names.js'
 import { parseEntityName } from '../../../src/format/fleet/names.js'
 import { CoordinationClient } from '../../../src/index.js'
 import { codeOf } from '../../support/code-of.js'
+import { kafkaAt } from '../../support/kafkajs.js'
 import { entityRecord, FleetMember, fleet } from '../fleet-member.js'
 
 export interface ClaimerSetup {
@@ -23,8 +23,7 @@ type Command =
   | { readonly id: number; readonly do: 'release' }
 
 const { bootstrap, ...options }: ClaimerSetup = JSON.parse(process.argv[2] ?? '')
-const kafka = new Kafka({ brokers: [...bootstrap], logLevel: logLevel.NOTHING })
-const client = new CoordinationClient({ kafka, ...options })
+const client = new CoordinationClient({ kafka: kafkaAt(bootstrap), ...options })
 const member = await FleetMember.join(client)
 const owned = new Set<EntityName>()
 

@@ -4,10 +4,10 @@ import type { IncomingMessage, ServerResponse } from 'node:http'
 import { createServer } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { text } from 'node:stream/consumers'
-import { Kafka, logLevel } from 'kafkajs'
 import { WebSocketServer } from 'ws'
 import { Fleet } from '../../../src/fleet/index.js'
 import { CoordinationClient } from '../../../src/index.js'
+import { kafkaAt } from '../../support/kafkajs.js'
 import { ownLoopback } from '../../support/own-loopback.js'
 import type { PodTask } from '../routing/pods.js'
 
@@ -20,8 +20,7 @@ server.keepAliveTimeout = 0
 const host = ownLoopback()
 await once(server.listen(0, host), 'listening')
 const address = `http://${host}:${(server.address() as AddressInfo).port}`
-const kafka = new Kafka({ brokers: [...brokers], logLevel: logLevel.NOTHING })
-const client = new CoordinationClient({ kafka, memberId, leaseMs })
+const client = new CoordinationClient({ kafka: kafkaAt(brokers), memberId, leaseMs })
 const tenants = new Set<string>()
 const fleet = new Fleet({
   client,

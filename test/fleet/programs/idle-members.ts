@@ -1,8 +1,8 @@
 /** Members of a fleet that do nothing, each with a client of its own. It answers commands on its standard input. */
 import { createInterface } from 'node:readline'
-import { Kafka, logLevel } from 'kafkajs'
 import { Fleet } from '../../../src/fleet/index.js'
 import { CoordinationClient } from '../../../src/index.js'
+import { kafkaAt } from '../../support/kafkajs.js'
 
 /** What it is told, as JSON in its first argument. */
 export interface IdleSetup {
@@ -21,8 +21,7 @@ export type IdleCommand =
 const { brokers, topic, fleet: name, leaseMs }: IdleSetup = JSON.parse(process.argv[2] ?? '')
 
 function clientOf(memberId: string): CoordinationClient {
-  const kafka = new Kafka({ brokers: [...brokers], logLevel: logLevel.NOTHING })
-  return new CoordinationClient({ kafka, topic, memberId, leaseMs })
+  return new CoordinationClient({ kafka: kafkaAt(brokers), topic, memberId, leaseMs })
 }
 
 async function obey(command: IdleCommand): Promise<string | undefined> {

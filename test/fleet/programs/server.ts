@@ -5,9 +5,9 @@
  * It reports what was committed as JSON lines. SIGTERM makes it leave; then it ends.
  */
 import { once } from 'node:events'
-import { Kafka, logLevel } from 'kafkajs'
 import { Fleet } from '../../../src/fleet/index.js'
 import { CoordinationClient, isCoordinationError } from '../../../src/index.js'
+import { kafkaAt } from '../../support/kafkajs.js'
 import { unmeasuredRuntime } from '../../support/unmeasured-runtime.js'
 
 export interface ServerTask {
@@ -28,7 +28,7 @@ const run = `${task.memberId}-${process.pid}`
 
 const client = new CoordinationClient({
   runtime: unmeasuredRuntime,
-  kafka: new Kafka({ clientId: task.memberId, brokers: [...task.brokers], logLevel: logLevel.NOTHING }),
+  kafka: kafkaAt(task.brokers, { clientId: task.memberId }),
   memberId: task.memberId,
   leaseMs: task.leaseMs,
   renewIntervalMs: Math.round(task.leaseMs / 6),

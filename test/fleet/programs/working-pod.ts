@@ -7,11 +7,11 @@ import { createServer, type IncomingMessage, type ServerResponse } from 'node:ht
 import type { AddressInfo } from 'node:net'
 import { json } from 'node:stream/consumers'
 import { setTimeout as delay } from 'node:timers/promises'
-import { Kafka, logLevel } from 'kafkajs'
 import { type Runtime, systemRuntime } from '../../../src/base/runtime.js'
 import { Fleet } from '../../../src/fleet/index.js'
 import { tickMs } from '../../../src/fleet/placement/saturation.js'
 import { CoordinationClient } from '../../../src/index.js'
+import { kafkaAt } from '../../support/kafkajs.js'
 import { ownLoopback } from '../../support/own-loopback.js'
 import { compute, type Job, type WorkingPodTask } from '../balance/work.js'
 
@@ -27,7 +27,7 @@ const runtime: Runtime = {
   ...systemRuntime,
   setTimer: (ms, callback) => systemRuntime.setTimer(ms === tickMs ? task.tickMs : ms, callback),
 }
-const kafka = new Kafka({ brokers: [...task.brokers], logLevel: logLevel.NOTHING })
+const kafka = kafkaAt(task.brokers)
 const client = new CoordinationClient({ kafka, memberId: task.memberId, leaseMs: 120_000, runtime })
 const fleet = new Fleet({
   client,

@@ -2,17 +2,17 @@
 import { expect, test } from 'vitest'
 import { kinds } from '../../support/kinds.js'
 import { describeWithKafka } from '../../tools/brokers/suites.js'
-import { LiveStage, underLoad } from './live-stage.js'
+import { Pipeline, underLoad } from './pipeline.js'
 
 for (const { name, kind } of kinds()) {
   describeWithKafka(`shards on ${name}`, kind, (cluster) => {
     test('copy each record once while their member is deposed, and then replaced', async () => {
-      await using stage = await LiveStage.open(cluster().bootstrap, 4)
-      await underLoad(stage, async (flows) => {
-        const first = stage.lead()
+      await using pipeline = await Pipeline.open(cluster().bootstrap, 4)
+      await underLoad(pipeline, async (flows) => {
+        const first = pipeline.lead()
         await flows()
-        const second = stage.lead()
-        const deposed = await second.depose(`${stage.groupId}/${first.memberId}`, { timeoutMs: 60_000 })
+        const second = pipeline.lead()
+        const deposed = await second.depose(`${pipeline.groupId}/${first.memberId}`, { timeoutMs: 60_000 })
         expect(deposed.token).toBeDefined()
         await flows()
         await first.close()

@@ -13,28 +13,28 @@ import { kindsByTurn } from '../../support/kinds.js'
 import { projectPath } from '../../support/project-root.js'
 import { defaultKafkaVersion, kafkaArtifacts } from '../../tools/brokers/artifacts.js'
 import { describeWithKafka, describeWithOwnKafka } from '../../tools/brokers/suites.js'
-import { LiveStage, underLoad } from './live-stage.js'
+import { Pipeline, underLoad } from './pipeline.js'
 
 function stories(brokers: () => readonly string[]): void {
   test.concurrent('take over from a running kafkajs consumer, and go through a deploy', async () => {
-    await using stage = await LiveStage.open(brokers(), 6)
-    const consumer = stage.kafka.consumer({ groupId: stage.groupId, maxWaitTimeInMs: 100 })
-    await consumer.subscribe({ topic: stage.input, fromBeginning: true })
+    await using pipeline = await Pipeline.open(brokers(), 6)
+    const consumer = pipeline.kafka.consumer({ groupId: pipeline.groupId, maxWaitTimeInMs: 100 })
+    await consumer.subscribe({ topic: pipeline.input, fromBeginning: true })
     await consumer.run({
       async eachBatch({ batch }) {
-        await stage.producer.send({
-          topic: stage.output,
+        await pipeline.producer.send({
+          topic: pipeline.output,
           messages: batch.messages.map(({ value }) => ({ value, partition: 0 })),
         })
       },
     })
-    await underLoad(stage, async (flows) => {
+    await underLoad(pipeline, async (flows) => {
       await flows()
-      const members = [stage.lead(), stage.lead()]
-      await stage.warned(/consumers of the group .* run/)
+      const members = [pipeline.lead(), pipeline.lead()]
+      await pipeline.warned(/consumers of the group .* run/)
       await consumer.disconnect()
       for (let pod = 0; pod < rounds(2, 10); pod++) {
-        members.push(stage.lead())
+        members.push(pipeline.lead())
         await flows()
         await members.shift()?.close()
       }
@@ -42,41 +42,41 @@ function stories(brokers: () => readonly string[]): void {
   })
 
   test.concurrent("name the transactions that hold them up, and skip the aborted ones' records", async () => {
-    await using stage = await LiveStage.open(brokers(), 2)
+    await using pipeline = await Pipeline.open(brokers(), 2)
     const [first, second, reader] = await Promise.all([
-      stage.transaction('first'),
-      stage.transaction('second'),
-      stage.transaction('reader'),
+      pipeline.transaction('first'),
+      pipeline.transaction('second'),
+      pipeline.transaction('reader'),
     ])
-    for (const transaction of [first, second]) await stage.write(['aborted'], transaction)
-    await stage.write(['0', 'read by another', '1', '2'])
+    for (const transaction of [first, second]) await pipeline.write(['aborted'], transaction)
+    await pipeline.write(['0', 'read by another', '1', '2'])
     await second.abort()
     await reader.sendOffsets({
-      consumerGroupId: stage.groupId,
-      topics: [{ topic: stage.input, partitions: [{ partition: 1, offset: '1' }] }],
+      consumerGroupId: pipeline.groupId,
+      topics: [{ topic: pipeline.input, partitions: [{ partition: 1, offset: '1' }] }],
     })
-    stage.lead()
-    await stage.warned(/open at offset 0 of .*in-0.*\.first' \(timeout 900000 ms\)/)
-    await stage.warned(/offset of the group .*in-1.*\.reader'/)
+    pipeline.lead()
+    await pipeline.warned(/open at offset 0 of .*in-0.*\.first' \(timeout 900000 ms\)/)
+    await pipeline.warned(/offset of the group .*in-1.*\.reader'/)
     await Promise.all([first.abort(), reader.commit()])
-    await eventually(async () => (await stage.hasNoLag()) && (await stage.copied()).length >= 3)
-    expect(await stage.copied()).toEqual(numbers(3))
+    await eventually(async () => (await pipeline.hasNoLag()) && (await pipeline.copied()).length >= 3)
+    expect(await pipeline.copied()).toEqual(numbers(3))
   })
 
   test.concurrent("find the last owner's last write in their table", async () => {
-    await using stage = await LiveStage.open(brokers(), 1, [{ name: 'cleanup.policy', value: 'compact' }])
+    await using pipeline = await Pipeline.open(brokers(), 1, [{ name: 'cleanup.policy', value: 'compact' }])
     const found: string[] = []
     const count = async (shard: Shard): Promise<void> => {
-      const owners = String((await shard.table(stage.input)).get('owners') ?? 0)
+      const owners = String((await shard.table(pipeline.input)).get('owners') ?? 0)
       found.push(owners)
       await aborted(shard.signal)
-      await shard.send({ topic: stage.input, messages: [{ key: 'owners', value: String(Number(owners) + 1) }] })
+      await shard.send({ topic: pipeline.input, messages: [{ key: 'owners', value: String(Number(owners) + 1) }] })
     }
-    let owner = stage.lead(count)
+    let owner = pipeline.lead(count)
     for (let term = 1; term <= rounds(3, 10); term++) {
       await eventually(() => found.length >= term)
-      const next = stage.lead(count)
-      await eventually(async () => (await next.describe(`${stage.groupId}/${next.memberId}`)).state !== 'vacant')
+      const next = pipeline.lead(count)
+      await eventually(async () => (await next.describe(`${pipeline.groupId}/${next.memberId}`)).state !== 'vacant')
       await owner.close()
       owner = next
     }
@@ -84,19 +84,22 @@ function stories(brokers: () => readonly string[]): void {
   })
 
   test.concurrent("go on at the log's start where the group's offset lies outside", async () => {
-    await using stage = await LiveStage.open(brokers(), 2)
-    await stage.write(['removed', '0', 'removed', '1', '2'])
-    const transaction = await stage.transaction('reader')
+    await using pipeline = await Pipeline.open(brokers(), 2)
+    await pipeline.write(['removed', '0', 'removed', '1', '2'])
+    const transaction = await pipeline.transaction('reader')
     const partitions = ['1', '5000'].map((offset, partition) => ({ partition, offset }))
-    await transaction.sendOffsets({ consumerGroupId: stage.groupId, topics: [{ topic: stage.input, partitions }] })
+    await transaction.sendOffsets({
+      consumerGroupId: pipeline.groupId,
+      topics: [{ topic: pipeline.input, partitions }],
+    })
     await transaction.commit()
     // kafkajs deletes records only of a topic that it has asked about.
-    await stage.admin.fetchTopicMetadata({ topics: [stage.input] })
-    await stage.admin.deleteTopicRecords({ topic: stage.input, partitions: [{ partition: 0, offset: '2' }] })
-    stage.lead()
-    await eventually(async () => (await stage.copied()).length >= 3)
-    expect(await stage.copied()).toEqual(numbers(3))
-    expect(stage.warnings.filter((warning) => /offset \d+ of .* is gone/.test(warning))).toHaveLength(2)
+    await pipeline.admin.fetchTopicMetadata({ topics: [pipeline.input] })
+    await pipeline.admin.deleteTopicRecords({ topic: pipeline.input, partitions: [{ partition: 0, offset: '2' }] })
+    pipeline.lead()
+    await eventually(async () => (await pipeline.copied()).length >= 3)
+    expect(await pipeline.copied()).toEqual(numbers(3))
+    expect(pipeline.warnings.filter((warning) => /offset \d+ of .* is gone/.test(warning))).toHaveLength(2)
   })
 }
 
@@ -114,15 +117,18 @@ for (const { name, kind } of [...(isLongForm ? kindsByTurn() : []), ...kindsByTu
     stories(() => cluster().bootstrap)
 
     testWhere(isLongForm && kind.nodes === 1, 'show their offsets and lag in kafka-consumer-groups.sh', async () => {
-      await using stage = await LiveStage.open(cluster().bootstrap, 2)
-      const [committed, dropped] = await Promise.all([stage.transaction('committed'), stage.transaction('dropped')])
-      await stage.write(['0', '1'], committed).then(() => committed.commit())
-      await stage.write(['aborted'], dropped).then(() => dropped.abort())
-      const member = stage.lead()
-      await eventually(() => stage.hasNoLag())
+      await using pipeline = await Pipeline.open(cluster().bootstrap, 2)
+      const [committed, dropped] = await Promise.all([
+        pipeline.transaction('committed'),
+        pipeline.transaction('dropped'),
+      ])
+      await pipeline.write(['0', '1'], committed).then(() => committed.commit())
+      await pipeline.write(['aborted'], dropped).then(() => dropped.abort())
+      const member = pipeline.lead()
+      await eventually(() => pipeline.hasNoLag())
       await member.close()
-      await stage.write(['unread'])
-      const table = await describeGroup(cluster().bootstrap, stage.groupId)
+      await pipeline.write(['unread'])
+      const table = await describeGroup(cluster().bootstrap, pipeline.groupId)
       tell(table)
       expect(table).toMatch(/\.in +0 +4 +5 +1 /)
       expect(table).toMatch(/\.in +1 +2 +2 +0 /)
@@ -133,10 +139,10 @@ for (const { name, kind } of [...(isLongForm ? kindsByTurn() : []), ...kindsByTu
 if (isLongForm) {
   describeWithOwnKafka('shards on brokers that fail', { nodes: 3, transactionVersion: 2 }, (cluster) => {
     test('copy each record once through the crash of a broker', async () => {
-      await using stage = await LiveStage.open(cluster().bootstrap, 6)
-      stage.lead()
-      stage.lead()
-      await underLoad(stage, async (flows) => {
+      await using pipeline = await Pipeline.open(cluster().bootstrap, 6)
+      pipeline.lead()
+      pipeline.lead()
+      await underLoad(pipeline, async (flows) => {
         await flows()
         await cluster().nodes[2]?.kill()
         await cluster().nodes[2]?.start()

@@ -6,10 +6,10 @@
 import { randomUUID } from 'node:crypto'
 import { setTimeout as delay } from 'node:timers/promises'
 import { Redis } from 'ioredis'
-import { Kafka, logLevel } from 'kafkajs'
 import cron from 'node-cron'
 import { Mutex } from 'redis-semaphore'
 import { CoordinationClient } from '../../../src/index.js'
+import { kafkaAt } from '../../support/kafkajs.js'
 
 export interface ReplicaSettings {
   readonly brokers: string[]
@@ -39,7 +39,7 @@ globalThis.Date = new Proxy(Date, {
   construct: (target, given) => Reflect.construct(target, given.length === 0 ? [Date.now()] : given),
 })
 
-const kafka = new Kafka({ brokers, logLevel: logLevel.NOTHING, connectionTimeout: 30_000 })
+const kafka = kafkaAt(brokers, { connectionTimeout: 30_000 })
 const producer = kafka.producer()
 await producer.connect()
 

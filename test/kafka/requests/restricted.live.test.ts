@@ -6,6 +6,7 @@ import { type ClientOptions, CoordinationClient } from '../../../src/index.js'
 import { LeaseStore } from '../../../src/leases/index.js'
 import { aborted } from '../../support/aborted.js'
 import { eventually } from '../../support/eventually.js'
+import { kafkaAt } from '../../support/kafkajs.js'
 import { makeTopics } from '../../support/topics.js'
 import { unmeasuredRuntime } from '../../support/unmeasured-runtime.js'
 import { describeWithOwnKafka, freshName } from '../../tools/brokers/suites.js'
@@ -24,7 +25,7 @@ describeWithOwnKafka('a restricted service', { nodes: 1, transactionVersion: 2, 
   }
 
   async function compress(topics: readonly string[], codec: string): Promise<void> {
-    const admin = new kafkajs.Kafka({ brokers: [...cluster().bootstrap], logLevel: kafkajs.logLevel.NOTHING }).admin()
+    const admin = kafkaAt(cluster().bootstrap).admin()
     onTestFinished(() => admin.disconnect())
     const settings = {
       'cleanup.policy': 'compact',

@@ -1,35 +1,18 @@
 /** Topics that change under the feet of their users, as real brokers answer: one made just now, and a coordination topic that got partitions. */
-import { type Admin, Kafka, logLevel } from 'kafkajs'
-import { afterAll, afterEach, beforeAll, expect, test } from 'vitest'
-import { CoordinationClient, parseRole, rolePartition } from '../../../src/index.js'
+import { expect, test } from 'vitest'
+import { parseRole, rolePartition } from '../../../src/index.js'
+import { useAdmin, useLiveClients } from '../../support/live.js'
 import { describeWithKafka, freshName } from '../../tools/brokers/suites.js'
 
 describeWithKafka('on three brokers', { nodes: 3, transactionVersion: 2 }, (cluster) => {
-  const clients: CoordinationClient[] = []
-  let kafka: Kafka
-  let admin: Admin
-
-  beforeAll(async () => {
-    kafka = new Kafka({ brokers: [...cluster().bootstrap], logLevel: logLevel.NOTHING })
-    admin = kafka.admin()
-    await admin.connect()
-  })
-  afterEach(async () => {
-    await Promise.all(clients.splice(0).map((client) => client.close()))
-  })
-  afterAll(() => admin?.disconnect())
-
-  function clientOf(options: { readonly topic?: string; readonly partitions?: number }): CoordinationClient {
-    const client = new CoordinationClient({ kafka, ...options })
-    clients.push(client)
-    return client
-  }
+  const admin = useAdmin(cluster)
+  const clientOf = useLiveClients(cluster)
 
   test('a guarded write to a topic that was made just now is not refused', async () => {
-    const leadership = await clientOf({}).acquire(freshName('role'))
+    const leadership = await clientOf().acquire(freshName('role'))
     for (let round = 0; round < 10; round += 1) {
       const topic = freshName('new')
-      await admin.createTopics({ topics: [{ topic, numPartitions: 3 }], waitForLeaders: false })
+      await admin().createTopics({ topics: [{ topic, numPartitions: 3 }], waitForLeaders: false })
       expect(await leadership.send({ topic, messages: [{ value: 'x' }] })).toHaveLength(1)
     }
   })
@@ -41,7 +24,7 @@ describeWithKafka('on three brokers', { nodes: 3, transactionVersion: 2 }, (clus
     const moved = roles.filter((role) => rolePartition(role, before) !== rolePartition(role, now)).slice(0, 5)
     const leader = clientOf({ topic, partitions: before })
     const leaderships = await Promise.all(moved.map((role) => leader.acquire(role)))
-    await admin.createPartitions({ topicPartitions: [{ topic, count: now }] })
+    await admin().createPartitions({ topicPartitions: [{ topic, count: now }] })
     for (const role of moved) {
       const newcomer = clientOf({ topic })
       await expect(newcomer.acquire(role)).rejects.toMatchObject({ code: 'TOPIC', setting: 'partitions' })

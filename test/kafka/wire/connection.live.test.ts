@@ -16,6 +16,7 @@ import type {
   RequestOptions,
 } from '../../../src/kafka/requests/connection.js'
 import { openKafkaConnection } from '../../../src/kafka/wire/connection.js'
+import { kafkaAt } from '../../support/kafkajs.js'
 import { describeWithKafka, freshName } from '../../tools/brokers/suites.js'
 import { resolveKind } from '../../tools/brokers/versions.js'
 
@@ -260,7 +261,7 @@ describeWithKafka('the connection seam on a broker', kind, (cluster) => {
     const [marker] = batches[1] === undefined ? ((await fetch(start + 2n)).partitions[0]?.batches ?? []) : [batches[1]]
     expect(marker).toMatchObject({ control: 'commit', records: [], lastOffset: start + 2n, ...pairOf(identity) })
 
-    const admin = new Kafka({ brokers: [...cluster().bootstrap], logLevel: logLevel.NOTHING }).admin()
+    const admin = kafkaAt(cluster().bootstrap).admin()
     await admin.connect()
     const offsets = await admin.fetchOffsets({ groupId: group, topics: [topic] })
     await admin.disconnect()

@@ -17,6 +17,7 @@ import type {
 import { RequestFailure } from '../../../src/kafka/requests/connection.js'
 import { openKafkaConnection } from '../../../src/kafka/wire/connection.js'
 import { ManualClock } from '../../../src/testing/clock.js'
+import { kafkaAt } from '../../support/kafkajs.js'
 import { WireWriter } from '../../support/wire.js'
 import type { Ranges, Script, ScriptedBroker } from './scripted-broker.js'
 import { answerVersions, endTxnAnswer, startScriptedBroker, usualRanges, versionsAnswer } from './scripted-broker.js'
@@ -307,7 +308,7 @@ describe('connections', () => {
     const [first, second] = [await startScriptedBroker(), await startScriptedBroker()]
     for (const broker of [first, second]) cleanUps.push(() => broker.stop())
     const brokers = [first, second].map(({ port }) => `127.0.0.1:${port}`)
-    const kafka = new Kafka({ brokers, logLevel: logLevel.NOTHING })
+    const kafka = kafkaAt(brokers)
     const connection = openKafkaConnection({ kafka, runtime: systemRuntime })
     cleanUps.push(() => connection.close())
     const ask = () => connection.request('seed', 'work', endTxn, { expiresAt: systemRuntime.monotonicNow() + 5_000 })

@@ -1,8 +1,9 @@
 /** Credentials that change, or are refused for a while, under running members: the role keeps its contenders. */
 import diagnosticsChannel from 'node:diagnostics_channel'
-import { Kafka, logLevel } from 'kafkajs'
-import { afterEach, expect, test } from 'vitest'
-import { CoordinationClient, diagnosticChannelName, type Leadership } from '../../../src/index.js'
+import { expect, test } from 'vitest'
+import { type CoordinationClient, diagnosticChannelName, type Leadership } from '../../../src/index.js'
+import { kafkaAt } from '../../support/kafkajs.js'
+import { useLiveClients } from '../../support/live.js'
 import { describeWithOwnKafka, freshName } from '../../tools/brokers/suites.js'
 
 const sessionMs = 3_000
@@ -16,10 +17,7 @@ const withSessions = {
 } as const
 
 describeWithOwnKafka('log-in', withSessions, (cluster) => {
-  const clients: CoordinationClient[] = []
-  afterEach(async () => {
-    await Promise.all(clients.splice(0).map((client) => client.close()))
-  })
+  const newClient = useLiveClients(cluster)
 
   /** A client that logs in with whatever `credentials` holds at that moment. */
   function clientWith(credentials: { username: string; password: string }, memberId: string): CoordinationClient {
@@ -32,14 +30,8 @@ describeWithOwnKafka('log-in', withSessions, (cluster) => {
         return credentials.password
       },
     }
-    const kafka = new Kafka({
-      brokers: [`127.0.0.1:${cluster().nodes[0]?.saslPort}`],
-      sasl,
-      logLevel: logLevel.NOTHING,
-    })
-    const client = new CoordinationClient({ kafka, memberId, ...timing })
-    clients.push(client)
-    return client
+    const kafka = kafkaAt([`127.0.0.1:${cluster().nodes[0]?.saslPort}`], { sasl })
+    return newClient({ kafka, memberId, ...timing })
   }
 
   /** Resolves once the term was renewed so many times from now on. */

@@ -1,15 +1,15 @@
 /** A process that makes the calls of a lease store which its standard input names. It closes its client when the input ends. */
 import { createInterface } from 'node:readline'
-import { Kafka, logLevel } from 'kafkajs'
 import { systemRuntime } from '../../../src/base/runtime.js'
 import { CoordinationClient } from '../../../src/index.js'
 import { LeaseStore } from '../../../src/leases/index.js'
+import { kafkaAt } from '../../support/kafkajs.js'
 import type { Store } from '../contract.js'
 
 const [topic, ...brokers] = process.argv.slice(2)
 let aheadMs = 0
 const client = new CoordinationClient({
-  kafka: new Kafka({ brokers, logLevel: logLevel.NOTHING }),
+  kafka: kafkaAt(brokers),
   topic,
   runtime: { ...systemRuntime, wallNow: () => Date.now() + aheadMs },
 })

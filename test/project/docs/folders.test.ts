@@ -25,13 +25,16 @@ test('the map of the source has every folder, and no other', () => {
   expect(mapped.toSorted()).toEqual(folders.toSorted())
 })
 
-test('the map of the tests has every folder, and no other', () => {
-  const folders = readdirSync(projectPath('test'), { withFileTypes: true })
+test.each([
+  ['test', '## Folders'],
+  ['test/system', '### The whole system'],
+  ['test/project', '### The project'],
+  ['test/tools', '### Tools'],
+])('the map of %s has every folder, and no other', (parent, heading) => {
+  const folders = readdirSync(projectPath(parent), { withFileTypes: true })
     .filter((entry) => entry.isDirectory())
     .map((entry) => `${entry.name}/`)
-  const mapped = tableOf('docs/internals/test-suites.md', '## Folders').flatMap(([names]) =>
-    unquoted(names).split(', '),
-  )
+  const mapped = tableOf('docs/internals/test-suites.md', heading).flatMap(([names]) => unquoted(names).split(', '))
   expect(mapped.toSorted()).toEqual(folders.toSorted())
 })
 

@@ -1,14 +1,15 @@
 /** The recipes that read or keep state, across a crash between Produce and EndTxn. Java's consumer is the judge. */
-import { Kafka, logLevel, Partitioners } from 'kafkajs'
+import { type Kafka, Partitioners } from 'kafkajs'
 import { expect, onTestFinished, test } from 'vitest'
 import { CoordinationClient } from '../../../src/index.js'
 import { StubRegistry } from '../../schema-registry/stub.js'
 import { eventually } from '../../support/eventually.js'
 import { type Committed, readByJava } from '../../support/java.js'
+import { kafkaAt } from '../../support/kafkajs.js'
 import { readCommittedLog } from '../../support/raw-log.js'
 import { describeWithKafka, freshName } from '../../tools/brokers/suites.js'
 import { textOf } from './pages.js'
-import { partitions, RecipeStage, recipeOf, whileRunning } from './recipe-stage.js'
+import { partitions, RecipeTrial, recipeOf, whileRunning } from './recipe-trial.js'
 
 const dispatcher = recipeOf('reading.md', '## Go on where the last leader stopped')
 const range = (length: number): readonly number[] => Array.from({ length }, (_, index) => index)
@@ -45,13 +46,13 @@ describeWithKafka('the recipes of the manual', { nodes: 1, transactionVersion: 2
     readonly judge: (records: readonly Committed[]) => void
   }
 
-  async function stageWith(topics: readonly string[]): Promise<RecipeStage> {
-    const stage = new RecipeStage(cluster().bootstrap, coordination)
-    await stage.makeTopics(topics)
-    return stage
+  async function trialWith(topics: readonly string[]): Promise<RecipeTrial> {
+    const trial = new RecipeTrial(cluster().bootstrap, coordination)
+    await trial.makeTopics(topics)
+    return trial
   }
 
-  const kafka = (): Kafka => new Kafka({ brokers: [...cluster().bootstrap], logLevel: logLevel.NOTHING })
+  const kafka = (): Kafka => kafkaAt(cluster().bootstrap)
 
   /** Runs a recipe that reads `orders` until `output` has what `isDone` waits for. Gives the output's topic. */
   async function processOrders(
@@ -60,24 +61,24 @@ describeWithKafka('the recipes of the manual', { nodes: 1, transactionVersion: 2
     output: string,
     isDone: (values: readonly { readonly partition: number; readonly value: string }[]) => boolean,
   ): Promise<string> {
-    const stage = await stageWith(['orders', output])
+    const trial = await trialWith(['orders', output])
     // kafkajs repeats a whole send if one partition is not ready, which would double the input.
-    await eventually(() => readCommittedLog(cluster().bootstrap, stage.name('orders')))
+    await eventually(() => readCommittedLog(cluster().bootstrap, trial.name('orders')))
     const producer = kafka().producer({ createPartitioner: Partitioners.DefaultPartitioner, retry: { retries: 0 } })
     await producer.connect()
     onTestFinished(() => producer.disconnect())
     const feed = async (wave: number): Promise<void> => {
       // The dispatcher must know the keys of an earlier term, so it gets the first orders again.
       const again = code === dispatcher && wave === 2 ? (waves[0] ?? []) : []
-      await producer.send({ topic: stage.name('orders'), messages: [...again, ...(waves[wave] ?? [])] })
+      await producer.send({ topic: trial.name('orders'), messages: [...again, ...(waves[wave] ?? [])] })
     }
     const renamed = ['orders', output, ...names]
     await feed(0)
-    await stage.crash(code, renamed, output, () => feed(1))
+    await trial.crash(code, renamed, output, () => feed(1))
     await feed(2)
-    const program = stage.start(code, renamed)
+    const program = trial.start(code, renamed)
     const done = eventually(async () => {
-      const log = await readCommittedLog(cluster().bootstrap, stage.name(output))
+      const log = await readCommittedLog(cluster().bootstrap, trial.name(output))
       const committed = log.filter(({ outcome }) => outcome === 'committed')
       expect(
         isDone(committed.map(({ partition, value }) => ({ partition, value: String(value) }))),
@@ -86,7 +87,7 @@ describeWithKafka('the recipes of the manual', { nodes: 1, transactionVersion: 2
     })
     await whileRunning(program, done)
     await program.end()
-    return stage.name(output)
+    return trial.name(output)
   }
 
   async function copies(code: string, names: readonly string[], output: string, prefix = ''): Promise<Trial> {
@@ -114,66 +115,66 @@ describeWithKafka('the recipes of the manual', { nodes: 1, transactionVersion: 2
   }
 
   async function cursor(): Promise<Trial> {
-    const stage = await stageWith(['vouchers'])
+    const trial = await trialWith(['vouchers'])
     const [code, names] = [recipeOf('reading.md', '## Keep a cursor in a note'), ['vouchers', 'issuer']]
-    await stage.crash(code, names, 'vouchers')
-    const program = stage.start(code, names)
+    await trial.crash(code, names, 'vouchers')
+    const program = trial.start(code, names)
     expect(await program.ended, program.output).toBe(0)
     const wanted = sorted(range(1_000).map((number) => `voucher-${number}`))
     return {
-      topics: [stage.name('vouchers')],
+      topics: [trial.name('vouchers')],
       judge: (records) => expect.soft(sorted(records.map(({ key }) => key)), 'vouchers').toEqual(wanted),
     }
   }
 
   async function tenantCalls(): Promise<Trial> {
-    const stage = await stageWith(['calls'])
+    const trial = await trialWith(['calls'])
     const calls = "for (let n = 0; n < 4; ) console.log(String((n = await call('acme', 'a call'))))"
     const code = `process.env.POD_IP = '127.0.0.1'\n${recipeOf('fleet.md')}${calls}\n`
     const names = ['calls', 'tenants']
-    await stage.crash(code, names, 'calls')
-    const program = stage.start(code, names)
+    await trial.crash(code, names, 'calls')
+    const program = trial.start(code, names)
     expect(await program.ended, program.output).toBe(0)
     expect.soft(program.lines, 'the counts after the crash').toEqual(['2', '3', '4'])
-    return { topics: [stage.name('calls')], judge: (records) => expect.soft(records, 'calls').toHaveLength(4) }
+    return { topics: [trial.name('calls')], judge: (records) => expect.soft(records, 'calls').toHaveLength(4) }
   }
 
   /** Each process runs the block twice, and the first one is killed in its second turn. */
   async function severalTopics(): Promise<Trial> {
     const topics = ['commands', 'audit', 'measurements']
-    const stage = await stageWith(topics)
+    const trial = await trialWith(topics)
     const block = recipeOf('roles.md', '## Write records')
     const code = `const leadership = await client.acquire('controller')\nfor (const turn of [1, 2]) {\n${block}}\n`
     const names = [...topics, 'controller']
-    await stage.crash(code, names, 'commands')
-    const program = stage.start(code, names)
+    await trial.crash(code, names, 'commands')
+    const program = trial.start(code, names)
     expect(await program.ended, program.output).toBe(0)
     const admin = kafka().admin()
     onTestFinished(() => admin.disconnect())
     const [stored] = await admin.fetchOffsets({
-      groupId: stage.name('controller'),
-      topics: [stage.name('measurements')],
+      groupId: trial.name('controller'),
+      topics: [trial.name('measurements')],
     })
     expect(stored?.partitions.find(({ partition }) => partition === 0)?.offset).toBe('1042')
     const wanted = sorted(range(3).flatMap(() => ['open', 'pump-3 opened']))
     return {
-      topics: [stage.name('commands'), stage.name('audit')],
+      topics: [trial.name('commands'), trial.name('audit')],
       judge: (records) => expect.soft(sorted(records.map(({ value }) => value)), 'several topics').toEqual(wanted),
     }
   }
 
   /** These recipes write nothing, so it is the writer of their input that crashes. */
   async function readers(): Promise<Trial> {
-    const stage = await stageWith(['commands', 'framed'])
+    const trial = await trialWith(['commands', 'framed'])
     const names = ['commands', 'framed', 'commander']
-    await stage.crash(commander, names, 'commands')
-    const successor = stage.start(commander, names)
+    await trial.crash(commander, names, 'commands')
+    const successor = trial.start(commander, names)
     expect(await successor.ended, successor.output).toBe(0)
     const registry = await StubRegistry.start()
     registry.register('commands-value', { type: 'object', properties: { value: { type: 'string' } } }, 'JSON')
 
     async function linesOf(code: string): Promise<readonly string[]> {
-      const program = stage.start(code, names)
+      const program = trial.start(code, names)
       expect(await program.ended, program.output).toBe(0)
       return sorted(program.lines)
     }
@@ -186,7 +187,7 @@ describeWithKafka('the recipes of the manual', { nodes: 1, transactionVersion: 2
         .replace('http://registry:8081', registry.url)
         .replace("'commands'", "'framed'"),
     )
-    const valve = stage.start(recipeOf('roles.md', '## Protect a consumer'), names)
+    const valve = trial.start(recipeOf('roles.md', '## Protect a consumer'), names)
     await whileRunning(
       valve,
       eventually(() => valve.lines.length >= read.length),
@@ -194,8 +195,8 @@ describeWithKafka('the recipes of the manual', { nodes: 1, transactionVersion: 2
     await valve.end()
 
     const judge = (records: readonly Committed[]): void => {
-      const commands = records.filter(({ topic }) => topic === stage.name('commands'))
-      const framed = records.filter(({ topic }) => topic === stage.name('framed'))
+      const commands = records.filter(({ topic }) => topic === trial.name('commands'))
+      const framed = records.filter(({ topic }) => topic === trial.name('framed'))
       expect(commands).toHaveLength(4 * 24)
       expect
         .soft(read)
@@ -210,7 +211,7 @@ describeWithKafka('the recipes of the manual', { nodes: 1, transactionVersion: 2
       const isNewest = terms.map((term, index) => term === Math.max(...terms.slice(0, index + 1)))
       expect.soft(valve.lines.map((line) => line.startsWith('move the valve'))).toEqual(isNewest)
     }
-    return { topics: [stage.name('commands'), stage.name('framed')], judge }
+    return { topics: [trial.name('commands'), trial.name('framed')], judge }
   }
 
   test('give each message one result, and read exactly what is committed', async () => {

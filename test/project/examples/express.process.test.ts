@@ -1,7 +1,7 @@
 /** The wallet on Express. */
 import { expect, test } from 'vitest'
 import { textOf } from '../docs/pages.js'
-import { recipeOf } from '../docs/recipe-stage.js'
+import { recipeOf } from '../docs/recipe-trial.js'
 import { tryWallet } from './wallet-trial.js'
 
 const path = 'examples/express/wallet.mjs'

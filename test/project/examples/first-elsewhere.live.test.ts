@@ -5,10 +5,11 @@
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { ConfigResourceTypes, Kafka, logLevel } from 'kafkajs'
+import { ConfigResourceTypes } from 'kafkajs'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { selfSignedCertificate } from '../../support/certificate.js'
 import { describeUnless } from '../../support/describe-unless.js'
+import { kafkaAt } from '../../support/kafkajs.js'
 import { Program } from '../../support/program.js'
 import { projectPath } from '../../support/project-root.js'
 import { limitProducers } from '../../support/quota.js'
@@ -64,7 +65,7 @@ function suite(): void {
   test('leads where a topic policy refuses small segments, and keeps the other settings', async () => {
     const { bootstrap } = cluster
     await expectStory(new Program('examples/first.mjs', bootstrap))
-    const admin = new Kafka({ brokers: [...bootstrap], logLevel: logLevel.NOTHING }).admin()
+    const admin = kafkaAt(bootstrap).admin()
     const resources = [{ type: ConfigResourceTypes.TOPIC, name: '__coordination_state' }]
     const described = await admin.describeConfigs({ resources, includeSynonyms: false })
     await admin.disconnect()

@@ -2,7 +2,7 @@
 import { setTimeout as delay } from 'node:timers/promises'
 import { fieldsOf } from './json-fields.js'
 import { given, type PromiseLine } from './promise-line.js'
-import { Stage } from './stage.js'
+import { Showcase } from './showcase.js'
 
 /** A new route gets its place here. */
 const routes = [
@@ -56,28 +56,28 @@ const removals = [
 const unsteady = /^json .*\.expiresInMs$|^json doctor .*\.topic$/
 
 export async function promisesOfOutput(): Promise<readonly PromiseLine[]> {
-  const stage = new Stage()
+  const showcase = new Showcase()
   const lines: PromiseLine[] = []
 
   async function sample(command: string, token = ''): Promise<void> {
-    const { code, stdout } = await stage.run(`${command.replace('TOKEN', token)} --timeout-ms 300000`.split(' '))
+    const { code, stdout } = await showcase.run(`${command.replace('TOKEN', token)} --timeout-ms 300000`.split(' '))
     const documents = command.endsWith('ndjson') ? stdout.split('\n') : [stdout]
     const parsed = documents.filter((text) => text !== '').map((text): unknown => JSON.parse(text))
     lines.push(given(`exit code of ${command}`, String(code)), ...fieldsOf(`json ${command}`, parsed))
   }
 
   async function sampleWatch(command: string): Promise<void> {
-    const line = await stage.firstLine(command.split(' '))
+    const line = await showcase.firstLine(command.split(' '))
     if (line !== undefined) lines.push(...fieldsOf(`json ${command}`, [JSON.parse(line)]))
   }
 
   try {
     await sample('init --fleet --notes -o json')
     // The console tells more of a role that it saw change.
-    const url = await openConsole(stage)
+    const url = await openConsole(showcase)
     const [{ token }, variables] = await Promise.all([
-      stage.populate(() => untilListed(url, /"orders"/)),
-      promisesOfRun(stage),
+      showcase.populate(() => untilListed(url, /"orders"/)),
+      promisesOfRun(showcase),
     ])
     await Promise.all([...questions.map((command) => sample(command, token)), ...watches.map(sampleWatch)])
     lines.push(...variables, ...(await promisesOfConsole(url)))
@@ -85,23 +85,23 @@ export async function promisesOfOutput(): Promise<readonly PromiseLine[]> {
     for (const command of removals) await sample(command)
     return lines.filter(({ name }) => !unsteady.test(name))
   } finally {
-    await stage.close()
+    await showcase.close()
   }
 }
 
 /** The variables that `run` sets for a job, and its exit code when the job has run already. */
-async function promisesOfRun(stage: Stage): Promise<readonly PromiseLine[]> {
+async function promisesOfRun(showcase: Showcase): Promise<readonly PromiseLine[]> {
   const words = ['run', 'backup', '--once-per', '1h', '--', 'env']
-  const { stdout } = await stage.run(words)
-  const { code } = await stage.run(words)
+  const { stdout } = await showcase.run(words)
+  const { code } = await showcase.run(words)
   return [
     ...(stdout.match(/^MANDATE_\w+/gm) ?? []).map((name) => given(`environment ${name}`, 'string')),
     given('exit code of a second run --once-per', String(code)),
   ]
 }
 
-async function openConsole(stage: Stage): Promise<string> {
-  const url = await stage.firstLine(['console', '--port', '0'])
+async function openConsole(showcase: Showcase): Promise<string> {
+  const url = await showcase.firstLine(['console', '--port', '0'])
   if (url === undefined) throw new Error('mandate console ended without printing its URL')
   await (await fetch(new URL('/api/roles', url))).text()
   return url

@@ -1,4 +1,3 @@
-import { Kafka, logLevel } from 'kafkajs'
 import { beforeAll, describe, expect, test } from 'vitest'
 import type { Runtime } from '../../../src/base/runtime.js'
 import { systemRuntime } from '../../../src/base/runtime.js'
@@ -7,6 +6,8 @@ import { runtimeAtRate } from '../../support/clock-rate.js'
 import { registeredMembers, roleInLog } from '../../support/coordination-topic.js'
 import type { RequestMatch } from '../../support/frame-proxy.js'
 import { startFrameProxy } from '../../support/frame-proxy.js'
+import { kafkaAt } from '../../support/kafkajs.js'
+import { silentLogger } from '../../support/logger.js'
 import { lookWhenFinished } from '../../support/lookup.js'
 import { untilWaiting } from '../../support/roster.js'
 import { describeWithKafka, freshName } from '../../tools/brokers/suites.js'
@@ -47,8 +48,7 @@ describeWithKafka('acquire aborted', { nodes: 1, transactionVersion: 2 }, (clust
     memberId: string,
     { on = topic, runtime = systemRuntime }: { readonly on?: string; readonly runtime?: Runtime } = {},
   ): CoordinationClient {
-    const kafka = new Kafka({ brokers: [...bootstrap], logLevel: logLevel.NOTHING })
-    return new CoordinationClient({ kafka, memberId, topic: on, partitions: 1, leaseMs, runtime })
+    return new CoordinationClient({ kafka: kafkaAt(bootstrap), memberId, topic: on, partitions: 1, leaseMs, runtime })
   }
 
   beforeAll(async () => {
@@ -136,12 +136,11 @@ describeWithKafka('acquire aborted', { nodes: 1, transactionVersion: 2 }, (clust
     const role = freshName('own-mint')
     const proxy = await startFrameProxy(bootstrap)
     const outcomes: unknown[] = []
-    const ignore = (): void => {}
     const debug = (fields: object): void => {
       if ('outcome' in fields) outcomes.push(fields.outcome)
     }
-    const kafka = new Kafka({ brokers: [...proxy.bootstrap], logLevel: logLevel.NOTHING })
-    const logger = { debug, info: ignore, warn: ignore, error: ignore }
+    const kafka = kafkaAt(proxy.bootstrap)
+    const logger = { ...silentLogger, debug }
     const client = new CoordinationClient({ kafka, memberId: 'fickle', topic, partitions: 1, leaseMs, logger })
     try {
       const rule = proxy.rule({ api: 'AddPartitionsToTxn' }, { do: 'hold' })
@@ -185,7 +184,7 @@ describeWithKafka('tryAcquire', { nodes: 1, transactionVersion: 2 }, (cluster) =
   const topic = freshName('coordination')
 
   function clientOf(bootstrap: readonly string[], memberId: string): CoordinationClient {
-    const kafka = new Kafka({ brokers: [...bootstrap], logLevel: logLevel.NOTHING })
+    const kafka = kafkaAt(bootstrap)
     // Long: nobody here gets a turn because something ran out.
     return new CoordinationClient({ kafka, memberId, topic, partitions: 1, leaseMs: 60_000 })
   }

@@ -2,7 +2,6 @@
  * `lead` on a real broker: one work at a time, campaigning again after each kind of loss, and every way out of it.
  */
 import { setTimeout as delay } from 'node:timers/promises'
-import { Kafka, logLevel } from 'kafkajs'
 import { afterEach, beforeAll, describe, expect, test } from 'vitest'
 import type { ClientOptions, Leadership } from '../../../src/index.js'
 import { CoordinationClient, isCoordinationError } from '../../../src/index.js'
@@ -12,8 +11,10 @@ import { registeredMembers, roleInLog } from '../../support/coordination-topic.j
 import { tell } from '../../support/form.js'
 import type { Fault, FrameProxy, ProxiedRequest } from '../../support/frame-proxy.js'
 import { startFrameProxy } from '../../support/frame-proxy.js'
+import { kafkaAt } from '../../support/kafkajs.js'
 import type { Campaign } from '../../support/live-member.js'
 import { Member } from '../../support/live-member.js'
+import { silentLogger } from '../../support/logger.js'
 import { mintByHand } from '../../support/lookup.js'
 import { readCommittedLog } from '../../support/raw-log.js'
 import { makeTopics } from '../../support/topics.js'
@@ -70,8 +71,7 @@ describeWithKafka('lead', { nodes: 1, transactionVersion: 2 }, (cluster) => {
     options: Partial<ClientOptions>,
     bootstrap: readonly string[] = cluster().bootstrap,
   ): CoordinationClient {
-    const kafka = new Kafka({ brokers: [...bootstrap], logLevel: logLevel.NOTHING })
-    const client = new CoordinationClient({ kafka, topic, ...options })
+    const client = new CoordinationClient({ kafka: kafkaAt(bootstrap), topic, ...options })
     undo.push(() => client.close())
     return client
   }
@@ -184,11 +184,10 @@ describeWithKafka('lead', { nodes: 1, transactionVersion: 2 }, (cluster) => {
       // No renewal is due before the fault was met.
       const lease = { leaseMs, renewIntervalMs: leaseMs / 2, requestTimeoutMs: 2_000 }
       const outcomes: unknown[] = []
-      const ignore = (): void => undefined
       const debug = (fields: object): void => {
         if ('outcome' in fields) outcomes.push(fields.outcome)
       }
-      const logger = { debug, info: ignore, warn: ignore, error: ignore }
+      const logger = { ...silentLogger, debug }
       const client = clientOf({ memberId: freshName('leader'), ...lease, logger }, proxy.bootstrap)
       const works = new Works()
       const stop = new AbortController()

@@ -4,11 +4,11 @@
  * Who led is judged by the raw log and by what the coordinator says, never by the processes' own word alone.
  */
 import { setTimeout as delay } from 'node:timers/promises'
-import { Kafka, logLevel } from 'kafkajs'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { CoordinationClient } from '../../../src/index.js'
 import { roleInLog, tokensInOrder } from '../../support/coordination-topic.js'
 import { rounds, tell } from '../../support/form.js'
+import { kafkaAt } from '../../support/kafkajs.js'
 import { Member, monotonicNow } from '../../support/live-member.js'
 import type { CoordinatorView } from '../../support/lookup.js'
 import { describeRoles } from '../../support/lookup.js'
@@ -27,7 +27,7 @@ describeWithKafka('twelve processes on a free role', { nodes: 1, transactionVers
 
   beforeAll(async () => {
     const bootstrap = cluster().bootstrap
-    const kafka = new Kafka({ brokers: [...bootstrap], logLevel: logLevel.NOTHING })
+    const kafka = kafkaAt(bootstrap)
     await makeTopics(bootstrap, [{ topic: commands, numPartitions: 1 }])
     observer = new CoordinationClient({ kafka, topic, memberId: 'observer' })
     const setup = { brokers: bootstrap, topic, leaseMs: 30_000, memberId: 'unused' }

@@ -1,7 +1,7 @@
 /** `history` on real brokers: what a log tells of terms that were resigned, deposed and taken over, and of the one that lives. */
-import { Kafka, logLevel } from 'kafkajs'
 import { afterEach, describe, expect, test } from 'vitest'
 import { CoordinationClient } from '../../../src/index.js'
+import { kafkaAt } from '../../support/kafkajs.js'
 import { kindsByTurn } from '../../support/kinds.js'
 import { discardMembersAfterEach, Member } from '../../support/live-member.js'
 import { describeWithKafka, freshName } from '../../tools/brokers/suites.js'
@@ -18,8 +18,7 @@ afterEach(async () => {
 describe.each(kindsByTurn())('$name', ({ kind }) => {
   describeWithKafka('the history of a role', kind, (cluster) => {
     function clientOf(memberId: string): CoordinationClient {
-      const kafka = new Kafka({ brokers: [...cluster().bootstrap], logLevel: logLevel.NOTHING })
-      const client = new CoordinationClient({ kafka, memberId })
+      const client = new CoordinationClient({ kafka: kafkaAt(cluster().bootstrap), memberId })
       clients.push(client)
       return client
     }

@@ -2,13 +2,13 @@
  * `watch`, `roles` and `depose` on real brokers, with members as processes: what is told and what is not, in which order, at what
  * cost, and what an operator's deposal leaves behind.
  */
-import { Kafka, logLevel } from 'kafkajs'
 import { afterEach, describe, expect, test } from 'vitest'
 import type { ClientOptions, LeadershipStatus } from '../../../src/index.js'
 import { CoordinationClient, parseRole, rolePartition } from '../../../src/index.js'
 import { aborted } from '../../support/aborted.js'
 import { rounds, tell } from '../../support/form.js'
 import { startFrameProxy } from '../../support/frame-proxy.js'
+import { kafkaAt } from '../../support/kafkajs.js'
 import { kindsByTurn } from '../../support/kinds.js'
 import { discardMembersAfterEach, guardedTopic, Member, oneRecord, seenWaiting } from '../../support/live-member.js'
 import { describeRoles } from '../../support/lookup.js'
@@ -70,8 +70,7 @@ afterEach(async () => {
 })
 
 function openClient(bootstrap: readonly string[], options: Omit<ClientOptions, 'kafka'>): CoordinationClient {
-  const kafka = new Kafka({ brokers: [...bootstrap], logLevel: logLevel.NOTHING })
-  const client = new CoordinationClient({ kafka, ...options })
+  const client = new CoordinationClient({ kafka: kafkaAt(bootstrap), ...options })
   undo.push(() => client.close({ timeoutMs: 3_000 }))
   return client
 }

@@ -1,30 +1,32 @@
 /** A coordination topic that an operator prepares: made, and lengthened above a term that fences elsewhere have seen. */
-import { expect, test } from 'vitest'
+import { afterAll, expect, test } from 'vitest'
+import { useAdmin, useLiveClients } from '../../support/live.js'
+import { endsOf } from '../../support/topics.js'
 import { describeWithKafka, freshName } from '../../tools/brokers/suites.js'
-import { topicStage } from '../../topics/topic-stage.js'
 
 describeWithKafka('prepareTopic', { nodes: 1, transactionVersion: 2 }, (cluster) => {
-  const stage = topicStage(cluster)
+  const admin = useAdmin(cluster)
+  const clientOf = useLiveClients(cluster, afterAll)
 
   test('makes the topic and writes nothing into it', async () => {
     const topic = freshName('coordination')
-    const prepared = await stage.clientOf({ topic, partitions: 3 }).prepareTopic()
+    const prepared = await clientOf({ topic, partitions: 3 }).prepareTopic()
     expect(prepared).toEqual({ topic, partitions: 3, paddingRecords: 0 })
-    expect(await stage.endsOf(topic)).toEqual([0, 0, 0])
+    expect(await endsOf(admin(), topic)).toEqual([0, 0, 0])
   })
 
   test('makes none where createTopic says so', async () => {
-    const client = stage.clientOf({ topic: freshName('coordination'), createTopic: false })
+    const client = clientOf({ topic: freshName('coordination'), createTopic: false })
     await expect(client.prepareTopic()).rejects.toMatchObject({ code: 'TOPIC', setting: 'existence' })
   })
 
   test('lengthens every partition until each later term is greater, whatever stands in it', async () => {
     const topic = freshName('coordination')
-    const client = stage.clientOf({ topic, partitions: 2 })
+    const client = clientOf({ topic, partitions: 2 })
     const before = await client.acquire('led-meanwhile')
     const progress: { writtenRecords: number; wantedRecords: number }[] = []
     const prepared = await client.prepareTopic({ aboveTerm: 23_456n, onProgress: (told) => progress.push(told) })
-    for (const end of await stage.endsOf(topic)) expect(end).toBeGreaterThan(23_456)
+    for (const end of await endsOf(admin(), topic)) expect(end).toBeGreaterThan(23_456)
     expect(progress.at(-1)).toEqual({
       writtenRecords: prepared.paddingRecords,
       wantedRecords: prepared.paddingRecords,
@@ -41,17 +43,17 @@ describeWithKafka('prepareTopic', { nodes: 1, transactionVersion: 2 }, (cluster)
 
   test('costs a record a partition where the offsets are above it already', async () => {
     const topic = freshName('coordination')
-    const client = stage.clientOf({ topic, partitions: 2 })
+    const client = clientOf({ topic, partitions: 2 })
     await client.prepareTopic({ aboveTerm: 100n })
-    expect(await stage.endsOf(topic)).toEqual([101, 101])
+    expect(await endsOf(admin(), topic)).toEqual([101, 101])
     expect(await client.prepareTopic({ aboveTerm: 50n })).toMatchObject({ paddingRecords: 2 })
-    expect(await stage.endsOf(topic)).toEqual([102, 102])
+    expect(await endsOf(admin(), topic)).toEqual([102, 102])
   })
 
   test('leaves nothing that a member, an observer or a check would take for a role', async () => {
     const topic = freshName('coordination')
-    await stage.clientOf({ topic, partitions: 5 }).prepareTopic({ aboveTerm: 100n })
-    const observer = stage.clientOf({ topic })
+    await clientOf({ topic, partitions: 5 }).prepareTopic({ aboveTerm: 100n })
+    const observer = clientOf({ topic })
     expect(await observer.roles()).toEqual([])
     const codes = (await observer.verify()).map(({ code }) => code)
     for (const code of ['partition-count', 'unreadable-record', 'foreign-record', 'dead-registration']) {
@@ -62,13 +64,13 @@ describeWithKafka('prepareTopic', { nodes: 1, transactionVersion: 2 }, (cluster)
   test('makes the fleet topic too where that is wanted, and lengthens both', async () => {
     const topic = freshName('coordination')
     const fleetTopic = `${topic}_fleet`
-    const client = stage.clientOf({ topic, partitions: 2 })
+    const client = clientOf({ topic, partitions: 2 })
     await client.prepareTopic()
-    expect(await stage.admin.listTopics()).not.toContain(fleetTopic)
+    expect(await admin().listTopics()).not.toContain(fleetTopic)
     expect(await client.prepareTopic({ fleet: true })).toEqual({ topic, partitions: 2, fleetTopic, paddingRecords: 0 })
-    expect(await stage.endsOf(fleetTopic)).toEqual(Array(16).fill(0))
+    expect(await endsOf(admin(), fleetTopic)).toEqual(Array(16).fill(0))
     expect(await client.prepareTopic({ fleet: true, aboveTerm: 100n })).toMatchObject({ paddingRecords: 18 * 101 })
-    for (const end of [...(await stage.endsOf(topic)), ...(await stage.endsOf(fleetTopic))]) expect(end).toBe(101)
+    for (const end of [...(await endsOf(admin(), topic)), ...(await endsOf(admin(), fleetTopic))]) expect(end).toBe(101)
     const found = (await client.verify()).filter((finding) => finding.topic === fleetTopic)
     expect(found.map(({ code }) => code)).toEqual(['topic-replication', 'topic-size'])
   })
@@ -77,8 +79,8 @@ describeWithKafka('prepareTopic', { nodes: 1, transactionVersion: 2 }, (cluster)
     const topic = freshName('coordination')
     const fleetTopic = `${topic}_fleet`
     const configEntries = [{ name: 'cleanup.policy', value: 'compact' }]
-    await stage.admin.createTopics({ topics: [{ topic: fleetTopic, numPartitions: 16, configEntries }] })
-    const client = stage.clientOf({ topic, partitions: 2 })
+    await admin().createTopics({ topics: [{ topic: fleetTopic, numPartitions: 16, configEntries }] })
+    const client = clientOf({ topic, partitions: 2 })
     const misfit = { topic: fleetTopic, found: 'CreateTime', wanted: 'LogAppendTime' }
     await expect(client.prepareTopic({ fleet: true })).rejects.toMatchObject({ code: 'TOPIC', ...misfit })
     const errors = (await client.verify()).filter(({ severity }) => severity === 'error')
@@ -89,18 +91,18 @@ describeWithKafka('prepareTopic', { nodes: 1, transactionVersion: 2 }, (cluster)
 
   test('refuses what would take more than ten million records a partition, before it writes them', async () => {
     const topic = freshName('coordination')
-    const client = stage.clientOf({ topic, partitions: 1 })
+    const client = clientOf({ topic, partitions: 1 })
     await expect(client.prepareTopic({ aboveTerm: 10_000_001n })).rejects.toMatchObject({
       code: 'CONFIG',
       option: 'aboveTerm',
       message: expect.stringContaining('new role name'),
     })
-    expect(await stage.endsOf(topic)).toEqual([1])
+    expect(await endsOf(admin(), topic)).toEqual([1])
   })
 
   test('stops writing when its signal aborts', async () => {
     const topic = freshName('coordination')
-    const client = stage.clientOf({ topic, partitions: 1 })
+    const client = clientOf({ topic, partitions: 1 })
     const stop = new AbortController()
     const reason = new Error('enough')
     const preparing = client.prepareTopic({
@@ -115,7 +117,7 @@ describeWithKafka('prepareTopic', { nodes: 1, transactionVersion: 2 }, (cluster)
     // What was in flight then may still arrive, and nothing behind it: a registration settles where the end is.
     const leadership = await client.acquire('after')
     expect(leadership.term).toBeLessThan(100_000n)
-    expect((await stage.endsOf(topic))[0]).toBeLessThan(100_000)
+    expect((await endsOf(admin(), topic))[0]).toBeLessThan(100_000)
   })
 
   test.each([
@@ -125,7 +127,7 @@ describeWithKafka('prepareTopic', { nodes: 1, transactionVersion: 2 }, (cluster)
     [{ fleet: 'orders' }, 'fleet'],
     [{ minOffset: 1n }, 'minOffset'],
   ])('refuses %o', async (options, option) => {
-    const client = stage.clientOf({ topic: freshName('coordination') })
+    const client = clientOf({ topic: freshName('coordination') })
     await expect(client.prepareTopic(options as object)).rejects.toMatchObject({ code: 'CONFIG', option })
   })
 })

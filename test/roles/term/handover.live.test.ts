@@ -3,11 +3,11 @@
  * the seal and one mint.
  */
 import { setTimeout as delay } from 'node:timers/promises'
-import { Kafka, logLevel } from 'kafkajs'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { CoordinationClient } from '../../../src/index.js'
 import { registeredMembers, roleInLog, tokensInOrder } from '../../support/coordination-topic.js'
 import { percentile, rounds, tell } from '../../support/form.js'
+import { kafkaAt } from '../../support/kafkajs.js'
 import { Member } from '../../support/live-member.js'
 import { describeRoles } from '../../support/lookup.js'
 import { describeWithKafka, freshName } from '../../tools/brokers/suites.js'
@@ -26,7 +26,7 @@ describeWithKafka('hand-over by resign', { nodes: 1, transactionVersion: 2 }, (c
   beforeAll(async () => {
     const { bootstrap } = cluster()
     observer = new CoordinationClient({
-      kafka: new Kafka({ brokers: [...bootstrap], logLevel: logLevel.NOTHING }),
+      kafka: kafkaAt(bootstrap),
       topic,
       memberId: 'observer',
     })

@@ -9,12 +9,12 @@
 import diagnosticsChannel from 'node:diagnostics_channel'
 import { createInterface } from 'node:readline'
 import { setTimeout as delay } from 'node:timers/promises'
-import { Kafka, logLevel } from 'kafkajs'
 import { systemRuntime } from '../../../src/base/runtime.js'
 import type { GuardedOffsets, GuardedRecord, Leadership, LeaseOptions, TransactionScope } from '../../../src/index.js'
 import { CoordinationClient, diagnosticChannelName, isCoordinationError } from '../../../src/index.js'
 import { aborted } from '../aborted.js'
 import { runtimeAtRate } from '../clock-rate.js'
+import { kafkaAt } from '../kafkajs.js'
 
 export interface MemberSetup extends LeaseOptions {
   readonly brokers: readonly string[]
@@ -92,7 +92,7 @@ let writes = 0
 const now = (): number => Number(process.hrtime.bigint()) / 1e6
 
 function openClient({ brokers, clockRate, ...options }: MemberSetup): CoordinationClient {
-  const kafka = new Kafka({ brokers: [...brokers], logLevel: logLevel.NOTHING })
+  const kafka = kafkaAt(brokers)
   const runtime = clockRate === undefined ? systemRuntime : runtimeAtRate(clockRate)
   return new CoordinationClient({ kafka, runtime, ...options })
 }

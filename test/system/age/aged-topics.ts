@@ -8,6 +8,7 @@ import { join } from 'node:path'
 import kafkajs, { type Admin } from 'kafkajs'
 import type { ProducedRecord } from '../../../src/kafka/requests/connection.js'
 import { segmentsIn } from '../../consumer/segments.js'
+import { kafkaAt } from '../../support/kafkajs.js'
 import { type KafkaClusterOptions, startCluster } from '../../tools/brokers/cluster.js'
 import { type AgedLog, type GrowthSettings, largestLog, measured } from './cleaner-model.js'
 import { batchOf, type Producer, SegmentWriter } from './segment-writer.js'
@@ -113,7 +114,7 @@ export async function changeSettings(
 }
 
 export async function withAdmin<T>(brokers: readonly string[], work: (admin: Admin) => Promise<T>): Promise<T> {
-  const admin = new kafkajs.Kafka({ brokers: [...brokers], logLevel: kafkajs.logLevel.NOTHING }).admin()
+  const admin = kafkaAt(brokers).admin()
   await admin.connect()
   try {
     return await work(admin)

@@ -2,12 +2,12 @@
 import { statSync } from 'node:fs'
 import { join } from 'node:path'
 import { setTimeout as delay } from 'node:timers/promises'
-import { Kafka, logLevel } from 'kafkajs'
 import { expect, test } from 'vitest'
 import { CoordinationClient } from '../../../src/index.js'
 import { ReferenceReader } from '../../consumer/reference-reader.js'
 import { batchesIn, type StoredBatch, segmentsIn } from '../../consumer/segments.js'
 import { tell } from '../../support/form.js'
+import { kafkaAt } from '../../support/kafkajs.js'
 import { makeTopics } from '../../support/topics.js'
 import { describeWithBrokers } from '../../tools/brokers/suites.js'
 import { growthSettingsOf, startAgingBroker, withAdmin } from './aged-topics.js'
@@ -70,8 +70,7 @@ describeWithBrokers('the model of the cleaner', () => {
     const overrides = { 'log.cleaner.enable': 'true', 'log.cleaner.backoff.ms': `${cleanerBackoffMs}` }
     await using broker = await startAgingBroker({ overrides })
     await makeTopics(broker.brokers, cases.map(topicOf))
-    const kafka = new Kafka({ brokers: [...broker.brokers], logLevel: logLevel.NOTHING })
-    await using client = new CoordinationClient({ kafka })
+    await using client = new CoordinationClient({ kafka: kafkaAt(broker.brokers) })
     const leadership = await client.acquire('writer')
     const largest = new Map<string, NonNullable<ReturnType<typeof sizeOnDisk>>>()
     let startedAt: number | undefined

@@ -1,6 +1,5 @@
 /** A service whose fleet, role and group share one name, the traffic that ages its topics, and the first calls of its new processes. */
 import { randomUUID } from 'node:crypto'
-import { Kafka, logLevel } from 'kafkajs'
 import type { Fleet } from '../../../src/fleet/index.js'
 import { encodeFleetKey } from '../../../src/format/fleet/key.js'
 import { parseEntityName, parseFleetName } from '../../../src/format/fleet/names.js'
@@ -18,6 +17,7 @@ import {
   parseMemberId,
   parseRole,
 } from '../../../src/index.js'
+import { kafkaAt } from '../../support/kafkajs.js'
 import { makeTopics } from '../../support/topics.js'
 import { type Commit, type Content, producers, type Traffic } from './aged-topics.js'
 
@@ -150,7 +150,7 @@ function update(entity: string, number: number): Content {
 
 /** A member's own role lies in a young partition, so that a fleet's start reads only one aged partition. */
 function clientOf({ CoordinationClient, brokers, service, requestTimeoutMs }: Caller): CoordinationClient {
-  const kafka = new Kafka({ brokers: [...brokers], logLevel: logLevel.NOTHING })
+  const kafka = kafkaAt(brokers)
   const memberId = firstOf(freshName, (member) => !isBeside(`${name}/${member}`))
   return new CoordinationClient({ kafka, topic: service.topic, memberId, requestTimeoutMs })
 }

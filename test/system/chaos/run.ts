@@ -1,6 +1,6 @@
 /** One run: starts brokers and processes, makes the faults, lets everything recover, and collects the evidence. */
 import { setTimeout as delay } from 'node:timers/promises'
-import { Kafka, logLevel, Partitioners } from 'kafkajs'
+import { type Kafka, Partitioners } from 'kafkajs'
 import { Fleet } from '../../../src/fleet/index.js'
 import { CoordinationClient } from '../../../src/index.js'
 import { seededRandom } from '../../../src/testing/seeded-random.js'
@@ -8,6 +8,7 @@ import { startFrameProxy } from '../../support/frame-proxy.js'
 import { freePorts } from '../../support/free-ports.js'
 import { holdsWithin } from '../../support/holds-within.js'
 import { readByJava } from '../../support/java.js'
+import { kafkaAt } from '../../support/kafkajs.js'
 import { headerText, type RawRecord } from '../../support/raw-log.js'
 import { configureTopics, makeTopics } from '../../support/topics.js'
 import { archiveClasses } from '../../tools/brokers/class-archive.js'
@@ -73,7 +74,7 @@ export async function runChaos(options: RunOptions, folder: string): Promise<voi
 async function runOn(cluster: KafkaCluster, options: RunOptions, folder: string): Promise<void> {
   const { bootstrap } = cluster
   const { leaseMs, hasEagerCleaner } = options
-  const kafka = new Kafka({ brokers: [...bootstrap], logLevel: logLevel.NOTHING })
+  const kafka = kafkaAt(bootstrap)
   {
     await using preparing = new CoordinationClient({ kafka, leaseMs })
     await preparing.prepareTopic({ fleet: true, timeoutMs: recoveryMs })

@@ -3,7 +3,6 @@
  *
  * It says how each is started, moved and ended, and which of them a form of the suite has; the cases are not its matter.
  */
-import { Kafka, logLevel } from 'kafkajs'
 import type { Runtime } from '../../../src/base/runtime.js'
 import { systemRuntime } from '../../../src/base/runtime.js'
 import type { ClusterConnection, Node } from '../../../src/kafka/requests/connection.js'
@@ -14,6 +13,7 @@ import { MemoryCluster } from '../../../src/testing/memory/cluster.js'
 import type { ServedRequest } from '../../../src/testing/memory/served.js'
 import type { ClusterTimings } from '../../../src/testing/memory/timings.js'
 import { isLongForm } from '../../support/form.js'
+import { kafkaAt } from '../../support/kafkajs.js'
 import { electPreferred, leadersOf, reorderReplicas } from '../../support/placement.js'
 import type { KafkaCluster, KafkaKind } from '../../tools/brokers/cluster.js'
 import { chosenKafkaVersion } from '../../tools/brokers/versions.js'
@@ -193,7 +193,7 @@ function modelMoves(cluster: MemoryCluster): Pick<Target, 'moveLeader' | 'stopBr
 function socketParts(
   bootstrap: readonly string[],
 ): Pick<Target, 'connection' | 'connect' | 'other' | 'another'> & { close(): void } {
-  const kafka = new Kafka({ brokers: [...bootstrap], clientId: 'conformance', logLevel: logLevel.NOTHING })
+  const kafka = kafkaAt(bootstrap, { clientId: 'conformance' })
   const connect = (): ClusterConnection => openKafkaConnection({ kafka, runtime: systemRuntime })
   const connection = connect()
   const [other, another] = [new SocketClient(), new SocketClient()]

@@ -2,12 +2,12 @@
 import { once } from 'node:events'
 import { createServer, type RequestListener, type Server } from 'node:http'
 import type { AddressInfo } from 'node:net'
-import { Kafka, logLevel } from 'kafkajs'
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { Fleet } from '../../../src/fleet/index.js'
 import { type ClientOptions, CoordinationClient } from '../../../src/index.js'
 import { MemoryCluster, startDevBroker } from '../../../src/testing/index.js'
 import { startFrameProxy } from '../../support/frame-proxy.js'
+import { kafkaAt } from '../../support/kafkajs.js'
 import { silentLogger } from '../../support/logger.js'
 import { unmeasuredRuntime } from '../../support/unmeasured-runtime.js'
 
@@ -39,7 +39,7 @@ test('a gateway whose connections fall silent tells the age of its view, and rec
   const one = fleetOf({ kafka: cluster, memberId: 'one' }, old.address)
   await one.join()
   await (await one.open('acme')).close()
-  const kafka = new Kafka({ brokers: [...proxy.bootstrap], logLevel: logLevel.NOTHING })
+  const kafka = kafkaAt(proxy.bootstrap)
   const gateway = fleetOf({ kafka, leaseMs: 4_000 })
   const call = async (): Promise<string> => await (await gateway.fetch('acme', '/')).text()
   expect(await call()).toBe('one')

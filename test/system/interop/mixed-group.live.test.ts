@@ -12,9 +12,9 @@ import { rounds, tell } from '../../support/form.js'
 import { kindsByTurn } from '../../support/kinds.js'
 import { readCommittedLog } from '../../support/raw-log.js'
 import { describeWithKafka } from '../../tools/brokers/suites.js'
+import { Contest, deadlineOf, shortLease, tellTimes } from './contest.js'
 import { type Observation, violationsOf } from './group-checker.js'
 import { discardGroupAfterEach, type GroupMember, type Implementation, type Written } from './group-member.js'
-import { deadlineOf, GroupStage, shortLease, tellTimes } from './group-stage.js'
 import { type GroupTerm, GroupTerms } from './group-terms.js'
 import { describeWithPorts, ports } from './port-program.js'
 
@@ -41,11 +41,11 @@ interface TakeOver {
 
 describe.each(kindsByTurn())('mixed group: $name', ({ name, kind }) => {
   describeWithKafka('on one role', kind, (cluster) => {
-    let stage: GroupStage
+    let contest: Contest
     beforeEach(async () => {
-      stage = await GroupStage.open(cluster().bootstrap)
+      contest = await Contest.open(cluster().bootstrap)
     })
-    afterEach(() => stage.close())
+    afterEach(() => contest.close())
     discardGroupAfterEach()
 
     /** On transaction.version 2 the token of a port is called current only from a renewal to the next write: that takes luck to see. */
@@ -58,13 +58,13 @@ describe.each(kindsByTurn())('mixed group: $name', ({ name, kind }) => {
         const living = new Set<GroupMember>()
         const everyone: GroupMember[] = []
         const start = async (memberId: string, implementation: Implementation): Promise<void> => {
-          const member = await stage.start(implementation, memberId, shortLease)
+          const member = await contest.start(implementation, memberId, shortLease)
           living.add(member)
           everyone.push(member)
           terms.follow(member)
         }
         for (const [memberId, implementation] of group) await start(memberId, implementation)
-        const watching = watch(stage)
+        const watching = watch(contest)
         const done: TakeOver[] = []
         // Who went last stays away over the next take-over, or two ports would pass the role to and fro.
         let comeBack = async (): Promise<unknown> => undefined
@@ -103,8 +103,8 @@ describe.each(kindsByTurn())('mixed group: $name', ({ name, kind }) => {
         const observations = await watching.end()
         for (const member of living) await member.end()
 
-        const role = await stage.log()
-        const commands = await readCommittedLog(stage.bootstrap, stage.commands)
+        const role = await contest.log()
+        const commands = await readCommittedLog(contest.bootstrap, contest.commands)
         const told = everyone.flatMap(toldBy)
         const ours = new Set(group.filter(([, one]) => one === 'mandate').map(([memberId]) => memberId))
         expect(violationsOf({ role, commands, told, ours, observations })).toEqual([])
@@ -140,7 +140,7 @@ interface Watch {
 }
 
 /** Describes the role without an end, until `end`. */
-function watch(stage: GroupStage): Watch {
+function watch(contest: Contest): Watch {
   const observations: Observation[] = []
   const current = new Set<string>()
   const waiters = new Map<string, () => void>()
@@ -148,7 +148,7 @@ function watch(stage: GroupStage): Watch {
   const watching = (async () => {
     while (!isOver) {
       const startedAt = Date.now()
-      const { token, authority } = await stage.describe()
+      const { token, authority } = await contest.describe()
       const seen = { startedAt, endedAt: Date.now(), token: token?.toString(), authority }
       observations.push(seen)
       if (seen.token !== undefined && authority === 'current') {

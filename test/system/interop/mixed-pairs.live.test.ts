@@ -12,9 +12,9 @@ import { kindsByTurn } from '../../support/kinds.js'
 import { mintByHand } from '../../support/lookup.js'
 import { headerText, readCommittedLog } from '../../support/raw-log.js'
 import { describeWithKafka } from '../../tools/brokers/suites.js'
+import { Contest, deadlineOf, longLease, longTurns, steadyLease, tellTimes } from './contest.js'
 import type { Implementation } from './group-member.js'
 import { discardGroupAfterEach } from './group-member.js'
-import { deadlineOf, GroupStage, longLease, longTurns, steadyLease, tellTimes } from './group-stage.js'
 import { JavaMember } from './java-member.js'
 import type { Port } from './port-program.js'
 import { describeWithPorts, ports } from './port-program.js'
@@ -28,11 +28,11 @@ const crashes = 6
 // Each test starts up to five processes.
 describe.each(kindsByTurn())('mixed pairs: $name', ({ name, kind }) => {
   describeWithKafka('on one role', kind, (cluster) => {
-    let stage: GroupStage
+    let contest: Contest
     beforeEach(async () => {
-      stage = await GroupStage.open(cluster().bootstrap)
+      contest = await Contest.open(cluster().bootstrap)
     })
-    afterEach(() => stage.close())
+    afterEach(() => contest.close())
     discardGroupAfterEach()
 
     // A JVM's start is the dearest thing here, and the mixed group has one on both versions.
@@ -41,10 +41,10 @@ describe.each(kindsByTurn())('mixed pairs: $name', ({ name, kind }) => {
 
     function withPort(port: Port): void {
       test(`hand over by resigning, ${handOvers} times each way`, async () => {
-        const ours = await stage.start('mandate', 'ours', longLease)
+        const ours = await contest.start('mandate', 'ours', longLease)
         const led = [(await ours.leads()).token]
-        const theirs = await stage.start(port, 'theirs', longLease)
-        await stage.untilQueue(['theirs'])
+        const theirs = await contest.start(port, 'theirs', longLease)
+        await contest.untilQueue(['theirs'])
         const toTheirs: number[] = []
         const toOurs: number[] = []
         for (let turn = 0; turn < handOvers; turn++) {
@@ -54,7 +54,7 @@ describe.each(kindsByTurn())('mixed pairs: $name', ({ name, kind }) => {
           toTheirs.push(next.at - toThem)
           led.push(next.token)
           await ours.call({ do: 'contend' })
-          await stage.untilQueue(['ours'])
+          await contest.untilQueue(['ours'])
           await theirs.hasWritten(next.token, 2)
           const toUs = Date.now()
           const [back] = await Promise.all([ours.leads(), theirs.call({ do: 'resign' })])
@@ -69,7 +69,7 @@ describe.each(kindsByTurn())('mixed pairs: $name', ({ name, kind }) => {
         tellTimes(`${name}, resign: ${port} to ours`, toOurs)
         expect(Math.max(...toTheirs, ...toOurs), 'no lease had to run out').toBeLessThan(longLease.leaseMs / 2)
 
-        const order = tokensInOrder(await stage.log())
+        const order = tokensInOrder(await contest.log())
         expect(order.map(({ token }) => token)).toEqual(led)
         expect(order.map(({ term }) => term)).toEqual([...order.map(({ term }) => term)].sort((a, b) => Number(a - b)))
         expect([...ours.said('lost'), ...theirs.said('lost')]).toEqual([])
@@ -80,39 +80,39 @@ describe.each(kindsByTurn())('mixed pairs: $name', ({ name, kind }) => {
         const led: string[] = []
         const toTheirs: number[] = []
         const toOurs: number[] = []
-        let ours = await stage.start('mandate', 'ours', steadyLease)
+        let ours = await contest.start('mandate', 'ours', steadyLease)
         led.push((await ours.leads()).token)
-        let theirs = await stage.start(port, 'theirs', steadyLease)
+        let theirs = await contest.start(port, 'theirs', steadyLease)
         for (let turn = 0; turn < crashes; turn++) {
-          await stage.untilQueue(['theirs'])
+          await contest.untilQueue(['theirs'])
           await ours.kill()
           const next = await theirs.leads()
-          toTheirs.push(next.at - deadlineOf(await stage.log(), led.at(-1)))
+          toTheirs.push(next.at - deadlineOf(await contest.log(), led.at(-1)))
           led.push(next.token)
-          ours = await stage.start('mandate', 'ours', steadyLease)
-          await stage.untilQueue(['ours'])
+          ours = await contest.start('mandate', 'ours', steadyLease)
+          await contest.untilQueue(['ours'])
           await theirs.kill()
           const back = await ours.leads()
-          toOurs.push(back.at - deadlineOf(await stage.log(), led.at(-1)))
+          toOurs.push(back.at - deadlineOf(await contest.log(), led.at(-1)))
           led.push(back.token)
           // A port's dead process leaves its registration; ours swept it with its first lease.
-          expect(registeredMembers(await stage.log())).toEqual(['ours'])
-          theirs = await stage.start(port, 'theirs', steadyLease)
+          expect(registeredMembers(await contest.log())).toEqual(['ours'])
+          theirs = await contest.start(port, 'theirs', steadyLease)
         }
         tellTimes(`${name}, kill: ours to ${port}, past the deadline`, toTheirs)
         tellTimes(`${name}, kill: ${port} to ours, past the deadline`, toOurs)
         expect(Math.min(...toTheirs, ...toOurs), 'nobody was early').toBeGreaterThanOrEqual(0)
-        expect(tokensInOrder(await stage.log()).map(({ token }) => token)).toEqual(led)
+        expect(tokensInOrder(await contest.log()).map(({ token }) => token)).toEqual(led)
         await Promise.all([ours.end(), theirs.end()])
       })
 
       test.each(['mandate', port] as const)(
         'refuse the writes of a deposed leader of %s that wakes',
         async (deposed) => {
-          const old = await stage.start(deposed, 'old', steadyLease)
+          const old = await contest.start(deposed, 'old', steadyLease)
           const before = await old.leads()
-          const next = await stage.start(deposed === 'mandate' ? port : 'mandate', 'next', steadyLease)
-          await stage.untilQueue(['next'])
+          const next = await contest.start(deposed === 'mandate' ? port : 'mandate', 'next', steadyLease)
+          await contest.untilQueue(['next'])
           await old.hasWritten(before.token, 3)
           old.child.stop()
           const after = await next.leads()
@@ -124,7 +124,7 @@ describe.each(kindsByTurn())('mixed pairs: $name', ({ name, kind }) => {
           if (reason !== 'LEASE_EXPIRED') expect(reason).toMatch(fencedNames)
           await next.hasWritten(after.token, Number(next.said('wrote').at(-1)?.n ?? 0) + 3)
 
-          const log = await readCommittedLog(stage.bootstrap, stage.commands)
+          const log = await readCommittedLog(contest.bootstrap, contest.commands)
           const tokens = log
             .filter(({ outcome }) => outcome === 'committed')
             .map(({ value }) => String(JSON.parse(String(value)).token))
@@ -134,10 +134,10 @@ describe.each(kindsByTurn())('mixed pairs: $name', ({ name, kind }) => {
             after.token,
           ])
           // It comes back to the queue: ours, and a port whose registration we swept, by registering again.
-          await stage.untilQueue(['old'])
+          await contest.untilQueue(['old'])
           if (deposed !== 'mandate') await old.child.next('registered')
           const [again] = await Promise.all([old.leads(), next.call({ do: 'resign' })])
-          expect(tokensInOrder(await stage.log()).map(({ token }) => token)).toEqual([
+          expect(tokensInOrder(await contest.log()).map(({ token }) => token)).toEqual([
             before.token,
             after.token,
             again.token,
@@ -150,16 +150,16 @@ describe.each(kindsByTurn())('mixed pairs: $name', ({ name, kind }) => {
         ['mandate', port],
         [port, 'mandate'],
       ])('lead in the order of their offsets: %s before %s', async (...queue) => {
-        const holder = await stage.start('mandate', 'holder', longTurns)
+        const holder = await contest.start('mandate', 'holder', longTurns)
         const { token } = await holder.leads()
         const waiting = []
         for (const [index, implementation] of queue.entries()) {
-          waiting.push(await stage.start(implementation, `${index}-${implementation}`, longTurns))
-          await stage.untilQueue(waiting.map(({ memberId }) => memberId))
+          waiting.push(await contest.start(implementation, `${index}-${implementation}`, longTurns))
+          await contest.untilQueue(waiting.map(({ memberId }) => memberId))
         }
         const ranked = waiting.map(({ memberId }, rank) => ({ memberId, rank }))
         for (const member of waiting) {
-          const { roster } = await stage.untilAgreed(member)
+          const { roster } = await contest.untilAgreed(member)
           expect(roster.filter(({ rank }) => rank !== null)).toMatchObject(ranked)
         }
         const [first, second] = waiting
@@ -172,7 +172,7 @@ describe.each(kindsByTurn())('mixed pairs: $name', ({ name, kind }) => {
         const last = await second.leads()
         await second.hasWritten(last.token, 1)
 
-        const log = await stage.log()
+        const log = await contest.log()
         expect(tokensInOrder(log).map((entry) => entry.token)).toEqual([token, next.token, last.token])
         for (const [late, to, of] of [
           [next.at - deadlineOf(log, token), first, 'mandate'],
@@ -188,11 +188,11 @@ describe.each(kindsByTurn())('mixed pairs: $name', ({ name, kind }) => {
 
       test('never show a healthy leader of theirs as superseded, nor a fenced one as current', async () => {
         // On transaction.version 2 it is seen as current only from a renewal to the next write.
-        const theirs = await stage.start(port, 'theirs', { ...steadyLease, renewMs: 100 })
+        const theirs = await contest.start(port, 'theirs', { ...steadyLease, renewMs: 100 })
         const { token } = await theirs.leads()
         const seen = new Map<string, number>()
         const least = 50
-        await stage.until(
+        await contest.until(
           () =>
             theirs.said('wrote').length >= least &&
             [...seen.values()].reduce((sum, one) => sum + one, 0) >= least &&
@@ -207,12 +207,12 @@ describe.each(kindsByTurn())('mixed pairs: $name', ({ name, kind }) => {
         expect(seen.get('current') ?? 0).toBeGreaterThan(0)
 
         theirs.child.stop()
-        await mintByHand(stage.bootstrap, stage.role)
+        await mintByHand(contest.bootstrap, contest.role)
         for (let lookups = 0; lookups < least; lookups++) {
-          const { holder, current, authority } = await stage.describe()
+          const { holder, current, authority } = await contest.describe()
           expect({ holder, current }).toEqual({ holder: 'theirs', current: false })
           if (kind.transactionVersion < 2) expect(authority).toBe('superseded')
-          expect(await stage.observer.checkToken(stage.role, token)).not.toBe('current')
+          expect(await contest.observer.checkToken(contest.role, token)).not.toBe('current')
         }
         theirs.child.continue()
         expect(await theirs.loses(token)).toMatch(fencedNames)
@@ -220,46 +220,50 @@ describe.each(kindsByTurn())('mixed pairs: $name', ({ name, kind }) => {
       })
 
       test('read a role with everything in its history alike', async () => {
-        const aborter = await JavaMember.start({ bootstrap: stage.bootstrap, role: stage.role, memberId: 'aborter' })
-        const { partition } = stage
+        const aborter = await JavaMember.start({
+          bootstrap: contest.bootstrap,
+          role: contest.role,
+          memberId: 'aborter',
+        })
+        const { partition } = contest
         await aborter.call({ do: 'init' })
-        await aborter.call({ do: 'register', topic: stage.topic, partition })
+        await aborter.call({ do: 'register', topic: contest.topic, partition })
         await aborter.call({ do: 'begin' })
-        await aborter.call({ do: 'lease', topic: stage.topic, partition, leaseMs: 600_000 })
+        await aborter.call({ do: 'lease', topic: contest.topic, partition, leaseMs: 600_000 })
         await aborter.call({ do: 'abort' })
         await aborter.end()
-        const first = await stage.start('mandate', 'ours', longLease)
+        const first = await contest.start('mandate', 'ours', longLease)
         await first.leads()
-        const theirs = await stage.start(port, 'theirs', longLease)
-        await stage.untilQueue(['theirs'])
+        const theirs = await contest.start(port, 'theirs', longLease)
+        await contest.untilQueue(['theirs'])
         const [ledByThem] = await Promise.all([theirs.leads(), first.call({ do: 'resign' })])
         await first.end()
-        expect((await stage.untilAgreed(theirs)).token).toBe(ledByThem.token)
+        expect((await contest.untilAgreed(theirs)).token).toBe(ledByThem.token)
 
-        const ours = await stage.start('mandate', 'ours', longLease)
-        await stage.untilQueue(['ours'])
+        const ours = await contest.start('mandate', 'ours', longLease)
+        await contest.untilQueue(['ours'])
         const [led] = await Promise.all([ours.leads(), theirs.call({ do: 'resign' })])
         // Behind the lease's marker, or the port sees none and mints.
         await ours.hasWritten(led.token, 1)
         await theirs.call({ do: 'contend' })
         // One that has watched, and one that reads all of it now.
-        const late = await stage.start(port, 'late', longLease)
+        const late = await contest.start(port, 'late', longLease)
         await late.child.next('registered')
-        await stage.until(({ roster }) => roster.some(({ memberId }) => memberId === 'late'))
+        await contest.until(({ roster }) => roster.some(({ memberId }) => memberId === 'late'))
         const expected = {
           holder: 'ours',
           token: led.token,
-          term: tokensInOrder(await stage.log())
+          term: tokensInOrder(await contest.log())
             .at(-1)
             ?.term.toString(),
         }
-        expect(await stage.untilAgreed(theirs)).toMatchObject(expected)
-        expect(await stage.untilAgreed(late)).toMatchObject(expected)
+        expect(await contest.untilAgreed(theirs)).toMatchObject(expected)
+        expect(await contest.untilAgreed(late)).toMatchObject(expected)
         expect((await late.status()).roster.map(({ memberId }) => memberId).sort()).toEqual(['late', 'ours', 'theirs'])
 
         // The control: all of that was there to be read wrongly.
-        const records = (await readCommittedLog(stage.bootstrap, stage.topic)).filter(
-          ({ key }) => key !== null && decodeKey(key).role === stage.role,
+        const records = (await readCommittedLog(contest.bootstrap, contest.topic)).filter(
+          ({ key }) => key !== null && decodeKey(key).role === contest.role,
         )
         const kindOf = ({ key }: { key: Buffer | null }): string => (key === null ? '' : decodeKey(key).kind)
         expect(records.filter((record) => kindOf(record) === 'lease' && record.outcome === 'aborted')).not.toEqual([])

@@ -2,8 +2,9 @@
  * Each release with fleets and the current build, each as processes: they work in one fleet, and the current build
  * opens what the release stored.
  */
-import { Kafka, logLevel, Partitioners } from 'kafkajs'
+import { Partitioners } from 'kafkajs'
 import { beforeAll, describe, expect, type TestContext, test, vi } from 'vitest'
+import { kafkaAt } from '../../support/kafkajs.js'
 import { kindsOfReleases } from '../../support/kinds.js'
 import { committedRecords, guardedTopic } from '../../support/live-member.js'
 import { headerText } from '../../support/raw-log.js'
@@ -136,7 +137,7 @@ describe.each(cases)('$name', ({ kind, release }) => {
         const [a, b, c] = await Promise.all([start(one), start(other), start(one)])
         const shards = [0, 1]
         const input = await guardedTopic(cluster().bootstrap, shards.length)
-        const kafka = new Kafka({ brokers: [...cluster().bootstrap], logLevel: logLevel.NOTHING })
+        const kafka = kafkaAt(cluster().bootstrap)
         const producer = kafka.producer({ createPartitioner: Partitioners.DefaultPartitioner })
         await producer.connect()
         context.onTestFinished(() => producer.disconnect())

@@ -1,10 +1,11 @@
 /** Real Kafka, whose answers are changed as a server that clears transactional bits would give them. */
-import { Kafka, logLevel, Partitioners } from 'kafkajs'
+import { Partitioners } from 'kafkajs'
 import { expect, onTestFinished, test } from 'vitest'
 import { Fleet } from '../../../src/fleet/index.js'
 import { CoordinationClient } from '../../../src/index.js'
 import type { ConnectableCluster } from '../../../src/kafka/requests/connection.js'
 import { openKafkaConnection } from '../../../src/kafka/wire/connection.js'
+import { kafkaAt } from '../../support/kafkajs.js'
 import { warningsTo } from '../../support/logger.js'
 import { makeTopics } from '../../support/topics.js'
 import { describeWithKafka, freshName } from '../../tools/brokers/suites.js'
@@ -13,7 +14,7 @@ import { clearingBits } from './cleared-bits.js'
 describeWithKafka('cleared transactional bits', { nodes: 1, transactionVersion: 2 }, (cluster) => {
   test('stop a new member, and the records of an idempotent producer only warn it', async () => {
     const { bootstrap } = cluster()
-    const kafka = new Kafka({ brokers: [...bootstrap], logLevel: logLevel.NOTHING })
+    const kafka = kafkaAt(bootstrap)
     const direct: ConnectableCluster = { connectCluster: (runtime) => openKafkaConnection({ kafka, runtime }) }
     const [topic, name] = [freshName('cleared'), freshName('fleet')]
     const warnings: string[] = []

@@ -2,16 +2,16 @@
 
 import { once } from 'node:events'
 import { connect } from 'node:net'
-import { Kafka, logLevel } from 'kafkajs'
 import { describe, expect, onTestFinished, test } from 'vitest'
 import { CoordinationClient } from '../../../src/index.js'
 import { openKafkaConnection } from '../../../src/kafka/wire/connection.js'
-import { LiveStage } from '../../fleet/shards/live-stage.js'
+import { Pipeline } from '../../fleet/shards/pipeline.js'
 import { eventually } from '../../support/eventually.js'
 import { serverProfiles } from '../../support/frame-profiles.js'
 import { startFrameProxy } from '../../support/frame-proxy.js'
 import { makeTopic, registrationRecord, writePlainly } from '../../support/hand-writer.js'
 import { numbers } from '../../support/input-topic.js'
+import { kafkaAt } from '../../support/kafkajs.js'
 import { deleteTopics, makeTopics } from '../../support/topics.js'
 import { unmeasuredRuntime } from '../../support/unmeasured-runtime.js'
 import { apiKeys, encodeRequest, framed, parseAddress } from '../../support/wire.js'
@@ -20,7 +20,6 @@ import { describeWithKafka, freshName, sharedCluster } from '../../tools/brokers
 process.env.MANDATE_TEST_SERVER = 'redpanda'
 
 const kind = { nodes: 1, transactionVersion: 2 } as const
-const kafkaAt = (brokers: readonly string[]): Kafka => new Kafka({ brokers: [...brokers], logLevel: logLevel.NOTHING })
 
 async function makeAgain(brokers: readonly string[], topic: string): Promise<void> {
   const admin = kafkaAt(brokers).admin()
@@ -99,20 +98,20 @@ describeWithKafka('the profile of Redpanda', kind, (cluster) => {
 
     test.each(['runs', 'is down'])('is copied from its start by a shard that %s meanwhile', async (state) => {
       const { bootstrap } = cluster()
-      await using stage = await LiveStage.open(bootstrap, 1)
-      await stage.write(numbers(10))
-      const first = stage.lead()
-      await eventually(() => stage.hasNoLag())
+      await using pipeline = await Pipeline.open(bootstrap, 1)
+      await pipeline.write(numbers(10))
+      const first = pipeline.lead()
+      await eventually(() => pipeline.hasNoLag())
       if (state === 'is down') await first.close()
-      await makeAgain(bootstrap, stage.input)
-      const producer = stage.kafka.producer()
+      await makeAgain(bootstrap, pipeline.input)
+      const producer = pipeline.kafka.producer()
       await producer.connect()
-      await stage.write(numbers(length, 100), producer)
+      await pipeline.write(numbers(length, 100), producer)
       await producer.disconnect()
-      if (state === 'is down') stage.lead()
-      await eventually(async () => (await stage.copied()).includes(String(99 + length)))
-      expect(await stage.copied()).toEqual([...numbers(10), ...numbers(length, 100)])
-      expect(stage.warnings.join()).toContain('made again')
+      if (state === 'is down') pipeline.lead()
+      await eventually(async () => (await pipeline.copied()).includes(String(99 + length)))
+      expect(await pipeline.copied()).toEqual([...numbers(10), ...numbers(length, 100)])
+      expect(pipeline.warnings.join()).toContain('made again')
     })
   })
 })

@@ -5,10 +5,10 @@ import { eventually } from '../../support/eventually.js'
 import { isLongForm } from '../../support/form.js'
 import { startFrameProxy } from '../../support/frame-proxy.js'
 import { freshName } from '../../tools/brokers/suites.js'
+import { Audit } from './audit.js'
 import { documentedUsers, grantOf, type Right, rightsOf } from './documented-acls.js'
 import { placesOf } from './search.js'
 import type { SecuredBroker } from './secured-broker.js'
-import { Stage } from './stage.js'
 import { record, uses } from './uses.js'
 
 const isSameResource = (a: Right, b: Right): boolean => a.type === b.type && a.name === b.name
@@ -35,7 +35,7 @@ function lacksOf(who: string): readonly { title: string; missing: Right; permiss
   })
 }
 
-function expectedError(who: string, missing: Right, { names }: Stage): object {
+function expectedError(who: string, missing: Right, { names }: Audit): object {
   const wanted = missing.operation === 'DESCRIBE' && missing.type === 'Topic' ? 'READ' : missing.operation
   const operation = wanted.replace(/([A-Z])([A-Z]*)_?/g, (_, first: string, rest: string) => first + rest.toLowerCase())
   const { resourceName } = grantOf(missing, names)
@@ -54,50 +54,50 @@ export function aclCases(broker: () => SecuredBroker): void {
   })
 
   describe.each(Object.entries(uses))('%s', (who, use) => {
-    const newStage = (): Stage => new Stage(broker(), who.endsWith('installer') ? { topic: freshName('state') } : {})
+    const newAudit = (): Audit => new Audit(broker(), who.endsWith('installer') ? { topic: freshName('state') } : {})
 
     test('works with exactly the documented rights', async () => {
-      const stage = newStage()
-      await use(stage.client(await stage.userWith(rightsOf(who))), stage)
-      expect(placesOf(['AUTHORIZATION_FAILED'], stage.emitted)).toEqual([])
+      const audit = newAudit()
+      await use(audit.client(await audit.userWith(rightsOf(who))), audit)
+      expect(placesOf(['AUTHORIZATION_FAILED'], audit.emitted)).toEqual([])
     })
 
     for (const { title, missing, permissions } of lacksOf(who)) {
       test(`is told that it lacks ${title}`, async () => {
-        const stage = newStage()
-        const error = await stage.failure(use(stage.client(await stage.userWith(permissions)), stage))
-        expect(error).toMatchObject(expectedError(who, missing, stage))
+        const audit = newAudit()
+        const error = await audit.failure(use(audit.client(await audit.userWith(permissions)), audit))
+        expect(error).toMatchObject(expectedError(who, missing, audit))
       })
     }
   })
 
   test.each(['member', 'fleet member'])('the rights of a %s are enough to take over from a dead one', async (who) => {
-    const stage = new Stage(broker())
+    const audit = new Audit(broker())
     const proxy = await startFrameProxy(broker().bootstrap)
     onTestFinished(() => proxy.close())
     async function write(client: CoordinationClient): Promise<bigint> {
-      const fleet = who === 'member' ? undefined : stage.fleet(client)
+      const fleet = who === 'member' ? undefined : audit.fleet(client)
       await fleet?.join()
       return await eventually(async () => {
-        const holder = await (fleet?.open('acme') ?? client.acquire(stage.names.role))
+        const holder = await (fleet?.open('acme') ?? client.acquire(audit.names.role))
         await holder.send(record)
         return holder.term
       })
     }
     const timing = { leaseMs: 3_000, transactionTimeoutMs: 30_000 }
-    const term = await write(stage.client({ brokers: [...proxy.bootstrap] }, timing))
+    const term = await write(audit.client({ brokers: [...proxy.bootstrap] }, timing))
     await proxy.close()
-    expect(await write(stage.client(await stage.userWith(rightsOf(who)), timing))).toBeGreaterThan(term)
+    expect(await write(audit.client(await audit.userWith(rightsOf(who)), timing))).toBeGreaterThan(term)
   })
 
   test('doctor checks a state topic with READ and DESCRIBE_CONFIGS, and does not see it without any', async () => {
-    const stage = new Stage(broker(), { topic: freshName('state') })
-    await stage.client().prepareTopic({ durable: [stage.names.fleet], statePartitions: 1 })
+    const audit = new Audit(broker(), { topic: freshName('state') })
+    await audit.client().prepareTopic({ durable: [audit.names.fleet], statePartitions: 1 })
     const rights = rightsOf('durable member').filter(({ who }) => who === 'durable member')
     async function findingsWith(...operations: readonly string[]): Promise<readonly string[]> {
       const granted = rights.filter(({ operation }) => operations.includes(operation))
-      const findings = await stage.client(await stage.userWith([...rightsOf('doctor'), ...granted])).verify()
-      return findings.filter(({ topic }) => topic?.endsWith(stage.names.fleet)).map(({ code }) => code)
+      const findings = await audit.client(await audit.userWith([...rightsOf('doctor'), ...granted])).verify()
+      return findings.filter(({ topic }) => topic?.endsWith(audit.names.fleet)).map(({ code }) => code)
     }
     expect(await findingsWith()).toEqual([])
     expect(await findingsWith('READ', 'DESCRIBE_CONFIGS')).toEqual(['write-held-widely', 'topic-size'])
@@ -106,17 +106,17 @@ export function aclCases(broker: () => SecuredBroker): void {
   })
 
   test('doctor checks everything with the documented rights, and names each that it lacks', async () => {
-    const stage = new Stage(broker(), { topic: freshName('state') })
-    await stage.client().acquire(stage.names.role)
+    const audit = new Audit(broker(), { topic: freshName('state') })
+    await audit.client().acquire(audit.names.role)
     async function complaints(permissions: readonly Right[]): Promise<string> {
-      const findings = await stage.client(await stage.userWith(permissions)).verify()
-      stage.emitted.health.push(findings)
+      const findings = await audit.client(await audit.userWith(permissions)).verify()
+      audit.emitted.health.push(findings)
       const lacks = findings.filter(({ code }) => code === 'not-checked' || code === 'permission-missing')
       return lacks.map(({ wanted, remedy }) => `${wanted}; ${remedy}`).join('\n')
     }
     expect(await complaints(rightsOf('doctor'))).toBe('')
     for (const { missing, permissions } of lacksOf('doctor')) {
-      const name = missing.type === 'Cluster' ? 'the cluster' : `'${grantOf(missing, stage.names).resourceName}'`
+      const name = missing.type === 'Cluster' ? 'the cluster' : `'${grantOf(missing, audit.names).resourceName}'`
       const mayDescribe = permissions.some((right) => isSameResource(right, missing))
       const operation = mayDescribe ? missing.operation.replace('_', '') : 'DESCRIBE'
       expect.soft(await complaints(permissions)).toMatch(new RegExp(`${operation} on (\\w+ )?${name}`, 'i'))

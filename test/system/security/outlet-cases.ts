@@ -4,12 +4,12 @@ import { exitCodes } from '../../../src/cli/exit-codes.js'
 import { endRunningAfterEach, startMandate } from '../../cli/mandate.js'
 import { eventually } from '../../support/eventually.js'
 import { freshName } from '../../tools/brokers/suites.js'
+import { Audit } from './audit.js'
 import { rightsOf } from './documented-acls.js'
 import { placesOf } from './search.js'
 import { password, type SecuredBroker, wrongPassword } from './secured-broker.js'
-import { Stage } from './stage.js'
 
-function start({ broker }: Stage, [subcommand = '', ...words]: readonly string[], secret = password) {
+function start({ broker }: Audit, [subcommand = '', ...words]: readonly string[], secret = password) {
   const environment = {
     KAFKA_BROKERS: broker.address,
     KAFKA_SASL_MECHANISM: 'SCRAM-SHA-512',
@@ -23,15 +23,15 @@ function start({ broker }: Stage, [subcommand = '', ...words]: readonly string[]
   return startMandate([...subcommand.split(' '), '--log-level', 'debug', ...words], { environment })
 }
 
-async function exitCodeOf(stage: Stage, words: readonly string[], secret?: string): Promise<number | null> {
-  const finished = await start(stage, words, secret).finished
-  stage.emitted.commands.push(finished)
+async function exitCodeOf(audit: Audit, words: readonly string[], secret?: string): Promise<number | null> {
+  const finished = await start(audit, words, secret).finished
+  audit.emitted.commands.push(finished)
   return finished.code
 }
 
-async function browse(stage: Stage): Promise<void> {
-  const { role, fleet } = stage.names
-  const running = start(stage, ['console', '--port', '0'])
+async function browse(audit: Audit): Promise<void> {
+  const { role, fleet } = audit.names
+  const running = start(audit, ['console', '--port', '0'])
   const url = await running.line((line) => line.startsWith('http'))
   const ofFleet = ['members', 'entities', 'entity', 'history'].map(
     (view) => `api/fleet/${view}?fleet=${fleet}&entity=acme`,
@@ -39,14 +39,14 @@ async function browse(stage: Stage): Promise<void> {
   for (const path of ['', 'api/roles', `api/roles/${role}`, `api/runs?role=${role}`, ...ofFleet, 'healthz']) {
     await eventually(async () => {
       const response = await fetch(url + path)
-      stage.emitted.console.push([...response.headers], await response.text())
+      audit.emitted.console.push([...response.headers], await response.text())
       expect([path, response.status]).toEqual([path, 200])
     })
   }
   const events = await fetch(`${url}api/events`)
   running.process.kill()
-  stage.emitted.console.push(await events.text())
-  stage.emitted.commands.push(await running.finished)
+  audit.emitted.console.push(await events.text())
+  audit.emitted.commands.push(await running.finished)
 }
 
 export function outletCases(broker: () => SecuredBroker): void {
@@ -54,28 +54,28 @@ export function outletCases(broker: () => SecuredBroker): void {
 
   test('the search finds a planted secret in every outlet, and no credential in any', async () => {
     const planted = freshName('planted-secret')
-    const stage = new Stage(broker(), { role: planted })
-    const config = await stage.userWith([...rightsOf('job observer'), ...rightsOf('fleet observer')], 'app')
-    const leader = stage.client()
+    const audit = new Audit(broker(), { role: planted })
+    const config = await audit.userWith([...rightsOf('job observer'), ...rightsOf('fleet observer')], 'app')
+    const leader = audit.client()
     await leader.acquire(planted)
-    await stage.failure(stage.client({ ...config, clientId: planted }).depose(planted))
-    await stage.owner()
-    await browse(stage)
-    expect(await exitCodeOf(stage, ['describe', planted])).toBe(0)
-    stage.emitted.health.push(leader.health())
-    const silent = Object.entries(stage.emitted).filter(([, emitted]) => placesOf([planted], emitted).length === 0)
+    await audit.failure(audit.client({ ...config, clientId: planted }).depose(planted))
+    await audit.owner()
+    await browse(audit)
+    expect(await exitCodeOf(audit, ['describe', planted])).toBe(0)
+    audit.emitted.health.push(leader.health())
+    const silent = Object.entries(audit.emitted).filter(([, emitted]) => placesOf([planted], emitted).length === 0)
     expect(silent.map(([outlet]) => outlet)).toEqual([])
   })
 
   test('commands show no credential when they succeed, lack a right or are refused', async () => {
-    const stage = new Stage(broker())
-    const { role, fleet } = stage.names
-    await stage.userWith([...rightsOf('member'), ...rightsOf('fleet operator')], 'app')
-    await stage.owner()
-    expect(await exitCodeOf(stage, ['run', role, '--', 'true'])).toBe(0)
-    expect(await exitCodeOf(stage, ['fleet drain', fleet, 'owner', '--wait-ms', '120000'])).toBe(0)
-    expect(await exitCodeOf(stage, ['doctor'])).toBe(exitCodes.warnings)
-    expect(await exitCodeOf(stage, ['describe', 'foreign'])).toBe(exitCodes.refused)
-    expect(await exitCodeOf(stage, ['roles'], wrongPassword)).toBe(exitCodes.refused)
+    const audit = new Audit(broker())
+    const { role, fleet } = audit.names
+    await audit.userWith([...rightsOf('member'), ...rightsOf('fleet operator')], 'app')
+    await audit.owner()
+    expect(await exitCodeOf(audit, ['run', role, '--', 'true'])).toBe(0)
+    expect(await exitCodeOf(audit, ['fleet drain', fleet, 'owner', '--wait-ms', '120000'])).toBe(0)
+    expect(await exitCodeOf(audit, ['doctor'])).toBe(exitCodes.warnings)
+    expect(await exitCodeOf(audit, ['describe', 'foreign'])).toBe(exitCodes.refused)
+    expect(await exitCodeOf(audit, ['roles'], wrongPassword)).toBe(exitCodes.refused)
   })
 }

@@ -5,10 +5,11 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import type { AclEntry, KafkaConfig, SASLOptions } from 'kafkajs'
-import { AclPermissionTypes, Kafka, logLevel } from 'kafkajs'
+import { AclPermissionTypes } from 'kafkajs'
 import { storable } from '../../support/acl-names.js'
 import { selfSignedCertificate } from '../../support/certificate.js'
 import { freePorts } from '../../support/free-ports.js'
+import { kafkaAt } from '../../support/kafkajs.js'
 import { type KafkaKind, keystoreSettings, startCluster } from '../../tools/brokers/cluster.js'
 
 export type Grant = Pick<AclEntry, 'operation' | 'resourceType' | 'resourceName' | 'resourcePatternType'>
@@ -75,7 +76,7 @@ export async function startSecuredBroker(
     },
   }).finally(() => rmSync(folder, { recursive: true }))
   const { bootstrap, nodes } = cluster
-  const admin = new Kafka({ brokers: [...bootstrap], logLevel: logLevel.NOTHING }).admin()
+  const admin = kafkaAt(bootstrap).admin()
   await admin.connect()
   const sealed = createPrivateKey(app.key).export({ type: 'pkcs8', format: 'pem', cipher: 'aes-256-cbc', passphrase })
   const ssl = { ca: own.cert, cert: app.cert, key: String(sealed), passphrase }

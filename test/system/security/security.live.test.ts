@@ -1,19 +1,19 @@
 /** docs/operations/security.md on a real broker. The cases stand in files of their own, and share one start of it. */
 
-import { Kafka, logLevel } from 'kafkajs'
 import { afterAll, beforeAll, describe } from 'vitest'
 import { CoordinationClient } from '../../../src/index.js'
 import { describeUnless } from '../../support/describe-unless.js'
+import { kafkaAt } from '../../support/kafkajs.js'
 import { kindsByTurn } from '../../support/kinds.js'
 import { makeTopics } from '../../support/topics.js'
 import type { KafkaKind } from '../../tools/brokers/cluster.js'
 import { findProgram } from '../../tools/brokers/requirements.js'
 import { describeWithBrokers } from '../../tools/brokers/suites.js'
 import { aclCases } from './acl-cases.js'
+import { topics } from './audit.js'
 import { logInCases } from './log-in-cases.js'
 import { outletCases } from './outlet-cases.js'
 import { type SecuredBroker, startSecuredBroker } from './secured-broker.js'
-import { topics } from './stage.js'
 import { trustCases } from './trust-cases.js'
 
 describeUnless(findProgram('openssl') === undefined ? 'no openssl on the PATH' : undefined, 'security', () => {
@@ -28,8 +28,7 @@ function suite(kind: KafkaKind): void {
       broker.bootstrap,
       Object.values(topics).map((topic) => ({ topic, numPartitions: 1 })),
     )
-    const kafka = new Kafka({ brokers: [...broker.bootstrap], logLevel: logLevel.NOTHING })
-    await using client = new CoordinationClient({ kafka, requestTimeoutMs: 30_000 })
+    await using client = new CoordinationClient({ kafka: kafkaAt(broker.bootstrap), requestTimeoutMs: 30_000 })
     await client.prepareTopic({ fleet: true, notes: true })
     await client.lead('shop', (leadership) =>
       leadership.send({ topic: topics.input, messages: [{ key: 'a', value: 'order' }] }),

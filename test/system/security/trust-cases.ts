@@ -8,31 +8,31 @@ import { parseMemberId } from '../../../src/format/names.js'
 import { eventually } from '../../support/eventually.js'
 import { readCommittedLog } from '../../support/raw-log.js'
 import { freshName } from '../../tools/brokers/suites.js'
+import { Audit, serve } from './audit.js'
 import { rightsOf } from './documented-acls.js'
 import type { SecuredBroker } from './secured-broker.js'
-import { Stage, serve } from './stage.js'
 
 const topic = '__coordination_fleet'
 
 export function trustCases(broker: () => SecuredBroker): void {
   test('the operator of one fleet can bar a member of another, unless that has a topic of its own', async () => {
-    const config = await new Stage(broker()).userWith(rightsOf('fleet operator'))
-    const bar = (stage: Stage) => stage.fleet(stage.client(config)).drain('owner', { forGood: true })
-    const beside = new Stage(broker())
+    const config = await new Audit(broker()).userWith(rightsOf('fleet operator'))
+    const bar = (audit: Audit) => audit.fleet(audit.client(config)).drain('owner', { forGood: true })
+    const beside = new Audit(broker())
     const owner = await beside.owner()
     await bar(beside)
     await eventually(async () => expect(await owner.members()).toMatchObject([{ state: 'gone' }]))
 
-    const apart = new Stage(broker(), { topic: freshName('state') })
+    const apart = new Audit(broker(), { topic: freshName('state') })
     await apart.owner()
     expect(await apart.failure(bar(apart))).toMatchObject({ code: 'UNAUTHORIZED' })
   })
 
   test('doctor warns if everybody may write to it', async () => {
-    const stage = new Stage(broker(), { topic: freshName('state') })
-    const client = stage.client()
+    const audit = new Audit(broker(), { topic: freshName('state') })
+    const client = audit.client()
     const { fleetTopic } = await client.prepareTopic({ fleet: true })
-    await stage.userWith([{ operation: 'WRITE', type: 'Topic', name: topic }], '*')
+    await audit.userWith([{ operation: 'WRITE', type: 'Topic', name: topic }], '*')
     const warnings = (await client.verify()).filter(
       ({ code, severity }) => code === 'write-held-widely' && severity === 'warning',
     )
@@ -40,14 +40,14 @@ export function trustCases(broker: () => SecuredBroker): void {
   })
 
   test('the member of one fleet can change the rows of another, but only in a transaction', async () => {
-    const [stage, neighbour] = [new Stage(broker()), new Stage(broker())]
-    const owner = await stage.owner()
-    const gateway = stage.fleet(stage.client())
+    const [audit, neighbour] = [new Audit(broker()), new Audit(broker())]
+    const owner = await audit.owner()
+    const gateway = audit.fleet(audit.client())
     const answer = async (): Promise<string> => {
       await gateway.members()
       return await (await gateway.fetch('acme', '/')).text()
     }
-    const fleet = parseFleetName(stage.names.fleet)
+    const fleet = parseFleetName(audit.names.fleet)
     const key = Buffer.from(encodeFleetKey({ kind: 'member', fleet, member: parseMemberId('owner') }))
     const rows = async () => (await readCommittedLog(broker().bootstrap, topic)).filter((row) => row.key?.equals(key))
     const [first] = await rows()
@@ -73,6 +73,6 @@ export function trustCases(broker: () => SecuredBroker): void {
     await transaction.send({ topic, messages: [forged, { key: entity, value: 'unreadable', partition }] })
     await transaction.commit()
     await eventually(async () => expect(await answer()).toBe('neighbour'))
-    expect(await stage.failure(owner.open('globex'))).toMatchObject({ code: 'NOT_OWNER' })
+    expect(await audit.failure(owner.open('globex'))).toMatchObject({ code: 'NOT_OWNER' })
   })
 }

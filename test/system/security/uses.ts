@@ -9,9 +9,9 @@ import type { CoordinationClient, GuardedRecord, Leadership } from '../../../src
 import { isCoordinationError } from '../../../src/index.js'
 import { LeaseStore } from '../../../src/leases/index.js'
 import { eventually } from '../../support/eventually.js'
-import { type Stage, topics } from './stage.js'
+import { type Audit, topics } from './audit.js'
 
-type Use = (client: CoordinationClient, stage: Stage) => Promise<void>
+type Use = (client: CoordinationClient, audit: Audit) => Promise<void>
 
 export const record: GuardedRecord = { topic: topics.output, messages: [{ value: 'invoice' }] }
 
@@ -24,7 +24,7 @@ export const lead: Use = async (client, { names }) => {
   await eventually(async () => expect(await client.describe(names.role)).toMatchObject({ state: 'vacant' }))
 }
 
-const leaderOf = (stage: Stage) => stage.client(undefined, { memberId: 'leader' }).acquire(stage.names.role)
+const leaderOf = (audit: Audit) => audit.client(undefined, { memberId: 'leader' }).acquire(audit.names.role)
 
 /** Stops a loop after its first work, and rejects if that threw: `schedule` and `fleet.lead` would log the error and go on. */
 async function firstRun<T>(
@@ -43,7 +43,7 @@ async function firstRun<T>(
   expect(await Promise.all(runs)).toHaveLength(1)
 }
 
-async function countOnce(client: CoordinationClient, { names }: Stage): Promise<Fleet<undefined, { count: number }>> {
+async function countOnce(client: CoordinationClient, { names }: Audit): Promise<Fleet<undefined, { count: number }>> {
   const durable = { initial: () => ({ count: 0 }), partitions: 1 }
   const fleet = new Fleet({ client, name: names.fleet, placement: 'here', durable })
   await fleet.join()
@@ -83,8 +83,8 @@ export const uses: Readonly<Record<string, Use>> = {
     expect(await client.runs(names.role)).toContainEqual(expect.objectContaining({ outcome: 'done' }))
   },
 
-  async observer(client, stage) {
-    const { role, token, term } = await leaderOf(stage)
+  async observer(client, audit) {
+    const { role, token, term } = await leaderOf(audit)
     expect(await client.describe(role)).toMatchObject({ term })
     expect(await client.roles()).toContainEqual(expect.objectContaining({ role, term }))
     expect(await client.history(role)).toMatchObject([{ term }])
@@ -92,21 +92,21 @@ export const uses: Readonly<Record<string, Use>> = {
     await client.checkToken(role, token)
   },
 
-  async 'job observer'(client, stage) {
-    const leadership = await leaderOf(stage)
+  async 'job observer'(client, audit) {
+    const leadership = await leaderOf(audit)
     await leadership.note('sent')
     expect(await client.describe(leadership.role, { notes: true })).toMatchObject({ note: { text: 'sent' } })
     expect(await client.runs(leadership.role)).toEqual([])
   },
 
-  async operator(client, stage) {
-    const leadership = await leaderOf(stage)
+  async operator(client, audit) {
+    const leadership = await leaderOf(audit)
     await client.depose(leadership.role)
-    expect(await stage.failure(leadership.send(record))).toMatchObject({ code: 'FENCED' })
+    expect(await audit.failure(leadership.send(record))).toMatchObject({ code: 'FENCED' })
   },
 
-  async 'fleet member'(client, stage) {
-    const fleet = stage.fleet(client)
+  async 'fleet member'(client, audit) {
+    const fleet = audit.fleet(client)
     await fleet.join()
     {
       await using handle = await fleet.open('acme')
@@ -117,10 +117,10 @@ export const uses: Readonly<Record<string, Use>> = {
     await eventually(async () => expect(await fleet.members()).toEqual([]))
   },
 
-  async 'shard reader'(client, stage) {
-    const { input, group } = stage.names
+  async 'shard reader'(client, audit) {
+    const { input, group } = audit.names
     await firstRun<Shard>(
-      (work, options) => stage.fleet(client).lead('copies', 1, work, options),
+      (work, options) => audit.fleet(client).lead('copies', 1, work, options),
       async (shard) => {
         for await (const { offsets } of shard.read(input, { groupId: group })) {
           expect((await shard.table(input)).size).toBe(1)
@@ -131,31 +131,31 @@ export const uses: Readonly<Record<string, Use>> = {
     )
   },
 
-  async 'durable member'(client, stage) {
-    await stage.client().prepareTopic({ durable: [stage.names.fleet], statePartitions: 1 })
-    const fleet = await countOnce(client, stage)
+  async 'durable member'(client, audit) {
+    await audit.client().prepareTopic({ durable: [audit.names.fleet], statePartitions: 1 })
+    const fleet = await countOnce(client, audit)
     await fleet.forget('acme')
     await fleet.leave()
   },
 
-  async 'state reader'(client, stage) {
-    await countOnce(stage.client(), stage)
-    expect(String((await storedState(client, stage.names.fleet, 'acme')).message?.value)).toBe('{"count":1}')
+  async 'state reader'(client, audit) {
+    await countOnce(audit.client(), audit)
+    expect(String((await storedState(client, audit.names.fleet, 'acme')).message?.value)).toBe('{"count":1}')
   },
 
-  async gateway(client, stage) {
-    await stage.owner()
-    const fleet = stage.fleet(client)
+  async gateway(client, audit) {
+    await audit.owner()
+    const fleet = audit.fleet(client)
     expect(await (await fleet.fetch('acme', '/')).text()).toBe('owner')
     // A watch waits for the owner's lease, which a gateway reads in the background.
     await fleet.watch('acme').next()
-    const logged = stage.emitted.errors.find((error) => isCoordinationError(error, 'UNAUTHORIZED'))
+    const logged = audit.emitted.errors.find((error) => isCoordinationError(error, 'UNAUTHORIZED'))
     if (logged !== undefined) throw logged
   },
 
-  async 'fleet observer'(client, stage) {
-    await stage.owner()
-    const fleet = stage.fleet(client)
+  async 'fleet observer'(client, audit) {
+    await audit.owner()
+    const fleet = audit.fleet(client)
     const owned = { owner: 'owner' }
     expect(await fleet.members()).toMatchObject([{ memberId: 'owner' }])
     expect(await fleet.describe('acme')).toMatchObject(owned)
@@ -165,12 +165,12 @@ export const uses: Readonly<Record<string, Use>> = {
     expect(await fleet.plan()).toEqual([])
   },
 
-  async 'fleet operator'(client, stage) {
-    await stage.owner()
-    const fleet = stage.fleet(client)
+  async 'fleet operator'(client, audit) {
+    await audit.owner()
+    const fleet = audit.fleet(client)
     await fleet.setWeight('owner', 2)
     await fleet.members()
-    await stage.fleet(stage.client(undefined, { memberId: 'second' })).join()
+    await audit.fleet(audit.client(undefined, { memberId: 'second' })).join()
     await fleet.move('acme', { to: 'second' })
     await fleet.drain('owner')
     await eventually(async () =>

@@ -3,9 +3,10 @@ import { appendFileSync, mkdtempSync, readdirSync, rmSync, statSync } from 'node
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { setTimeout as delay } from 'node:timers/promises'
-import { Kafka, logLevel, Partitioners } from 'kafkajs'
+import { type Kafka, Partitioners } from 'kafkajs'
 import { CoordinationClient } from '../../../src/index.js'
 import { holdsWithin } from '../../support/holds-within.js'
+import { kafkaAt } from '../../support/kafkajs.js'
 import { readCommittedLog } from '../../support/raw-log.js'
 import { configureTopics, makeTopics } from '../../support/topics.js'
 import { startCluster } from '../../tools/brokers/cluster.js'
@@ -31,7 +32,7 @@ export async function runSoak(seconds: number, folder: string): Promise<Outcome>
   const cluster = await startCluster({ nodes: 1, transactionVersion: isKafkaBefore('4.0') ? 0 : 2, overrides })
   try {
     const { bootstrap } = cluster
-    const kafka = new Kafka({ brokers: [...bootstrap], logLevel: logLevel.NOTHING })
+    const kafka = kafkaAt(bootstrap)
     await prepareTopics(kafka, bootstrap)
     await using pods = new Pods(bootstrap, join(folder, 'pods.log'))
     await pods.start()

@@ -1,11 +1,11 @@
 import { setTimeout as delay } from 'node:timers/promises'
-import { Kafka, logLevel } from 'kafkajs'
 import { afterAll, describe, expect, test } from 'vitest'
 import type { ClientOptions } from '../../../src/index.js'
-import { CoordinationClient, parseRole, rolePartition } from '../../../src/index.js'
+import { type CoordinationClient, parseRole, rolePartition } from '../../../src/index.js'
 import { aborted } from '../../support/aborted.js'
 import { isLongForm, rounds, tell, testWhere } from '../../support/form.js'
 import { kindsByTurn, losesMarkers } from '../../support/kinds.js'
+import { useLiveClients } from '../../support/live.js'
 import { describeRoles } from '../../support/lookup.js'
 import {
   coordinatorPartition,
@@ -109,14 +109,9 @@ describe('the judgement', () => {
 
 /** Clients that end with the suite. */
 function clientsOf(cluster: () => KafkaCluster) {
-  const clients: CoordinationClient[] = []
-  afterAll(() => Promise.all(clients.map((client) => client.close())))
-  return (topic: string, memberId: string, options: Partial<ClientOptions> = {}): CoordinationClient => {
-    const kafka = new Kafka({ brokers: [...cluster().bootstrap], logLevel: logLevel.NOTHING })
-    const client = new CoordinationClient({ kafka, memberId, topic, ...lease, ...options })
-    clients.push(client)
-    return client
-  }
+  const newClient = useLiveClients(cluster, afterAll)
+  return (topic: string, memberId: string, options: Partial<ClientOptions> = {}): CoordinationClient =>
+    newClient({ memberId, topic, ...lease, ...options })
 }
 
 async function coordinationTopic({ bootstrap, nodes }: KafkaCluster): Promise<string> {

@@ -2,10 +2,10 @@
  * A leader made of Kafka's Java producer, whose epoch rises with each transaction: once deposed it can neither write nor take over the
  * token of its successor, because an acquire after it mints twice (I3).
  */
-import { Kafka, logLevel } from 'kafkajs'
 import { afterEach, beforeAll, describe, expect, test } from 'vitest'
 import { CoordinationClient } from '../../../src/index.js'
 import { HandMade, pairOf, untilIdle } from '../../support/hand-made.js'
+import { kafkaAt } from '../../support/kafkajs.js'
 import { kinds, knowsTransactionVersion2 } from '../../support/kinds.js'
 import { guardedTopic, oneRecord } from '../../support/live-member.js'
 import { describeRoles, lookWhenFinished } from '../../support/lookup.js'
@@ -35,8 +35,7 @@ describe.each(kinds())('$name', ({ kind }) => {
     })
 
     function clientOf(memberId: string): CoordinationClient {
-      const kafka = new Kafka({ brokers: [...cluster().bootstrap], logLevel: logLevel.NOTHING })
-      return new CoordinationClient({ kafka, memberId, topic, ...ours })
+      return new CoordinationClient({ kafka: kafkaAt(cluster().bootstrap), memberId, topic, ...ours })
     }
 
     /** A Java member that leads: registered, a lease committed, a guarded record written. */

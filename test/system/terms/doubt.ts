@@ -3,12 +3,12 @@
  * holds, and every request that went over a proxy.
  */
 
-import { Kafka, logLevel } from 'kafkajs'
 import { expect } from 'vitest'
 import { CoordinationClient, isCoordinationError, type Leadership } from '../../../src/index.js'
 import { aborted } from '../../support/aborted.js'
 import type { FrameProxy, ProxiedRequest } from '../../support/frame-proxy.js'
 import { type Pair, pairIn } from '../../support/hand-made.js'
+import { kafkaAt } from '../../support/kafkajs.js'
 import type { RawRecord } from '../../support/raw-log.js'
 
 export interface LeaderOptions {
@@ -43,7 +43,7 @@ export class Leader {
   readonly #done: Promise<unknown>
 
   constructor({ bootstrap, role, ...options }: LeaderOptions) {
-    const kafka = new Kafka({ brokers: [...bootstrap], logLevel: logLevel.NOTHING })
+    const kafka = kafkaAt(bootstrap)
     this.client = new CoordinationClient({ kafka, partitions: 1, ...options })
     this.#done = this.client.lead(
       role,

@@ -3,13 +3,12 @@
  * coordinator has forgotten. The term rises all the same, and whoever led before is refused.
  */
 import { setTimeout as delay } from 'node:timers/promises'
-import { Kafka, logLevel } from 'kafkajs'
 import { afterEach, describe, expect, test } from 'vitest'
-import type { ClientOptions, FencingToken } from '../../../src/index.js'
-import { CoordinationClient } from '../../../src/index.js'
+import type { ClientOptions, CoordinationClient, FencingToken } from '../../../src/index.js'
 import { roleInLog, tokensInOrder } from '../../support/coordination-topic.js'
 import { isLongForm, tell, testWhere } from '../../support/form.js'
 import { kindsByTurn } from '../../support/kinds.js'
+import { useLiveClients } from '../../support/live.js'
 import { guardedTopic, Member, oneRecord } from '../../support/live-member.js'
 import { describeRoles } from '../../support/lookup.js'
 import type { MintedPair } from '../../support/mints.js'
@@ -43,20 +42,17 @@ interface Stage {
 /** Clients and members that end with the test. */
 function staged(bootstrap: () => readonly string[]): () => Stage {
   const topic = freshName('coordination')
-  const clients: CoordinationClient[] = []
   const members: Member[] = []
   afterEach(async () => {
-    await Promise.all(clients.splice(0).map((client) => client.close()))
     await Promise.all(members.splice(0).map((member) => member.discard()))
   })
+  // Hooks run in reverse order, so the clients end before the members.
+  const newClient = useLiveClients(() => ({ bootstrap: bootstrap() }))
   return () => ({
     bootstrap: bootstrap(),
     topic,
     clientOf(memberId, options = longLease) {
-      const kafka = new Kafka({ brokers: [...bootstrap()], logLevel: logLevel.NOTHING })
-      const client = new CoordinationClient({ kafka, topic, memberId, ...options })
-      clients.push(client)
-      return client
+      return newClient({ topic, memberId, ...options })
     },
     async hastyMember(memberId) {
       const member = await Member.start({ brokers: bootstrap(), topic, memberId, ...hasty })

@@ -8,10 +8,11 @@ import { describe, expect, test } from 'vitest'
 import type { LeadershipState } from '../../../src/index.js'
 import { isLongForm, rounds, tell } from '../../support/form.js'
 import { kindsByTurn } from '../../support/kinds.js'
+import { LiveClients } from '../../support/live.js'
 import { leadersOf, placedTopic, reorderReplicas } from '../../support/placement.js'
 import { onlyPartition, WireConnection, WireWriter } from '../../support/wire.js'
 import { describeWithKafka, freshName } from '../../tools/brokers/suites.js'
-import { Stage, who } from './stage.js'
+import { who } from './who.js'
 
 const moves = rounds(5, 20)
 const lease = { leaseMs: 30_000, renewIntervalMs: 10_000, staggerMs: 500 }
@@ -38,14 +39,14 @@ describe.each(suites)('on $name', ({ name: kindName, kind }) => {
       const ids = bootstrap.map((_, index) => index + 1)
       const topic = freshName('coordination')
       await placedTopic(bootstrap, topic, [ids], { 'cleanup.policy': 'compact', 'min.insync.replicas': '2' })
-      const stage = new Stage(bootstrap, { ...lease, topic })
+      const clients = new LiveClients(bootstrap, { ...lease, topic })
       const connections = await Promise.all(
         bootstrap.map(async (address, index) => [index + 1, await WireConnection.open(address)] as const),
       )
       try {
         const role = freshName('role')
-        const leadership = await stage.client('leader').client.acquire(role)
-        const watcher = stage.client('watcher')
+        const leadership = await clients.watched('leader').client.acquire(role)
+        const watcher = clients.watched('watcher')
         const truth = who(await watcher.client.describe(role))
         expect(truth).toMatchObject({ holder: 'leader', term: leadership.term, authority: 'current' })
         const states = new Set<LeadershipState>()
@@ -74,7 +75,7 @@ describe.each(suites)('on $name', ({ name: kindName, kind }) => {
           const watching = (async () => {
             for (const until = performance.now() + 1_500; performance.now() < until; ) {
               // While the leader moves nobody may be able to tell.
-              const end = await endOf(stage.kafka, topic).catch(() => -1n)
+              const end = await endOf(clients.kafka, topic).catch(() => -1n)
               if (end > seen) seen = end
               const told = await highWatermark(connection, topic, seen)
               if (told !== undefined && told < seen) {
@@ -98,12 +99,12 @@ describe.each(suites)('on $name', ({ name: kindName, kind }) => {
         expect([...states], 'never vacant, and never read again').not.toContain('vacant')
         expect([...states]).not.toContain('unknown')
         await leadership.renew()
-        const fresh = stage.client('fresh')
+        const fresh = clients.watched('fresh')
         expect(who(await fresh.client.describe(role))).toEqual(truth)
         expect(await fresh.client.tryAcquire(role)).toBeUndefined()
       } finally {
         for (const [, connection] of connections) connection.close()
-        await stage.close()
+        await clients.close()
       }
     })
   })

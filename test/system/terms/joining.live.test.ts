@@ -1,11 +1,11 @@
 /**
  * A partition that is followed while the long poll of its broker is in flight: its records are read at once, not when that poll ends.
  */
-import { Kafka, logLevel } from 'kafkajs'
 import { describe, expect, test } from 'vitest'
 import { CoordinationClient, rolePartition } from '../../../src/index.js'
 import { percentile, tell } from '../../support/form.js'
 import { startFrameProxy } from '../../support/frame-proxy.js'
+import { kafkaAt } from '../../support/kafkajs.js'
 import { kindsByTurn } from '../../support/kinds.js'
 import { describeWithKafka, freshName } from '../../tools/brokers/suites.js'
 
@@ -29,7 +29,7 @@ describe.each(kindsByTurn())('$name', ({ name, kind }) => {
   describeWithKafka('a partition that joins a running long poll', kind, (cluster) => {
     test('is read at once, by a leader and by an observer', async () => {
       const proxy = await startFrameProxy(cluster().bootstrap)
-      const kafka = new Kafka({ brokers: [...proxy.bootstrap], logLevel: logLevel.NOTHING })
+      const kafka = kafkaAt(proxy.bootstrap)
       const topic = freshName('coordination')
       const [leader, observer] = ['leader', 'observer'].map(
         (memberId) => new CoordinationClient({ kafka, topic, memberId, partitions, ...longLease }),

@@ -9,6 +9,7 @@ import { eventually } from '../../support/eventually.js'
 import { isLongForm } from '../../support/form.js'
 import { type FrameProxy, type ProxiedRequest, startFrameProxy } from '../../support/frame-proxy.js'
 import { HandMade, type Pair, untilIdle } from '../../support/hand-made.js'
+import { LiveClients } from '../../support/live.js'
 import { guardedTopic, oneRecord } from '../../support/live-member.js'
 import { readCommittedLog } from '../../support/raw-log.js'
 import { deleteTopics } from '../../support/topics.js'
@@ -16,7 +17,6 @@ import { WireReader } from '../../support/wire.js'
 import { describeWithKafka, describeWithOwnKafka, freshName } from '../../tools/brokers/suites.js'
 import { chosenKafkaVersion, isKafkaBefore } from '../../tools/brokers/versions.js'
 import { expectTruth, outcomesOf, told } from './doubt.js'
-import { Stage } from './stage.js'
 
 interface Checks {
   readonly records: boolean
@@ -44,12 +44,12 @@ async function sceneOn(bootstrap: readonly string[], { onTestFinished }: TestCon
   const proxy = await startFrameProxy(bootstrap)
   // No renewal falls into a test, and whoever waits for a lease to expire fails by the test's timeout.
   const options = { topic: coordination, partitions: 1, leaseMs: 600_000 }
-  const [proxied, direct] = [new Stage(proxy.bootstrap, options), new Stage(bootstrap, options)]
+  const [proxied, direct] = [new LiveClients(proxy.bootstrap, options), new LiveClients(bootstrap, options)]
   onTestFinished(async () => {
     await Promise.all([proxied.close(), direct.close()])
     await proxy.close()
   })
-  const { client } = proxied.client('leader')
+  const { client } = proxied.watched('leader')
   const first = await client.acquire(role)
   await first.send(oneRecord(guarded, 'first'))
   const outcomes = async (value: string): Promise<readonly string[]> =>
@@ -62,7 +62,7 @@ async function sceneOn(bootstrap: readonly string[], { onTestFinished }: TestCon
     proxy,
     client,
     first,
-    rival: direct.client('rival').client,
+    rival: direct.watched('rival').client,
     outcomes,
   }
 }

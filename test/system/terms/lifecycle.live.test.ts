@@ -7,6 +7,7 @@ import { registeredMembers, roleInLog } from '../../support/coordination-topic.j
 import { isLongForm, rounds, tell } from '../../support/form.js'
 import type { Fault, RequestMatch } from '../../support/frame-proxy.js'
 import { startFrameProxy } from '../../support/frame-proxy.js'
+import { kafkaAt } from '../../support/kafkajs.js'
 import { kindsByTurn } from '../../support/kinds.js'
 import { discardMembersAfterEach, guardedTopic, Member, monotonicNow, oneRecord } from '../../support/live-member.js'
 import { describeRoles, mintByHand } from '../../support/lookup.js'
@@ -66,7 +67,7 @@ describe.each(kindsByTurn())('lifecycle: $name', ({ name, kind }) => {
       memberId: string,
       options: Partial<ClientOptions> = {},
     ): CoordinationClient {
-      const kafka = new Kafka({ brokers: [...bootstrap], logLevel: logLevel.NOTHING })
+      const kafka = kafkaAt(bootstrap)
       return new CoordinationClient({ kafka, memberId, topic, partitions: 1, ...timing, ...options })
     }
 

@@ -3,7 +3,6 @@
  * until another process leads all of them when the first is killed.
  */
 import { setTimeout as delay } from 'node:timers/promises'
-import { Kafka, logLevel } from 'kafkajs'
 import { afterEach, describe, expect, test } from 'vitest'
 import { decodeKey } from '../../../src/format/key.js'
 import type { ClientOptions } from '../../../src/index.js'
@@ -20,6 +19,7 @@ import { Child } from '../../support/child.js'
 import { isLongForm, rounds, tell } from '../../support/form.js'
 import { type FrameProxy, startFrameProxy } from '../../support/frame-proxy.js'
 import { HandWriter, leaseRecord, makeTopic } from '../../support/hand-writer.js'
+import { kafkaAt } from '../../support/kafkajs.js'
 import { kinds } from '../../support/kinds.js'
 import { guardedTopic } from '../../support/live-member.js'
 import { readCommittedLog } from '../../support/raw-log.js'
@@ -46,8 +46,7 @@ function start(setup: ManyRolesSetup): Child {
 }
 
 function openClient(bootstrap: readonly string[], options: Omit<ClientOptions, 'kafka'>): CoordinationClient {
-  const kafka = new Kafka({ brokers: [...bootstrap], logLevel: logLevel.NOTHING })
-  const client = new CoordinationClient({ kafka, ...options })
+  const client = new CoordinationClient({ kafka: kafkaAt(bootstrap), ...options })
   undo.push(() => client.close({ timeoutMs: 5_000 }))
   return client
 }
@@ -175,7 +174,7 @@ describe.each(kinds())('$name', ({ name, kind }) => {
       const observer = openClient(bootstrap, { topic, memberId: 'observer', partitions })
       expect(await observer.roles()).toEqual([])
       const roles = Array.from({ length: count }, () => freshName('followed'))
-      const producer = new Kafka({ brokers: [...bootstrap], logLevel: logLevel.NOTHING }).producer()
+      const producer = kafkaAt(bootstrap).producer()
       await producer.connect()
       const member = parseMemberId('somebody')
       const value = Buffer.from(encodeRegistration({ member, registeredAt: BigInt(Date.now()) }))
@@ -244,7 +243,7 @@ describe.each(kinds())('$name', ({ name, kind }) => {
 
     test('renews all its leases while it reads the long history of another partition', async () => {
       const { bootstrap } = cluster()
-      const kafka = new Kafka({ brokers: [...bootstrap], logLevel: logLevel.NOTHING })
+      const kafka = kafkaAt(bootstrap)
       const topic = await makeTopic(kafka, {}, 2)
       const roleIn = (partition: number): string => {
         for (;;) {

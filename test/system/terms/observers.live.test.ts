@@ -3,17 +3,19 @@
  * a stranger's mint without a lease, a silence in which tombstones may have come and gone.
  */
 import { setTimeout as delay } from 'node:timers/promises'
-import { Kafka, logLevel } from 'kafkajs'
 import { describe, expect, test } from 'vitest'
 import { rounds, tell } from '../../support/form.js'
 import { startFrameProxy } from '../../support/frame-proxy.js'
 import { makeTopic } from '../../support/hand-writer.js'
+import { kafkaAt } from '../../support/kafkajs.js'
 import { kindsByTurn } from '../../support/kinds.js'
+import { LiveClients } from '../../support/live.js'
+import { silentLogger } from '../../support/logger.js'
 import { mintByHand } from '../../support/lookup.js'
 import { mintOnce } from '../../support/mints.js'
 import { WireConnection } from '../../support/wire.js'
 import { describeWithKafka, freshName } from '../../tools/brokers/suites.js'
-import { Stage, who } from './stage.js'
+import { who } from './who.js'
 
 const longLease = { leaseMs: 30_000, renewIntervalMs: 10_000, staggerMs: 500 }
 const shortLease = { leaseMs: 3_000, renewIntervalMs: 1_000, staggerMs: 500 }
@@ -23,83 +25,74 @@ const strangerStandsMs = 1_000
 describe.each(kindsByTurn())('on $name', ({ name: kindName, kind }) => {
   describeWithKafka('an observer', kind, (cluster) => {
     test('that comes late cannot tell how old a lease is until it is renewed, and knows its holder all the same', async () => {
-      const stage = new Stage(cluster().bootstrap, longLease)
-      try {
-        const topic = await makeTopic(stage.kafka)
-        const role = freshName('role')
-        const leadership = await stage.client('leader', { topic }).client.acquire(role)
-        const { client } = stage.client('late', { topic })
-        const first = await client.describe(role)
-        expect(first).toMatchObject({ state: 'unproven', holder: 'leader', authority: 'current' })
-        await leadership.renew()
-        const second = await client.describe(role)
-        expect(second).toMatchObject({ state: 'held', term: leadership.term, authority: 'current' })
-      } finally {
-        await stage.close()
-      }
+      await using clients = new LiveClients(cluster().bootstrap, longLease)
+      const topic = await makeTopic(clients.kafka)
+      const role = freshName('role')
+      const leadership = await clients.watched('leader', { topic }).client.acquire(role)
+      const { client } = clients.watched('late', { topic })
+      const first = await client.describe(role)
+      expect(first).toMatchObject({ state: 'unproven', holder: 'leader', authority: 'current' })
+      await leadership.renew()
+      const second = await client.describe(role)
+      expect(second).toMatchObject({ state: 'held', term: leadership.term, authority: 'current' })
     })
 
     test('never calls a leader superseded that is not, nor one current that resigned, while roles change hands', async () => {
-      const stage = new Stage(cluster().bootstrap, longLease)
-      try {
-        const topic = await makeTopic(stage.kafka)
-        const role = freshName('role')
-        const members = ['a', 'b'].map((memberId) => stage.client(memberId, { topic }).client)
-        const { client } = stage.client('observer', { topic })
-        const resigned = new Set<string>()
-        let leading: string | undefined
-        let seen = 0
-        let isOver = false
-        const observing = (async () => {
-          while (!isOver) {
-            const before = new Set(resigned)
-            const leader = leading
-            const { token, authority } = await client.describe(role)
-            if (token === undefined) continue
-            seen += 1
-            if (before.has(token.toString())) expect(authority).not.toBe('current')
-            if (leader === leading && token.toString() === leader) expect(authority).not.toBe('superseded')
-          }
-        })()
-        const handOvers = rounds(10, 100)
-        for (let round = 0; round < handOvers; round++) {
-          const leadership = await members[round % 2]?.acquire(role)
-          if (leadership === undefined) throw new Error('no member')
-          leading = leadership.token.toString()
-          await leadership.renew()
-          expect(who(await client.describe(role))).toMatchObject({ token: leading, authority: 'current' })
-          leading = undefined
-          expect(await leadership.resign()).toBe('resigned')
-          resigned.add(leadership.token.toString())
-          expect(await client.checkToken(role, leadership.token)).toBe('superseded')
+      await using clients = new LiveClients(cluster().bootstrap, longLease)
+      const topic = await makeTopic(clients.kafka)
+      const role = freshName('role')
+      const members = ['a', 'b'].map((memberId) => clients.watched(memberId, { topic }).client)
+      const { client } = clients.watched('observer', { topic })
+      const resigned = new Set<string>()
+      let leading: string | undefined
+      let seen = 0
+      let isOver = false
+      const observing = (async () => {
+        while (!isOver) {
+          const before = new Set(resigned)
+          const leader = leading
+          const { token, authority } = await client.describe(role)
+          if (token === undefined) continue
+          seen += 1
+          if (before.has(token.toString())) expect(authority).not.toBe('current')
+          if (leader === leading && token.toString() === leader) expect(authority).not.toBe('superseded')
         }
-        isOver = true
-        await observing
-        tell(`${kindName}: ${handOvers} hand-overs, ${seen} descriptions of a holder meanwhile`)
-        expect(seen).toBeGreaterThan(0)
-      } finally {
-        await stage.close()
+      })()
+      const handOvers = rounds(10, 100)
+      for (let round = 0; round < handOvers; round++) {
+        const leadership = await members[round % 2]?.acquire(role)
+        if (leadership === undefined) throw new Error('no member')
+        leading = leadership.token.toString()
+        await leadership.renew()
+        expect(who(await client.describe(role))).toMatchObject({ token: leading, authority: 'current' })
+        leading = undefined
+        expect(await leadership.resign()).toBe('resigned')
+        resigned.add(leadership.token.toString())
+        expect(await client.checkToken(role, leadership.token)).toBe('superseded')
       }
+      isOver = true
+      await observing
+      tell(`${kindName}: ${handOvers} hand-overs, ${seen} descriptions of a holder meanwhile`)
+      expect(seen).toBeGreaterThan(0)
     })
 
     test('that heard nothing for too long reads again, and what is gone is gone', async () => {
-      const stage = new Stage(cluster().bootstrap, longLease)
+      const clients = new LiveClients(cluster().bootstrap, longLease)
       const proxy = await startFrameProxy(cluster().bootstrap)
       try {
         // A quarter of this is the longest silence after which tombstones are still there for sure.
-        const topic = await makeTopic(stage.kafka, { 'delete.retention.ms': '4000' })
+        const topic = await makeTopic(clients.kafka, { 'delete.retention.ms': '4000' })
         const role = freshName('role')
-        const leader = stage.client('leader', { topic }).client
+        const leader = clients.watched('leader', { topic }).client
         const leadership = await leader.acquire(role)
-        const through = new Kafka({ brokers: [...proxy.bootstrap], logLevel: logLevel.NOTHING })
+        const through = kafkaAt(proxy.bootstrap)
         let rereads = 0
-        const ignore = (): void => undefined
         const debug = (fields: object): void => {
           const { event, state } = fields as { event?: string; state?: string }
           if (event === 'reread' && state === 'started') rereads += 1
         }
-        const logger = { debug, info: ignore, warn: ignore, error: ignore }
-        const { client } = stage.client('silenced', { topic, kafka: through, logger })
+        const logger = { ...silentLogger, debug }
+        const { client } = clients.watched('silenced', { topic, kafka: through, logger })
         expect(await client.describe(role)).toMatchObject({ holder: 'leader', term: leadership.term })
         expect(rereads, 'the first read').toBeGreaterThan(0)
         const silence = proxy.silence('both')
@@ -112,7 +105,7 @@ describe.each(kindsByTurn())('on $name', ({ name: kindName, kind }) => {
         while (rereads === before) await client.describe(role)
         expect(await client.describe(role)).toMatchObject({ state: 'vacant', roster: [] })
       } finally {
-        await stage.close()
+        await clients.close()
         await proxy.close()
       }
     })
@@ -121,33 +114,29 @@ describe.each(kindsByTurn())('on $name', ({ name: kindName, kind }) => {
   describeWithKafka("a stranger's mint without a lease", kind, (cluster) => {
     test('is let stand for a second, and no longer', async () => {
       const { bootstrap } = cluster()
-      const stage = new Stage(bootstrap, shortLease)
-      try {
-        const topic = await makeTopic(stage.kafka)
-        const role = freshName('role')
-        // The control: where nobody minted, nothing is waited for.
-        const freeAt = performance.now()
-        await stage.client('control', { topic }).client.acquire(freshName('role'))
-        const freeMs = performance.now() - freeAt
-        await mintByHand(bootstrap, role)
-        const startedAt = performance.now()
-        await stage.client('member', { topic }).client.acquire(role)
-        const tookMs = performance.now() - startedAt
-        tell(`${kindName}: a free role took ${freeMs.toFixed(0)} ms, a stranger's ${tookMs.toFixed(0)} ms`)
-        expect(tookMs).toBeGreaterThanOrEqual(strangerStandsMs)
-        expect(tookMs).toBeLessThan(10 * strangerStandsMs)
-      } finally {
-        await stage.close()
-      }
+      await using clients = new LiveClients(bootstrap, shortLease)
+      const topic = await makeTopic(clients.kafka)
+      const role = freshName('role')
+      // The control: where nobody minted, nothing is waited for.
+      const freeAt = performance.now()
+      await clients.watched('control', { topic }).client.acquire(freshName('role'))
+      const freeMs = performance.now() - freeAt
+      await mintByHand(bootstrap, role)
+      const startedAt = performance.now()
+      await clients.watched('member', { topic }).client.acquire(role)
+      const tookMs = performance.now() - startedAt
+      tell(`${kindName}: a free role took ${freeMs.toFixed(0)} ms, a stranger's ${tookMs.toFixed(0)} ms`)
+      expect(tookMs).toBeGreaterThanOrEqual(strangerStandsMs)
+      expect(tookMs).toBeLessThan(10 * strangerStandsMs)
     })
 
     test('repeated for ever holds the role up for about a lease, and not for ever', async () => {
       const { bootstrap } = cluster()
-      const stage = new Stage(bootstrap, shortLease)
+      const clients = new LiveClients(bootstrap, shortLease)
       // One request a mint, where the member has to read and to look: after a standstill of this process the stranger is first.
       const stranger = await WireConnection.open(bootstrap[0] ?? '')
       try {
-        const topic = await makeTopic(stage.kafka)
+        const topic = await makeTopic(clients.kafka)
         const role = freshName('role')
         let isOver = false
         let mints = 0
@@ -160,7 +149,7 @@ describe.each(kindsByTurn())('on $name', ({ name: kindName, kind }) => {
           }
         })()
         const startedAt = performance.now()
-        const acquired = stage.client('member', { topic }).client.acquire(role)
+        const acquired = clients.watched('member', { topic }).client.acquire(role)
         const leadership = await acquired.finally(() => {
           isOver = true
         })
@@ -172,7 +161,7 @@ describe.each(kindsByTurn())('on $name', ({ name: kindName, kind }) => {
         expect(leadership.term).toBeGreaterThan(0n)
       } finally {
         stranger.close()
-        await stage.close()
+        await clients.close()
       }
     })
   })

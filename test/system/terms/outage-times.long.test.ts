@@ -3,10 +3,10 @@
  *
  * The lease is longer than any outage, so a term may end by a lost answer only.
  */
-import { Kafka, logLevel } from 'kafkajs'
 import { describe, expect, test } from 'vitest'
 import { CoordinationClient } from '../../../src/index.js'
 import { tell } from '../../support/form.js'
+import { kafkaAt } from '../../support/kafkajs.js'
 import {
   activeController,
   coordinatorPartition,
@@ -33,8 +33,7 @@ describe.each(outages)('$what', ({ what, coordinates, harm }) => {
       if (node === undefined) throw new Error('no broker')
       const others = nodes.map(({ id }) => id).filter((id) => id !== node.id)
       const coordinators = await leadersOf(bootstrap, transactionState)
-      const kafka = new Kafka({ brokers: [...bootstrap], logLevel: logLevel.NOTHING })
-      const client = new CoordinationClient({ kafka, leaseMs: 60_000 })
+      const client = new CoordinationClient({ kafka: kafkaAt(bootstrap), leaseMs: 60_000 })
       const writers: SteadyWriter[] = []
       while (writers.length < writerCount) {
         const role = freshName('role')

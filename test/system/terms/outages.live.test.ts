@@ -4,7 +4,6 @@
  */
 
 import { setTimeout as delay } from 'node:timers/promises'
-import { Kafka, logLevel } from 'kafkajs'
 import { afterEach, describe, expect, test } from 'vitest'
 import {
   type ClientOptions,
@@ -18,6 +17,7 @@ import { aborted } from '../../support/aborted.js'
 import { registeredMembers, roleInLog, tokensInOrder } from '../../support/coordination-topic.js'
 import { tell } from '../../support/form.js'
 import { type FrameProxy, startFrameProxy } from '../../support/frame-proxy.js'
+import { kafkaAt } from '../../support/kafkajs.js'
 import { kindsByTurn } from '../../support/kinds.js'
 import { discardMembersAfterEach, Member, partitionOfRole } from '../../support/live-member.js'
 import { describeWithKafka, freshName } from '../../tools/brokers/suites.js'
@@ -44,8 +44,7 @@ describe.each(kindsByTurn())('after an outage: $name', ({ name, kind }) => {
       options: Partial<ClientOptions> = timing,
       bootstrap = cluster().bootstrap,
     ): CoordinationClient {
-      const kafka = new Kafka({ brokers: [...bootstrap], logLevel: logLevel.NOTHING })
-      const client = new CoordinationClient({ kafka, topic, memberId, ...options })
+      const client = new CoordinationClient({ kafka: kafkaAt(bootstrap), topic, memberId, ...options })
       undo.push(() => client.close({ timeoutMs: 3_000 }))
       return client
     }
@@ -146,7 +145,7 @@ describe.each(kindsByTurn())('after an outage: $name', ({ name, kind }) => {
       const secondLeads = second.acquire(role)
       await untilQueue(holder, role, ['first', 'second'])
 
-      const producer = new Kafka({ brokers: [...cluster().bootstrap], logLevel: logLevel.NOTHING }).producer()
+      const producer = kafkaAt(cluster().bootstrap).producer()
       await producer.connect()
       const messages = ids.map((id) => ({
         partition: partitionOfRole(role),

@@ -2,10 +2,10 @@
  * A broker that crashes while leaders write, where Kafka takes longer to do without it than five seconds, as it does by default: who is
  * not coordinated by it waits, and keeps the term.
  */
-import { Kafka, logLevel } from 'kafkajs'
 import { describe, expect, test } from 'vitest'
 import { CoordinationClient } from '../../../src/index.js'
 import { tell } from '../../support/form.js'
+import { kafkaAt } from '../../support/kafkajs.js'
 import { kindsByTurn } from '../../support/kinds.js'
 import {
   activeController,
@@ -32,7 +32,7 @@ describe.each(kindsByTurn({ nodes: 3 }))('$name', ({ kind }) => {
       const others = nodes.map(({ id }) => id).filter((id) => id !== node.id)
       const coordinators = await leadersOf(bootstrap, transactionState)
       const client = new CoordinationClient({
-        kafka: new Kafka({ brokers: [...bootstrap], logLevel: logLevel.NOTHING }),
+        kafka: kafkaAt(bootstrap),
       })
       const writers: SteadyWriter[] = []
       while (writers.length < writerCount) {

@@ -19,8 +19,9 @@ import {
   writePlainly,
 } from '../../support/hand-writer.js'
 import { kindsByTurn } from '../../support/kinds.js'
+import { LiveClients, type WatchedLiveClient } from '../../support/live.js'
 import { describeWithKafka, freshName } from '../../tools/brokers/suites.js'
-import { Stage, type Watched, who } from './stage.js'
+import { who } from './who.js'
 
 /** Of live leaders: nothing here waits for it to run out. */
 const longLease = { leaseMs: 30_000, renewIntervalMs: 500, staggerMs: 500 }
@@ -42,84 +43,80 @@ describe.each(kindsByTurn())('on $name', ({ name: kindName, kind }) => {
   describeWithKafka('poison', kind, (cluster) => {
     test('of every kind leaves the role and its neighbours alone, and is reported by its offset', async () => {
       const { bootstrap } = cluster()
-      const stage = new Stage(bootstrap, longLease)
-      try {
-        const topic = await makeTopic(stage.kafka)
-        const [role, neighbour] = [freshName('role'), freshName('neighbour')]
-        const leader = stage.client('leader', { topic })
-        const watcher = stage.client('watcher', { topic })
-        const leadership = await leader.client.acquire(role)
-        const beside = await leader.client.acquire(neighbour)
-        const before = who(await watcher.client.describe(role))
-        expect(before).toMatchObject({ holder: 'leader', authority: 'current' })
+      await using clients = new LiveClients(bootstrap, longLease)
+      const topic = await makeTopic(clients.kafka)
+      const [role, neighbour] = [freshName('role'), freshName('neighbour')]
+      const leader = clients.watched('leader', { topic })
+      const watcher = clients.watched('watcher', { topic })
+      const leadership = await leader.client.acquire(role)
+      const beside = await leader.client.acquire(neighbour)
+      const before = who(await watcher.client.describe(role))
+      expect(before).toMatchObject({ holder: 'leader', authority: 'current' })
 
-        const roleHex = Buffer.from(role).toString('hex')
-        const length = Buffer.byteLength(role).toString(16).padStart(4, '0')
-        const badKeys: readonly { readonly what: string; readonly key: Buffer }[] = [
-          { what: 'an empty key', key: Buffer.alloc(0) },
-          { what: 'a short key', key: bytesOf('0000') },
-          { what: 'a key of text', key: Buffer.from('not a key of this topic') },
-          { what: 'an unknown version', key: bytesOf(`00070001${length}${roleHex}0000`) },
-          { what: 'an unknown kind', key: bytesOf(`00000009${length}${roleHex}0000`) },
-          { what: 'broken UTF-8 for a role', key: bytesOf('000000010002c3280000') },
-          { what: 'a lease key with a member', key: bytesOf(`00000001${length}${roleHex}000161`) },
-          { what: 'a key with bytes behind it', key: bytesOf(`00000001${length}${roleHex}000000`) },
-          { what: 'a key of 900 KB', key: large },
-        ]
-        const poison: readonly { readonly record: HandMadeRecord; readonly told: object }[] = [
-          ...badKeys.map(({ key }) => ({
-            record: { key, value: 'x' },
-            told: { event: 'unreadable-record', role: undefined },
-          })),
-          ...badValues.flatMap(({ value }) => [
-            { record: { key: leaseKey(role), value }, told: { event: 'foreign-record', role } },
-            { record: { key: registrationKey(role, 'nobody'), value }, told: { event: 'unreadable-record', role } },
-          ]),
-        ]
-        const expected: object[] = []
-        for (const { record, told } of poison) {
-          expected.push({ ...told, offset: await writePlainly(bootstrap, topic, [record]) })
-        }
-        // A record without a key is refused by the broker itself on a compacted topic.
-        await expect(writePlainly(bootstrap, topic, [{ key: null, value: 'x' }])).rejects.toThrow('Produce answered 87')
-
-        await Promise.all([leadership.renew(), beside.renew()])
-        const fresh = stage.client('fresh', { topic })
-        for (const { client, reports } of [watcher, fresh]) {
-          expect(who(await client.describe(role))).toEqual(before)
-          expect(who(await client.describe(neighbour))).toMatchObject({ holder: 'leader', term: beside.term })
-          expect(reports).toEqual(expected)
-        }
-        expect(await fresh.client.tryAcquire(role), 'the role is held').toBeUndefined()
-        expect([leadership.signal.aborted, beside.signal.aborted]).toEqual([false, false])
-        expect(await leadership.resign()).toBe('resigned')
-        const next = await fresh.client.acquire(role)
-        expect(next.term).toBeGreaterThan(leadership.term)
-      } finally {
-        await stage.close()
+      const roleHex = Buffer.from(role).toString('hex')
+      const length = Buffer.byteLength(role).toString(16).padStart(4, '0')
+      const badKeys: readonly { readonly what: string; readonly key: Buffer }[] = [
+        { what: 'an empty key', key: Buffer.alloc(0) },
+        { what: 'a short key', key: bytesOf('0000') },
+        { what: 'a key of text', key: Buffer.from('not a key of this topic') },
+        { what: 'an unknown version', key: bytesOf(`00070001${length}${roleHex}0000`) },
+        { what: 'an unknown kind', key: bytesOf(`00000009${length}${roleHex}0000`) },
+        { what: 'broken UTF-8 for a role', key: bytesOf('000000010002c3280000') },
+        { what: 'a lease key with a member', key: bytesOf(`00000001${length}${roleHex}000161`) },
+        { what: 'a key with bytes behind it', key: bytesOf(`00000001${length}${roleHex}000000`) },
+        { what: 'a key of 900 KB', key: large },
+      ]
+      const poison: readonly { readonly record: HandMadeRecord; readonly told: object }[] = [
+        ...badKeys.map(({ key }) => ({
+          record: { key, value: 'x' },
+          told: { event: 'unreadable-record', role: undefined },
+        })),
+        ...badValues.flatMap(({ value }) => [
+          { record: { key: leaseKey(role), value }, told: { event: 'foreign-record', role } },
+          { record: { key: registrationKey(role, 'nobody'), value }, told: { event: 'unreadable-record', role } },
+        ]),
+      ]
+      const expected: object[] = []
+      for (const { record, told } of poison) {
+        expected.push({ ...told, offset: await writePlainly(bootstrap, topic, [record]) })
       }
+      // A record without a key is refused by the broker itself on a compacted topic.
+      await expect(writePlainly(bootstrap, topic, [{ key: null, value: 'x' }])).rejects.toThrow('Produce answered 87')
+
+      await Promise.all([leadership.renew(), beside.renew()])
+      const fresh = clients.watched('fresh', { topic })
+      for (const { client, reports } of [watcher, fresh]) {
+        expect(who(await client.describe(role))).toEqual(before)
+        expect(who(await client.describe(neighbour))).toMatchObject({ holder: 'leader', term: beside.term })
+        expect(reports).toEqual(expected)
+      }
+      expect(await fresh.client.tryAcquire(role), 'the role is held').toBeUndefined()
+      expect([leadership.signal.aborted, beside.signal.aborted]).toEqual([false, false])
+      expect(await leadership.resign()).toBe('resigned')
+      const next = await fresh.client.acquire(role)
+      expect(next.term).toBeGreaterThan(leadership.term)
     })
 
     test.each([...badValues, { what: 'bytes behind the lease', value: undefined }])(
       'in a transaction of the role itself, $what, makes it unreadable, not vacant, and ends with a take-over',
       async ({ value }) => {
         const { bootstrap } = cluster()
-        const stage = new Stage(bootstrap, shortLease)
+        const clients = new LiveClients(bootstrap, shortLease)
         const role = freshName('role')
         const hand = await HandWriter.open(bootstrap, role)
         try {
-          const topic = await makeTopic(stage.kafka)
-          const { client } = stage.client('neighbour', { topic, ...longLease })
+          const topic = await makeTopic(clients.kafka)
+          const { client } = clients.watched('neighbour', { topic, ...longLease })
           const neighbour = await client.acquire(freshName('neighbour'))
           const lease = leaseRecord(role, hand.pair)
           const bytes = value ?? Buffer.concat([Buffer.from(lease.value ?? ''), Buffer.of(0)])
           const [offset] = await hand.transaction(topic, [[{ key: leaseKey(role), value: bytes }]])
-          const watcher = stage.client('watcher', { topic })
+          const watcher = clients.watched('watcher', { topic })
           expect(await watcher.client.describe(role)).toMatchObject({ state: 'unreadable' })
           expect(watcher.reports).toEqual([{ event: 'unreadable-record', role, offset }])
 
           const startedAt = performance.now()
-          const taken = await stage.client('successor', { topic }).client.acquire(role)
+          const taken = await clients.watched('successor', { topic }).client.acquire(role)
           const tookMs = performance.now() - startedAt
           expect(taken.term).toBeGreaterThan(offset ?? -1n)
           expect(tookMs).toBeLessThan(10 * (shortLease.leaseMs + 500))
@@ -131,7 +128,7 @@ describe.each(kindsByTurn())('on $name', ({ name: kindName, kind }) => {
           expect(neighbour.signal.aborted).toBe(false)
         } finally {
           hand.close()
-          await stage.close()
+          await clients.close()
         }
       },
     )
@@ -142,7 +139,7 @@ describe.each(kindsByTurn())('on $name', ({ name: kindName, kind }) => {
       readonly topic: string
       readonly role: string
       readonly bootstrap: readonly string[]
-      readonly stage: Stage
+      readonly clients: LiveClients
       readonly leadership: Leadership
       /** The leader's pair. */
       readonly pair: Pair
@@ -205,42 +202,43 @@ describe.each(kindsByTurn())('on $name', ({ name: kindName, kind }) => {
 
     test.concurrent.each(forgeries)('$what changes nothing and is reported', async ({ forge }) => {
       const { bootstrap } = cluster()
-      const stage = new Stage(bootstrap, longLease)
-      try {
-        const topic = await makeTopic(stage.kafka)
-        const role = freshName('role')
-        const leadership = await stage.client('leader', { topic }).client.acquire(role)
-        const watcher = stage.client('watcher', { topic })
-        const before = who(await watcher.client.describe(role))
-        expect(before).toEqual({
-          holder: 'leader',
-          token: leadership.token.toString(),
-          term: leadership.term,
-          authority: 'current',
-        })
-        const pair = pairOf(leadership.token.toString())
-        const offset = await forge({ topic, role, bootstrap, stage, leadership, pair })
-        const { batches } = await batchesOf(stage.kafka, topic)
-        const lies = batches.some(({ records }) => records.some((record) => record.offset === offset))
-        expect(lies, 'the forgery lies in the log').toBe(true)
+      await using clients = new LiveClients(bootstrap, longLease)
+      const topic = await makeTopic(clients.kafka)
+      const role = freshName('role')
+      const leadership = await clients.watched('leader', { topic }).client.acquire(role)
+      const watcher = clients.watched('watcher', { topic })
+      const before = who(await watcher.client.describe(role))
+      expect(before).toEqual({
+        holder: 'leader',
+        token: leadership.token.toString(),
+        term: leadership.term,
+        authority: 'current',
+      })
+      const pair = pairOf(leadership.token.toString())
+      const offset = await forge({ topic, role, bootstrap, clients, leadership, pair })
+      const { batches } = await batchesOf(clients.kafka, topic)
+      const lies = batches.some(({ records }) => records.some((record) => record.offset === offset))
+      expect(lies, 'the forgery lies in the log').toBe(true)
 
-        const fresh = stage.client('fresh', { topic })
-        for (const observer of [watcher, fresh]) await expectUnchanged(observer, role, before, offset)
-        expect(await fresh.client.tryAcquire(role)).toBeUndefined()
-        await leadership.renew()
-        await leadership.renew()
-        for (const observer of [watcher, fresh]) {
-          const status = await observer.client.describe(role)
-          expect(status).toMatchObject({ state: 'held' })
-          expect(who(status)).toEqual(before)
-        }
-        expect(leadership.signal.aborted).toBe(false)
-      } finally {
-        await stage.close()
+      const fresh = clients.watched('fresh', { topic })
+      for (const observer of [watcher, fresh]) await expectUnchanged(observer, role, before, offset)
+      expect(await fresh.client.tryAcquire(role)).toBeUndefined()
+      await leadership.renew()
+      await leadership.renew()
+      for (const observer of [watcher, fresh]) {
+        const status = await observer.client.describe(role)
+        expect(status).toMatchObject({ state: 'held' })
+        expect(who(status)).toEqual(before)
       }
+      expect(leadership.signal.aborted).toBe(false)
     })
 
-    async function expectUnchanged(observer: Watched, role: string, before: object, offset: bigint): Promise<void> {
+    async function expectUnchanged(
+      observer: WatchedLiveClient,
+      role: string,
+      before: object,
+      offset: bigint,
+    ): Promise<void> {
       expect(who(await observer.client.describe(role))).toEqual(before)
       // A transaction's record is judged once a lookup has named its producer id.
       while (observer.reports.length === 0) {
@@ -268,57 +266,49 @@ describe.each(kindsByTurn())('on $name', ({ name: kindName, kind }) => {
 
     test('lease with the greatest term, by one who may mint the role, is a take-over with a term of its own offset', async () => {
       const { bootstrap } = cluster()
-      const stage = new Stage(bootstrap, longLease)
+      await using clients = new LiveClients(bootstrap, longLease)
       const role = freshName('role')
-      try {
-        const topic = await makeTopic(stage.kafka)
-        const leadership = await stage.client('leader', { topic }).client.acquire(role)
-        const watcher = stage.client('watcher', { topic })
-        await watcher.client.describe(role)
-        const hand = await HandWriter.open(bootstrap, role)
-        const [offset] = await hand.transaction(topic, [[leaseRecord(role, hand.pair, { term: maxInt64 })]])
-        await expect(leadership.renew()).rejects.toMatchObject({ code: 'FENCED' })
-        const fresh = stage.client('fresh', { topic })
-        for (const { client } of [watcher, fresh]) {
-          expect(await client.describe(role)).toMatchObject({ holder: 'hand', term: offset, termExact: false })
-        }
-        hand.close()
-        const next = await fresh.client.acquire(role)
-        expect(next.term).toBeGreaterThan(offset ?? -1n)
-        expect(await watcher.client.describe(role)).toMatchObject({ term: next.term, termExact: true, state: 'held' })
-      } finally {
-        await stage.close()
+      const topic = await makeTopic(clients.kafka)
+      const leadership = await clients.watched('leader', { topic }).client.acquire(role)
+      const watcher = clients.watched('watcher', { topic })
+      await watcher.client.describe(role)
+      const hand = await HandWriter.open(bootstrap, role)
+      const [offset] = await hand.transaction(topic, [[leaseRecord(role, hand.pair, { term: maxInt64 })]])
+      await expect(leadership.renew()).rejects.toMatchObject({ code: 'FENCED' })
+      const fresh = clients.watched('fresh', { topic })
+      for (const { client } of [watcher, fresh]) {
+        expect(await client.describe(role)).toMatchObject({ holder: 'hand', term: offset, termExact: false })
       }
+      hand.close()
+      const next = await fresh.client.acquire(role)
+      expect(next.term).toBeGreaterThan(offset ?? -1n)
+      expect(await watcher.client.describe(role)).toMatchObject({ term: next.term, termExact: true, state: 'held' })
     })
 
     test('is not what a lease is taken for that was committed a moment ago: an observer is never told that the role is vacant', async () => {
       const { bootstrap } = cluster()
-      const stage = new Stage(bootstrap, longLease)
-      try {
-        const topic = await makeTopic(stage.kafka)
-        const { client } = stage.client('watcher', { topic })
-        for (let round = 0; round < rounds(20, 200); round++) {
-          const role = freshName('role')
-          const before = await client.describe(role)
-          const hand = await HandWriter.open(bootstrap, role)
-          await hand.transaction(topic, [[leaseRecord(role, hand.pair, { lengthMs: 60_000n })]])
-          const after = await client.describe(role)
-          hand.close()
-          expect([before.state, after.state]).toEqual(['vacant', 'held'])
-        }
-      } finally {
-        await stage.close()
+      await using clients = new LiveClients(bootstrap, longLease)
+      const topic = await makeTopic(clients.kafka)
+      const { client } = clients.watched('watcher', { topic })
+      for (let round = 0; round < rounds(20, 200); round++) {
+        const role = freshName('role')
+        const before = await client.describe(role)
+        const hand = await HandWriter.open(bootstrap, role)
+        await hand.transaction(topic, [[leaseRecord(role, hand.pair, { lengthMs: 60_000n })]])
+        const after = await client.describe(role)
+        hand.close()
+        expect([before.state, after.state]).toEqual(['vacant', 'held'])
       }
     })
 
     test('lease with a length of 2^62, by one who may mint the role, lasts 15 minutes', async () => {
       const { bootstrap } = cluster()
-      const stage = new Stage(bootstrap, longLease)
+      const clients = new LiveClients(bootstrap, longLease)
       const role = freshName('role')
       const hand = await HandWriter.open(bootstrap, role)
       try {
-        const topic = await makeTopic(stage.kafka)
-        const watcher = stage.client('watcher', { topic })
+        const topic = await makeTopic(clients.kafka)
+        const watcher = clients.watched('watcher', { topic })
         await watcher.client.describe(role)
         await hand.transaction(topic, [[leaseRecord(role, hand.pair, { lengthMs: 2n ** 62n })]])
         const { state, lease } = await watcher.client.describe(role)
@@ -327,48 +317,44 @@ describe.each(kindsByTurn())('on $name', ({ name: kindName, kind }) => {
         expect(lease?.expiresInMs).toBeGreaterThan(800_000)
       } finally {
         hand.close()
-        await stage.close()
+        await clients.close()
       }
     })
 
     test('registration of a stranger waits in the queue; one in the id of a member stops it, and no other', async () => {
       const { bootstrap } = cluster()
-      const stage = new Stage(bootstrap, longLease)
+      await using clients = new LiveClients(bootstrap, longLease)
       const role = freshName('role')
-      try {
-        const topic = await makeTopic(stage.kafka)
-        // So that the leader is born later than at offset 0.
-        await writePlainly(bootstrap, topic, [registrationRecord(freshName('filler'), 'filler')])
-        const leadership = await stage.client('leader', { topic }).client.acquire(role)
-        const bystander = await stage.client('bystander', { topic }).client.acquire(freshName('beside'))
-        const watcher = stage.client('watcher', { topic })
-        const waiting = stage.client('waiting', { topic }).client.acquire(role)
-        waiting.catch(() => undefined)
-        const queue = async (): Promise<string> =>
-          (await watcher.client.describe(role)).roster.map(({ memberId }) => memberId).join()
-        while ((await queue()) !== 'waiting') await delay(20)
+      const topic = await makeTopic(clients.kafka)
+      // So that the leader is born later than at offset 0.
+      await writePlainly(bootstrap, topic, [registrationRecord(freshName('filler'), 'filler')])
+      const leadership = await clients.watched('leader', { topic }).client.acquire(role)
+      const bystander = await clients.watched('bystander', { topic }).client.acquire(freshName('beside'))
+      const watcher = clients.watched('watcher', { topic })
+      const waiting = clients.watched('waiting', { topic }).client.acquire(role)
+      waiting.catch(() => undefined)
+      const queue = async (): Promise<string> =>
+        (await watcher.client.describe(role)).roster.map(({ memberId }) => memberId).join()
+      while ((await queue()) !== 'waiting') await delay(20)
 
-        await writePlainly(bootstrap, topic, [registrationRecord(role, 'ghost')])
-        expect(await queue()).toBe('waiting,ghost')
-        // A deleted registration is written again, at the tail.
-        await writePlainly(bootstrap, topic, [{ key: registrationKey(role, 'waiting'), value: null }])
-        while ((await queue()) !== 'ghost,waiting') await delay(20)
+      await writePlainly(bootstrap, topic, [registrationRecord(role, 'ghost')])
+      expect(await queue()).toBe('waiting,ghost')
+      // A deleted registration is written again, at the tail.
+      await writePlainly(bootstrap, topic, [{ key: registrationKey(role, 'waiting'), value: null }])
+      while ((await queue()) !== 'ghost,waiting') await delay(20)
 
-        await writePlainly(bootstrap, topic, [registrationRecord(role, 'waiting')])
-        await expect(waiting).rejects.toMatchObject({ code: 'SUPERSEDED' })
-        // One that claims to be of an earlier process than the leader's changes nothing.
-        await writePlainly(bootstrap, topic, [registrationRecord(role, 'leader', 0n)])
-        await leadership.renew()
-        expect(leadership.signal.aborted).toBe(false)
+      await writePlainly(bootstrap, topic, [registrationRecord(role, 'waiting')])
+      await expect(waiting).rejects.toMatchObject({ code: 'SUPERSEDED' })
+      // One that claims to be of an earlier process than the leader's changes nothing.
+      await writePlainly(bootstrap, topic, [registrationRecord(role, 'leader', 0n)])
+      await leadership.renew()
+      expect(leadership.signal.aborted).toBe(false)
 
-        await writePlainly(bootstrap, topic, [registrationRecord(role, 'leader', maxInt64)])
-        while (!leadership.signal.aborted) await delay(20)
-        expect(leadership.signal.reason).toMatchObject({ code: 'SUPERSEDED' })
-        await bystander.renew()
-        expect(bystander.signal.aborted).toBe(false)
-      } finally {
-        await stage.close()
-      }
+      await writePlainly(bootstrap, topic, [registrationRecord(role, 'leader', maxInt64)])
+      while (!leadership.signal.aborted) await delay(20)
+      expect(leadership.signal.reason).toMatchObject({ code: 'SUPERSEDED' })
+      await bystander.renew()
+      expect(bystander.signal.aborted).toBe(false)
     })
   })
 })

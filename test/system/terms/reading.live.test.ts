@@ -5,7 +5,7 @@
  * The brokers of this file clean their logs within a second or so, so that compaction is seen and not imagined.
  */
 import { setTimeout as delay } from 'node:timers/promises'
-import { ConfigResourceTypes, Kafka, logLevel } from 'kafkajs'
+import { ConfigResourceTypes } from 'kafkajs'
 import { describe, expect, test } from 'vitest'
 import { encodeTerm, termHeader } from '../../../src/format/headers.js'
 import { CoordinationClient } from '../../../src/index.js'
@@ -20,6 +20,7 @@ import {
   registrationRecord,
   writePlainly,
 } from '../../support/hand-writer.js'
+import { kafkaAt } from '../../support/kafkajs.js'
 import { kindsByTurn } from '../../support/kinds.js'
 import { describeWithOwnKafka, freshName } from '../../tools/brokers/suites.js'
 
@@ -103,7 +104,7 @@ const scenes: readonly Scene[] = [
     prepare: async ({ role, topic, bootstrap }) => {
       const filler = Array.from({ length: 500 }, (_, index) => registrationRecord(role, `filler-${index}`))
       await writePlainly(bootstrap, topic, filler)
-      const admin = kafkaOf(bootstrap).admin()
+      const admin = kafkaAt(bootstrap).admin()
       await admin.connect()
       // kafkajs deletes records only of topics that this admin has asked for.
       await admin.fetchTopicOffsets(topic)
@@ -185,10 +186,6 @@ const emptyBatches = ({ batches }: Shape): number =>
 const holes = ({ batches }: Shape): number =>
   batches.filter((batch, index) => batch.baseOffset > (batches[index - 1]?.lastOffset ?? -1n) + 1n).length
 
-function kafkaOf(bootstrap: readonly string[]): Kafka {
-  return new Kafka({ brokers: [...bootstrap], logLevel: logLevel.NOTHING })
-}
-
 /** The cleaner passes all the time, and segments are rolled at once. */
 const overrides = { 'log.cleaner.backoff.ms': '200', 'log.retention.check.interval.ms': '500' }
 
@@ -196,7 +193,7 @@ describe.each(kindsByTurn())('a partition on $name', ({ name: kindName, kind }) 
   describeWithOwnKafka('that', { ...kind, overrides }, (cluster) => {
     test.concurrent.each(scenes)('$name is read for what is committed in it', async (scene) => {
       const { bootstrap } = cluster()
-      const kafka = kafkaOf(bootstrap)
+      const kafka = kafkaAt(bootstrap)
       const role = freshName('role')
       const topic = await makeTopic(kafka, scene.settings)
       const hand = await HandWriter.open(bootstrap, role)

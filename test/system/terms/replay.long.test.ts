@@ -2,12 +2,12 @@
  * What a starting process pays for a log that nobody has cleaned: renewals by the ten thousands, one record a batch as they are written, or a
  * million, ten a batch. The numbers stand beside the topic's settings in the design page.
  */
-import { Kafka, logLevel } from 'kafkajs'
 import { describe, expect, test } from 'vitest'
 import { encodeTerm, termHeader } from '../../../src/format/headers.js'
 import { Child } from '../../support/child.js'
 import { rounds, tell } from '../../support/form.js'
 import { HandWriter, leaseRecord, makeTopic } from '../../support/hand-writer.js'
+import { kafkaAt } from '../../support/kafkajs.js'
 import { kinds } from '../../support/kinds.js'
 import { describeWithKafka, freshName } from '../../tools/brokers/suites.js'
 import type { ReplaySetup } from './programs/replay.js'
@@ -24,7 +24,7 @@ describe.each(kinds())('on $name', ({ name: kindName, kind }) => {
   describeWithKafka('a fresh process', kind, (cluster) => {
     test(`reads ${renewals} renewals and says who holds the role`, async () => {
       const { bootstrap } = cluster()
-      const kafka = new Kafka({ brokers: [...bootstrap], logLevel: logLevel.NOTHING })
+      const kafka = kafkaAt(bootstrap)
       const topic = await makeTopic(kafka)
       const role = freshName('role')
       const hand = await HandWriter.open(bootstrap, role)

@@ -2,11 +2,11 @@
  * A leader made of Kafka's Java producer, whose epoch rises at each commit until its producer id runs out and rotates, while its lease
  * goes on naming the pair that it minted: it is healthy all along, and nobody may take it for deposed (I7).
  */
-import { Kafka, logLevel } from 'kafkajs'
 import { afterEach, describe, expect, test } from 'vitest'
-import { CoordinationClient } from '../../../src/index.js'
+import type { CoordinationClient } from '../../../src/index.js'
 import { tell } from '../../support/form.js'
 import { kinds, knowsTransactionVersion2 } from '../../support/kinds.js'
+import { useLiveClients } from '../../support/live.js'
 import { describeRoles, lookWhenFinished } from '../../support/lookup.js'
 import { lastEpoch, mintUntil } from '../../support/mints.js'
 import { describeWithKafka, freshName } from '../../tools/brokers/suites.js'
@@ -25,19 +25,16 @@ if (!knowsTransactionVersion2) {
 describe.each(kinds().filter(({ kind }) => kind.transactionVersion === 2))('$name', ({ kind }) => {
   describeWithKafka('a Java leader whose producer id runs out', kind, (cluster) => {
     const topic = freshName('coordination')
-    const clients: CoordinationClient[] = []
+    // Hooks run in reverse order, so the members end before the clients.
+    const newClient = useLiveClients(cluster)
     const members: JavaMember[] = []
 
     afterEach(async () => {
       await Promise.all(members.splice(0).map((member) => member.discard()))
-      await Promise.all(clients.splice(0).map((client) => client.close()))
     })
 
     function clientOf(memberId: string): CoordinationClient {
-      const kafka = new Kafka({ brokers: [...cluster().bootstrap], logLevel: logLevel.NOTHING })
-      const client = new CoordinationClient({ kafka, memberId, topic, partitions: 1, leaseMs: lastLeaseMs })
-      clients.push(client)
-      return client
+      return newClient({ memberId, topic, partitions: 1, leaseMs: lastLeaseMs })
     }
 
     test('stays the holder for everybody, and is followed by a greater term', async () => {

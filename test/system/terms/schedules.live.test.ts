@@ -3,7 +3,6 @@
  * hand. Each test says what must come of it now.
  */
 import { setTimeout as delay } from 'node:timers/promises'
-import { Kafka, logLevel } from 'kafkajs'
 import { beforeAll, describe, expect, test } from 'vitest'
 import type { ClientOptions, Leadership } from '../../../src/index.js'
 import {
@@ -20,6 +19,7 @@ import type { FrameProxy, ProxiedRequest } from '../../support/frame-proxy.js'
 import { startFrameProxy } from '../../support/frame-proxy.js'
 import type { Pair } from '../../support/hand-made.js'
 import { HandMade, untilIdle } from '../../support/hand-made.js'
+import { kafkaAt } from '../../support/kafkajs.js'
 import { kindsByTurn } from '../../support/kinds.js'
 import { discardMembersAfterEach, guardedTopic, Member, oneRecord } from '../../support/live-member.js'
 import { describeRoles, lookWhenFinished } from '../../support/lookup.js'
@@ -47,8 +47,7 @@ describe.each(kindsByTurn())('$name', ({ kind }) => {
       options: Partial<ClientOptions> = {},
       bootstrap: readonly string[] = cluster().bootstrap,
     ): CoordinationClient {
-      const kafka = new Kafka({ brokers: [...bootstrap], logLevel: logLevel.NOTHING })
-      return new CoordinationClient({ kafka, memberId, topic, partitions: 1, leaseMs, ...options })
+      return new CoordinationClient({ kafka: kafkaAt(bootstrap), memberId, topic, partitions: 1, leaseMs, ...options })
     }
 
     async function expectLeads(leadership: Leadership): Promise<void> {

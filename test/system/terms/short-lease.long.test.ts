@@ -4,14 +4,14 @@
  * Times and changes of owner are told and not asserted, because a busy machine causes both. The long form has the counts of docs/guides/fail-over.md.
  */
 import { setTimeout as delay } from 'node:timers/promises'
-import { Kafka, logLevel } from 'kafkajs'
 import { expect, test } from 'vitest'
 import { CoordinationClient } from '../../../src/index.js'
 import { rounds, tell } from '../../support/form.js'
+import { kafkaAt } from '../../support/kafkajs.js'
 import { electAllPreferred, untilInSync } from '../../support/placement.js'
 import type { KafkaCluster, KafkaNode } from '../../tools/brokers/cluster.js'
 import { describeWithOwnKafka } from '../../tools/brokers/suites.js'
-import { atRandom, figures, Group, type Pod } from './short-lease-stage.js'
+import { atRandom, figures, Group, type Pod } from './short-lease-groups.js'
 
 const longestMs = 3_600_000
 
@@ -161,7 +161,7 @@ async function runOutage(
   await Promise.all([short, usual, dying].flatMap((group) => group.roles.map((role) => group.next(role, harmedAt))))
   await (harm === 'pause' ? node.resume() : node.start())
   if (victim !== undefined) await dying.add()
-  const kafka = new Kafka({ brokers: [...bootstrap], logLevel: logLevel.NOTHING })
+  const kafka = kafkaAt(bootstrap)
   await untilInSync(kafka)
   await electAllPreferred(kafka, bootstrap[node.id - 1] ?? '')
   await delay(1_000)

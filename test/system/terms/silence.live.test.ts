@@ -1,5 +1,4 @@
 import type { KafkaConfig } from 'kafkajs'
-import { Kafka, logLevel } from 'kafkajs'
 import { afterEach, beforeEach, describe, expect, test } from 'vitest'
 import type { Leadership } from '../../../src/index.js'
 import { CoordinationClient, isCoordinationError, parseRole, rolePartition } from '../../../src/index.js'
@@ -7,6 +6,7 @@ import { codeOf } from '../../support/code-of.js'
 import { isLongForm, tell } from '../../support/form.js'
 import type { Direction, FrameProxy } from '../../support/frame-proxy.js'
 import { startFrameProxy } from '../../support/frame-proxy.js'
+import { kafkaAt } from '../../support/kafkajs.js'
 import { kindsByTurn } from '../../support/kinds.js'
 import { describeRoles } from '../../support/lookup.js'
 import { coordinatorPartition, leadersOf, placedTopic, transactionState } from '../../support/placement.js'
@@ -68,7 +68,7 @@ function openClient(
   },
 ): CoordinationClient {
   const { kafka: configuration, ...rest } = options
-  const kafka = new Kafka({ brokers: [...brokers], logLevel: logLevel.NOTHING, ...configuration })
+  const kafka = kafkaAt(brokers, configuration)
   const client = new CoordinationClient({ kafka, ...lease, ...rest })
   opened.push(client)
   return client

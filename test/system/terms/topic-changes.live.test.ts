@@ -6,11 +6,12 @@ import { mkdtempSync, readdirSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { setTimeout as delay } from 'node:timers/promises'
-import { Kafka, logLevel } from 'kafkajs'
+import type { Kafka } from 'kafkajs'
 import { describe, expect, test } from 'vitest'
 import { CoordinationClient, isCoordinationError, type Leadership, rolePartition } from '../../../src/index.js'
 import { tell } from '../../support/form.js'
 import { makeTopic, registrationRecord, writePlainly } from '../../support/hand-writer.js'
+import { kafkaAt } from '../../support/kafkajs.js'
 import { kinds, kindsByTurn } from '../../support/kinds.js'
 import { startCluster } from '../../tools/brokers/cluster.js'
 import { describeWithBrokers, describeWithKafka, freshName } from '../../tools/brokers/suites.js'
@@ -84,7 +85,7 @@ describe.each(kindsByTurn())('$name', ({ name: kindName, kind }) => {
   describeWithKafka('a coordination topic', kind, (cluster) => {
     test.concurrent.each(changes)('that is $name ends leaderships, waits and answers with TOPIC', async (scene) => {
       const { bootstrap } = cluster()
-      const kafka = new Kafka({ brokers: [...bootstrap], logLevel: logLevel.NOTHING })
+      const kafka = kafkaAt(bootstrap)
       const admin = kafka.admin()
       await admin.connect()
       const topic = await makeTopic(kafka)
@@ -164,7 +165,7 @@ describeWithBrokers('a coordination topic whose log was cut back', () => {
     })
     const clients: CoordinationClient[] = []
     try {
-      const kafka = new Kafka({ brokers: [...cluster.bootstrap], logLevel: logLevel.NOTHING })
+      const kafka = kafkaAt(cluster.bootstrap)
       const [topic, control] = [await makeTopic(kafka), await makeTopic(kafka)]
       const clientOf = (memberId: string, on: string): CoordinationClient => {
         const client = new CoordinationClient({ kafka, topic: on, memberId, createTopic: false, ...lease })

@@ -2,13 +2,13 @@
  * Mints and seals whose answer is lost, or that are lost and arrive late: the role is led soon, no token is handed out twice, and what
  * arrives late costs at most one needless end of a term, never a write.
  */
-import { Kafka, logLevel } from 'kafkajs'
 import { beforeAll, describe, expect, test } from 'vitest'
 import { CoordinationClient } from '../../../src/index.js'
 import { registeredMembers, roleInLog } from '../../support/coordination-topic.js'
 import { tell } from '../../support/form.js'
 import { startFrameProxy } from '../../support/frame-proxy.js'
 import { HandMade, pairIn, untilIdle } from '../../support/hand-made.js'
+import { kafkaAt } from '../../support/kafkajs.js'
 import { kindsByTurn } from '../../support/kinds.js'
 import { guardedTopic, oneRecord } from '../../support/live-member.js'
 import { describeRoles, lookWhenFinished } from '../../support/lookup.js'
@@ -30,8 +30,7 @@ describe.each(kindsByTurn())('$name', ({ kind }) => {
     const settings = { topic, leaseMs, requestTimeoutMs }
 
     beforeAll(async () => {
-      const kafka = new Kafka({ brokers: [...cluster().bootstrap], logLevel: logLevel.NOTHING })
-      const client = new CoordinationClient({ kafka, topic, partitions: 1 })
+      const client = new CoordinationClient({ kafka: kafkaAt(cluster().bootstrap), topic, partitions: 1 })
       // A fresh broker has no producer ids yet and refuses the first mint; here the first mint has to be applied.
       await client.acquire(freshName('warm'))
       await client.close()
@@ -204,7 +203,7 @@ describe.each(kindsByTurn())('$name', ({ kind }) => {
       const { bootstrap } = cluster()
       const role = freshName('seal')
       const proxy = await startFrameProxy(bootstrap)
-      const kafka = new Kafka({ brokers: [...proxy.bootstrap], logLevel: logLevel.NOTHING })
+      const kafka = kafkaAt(proxy.bootstrap)
       const holder = new CoordinationClient({ kafka, memberId: 'holder', partitions: 1, ...settings })
       let standby: Leader | undefined
       try {
@@ -239,7 +238,7 @@ describe.each(kindsByTurn())('$name', ({ kind }) => {
       const role = freshName('seal')
       const guarded = await guardedTopic(bootstrap)
       const proxy = await startFrameProxy(bootstrap)
-      const kafka = new Kafka({ brokers: [...proxy.bootstrap], logLevel: logLevel.NOTHING })
+      const kafka = kafkaAt(proxy.bootstrap)
       const holder = new CoordinationClient({ kafka, memberId: 'holder', partitions: 1, ...settings })
       let standby: Leader | undefined
       try {
@@ -289,7 +288,7 @@ describe.each(kindsByTurn())('$name', ({ kind }) => {
       const role = freshName('seal')
       const guarded = await guardedTopic(bootstrap)
       const proxy = await startFrameProxy(bootstrap)
-      const kafka = new Kafka({ brokers: [...proxy.bootstrap], logLevel: logLevel.NOTHING })
+      const kafka = kafkaAt(proxy.bootstrap)
       const holder = new CoordinationClient({ kafka, memberId: 'holder', partitions: 1, ...settings })
       try {
         const leadership = await holder.acquire(role)
@@ -313,7 +312,7 @@ describe.each(kindsByTurn())('$name', ({ kind }) => {
       const { bootstrap } = cluster()
       const role = freshName('seal')
       const proxy = await startFrameProxy(bootstrap)
-      const kafka = new Kafka({ brokers: [...proxy.bootstrap], logLevel: logLevel.NOTHING })
+      const kafka = kafkaAt(proxy.bootstrap)
       const short = { ...settings, leaseMs: 3 * requestTimeoutMs }
       const holder = new CoordinationClient({ kafka, memberId: 'holder', partitions: 1, ...short })
       try {

@@ -3,7 +3,6 @@
  * doubt begins no further transaction (I9), and `lead` leads again without waiting for a lease to run out.
  */
 
-import { Kafka, logLevel } from 'kafkajs'
 import { beforeAll, describe, expect, test } from 'vitest'
 import { CoordinationClient, type Leadership } from '../../../src/index.js'
 import { aborted as hasAborted } from '../../support/aborted.js'
@@ -11,6 +10,7 @@ import { roleInLog, tokensInOrder } from '../../support/coordination-topic.js'
 import { isLongForm, tell } from '../../support/form.js'
 import { type RequestMatch, startFrameProxy } from '../../support/frame-proxy.js'
 import { HandMade, type HandMadeRecord, type Pair, untilIdle } from '../../support/hand-made.js'
+import { kafkaAt } from '../../support/kafkajs.js'
 import { kinds } from '../../support/kinds.js'
 import { guardedTopic, oneRecord } from '../../support/live-member.js'
 import { type RawRecord, readCommittedLog } from '../../support/raw-log.js'
@@ -93,7 +93,7 @@ async function sendWithOffsets(leadership: Leadership, topic: string, group: str
 }
 
 async function committedOffset(bootstrap: readonly string[], groupId: string, topic: string): Promise<string> {
-  const admin = new Kafka({ brokers: [...bootstrap], logLevel: logLevel.NOTHING }).admin()
+  const admin = kafkaAt(bootstrap).admin()
   await admin.connect()
   try {
     const [found] = await admin.fetchOffsets({ groupId, topics: [topic] })
@@ -108,8 +108,7 @@ describe.each(kinds())('$name', ({ kind }) => {
     const topic = freshName('coordination')
 
     beforeAll(async () => {
-      const kafka = new Kafka({ brokers: [...cluster().bootstrap], logLevel: logLevel.NOTHING })
-      const client = new CoordinationClient({ kafka, topic, partitions: 1 })
+      const client = new CoordinationClient({ kafka: kafkaAt(cluster().bootstrap), topic, partitions: 1 })
       await client.describe('any')
       await client.close()
     })

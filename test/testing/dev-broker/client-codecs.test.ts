@@ -2,7 +2,6 @@
  * This library's own codecs against the dev broker's, over its real connection: the cluster is asked what the library meant, and
  * the library is told what the cluster answered.
  */
-import { Kafka, logLevel } from 'kafkajs'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { systemRuntime } from '../../../src/base/runtime.js'
 import type { ApiName, ApiRequest, ClusterConnection, Node } from '../../../src/kafka/requests/connection.js'
@@ -11,6 +10,7 @@ import { codecs } from '../../../src/kafka/wire/protocol/codecs.js'
 import { servedApis } from '../../../src/testing/dev-broker/served-apis.js'
 import type { DevBroker } from '../../../src/testing/index.js'
 import { startDevBroker } from '../../../src/testing/index.js'
+import { kafkaAt } from '../../support/kafkajs.js'
 import { answer, ScriptedServing } from './scripted-serving.js'
 
 const identity = { transactionalId: 'role', producerId: 2n ** 62n, producerEpoch: 32_766 }
@@ -363,7 +363,7 @@ beforeAll(async () => {
     return answer(exchange?.answered ?? {})
   })
   broker = await startDevBroker({ cluster })
-  const kafka = new Kafka({ brokers: [...broker.bootstrap], logLevel: logLevel.NOTHING })
+  const kafka = kafkaAt(broker.bootstrap)
   connection = openKafkaConnection({ kafka, runtime: systemRuntime })
 })
 

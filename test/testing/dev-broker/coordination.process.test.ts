@@ -2,10 +2,11 @@
  * This library over the dev broker, as an application has it: through kafkajs's sockets, with leases, guarded writes, hand-overs,
  * and brokers that die and return.
  */
-import { type EachBatchHandler, Kafka, logLevel } from 'kafkajs'
+import type { EachBatchHandler } from 'kafkajs'
 import { afterEach, describe, expect, test } from 'vitest'
 import { CoordinationClient, isCoordinationError } from '../../../src/index.js'
 import { type DevBroker, startDevBroker } from '../../../src/testing/index.js'
+import { kafkaAt } from '../../support/kafkajs.js'
 import { headerText, readCommittedLog } from '../../support/raw-log.js'
 
 const cleanUps: (() => Promise<unknown>)[] = []
@@ -23,8 +24,7 @@ async function start(options: { brokers?: number; transactionVersion?: 0 | 2 } =
 }
 
 function member(broker: DevBroker, memberId: string): CoordinationClient {
-  const kafka = new Kafka({ brokers: [...broker.bootstrap], logLevel: logLevel.NOTHING })
-  const client = new CoordinationClient({ kafka, memberId })
+  const client = new CoordinationClient({ kafka: kafkaAt(broker.bootstrap), memberId })
   cleanUps.push(() => client.close())
   return client
 }
@@ -129,7 +129,7 @@ test('a leader goes on when each broker in turn stops and returns', async () => 
 test('the offsets that a kafkajs consumer has not committed are committed with the records', async () => {
   const broker = await start()
   const leadership = await member(broker, 'first').acquire('controller')
-  const kafka = new Kafka({ brokers: [...broker.bootstrap], logLevel: logLevel.NOTHING })
+  const kafka = kafkaAt(broker.bootstrap)
   await leadership.send({ topic: 'measurements', messages: ['1', '2', '3'].map((value) => ({ value })) })
   const consumerGroupId = 'controller'
   const consumer = kafka.consumer({ groupId: consumerGroupId, maxWaitTimeInMs: 50 })

@@ -2,18 +2,11 @@
  * Stock kafkajs against the dev broker with a cluster in memory: its admin, its producers, plain, idempotent and transactional, its
  * consumers in their groups, and its own decoder of a Fetch.
  */
-import {
-  type Admin,
-  CompressionTypes,
-  ConfigResourceTypes,
-  type Consumer,
-  Kafka,
-  type KafkaConfig,
-  logLevel,
-} from 'kafkajs'
+import { type Admin, CompressionTypes, ConfigResourceTypes, type Consumer, type Kafka, type KafkaConfig } from 'kafkajs'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { type DevBroker, startDevBroker } from '../../../src/testing/index.js'
 import { hashedPartition } from '../../../src/testing/memory/string-hash.js'
+import { kafkaAt } from '../../support/kafkajs.js'
 import { readCommittedLog } from '../../support/raw-log.js'
 
 let broker: DevBroker
@@ -29,7 +22,7 @@ afterAll(async () => {
 })
 
 function client(config: Partial<KafkaConfig> = {}): Kafka {
-  return new Kafka({ brokers: [...broker.bootstrap], logLevel: logLevel.NOTHING, ...config })
+  return kafkaAt(broker.bootstrap, config)
 }
 
 function freshTopic(partitions = 1): string {

@@ -1,6 +1,6 @@
 /** The brokers that the subjects share. */
-import { Kafka, logLevel } from 'kafkajs'
 import { CoordinationClient } from '../../../src/index.js'
+import { kafkaAt } from '../../support/kafkajs.js'
 import { makeTopics } from '../../support/topics.js'
 import { startCluster } from '../brokers/cluster.js'
 import { brokersAvailability, namedBrokers } from '../brokers/requirements.js'
@@ -62,8 +62,7 @@ async function start(nodes: 1 | 3, signal: AbortSignal): Promise<WarmCluster> {
 export async function runTransactions(brokers: readonly string[], count: number, signal: AbortSignal): Promise<void> {
   const topic = 'bench-warm-up'
   await makeTopics(brokers, [{ topic, numPartitions: 1 }])
-  const kafka = new Kafka({ brokers: [...brokers], logLevel: logLevel.NOTHING })
-  await using client = new CoordinationClient({ kafka })
+  await using client = new CoordinationClient({ kafka: kafkaAt(brokers) })
   const leadership = await client.acquire(topic, { signal })
   for (let left = count; left > 0; left--) {
     signal.throwIfAborted()

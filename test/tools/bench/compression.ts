@@ -1,7 +1,8 @@
 /** What the compression of guarded records costs and saves, with records such as sensors write. */
 import { connect, type Socket } from 'node:net'
 import zlib from 'node:zlib'
-import { type ISocketFactory, Kafka, logLevel } from 'kafkajs'
+import type { ISocketFactory } from 'kafkajs'
+import { kafkaAt } from '../../support/kafkajs.js'
 import { loadLibrary, type Measure, type OpenSubject, type Subject } from './measure.js'
 import { placeOn } from './place.js'
 
@@ -52,8 +53,7 @@ async function open(
     sockets.push(socket)
     return socket
   }
-  const kafka = new Kafka({ brokers: [...brokers], logLevel: logLevel.NOTHING, socketFactory })
-  const client = new CoordinationClient({ kafka, compression })
+  const client = new CoordinationClient({ kafka: kafkaAt(brokers, { socketFactory }), compression })
   const leadership = await client.acquire(role)
   const sentBytes = (): number => sockets.reduce((sum, { bytesWritten }) => sum + bytesWritten, 0)
   let records = 0

@@ -4,7 +4,6 @@
  * Records, codecs and sockets are the library's. Coordinator and leader are known and connected beforehand, so each step is one round trip. It
  * decides nothing: no rule of succession is asked, no answer is judged, and no lost answer is made good.
  */
-import { Kafka, logLevel } from 'kafkajs'
 import { systemRuntime } from '../../../src/base/runtime.js'
 import type { Incarnation } from '../../../src/format/headers.js'
 import type { Role } from '../../../src/format/names.js'
@@ -14,6 +13,7 @@ import type { ClusterConnection, FetchedBatch, Node, ProducedRecord } from '../.
 import type { ProducerPair } from '../../../src/kafka/requests/mint.js'
 import { openKafkaConnection } from '../../../src/kafka/wire/connection.js'
 import { leaseRecord, leaseTombstone, registrationRecord } from '../../../src/topics/coordination-records.js'
+import { kafkaAt } from '../../support/kafkajs.js'
 
 /** A role's token with the sequence number of its next record. */
 export interface BareTerm {
@@ -46,7 +46,7 @@ export class BareMember {
   }
 
   static async open(brokers: readonly string[], topic: string): Promise<BareMember> {
-    const kafka = new Kafka({ brokers: [...brokers], logLevel: logLevel.NOTHING })
+    const kafka = kafkaAt(brokers)
     const connection = openKafkaConnection({ kafka, runtime: systemRuntime })
     const known = await connection.request('seed', 'work', { api: 'Metadata', topics: [topic] }, soon())
     const leader = known.brokers.find(({ id }) => id === known.topics[0]?.partitions[0]?.leaderId)

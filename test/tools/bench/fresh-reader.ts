@@ -1,5 +1,6 @@
 /** A process that asks once who holds a role, and tells how long that took and how much its memory grew meanwhile. */
-import { Kafka, logLevel } from 'kafkajs'
+
+import { kafkaAt } from '../../support/kafkajs.js'
 import { type Bench, loadLibrary } from './measure.js'
 
 /** Its first argument, as JSON. */
@@ -11,7 +12,7 @@ export interface ReadingSetup extends Bench {
 const { brokers, library, topic, role }: ReadingSetup = JSON.parse(process.argv[2] ?? '')
 const { CoordinationClient } = await loadLibrary(library)
 const client = new CoordinationClient({
-  kafka: new Kafka({ brokers: [...brokers], logLevel: logLevel.NOTHING }),
+  kafka: kafkaAt(brokers),
   topic,
 })
 const before = process.memoryUsage.rss()

@@ -1,7 +1,7 @@
 /** How long it takes to acquire, renew and pass on a role, beside the bare requests that each of them owes. */
 import { setTimeout as delay } from 'node:timers/promises'
-import { Kafka, logLevel } from 'kafkajs'
 import type { CoordinationClient } from '../../../src/index.js'
+import { kafkaAt } from '../../support/kafkajs.js'
 import { BareMember } from './floor.js'
 import { loadLibrary, type Measure, type OpenSubject, type Subject } from './measure.js'
 import { compactedTopic } from './place.js'
@@ -78,8 +78,7 @@ function library(
       const topic = await compactedTopic(bench.brokers)
       const { CoordinationClient } = await loadLibrary(bench.library)
       const open = (memberId: string): CoordinationClient => {
-        const kafka = new Kafka({ brokers: [...bench.brokers], logLevel: logLevel.NOTHING })
-        return new CoordinationClient({ kafka, memberId, topic, leaseMs })
+        return new CoordinationClient({ kafka: kafkaAt(bench.brokers), memberId, topic, leaseMs })
       }
       const [first, second] = [open('first'), open('second')]
       const other = await BareMember.open(bench.brokers, topic)

@@ -2,8 +2,8 @@
 import { existsSync } from 'node:fs'
 import { join } from 'node:path'
 import { pathToFileURL } from 'node:url'
-import { Kafka, logLevel } from 'kafkajs'
 import type { CoordinationClient } from '../../../src/index.js'
+import { kafkaAt } from '../../support/kafkajs.js'
 import type { Bench, Measure, Subject } from './measure.js'
 import { loadLibrary } from './measure.js'
 import type { Place } from './place.js'
@@ -22,7 +22,7 @@ function timed(name: string, repetitions: number, prepare: Prepare): Subject {
     async open(bench) {
       const library = await loadLibrary(bench.library)
       const place = await placeOn(bench.brokers)
-      const kafka = new Kafka({ brokers: [...bench.brokers], logLevel: logLevel.NOTHING })
+      const kafka = kafkaAt(bench.brokers)
       const client = new library.CoordinationClient({ kafka, topic: `${place.topic}-state`, requestTimeoutMs: 30_000 })
       const call = await prepare(client, place, bench)
       async function round(): Promise<readonly number[]> {

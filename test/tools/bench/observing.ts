@@ -1,8 +1,8 @@
 /** The cost of metrics and tracing for a guarded write, and of their hook while nobody listens. */
-import { Kafka, logLevel } from 'kafkajs'
 import { CoordinationClient } from '../../../src/index.js'
 import { tracedSend } from '../../../src/producer/traced-send.js'
 import { diagnosticsTo } from '../../../src/telemetry/diagnostics.js'
+import { kafkaAt } from '../../support/kafkajs.js'
 import type { Measure, Subject } from './measure.js'
 import { placeOn } from './place.js'
 
@@ -24,7 +24,7 @@ function writer(name: string, observe?: (client: CoordinationClient) => Promise<
     name,
     async open({ brokers }) {
       const { topic, transactionalId: role } = await placeOn(brokers)
-      const client = new CoordinationClient({ kafka: new Kafka({ brokers: [...brokers], logLevel: logLevel.NOTHING }) })
+      const client = new CoordinationClient({ kafka: kafkaAt(brokers) })
       const around: Around = (await observe?.(client)) ?? ((send) => send(undefined))
       const leadership = await client.acquire(role)
       const turns = 20

@@ -2,9 +2,10 @@
 import { randomUUID } from 'node:crypto'
 import { deferred } from '../../../src/base/deferred.js'
 import { startMeasuredJava } from '../../support/java.js'
+import { kafkaAt } from '../../support/kafkajs.js'
 import { makeBacklog } from './backlog.js'
 import { type Bench, loadLibrary, type Measure, type Subject } from './measure.js'
-import { kafkaOf, missingJava } from './writes.js'
+import { missingJava } from './writes.js'
 
 /** Timed from the first batch, so that joining a group does not count. */
 interface Pass {
@@ -57,7 +58,7 @@ function subject(name: string, open: (bench: Bench, topic: string) => Promise<Re
 
 async function mandate({ brokers, library }: Bench, topic: string): Promise<Reader> {
   const { CoordinationClient } = await loadLibrary(library)
-  const client = new CoordinationClient({ kafka: kafkaOf(brokers) })
+  const client = new CoordinationClient({ kafka: kafkaAt(brokers) })
   return {
     async pass() {
       const [pass, count] = beginPass()
@@ -72,7 +73,7 @@ async function kafkajs({ brokers }: Bench, topic: string): Promise<Reader> {
   return {
     async pass() {
       const [pass, count] = beginPass()
-      const consumer = kafkaOf(brokers).consumer({ groupId: randomUUID() })
+      const consumer = kafkaAt(brokers).consumer({ groupId: randomUUID() })
       const over = deferred<void>()
       consumer.on(consumer.events.CRASH, ({ payload }) => over.reject(payload.error))
       await consumer.subscribe({ topic, fromBeginning: true })

@@ -1,10 +1,10 @@
 /** What many roles and a long log cost the process that leads, follows or reads them. */
 import { randomBytes } from 'node:crypto'
 import { setTimeout as delay } from 'node:timers/promises'
-import { Kafka, logLevel } from 'kafkajs'
 import { encodeTerm, termHeader } from '../../../src/format/headers.js'
 import { Child } from '../../support/child.js'
 import { HandWriter, leaseRecord, registrationRecord } from '../../support/hand-writer.js'
+import { kafkaAt } from '../../support/kafkajs.js'
 import { BareMember, type BareTerm } from './floor.js'
 import type { ReadingSetup } from './fresh-reader.js'
 import { loadLibrary, type Measure, type OpenSubject, type Subject } from './measure.js'
@@ -72,7 +72,7 @@ const ledByMandate: Subject = {
   usesLibrary: true,
   async open(bench) {
     const { CoordinationClient } = await loadLibrary(bench.library)
-    const kafka = new Kafka({ brokers: [...bench.brokers], logLevel: logLevel.NOTHING })
+    const kafka = kafkaAt(bench.brokers)
     const client = new CoordinationClient({ kafka, topic: await compactedTopic(bench.brokers), ...longLease })
     const leaderships = await Promise.all(names.map((role) => client.acquire(role)))
     return { round: await renewing(leaderships, (leadership) => leadership.renew()), close: () => client.close() }
@@ -93,8 +93,7 @@ function following(count: number): Subject {
       }
       writer.close()
       const { CoordinationClient } = await loadLibrary(bench.library)
-      const kafka = new Kafka({ brokers: [...bench.brokers], logLevel: logLevel.NOTHING })
-      const client = new CoordinationClient({ kafka, topic })
+      const client = new CoordinationClient({ kafka: kafkaAt(bench.brokers), topic })
       const watch = client.watch()[Symbol.asyncIterator]()
       for (let seen = 0; seen < count; seen++) await watch.next()
       void watch.next().catch(() => undefined)

@@ -1,7 +1,7 @@
 /** A process of `shard-pause.ts`: copies a topic, and tells when it got its first and its last batch of each partition. */
 import { createInterface } from 'node:readline'
+import { kafkaAt } from '../../support/kafkajs.js'
 import { type Bench, loadFleet, loadLibrary } from './measure.js'
-import { kafkaOf } from './writes.js'
 
 export interface MemberSetup extends Bench {
   readonly client: 'mandate' | 'kafkajs'
@@ -15,7 +15,7 @@ export type BatchTimes = Record<string, { readonly first: number; readonly last:
 
 const setup: MemberSetup = JSON.parse(process.argv[2] ?? '')
 const { input, output, partitions, library } = setup
-const kafka = kafkaOf(setup.brokers)
+const kafka = kafkaAt(setup.brokers)
 let times: BatchTimes = {}
 
 function noteBatch(partition: number): void {

@@ -5,10 +5,10 @@
 import { randomUUID } from 'node:crypto'
 import { setTimeout as delay } from 'node:timers/promises'
 import { Child } from '../../support/child.js'
+import { kafkaAt } from '../../support/kafkajs.js'
 import { deleteTopics, makeTopics } from '../../support/topics.js'
 import type { Measure, Subject } from './measure.js'
 import type { BatchTimes, MemberSetup } from './shard-member.js'
-import { kafkaOf } from './writes.js'
 
 const partitions = 100
 const recordIntervalMs = 50
@@ -54,7 +54,7 @@ function subject(name: string, client: MemberSetup['client'], busy = partitions)
       const setup: MemberSetup = { ...bench, client, input, output, partitions }
       const start = (): Child => Child.start('test/tools/bench/shard-member.js', { arguments: [JSON.stringify(setup)] })
       const staying = [start(), start()]
-      const kafka = kafkaOf(bench.brokers)
+      const kafka = kafkaAt(bench.brokers)
       const producer = kafka.producer()
       await producer.connect()
       const messages = Array.from({ length: busy }, (_, index) => ({

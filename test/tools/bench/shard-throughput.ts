@@ -8,11 +8,12 @@ import { deferred } from '../../../src/base/deferred.js'
 import type { Shard } from '../../../src/fleet/index.js'
 import { aborted } from '../../support/aborted.js'
 import { startMeasuredJava } from '../../support/java.js'
+import { kafkaAt } from '../../support/kafkajs.js'
 import { deleteTopics, makeTopics } from '../../support/topics.js'
 import type { Bench, Measure, Subject } from './measure.js'
 import { loadFleet, loadLibrary } from './measure.js'
 import { placeOn } from './place.js'
-import { kafkaOf, missingJava, quickRetries } from './writes.js'
+import { missingJava, quickRetries } from './writes.js'
 
 interface Setup extends Bench {
   readonly input: string
@@ -86,7 +87,7 @@ function subject(name: string, open: (setup: Setup) => Promise<Copier>): Subject
 
 async function fill({ brokers }: Bench, topic: string): Promise<void> {
   await makeTopics(brokers, [{ topic }])
-  const producer = kafkaOf(brokers).producer()
+  const producer = kafkaAt(brokers).producer()
   await producer.connect()
   const messages = Array.from({ length: 100 }, () => ({ value: randomBytes(1_000) }))
   for (let sent = 0; sent < inputRecords; sent += messages.length) await producer.send({ topic, messages })
@@ -95,7 +96,7 @@ async function fill({ brokers }: Bench, topic: string): Promise<void> {
 
 async function mandate({ brokers, library, input, output }: Setup, stampRecords = true): Promise<Copier> {
   const [{ CoordinationClient }, { Fleet }] = await Promise.all([loadLibrary(library), loadFleet(library)])
-  const client = new CoordinationClient({ kafka: kafkaOf(brokers), stampRecords })
+  const client = new CoordinationClient({ kafka: kafkaAt(brokers), stampRecords })
   const owned = deferred<Shard>()
   new Fleet({ client, name: output })
     .lead('copies', 1, (shard) => {
@@ -123,7 +124,7 @@ async function mandate({ brokers, library, input, output }: Setup, stampRecords 
 }
 
 async function kafkajs({ brokers, input, output, transactionalId }: Setup, retry: RetryOptions): Promise<Copier> {
-  const kafka = kafkaOf(brokers, retry)
+  const kafka = kafkaAt(brokers, { retry })
   const producer = kafka.producer({ transactionalId, idempotent: true, maxInFlightRequests: 1 })
   await producer.connect()
   const transact = async (consumerGroupId: string, batch: EachBatchPayload['batch']): Promise<void> => {

@@ -4,9 +4,10 @@
  * The library decides itself how many waiting writes share a transaction. The other clients put all records that are in flight into one.
  */
 import { randomBytes } from 'node:crypto'
-import { Kafka, logLevel, type RetryOptions } from 'kafkajs'
+import type { RetryOptions } from 'kafkajs'
 import type { GuardedMessage } from '../../../src/index.js'
 import { startMeasuredJava } from '../../support/java.js'
+import { kafkaAt } from '../../support/kafkajs.js'
 import { deleteTopics } from '../../support/topics.js'
 import { brokersAvailability } from '../brokers/requirements.js'
 import { BareMember } from './floor.js'
@@ -91,7 +92,7 @@ function mandate(load: Load, variant?: 'stampRecords: false' | 'one send with al
       const { topic, transactionalId: role } = await placeFor(brokers, load)
       const { CoordinationClient } = await loadLibrary(library)
       const client = new CoordinationClient({
-        kafka: kafkaOf(brokers),
+        kafka: kafkaAt(brokers),
         stampRecords: variant !== 'stampRecords: false',
       })
       const leadership = await client.acquire(role)
@@ -112,7 +113,11 @@ function kafkajs(load: Load, retries: string, retry: RetryOptions): Subject {
     name: `stock kafkajs, ${retries}`,
     async open({ brokers }) {
       const { topic, transactionalId } = await placeOn(brokers)
-      const producer = kafkaOf(brokers, retry).producer({ transactionalId, idempotent: true, maxInFlightRequests: 1 })
+      const producer = kafkaAt(brokers, { retry }).producer({
+        transactionalId,
+        idempotent: true,
+        maxInFlightRequests: 1,
+      })
       await producer.connect()
       const message = { value: randomBytes(load.bytes) }
       const batches = batchesOf(load).map((length) => ({ topic, messages: Array.from({ length }, () => message) }))
@@ -182,10 +187,6 @@ function requestsAlone(load: Load): Subject {
   }
 }
 
-export function kafkaOf(brokers: Bench['brokers'], retry: RetryOptions = {}): Kafka {
-  return new Kafka({ brokers: [...brokers], logLevel: logLevel.NOTHING, retry })
-}
-
 /** kafkajs asks again after 300 ms by default, and each transaction is refused once while the one before is being finished. */
 export const quickRetries: RetryOptions = { initialRetryTime: 1, retries: 20 }
 
@@ -229,7 +230,7 @@ function atOnce(calls: number): Subject {
     async open({ brokers, library }) {
       const { topic, transactionalId: role } = await placeOn(brokers)
       const { CoordinationClient } = await loadLibrary(library)
-      const client = new CoordinationClient({ kafka: kafkaOf(brokers) })
+      const client = new CoordinationClient({ kafka: kafkaAt(brokers) })
       const leadership = await client.acquire(role)
       const value = randomBytes(500)
       const sendAll = (length: number): Promise<unknown> =>

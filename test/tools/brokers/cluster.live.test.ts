@@ -1,5 +1,6 @@
-import { Kafka, logLevel } from 'kafkajs'
+import type { Kafka } from 'kafkajs'
 import { describe, expect, test } from 'vitest'
+import { kafkaAt } from '../../support/kafkajs.js'
 import { makeTopics } from '../../support/topics.js'
 import { WireConnection, WireWriter } from '../../support/wire.js'
 import { type KafkaClusterOptions, startCluster } from './cluster.js'
@@ -32,7 +33,7 @@ describeWithKafka('a shared cluster', { nodes: 1, transactionVersion: 2 }, (clus
   })
 
   test('carries a transaction of kafkajs to a consumer group', async () => {
-    const kafka = new Kafka({ brokers: [...cluster().bootstrap], logLevel: logLevel.NOTHING })
+    const kafka = kafkaAt(cluster().bootstrap)
     const topic = freshName('harness')
     await makeTopics(cluster().bootstrap, [{ topic, numPartitions: 1 }])
     const producer = kafka.producer({ transactionalId: freshName('harness'), maxInFlightRequests: 1, idempotent: true })
@@ -95,10 +96,8 @@ describeWithOwnKafka('one node', oneNode, (cluster) => {
 
   test('takes the named users on the SASL listener, and nobody else', async () => {
     const client = (password: string): Kafka =>
-      new Kafka({
-        brokers: [`127.0.0.1:${cluster().nodes[0]?.saslPort}`],
+      kafkaAt([`127.0.0.1:${cluster().nodes[0]?.saslPort}`], {
         sasl: { mechanism: 'plain', username: 'alice', password },
-        logLevel: logLevel.NOTHING,
         retry: { retries: 0 },
       })
     const admin = client('secret').admin()
@@ -139,7 +138,7 @@ describeWithOwnKafka('one node', oneNode, (cluster) => {
     await expect(node.pause()).rejects.toThrow('Broker 1 is not running')
     await node.start()
     expect(node.pid).not.toBe(before)
-    const admin = new Kafka({ brokers: [...cluster().bootstrap], logLevel: logLevel.NOTHING }).admin()
+    const admin = kafkaAt(cluster().bootstrap).admin()
     await admin.connect()
     expect((await admin.fetchTopicOffsets(topic)).length).toBe(3)
     await admin.disconnect()

@@ -4,9 +4,9 @@
  */
 import { connect } from 'node:net'
 import { setTimeout as delay } from 'node:timers/promises'
-import { Kafka, logLevel } from 'kafkajs'
 import { describe, expect, test } from 'vitest'
 import { rounds, tell } from '../../support/form.js'
+import { kafkaAt } from '../../support/kafkajs.js'
 import { Program } from '../../support/program.js'
 import { describeWithBrokers, describeWithKafka } from '../brokers/suites.js'
 
@@ -78,7 +78,7 @@ function isListening(address: string): Promise<boolean> {
 }
 
 async function topicsOf(bootstrap: readonly string[]): Promise<readonly string[]> {
-  const admin = new Kafka({ brokers: [...bootstrap], logLevel: logLevel.NOTHING }).admin()
+  const admin = kafkaAt(bootstrap).admin()
   await admin.connect()
   try {
     return await admin.listTopics()

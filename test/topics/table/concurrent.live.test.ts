@@ -3,7 +3,6 @@
  *
  * Who owned what is judged by the raw log, and compared with what each process was told.
  */
-import { Kafka, logLevel } from 'kafkajs'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { decodeEntityRow } from '../../../src/format/fleet/entity.js'
 import { decodeFleetKey } from '../../../src/format/fleet/key.js'
@@ -13,6 +12,7 @@ import { fleet } from '../../fleet/fleet-member.js'
 import type { ClaimerSetup } from '../../fleet/programs/claimer.js'
 import { Child } from '../../support/child.js'
 import { rounds, tell } from '../../support/form.js'
+import { kafkaAt } from '../../support/kafkajs.js'
 import { kindsByTurn } from '../../support/kinds.js'
 import type { RawRecord } from '../../support/raw-log.js'
 import { readCommittedLog } from '../../support/raw-log.js'
@@ -64,8 +64,7 @@ describe.each(kindsByTurn())('on $name', ({ kind }) => {
       const told = Promise.all(others.map(claim))
       await victim.kill()
       // Otherwise the others may have to wait until a transaction of the victim times out.
-      const kafka = new Kafka({ brokers: [...cluster().bootstrap], logLevel: logLevel.NOTHING })
-      const operator = new CoordinationClient({ kafka, topic, memberId: 'operator' })
+      const operator = new CoordinationClient({ kafka: kafkaAt(cluster().bootstrap), topic, memberId: 'operator' })
       await operator.depose(`${fleet}/m0`)
       await operator.close()
       won.push(...[...(await told), await lastWord].flat().filter(([, outcome]) => outcome === 'won'))

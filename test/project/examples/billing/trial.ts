@@ -1,7 +1,8 @@
 /** Puts three processes of a billing program under load, kills one and freezes one. All counts come from the raw logs, without the library's reader. */
 import { randomBytes } from 'node:crypto'
 import { setTimeout as delay } from 'node:timers/promises'
-import { Kafka, logLevel } from 'kafkajs'
+import type { Kafka } from 'kafkajs'
+import { kafkaAt } from '../../../support/kafkajs.js'
 import { Program } from '../../../support/program.js'
 import { readCommittedLog } from '../../../support/raw-log.js'
 import { deleteTopics, makeTopics } from '../../../support/topics.js'
@@ -100,12 +101,7 @@ class Shop implements AsyncDisposable {
   private constructor(brokers: readonly string[], name: string) {
     this.name = name
     this.#brokers = brokers
-    this.#kafka = new Kafka({
-      brokers: [...brokers],
-      logLevel: logLevel.NOTHING,
-      connectionTimeout: 20_000,
-      retry: { retries: 30, maxRetryTime: 2_000 },
-    })
+    this.#kafka = kafkaAt(brokers, { connectionTimeout: 20_000, retry: { retries: 30, maxRetryTime: 2_000 } })
     this.#ordering = this.#order()
     // `stopOrdering` throws the error.
     this.#ordering.catch(() => undefined)

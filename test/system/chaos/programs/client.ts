@@ -1,7 +1,7 @@
 /** The client of a member or of the watcher. Its wall clock can be set, and its log goes into the journal. */
-import { Kafka, logLevel } from 'kafkajs'
 import { systemRuntime } from '../../../../src/base/runtime.js'
 import { CoordinationClient } from '../../../../src/index.js'
+import { kafkaAt } from '../../../support/kafkajs.js'
 import { note, onCommand, task } from './setup.js'
 
 let skewMs = 0
@@ -17,7 +17,7 @@ function log(fields: object, message: string): void {
 }
 
 export const client: CoordinationClient = new CoordinationClient({
-  kafka: new Kafka({ brokers: task.brokers, logLevel: logLevel.NOTHING }),
+  kafka: kafkaAt(task.brokers),
   memberId: task.memberId,
   leaseMs: task.leaseMs,
   runtime: { ...systemRuntime, wallNow: () => Date.now() + skewMs },

@@ -1,16 +1,16 @@
 /** A role that reads with a stock kafkajs consumer, and commits each result with `sendOffsets`. */
 import { setTimeout as delay } from 'node:timers/promises'
 import type { EachBatchPayload } from 'kafkajs'
-import { Kafka, logLevel } from 'kafkajs'
 import { withSignal } from '../../../../src/base/linked-signal.js'
 import type { Leadership } from '../../../../src/index.js'
+import { kafkaAt } from '../../../support/kafkajs.js'
 import { note, task } from './setup.js'
 import type { Send } from './write.js'
 import { write } from './write.js'
 
 const patienceMs = 10_000
 const retryMs = 1_000
-const kafka = new Kafka({ brokers: task.brokers, logLevel: logLevel.NOTHING, requestTimeout: 2 * patienceMs })
+const kafka = kafkaAt(task.brokers, { requestTimeout: 2 * patienceMs })
 
 export async function consume(leadership: Leadership): Promise<void> {
   const { role, signal } = leadership

@@ -6,14 +6,14 @@
  */
 import { createInterface } from 'node:readline'
 import { setTimeout as delay } from 'node:timers/promises'
-import { Kafka, logLevel } from 'kafkajs'
 import { CoordinationClient, isCoordinationError, type Leadership } from '../../../../src/index.js'
 import { aborted } from '../../../support/aborted.js'
+import { kafkaAt } from '../../../support/kafkajs.js'
 import type { GroupCommand, GroupMemberSetup, GroupStatus, Written } from '../group-member.js'
 
 const setup: GroupMemberSetup = JSON.parse(process.argv[2] ?? '')
 const client = new CoordinationClient({
-  kafka: new Kafka({ brokers: [...setup.bootstrap], logLevel: logLevel.NOTHING }),
+  kafka: kafkaAt(setup.bootstrap),
   memberId: setup.memberId,
   topic: setup.topic,
   leaseMs: setup.leaseMs,

@@ -6,9 +6,9 @@
  */
 import assert from 'node:assert/strict'
 import { createInterface } from 'node:readline'
-import { Kafka, logLevel } from 'kafkajs'
 import { CoordinationClient } from '../../../../src/index.js'
 import { ManualClock } from '../../../../src/testing/index.js'
+import { kafkaAt } from '../../../support/kafkajs.js'
 import { unmeasuredRuntime } from '../../../support/unmeasured-runtime.js'
 import { compactedCluster, topic } from '../compaction.js'
 import { ProcessGauge } from '../holding.js'
@@ -17,7 +17,7 @@ import { scenarios } from '../scenarios.js'
 const [name = '', broker = ''] = process.argv.slice(2)
 const clock = broker === '' ? new ManualClock() : undefined
 const memory = clock && compactedCluster(clock)
-const kafka = memory?.cluster ?? new Kafka({ brokers: [broker], logLevel: logLevel.NOTHING })
+const kafka = memory?.cluster ?? kafkaAt([broker])
 const runtime = clock ?? unmeasuredRuntime
 const settled = <T>(task: Promise<T>): Promise<T> => clock?.settle(task) ?? task
 const shutdown = new AbortController()

@@ -4,8 +4,8 @@
  * Started with one argument, a `CrowdSetup` as JSON. It says `waiting` once all of them are in the queue.
  */
 import { setTimeout as delay } from 'node:timers/promises'
-import { Kafka, logLevel } from 'kafkajs'
 import { CoordinationClient, type LeaseOptions } from '../../../../src/index.js'
+import { kafkaAt } from '../../../support/kafkajs.js'
 
 export interface CrowdSetup extends LeaseOptions {
   readonly brokers: readonly string[]
@@ -17,8 +17,7 @@ export interface CrowdSetup extends LeaseOptions {
 const { brokers, role, count, ...options }: CrowdSetup = JSON.parse(process.argv[2] ?? '')
 
 const clients = Array.from({ length: count }, (_, index) => {
-  const kafka = new Kafka({ brokers: [...brokers], logLevel: logLevel.NOTHING })
-  return new CoordinationClient({ kafka, memberId: `crowd-${index}`, ...options })
+  return new CoordinationClient({ kafka: kafkaAt(brokers), memberId: `crowd-${index}`, ...options })
 })
 const [first] = clients
 if (first === undefined) throw new Error('a crowd of nobody')

@@ -7,9 +7,9 @@
 import { createHook } from 'node:async_hooks'
 import { monitorEventLoopDelay } from 'node:perf_hooks'
 import { createInterface } from 'node:readline'
-import { Kafka, logLevel } from 'kafkajs'
 import type { LeaseOptions } from '../../../../src/index.js'
 import { CoordinationClient } from '../../../../src/index.js'
+import { kafkaAt } from '../../../support/kafkajs.js'
 
 export interface ManyRolesSetup extends LeaseOptions {
   readonly brokers: readonly string[]
@@ -76,8 +76,7 @@ function cost(): Cost {
   return told
 }
 
-const kafka = new Kafka({ brokers: [...brokers], logLevel: logLevel.NOTHING })
-const client = new CoordinationClient({ kafka, ...options })
+const client = new CoordinationClient({ kafka: kafkaAt(brokers), ...options })
 const input = createInterface({ input: process.stdin })
 input.on('line', () => say('cost', { cost: cost() }))
 input.on('close', () => void client.close({ timeoutMs: 30_000 }))

@@ -1,6 +1,6 @@
 /** A fresh process that asks once who holds a role, and says how long that took and what memory it cost. */
-import { Kafka, logLevel } from 'kafkajs'
 import { CoordinationClient } from '../../../../src/index.js'
+import { kafkaAt } from '../../../support/kafkajs.js'
 
 /** What it is told, as JSON in its first argument. */
 export interface ReplaySetup {
@@ -12,7 +12,7 @@ export interface ReplaySetup {
 
 const { brokers, topic, role, timeoutMs }: ReplaySetup = JSON.parse(process.argv[2] ?? '')
 const client = new CoordinationClient({
-  kafka: new Kafka({ brokers: [...brokers], logLevel: logLevel.NOTHING }),
+  kafka: kafkaAt(brokers),
   topic,
   memberId: 'replay',
 })

@@ -6,8 +6,8 @@
  * process as `warning`, closes its clients and ends by itself. With `leak` it keeps something for each round, as a control.
  */
 import { setTimeout as delay } from 'node:timers/promises'
-import { Kafka, logLevel } from 'kafkajs'
 import { CoordinationClient } from '../../../../src/index.js'
+import { kafkaAt } from '../../../support/kafkajs.js'
 
 export interface RoundsSetup {
   readonly brokers: readonly string[]
@@ -36,7 +36,7 @@ process.on('warning', ({ name, message }) => say('warning', { name, message }))
 
 const clientOf = (memberId: string, leaseMs?: number): CoordinationClient =>
   new CoordinationClient({
-    kafka: new Kafka({ brokers: [...brokers], logLevel: logLevel.NOTHING }),
+    kafka: kafkaAt(brokers),
     topic,
     memberId,
     leaseMs,

@@ -1,4 +1,4 @@
-/** A process that leads roles and writes under each, and serves durable entities. `../short-lease-stage.ts` starts it. */
+/** A process that leads roles and writes under each, and serves durable entities. `../short-lease-groups.ts` starts it. */
 import { createInterface } from 'node:readline'
 import { setTimeout as delay } from 'node:timers/promises'
 import { internalsOf } from '../../../../src/client/internals.js'

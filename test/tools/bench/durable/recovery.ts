@@ -1,7 +1,9 @@
 /** How soon stored entities answer in a new process and after a crash, and the memory of the indexes. */
+
+import { kafkaAt } from '../../../support/kafkajs.js'
 import { stageOn } from '../fleet/stage.js'
 import type { Bench, Measure, Subject } from '../measure.js'
-import { kafkaOf, missingJava } from '../writes.js'
+import { missingJava } from '../writes.js'
 import { accountName, accountsOn, check, deposit, durableOn, shrunk, stateTopicOf } from './accounts.js'
 import type { Call } from './member.js'
 import { Pod } from './pod.js'
@@ -107,7 +109,7 @@ function firstUpdates(name: string, hasOpenTransaction: boolean): Subject {
       }
       const { client, fleet } = await accountsOn(stage)
       await fleet.join()
-      const admin = kafkaOf(stage.brokers).admin()
+      const admin = kafkaAt(stage.brokers).admin()
       // kafkajs asks for the last stable offset.
       const stableOffset = async () => (await admin.fetchTopicOffsets(stateTopicOf(stage)))[0]?.high
       let accounts = 0

@@ -4,11 +4,11 @@ import { mkdtempSync, readFileSync, rmSync } from 'node:fs'
 import { delimiter, join } from 'node:path'
 import { promisify } from 'node:util'
 import { Child } from '../../../support/child.js'
+import { kafkaAt } from '../../../support/kafkajs.js'
 import { projectPath } from '../../../support/project-root.js'
 import { defaultKafkaVersion } from '../../brokers/artifacts.js'
 import type { Bench } from '../measure.js'
 import { freshName } from '../place.js'
-import { kafkaOf } from '../writes.js'
 import { check, stateTopicOf } from './accounts.js'
 import { probesOf, type Stored } from './stored.js'
 
@@ -39,7 +39,7 @@ async function compile(folder: string): Promise<string> {
 /** An application that has processed the whole topic. Streams restores up to its offsets, and would process the rest. */
 async function applicationAtEnd(brokers: readonly string[], topic: string): Promise<string> {
   const groupId = freshName()
-  const admin = kafkaOf(brokers).admin()
+  const admin = kafkaAt(brokers).admin()
   try {
     await admin.setOffsets({ groupId, topic, partitions: await admin.fetchTopicOffsets(topic) })
   } finally {

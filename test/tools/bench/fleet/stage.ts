@@ -1,6 +1,5 @@
 /** Members of a fleet for the benchmark: in the subject's process, or in one of their own. */
 import { subscribe } from 'node:diagnostics_channel'
-import { Kafka, logLevel } from 'kafkajs'
 import type { FleetOptions, OwnedEntity } from '../../../../src/fleet/index.js'
 import { Fleet } from '../../../../src/fleet/index.js'
 import { parseFleetName } from '../../../../src/format/fleet/names.js'
@@ -9,6 +8,7 @@ import { rolePartition } from '../../../../src/format/partition.js'
 import { CoordinationClient } from '../../../../src/index.js'
 import { diagnosticChannelName } from '../../../../src/telemetry/diagnostics.js'
 import { Child } from '../../../support/child.js'
+import { kafkaAt } from '../../../support/kafkajs.js'
 import { leadersOf } from '../../../support/placement.js'
 import { makeTopics } from '../../../support/topics.js'
 import { freshName, nameCoordinatedBy } from '../place.js'
@@ -43,8 +43,7 @@ export function clientOf(
   { brokers, coordinationTopic, leaseMs }: Pick<Stage, 'brokers' | 'coordinationTopic' | 'leaseMs'>,
   memberId: string,
 ): CoordinationClient {
-  const kafka = new Kafka({ brokers: [...brokers], logLevel: logLevel.NOTHING })
-  return new CoordinationClient({ kafka, topic: coordinationTopic, partitions: 1, memberId, leaseMs })
+  return new CoordinationClient({ kafka: kafkaAt(brokers), topic: coordinationTopic, partitions: 1, memberId, leaseMs })
 }
 
 /** A member that has not joined yet. It takes every vacant entity that it is asked for. */

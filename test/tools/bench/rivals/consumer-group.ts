@@ -2,7 +2,8 @@
  * Kafka by a consumer group for each role, as teams build it by hand: the topic has one partition, and the member that it is assigned to
  * leads.
  */
-import { Kafka, logLevel, type Producer } from 'kafkajs'
+import type { Kafka, Producer } from 'kafkajs'
+import { kafkaAt } from '../../../support/kafkajs.js'
 import { makeTopics } from '../../../support/topics.js'
 import type { OpenRival } from './rival.js'
 
@@ -55,7 +56,7 @@ async function openGroup(
   { bench, member, leaseMs }: Parameters<OpenRival>[0],
   openWriter: (kafka: Kafka, role: string) => Promise<Writer>,
 ): ReturnType<OpenRival> {
-  const kafka = new Kafka({ clientId: member, brokers: [...bench.brokers], logLevel: logLevel.NOTHING })
+  const kafka = kafkaAt(bench.brokers, { clientId: member })
   const topics = [rolesTopic, dataTopic].map((topic) => ({ topic, numPartitions: 1 }))
   await makeTopics(bench.brokers, topics)
   const closings = new Set<() => Promise<void>>()

@@ -1,6 +1,6 @@
 /** This library. The broker refuses the writes of a leader that was replaced. */
-import { Kafka, logLevel } from 'kafkajs'
 import { CoordinationClient } from '../../../../src/index.js'
+import { kafkaAt } from '../../../support/kafkajs.js'
 import { makeTopics } from '../../../support/topics.js'
 import type { OpenRival } from './rival.js'
 
@@ -8,8 +8,7 @@ const topic = 'bench-rivals-data'
 
 export const openMandate: OpenRival = async ({ bench, member, leaseMs }) => {
   await makeTopics(bench.brokers, [{ topic, numPartitions: 1 }])
-  const kafka = new Kafka({ brokers: [...bench.brokers], logLevel: logLevel.NOTHING })
-  const client = new CoordinationClient({ kafka, memberId: member, leaseMs })
+  const client = new CoordinationClient({ kafka: kafkaAt(bench.brokers), memberId: member, leaseMs })
   return {
     async campaign(role) {
       const leadership = await client.acquire(role)

@@ -1,6 +1,6 @@
 /**
  * A dev broker with roles and a fleet that stand still, and the built command line on it. Output is sampled here, as
- * users get it, so a field is promised only if this stage makes it appear.
+ * users get it, so a field is promised only if this showcase makes it appear.
  */
 import { type ChildProcessByStdio, spawn } from 'node:child_process'
 import { randomBytes, randomUUID } from 'node:crypto'
@@ -36,7 +36,7 @@ function stoppedRuntime(): Runtime {
   }
 }
 
-export class Stage {
+export class Showcase {
   readonly #runtime = stoppedRuntime()
   readonly #cluster = new MemoryCluster({ runtime: this.#runtime })
   readonly #broker: Promise<DevBroker> = startDevBroker({ cluster: this.#cluster, port: 0 })
@@ -95,7 +95,7 @@ export class Stage {
     return { code, stdout }
   }
 
-  /** Starts a `mandate` that runs until the stage is closed. Undefined = it ended without a line. */
+  /** Starts a `mandate` that runs until the showcase is closed. Undefined = it ended without a line. */
   async firstLine(words: readonly string[]): Promise<string | undefined> {
     const child = await this.#start(words)
     child.stderr.resume()

@@ -1,13 +1,14 @@
 /** Fresh topics and a fresh group on brokers behind sockets, with members of a fleet and stock kafkajs beside them. */
 import { setTimeout as delay } from 'node:timers/promises'
-import type { Admin, IResourceConfigEntry, KafkaConfig, Producer, Transaction } from 'kafkajs'
-import { Kafka, logLevel } from 'kafkajs'
+import type { Admin, IResourceConfigEntry, Kafka, KafkaConfig, Producer, Transaction } from 'kafkajs'
 import { expect } from 'vitest'
 import type { Shard } from '../../../src/fleet/index.js'
 import { Fleet } from '../../../src/fleet/index.js'
-import { CoordinationClient } from '../../../src/index.js'
+import type { CoordinationClient } from '../../../src/index.js'
 import { eventually } from '../../support/eventually.js'
 import { numbers } from '../../support/input-topic.js'
+import { kafkaAt } from '../../support/kafkajs.js'
+import { LiveClients } from '../../support/live.js'
 import { warningsTo } from '../../support/logger.js'
 import { readCommittedLog } from '../../support/raw-log.js'
 import { makeTopics } from '../../support/topics.js'
@@ -16,8 +17,9 @@ import { freshName } from '../../tools/brokers/suites.js'
 
 /** A slow machine must neither restart a work nor lose the one inquiry after old transactions. */
 const patient = { leaseMs: 120_000, requestTimeoutMs: 30_000 }
+const connectionTimeout = 20_000
 
-export class LiveStage implements AsyncDisposable {
+export class Pipeline implements AsyncDisposable {
   readonly groupId: string = freshName('shards')
   readonly input: string = `${this.groupId}.in`
   readonly output: string = `${this.groupId}.out`
@@ -27,27 +29,33 @@ export class LiveStage implements AsyncDisposable {
   readonly producer: Producer
   readonly #brokers: readonly string[]
   readonly #partitions: number
+  readonly #clients: LiveClients
   readonly #closers: (() => Promise<unknown>)[] = []
 
   static async open(
     brokers: readonly string[],
     numPartitions: number,
     configEntries: IResourceConfigEntry[] = [],
-  ): Promise<LiveStage> {
-    const stage = new LiveStage(brokers, numPartitions)
+  ): Promise<Pipeline> {
+    const pipeline = new Pipeline(brokers, numPartitions)
     const shape = { numPartitions, replicationFactor: brokers.length }
     await makeTopics(brokers, [
-      { topic: stage.input, ...shape, configEntries },
-      { topic: stage.output, ...shape },
+      { topic: pipeline.input, ...shape, configEntries },
+      { topic: pipeline.output, ...shape },
     ])
-    await Promise.all([stage.admin.connect(), stage.producer.connect()])
-    return stage
+    await Promise.all([pipeline.admin.connect(), pipeline.producer.connect()])
+    return pipeline
   }
 
   private constructor(brokers: readonly string[], partitions: number) {
     this.#brokers = brokers
     this.#partitions = partitions
-    this.kafka = this.#kafkaWith({ retry: { retries: 30, maxRetryTime: 2_000 } })
+    const defaults = { runtime: unmeasuredRuntime, logger: warningsTo(this.warnings), ...patient }
+    this.#clients = new LiveClients(brokers, defaults, {
+      connectionTimeout,
+      retry: { retries: 30, maxRetryTime: 2_000 },
+    })
+    this.kafka = this.#clients.kafka
     this.admin = this.kafka.admin()
     this.producer = this.kafka.producer({ idempotent: true })
   }
@@ -57,14 +65,9 @@ export class LiveStage implements AsyncDisposable {
     work: (shard: Shard) => Promise<void> = (shard) => this.copy(shard),
     config: Partial<KafkaConfig> = {},
   ): CoordinationClient {
-    const client = new CoordinationClient({
-      runtime: unmeasuredRuntime,
-      kafka: this.#kafkaWith(config),
-      logger: warningsTo(this.warnings),
-      ...patient,
-    })
+    const client = this.#clients.newClient({ kafka: kafkaAt(this.#brokers, { connectionTimeout, ...config }) })
     const led = new Fleet({ client, name: this.groupId }).lead('set', this.#partitions, work)
-    this.#closers.push(() => Promise.all([client.close(), led]))
+    this.#closers.push(() => led)
     return client
   }
 
@@ -114,33 +117,30 @@ export class LiveStage implements AsyncDisposable {
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
-    await Promise.all([...this.#closers.map((close) => close()), this.admin.disconnect(), this.producer.disconnect()])
-  }
-
-  #kafkaWith(config: Partial<KafkaConfig>): Kafka {
-    return new Kafka({ brokers: [...this.#brokers], logLevel: logLevel.NOTHING, connectionTimeout: 20_000, ...config })
+    const closed = [this.#clients.close(), ...this.#closers.map((close) => close())]
+    await Promise.all([...closed, this.admin.disconnect(), this.producer.disconnect()])
   }
 }
 
 /** Writes to the input until the story is over, and expects each value once in the output. */
 export async function underLoad(
-  stage: LiveStage,
+  pipeline: Pipeline,
   story: (flows: () => Promise<unknown>) => Promise<void>,
 ): Promise<void> {
   let written = 0
   let isOver = false
   const load = async (): Promise<void> => {
     for (; !isOver; await delay(100)) {
-      await stage.write(numbers(12, written))
+      await pipeline.write(numbers(12, written))
       written += 12
     }
   }
-  const flows = (wanted = written + 12) => eventually(async () => (await stage.copied()).length >= wanted)
+  const flows = (wanted = written + 12) => eventually(async () => (await pipeline.copied()).length >= wanted)
   const told = story(flows).finally(() => {
     isOver = true
   })
   await Promise.all([told, load()])
-  await eventually(() => stage.hasNoLag())
+  await eventually(() => pipeline.hasNoLag())
   await flows(written)
-  expect(await stage.copied()).toEqual(numbers(written))
+  expect(await pipeline.copied()).toEqual(numbers(written))
 }

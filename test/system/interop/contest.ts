@@ -3,10 +3,10 @@
  *
  * What it waits for is what members and log show; it waits for no time to pass.
  */
-import { Kafka, logLevel } from 'kafkajs'
 import { CoordinationClient, decodeLease, type LeadershipStatus } from '../../../src/index.js'
 import { type RoleInLog, roleInLog } from '../../support/coordination-topic.js'
 import { percentile, tell } from '../../support/form.js'
+import { kafkaAt } from '../../support/kafkajs.js'
 import { guardedTopic, partitionOfRole } from '../../support/live-member.js'
 import { freshName } from '../../tools/brokers/suites.js'
 import { GroupMember, type GroupMemberSetup, type GroupStatus, type Implementation } from './group-member.js'
@@ -25,7 +25,7 @@ export const steadyLease: Timings = { ...shortLease, leaseMs: 6_000 }
  */
 export const longTurns: Timings = { ...steadyLease, staggerMs: steadyLease.leaseMs }
 
-export class GroupStage {
+export class Contest {
   readonly bootstrap: readonly string[]
   readonly topic: string
   readonly role: string
@@ -41,15 +41,15 @@ export class GroupStage {
     this.topic = freshName('coordination')
     this.role = freshName('group')
     this.partition = partitionOfRole(this.role)
-    const kafka = new Kafka({ brokers: [...bootstrap], logLevel: logLevel.NOTHING })
+    const kafka = kafkaAt(bootstrap)
     this.observer = new CoordinationClient({ kafka, topic: this.topic, memberId: 'observer' })
   }
 
   /** Makes the topics; the observer follows the role from before its first record. End it by `close`. */
-  static async open(bootstrap: readonly string[]): Promise<GroupStage> {
-    const stage = new GroupStage(bootstrap, await guardedTopic(bootstrap))
-    await stage.observer.describe(stage.role)
-    return stage
+  static async open(bootstrap: readonly string[]): Promise<Contest> {
+    const contest = new Contest(bootstrap, await guardedTopic(bootstrap))
+    await contest.observer.describe(contest.role)
+    return contest
   }
 
   start(implementation: Implementation, memberId: string, timings: Timings): Promise<GroupMember> {

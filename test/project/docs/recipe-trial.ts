@@ -38,7 +38,7 @@ const logger = { debug() {}, info() {}, warn: console.error, error: console.erro
 const client = new CoordinationClient({ kafka, logger, topic: '${coordination}', memberId: '${memberId}' })
 `
 
-export class RecipeStage {
+export class RecipeTrial {
   readonly #bootstrap: readonly string[]
   readonly #coordination: string
   readonly #id = freshName('recipe')

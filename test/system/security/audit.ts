@@ -33,7 +33,7 @@ const channels = {
 
 type Outlet = 'log' | 'kafkajs' | 'diagnostics' | 'tracing' | 'errors' | 'health' | 'commands' | 'console'
 
-export class Stage {
+export class Audit {
   readonly broker: SecuredBroker
   readonly names: Names
   readonly emitted: Record<Outlet, unknown[]> = {

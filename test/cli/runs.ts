@@ -1,16 +1,16 @@
 import { readFileSync } from 'node:fs'
 import { setTimeout as delay } from 'node:timers/promises'
-import { Kafka, logLevel } from 'kafkajs'
 import { afterAll, beforeAll, expect } from 'vitest'
 import { CoordinationClient } from '../../src/index.js'
 import type { Child } from '../support/child.js'
 import { registeredMembers, roleInLog } from '../support/coordination-topic.js'
+import { kafkaAt } from '../support/kafkajs.js'
 import type { Cluster } from './clusters.js'
 import { endRunningAfterEach, isAlive, startRun, worker } from './mandate.js'
 
 export const coordinationTopic = '__coordination_state'
 
-export interface RunStage {
+export interface Runs {
   /** A client in the process of the test. Call it within tests only. */
   readonly client: () => CoordinationClient
   readonly run: (role: string, words?: readonly string[], brokers?: readonly string[]) => Child
@@ -19,14 +19,13 @@ export interface RunStage {
 }
 
 /** Ends every process and command of `run` after the suite that calls it. */
-export function useRunStage(cluster: () => Cluster): RunStage {
+export function useRuns(cluster: () => Cluster): Runs {
   let client: CoordinationClient
   const started: Child[] = []
   endRunningAfterEach()
 
   beforeAll(() => {
-    const kafka = new Kafka({ brokers: [...cluster().bootstrap], logLevel: logLevel.NOTHING })
-    client = new CoordinationClient({ kafka })
+    client = new CoordinationClient({ kafka: kafkaAt(cluster().bootstrap) })
   })
 
   afterAll(async () => {
