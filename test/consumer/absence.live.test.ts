@@ -9,7 +9,7 @@ import { eventually } from '../support/eventually.js'
 import { isLongForm, rounds, tell, testWhere } from '../support/form.js'
 import { startFrameProxy } from '../support/frame-proxy.js'
 import { kafkaAt } from '../support/kafkajs.js'
-import { warningsTo } from '../support/logger.js'
+import { warningsTo, withCause } from '../support/logger.js'
 import { makeTopics } from '../support/topics.js'
 import type { KafkaCluster } from '../tools/brokers/cluster.js'
 import { segmentsIn } from './segments.js'
@@ -17,7 +17,7 @@ import { asReader, describeWithTiers, moveToTier, tieredKinds } from './tiers.js
 
 function connect(config: KafkaConfig, warnings: string[] = []): CoordinationClient {
   const kafka = new Kafka({ ...config, logLevel: logLevel.NOTHING })
-  const client = new CoordinationClient({ kafka, logger: warningsTo(warnings) })
+  const client = new CoordinationClient({ kafka, logger: warningsTo(warnings, withCause) })
   onTestFinished(() => client.close())
   return client
 }

@@ -4,6 +4,7 @@ import type { CoordinationClient } from '../../src/index.js'
 import type { ApiName, ApiRequest, ApiResponse, CommittedPartition } from '../../src/kafka/requests/connection.js'
 import { ask, createTopics, numbers, openTransaction, recordOf, write } from '../support/input-topic.js'
 import { type Answerer, interposed } from '../support/interposed.js'
+import { withCause } from '../support/logger.js'
 import { clock, cluster, useCluster, watchedClient, withOrders } from '../support/memory.js'
 import { connect, follow, valuesOf } from './readers.js'
 
@@ -67,7 +68,7 @@ function behind(tier: Tier) {
     const { partitions } = response as ApiResponse<'ListOffsets'>
     return { ...response, partitions: partitions.map((found) => ({ ...found, offset: tier.localStart })) }
   }
-  return { ...watchedClient({ kafka: interposed(cluster, answerer) }), seen }
+  return { ...watchedClient({ kafka: interposed(cluster, answerer) }, withCause), seen }
 }
 
 function fill(partitions: number): void {
@@ -218,7 +219,7 @@ describe('a table under an eager cleaner', () => {
       between()
       return response
     })
-    return watchedClient({ kafka })
+    return watchedClient({ kafka }, withCause)
   }
 
   test('has no older value than that of the call', async () => {

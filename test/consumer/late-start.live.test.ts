@@ -5,13 +5,13 @@ import { CoordinationClient, type ReadBatch } from '../../src/index.js'
 import { Pipeline } from '../fleet/shards/pipeline.js'
 import { eventually } from '../support/eventually.js'
 import { startJava } from '../support/java.js'
-import { warningsTo } from '../support/logger.js'
+import { warningsTo, withCause } from '../support/logger.js'
 import { unmeasuredRuntime } from '../support/unmeasured-runtime.js'
 import { describeWithKafka, freshName } from '../tools/brokers/suites.js'
 
 function clientOf({ kafka, warnings }: Pipeline): CoordinationClient {
   const patient = { leaseMs: 120_000, requestTimeoutMs: 30_000, runtime: unmeasuredRuntime }
-  const client = new CoordinationClient({ kafka, logger: warningsTo(warnings), ...patient })
+  const client = new CoordinationClient({ kafka, logger: warningsTo(warnings, withCause), ...patient })
   onTestFinished(() => client.close())
   return client
 }

@@ -1,8 +1,9 @@
 /** Clients that read on the cluster in memory, and their loops. */
 import type { Leadership, ReadBatch } from '../../src/index.js'
+import { withCause } from '../support/logger.js'
 import { clock, type WatchedClient, watchedClient } from '../support/memory.js'
 
-export const connect = (memberId = 'a'): WatchedClient => watchedClient({ memberId })
+export const connect = (memberId = 'a'): WatchedClient => watchedClient({ memberId }, withCause)
 
 export async function leader(memberId = 'a'): Promise<WatchedClient & { leadership: Leadership }> {
   const { client, warnings } = connect(memberId)

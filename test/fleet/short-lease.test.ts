@@ -2,6 +2,7 @@
 import { expect, test } from 'vitest'
 import { Fleet, type FleetOptions } from '../../src/fleet/index.js'
 import { aborted } from '../support/aborted.js'
+import { withCause } from '../support/logger.js'
 import {
   clock,
   cluster,
@@ -20,7 +21,7 @@ useCluster(withOrders)
 const leaseMs = 2_000
 
 function processOf(memberId: string, hooks: Pick<FleetOptions<undefined>, 'start' | 'finish'> = {}) {
-  const { client, warnings } = watchedClient({ memberId, leaseMs })
+  const { client, warnings } = watchedClient({ memberId, leaseMs }, withCause)
   const fleet = new Fleet({ client, name: 'tenants', address: `http://${memberId}:3000`, ...hooks })
   return { client, fleet, warnings }
 }

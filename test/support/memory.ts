@@ -8,7 +8,7 @@ import { beforeEach } from 'vitest'
 import { type Runtime, sleep } from '../../src/base/runtime.js'
 import { type ClientOptions, CoordinationClient, type GuardedRecord } from '../../src/index.js'
 import { type CommittedRecord, ManualClock, MemoryCluster, type MemoryClusterOptions } from '../../src/testing/index.js'
-import { warningsTo } from './logger.js'
+import { type LineText, warningsTo } from './logger.js'
 
 export let clock: ManualClock
 export let cluster: MemoryCluster
@@ -53,9 +53,9 @@ export interface WatchedClient {
 }
 
 /** A client whose warnings are recorded. */
-export function watchedClient(options: Partial<ClientOptions> = {}): WatchedClient {
+export function watchedClient(options: Partial<ClientOptions> = {}, textOf?: LineText): WatchedClient {
   const warnings: string[] = []
-  return { client: newClient({ logger: warningsTo(warnings), ...options }), warnings }
+  return { client: newClient({ logger: warningsTo(warnings, textOf), ...options }), warnings }
 }
 
 /** Resolves when something else has moved the clock by `ms`. */

@@ -3,6 +3,7 @@ import { Fleet, type Shard } from '../../../src/fleet/index.js'
 import type { CoordinationClient } from '../../../src/index.js'
 import type { MemoryLink } from '../../../src/testing/memory/connection.js'
 import { group } from '../../support/input-topic.js'
+import { withCause } from '../../support/logger.js'
 import { cluster, watchedClient } from '../../support/memory.js'
 
 export interface Leader {
@@ -32,7 +33,7 @@ export function lead(
   { signal, weight, version, ...lease }: LeaderOptions = {},
 ): Leader {
   const link = cluster.link()
-  const { client, warnings } = watchedClient({ kafka: link, memberId, leaseMs, ...lease })
+  const { client, warnings } = watchedClient({ kafka: link, memberId, leaseMs, ...lease }, withCause)
   const fleet = new Fleet({ client, name: 'billing', weight, version })
   const serving = new Set<number>()
   const starts: number[] = []

@@ -9,7 +9,7 @@ import { eventually } from '../../support/eventually.js'
 import { numbers } from '../../support/input-topic.js'
 import { kafkaAt } from '../../support/kafkajs.js'
 import { LiveClients } from '../../support/live.js'
-import { warningsTo } from '../../support/logger.js'
+import { warningsTo, withCause } from '../../support/logger.js'
 import { readCommittedLog } from '../../support/raw-log.js'
 import { makeTopics } from '../../support/topics.js'
 import { unmeasuredRuntime } from '../../support/unmeasured-runtime.js'
@@ -50,7 +50,7 @@ export class Pipeline implements AsyncDisposable {
   private constructor(brokers: readonly string[], partitions: number) {
     this.#brokers = brokers
     this.#partitions = partitions
-    const defaults = { runtime: unmeasuredRuntime, logger: warningsTo(this.warnings), ...patient }
+    const defaults = { runtime: unmeasuredRuntime, logger: warningsTo(this.warnings, withCause), ...patient }
     this.#clients = new LiveClients(brokers, defaults, {
       connectionTimeout,
       retry: { retries: 30, maxRetryTime: 2_000 },

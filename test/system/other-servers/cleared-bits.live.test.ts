@@ -6,7 +6,7 @@ import { CoordinationClient } from '../../../src/index.js'
 import type { ConnectableCluster } from '../../../src/kafka/requests/connection.js'
 import { openKafkaConnection } from '../../../src/kafka/wire/connection.js'
 import { kafkaAt } from '../../support/kafkajs.js'
-import { warningsTo } from '../../support/logger.js'
+import { warningsTo, withCause } from '../../support/logger.js'
 import { makeTopics } from '../../support/topics.js'
 import { describeWithKafka, freshName } from '../../tools/brokers/suites.js'
 import { clearingBits } from './cleared-bits.js'
@@ -24,7 +24,7 @@ describeWithKafka('cleared transactional bits', { nodes: 1, transactionVersion: 
         topic,
         partitions: 1,
         memberId,
-        logger: warningsTo(warnings),
+        logger: warningsTo(warnings, withCause),
       })
       onTestFinished(() => client.close())
       return new Fleet({ client, name, placement: 'here' })

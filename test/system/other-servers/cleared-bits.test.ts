@@ -6,7 +6,7 @@ import type { ConnectableCluster } from '../../../src/kafka/requests/connection.
 import { LeaseStore } from '../../../src/leases/index.js'
 import { join, open } from '../../fleet/members.js'
 import { ask, recordOf } from '../../support/input-topic.js'
-import { warningsTo } from '../../support/logger.js'
+import { warningsTo, withCause } from '../../support/logger.js'
 import { clock, cluster, failure, newClient, useCluster, withOrders } from '../../support/memory.js'
 import { clearingBits } from './cleared-bits.js'
 
@@ -15,7 +15,7 @@ useCluster(withOrders)
 const [states, fleets, notes] = ['__coordination_state', '__coordination_fleet', '__coordination_notes']
 
 function clientOf(memberId: string, kafka: ConnectableCluster = cluster, warnings: string[] = []): CoordinationClient {
-  return newClient({ kafka, memberId, logger: warningsTo(warnings) })
+  return newClient({ kafka, memberId, logger: warningsTo(warnings, withCause) })
 }
 
 async function readFrom(client: CoordinationClient): Promise<void> {

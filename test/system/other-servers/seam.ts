@@ -12,6 +12,7 @@ import {
 } from '../../../src/kafka/requests/connection.js'
 import { ForwardingConnection } from '../../../src/testing/forwarding-connection.js'
 import { seamVersions } from '../../../src/testing/memory/seam-versions.js'
+import { withCause } from '../../support/logger.js'
 import { clock, cluster, type WatchedClient, watchedClient } from '../../support/memory.js'
 
 export interface Server {
@@ -37,7 +38,7 @@ export const redpanda: Server = { fields: redpandaFields }
 
 export function connectTo(server: Server, memberId = 'a'): WatchedClient {
   const kafka = { connectCluster: () => new ServerConnection(cluster.connectCluster(clock), server) }
-  return watchedClient({ kafka, memberId })
+  return watchedClient({ kafka, memberId }, withCause)
 }
 
 class ServerConnection extends ForwardingConnection {
