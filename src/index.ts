@@ -11,7 +11,6 @@
 export type { CoordinationErrorOf, ErrorCode, ErrorDetails, FencedReason, TermDetails } from './base/errors.js'
 export { CoordinationError, isCoordinationError } from './base/errors.js'
 export type { Runtime, Timer } from './base/runtime.js'
-export type { PrepareTopicOptions } from './client/client.js'
 export { CoordinationClient } from './client/client.js'
 export type { ConsumedMessage, GroupBatch, ReadBatch, ReadMessage } from './consumer/messages.js'
 export type { GroupReadOptions, ReadOptions, StartOffset, TableOptions } from './consumer/options.js'
@@ -55,7 +54,7 @@ export type {
   HeaderValue,
   RecordPosition,
 } from './producer/records.js'
-export type { PaddingProgress, PreparedTopic } from './roles/operate/prepare-topic.js'
+export type { PaddingProgress, PreparedTopic, PrepareTopicOptions } from './roles/operate/prepare-topic.js'
 export type {
   Admission,
   ConsumedHeaders,

@@ -4,16 +4,29 @@
  * The content of an object is never shown, because it may be a record's payload or credentials. Nor are the user and password of a URL.
  */
 import { type CoordinationError, coordinationError } from './errors.js'
+import { similarName } from './similar-name.js'
 
 export function badValueError(name: string, value: unknown, wanted: string): CoordinationError {
   return coordinationError('CONFIG', `${name} is ${shown(value)}, wanted ${wanted}`, { option: name })
 }
 
 /** The `CONFIG` of an unknown option or field, which is most often a typing mistake. */
-export function unknownNameError(name: string, owner: string, known: ReadonlySet<string>): CoordinationError {
-  return coordinationError('CONFIG', `${name} of ${owner} is not known; there may be ${[...known].join(', ')}`, {
+export function unknownNameError(
+  name: string,
+  owner: string,
+  known: ReadonlySet<string>,
+  remedy?: string,
+): CoordinationError {
+  return coordinationError('CONFIG', `${name} of ${owner} is not known; ${nameHint(name, known, remedy)}`, {
     option: name,
   })
+}
+
+/** The nearest known name, or else all of them and the remedy. */
+export function nameHint(name: string, known: ReadonlySet<string>, remedy?: string): string {
+  const meant = similarName(name, known)
+  if (meant !== undefined) return `did you mean ${meant}?`
+  return `there may be ${[...known].join(', ')}${remedy === undefined ? '' : `; ${remedy}`}`
 }
 
 function shown(value: unknown): string {

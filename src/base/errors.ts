@@ -140,7 +140,7 @@ export type CoordinationErrorOf<Code extends ErrorCode> = CoordinationError & {
   readonly code: Code
 } & ErrorDetails[Code]
 
-/** Creates the library's error of a code, for a test that needs a stub to fail as the library does. */
+/** Creates the library's error of a code. */
 export function coordinationError<Code extends ErrorCode>(
   code: Code,
   message: string,

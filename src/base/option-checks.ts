@@ -1,44 +1,132 @@
-/** Checks of options and arguments that all entries share. Each throws `CONFIG` with the name, the value and the remedy. */
+/**
+ * The checker of the options of every public call. A call has one table, with a rule for each key of its options type.
+ *
+ * A mistake throws `CONFIG`. One that a release has let pass only warns, so that programs keep working.
+ */
 import { badValueError, unknownNameError } from './config-errors.js'
+import { type CoordinationError, coordinationError } from './errors.js'
+import { ofType, unchecked, type ValueRule } from './option-rules.js'
 
-export function booleanOption(option: string, value: unknown, byDefault: boolean): boolean {
-  if (value === undefined) return byDefault
-  if (typeof value !== 'boolean') throw badValueError(option, value, 'true or false')
-  return value
+export type OptionTable<Options> = { readonly [Name in keyof Options]-?: ValueRule }
+
+/** Where warnings go, such as the diagnostics of a client. Each gets a warning once for each call and name. */
+export interface Warnings {
+  alert(fields: Record<never, never>, message: string): void
 }
 
-export function integerOption(option: string, value: unknown, byDefault: number, min: number, max: number): number {
-  if (value === undefined) return byDefault
-  if (typeof value !== 'number' || !Number.isSafeInteger(value) || value < min || value > max) {
-    throw badValueError(option, value, `a whole number from ${min} to ${max}`)
+export interface OptionCheck<Options> {
+  /**
+   * Does not compile for options with a key that the table lacks. Without `warnings`, it warns the process.
+   *
+   * @throws `CONFIG` for anything but an object, for an unknown name and for a bad value.
+   */
+  <Given>(options: Given & Record<Exclude<keyof Given, keyof Options>, never>, warnings?: Warnings): void
+  /** Without it, the compiler would take the check of a shorter table for one of these options. */
+  readonly table: OptionTable<Options>
+}
+
+export type OptionChecks<Calls> = { readonly [Call in keyof Calls]: OptionCheck<Calls[Call]> }
+
+export interface CheckerSettings {
+  /** The options are the value of an option, such as `durable`, whose name then stands before theirs. */
+  readonly isNested?: boolean
+  /** What to do about an unknown name that is near no known one. */
+  readonly remedy?: (name: string) => string | undefined
+  /** The `option` of the error for an unknown name. Default: that name. */
+  readonly blames?: string
+  /** Whether an unknown name only warns. */
+  readonly toleratesNames?: boolean
+  /** Whether a value in place of the options only warns. Default: an empty list does. */
+  readonly tolerates?: (options: unknown) => boolean
+}
+
+/** For a call whose release read names alone, and so took a number for no options. */
+export const toleratesNameless: CheckerSettings = {
+  tolerates: (options) => options !== null && Object.keys(Object(options)).length === 0,
+}
+
+/** For a call whose release checked nothing. */
+export const toleratesAllButNull: CheckerSettings = { toleratesNames: true, tolerates: (options) => options !== null }
+
+/** The default of options on a hot path. They need no check. */
+export const noOptions: Readonly<Record<never, never>> = Object.freeze({})
+
+const processWarnings: Warnings = { alert: (_, message) => process.emitWarning(message, { type: 'MandateWarning' }) }
+const warned = new WeakMap<Warnings, Set<string>>()
+
+/** Call it once for each table, when the module loads. `call` is what the user has written, such as `fleet.describe`. */
+export function optionChecker<Options>(
+  call: string,
+  table: OptionTable<Options>,
+  settings: CheckerSettings = {},
+): OptionCheck<Options> {
+  const { isNested = false, remedy, blames, toleratesNames = false, tolerates = isEmptyList } = settings
+  const names = new Set(Object.keys(table))
+  const rows = Object.entries<ValueRule>(table)
+    .filter(([, rule]) => rule !== unchecked)
+    .map(([key, rule]) => ({ key, rule, name: rule.name ?? (isNested ? `${call}.${key}` : key) }))
+  const needed = rows.filter(({ rule }) => rule.isRequired).map(({ key }) => key)
+
+  function report(error: CoordinationError, name: string, isTolerated: boolean, warnings = processWarnings): void {
+    if (!isTolerated) throw error
+    const given = warned.get(warnings) ?? new Set()
+    if (given.has(`${call} ${name}`)) return
+    warned.set(warnings, given.add(`${call} ${name}`))
+    warnings.alert({}, `${call} goes on despite a mistake: ${error.message}`)
   }
-  return value
+
+  function reportNoObject(options: unknown, warnings: Warnings | undefined): void {
+    const wanted = `an object with ${needed.length === 0 ? `the options of ${call}` : `at least ${needed.join(' and ')}, for ${call}`}`
+    const error = badValueError(isNested ? call : 'options', options, wanted)
+    report(error, '', needed.length === 0 && tolerates(options), warnings)
+  }
+
+  function reportUnknown(name: string, warnings: Warnings | undefined): void {
+    const { message } = unknownNameError(name, `the options of ${call}`, names, remedy?.(name))
+    report(coordinationError('CONFIG', message, { option: blames ?? name }), name, toleratesNames, warnings)
+  }
+
+  function check(options: unknown, warnings?: Warnings): void {
+    if (options === noOptions) return
+    if (!isOptions(options)) {
+      reportNoObject(options, warnings)
+      return
+    }
+    // `Object.keys` would make a list for each call.
+    for (const name in options) {
+      if (!names.has(name) && Object.hasOwn(options, name)) reportUnknown(name, warnings)
+    }
+    for (const { key, rule, name } of rows) {
+      const value = options[key]
+      if ((value === undefined && rule.isRequired !== true) || rule.fits(value)) continue
+      const isTolerated = rule.tolerates?.(value, !Object.hasOwn(options, key)) === true
+      report(refusalOf(name, value, rule), name, isTolerated, warnings)
+    }
+  }
+
+  return Object.assign(check, { table })
 }
 
-/** @throws `CONFIG` for anything but an object with known names. */
-export function checkNames(owner: string, options: unknown, known: ReadonlySet<string>): void {
-  if (typeof options !== 'object' || options === null) throw badValueError('options', options, `an object of ${owner}`)
-  for (const name of Object.keys(options)) {
-    if (!known.has(name)) throw unknownNameError(name, `the options of ${owner}`, known)
-  }
+/** Holds an argument to a rule. @throws `CONFIG` */
+export function checkValue(name: string, value: unknown, rule: ValueRule): void {
+  if (!rule.fits(value)) throw refusalOf(name, value, rule)
 }
 
-export function checkSignal(signal: unknown): void {
-  if (signal === undefined) return
-  // Not by `instanceof`: a signal may come from another realm or a polyfill.
-  if (typeof signal !== 'object' || signal === null || !('throwIfAborted' in signal)) {
-    throw badValueError('signal', signal, 'an AbortSignal, such as the `signal` of an AbortController')
-  }
-}
-
-export function checkTimeout(timeoutMs: unknown): void {
-  if (timeoutMs === undefined) return
-  if (typeof timeoutMs !== 'number' || !Number.isFinite(timeoutMs) || timeoutMs <= 0) {
-    throw badValueError('timeoutMs', timeoutMs, 'a positive number of milliseconds')
-  }
-}
+const aWork = ofType('function', 'a function that takes what it works with')
 
 /** @throws `CONFIG` for anything but a function. */
 export function checkWork(work: unknown): void {
-  if (typeof work !== 'function') throw badValueError('work', work, 'a function that takes what it works with')
+  checkValue('work', work, aWork)
+}
+
+function refusalOf(name: string, value: unknown, { wanted }: ValueRule): CoordinationError {
+  return badValueError(name, value, typeof wanted === 'string' ? wanted : wanted(value))
+}
+
+function isOptions(value: unknown): value is Readonly<Record<string, unknown>> {
+  return typeof value === 'object' && value !== null && !Array.isArray(value)
+}
+
+function isEmptyList(value: unknown): boolean {
+  return Array.isArray(value) && value.length === 0
 }

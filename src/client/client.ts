@@ -29,7 +29,6 @@ import { timerAt } from '../kafka/requests/deadline.js'
 import {
   type AcquireOptions,
   type AskOptions,
-  checkCallOptions,
   type DeposeOptions,
   type DescribeOptions,
   type LeadOptions,
@@ -44,7 +43,11 @@ import { checkTokenOf, describeAll, describeRole } from '../roles/observe/descri
 import { historyOf } from '../roles/observe/history.js'
 import { Watch } from '../roles/observe/watch.js'
 import { deposeHolder } from '../roles/operate/depose.js'
-import { type PaddingProgress, type PreparedTopic, prepareCoordinationTopic } from '../roles/operate/prepare-topic.js'
+import {
+  type PreparedTopic,
+  type PrepareTopicOptions,
+  prepareCoordinationTopic,
+} from '../roles/operate/prepare-topic.js'
 import { type Leadership, termOf } from '../roles/term/leadership.js'
 import { connect } from '../services/connect.js'
 import type { ClientHealth } from '../services/health.js'
@@ -54,27 +57,12 @@ import { type StatusWithNote, withNote } from '../topics/notes-view.js'
 import { progressText } from '../topics/read/first-reads.js'
 import type { VerifyFinding } from '../verify/finding.js'
 import { verifyCluster } from '../verify/verify.js'
+import { checkOptionsOf } from './option-tables.js'
 import { type Closer, type FleetStats, lendInternals } from './shared-parts.js'
 
 const defaultCloseTimeoutMs = 10_000
 /** A seal without its tombstone would keep the next member waiting longer than no resignation at all. */
 const minResignationMs = 250
-
-/** Options of `prepareTopic`. */
-export interface PrepareTopicOptions extends AskOptions {
-  /** Makes and checks the fleet topic too. Default false. */
-  readonly fleet?: boolean | undefined
-  /** Makes and checks the notes topic too. Default false. */
-  readonly notes?: boolean | undefined
-  /** Makes and checks the state topics of these durable fleets too, and the fleet topic. Default: none. */
-  readonly durable?: readonly string[] | undefined
-  /** The `durable.partitions` of those fleets: the partitions of a state topic that is made. Default 16. */
-  readonly statePartitions?: number | undefined
-  /** Every later term will be greater than this one. Default: the terms go on as they are. */
-  readonly aboveTerm?: bigint | undefined
-  /** Called as padding records are written. */
-  readonly onProgress?: ((progress: PaddingProgress) => void) | undefined
-}
 
 /**
  * Elects leaders on a Kafka cluster, and reports who leads. A role is the name of what one member (process) leads at a
@@ -138,6 +126,7 @@ export class CoordinationClient implements AsyncDisposable {
   async acquire(role: string, options: AcquireOptions = {}): Promise<Leadership> {
     this.#throwIfClosed()
     const parsed = parseRole(role)
+    checkOptionsOf.acquire(options, this.#services.diagnostics)
     try {
       return await this.#campaigns.acquire(parsed, options)
     } catch (error) {
@@ -154,6 +143,7 @@ export class CoordinationClient implements AsyncDisposable {
   async tryAcquire(role: string, options: AcquireOptions = {}): Promise<Leadership | undefined> {
     this.#throwIfClosed()
     const parsed = parseRole(role)
+    checkOptionsOf.tryAcquire(options, this.#services.diagnostics)
     try {
       return await this.#campaigns.tryAcquire(parsed, options)
     } catch (error) {
@@ -178,7 +168,7 @@ export class CoordinationClient implements AsyncDisposable {
   ): Promise<T | undefined> {
     this.#throwIfClosed()
     checkWork(work)
-    checkCallOptions('lead', options)
+    checkOptionsOf.lead(options, this.#services.diagnostics)
     return await this.#leads.run(parseRole(role), work, options)
   }
 
@@ -196,6 +186,7 @@ export class CoordinationClient implements AsyncDisposable {
     options: ScheduleOptions = {},
   ): Promise<void> {
     this.#throwIfClosed()
+    checkOptionsOf.schedule(options, this.#services.diagnostics)
     const scheduled = await scheduledWork(this.#services, parseRole(role), cron, work, options)
     const alone = (leadership: Leadership): Promise<never> => aloneIn(termOf(leadership), () => scheduled(leadership))
     await this.#leads.run(parseRole(role), alone, { ...leaseOptionsOf(options), signal: options.signal })
@@ -214,6 +205,7 @@ export class CoordinationClient implements AsyncDisposable {
     options: OncePerOptions = {},
   ): Promise<boolean> {
     this.#throwIfClosed()
+    checkOptionsOf.runOncePer(options, this.#services.diagnostics)
     return await aloneIn(termOf(leadership), () => runOncePer(this.#services, leadership, periodMs, work, options))
   }
 
@@ -229,7 +221,7 @@ export class CoordinationClient implements AsyncDisposable {
     options: { readonly signal?: AbortSignal | undefined } = {},
   ): Promise<'removed' | 'nothing' | 'not-free' | 'no-topic'> {
     const parsed = parseRole(role)
-    checkCallOptions('forget', options)
+    checkOptionsOf.forget(options, this.#services.diagnostics)
     const hasTopic = await this.#ask(options, `forget('${role}')`, (deadline) =>
       this.#services.notes.readIfPresent([], deadline),
     )
@@ -251,6 +243,7 @@ export class CoordinationClient implements AsyncDisposable {
    */
   async runs(role: string, options: AskOptions = {}): Promise<readonly PastRun[]> {
     const parsed = parseRole(role)
+    checkOptionsOf.runs(options, this.#services.diagnostics)
     return await this.#ask(options, `runs('${role}')`, (deadline) => runsOf(this.#services, parsed, deadline))
   }
 
@@ -262,7 +255,7 @@ export class CoordinationClient implements AsyncDisposable {
    */
   async describe(role: string, options: DescribeOptions = {}): Promise<StatusWithNote> {
     const parsed = parseRole(role)
-    checkCallOptions('describe', options)
+    checkOptionsOf.describe(options, this.#services.diagnostics)
     const { notes, ...ask } = options
     return await this.#ask(ask, `describe('${role}')`, async (deadline) => {
       const status = await describeRole(this.#services, parsed, deadline)
@@ -278,6 +271,7 @@ export class CoordinationClient implements AsyncDisposable {
    * @throws as `describe`.
    */
   async roles(options: AskOptions = {}): Promise<readonly LeadershipStatus[]> {
+    checkOptionsOf.roles(options, this.#services.diagnostics)
     return await this.#ask(options, 'roles()', (deadline) => describeAll(this.#services, deadline))
   }
 
@@ -290,6 +284,7 @@ export class CoordinationClient implements AsyncDisposable {
    */
   async history(role: string, options: AskOptions = {}): Promise<readonly PastTerm[]> {
     const parsed = parseRole(role)
+    checkOptionsOf.history(options, this.#services.diagnostics)
     return await this.#ask(options, `history('${role}')`, (deadline) => historyOf(this.#services, parsed, deadline))
   }
 
@@ -306,7 +301,7 @@ export class CoordinationClient implements AsyncDisposable {
     options: { readonly signal?: AbortSignal | undefined; readonly notes?: boolean | undefined } = {},
   ): AsyncIterableIterator<StatusWithNote> {
     this.#throwIfClosed()
-    checkCallOptions('watch', options)
+    checkOptionsOf.watch(options, this.#services.diagnostics)
     const watched = roles === undefined ? undefined : new Set(listOfRoles(roles).map(parseRole))
     return new Watch(this.#services, watched, [options.signal, this.#closing.signal], options.notes)
   }
@@ -331,7 +326,10 @@ export class CoordinationClient implements AsyncDisposable {
    */
   async table(topic: string, options: TableOptions = {}): Promise<Map<string, Buffer>> {
     this.#throwIfClosed()
-    return await tableOf(plainOwner(this.#services, {}, this.#closing.signal), readPlanOf('table', topic, options))
+    return await tableOf(
+      plainOwner(this.#services, {}, this.#closing.signal),
+      readPlanOf('client.table', topic, options),
+    )
   }
 
   /**
@@ -343,6 +341,7 @@ export class CoordinationClient implements AsyncDisposable {
    */
   async depose(role: string, options: DeposeOptions = {}): Promise<LeadershipStatus> {
     const parsed = parseRole(role)
+    checkOptionsOf.depose(options, this.#services.diagnostics)
     const { token, ...ask } = options
     const only = token === undefined ? undefined : tokenOf(token)
     return await this.#ask(ask, `depose('${role}')`, (deadline) => deposeHolder(this.#services, parsed, deadline, only))
@@ -361,6 +360,7 @@ export class CoordinationClient implements AsyncDisposable {
   ): Promise<'current' | 'superseded' | 'unknown'> {
     const parsedRole = parseRole(role)
     const parsed = tokenOf(token)
+    checkOptionsOf.checkToken(options, this.#services.diagnostics)
     return await this.#ask(options, `checkToken('${role}')`, (deadline) =>
       checkTokenOf(this.#services, parsedRole, parsed, deadline),
     )
@@ -391,7 +391,7 @@ export class CoordinationClient implements AsyncDisposable {
    * @throws as `describe`; `CONFIG` if `aboveTerm` would take more records.
    */
   async prepareTopic(options: PrepareTopicOptions = {}): Promise<PreparedTopic> {
-    checkCallOptions('prepareTopic', options)
+    checkOptionsOf.prepareTopic(options, this.#services.diagnostics)
     const {
       fleet = false,
       notes: withNotes = false,
@@ -416,6 +416,7 @@ export class CoordinationClient implements AsyncDisposable {
    * @throws the signal's reason; `CLOSED`; `UNAUTHORIZED` where the credentials are refused; `TRANSPORT` where nothing answers.
    */
   async verify(options: AskOptions = {}): Promise<readonly VerifyFinding[]> {
+    checkOptionsOf.verify(options, this.#services.diagnostics)
     return await this.#ask(options, 'verify()', (deadline) => verifyCluster(this.#services, deadline), true)
   }
 
@@ -447,7 +448,6 @@ export class CoordinationClient implements AsyncDisposable {
   async #ask<T>(options: AskOptions, what: string, question: Question<T>, isFixed = false): Promise<T> {
     this.#throwIfClosed()
     const { runtime, settings, firstReads } = this.#services
-    checkCallOptions('roles, history, runs, depose, checkToken and verify', options)
     const timeoutMs = options.timeoutMs ?? 3 * settings.requestTimeoutMs
     const late = new AbortController()
     const { signal, unlink } = linkedSignal([options.signal, this.#closing.signal, late.signal])
@@ -476,7 +476,7 @@ export class CoordinationClient implements AsyncDisposable {
   async #checkAndClose(options: { timeoutMs?: number | undefined }): Promise<void> {
     let timeoutMs = options?.timeoutMs
     try {
-      checkCallOptions('close', options)
+      checkOptionsOf.close(options, this.#services.diagnostics)
     } catch (error) {
       timeoutMs = undefined
       throw error

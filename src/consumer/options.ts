@@ -2,7 +2,14 @@
 
 import { badValueError } from '../base/config-errors.js'
 import { coordinationError } from '../base/errors.js'
-import { checkNames, checkSignal, integerOption } from '../base/option-checks.js'
+import {
+  checkValue,
+  type OptionCheck,
+  type OptionChecks,
+  type OptionTable,
+  optionChecker,
+} from '../base/option-checks.js'
+import { aSignal, required, rule, unchecked, wholeNumber } from '../base/option-rules.js'
 import { maxInt16, maxInt32 } from '../format/bytes.js'
 import type { ReadPosition } from '../kafka/requests/source.js'
 import { checkTopicName } from '../producer/records.js'
@@ -77,22 +84,49 @@ export interface ReadPlan {
 /** Times in ms, from 1973 to 2286. Seconds lie below, and microseconds above. */
 const likelyTimes = { from: 1e11, to: 1e13 }
 
-const tableNames = ['partitions', 'signal']
-const readNames = [...tableNames, 'from', 'until', 'maxMessages']
-const namesByCall = {
-  table: new Set(tableNames),
-  'client.read': new Set(readNames),
-  'leadership.read': new Set([...readNames, 'groupId']),
-  'shard.read': new Set(['groupId', 'from', 'maxMessages']),
+interface ReadCalls {
+  readonly 'client.table': TableOptions
+  /** That of a leadership, and that of a shard, which takes no options. */
+  readonly table: TableOptions
+  readonly 'client.read': ReadOptions
+  readonly 'leadership.read': GroupReadOptions
+  readonly 'shard.read': Pick<GroupReadOptions, 'groupId' | 'from' | 'maxMessages'>
+}
+
+const maxMessages = wholeNumber(1, maxInt32)
+const aGroupId = rule(
+  `the name of the consumer group that keeps the offsets, 1 to ${maxInt16} bytes`,
+  (value) => typeof value === 'string' && value !== '' && Buffer.byteLength(value) <= maxInt16,
+)
+const ofTable: OptionTable<TableOptions> = {
+  partitions: rule(
+    'a list of numbers from 0, such as [0, 3]',
+    (value) => Array.isArray(value) && value.length > 0 && value.every(isIndex),
+  ),
+  signal: aSignal,
+}
+const ofRead: OptionTable<ReadOptions> = {
+  ...ofTable,
+  from: unchecked,
+  until: rule("'end', or nothing to keep reading", (value) => value === 'end'),
+  maxMessages,
+}
+const checkOptionsOf: OptionChecks<ReadCalls> = {
+  'client.table': optionChecker('client.table', ofTable),
+  table: optionChecker('leadership.table', ofTable),
+  'client.read': optionChecker('client.read', ofRead),
+  'leadership.read': optionChecker('leadership.read', { ...ofRead, groupId: aGroupId }),
+  'shard.read': optionChecker('shard.read', { groupId: required(aGroupId), from: unchecked, maxMessages }),
 }
 
 /** @throws `CONFIG` */
 export function readPlanOf(
-  call: 'table' | 'client.read' | 'leadership.read' | 'shard.read',
+  call: keyof ReadCalls,
   given: string | readonly string[],
   options: Partial<GroupReadOptions> = {},
 ): ReadPlan {
-  const topics = typeof given === 'string' || call === 'table' ? [given as string] : given
+  const isTable = call === 'table' || call === 'client.table'
+  const topics = typeof given === 'string' || isTable ? [given as string] : given
   if (!Array.isArray(topics) || topics.length === 0) {
     throw badValueError('topics', given, 'the name of a topic, or a list of names')
   }
@@ -102,22 +136,18 @@ export function readPlanOf(
       "client.read has no consumer group; for a groupId or from: 'none', use leadership.read or shard.read"
     throw coordinationError('CONFIG', message, { option: options.groupId === undefined ? 'from' : 'groupId' })
   }
-  checkNames(call, options, namesByCall[call])
+  const check: OptionCheck<object> = checkOptionsOf[call]
+  check<object>(options)
   const { groupId, from, until, partitions, signal } = options
-  checkSignal(signal)
-  if (groupId !== undefined || call === 'shard.read' || from === 'none') checkGroupId(groupId)
-  if (until !== undefined && until !== 'end') throw badValueError('until', until, "'end', or nothing to keep reading")
-  if (partitions !== undefined && !(Array.isArray(partitions) && partitions.length > 0 && partitions.every(isIndex))) {
-    throw badValueError('partitions', partitions, 'a list of numbers from 0, such as [0, 3]')
-  }
+  if (from === 'none') checkValue('groupId', groupId, aGroupId)
   return {
     topics: [...new Set(topics)],
     partitions: partitions && [...new Set(partitions)],
     groupId,
     startOf: startsOf(from, topics),
     listed: Array.isArray(from) ? from.map(({ topic, partition }: StartOffset) => ({ topic, partition })) : [],
-    stopsAtEnd: until === 'end' || call === 'table',
-    maxMessages: integerOption('maxMessages', options.maxMessages, maxInt32, 1, maxInt32),
+    stopsAtEnd: until === 'end' || isTable,
+    maxMessages: options.maxMessages ?? maxInt32,
     keepsNullHeaders: call !== 'shard.read',
     signal,
     warning: typeof from === 'number' ? unlikelyTimeWarning(from) : undefined,
@@ -134,15 +164,6 @@ function unlikelyTimeWarning(ms: number): string | undefined {
 
 function isIndex(value: unknown): boolean {
   return Number.isSafeInteger(value) && Number(value) >= 0
-}
-
-function checkGroupId(groupId: unknown): void {
-  if (typeof groupId === 'string' && groupId !== '' && Buffer.byteLength(groupId) <= maxInt16) return
-  throw badValueError(
-    'groupId',
-    groupId,
-    `the name of the consumer group that keeps the offsets, 1 to ${maxInt16} bytes`,
-  )
 }
 
 function startsOf(from: GroupReadOptions['from'], topics: readonly string[]): ReadPlan['startOf'] {

@@ -5,6 +5,7 @@
 import type { IncomingMessage, ServerResponse } from 'node:http'
 import type { Duplex } from 'node:stream'
 import { badValueError } from '../base/config-errors.js'
+import { checkValue, noOptions } from '../base/option-checks.js'
 import { type ClientInternals, internalsOf } from '../client/internals.js'
 import { parseEntityName } from '../format/fleet/names.js'
 import { parseMemberId } from '../format/names.js'
@@ -21,14 +22,8 @@ import type { EntityStatus, MemberStatus } from './observe/status.js'
 import { EntityWatch } from './observe/watch.js'
 import { Operator } from './operate/operator.js'
 import { listLeftovers, type PruneOptions, prune } from './operate/prune.js'
-import {
-  askOptionsIn,
-  checkOptions,
-  checkWeight,
-  type FleetOptions,
-  type FleetSettings,
-  fleetSettingsOf,
-} from './options.js'
+import { checkOptionsOf } from './option-tables.js'
+import { aWeight, type FleetOptions, type FleetSettings, fleetSettingsOf } from './options.js'
 import { type FleetHealth, Participation } from './participation.js'
 import { fetchFromOwner } from './routing/fetch.js'
 import { type Forwarder, forward } from './routing/forward.js'
@@ -38,9 +33,6 @@ import { Tunnels } from './routing/tunnels.js'
 import { forwardUpgrade } from './routing/upgrade.js'
 import type { Shard } from './shards/shard.js'
 import { defineSet } from './shards/shard-set.js'
-
-const signalAlone = new Set(['signal'])
-const openOptions = new Set(['signal', 'exclusive'])
 
 /**
  * Spreads entities over the processes of a service. An entity is a named unit of work, such as a tenant or an account.
@@ -86,7 +78,7 @@ export class Fleet<State = undefined, Stored = never> implements AsyncDisposable
    * `CLOSED`.
    */
   async join(options: { readonly signal?: AbortSignal | undefined } = {}): Promise<void> {
-    checkOptions('join', options, signalAlone)
+    checkOptionsOf.join(options, this.#client.services.diagnostics)
     this.#forwarder.warnOfDroppedChanges = undefined
     await this.#participation.join(options.signal)
   }
@@ -95,8 +87,9 @@ export class Fleet<State = undefined, Stored = never> implements AsyncDisposable
    * Moves everything to other members and ends the membership, within `timeoutMs` (default 15000). Never throws. Call
    * it before your server stops, because requests keep arriving during the move. `forward` still works afterwards.
    */
-  async leave({ timeoutMs }: { readonly timeoutMs?: number | undefined } = {}): Promise<void> {
-    await this.#participation.leave(timeoutMs)
+  async leave(options: { readonly timeoutMs?: number | undefined } = {}): Promise<void> {
+    checkOptionsOf.leave(options, this.#client.services.diagnostics)
+    await this.#participation.leave(options?.timeoutMs)
   }
 
   /**
@@ -113,7 +106,7 @@ export class Fleet<State = undefined, Stored = never> implements AsyncDisposable
     entity: string,
     request: IncomingMessage,
     response: ServerResponse,
-    options: ForwardOptions = {},
+    options: ForwardOptions = noOptions,
   ): Promise<boolean> {
     this.#participation.workFor(entity, request?.socket ?? undefined)
     return await this.#participation.calls.forward(entity, response, () =>
@@ -135,7 +128,7 @@ export class Fleet<State = undefined, Stored = never> implements AsyncDisposable
     request: IncomingMessage,
     socket: Duplex,
     head: Buffer,
-    options: ForwardUpgradeOptions = {},
+    options: ForwardUpgradeOptions = noOptions,
   ): Promise<boolean> {
     this.#participation.workFor(entity, request?.socket ?? undefined)
     return await forwardUpgrade(this.#forwarder, this.#participation.calls, entity, { request, socket, head }, options)
@@ -148,7 +141,8 @@ export class Fleet<State = undefined, Stored = never> implements AsyncDisposable
    * @throws `TRANSPORT`, which is `retriable` if no process has begun with the request; the signal's reason; `CONFIG`,
    * `TOPIC`, `UNAUTHORIZED`, `CLOSED`.
    */
-  async fetch(entity: string, path: string, init: RequestInit = {}): Promise<Response> {
+  async fetch(entity: string, path: string, init: RequestInit = noOptions): Promise<Response> {
+    checkOptionsOf.fetch(init, this.#client.services.diagnostics)
     const { fleet, router } = this.#forwarder
     return await fetchFromOwner(router, parseEntityName(fleet, entity), path, init)
   }
@@ -160,8 +154,8 @@ export class Fleet<State = undefined, Stored = never> implements AsyncDisposable
    * @throws what `start` threw; `NOT_OWNER`, also after `leave`; the signal's reason; `CONFIG` before `join`; the
    * errors of `send` if the new ownership cannot be written to Kafka.
    */
-  async open(entity: string, options: OpenOptions = {}): Promise<WithUpdate<OwnedEntity<State>, Stored>> {
-    checkOptions('open', options, openOptions)
+  async open(entity: string, options: OpenOptions = noOptions): Promise<WithUpdate<OwnedEntity<State>, Stored>> {
+    checkOptionsOf.open(options, this.#client.services.diagnostics)
     this.#participation.workFor(entity)
     return this.#participation.calls.open(entity, options.signal, async () =>
       (await this.#participation.entities(options.signal)).open(entity, options),
@@ -170,6 +164,7 @@ export class Fleet<State = undefined, Stored = never> implements AsyncDisposable
 
   /** Deletes an entity, such as a removed tenant, with its note and its state. `finish` is not called. @throws what `open` throws */
   async forget(entity: string, options: AskOptions = {}): Promise<void> {
+    checkOptionsOf.forget(options, this.#client.services.diagnostics)
     await this.#client.ask(options, `forget('${entity}')`, async ({ signal }) => {
       const entities = await this.#participation.entities(signal)
       await entities.forget(entity, signal)
@@ -192,7 +187,7 @@ export class Fleet<State = undefined, Stored = never> implements AsyncDisposable
     work: (shard: Shard) => Promise<void>,
     options: { readonly signal?: AbortSignal | undefined } = {},
   ): Promise<void> {
-    checkOptions('lead', options, signalAlone)
+    checkOptionsOf.lead(options, this.#client.services.diagnostics)
     await this.#participation.lead(defineSet(this.#settings.fleet, set, shards, work), options.signal)
   }
 
@@ -207,6 +202,7 @@ export class Fleet<State = undefined, Stored = never> implements AsyncDisposable
    */
   async describe(entity: string, options: AskOptions = {}): Promise<EntityStatus> {
     const name = parseObservedName(this.#settings.fleet, entity)
+    checkOptionsOf.describe(options, this.#client.services.diagnostics)
     return await this.#client.ask(options, `describe('${entity}')`, (deadline) =>
       describeEntity(this.#client, this.#source, name, deadline),
     )
@@ -218,6 +214,7 @@ export class Fleet<State = undefined, Stored = never> implements AsyncDisposable
    */
   async history(entity: string, options: AskOptions = {}): Promise<readonly PastOwner[]> {
     const name = parseObservedName(this.#settings.fleet, entity)
+    checkOptionsOf.history(options, this.#client.services.diagnostics)
     return await this.#client.ask(options, `history('${entity}')`, (deadline) =>
       ownersOverTime(this.#client, this.#source, name, deadline),
     )
@@ -225,14 +222,15 @@ export class Fleet<State = undefined, Stored = never> implements AsyncDisposable
 
   /** A page of the entities and shards that have an owner. @throws as `describe` */
   async entities(options: AskOptions & EntityFilter = {}): Promise<EntityPage> {
-    const ask = askOptionsIn('entities', options, { owner: 'string', contains: 'string', after: 'string' })
-    return await this.#client.ask(ask, 'entities()', (deadline) =>
+    checkOptionsOf.entities(options, this.#client.services.diagnostics)
+    return await this.#client.ask(options, 'entities()', (deadline) =>
       listEntities(this.#client, this.#source, options, deadline),
     )
   }
 
   /** The members, in the order of their ids. @throws as `describe` */
   async members(options: AskOptions = {}): Promise<readonly MemberStatus[]> {
+    checkOptionsOf.members(options, this.#client.services.diagnostics)
     return await this.#client.ask(options, 'members()', (deadline) =>
       describeMembers(this.#client, this.#source, deadline),
     )
@@ -240,6 +238,7 @@ export class Fleet<State = undefined, Stored = never> implements AsyncDisposable
 
   /** Predicts the next moves at the current load, without moving or joining. @throws as `describe` */
   async plan(options: AskOptions = {}): Promise<readonly PlannedMove[]> {
+    checkOptionsOf.plan(options, this.#client.services.diagnostics)
     const members = await this.#client.ask(options, 'plan()', (deadline) =>
       describeMembers(this.#client, this.#source, deadline),
     )
@@ -255,7 +254,7 @@ export class Fleet<State = undefined, Stored = never> implements AsyncDisposable
     entities?: string | readonly string[],
     options: { readonly signal?: AbortSignal | undefined } = {},
   ): AsyncIterableIterator<EntityStatus> {
-    checkOptions('watch', options, signalAlone)
+    checkOptionsOf.watch(options, this.#client.services.diagnostics)
     const names = entities === undefined ? undefined : [entities].flat()
     if (names?.length === 0) throw badValueError('entities', entities, 'at least one entity, or nothing for all')
     const named = names && new Set(names.map((name) => parseObservedName(this.#settings.fleet, name)))
@@ -273,8 +272,8 @@ export class Fleet<State = undefined, Stored = never> implements AsyncDisposable
     member: string,
     options: AskOptions & { readonly forGood?: boolean | undefined; readonly keepServing?: boolean | undefined } = {},
   ): Promise<void> {
-    const ask = askOptionsIn('drain', options, { forGood: 'boolean', keepServing: 'boolean' })
-    await this.#operator.drain(parseMemberId(member), options, ask)
+    checkOptionsOf.drain(options, this.#client.services.diagnostics)
+    await this.#operator.drain(parseMemberId(member), options, options)
   }
 
   /**
@@ -282,7 +281,8 @@ export class Fleet<State = undefined, Stored = never> implements AsyncDisposable
    * id that was no member when it was barred, such as a mistyped one. @throws as `drain`
    */
   async cancelDrain(member: string, options: AskOptions = {}): Promise<void> {
-    await this.#operator.cancelDrain(parseMemberId(member), askOptionsIn('cancelDrain', options))
+    checkOptionsOf.cancelDrain(options, this.#client.services.diagnostics)
+    await this.#operator.cancelDrain(parseMemberId(member), options)
   }
 
   /**
@@ -296,21 +296,22 @@ export class Fleet<State = undefined, Stored = never> implements AsyncDisposable
     entity: string,
     options: AskOptions & { readonly to?: string | undefined; readonly force?: boolean | undefined } = {},
   ): Promise<void> {
-    const ask = askOptionsIn('move', options, { to: 'string', force: 'boolean' })
+    checkOptionsOf.move(options, this.#client.services.diagnostics)
     const to = options.to === undefined ? undefined : parseMemberId(options.to)
-    await this.#operator.move(parseObservedName(this.#settings.fleet, entity), { to, isForced: options.force }, ask)
+    await this.#operator.move(parseObservedName(this.#settings.fleet, entity), { to, isForced: options.force }, options)
   }
 
   /** Changes a member's weight until it restarts. Resolves when the request is written. @throws as `drain` */
   async setWeight(member: string, weight: number, options: AskOptions = {}): Promise<void> {
-    checkWeight(weight)
-    await this.#operator.setWeight(parseMemberId(member), weight, askOptionsIn('setWeight', options))
+    checkValue('weight', weight, aWeight)
+    checkOptionsOf.setWeight(options, this.#client.services.diagnostics)
+    await this.#operator.setWeight(parseMemberId(member), weight, options)
   }
 
   /** Lists what dead members and vacant entities have left in Kafka, for `prune` to remove. @throws as `describe` */
   async leftovers(options: AskOptions & Pick<PruneOptions, 'contains'> = {}): Promise<readonly Leftover[]> {
-    const ask = askOptionsIn('leftovers', options, { contains: 'string' })
-    return await this.#client.ask(ask, 'leftovers()', (deadline) =>
+    checkOptionsOf.leftovers(options, this.#client.services.diagnostics)
+    return await this.#client.ask(options, 'leftovers()', (deadline) =>
       listLeftovers(this.#client, this.#source, options, deadline),
     )
   }
@@ -321,8 +322,8 @@ export class Fleet<State = undefined, Stored = never> implements AsyncDisposable
    * `timeoutMs` is 120000 by default. @throws as `describe`; what was removed until then stays removed
    */
   async prune(options: AskOptions & PruneOptions = {}): Promise<readonly Leftover[]> {
-    const types = { contains: 'string', notes: 'boolean', bars: 'boolean' } as const
-    const { signal, timeoutMs = 120_000 } = askOptionsIn('prune', options, types)
+    checkOptionsOf.prune(options, this.#client.services.diagnostics)
+    const { signal, timeoutMs = 120_000 } = options
     return await this.#client.ask({ signal, timeoutMs }, 'prune()', (deadline) =>
       prune(this.#client, this.#source, options, deadline),
     )

@@ -1,10 +1,22 @@
 /** The options of a fleet, their defaults and their validation. */
+
 import { badValueError } from '../base/config-errors.js'
-import { checkNames, checkSignal } from '../base/option-checks.js'
+import { optionChecker } from '../base/option-checks.js'
+import {
+  aClient,
+  aFunction,
+  msFromZero,
+  numberFrom,
+  oneOf,
+  required,
+  rule,
+  unchecked,
+  type ValueRule,
+} from '../base/option-rules.js'
 import { internalsOf } from '../client/internals.js'
 import { type FleetName, memberRole, parseFleetName } from '../format/fleet/names.js'
 import { stateTopic } from '../format/fleet/state.js'
-import type { AskOptions, CoordinationClient } from '../index.js'
+import type { CoordinationClient } from '../index.js'
 import type { Capacity } from './balance/meter.js'
 import { type DurableOptions, type DurableSettings, durableSettingsOf } from './durable/options.js'
 import type { OwnedEntity, Ownership, WithUpdate } from './entities/handle.js'
@@ -84,24 +96,33 @@ export interface FleetOptions<State, Stored = never> {
   readonly maxHandles?: number | undefined
 }
 
-const names: ReadonlySet<string> = new Set([
-  'client',
-  'name',
-  'address',
-  'durable',
-  'start',
-  'finish',
-  'idleMs',
-  'forgetAfterMs',
-  'weight',
-  'location',
-  'version',
-  'placement',
-  'load',
-  'cost',
-  'maxBytesPerSecond',
-  'maxHandles',
-] satisfies readonly (keyof FleetOptions<unknown>)[])
+export const aWeight: ValueRule = rule(
+  'a number from 0.001 to 1000000',
+  (value) => typeof value === 'number' && value >= 0.001 && value <= 1_000_000,
+)
+const aLabel = rule(
+  'a text of 1 to 512 bytes',
+  (value) => typeof value === 'string' && value !== '' && Buffer.byteLength(value) <= 512,
+)
+
+const checkOptions = optionChecker<FleetOptions<unknown>>('Fleet', {
+  client: aClient,
+  name: required(unchecked),
+  address: unchecked,
+  durable: unchecked,
+  start: aFunction,
+  finish: aFunction,
+  idleMs: msFromZero,
+  forgetAfterMs: msFromZero,
+  weight: aWeight,
+  location: aLabel,
+  version: aLabel,
+  placement: oneOf('load', 'count', 'here'),
+  load: aFunction,
+  cost: aFunction,
+  maxBytesPerSecond: numberFrom(1),
+  maxHandles: numberFrom(1),
+})
 
 export interface FleetSettings<State> {
   readonly fleet: FleetName
@@ -119,7 +140,7 @@ export interface FleetSettings<State> {
 const wildcards: ReadonlySet<string> = new Set(['0.0.0.0', '[::]', '*'])
 
 export function fleetSettingsOf<State, Stored>(options: FleetOptions<State, Stored>): FleetSettings<State> {
-  checkNames('Fleet', options, names)
+  checkOptions(options)
   const { client, name, address, start, finish, idleMs = 30_000, weight = 1, location, version, placement } = options
   const { load, cost, maxBytesPerSecond = Number.POSITIVE_INFINITY, maxHandles = Number.POSITIVE_INFINITY } = options
   const fleet = parseFleetName(name)
@@ -128,69 +149,19 @@ export function fleetSettingsOf<State, Stored>(options: FleetOptions<State, Stor
   const durable = options.durable === undefined ? undefined : durableSettingsOf(options.durable)
   if (durable !== undefined) stateTopic(topic, fleet)
   if (address !== undefined) checkAddress(address)
-  for (const [option, value] of Object.entries({ start, finish, load, cost })) {
-    if (value !== undefined && typeof value !== 'function') throw badValueError(option, value, 'a function')
-  }
-  if (!(typeof idleMs === 'number' && idleMs >= 0)) throw badValueError('idleMs', idleMs, 'milliseconds from 0')
-  const { forgetAfterMs } = options
-  if (forgetAfterMs !== undefined && !(typeof forgetAfterMs === 'number' && forgetAfterMs >= 0)) {
-    throw badValueError('forgetAfterMs', forgetAfterMs, 'milliseconds from 0')
-  }
-  checkWeight(weight)
-  for (const [option, value] of Object.entries({ maxBytesPerSecond, maxHandles })) {
-    if (!(typeof value === 'number' && value >= 1)) throw badValueError(option, value, 'a number from 1')
-  }
-  for (const [option, value] of Object.entries({ location, version })) {
-    if (value !== undefined && (typeof value !== 'string' || value === '' || Buffer.byteLength(value) > 512)) {
-      throw badValueError(option, value, 'a text of 1 to 512 bytes')
-    }
-  }
-  if (placement !== undefined && !['load', 'count', 'here'].includes(placement)) {
-    throw badValueError('placement', placement, "'load', 'count' or 'here'")
-  }
   const flags = { protocolLevel: 0, isJoined: true, isDraining: false, isSaturated: false, shardSets: new Map() }
   return {
     fleet,
     hooks: { start: start ?? (() => undefined as State), finish: finish ?? (() => undefined) } as EntityHooks<State>,
     durable,
     idleMs,
-    forgetAfterMs,
+    forgetAfterMs: options.forgetAfterMs,
     placement: placement ?? 'load',
     hasStart: start !== undefined,
     capacity: { load: load ?? (() => 0), maxBytesPerSecond, maxHandles },
     cost,
     facts: { ...flags, address, location, weight, programVersion: version },
   }
-}
-
-/** Throws `CONFIG` unless every option is in `known`, `signal` is an AbortSignal, and all others are booleans. */
-export function checkOptions(call: string, options: object, known: ReadonlySet<string>): void {
-  checkNames(call, options, known)
-  for (const [name, value] of Object.entries(options)) {
-    if (name === 'signal') checkSignal(value)
-    else if (value !== undefined && typeof value !== 'boolean') throw badValueError(name, value, 'true or false')
-  }
-}
-
-export function checkWeight(weight: unknown): void {
-  if (!(typeof weight === 'number' && weight >= 0.001 && weight <= 1_000_000)) {
-    throw badValueError('weight', weight, 'a number from 0.001 to 1000000')
-  }
-}
-
-/** Throws `CONFIG` if an option has an unknown name or not the type in `types`. Returns `{ signal, timeoutMs }`. */
-export function askOptionsIn(
-  call: string,
-  options: AskOptions,
-  types: Readonly<Record<string, 'boolean' | 'string'>> = {},
-): AskOptions {
-  checkNames(call, options, new Set([...Object.keys(types), 'signal', 'timeoutMs']))
-  for (const [name, value] of Object.entries(options)) {
-    const type = types[name]
-    if (type !== undefined && value !== undefined && typeof value !== type)
-      throw badValueError(name, value, `a ${type}`)
-  }
-  return { signal: options.signal, timeoutMs: options.timeoutMs }
 }
 
 function remedyFor(address: string): string {

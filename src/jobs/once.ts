@@ -1,7 +1,6 @@
 /** Runs a job that an outside scheduler starts on several machines, unless another start in the same period has done it. */
 import { badValueError } from '../base/config-errors.js'
 import { checkWork } from '../base/option-checks.js'
-import { checkCallOptions } from '../options/call-options.js'
 import { type Leadership, termOf } from '../roles/term/leadership.js'
 import type { Services } from '../services/services.js'
 import { clockProblem } from './clock-set-back.js'
@@ -36,7 +35,6 @@ export async function runOncePer(
 ): Promise<boolean> {
   const { runtime, diagnostics } = services
   checkWork(job)
-  checkCallOptions('runOncePer', options)
   const { waitedMs = 0, interrupted = 'run', clockSetBack = 'wait', signal } = options
   if (!(Number.isFinite(periodMs) && periodMs > 0))
     throw badValueError('periodMs', periodMs, 'a number of milliseconds above 0')

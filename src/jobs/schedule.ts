@@ -3,7 +3,7 @@ import { checkWork } from '../base/option-checks.js'
 import { dateOf, sleep } from '../base/runtime.js'
 import type { Role } from '../format/names.js'
 import type { RunRow } from '../format/notes/rows.js'
-import { type AcquireOptions, checkCallOptions } from '../options/call-options.js'
+import type { AcquireOptions } from '../options/call-options.js'
 import { type Leadership, termOf } from '../roles/term/leadership.js'
 import type { ClientServices } from '../services/services.js'
 import { clockProblem } from './clock-set-back.js'
@@ -38,7 +38,6 @@ export async function scheduledWork(
   options: ScheduleOptions,
 ): Promise<(leadership: Leadership) => Promise<never>> {
   checkWork(job)
-  checkCallOptions('schedule', options)
   const { missed = 'run', interrupted = 'run', clockSetBack = 'wait', timeZone = 'UTC' } = options
   const nextDue = await parseCron(cron, timeZone)
   const { runtime, diagnostics, health } = services

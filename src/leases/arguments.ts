@@ -1,28 +1,20 @@
 /** Validates the arguments of the lease store. Each check throws `CONFIG`, before any request is sent. */
+
 import { badValueError } from '../base/config-errors.js'
-import { checkNames } from '../base/option-checks.js'
+import { checkValue } from '../base/option-checks.js'
+import { type ValueRule, wholeNumber } from '../base/option-rules.js'
 import { maxInt32 } from '../format/bytes.js'
 import { storeNameBytes } from '../format/fleet/store-key.js'
 import { encodeNodeRow } from '../format/fleet/store-rows.js'
 
 export const maxPartitions = 100_000
-
-export function checkStoreOptions(options: unknown): void {
-  if (typeof options !== 'object' || options === null || !('client' in options)) {
-    throw badValueError('options', options, '{ client }, with a CoordinationClient')
-  }
-  checkNames('LeaseStore', options, new Set(['client']))
-}
+export const aPartition: ValueRule = wholeNumber(0, maxInt32)
+export const aTtl: ValueRule = wholeNumber(1, maxInt32)
 
 export function checkIdentifiers(names: Partial<Record<'group' | 'owner' | 'service' | 'node', string>>): void {
   for (const option of ['group', 'owner', 'service', 'node'] as const) {
     if (option in names) storeNameBytes(option, names[option])
   }
-}
-
-export function checkInteger(name: string, value: number, min: number, max: number = maxInt32): void {
-  if (Number.isInteger(value) && value >= min && value <= max) return
-  throw badValueError(name, value, `an integer from ${min} to ${max}`)
 }
 
 export function checkList<Item>(
@@ -39,7 +31,7 @@ export function checkList<Item>(
 /** Returns the groups as a list. */
 export function checkHeartbeat(address: string, ttlMs: number, given: Iterable<string>): string[] {
   if (typeof address !== 'string') throw badValueError('address', address, 'a text, such as http://10.0.0.7:3000')
-  checkInteger('ttlMs', ttlMs, 1)
+  checkValue('ttlMs', ttlMs, aTtl)
   const groups = listOf('groups', given, 'names of groups')
   checkList('groups', groups, 'a list of the names of groups', (group) => typeof group === 'string')
   encodeNodeRow({ address, ttlMs, groups, writtenAt: 0n })
@@ -48,7 +40,7 @@ export function checkHeartbeat(address: string, ttlMs: number, given: Iterable<s
 
 export function distinctPartitions(partitions: Iterable<number>): readonly number[] {
   const all = listOf('partitions', partitions, 'partitions')
-  for (const partition of all) checkInteger('partition', partition, 0)
+  for (const partition of all) checkValue('partition', partition, aPartition)
   return [...new Set(all)].sort((a, b) => a - b)
 }
 

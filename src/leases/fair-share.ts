@@ -1,6 +1,8 @@
 /** Spreads the partitions of a group over the members of a service, with as few moves as possible. Pure. */
+import { checkValue } from '../base/option-checks.js'
+import { wholeNumber } from '../base/option-rules.js'
 import { share } from '../base/share.js'
-import { checkIdentifiers, checkInteger, checkList, maxPartitions } from './arguments.js'
+import { checkIdentifiers, checkList, maxPartitions } from './arguments.js'
 import type { PartitionLease, ServiceMember } from './results.js'
 
 /** The partitions that one node should release and acquire next, each list in ascending order. */
@@ -24,7 +26,7 @@ export function fairShare(
   leases: readonly PartitionLease[],
 ): FairShare {
   checkIdentifiers({ node, group })
-  checkInteger('partitions', partitions, 0, maxPartitions)
+  checkValue('partitions', partitions, wholeNumber(0, maxPartitions))
   checkList('members', members, 'the list that members() resolves with', (member) => Array.isArray(member?.groups))
   checkList('leases', leases, 'the list that owners() resolves with', (lease) => typeof lease?.group === 'string')
   const owners = new Map(

@@ -1,13 +1,16 @@
 /** The public `LeaseStore`. Each call computes a new row, which `topics/table/` writes to the log by compare-and-swap. */
+
 import { coordinationError, retriableError } from '../base/errors.js'
 import { FailingCalls, isCallersDoing } from '../base/failing-calls.js'
+import { checkValue, optionChecker } from '../base/option-checks.js'
+import { aClient } from '../base/option-rules.js'
 import { longestTimeoutMs, wallNow } from '../base/runtime.js'
 import { type ClientInternals, internalsOf } from '../client/internals.js'
 import type { LeaseKey } from '../format/fleet/store-key.js'
 import { encodeLeaseRow, encodeNodeRow } from '../format/fleet/store-rows.js'
 import type { CoordinationClient } from '../index.js'
 import type { Deadline } from '../kafka/requests/deadline.js'
-import { checkHeartbeat, checkIdentifiers, checkInteger, checkStoreOptions, distinctPartitions } from './arguments.js'
+import { aPartition, aTtl, checkHeartbeat, checkIdentifiers, distinctPartitions } from './arguments.js'
 import { HeldLeases } from './held-leases.js'
 import { type HeldLease, type PartitionLease, partitionLease, type ServiceMember, serviceMember } from './results.js'
 import type { RowListener } from './table/log.js'
@@ -20,6 +23,8 @@ export interface LeaseStoreOptions {
   /** Gives the store its connection, its topic and its timeouts. Closing the client closes the store. */
   readonly client: CoordinationClient
 }
+
+const checkOptions = optionChecker<LeaseStoreOptions>('LeaseStore', { client: aClient })
 
 /** The result of `LeaseStore.health`. */
 export interface LeaseStoreHealth {
@@ -49,7 +54,7 @@ export class LeaseStore implements AsyncDisposable {
 
   /** Creates the store without contacting Kafka. @throws `CONFIG` for a bad option */
   constructor(options: LeaseStoreOptions) {
-    checkStoreOptions(options)
+    checkOptions(options)
     this.#client = internalsOf(options.client)
     this.#held = new HeldLeases(this.#client.services.runtime)
     this.#failing = new FailingCalls(this.#client.services.runtime, this.#client.services.settings.policy.leaseMs)
@@ -67,8 +72,8 @@ export class LeaseStore implements AsyncDisposable {
    */
   async acquire(group: string, partition: number, owner: string, ttlMs: number): Promise<HeldLease | undefined> {
     checkIdentifiers({ group, owner })
-    checkInteger('partition', partition, 0)
-    checkInteger('ttlMs', ttlMs, 1)
+    checkValue('partition', partition, aPartition)
+    checkValue('ttlMs', ttlMs, aTtl)
     const key: LeaseKey = { kind: 'lease', group, partition }
     return await this.#call('acquire', group, async (table, deadline) => {
       // Try twice, because the lease may expire during the first attempt if the process is paused.
@@ -89,7 +94,7 @@ export class LeaseStore implements AsyncDisposable {
     ttlMs: number,
   ): Promise<readonly HeldLease[]> {
     checkIdentifiers({ group, owner })
-    checkInteger('ttlMs', ttlMs, 1)
+    checkValue('ttlMs', ttlMs, aTtl)
     const keys = distinctPartitions(partitions).map((partition): LeaseKey => ({ kind: 'lease', group, partition }))
     return await this.#call('renew', group, async (table, deadline) => {
       const spec = { owner, ttlMs, mayTake: false }
@@ -104,7 +109,7 @@ export class LeaseStore implements AsyncDisposable {
   /** Aborts the lease's signal, then frees the partition for others at once. False if the owner did not hold it. */
   async release(group: string, partition: number, owner: string): Promise<boolean> {
     checkIdentifiers({ group, owner })
-    checkInteger('partition', partition, 0)
+    checkValue('partition', partition, aPartition)
     const key: LeaseKey = { kind: 'lease', group, partition }
     this.#held.release(key, owner)
     return await this.#call('release', group, async (table, deadline) => {

@@ -1,9 +1,10 @@
 /** Connects clients to a registry. A registry takes each name once, so its clients share the metrics. */
+
 import type { Registry, RegistryContentType } from 'prom-client'
-import { badValueError } from '../base/config-errors.js'
 import { coordinationError } from '../base/errors.js'
 import { whenAborted } from '../base/linked-signal.js'
-import { checkNames } from '../base/option-checks.js'
+import { optionChecker } from '../base/option-checks.js'
+import { aClient, aFunction, required, withMethods } from '../base/option-rules.js'
 import { internalsOf } from '../client/internals.js'
 import type { CoordinationClient } from '../index.js'
 import { type GaugeSource, registerGauges } from './gauges.js'
@@ -28,7 +29,11 @@ interface Registered extends KnownLabels {
 /** By one of the metrics and not by the registry, which `clear` may empty. */
 const registered = new WeakMap<object, Registered>()
 const keyMetric = 'mandate_held'
-const optionNames: ReadonlySet<string> = new Set(['client', 'registry', 'roleLabel'])
+const checkOptions = optionChecker<MetricsOptions>('collectMetrics', {
+  client: aClient,
+  registry: required(withMethods(['getSingleMetric'], 'a Registry of prom-client')),
+  roleLabel: aFunction,
+})
 
 /**
  * Reports the client and its fleets to the registry, until the client is closed. A second call for the same two changes nothing.
@@ -69,13 +74,4 @@ function registeredOn(registry: AnyRegistry): Registered {
   const made: Registered = { instruments, sources, labels: new Set(), introduce: (role) => zeroRole(instruments, role) }
   registered.set(registry.getSingleMetric(keyMetric) as object, made)
   return made
-}
-
-function checkOptions(options: MetricsOptions): void {
-  checkNames('collectMetrics', options, optionNames)
-  const { registry, roleLabel } = options
-  if (typeof registry?.getSingleMetric !== 'function')
-    throw badValueError('registry', registry, 'a Registry of prom-client')
-  if (roleLabel !== undefined && typeof roleLabel !== 'function')
-    throw badValueError('roleLabel', roleLabel, 'a function')
 }

@@ -1,6 +1,7 @@
 /** Subscribes to the tracing channels and makes a span of each operation. It uses only the API: the SDK and its exporters are the application's. */
 // For the declarations of users whose `lib` does not name it.
 /// <reference lib="esnext.disposable" preserve="true" />
+
 import { tracingChannel } from 'node:diagnostics_channel'
 import {
   type Attributes,
@@ -15,8 +16,8 @@ import {
   type TracerProvider,
   trace,
 } from '@opentelemetry/api'
-import { badValueError } from '../base/config-errors.js'
-import { checkNames } from '../base/option-checks.js'
+import { optionChecker } from '../base/option-checks.js'
+import { aBoolean, withMethods } from '../base/option-rules.js'
 import { type Action, traceOutcome } from '../telemetry/trace-outcome.js'
 import {
   type TraceFields,
@@ -41,7 +42,10 @@ export interface Tracing extends Disposable {
   stop(): void
 }
 
-const optionNames: ReadonlySet<string> = new Set(['tracerProvider', 'scheduledRenewals'])
+const checkOptions = optionChecker<TracingOptions>('startTracing', {
+  tracerProvider: withMethods(['getTracer'], 'a TracerProvider of OpenTelemetry'),
+  scheduledRenewals: aBoolean,
+})
 /** Marks an operation that has a span, so that a second bridge, of any copy of the package, makes no second one. */
 const hasSpan = Symbol.for('mandate.opentelemetry')
 
@@ -108,16 +112,6 @@ function subscriber(listen: (operation: Operation) => void): (message: unknown) 
       diag.error('mandate could not trace an operation', error)
     }
   }
-}
-
-function checkOptions(options: TracingOptions): void {
-  checkNames('startTracing', options, optionNames)
-  const { tracerProvider, scheduledRenewals = false } = options
-  if (tracerProvider !== undefined && typeof tracerProvider?.getTracer !== 'function') {
-    throw badValueError('tracerProvider', tracerProvider, 'a TracerProvider of OpenTelemetry')
-  }
-  if (typeof scheduledRenewals !== 'boolean')
-    throw badValueError('scheduledRenewals', scheduledRenewals, 'true or false')
 }
 
 /** The message of any channel. */

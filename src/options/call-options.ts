@@ -1,6 +1,14 @@
 /** The options of a client's calls: their types, and the checks that need no cluster. */
+
 import { badValueError } from '../base/config-errors.js'
-import { checkNames, checkSignal, checkTimeout } from '../base/option-checks.js'
+import {
+  type OptionCheck,
+  type OptionChecks,
+  type OptionTable,
+  optionChecker,
+  type Warnings,
+} from '../base/option-checks.js'
+import { aSignal, aTimeout, ofType, orNull, unchecked } from '../base/option-rules.js'
 import type { FencingToken } from '../format/token.js'
 import type { Deadline } from '../kafka/requests/deadline.js'
 
@@ -58,76 +66,36 @@ export interface DeposeOptions extends AskOptions {
   readonly token?: FencingToken | string | undefined
 }
 
-const leaseNames = ['leaseMs', 'renewIntervalMs', 'staggerMs', 'transactionTimeoutMs']
+const leaseTime = orNull(unchecked)
 
-type Call =
-  | ('acquire and tryAcquire' | 'lead' | 'schedule' | 'runOncePer' | 'forget' | 'send' | 'transact' | 'close')
-  | ('roles, history, runs, depose, checkToken and verify' | 'describe' | 'watch' | 'prepareTopic')
-
-const namesByCall: Readonly<Record<Call, ReadonlySet<string>>> = {
-  'acquire and tryAcquire': new Set(['signal', ...leaseNames]),
-  lead: new Set(['signal', ...leaseNames, 'onError']),
-  schedule: new Set(['signal', ...leaseNames, 'timeZone', 'missed', 'interrupted', 'clockSetBack']),
-  runOncePer: new Set(['signal', 'waitedMs', 'interrupted', 'clockSetBack']),
-  forget: new Set(['signal']),
-  'roles, history, runs, depose, checkToken and verify': new Set(['signal', 'timeoutMs']),
-  describe: new Set(['signal', 'timeoutMs', 'notes']),
-  watch: new Set(['signal', 'notes']),
-  prepareTopic: new Set([
-    'signal',
-    'timeoutMs',
-    'fleet',
-    'notes',
-    'durable',
-    'statePartitions',
-    'aboveTerm',
-    'onProgress',
-  ]),
-  send: new Set(['offsets', 'note']),
-  transact: new Set(['timeoutMs']),
-  close: new Set(['timeoutMs']),
+/** `leasePolicy` checks these values, because their limits depend on each other. */
+export const leaseTable: OptionTable<LeaseOptions> = {
+  leaseMs: leaseTime,
+  renewIntervalMs: leaseTime,
+  staggerMs: leaseTime,
+  transactionTimeoutMs: leaseTime,
 }
 
-const isRunOrSkip = (value: unknown): boolean => value === 'run' || value === 'skip'
-const isBoolean = (value: unknown): boolean => typeof value === 'boolean'
+export const askTable: OptionTable<AskOptions> = { signal: aSignal, timeoutMs: aTimeout }
 
-/** Options without a row are checked where they are used. */
-const wantedValues: Readonly<Record<string, readonly [isValid: (value: unknown) => boolean, wanted: string]>> = {
-  onError: [(value) => value === 'reject' || value === 'retry', "'reject' or 'retry'"],
-  missed: [isRunOrSkip, "'run' or 'skip'"],
-  interrupted: [isRunOrSkip, "'run' or 'skip'"],
-  clockSetBack: [(value) => value === 'wait' || value === 'run', "'wait' or 'run'"],
-  waitedMs: [(value) => Number.isFinite(value) && Number(value) >= 0, 'milliseconds from 0'],
-  note: [(value) => typeof value === 'string', 'a string, such as JSON.stringify gives'],
-  fleet: [isBoolean, 'true or false'],
-  notes: [isBoolean, 'true or false'],
-  durable: [
-    (value) => Array.isArray(value) && value.every((name) => typeof name === 'string'),
-    "a list of the names of fleets, such as ['accounts']",
-  ],
-  statePartitions: [
-    (value) => Number.isInteger(value) && Number(value) >= 1 && Number(value) <= 10_000,
-    'a whole number from 1 to 10000',
-  ],
-  aboveTerm: [(value) => typeof value === 'bigint' && value >= 0n, 'a term, such as 4711n'],
-  onProgress: [(value) => typeof value === 'function', 'a function that takes how far it is'],
+interface WriteCalls {
+  readonly send: { readonly offsets?: unknown; readonly note?: unknown }
+  readonly transact: Pick<AskOptions, 'timeoutMs'>
 }
 
-/** @throws `CONFIG` for an unknown option or a bad value. */
-export function checkCallOptions(call: Call, options: object): void {
-  const names = namesByCall[call]
-  checkNames(call, options, names)
-  for (const name of names) {
-    const value: unknown = Reflect.get(options, name)
-    if (value === undefined) continue
-    const [isValid, wanted = ''] = wantedValues[name] ?? []
-    if (isValid?.(value) === false) throw badValueError(name, value, wanted)
-    if (name === 'signal') checkSignal(value)
-    if (name !== 'timeoutMs') continue
-    // `close` also takes 0, which waits for nothing, and Infinity.
-    if (call !== 'close') checkTimeout(value)
-    else if (!(typeof value === 'number' && value >= 0)) throw badValueError(name, value, 'milliseconds from 0')
-  }
+const checkOptionsOf: OptionChecks<WriteCalls> = {
+  send: optionChecker('send', { offsets: unchecked, note: ofType('string', 'a string, such as JSON.stringify gives') }),
+  transact: optionChecker('leadership.transact', { timeoutMs: aTimeout }),
+}
+
+/** Does not compile for options with a key that the call's table lacks. @throws `CONFIG` for an unknown option or a bad value */
+export function checkCallOptions<Call extends keyof WriteCalls, Given extends object>(
+  call: Call,
+  options: Given & Record<Exclude<keyof Given, keyof WriteCalls[Call]>, never>,
+  warnings?: Warnings,
+): void {
+  const check: OptionCheck<object> = checkOptionsOf[call]
+  check<object>(options, warnings)
 }
 
 /** @throws `CONFIG` for anything but a name or a list of names. */

@@ -2,16 +2,29 @@
 
 import type { ConnectionOptions } from 'node:tls'
 import { getHeapStatistics } from 'node:v8'
-import { badValueError } from '../base/config-errors.js'
 import { coordinationError } from '../base/errors.js'
-import { booleanOption, checkNames, integerOption } from '../base/option-checks.js'
+import { checkValue, optionChecker } from '../base/option-checks.js'
+import {
+  aBoolean,
+  aRuntime,
+  ifOwn,
+  ofType,
+  oneOf,
+  orNull,
+  required,
+  rule,
+  unchecked,
+  wholeNumber,
+  withMethods,
+} from '../base/option-rules.js'
 import { type Runtime, systemRuntime } from '../base/runtime.js'
+import { similarName } from '../base/similar-name.js'
 import { type LeasePolicy, leasePolicy } from '../election/policy.js'
 import { type MemberId, parseMemberId } from '../format/names.js'
 import type { Compression, Decoders } from '../kafka/requests/connection.js'
-import type { Logger } from '../telemetry/diagnostics.js'
+import { diagnosticsTo, type Logger } from '../telemetry/diagnostics.js'
 import { asLogger, isTextLogger, type TextLogger } from '../telemetry/text-logger.js'
-import { type LeaseOptions, leaseOptionsOf } from './call-options.js'
+import { type LeaseOptions, leaseOptionsOf, leaseTable } from './call-options.js'
 
 export const defaultTopic = '__coordination_state'
 
@@ -120,26 +133,34 @@ export interface Settings {
   readonly logger: Logger | undefined
 }
 
-const optionNames: ReadonlySet<string> = new Set([
-  'kafka',
-  'runtime',
-  'memberId',
-  'topic',
-  'createTopic',
-  'partitions',
-  'replicationFactor',
-  'leaseMs',
-  'renewIntervalMs',
-  'staggerMs',
-  'transactionTimeoutMs',
-  'requestTimeoutMs',
-  'maxQueuedBytes',
-  'maxBacklogBytes',
-  'stampRecords',
-  'compression',
+const loggerWanted = 'an object with the functions debug, info (or log), warn and error'
+// `info` comes last, because a logger with `log` does without it.
+const withLevels = withMethods(['debug', 'warn', 'error', 'info'], loggerWanted)
+
+const checkOptions = optionChecker<ClientOptions>('CoordinationClient', {
+  kafka: required(unchecked),
+  runtime: orNull(aRuntime),
+  memberId: orNull(unchecked),
+  topic: orNull(rule('1 to 249 of a-z A-Z 0-9 . _ -', (value) => typeof value === 'string' && isTopicName(value))),
+  createTopic: aBoolean,
+  partitions: wholeNumber(1, 10_000),
+  replicationFactor: wholeNumber(1, 32_767),
+  ...leaseTable,
+  requestTimeoutMs: wholeNumber(1, 900_000),
+  maxQueuedBytes: wholeNumber(1),
+  maxBacklogBytes: wholeNumber(1),
+  stampRecords: aBoolean,
+  compression: oneOf('gzip', 'zstd'),
+  decoders: unchecked,
+  logger: rule(withLevels.wanted, (value) => isTextLogger(value) || withLevels.fits(value)),
+})
+
+const aDecoder = ifOwn(ofType('function', 'a function that takes compressed bytes and returns them decompressed'))
+const checkDecoders = optionChecker<Decoders>(
   'decoders',
-  'logger',
-])
+  { snappy: aDecoder, lz4: aDecoder, zstd: aDecoder },
+  { isNested: true },
+)
 
 export function isTopicName(text: string): boolean {
   return /^[a-zA-Z0-9._-]{1,249}$/.test(text) && text !== '.' && text !== '..'
@@ -147,93 +168,48 @@ export function isTopicName(text: string): boolean {
 
 /** @throws `CONFIG` naming the option, its value and the way out. */
 export function settingsOf(options: ClientOptions): Settings {
-  if (typeof options !== 'object' || options === null)
-    throw badValueError('options', options, 'an object with at least kafka')
-  if (!('kafka' in options)) {
-    const remedy = 'write new CoordinationClient({ kafka: { brokers, ssl, sasl } }), or give a kafkajs Kafka as kafka'
-    throw coordinationError('CONFIG', `kafka is missing in the options; ${remedy}`, { option: 'kafka' })
-  }
-  checkNames('CoordinationClient', options, optionNames)
-  const topic = options.topic ?? defaultTopic
-  if (typeof topic !== 'string' || !isTopicName(topic)) {
-    throw badValueError('topic', topic, '1 to 249 of a-z A-Z 0-9 . _ -')
-  }
+  checkHasKafka(options)
+  const logger = isTextLogger(options?.logger) ? asLogger(options.logger) : options?.logger
+  const warnings = logger ? diagnosticsTo(logger) : undefined
+  checkOptions(options, warnings)
+  const { decoders = {} } = options
+  checkDecoders(decoders, warnings)
   const runtime = options.runtime ?? systemRuntime
   const leaseOptions = leaseOptionsOf(options)
   return {
     runtime,
-    memberId: parseMemberId(options.memberId ?? shortened(runtime.processName())),
-    topic,
-    createTopic: booleanOption('createTopic', options.createTopic, true),
-    partitions: integerOption('partitions', options.partitions, 16, 1, 10_000),
+    memberId: parseMemberId(options.memberId ?? defaultMemberId(runtime)),
+    topic: options.topic ?? defaultTopic,
+    createTopic: options.createTopic ?? true,
+    partitions: options.partitions ?? 16,
     partitionsAreFixed: options.partitions !== undefined,
-    replicationFactor:
-      options.replicationFactor === undefined
-        ? undefined
-        : integerOption('replicationFactor', options.replicationFactor, 3, 1, 32_767),
+    replicationFactor: options.replicationFactor,
     leaseOptions,
     policy: leasePolicy(leaseOptions),
-    requestTimeoutMs: integerOption('requestTimeoutMs', options.requestTimeoutMs, 5_000, 1, 900_000),
+    requestTimeoutMs: options.requestTimeoutMs ?? 5_000,
     requestTimeoutIsFixed: options.requestTimeoutMs !== undefined,
-    maxQueuedBytes: integerOption(
-      'maxQueuedBytes',
-      options.maxQueuedBytes,
-      32 * 1024 * 1024,
-      1,
-      Number.MAX_SAFE_INTEGER,
-    ),
-    maxBacklogBytes: integerOption(
-      'maxBacklogBytes',
-      options.maxBacklogBytes,
-      Math.floor(getHeapStatistics().heap_size_limit / 2),
-      1,
-      Number.MAX_SAFE_INTEGER,
-    ),
-    stampRecords: booleanOption('stampRecords', options.stampRecords, true),
-    compression: compressionOf(options.compression),
-    decoders: decodersOf(options.decoders),
-    logger: loggerOf(options.logger),
+    maxQueuedBytes: options.maxQueuedBytes ?? 32 * 1024 * 1024,
+    maxBacklogBytes: options.maxBacklogBytes ?? Math.floor(getHeapStatistics().heap_size_limit / 2),
+    stampRecords: options.stampRecords ?? true,
+    compression: options.compression,
+    decoders: { ...decoders },
+    logger,
   }
 }
 
-function compressionOf(value: unknown): Compression | undefined {
-  if (value === undefined || value === 'gzip' || value === 'zstd') return value
-  throw badValueError('compression', value, "'gzip' or 'zstd'")
-}
-
-function decodersOf(decoders: Decoders = {}): Decoders {
-  if (typeof decoders !== 'object' || decoders === null)
-    throw badValueError('decoders', decoders, '{ snappy, lz4, zstd }')
-  checkNames('decoders', decoders, new Set(['snappy', 'lz4', 'zstd']))
-  for (const [codec, decoder] of Object.entries(decoders)) {
-    if (decoder !== undefined && typeof decoder !== 'function')
-      throw badValueError(
-        `decoders.${codec}`,
-        decoder,
-        'a function that takes compressed bytes and returns them decompressed',
-      )
-  }
-  return { ...decoders }
-}
-
-function loggerOf(logger: Logger | TextLogger | undefined): Logger | undefined {
-  if (logger === undefined) return undefined
-  if (isTextLogger(logger)) return asLogger(logger)
-  // `info` comes last, because a logger with `log` does without it.
-  for (const level of ['debug', 'warn', 'error', 'info'] as const) {
-    if (typeof logger?.[level] !== 'function') {
-      throw badValueError(
-        'logger',
-        logger,
-        `an object with the functions debug, info (or log), warn and error; ${level} is missing`,
-      )
-    }
-  }
-  return logger
+/** Settings such as `brokers` often stand in place of `kafka`. Its form then helps more than a list of names. */
+function checkHasKafka(options: unknown): void {
+  if (typeof options !== 'object' || options === null || Array.isArray(options) || 'kafka' in options) return
+  if (Object.keys(options).some((name) => similarName(name, ['kafka']) !== undefined)) return
+  const remedy = 'write new CoordinationClient({ kafka: { brokers, ssl, sasl } }), or give a kafkajs Kafka as kafka'
+  throw coordinationError('CONFIG', `kafka is missing in the options; ${remedy}`, { option: 'kafka' })
 }
 
 /** The last 249 bytes: a process name's random digits are at its end. */
-function shortened(name: string): string {
-  const ascii = name.replace(/[^\x21-\x7e]/g, '_')
-  return ascii.slice(-249)
+function defaultMemberId(runtime: Runtime): string {
+  if (typeof runtime.processName !== 'function') checkValue('runtime', runtime, aRuntime)
+  return runtime
+    .processName()
+    .replace(/[^\x21-\x7e]/g, '_')
+    .slice(-249)
 }

@@ -1,11 +1,25 @@
 /** The options of a registry and of its codecs, and their checks. No message shows a credential. */
+
 import { type Agent, validateHeaderName, validateHeaderValue } from 'node:http'
 import { unescape as percentDecoded } from 'node:querystring'
 import { badValueError } from '../base/config-errors.js'
 import { coordinationError } from '../base/errors.js'
-import { checkNames, checkSignal, checkTimeout } from '../base/option-checks.js'
+import { optionChecker } from '../base/option-checks.js'
+import {
+  aBoolean,
+  anObject,
+  aRuntime,
+  aSignal,
+  aTimeout,
+  oneOf,
+  orNull,
+  required,
+  unchecked,
+  wholeNumber,
+  withMethods,
+} from '../base/option-rules.js'
 import { type Runtime, systemRuntime } from '../base/runtime.js'
-import type { Logger } from '../telemetry/diagnostics.js'
+import { diagnosticsTo, type Logger } from '../telemetry/diagnostics.js'
 import { asLogger, isTextLogger } from '../telemetry/text-logger.js'
 
 /** Options of a `SchemaRegistry`. */
@@ -58,37 +72,35 @@ export interface RegistrySettings
   readonly runtime: Runtime
 }
 
-const optionNames: ReadonlySet<string> = new Set([
-  'url',
-  'auth',
-  'headers',
-  'agent',
-  'timeoutMs',
-  'avro',
-  'avroBytes',
-  'json',
-  'jsonBigInts',
-  'logger',
-  'runtime',
-])
-const codecOptionNames: ReadonlySet<string> = new Set(['version', 'unknownFields', 'signal'])
+const checkRegistryOptions = optionChecker<SchemaRegistryOptions>('SchemaRegistry', {
+  // These three may hold credentials, which a rule would show.
+  url: required(unchecked),
+  auth: unchecked,
+  headers: unchecked,
+  agent: orNull(anObject),
+  timeoutMs: aTimeout,
+  avro: orNull(anObject),
+  avroBytes: oneOf('raw', 'prefixed'),
+  json: orNull(anObject),
+  jsonBigInts: aBoolean,
+  logger: withMethods(['warn'], 'an object with the method warn, such as a pino logger'),
+  runtime: aRuntime,
+})
+
+const checkCodecOptions = optionChecker<CodecOptions>('registry.codec', {
+  version: { ...wholeNumber(1), wanted: 'a whole number from 1, or nothing for the latest' },
+  unknownFields: oneOf('drop', 'refuse'),
+  signal: aSignal,
+})
 
 /** @throws `CONFIG` */
 export function registrySettingsOf(options: SchemaRegistryOptions): RegistrySettings {
-  const url = urlOf(options?.url)
-  checkNames('SchemaRegistry', options, optionNames)
-  const { auth = credentialsOf(url), agent, timeoutMs = 5_000, avro, json, runtime = systemRuntime } = options
-  checkTimeout(timeoutMs)
-  for (const [name, value] of Object.entries({ agent, avro, json })) {
-    if (value !== undefined && typeof value !== 'object') throw badValueError(name, value, 'an object')
-  }
-  const { avroBytes, jsonBigInts } = options
-  const logger = isTextLogger(options.logger) ? asLogger(options.logger) : options.logger
-  checkChoice('avroBytes', avroBytes, ['raw', 'prefixed'])
-  checkChoice('jsonBigInts', jsonBigInts, [true, false])
-  if (logger !== undefined && typeof logger?.warn !== 'function') {
-    throw badValueError('logger', logger, 'an object with the method warn, such as a pino logger')
-  }
+  const logger = isTextLogger(options?.logger) ? asLogger(options.logger) : options?.logger
+  // `alert` calls `warn` alone.
+  checkRegistryOptions(options, logger ? diagnosticsTo(logger as Logger) : undefined)
+  const url = urlOf(options.url)
+  const { auth = credentialsOf(url), agent, timeoutMs = 5_000, runtime = systemRuntime } = options
+  const { avro, avroBytes, json, jsonBigInts } = options
   const base = url.origin + url.pathname.replace(/\/$/, '')
   const access = { url: base, authorization: authorizationOf(auth), headers: headersOf(options.headers), agent }
   return { ...access, timeoutMs, avro, avroBytes, json, jsonBigInts, logger, runtime }
@@ -99,18 +111,7 @@ export function checkCodecArguments(subject: string, options: CodecOptions): voi
   if (typeof subject !== 'string' || subject === '') {
     throw badValueError('subject', subject, "a subject of the registry, such as 'orders-value'")
   }
-  checkNames('codec', options, codecOptionNames)
-  const { version, signal } = options
-  checkSignal(signal)
-  checkChoice('unknownFields', options.unknownFields, ['drop', 'refuse'])
-  if (version !== undefined && !(Number.isSafeInteger(version) && version >= 1)) {
-    throw badValueError('version', version, 'a whole number from 1, or nothing for the latest')
-  }
-}
-
-function checkChoice(name: string, value: unknown, choices: readonly (string | boolean)[]): void {
-  if (value === undefined || choices.some((choice) => choice === value)) return
-  throw badValueError(name, value, choices.map((each) => (typeof each === 'string' ? `'${each}'` : each)).join(' or '))
+  checkCodecOptions(options)
 }
 
 function headersOf(given: SchemaRegistryOptions['headers'] = {}): RegistrySettings['headers'] {

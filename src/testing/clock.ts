@@ -5,6 +5,8 @@
  * Moving the clock calls each timer that falls due, in order, and lets the promises that depend on it run before the next timer.
  * Random numbers come from a seed, so a test that moves the clock in the same way sees the same run.
  */
+import { optionChecker, toleratesAllButNull } from '../base/option-checks.js'
+import { aNumber, tolerated } from '../base/option-rules.js'
 import { nextTurn, type Runtime, type Timer } from '../base/runtime.js'
 import { seededRandom } from './seeded-random.js'
 
@@ -27,6 +29,17 @@ const newYear2026 = 1_767_225_600_000
 const stepsPerMs = 1_024
 const longestSettleMs = 3_600_000
 
+const checkOptions = optionChecker<ManualClockOptions>(
+  'ManualClock',
+  { wallMs: tolerated(aNumber), seed: tolerated(aNumber) },
+  toleratesAllButNull,
+)
+const checkSettleOptions = optionChecker<{ withinMs?: number }>(
+  'clock.settle',
+  { withinMs: tolerated(aNumber) },
+  toleratesAllButNull,
+)
+
 /**
  * A clock that stands still until a test moves it. Give it to clients and to a `MemoryCluster` as `runtime`, and a
  * whole fail-over takes no real time. Its random numbers come from a seed, so a test is repeatable.
@@ -39,6 +52,7 @@ export class ManualClock implements Runtime {
   #processes = 0
 
   constructor(options: ManualClockOptions = {}) {
+    checkOptions(options)
     this.#random = seededRandom(options.seed ?? 1)
     this.#wallOffset = options.wallMs ?? newYear2026
   }
@@ -64,10 +78,9 @@ export class ManualClock implements Runtime {
    *
    * The clock does not wait for real time: while `task` does real I/O, all timers fire. Await it first, or replace it.
    */
-  async settle<T>(
-    task: Promise<T>,
-    { withinMs = longestSettleMs }: { readonly withinMs?: number | undefined } = {},
-  ): Promise<T> {
+  async settle<T>(task: Promise<T>, options: { readonly withinMs?: number | undefined } = {}): Promise<T> {
+    checkSettleOptions(options)
+    const { withinMs = longestSettleMs } = options
     let isSettled = false
     const noted = task.finally(() => {
       isSettled = true

@@ -3,9 +3,11 @@
  *
  * No fleet has to be joined first, and its clock stands still. Test a whole fleet with a `MemoryCluster`.
  */
-import { badValueError, unknownNameError } from '../base/config-errors.js'
+
 import { type CoordinationError, coordinationError } from '../base/errors.js'
 import { FailingCalls } from '../base/failing-calls.js'
+import { optionChecker } from '../base/option-checks.js'
+import { orNull, required, unchecked } from '../base/option-rules.js'
 import { systemRuntime } from '../base/runtime.js'
 import { EntityUpdates } from '../fleet/durable/entity-updates.js'
 import { type DurableOptions, durableSettingsOf } from '../fleet/durable/options.js'
@@ -50,7 +52,13 @@ export type FakeEntity<State, Stored = never> = WithUpdate<OwnedEntity<State>, S
   lose(why?: LossCode | CoordinationError): void
 }
 
-const optionNames: ReadonlySet<string> = new Set(['name', 'state', 'durable', 'fleet', 'term'])
+const checkOptions = optionChecker<FakeEntityOptions<unknown>>('fakeEntity', {
+  name: required(unchecked),
+  state: unchecked,
+  durable: unchecked,
+  fleet: orNull(unchecked),
+  term: unchecked,
+})
 
 /**
  * Creates a handle on an entity, for unit tests of code that takes one. No fleet has to run.
@@ -60,12 +68,7 @@ const optionNames: ReadonlySet<string> = new Set(['name', 'state', 'durable', 'f
 export function fakeEntity<State = undefined, Stored = never>(
   options: FakeEntityOptions<State, Stored>,
 ): FakeEntity<State, Stored> {
-  if (typeof options !== 'object' || options === null) {
-    throw badValueError('options', options, 'an object with at least name')
-  }
-  for (const name of Object.keys(options)) {
-    if (!optionNames.has(name)) throw unknownNameError(name, 'the options of fakeEntity', optionNames)
-  }
+  checkOptions(options)
   const fleet = parseFleetName(options.fleet ?? 'fleet')
   const name = parseEntityName(fleet, options.name)
   const leadership = fakeLeadership({ role: entityRole(fleet, name), term: options.term })

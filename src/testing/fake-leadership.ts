@@ -5,8 +5,11 @@
  * Its clock stands still: no renewal comes due and nothing times out, so only the test ends the term. Test a whole
  * client with a `MemoryCluster`.
  */
-import { badValueError, unknownNameError } from '../base/config-errors.js'
+
+import { badValueError } from '../base/config-errors.js'
 import { type CoordinationError, isCoordinationError, type TermDetails } from '../base/errors.js'
+import { optionChecker } from '../base/option-checks.js'
+import { orNull, required, rule, unchecked, wholeNumber } from '../base/option-rules.js'
 import { instantOf } from '../base/runtime.js'
 import { leasePolicy } from '../election/policy.js'
 import { type MemberId, parseRole, type Role } from '../format/names.js'
@@ -68,8 +71,15 @@ export type FakeLeadership = Leadership & {
   lose(why?: LossCode | CoordinationError): void
 }
 
-const optionNames: ReadonlySet<string> = new Set(['role', 'term', 'token', 'memberId', 'remainingMs', 'partitions'])
-const maxPartitions = 1_000
+const aWholeNumber = wholeNumber(0)
+const checkOptions = optionChecker<FakeLeadershipOptions>('fakeLeadership', {
+  role: required(unchecked),
+  term: rule(aWholeNumber.wanted, (value) => (typeof value === 'bigint' ? value >= 0n : aWholeNumber.fits(value))),
+  token: unchecked,
+  memberId: orNull(unchecked),
+  remainingMs: wholeNumber(1),
+  partitions: wholeNumber(1, 1_000),
+})
 
 /**
  * Creates a `Leadership` for unit tests of the work that is given to `lead`. It commits and refuses writes as in
@@ -78,28 +88,15 @@ const maxPartitions = 1_000
  * @throws `CONFIG` for a bad option.
  */
 export function fakeLeadership(options: FakeLeadershipOptions): FakeLeadership {
-  if (typeof options !== 'object' || options === null)
-    throw badValueError('options', options, 'an object with at least role')
-  for (const name of Object.keys(options)) {
-    if (!optionNames.has(name)) throw unknownNameError(name, 'the options of fakeLeadership', optionNames)
-  }
+  checkOptions(options)
   const { term = 1, token = '1:0', memberId = 'fake', remainingMs = 30_000, partitions = 1 } = options
-  if (typeof term === 'bigint' ? term < 0n : !Number.isSafeInteger(term) || term < 0) {
-    throw badValueError('term', term, 'a whole number from 0')
-  }
-  if (!Number.isSafeInteger(partitions) || partitions < 1 || partitions > maxPartitions) {
-    throw badValueError('partitions', partitions, `a whole number from 1 to ${maxPartitions}`)
-  }
-  if (!Number.isSafeInteger(remainingMs) || remainingMs < 1) {
-    throw badValueError('remainingMs', remainingMs, 'a whole number from 1')
-  }
   const role = parseRole(options.role)
   const fencing = token instanceof FencingToken ? token : FencingToken.parse(token)
   const clock = new ManualClock()
   const cluster = new MemoryCluster({ runtime: clock })
   cluster.assumeTransactionalId(role, fencing)
   const connection = new RecordedConnection(cluster.connectCluster(clock), cluster, partitions)
-  const settings = settingsOf({ kafka: cluster, runtime: clock, memberId })
+  const settings = settingsOf({ kafka: cluster, runtime: clock, memberId: memberId ?? undefined })
   const configs = { 'cleanup.policy': 'compact', 'message.timestamp.type': 'LogAppendTime' }
   cluster.createTopic(notesTopic(settings.topic), { partitions: notesPartitions, configs })
   const services = openServices(settings, new HurriedConnection(connection), diagnosticsTo(undefined))

@@ -7,7 +7,6 @@
  * @module mandate/testing
  */
 
-export { coordinationError } from '../base/errors.js'
 export type {
   FetchedBatch,
   FetchedRecord,
@@ -19,6 +18,7 @@ export type {
 } from '../kafka/requests/connection.js'
 export type { ManualClockOptions } from './clock.js'
 export { ManualClock } from './clock.js'
+export { coordinationError } from './coordination-error.js'
 export { type DevBroker, startDevBroker } from './dev-broker/dev-broker.js'
 export type { DevBrokerLogger } from './dev-broker/log.js'
 export type { ClusterServerOptions, DevBrokerBaseOptions, DevBrokerOptions } from './dev-broker/options.js'

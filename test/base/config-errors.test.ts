@@ -20,9 +20,12 @@ describe('a refusal', () => {
     expect(error).toMatchObject({ code: 'CONFIG', option: 'leaseMs' })
   })
 
-  test('of a name says which names there are', () => {
+  test('of a name says the nearest one, or else all', () => {
     const error = unknownNameError('leaseMS', 'the options', new Set(['leaseMs', 'signal']))
-    expect(error.message).toBe('leaseMS of the options is not known; there may be leaseMs, signal')
+    expect(error.message).toBe('leaseMS of the options is not known; did you mean leaseMs?')
+    expect(unknownNameError('ttl', 'the options', new Set(['leaseMs', 'signal'])).message).toBe(
+      'ttl of the options is not known; there may be leaseMs, signal',
+    )
     expect(error).toMatchObject({ code: 'CONFIG', option: 'leaseMS' })
   })
 })

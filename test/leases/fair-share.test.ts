@@ -48,7 +48,9 @@ test('other groups do not count, and partitions beyond the number are released',
 })
 
 test('bad arguments are named', () => {
-  expect(() => fairShare('a', 'g', 1e9, [], [])).toThrow('partitions is 1000000000, wanted an integer from 0 to 100000')
+  expect(() => fairShare('a', 'g', 1e9, [], [])).toThrow(
+    'partitions is 1000000000, wanted a whole number from 0 to 100000',
+  )
   expect(() => fairShare('a', 'g', 1, Promise.resolve([]) as never, [])).toThrow('members is an object')
   expect(() => fairShare('a', 'g', 1, ['a'] as never, [])).toThrow('members[0] is "a"')
   expect(() => fairShare('a', 'g', 1, [], [undefined] as never)).toThrow('leases[0] is undefined')

@@ -3,6 +3,7 @@
 import { getHeapStatistics } from 'node:v8'
 import { describe, expect, test } from 'vitest'
 import { checkWork } from '../../src/base/option-checks.js'
+import { checkOptionsOf } from '../../src/client/option-tables.js'
 import { leasePolicy } from '../../src/election/policy.js'
 import { checkCallOptions, leaseOptionsOf } from '../../src/options/call-options.js'
 import { settingsOf } from '../../src/options/settings.js'
@@ -162,7 +163,7 @@ describe('a logger', () => {
 describe('what describe and checkToken take', () => {
   test('is a signal and a time', () => {
     expect(() =>
-      checkCallOptions('roles, history, runs, depose, checkToken and verify', {
+      checkOptionsOf.checkToken({
         signal: new AbortController().signal,
         timeoutMs: 5,
       }),
@@ -178,7 +179,7 @@ describe('what describe and checkToken take', () => {
     ['options', null],
     ['options', 5],
   ])('refuses a bad %s: %j', (option, options) => {
-    expect(() => checkCallOptions('roles, history, runs, depose, checkToken and verify', options as never)).toThrow(
+    expect(() => checkOptionsOf.checkToken(options as never)).toThrow(
       expect.objectContaining({ code: 'CONFIG', option }),
     )
   })
@@ -204,16 +205,16 @@ describe('what transact takes', () => {
 
 describe('the options of acquire, tryAcquire and lead', () => {
   test('take no AbortController in place of its signal', () => {
-    expect(() => checkCallOptions('acquire and tryAcquire', { signal: new AbortController() })).toThrow(
+    expect(() => checkOptionsOf.acquire({ signal: new AbortController() })).toThrow(
       'signal is an object, wanted an AbortSignal',
     )
   })
 
   test('are the signal and the lease options, and no other', () => {
     const known = { signal: AbortSignal.abort(), leaseMs: 9, renewIntervalMs: 3, staggerMs: 1, transactionTimeoutMs: 9 }
-    expect(() => checkCallOptions('acquire and tryAcquire', known)).not.toThrow()
+    expect(() => checkOptionsOf.acquire(known)).not.toThrow()
     const slip = { ...known, leaseMS: 9 }
-    expect(() => checkCallOptions('acquire and tryAcquire', slip)).toThrow(
+    expect(() => checkOptionsOf.acquire<object>(slip)).toThrow(
       expect.objectContaining({ code: 'CONFIG', option: 'leaseMS' }),
     )
   })

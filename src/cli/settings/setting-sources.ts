@@ -4,10 +4,11 @@
  * It knows where each setting may stand, and not what its value means. An error names the setting, and never shows a value that may be secret.
  */
 import { readdirSync, readFileSync } from 'node:fs'
+import { nameHint } from '../../base/config-errors.js'
+import { similarName } from '../../base/similar-name.js'
 import { usageError } from '../exit-codes.js'
 import { decodeText, withoutLineEnd } from '../text-file.js'
 import { parseJaas, parseProperties } from './properties.js'
-import { similarName } from './similar-name.js'
 
 export interface KafkaFlags {
   readonly brokers?: string
@@ -213,9 +214,7 @@ function fromFile(text: string, path: string): Settings {
     // Java's clients trim values too.
     for (const name of names ?? []) setOnce(settings, name, { value: value.trim(), source })
     if (names !== undefined || ignored.test(property) || !strictFamilies.test(property)) continue
-    const meant = similarName(property, Object.keys(properties))
-    const hint = meant === undefined ? `there may be ${Object.keys(properties).join(', ')}` : `did you mean ${meant}?`
-    throw usageError(`${source} is not known here; ${hint}`)
+    throw usageError(`${source} is not known here; ${nameHint(property, new Set(Object.keys(properties)))}`)
   }
   for (const store of ['truststore', 'keystore']) {
     const type = given.get(`ssl.${store}.type`) ?? 'JKS'

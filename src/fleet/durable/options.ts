@@ -1,6 +1,8 @@
 /** The option `durable` of a fleet and the arguments of `update`: their types, defaults and checks. */
+
 import { badValueError } from '../../base/config-errors.js'
-import { checkNames, checkSignal, integerOption } from '../../base/option-checks.js'
+import { optionChecker } from '../../base/option-checks.js'
+import { aSignal, ofType, required, rule, wholeNumber, withMethods } from '../../base/option-rules.js'
 import type { Codec, Sendable } from '../../index.js'
 
 /** Turns state into bytes and back. A codec of `mandate/schema-registry` is one. */
@@ -61,54 +63,43 @@ export interface DurableSettings {
   readonly partitions: number | undefined
 }
 
-const names: ReadonlySet<string> = new Set([
-  'initial',
-  'codec',
-  'idMs',
-  'maxIds',
-  'timeoutMs',
-  'partitions',
-] satisfies readonly (keyof DurableOptions<unknown>)[])
-const updateNames: ReadonlySet<string> = new Set(['id', 'fingerprint', 'signal'])
 const maxIdLength = 255
-const longestMs = 2 ** 31 - 1
+const someMs = wholeNumber(1, 2 ** 31 - 1)
+
+const checkDurable = optionChecker<DurableOptions<unknown>>(
+  'durable',
+  {
+    initial: required(ofType('function', 'a function, such as () => ({ balance: 0 })')),
+    codec: withMethods(['encode', 'decode'], 'an object with encode(state) and decode(bytes)'),
+    idMs: someMs,
+    maxIds: wholeNumber(1, 5_000_000),
+    timeoutMs: someMs,
+    partitions: wholeNumber(1, 10_000),
+  },
+  { isNested: true },
+)
+
+const checkUpdateOptions = optionChecker<UpdateOptions>('entity.update', {
+  id: rule(
+    `a text of 1 to ${maxIdLength} characters`,
+    (value) => typeof value === 'string' && value !== '' && value.length <= maxIdLength,
+  ),
+  // The error must not have the option `fingerprint`, because a service answers that one with 422.
+  fingerprint: { ...ofType('string', 'a text, such as JSON.stringify(request)'), name: 'update.fingerprint' },
+  signal: aSignal,
+})
 
 /** @throws `CONFIG` */
 export function durableSettingsOf<Stored>(options: DurableOptions<Stored>): DurableSettings {
-  if (typeof options !== 'object' || options === null) {
-    throw badValueError('durable', options, 'an object, such as { initial: () => ({ balance: 0 }) }')
-  }
-  checkNames('durable', options, names)
-  const { initial, codec, partitions } = options
-  if (typeof initial !== 'function') {
-    throw badValueError('durable.initial', initial, 'a function, such as () => ({ balance: 0 })')
-  }
-  if (codec !== undefined && (typeof codec?.encode !== 'function' || typeof codec.decode !== 'function')) {
-    throw badValueError('durable.codec', codec, 'an object with encode(state) and decode(bytes)')
-  }
-  integerOption('durable.partitions', partitions, 1, 1, 10_000)
-  return {
-    initial,
-    codec,
-    idMs: integerOption('durable.idMs', options.idMs, 600_000, 1, longestMs),
-    maxIds: integerOption('durable.maxIds', options.maxIds, 500_000, 1, 5_000_000),
-    timeoutMs: integerOption('durable.timeoutMs', options.timeoutMs, 30_000, 1, longestMs),
-    partitions,
-  }
+  checkDurable(options)
+  const { initial, codec, idMs = 600_000, maxIds = 500_000, timeoutMs = 30_000, partitions } = options
+  return { initial, codec, idMs, maxIds, timeoutMs, partitions }
 }
 
 /** @throws `CONFIG` */
 export function checkUpdate(change: unknown, options: UpdateOptions): void {
   if (typeof change !== 'function') throw badValueError('change', change, 'a function that changes the state')
-  checkNames('update', options, updateNames)
-  const { id, fingerprint, signal } = options
-  if (id !== undefined && (typeof id !== 'string' || id === '' || id.length > maxIdLength)) {
-    throw badValueError('id', id, `a text of 1 to ${maxIdLength} characters`)
-  }
-  // These errors must not have the option `fingerprint`, because a service answers that one with 422.
-  if (fingerprint !== undefined && typeof fingerprint !== 'string') {
-    throw badValueError('update.fingerprint', fingerprint, 'a text, such as JSON.stringify(request)')
-  }
+  checkUpdateOptions(options)
+  const { id, fingerprint } = options
   if (fingerprint !== undefined && id === undefined) throw badValueError('id', id, 'a text, because fingerprint is set')
-  checkSignal(signal)
 }

@@ -3,6 +3,7 @@
 /// <reference lib="esnext.disposable" preserve="true" />
 
 import { coordinationError } from '../../base/errors.js'
+import { noOptions } from '../../base/option-checks.js'
 import type { Leadership, RecordPosition, Sendable, SendOptions } from '../../index.js'
 import type { Change, UpdateOptions } from '../durable/options.js'
 import type { UpdateCaller } from '../durable/update.js'
@@ -61,8 +62,6 @@ export interface HandleTools {
 
 /** Why a handle ended: an error, or the message for a `CLOSED` error. */
 type Reason = Error | string
-
-const noOptions: UpdateOptions = {}
 
 export function notDurableError(entity: string): Error {
   const message = `update() of '${entity}' needs stored state; set the option durable, such as { initial: () => ({}) }`

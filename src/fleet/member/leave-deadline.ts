@@ -1,5 +1,5 @@
 /** Divides the timeout of `leave` into three steps: handles may still send, `finish` runs, the member is removed. */
-import { badValueError } from '../../base/config-errors.js'
+import { msFromZero } from '../../base/option-rules.js'
 import type { Timer } from '../../base/runtime.js'
 import type { Services } from '../../client/internals.js'
 
@@ -39,14 +39,12 @@ export class LeaveDeadline {
   }
 
   /**
-   * Makes `leave` end within `timeoutMs`, unless an earlier call set a sooner end. An invalid value is logged and
+   * Makes `leave` end within `timeoutMs`, unless an earlier call set a sooner end. An invalid value is
    * replaced by the default, because `leave` must not throw.
    */
   limitTo(timeoutMs: number = defaultMs): void {
-    const { runtime, diagnostics } = this.#services
-    if (!(typeof timeoutMs === 'number' && timeoutMs >= 0)) {
-      const error = badValueError('timeoutMs', timeoutMs, 'milliseconds from 0')
-      diagnostics.warn({ err: error }, `${error.message}; leave() takes ${defaultMs} ms instead`)
+    const { runtime } = this.#services
+    if (!msFromZero.fits(timeoutMs)) {
       this.limitTo(defaultMs)
     } else if (timeoutMs !== Number.POSITIVE_INFINITY) {
       this.#graceMs = Math.min(this.#graceMs, timeoutMs / 3)

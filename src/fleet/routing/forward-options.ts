@@ -1,8 +1,9 @@
 /** The options of `Fleet.forward` and `Fleet.forwardUpgrade`, and their check. */
+
 import { type IncomingHttpHeaders, type OutgoingHttpHeaders, validateHeaderName, validateHeaderValue } from 'node:http'
-import { badValueError } from '../../base/config-errors.js'
 import { coordinationError } from '../../base/errors.js'
-import { checkNames } from '../../base/option-checks.js'
+import { optionChecker } from '../../base/option-checks.js'
+import { aBoolean, unchecked } from '../../base/option-rules.js'
 import type { Fields } from './headers.js'
 
 /** Options of `Fleet.forward`. */
@@ -25,21 +26,24 @@ export interface ForwardOptions {
 /** Options of `Fleet.forwardUpgrade`. */
 export type ForwardUpgradeOptions = Pick<ForwardOptions, 'headers'>
 
-const known = new Set(['redirect', 'headers', 'body'])
-const knownForUpgrades = new Set(['headers'])
+const checkForward = optionChecker<ForwardOptions>('fleet.forward', {
+  redirect: aBoolean,
+  headers: unchecked,
+  body: unchecked,
+})
+const checkUpgrade = optionChecker<ForwardUpgradeOptions>('fleet.forwardUpgrade', { headers: unchecked })
 
 /** @throws `CONFIG` */
 export function forwardSettingsOf(options: ForwardOptions): { redirect: boolean; given: Fields | undefined } {
-  checkNames('forward', options, known)
+  checkForward(options)
   const { redirect = false, headers } = options
-  if (typeof redirect !== 'boolean') throw badValueError('redirect', redirect, 'true or false')
   return { redirect, given: headers === undefined ? undefined : givenFields(headers) }
 }
 
 /** @throws `CONFIG` */
 export function upgradeSettingsOf(options: ForwardUpgradeOptions): { given: Fields | undefined } {
-  checkNames('forwardUpgrade', options, knownForUpgrades)
-  return forwardSettingsOf(options)
+  checkUpgrade(options)
+  return { given: options.headers === undefined ? undefined : givenFields(options.headers) }
 }
 
 // The errors do not show values, because headers hold credentials.

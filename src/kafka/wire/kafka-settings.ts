@@ -1,14 +1,14 @@
 /** Checks `kafka: { brokers, ssl, sasl }` and turns it into a configuration of kafkajs. No error shows a credential. */
+
 import { type ConnectionOptions, createSecureContext } from 'node:tls'
 import type { KafkaConfig } from 'kafkajs'
 import { brokerListOf, defaultConnectionTimeoutMs, protocols } from '../../base/broker-list.js'
 import { badValueError } from '../../base/config-errors.js'
 import { coordinationError, thrownMessage } from '../../base/errors.js'
-import { integerOption } from '../../base/option-checks.js'
+import { optionChecker } from '../../base/option-checks.js'
+import { aString, unchecked, wholeNumber } from '../../base/option-rules.js'
 
 export const settingsForm = 'new CoordinationClient({ kafka: { brokers, ssl, sasl } })'
-
-const names = ['brokers', 'ssl', 'sasl', 'clientId', 'connectionTimeout']
 
 /** What to write in place of the settings of librdkafka, Java, Confluent's client and Platformatic's. */
 const translations: readonly (readonly [RegExp, string])[] = [
@@ -28,31 +28,39 @@ const credentials: ReadonlyMap<string, readonly string[]> = new Map([
   ['oauthbearer', ['oauthBearerProvider']],
 ])
 
+const checkSettings = optionChecker<Pick<KafkaConfig, 'brokers' | 'ssl' | 'sasl' | 'clientId' | 'connectionTimeout'>>(
+  'kafka',
+  // The first three may hold credentials, which a rule would show.
+  {
+    brokers: unchecked,
+    ssl: unchecked,
+    sasl: unchecked,
+    clientId: aString,
+    connectionTimeout: wholeNumber(1, 300_000),
+  },
+  {
+    isNested: true,
+    blames: 'kafka',
+    remedy: (name) =>
+      translations.find(([pattern]) => pattern.test(name))?.[1] ?? 'leave it out, or pass a kafkajs Kafka',
+  },
+)
+
 type Fields = Readonly<Record<string, unknown>>
 
 /** @throws `CONFIG`. */
 export function kafkajsConfigOf(settings: object): KafkaConfig {
-  for (const name of Object.keys(settings)) {
-    if (names.includes(name)) continue
-    const remedy = translations.find(([pattern]) => pattern.test(name))?.[1] ?? 'leave it out, or pass a kafkajs Kafka'
-    throw refusal(`kafka has '${name}', which is not one of ${names.join(', ')}: ${remedy}`)
-  }
-  const { brokers: given, ssl, sasl, clientId = 'mandate', connectionTimeout } = settings as Fields
+  checkSettings(settings)
+  const { brokers: given, ssl, sasl } = settings as Fields
+  const { clientId = 'mandate', connectionTimeout = defaultConnectionTimeoutMs }: Partial<KafkaConfig> = settings
   const { brokers, protocol } = brokersOf(given)
   const implied = protocols[protocol ?? '']
-  if (typeof clientId !== 'string') throw badValueError('kafka.clientId', clientId, 'a string')
   const config = {
     brokers,
     clientId,
     ssl: sslOf(ssl ?? implied?.tls ?? false),
     ...(sasl !== undefined && sasl !== null && { sasl: saslOf(sasl) }),
-    connectionTimeout: integerOption(
-      'kafka.connectionTimeout',
-      connectionTimeout,
-      defaultConnectionTimeoutMs,
-      1,
-      300_000,
-    ),
+    connectionTimeout,
   }
   for (const [name, isWanted] of [['ssl', implied?.tls] as const, ['sasl', implied?.sasl] as const]) {
     if (isWanted === undefined || isWanted === Boolean(config[name])) continue

@@ -11,7 +11,7 @@ import { expiryOf } from '../../election/lease-entry.js'
 import { type LeasePolicy, leasePolicy } from '../../election/policy.js'
 import type { Role } from '../../format/names.js'
 import { transportError } from '../../kafka/requests/failures.js'
-import { type AcquireOptions, checkCallOptions, leaseOptionsOf } from '../../options/call-options.js'
+import { type AcquireOptions, leaseOptionsOf } from '../../options/call-options.js'
 import type { CampaignHealth } from '../../services/health.js'
 import type { ClientServices } from '../../services/services.js'
 import { traced } from '../../telemetry/tracing.js'
@@ -99,7 +99,6 @@ export class Campaigns {
   }
 
   async #runOnlyOne(role: Role, options: AcquireOptions, onePass: boolean): Promise<Leadership | undefined> {
-    checkCallOptions('acquire and tryAcquire', options)
     options.signal?.throwIfAborted()
     if (this.#taken.has(role)) {
       throw coordinationError(

@@ -14,10 +14,27 @@ import type { Deadline } from '../../kafka/requests/deadline.js'
 import { appendPlain } from '../../kafka/requests/plain-append.js'
 import { ensureTopic } from '../../kafka/requests/topic.js'
 import type { TopicSpec } from '../../kafka/requests/topic-creation.js'
+import type { AskOptions } from '../../options/call-options.js'
 import type { Services } from '../../services/services.js'
 import { paddingRecord } from '../../topics/coordination-records.js'
 import { statePartitions } from '../../topics/state-partitions.js'
 import { fleetTopicSpec, notesTopicSpec, stateTopicSpec } from '../../topics/topic-specs.js'
+
+/** Options of `prepareTopic`. */
+export interface PrepareTopicOptions extends AskOptions {
+  /** Makes and checks the fleet topic too. Default false. */
+  readonly fleet?: boolean | undefined
+  /** Makes and checks the notes topic too. Default false. */
+  readonly notes?: boolean | undefined
+  /** Makes and checks the state topics of these durable fleets too, and the fleet topic. Default: none. */
+  readonly durable?: readonly string[] | undefined
+  /** The `durable.partitions` of those fleets: the partitions of a state topic that is made. Default 16. */
+  readonly statePartitions?: number | undefined
+  /** Every later term will be greater than this one. Default: the terms go on as they are. */
+  readonly aboveTerm?: bigint | undefined
+  /** Called as padding records are written. */
+  readonly onProgress?: ((progress: PaddingProgress) => void) | undefined
+}
 
 /** The coordination topic as `prepareTopic` left it. */
 export interface PreparedTopic {

@@ -5,6 +5,7 @@
  * `src/testing/memory` is the cluster.
  */
 import type { Socket } from 'node:net'
+import { coordinationError } from '../../base/errors.js'
 import { type Runtime, systemRuntime, type Timer } from '../../base/runtime.js'
 import type { Node } from '../../kafka/requests/connection.js'
 import { MemoryCluster } from '../memory/cluster.js'
@@ -12,7 +13,7 @@ import type { ServingCluster } from '../memory/served.js'
 import { converse } from './conversation.js'
 import { Listener, loopback } from './listener.js'
 import { safeLogger } from './log.js'
-import { bad, type ClusterServerOptions, type DevBrokerOptions, settingsOf } from './options.js'
+import { type ClusterServerOptions, type DevBrokerOptions, settingsOf } from './options.js'
 
 /** A running dev broker. Close it, or it keeps the process alive. */
 export interface DevBroker<Cluster extends ServingCluster = MemoryCluster> {
@@ -88,14 +89,10 @@ export async function startDevBroker(
 
 function listenError(error: unknown): unknown {
   if (!(error instanceof Error) || !('code' in error) || !('port' in error)) return error
-  if (error.code === 'EADDRINUSE') {
-    return bad(
-      'port',
-      `names ${loopback}:${String(error.port)}, which is in use: choose another one, or 0 for a free one`,
-    )
-  }
-  if (error.code === 'EACCES') return bad('port', `names ${String(error.port)}, which this user may not listen on`)
-  return error
+  const refusal = (why: string): Error =>
+    coordinationError('CONFIG', `port names ${loopback}:${String(error.port)}, which ${why}`, { option: 'port' })
+  if (error.code === 'EADDRINUSE') return refusal('is in use: choose another one, or 0 for a free one')
+  return error.code === 'EACCES' ? refusal('this user may not listen on') : error
 }
 
 /**

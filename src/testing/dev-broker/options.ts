@@ -1,5 +1,8 @@
 /** The dev broker's options, and their checks. Whether a port is free shows only when the broker listens. */
+
 import { coordinationError } from '../../base/errors.js'
+import { checkValue, optionChecker, toleratesNameless } from '../../base/option-checks.js'
+import { oneOf, orNull, tolerated, unchecked, wholeNumber, withMethods } from '../../base/option-rules.js'
 import type { ServingCluster } from '../memory/served.js'
 import type { DevBrokerLogger } from './log.js'
 
@@ -36,36 +39,35 @@ export interface DevBrokerSettings {
 
 type AnyOptions = DevBrokerOptions | ClusterServerOptions<ServingCluster>
 
-const optionNames: readonly string[] = ['cluster', 'port', 'brokers', 'transactionVersion', 'logger']
 const lastPort = 65_535
-const maxBrokers = 9
+
+const checkOptions = optionChecker<DevBrokerOptions>(
+  'startDevBroker',
+  {
+    cluster: orNull(withMethods(['accepts', 'onBrokers'], 'a cluster, such as a MemoryCluster')),
+    port: unchecked,
+    brokers: wholeNumber(1, 9),
+    transactionVersion: oneOf(0, 2),
+    logger: tolerated(withMethods(['info', 'warn'], 'an object with the functions info and warn')),
+  },
+  {
+    ...toleratesNameless,
+    remedy: (name) => (name === 'host' ? 'a dev broker has no passwords and listens on 127.0.0.1 alone' : undefined),
+  },
+)
 
 /** @throws `CONFIG` naming the option, its value and the way out. */
 export function settingsOf(options: AnyOptions): DevBrokerSettings {
-  for (const name of Object.keys(options)) {
-    if (name === 'host') throw bad('host', 'is no option: a dev broker has no passwords and listens on 127.0.0.1 alone')
-    if (!optionNames.includes(name)) throw bad(name, `is no option of startDevBroker: use ${optionNames.join(', ')}`)
-  }
+  checkOptions(options)
   const { cluster, port = 0, logger } = options
-  if (cluster !== undefined) {
-    for (const name of ['brokers', 'transactionVersion']) {
-      if (name in options) throw bad(name, 'was given beside `cluster`, which has its own: leave one of the two out')
-    }
+  const doubled = cluster === undefined ? undefined : ['brokers', 'transactionVersion'].find((name) => name in options)
+  if (doubled !== undefined) {
+    const message = `${doubled} was given beside cluster, which has its own: leave one of the two out`
+    throw coordinationError('CONFIG', message, { option: doubled })
   }
   const { brokers = 1, transactionVersion = 2 } = cluster === undefined ? options : {}
-  if (!Number.isInteger(brokers) || brokers < 1 || brokers > maxBrokers) {
-    throw bad('brokers', `is ${String(brokers)}: give a whole number from 1 to ${maxBrokers}`)
-  }
-  if (transactionVersion !== 0 && transactionVersion !== 2) {
-    throw bad('transactionVersion', `is ${String(transactionVersion)}: give 0 or 2`)
-  }
   const highest = lastPort - (cluster?.nodes.length ?? brokers) + 1
-  if (!Number.isInteger(port) || port < 0 || port > highest) {
-    throw bad('port', `is ${String(port)}: give 0 for free ports, or a whole number from 1 to ${highest}`)
-  }
+  const wanted = `0 for free ports, or a whole number from 1 to ${highest}`
+  checkValue('port', port, { ...wholeNumber(0, highest), wanted })
   return { cluster, port, brokers, transactionVersion, logger }
-}
-
-export function bad(option: string, problem: string): Error {
-  return coordinationError('CONFIG', `the option \`${option}\` ${problem}`, { option })
 }

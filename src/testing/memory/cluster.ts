@@ -5,11 +5,21 @@
  * broker); this file knows neither way. What it does not share with a real cluster is listed in
  * `docs/guides/testing.md`.
  */
+import { checkValue, optionChecker, toleratesAllButNull, toleratesNameless } from '../../base/option-checks.js'
+import {
+  aBoolean,
+  aNumber,
+  anObject,
+  aRuntime,
+  orNull,
+  tolerated,
+  unchecked,
+  wholeNumber,
+} from '../../base/option-rules.js'
 import { backgroundRuntime, type Runtime } from '../../base/runtime.js'
 import type { ClusterConnection, Node, ProducedBatch } from '../../kafka/requests/connection.js'
 import { BrokerRequests } from './broker-requests.js'
 import { Brokers } from './brokers.js'
-import { checkNames, whole } from './checks.js'
 import { code } from './codes.js'
 import { type CommittedRecord, committedRecord } from './committed-record.js'
 import { MemoryLink } from './connection.js'
@@ -43,8 +53,28 @@ export interface MemoryClusterOptions {
   readonly internalPartitions?: number | undefined
 }
 
-const optionNames = ['runtime', 'brokers', 'transactionVersion', 'timings', 'internalPartitions']
-const topicOptionNames = ['partitions', 'replicationFactor', 'configs']
+const checkOptions = optionChecker<MemoryClusterOptions>(
+  'MemoryCluster',
+  {
+    runtime: orNull(aRuntime),
+    brokers: orNull(wholeNumber(1, 100)),
+    transactionVersion: orNull(wholeNumber(0, 2)),
+    timings: orNull(unchecked),
+    internalPartitions: orNull(wholeNumber(1, 1_000)),
+  },
+  toleratesNameless,
+)
+const checkTopicOptions = optionChecker<Record<'partitions' | 'replicationFactor' | 'configs', unknown>>(
+  'cluster.createTopic',
+  { partitions: tolerated(aNumber), replicationFactor: tolerated(aNumber), configs: tolerated(anObject) },
+  toleratesNameless,
+)
+const checkTakeOver = optionChecker<TakeOver>(
+  'cluster.moveLeader',
+  { losesUnreplicated: tolerated(aBoolean) },
+  toleratesAllButNull,
+)
+
 const mintTimeoutMs = 60_000
 const host = 'memory.invalid'
 const firstPort = 9_092
@@ -67,14 +97,14 @@ export class MemoryCluster implements ServingCluster {
   readonly #faultRules = new FaultRules()
 
   constructor(options: MemoryClusterOptions = {}) {
-    checkNames('MemoryCluster', options, optionNames)
-    const brokers = whole('brokers', options.brokers ?? 1, 1, 100)
-    const internalPartitions = whole('internalPartitions', options.internalPartitions ?? 50, 1, 1_000)
+    checkOptions(options)
+    const brokers = options.brokers ?? 1
+    const internalPartitions = options.internalPartitions ?? 50
     const timings = timingsOf(options.timings ?? {})
     // Timers of brokers must not keep a test's process alive.
     const runtime = options.runtime ?? backgroundRuntime
     const nodeIds = Array.from({ length: brokers }, (_, index) => index + 1)
-    this.transactionVersion = whole('transactionVersion', options.transactionVersion ?? 2, 0, 2)
+    this.transactionVersion = options.transactionVersion ?? 2
     this.#runtime = runtime
     this.nodes = nodeIds.map((id) => ({ id, host, port: firstPort + id - 1 }))
     this.#topics = new Topics({ runtime, timings, brokers: nodeIds })
@@ -171,7 +201,8 @@ export class MemoryCluster implements ServingCluster {
    * @hidden
    */
   setBrokerClock(nodeId: number, aheadMs: number): void {
-    this.#topics.setBrokerClock(whole('nodeId', nodeId, 1, this.nodes.length), aheadMs)
+    checkValue('nodeId', nodeId, wholeNumber(1, this.nodes.length))
+    this.#topics.setBrokerClock(nodeId, aheadMs)
   }
 
   /** Whether a connection to the broker can be made. */
@@ -194,6 +225,7 @@ export class MemoryCluster implements ServingCluster {
 
   /** Makes the replica on broker `to` the leader of the partition. */
   moveLeader(topic: string, partition: number, to: number, takeOver: TakeOver = {}): void {
+    checkTakeOver(takeOver)
     this.#brokers.moveLeader(this.#partition(topic, partition), to, takeOver)
   }
 
@@ -263,7 +295,7 @@ export class MemoryCluster implements ServingCluster {
       readonly configs?: Readonly<Record<string, string>>
     } = {},
   ): void {
-    checkNames('createTopic', options, topicOptionNames)
+    checkTopicOptions(options)
     const { errorCode, errorMessage } = this.#topics.create({
       topic,
       partitions: options.partitions ?? 1,

@@ -3,7 +3,8 @@
  *
  * This file finds the rule for a request and counts matches; the cluster applies the fault.
  */
-import { checkNames } from './checks.js'
+import { checkValue, type OptionTable, optionChecker, toleratesNameless } from '../../base/option-checks.js'
+import { aFunction, msFromZero, numberFrom, oneOf, required, unchecked } from '../../base/option-rules.js'
 import { servedNames } from './refusal.js'
 import type { KafkaRequest } from './served.js'
 
@@ -59,46 +60,41 @@ interface ActiveRule extends Rule {
   take(arrived: ArrivedRequest): Fault | undefined
 }
 
-const faultFields: { readonly [Do in Fault['do']]: readonly string[] } = {
-  answer: ['errorCode'],
-  delay: ['ms'],
-  drop: [],
-  cut: [],
-  dropAnswer: [],
-  delayAnswer: ['ms'],
-  cutAnswer: [],
-}
+const checkMatch = optionChecker<RequestMatch>(
+  'cluster.rule',
+  {
+    api: oneOf(...servedNames),
+    when: aFunction,
+    skip: numberFrom(0, 'how many requests pass first, 0 or more'),
+    times: numberFrom(1, 'how many requests are treated, 1 or more'),
+  },
+  toleratesNameless,
+)
 
-function check(match: RequestMatch, fault: Fault): void {
-  checkNames('the match of a rule', match, ['api', 'when', 'skip', 'times'])
-  if (match.api !== undefined && !servedNames.includes(match.api)) {
-    throw new Error(`There is no API '${match.api}' here: use one of ${servedNames.join(', ')}`)
-  }
-  const fields = Object.hasOwn(faultFields, fault.do) ? faultFields[fault.do] : undefined
-  if (fields === undefined) {
-    throw new Error(`There is no fault '${fault.do}': use one of ${Object.keys(faultFields).join(', ')}`)
-  }
-  checkNames(`the fault '${fault.do}'`, fault, ['do', ...fields])
-  for (const field of fields) {
-    if (!isNumberFrom(Object(fault)[field], field === 'ms' ? 0 : -1)) {
-      throw new Error(`The fault '${fault.do}' wants a number as ${field}`)
-    }
-  }
-  const { skip = 0, times = 1 } = match
-  if (!isNumberFrom(skip, 0)) throw new Error(`skip is ${skip}, wanted how many requests pass first, 0 or more`)
-  if (!isNumberFrom(times, 1)) throw new Error(`times is ${times}, wanted how many requests are treated, 1 or more`)
+const plain = { do: unchecked }
+const timed = { ...plain, ms: required(msFromZero) }
+const faultTables: { readonly [One in Fault as One['do']]: OptionTable<One> } = {
+  answer: { ...plain, errorCode: required(numberFrom(-1)) },
+  delay: timed,
+  drop: plain,
+  cut: plain,
+  dropAnswer: plain,
+  delayAnswer: timed,
+  cutAnswer: plain,
 }
-
-function isNumberFrom(value: unknown, min: number): boolean {
-  return typeof value === 'number' && value >= min
-}
+const aFaultName = oneOf(...Object.keys(faultTables))
+const faultChecks = new Map(
+  Object.entries(faultTables).map(([name, table]) => [name, optionChecker<Fault>(`the fault '${name}'`, table)]),
+)
 
 export class FaultRules {
   readonly #rules = new Set<ActiveRule>()
 
-  /** @throws for an unknown API or fault, and for numbers with which the rule would never apply. */
+  /** @throws `CONFIG` for an unknown API or fault, and for numbers with which the rule would never apply. */
   rule(match: RequestMatch, fault: Fault): Rule {
-    check(match, fault)
+    checkMatch(match)
+    checkValue('fault.do', fault?.do, aFaultName)
+    faultChecks.get(fault.do)?.(fault)
     const treated: ArrivedRequest[] = []
     const waiting: { readonly n: number; readonly resolve: (arrived: ArrivedRequest) => void }[] = []
     let toSkip = match.skip ?? 0

@@ -1,4 +1,5 @@
-import { checkNames } from './checks.js'
+import { optionChecker, toleratesNameless } from '../../base/option-checks.js'
+import { ifOwn, msFromZero, rule } from '../../base/option-rules.js'
 
 /** Delays within the cluster that a client can notice. Each function is called once per delay, so the delay may vary; 0 = no delay. */
 export interface ClusterTimings {
@@ -34,13 +35,28 @@ const defaultTimings: ClusterTimings = {
   timeoutScanMs: () => 10_000,
 }
 
-/** The given delays, and defaults for the others. @throws for an unknown name, and for what is neither a number nor a function. */
+const aDelay = ifOwn(
+  rule('milliseconds, or a function that gives them', (value) => typeof value === 'function' || msFromZero.fits(value)),
+)
+const checkTimings = optionChecker<GivenTimings>(
+  'timings',
+  {
+    stateWriteMs: aDelay,
+    markerMs: aDelay,
+    completeMs: aDelay,
+    replicationMs: aDelay,
+    loadMs: aDelay,
+    sessionTimeoutMs: aDelay,
+    timeoutScanMs: aDelay,
+  },
+  { ...toleratesNameless, isNested: true },
+)
+
+/** The given delays, and defaults for the others. @throws `CONFIG` */
 export function timingsOf(given: GivenTimings): ClusterTimings {
-  checkNames('timings', given, Object.keys(defaultTimings))
-  const functions = Object.entries(given).map(([name, value]): readonly [string, () => number] => {
-    if (typeof value === 'function') return [name, value]
-    if (typeof value === 'number' && value >= 0) return [name, () => value]
-    throw new Error(`timings.${name} is ${String(value)}: give milliseconds, or a function that gives them`)
-  })
+  checkTimings(given)
+  const functions = Object.entries(given)
+    .filter(([, value]) => value !== undefined)
+    .map(([name, value]) => [name, typeof value === 'function' ? value : () => value])
   return { ...defaultTimings, ...Object.fromEntries(functions) }
 }

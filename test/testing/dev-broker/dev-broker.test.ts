@@ -79,21 +79,18 @@ describe('startDevBroker', () => {
   })
 
   test.each([
-    [{ host: '0.0.0.0' }, 'host: the option `host` is no option: a dev broker has no passwords'],
-    [{ ports: 1 }, 'ports: the option `ports` is no option of startDevBroker: use cluster, port'],
-    [{ brokers: 0 }, 'brokers: the option `brokers` is 0: give a whole number from 1 to 9'],
-    [{ brokers: 10 }, 'brokers: the option `brokers` is 10'],
-    [{ port: -1 }, 'port: the option `port` is -1'],
     [
-      { port: 65_535, brokers: 2 },
-      'port: the option `port` is 65535: give 0 for free ports, or a whole number from 1 to 65534',
+      { host: '0.0.0.0' },
+      'host: host of the options of startDevBroker is not known; there may be cluster, port, brokers, transactionVersion, logger; a dev broker has no passwords',
     ],
-    [{ port: '9092' }, 'port: the option `port` is 9092'],
-    [{ transactionVersion: 3 }, 'transactionVersion: the option `transactionVersion` is 3: give 0 or 2'],
-    [
-      { cluster: new ScriptedServing(() => apiVersions), brokers: 2 },
-      'brokers: the option `brokers` was given beside `cluster`',
-    ],
+    [{ ports: 1 }, 'ports: ports of the options of startDevBroker is not known; did you mean port?'],
+    [{ brokers: 0 }, 'brokers: brokers is 0, wanted a whole number from 1 to 9'],
+    [{ brokers: 10 }, 'brokers: brokers is 10'],
+    [{ port: -1 }, 'port: port is -1'],
+    [{ port: 65_535, brokers: 2 }, 'port: port is 65535, wanted 0 for free ports, or a whole number from 1 to 65534'],
+    [{ port: '9092' }, 'port: port is "9092"'],
+    [{ transactionVersion: 3 }, 'transactionVersion: transactionVersion is 3, wanted 0 or 2'],
+    [{ cluster: new ScriptedServing(() => apiVersions), brokers: 2 }, 'brokers: brokers was given beside cluster'],
   ])('refuses %j', async (options, reason) => {
     expect(await refusalOf(options)).toContain(reason)
   })

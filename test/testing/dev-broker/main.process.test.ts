@@ -26,8 +26,8 @@ describe('mandate dev-broker', () => {
     [['--brokers', 'many'], 2, 'Wanted a whole number and not "many"'],
     [['--transaction-version', '1'], 2, '--transaction-version is 1: give 0 or 2'],
     [['--host', '0.0.0.0'], 2, "unknown option '--host'"],
-    [['--brokers', '10'], 2, 'the option `brokers` is 10: give a whole number from 1 to 9'],
-    [['--port', '65536'], 2, 'the option `port` is 65536'],
+    [['--brokers', '10'], 2, 'brokers is 10, wanted a whole number from 1 to 9'],
+    [['--port', '65536'], 2, 'port is 65536'],
   ])('%j is refused with a reason', async (args, code, reason) => {
     const broker = new Program(program, undefined, [subcommand, ...args])
     expect(await broker.ended).toBe(code)

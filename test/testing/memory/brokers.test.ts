@@ -174,23 +174,27 @@ test('a topic that is made while a broker is down is led by one that lives', () 
 
 test('what a cluster cannot be is refused with the value and the way out', () => {
   const bad: object = { broker: 3 }
-  expect(() => new MemoryCluster(bad)).toThrow("MemoryCluster has no option 'broker': use runtime, brokers, ")
+  expect(() => new MemoryCluster(bad)).toThrow(
+    'broker of the options of MemoryCluster is not known; did you mean brokers?',
+  )
   for (const brokers of [0, 1.5, 101]) {
-    expect(() => new MemoryCluster({ brokers })).toThrow(`brokers is ${brokers}: give a whole number from 1 to 100`)
+    expect(() => new MemoryCluster({ brokers })).toThrow(`brokers is ${brokers}, wanted a whole number from 1 to 100`)
   }
   expect(() => new MemoryCluster({ internalPartitions: 0 })).toThrow('internalPartitions is 0')
   const never: object = { transactionVersion: 7 }
-  expect(() => new MemoryCluster(never)).toThrow('transactionVersion is 7: give a whole number from 0 to 2')
+  expect(() => new MemoryCluster(never)).toThrow('transactionVersion is 7, wanted a whole number from 0 to 2')
   for (const [timings, words] of [
-    [{ marker: 5 }, "timings has no option 'marker'"],
-    [{ markerMs: 'soon' }, 'timings.markerMs is soon: give milliseconds'],
+    [{ marker: 5 }, 'marker of the options of timings is not known; did you mean markerMs?'],
+    [{ markerMs: 'soon' }, 'timings.markerMs is "soon", wanted milliseconds'],
   ] as const) {
     const given: object = { timings }
     expect(() => new MemoryCluster(given)).toThrow(words)
   }
   const cluster = new MemoryCluster({ timings: { markerMs: 5 } })
   const kafkajsWord: object = { numPartitions: 6 }
-  expect(() => cluster.createTopic(topic, kafkajsWord)).toThrow("createTopic has no option 'numPartitions'")
+  expect(() => cluster.createTopic(topic, kafkajsWord)).toThrow(
+    'numPartitions of the options of cluster.createTopic is not known',
+  )
   cluster.createTopic(topic)
   expect(() => cluster.createTopic(topic)).toThrow("Topic 'topic' cannot be made: Topic 'topic' already exists. (36)")
   expect(() => cluster.deleteTopic('nothing')).toThrow("There is no topic 'nothing' to delete")

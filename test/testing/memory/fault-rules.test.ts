@@ -85,14 +85,14 @@ test('a rule skips, counts, matches, and is told of what it met', async () => {
 })
 
 test.each([
-  [{ apis: 'EndTxn' }, { do: 'drop' }, "the match of a rule has no option 'apis': use api, when, skip, times"],
-  [{ api: 'EndTransaction' }, { do: 'drop' }, "There is no API 'EndTransaction' here: use one of ApiVersions, "],
-  [{}, { do: 'drop_answer' }, "There is no fault 'drop_answer': use one of answer, delay, "],
-  [{}, { do: 'drop', ms: 5 }, "the fault 'drop' has no option 'ms': use do"],
-  [{}, { do: 'delay' }, "The fault 'delay' wants a number as ms"],
-  [{}, { do: 'delay', ms: Number.NaN }, "The fault 'delay' wants a number as ms"],
+  [{ apis: 'EndTxn' }, { do: 'drop' }, 'apis of the options of cluster.rule is not known; did you mean api?'],
+  [{ api: 'EndTransaction' }, { do: 'drop' }, `api is "EndTransaction", wanted 'ApiVersions', `],
+  [{}, { do: 'drop_answer' }, `fault.do is "drop_answer", wanted 'answer', 'delay', `],
+  [{}, { do: 'drop', ms: 5 }, "ms of the options of the fault 'drop' is not known; there may be do"],
+  [{}, { do: 'delay' }, 'ms is undefined, wanted milliseconds from 0'],
+  [{}, { do: 'delay', ms: Number.NaN }, 'ms is NaN, wanted milliseconds from 0'],
   [{ times: 0 }, { do: 'drop' }, 'times is 0, wanted how many requests are treated, 1 or more'],
-  [{ times: 'x' }, { do: 'drop' }, 'times is x, wanted'],
+  [{ times: 'x' }, { do: 'drop' }, 'times is "x", wanted'],
   [{ skip: -1 }, { do: 'drop' }, 'skip is -1, wanted'],
 ])('a rule of which nothing would come is refused: %j %j', (match, fault, words) => {
   const { cluster } = modelOf()

@@ -1,0 +1,87 @@
+/** What each call of a client takes as options. `read` and `table` have their tables in `consumer/options.ts`. */
+import { type OptionChecks, type OptionTable, optionChecker, toleratesNameless } from '../base/option-checks.js'
+import {
+  aBoolean,
+  aSignal,
+  aTimeout,
+  ifOwn,
+  msFromZero,
+  ofType,
+  oneOf,
+  rule,
+  unchecked,
+  wholeNumber,
+} from '../base/option-rules.js'
+import type { OncePerOptions } from '../jobs/once.js'
+import type { ScheduleOptions } from '../jobs/schedule.js'
+import {
+  type AcquireOptions,
+  type AskOptions,
+  askTable,
+  type DeposeOptions,
+  type DescribeOptions,
+  type LeadOptions,
+  leaseTable,
+} from '../options/call-options.js'
+import type { PrepareTopicOptions } from '../roles/operate/prepare-topic.js'
+
+interface ClientCalls {
+  readonly acquire: AcquireOptions
+  readonly tryAcquire: AcquireOptions
+  readonly lead: LeadOptions
+  readonly schedule: ScheduleOptions
+  readonly runOncePer: OncePerOptions
+  readonly forget: Pick<AskOptions, 'signal'>
+  readonly runs: AskOptions
+  readonly describe: DescribeOptions
+  readonly roles: AskOptions
+  readonly history: AskOptions
+  readonly watch: Omit<DescribeOptions, 'timeoutMs'>
+  readonly depose: DeposeOptions
+  readonly checkToken: AskOptions
+  readonly prepareTopic: PrepareTopicOptions
+  readonly verify: AskOptions
+  readonly close: Pick<AskOptions, 'timeoutMs'>
+}
+
+const acquireTable: OptionTable<AcquireOptions> = { signal: aSignal, ...leaseTable }
+const runOrSkip = oneOf('run', 'skip')
+const runTable = { interrupted: runOrSkip, clockSetBack: oneOf('wait', 'run') }
+
+export const checkOptionsOf: OptionChecks<ClientCalls> = {
+  acquire: optionChecker('client.acquire', acquireTable),
+  tryAcquire: optionChecker('client.tryAcquire', acquireTable),
+  lead: optionChecker('client.lead', { ...acquireTable, onError: oneOf('reject', 'retry') }),
+  schedule: optionChecker('client.schedule', { ...acquireTable, timeZone: unchecked, missed: runOrSkip, ...runTable }),
+  runOncePer: optionChecker('client.runOncePer', {
+    signal: aSignal,
+    waitedMs: rule('milliseconds from 0', (value) => Number.isFinite(value) && Number(value) >= 0),
+    ...runTable,
+  }),
+  forget: optionChecker('client.forget', { signal: aSignal }),
+  runs: optionChecker('client.runs', askTable),
+  describe: optionChecker('client.describe', { ...askTable, notes: aBoolean }),
+  roles: optionChecker('client.roles', askTable),
+  history: optionChecker('client.history', askTable),
+  watch: optionChecker('client.watch', { signal: aSignal, notes: aBoolean }),
+  depose: optionChecker(
+    'client.depose',
+    { signal: ifOwn(aSignal), timeoutMs: ifOwn(aTimeout), token: unchecked },
+    toleratesNameless,
+  ),
+  checkToken: optionChecker('client.checkToken', askTable),
+  prepareTopic: optionChecker('client.prepareTopic', {
+    ...askTable,
+    fleet: aBoolean,
+    notes: aBoolean,
+    durable: rule(
+      "a list of the names of fleets, such as ['accounts']",
+      (value) => Array.isArray(value) && value.every((name) => typeof name === 'string'),
+    ),
+    statePartitions: wholeNumber(1, 10_000),
+    aboveTerm: rule('a term, such as 4711n', (value) => typeof value === 'bigint' && value >= 0n),
+    onProgress: ofType('function', 'a function that takes how far it is'),
+  }),
+  verify: optionChecker('client.verify', askTable),
+  close: optionChecker('client.close', { timeoutMs: msFromZero }),
+}

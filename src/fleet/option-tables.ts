@@ -1,0 +1,84 @@
+/** What each call of a fleet takes as options. `forward`, `forwardUpgrade` and `update` have their tables beside their types. */
+import { type OptionChecks, optionChecker, toleratesAllButNull } from '../base/option-checks.js'
+import { aBoolean, aSignal, aString, ifOwn, msFromZero, rule, tolerated, unchecked } from '../base/option-rules.js'
+import { askTable } from '../client/internals.js'
+import type { AskOptions } from '../index.js'
+import type { OpenOptions } from './entities/entities.js'
+import type { EntityFilter } from './observe/list.js'
+import type { DrainOptions } from './operate/admission.js'
+import type { PruneOptions } from './operate/prune.js'
+
+type SignalAlone = Pick<AskOptions, 'signal'>
+
+interface FleetCalls {
+  readonly join: SignalAlone
+  readonly leave: Pick<AskOptions, 'timeoutMs'>
+  /** Node.js takes these two, although its types may lack them. */
+  readonly fetch: RequestInit & { readonly cache?: unknown; readonly priority?: unknown }
+  readonly open: OpenOptions
+  readonly forget: AskOptions
+  readonly lead: SignalAlone
+  readonly describe: AskOptions
+  readonly history: AskOptions
+  readonly entities: AskOptions & EntityFilter
+  readonly members: AskOptions
+  readonly plan: AskOptions
+  readonly watch: SignalAlone
+  readonly drain: AskOptions & DrainOptions
+  readonly cancelDrain: AskOptions
+  readonly move: AskOptions & { readonly to?: unknown; readonly force?: unknown }
+  readonly setWeight: AskOptions
+  readonly leftovers: AskOptions & Pick<PruneOptions, 'contains'>
+  readonly prune: AskOptions & PruneOptions
+}
+
+const signal = ifOwn(aSignal)
+const flag = ifOwn(aBoolean)
+const text = ifOwn(aString)
+
+export const checkOptionsOf: OptionChecks<FleetCalls> = {
+  join: optionChecker('fleet.join', { signal }),
+  leave: optionChecker(
+    'fleet.leave',
+    { timeoutMs: tolerated(msFromZero) },
+    { toleratesNames: true, tolerates: () => true },
+  ),
+  // The global `fetch` judges the other values.
+  fetch: optionChecker(
+    'fleet.fetch',
+    {
+      signal: rule(aSignal.wanted, (value) => value === null || aSignal.fits(value)),
+      method: unchecked,
+      headers: unchecked,
+      body: unchecked,
+      redirect: unchecked,
+      dispatcher: unchecked,
+      duplex: unchecked,
+      cache: unchecked,
+      credentials: unchecked,
+      integrity: unchecked,
+      keepalive: unchecked,
+      mode: unchecked,
+      priority: unchecked,
+      referrer: unchecked,
+      referrerPolicy: unchecked,
+      window: unchecked,
+    },
+    toleratesAllButNull,
+  ),
+  open: optionChecker('fleet.open', { signal, exclusive: flag }),
+  forget: optionChecker('fleet.forget', askTable),
+  lead: optionChecker('fleet.lead', { signal }),
+  describe: optionChecker('fleet.describe', askTable),
+  history: optionChecker('fleet.history', askTable),
+  entities: optionChecker('fleet.entities', { ...askTable, owner: text, contains: text, after: text }),
+  members: optionChecker('fleet.members', askTable),
+  plan: optionChecker('fleet.plan', askTable),
+  watch: optionChecker('fleet.watch', { signal }),
+  drain: optionChecker('fleet.drain', { ...askTable, forGood: flag, keepServing: flag }),
+  cancelDrain: optionChecker('fleet.cancelDrain', askTable),
+  move: optionChecker('fleet.move', { ...askTable, to: text, force: flag }),
+  setWeight: optionChecker('fleet.setWeight', askTable),
+  leftovers: optionChecker('fleet.leftovers', { ...askTable, contains: text }),
+  prune: optionChecker('fleet.prune', { ...askTable, contains: text, notes: flag, bars: flag }),
+}

@@ -1,0 +1,316 @@
+/** Every public call that takes options answers the same slips in the same way. */
+import { readdirSync, readFileSync } from 'node:fs'
+import { IncomingMessage, ServerResponse } from 'node:http'
+import { Socket } from 'node:net'
+import { Registry } from 'prom-client'
+import { afterAll, afterEach, beforeAll, describe, expect, test, vi } from 'vitest'
+import { type OptionCheck, optionChecker } from '../../src/base/option-checks.js'
+import { aSignal } from '../../src/base/option-rules.js'
+import { Fleet, type Shard } from '../../src/fleet/index.js'
+import { type AskOptions, CoordinationClient, type Leadership } from '../../src/index.js'
+import { LeaseStore } from '../../src/leases/index.js'
+import { collectMetrics } from '../../src/metrics/index.js'
+import { startTracing } from '../../src/opentelemetry/index.js'
+import { SchemaRegistry } from '../../src/schema-registry/index.js'
+import {
+  coordinationError,
+  fakeEntity,
+  fakeLeadership,
+  ManualClock,
+  MemoryCluster,
+  startDevBroker,
+} from '../../src/testing/index.js'
+
+const clock = new ManualClock()
+const cluster = new MemoryCluster({ runtime: clock })
+const warnings: string[] = []
+const ignore = (): void => undefined
+const logger = { debug: ignore, info: ignore, error: ignore, warn: (_: object, text: string) => warnings.push(text) }
+const client = new CoordinationClient({ kafka: cluster, runtime: clock, logger })
+const fleet = new Fleet({ client, name: 'tenants' })
+const outsider = new Fleet({ client, name: 'others' })
+const durable = { initial: () => ({}) }
+const entity = fakeEntity({ name: 'a', durable })
+const url = 'http://registry.invalid'
+const record = { topic: 'orders', messages: [{ value: 'v' }] }
+const work = async (): Promise<void> => undefined
+const request = Object.assign(new IncomingMessage(new Socket()), {
+  httpVersionMajor: 1,
+  headers: { upgrade: 'websocket' },
+})
+let leadership: Leadership
+let made = 0
+
+beforeAll(async () => {
+  vi.spyOn(process, 'emitWarning').mockImplementation((text) => void warnings.push(`process: ${text}`))
+  cluster.createTopic('orders')
+  leadership = await clock.settle(client.acquire('orders'))
+  await clock.settle(fleet.join())
+})
+afterEach(() => void warnings.splice(0))
+afterAll(async () => {
+  await clock.settle(client.close())
+  vi.restoreAllMocks()
+})
+
+/** Rejects as `use` does, or as `lead` does for it. */
+function inShard(use: (shard: Shard) => Promise<unknown>): Promise<unknown> {
+  const done = new AbortController()
+  return new Promise((resolve, reject) => {
+    const useOnce = (shard: Shard) => use(shard).then(resolve, reject)
+    const led = fleet.lead(`set${made++}`, 1, (shard) => useOnce(shard).then(() => done.abort()), {
+      signal: done.signal,
+    })
+    led.catch(reject)
+  })
+}
+
+interface Call {
+  /** The heading in the API reference. */
+  readonly heading: string
+  /** The name in messages. */
+  readonly name: string
+  readonly run: (options: never) => unknown
+  /** An option, and a value that it refuses. */
+  readonly option: string
+  readonly wrong?: unknown
+  readonly needs?: object
+  /** Where release 0.3.0 let a mistake pass. */
+  readonly warnsOf?: readonly ('name' | 'value' | 'null' | 'number' | 'text or list')[]
+}
+
+const call = (heading: string, name: string, option: string, run: Call['run'], more: Partial<Call> = {}): Call => ({
+  heading,
+  name,
+  option,
+  run,
+  wrong: 'wrong',
+  ...more,
+})
+const ofClient = (method: string, option: string, run: Call['run'], more?: Partial<Call>): Call =>
+  call(`CoordinationClient.${method}`, `client.${method}`, option, run, more)
+const ofFleet = (method: string, option: string, run: Call['run'], more?: Partial<Call>): Call =>
+  call(`Fleet.${method}`, `fleet.${method}`, option, run, more)
+const ofClass = (name: string, option: string, run: Call['run'], more?: Partial<Call>): Call =>
+  call(`new ${name}`, name, option, run, more)
+const ofFunction = (name: string, option: string, run: Call['run'], more?: Partial<Call>): Call =>
+  call(`function ${name}`, name, option, run, more)
+
+const nameless = { warnsOf: ['number'] } as const
+const lenient = { warnsOf: ['name', 'value', 'number', 'text or list'] } as const
+const closeOne = (options: never) => new CoordinationClient({ kafka: cluster, runtime: clock }).close(options)
+
+const calls: readonly Call[] = [
+  ofClass('CoordinationClient', 'partitions', (o) => new CoordinationClient(o), { needs: { kafka: cluster } }),
+  ofClient('acquire', 'signal', (o) => client.acquire('r', o)),
+  ofClient('tryAcquire', 'leaseMs', (o) => client.tryAcquire('r', o)),
+  ofClient('lead', 'onError', (o) => client.lead('r', work, o)),
+  ofClient('schedule', 'missed', (o) => client.schedule('r', '* * * * *', work, o)),
+  ofClient('runOncePer', 'waitedMs', (o) => client.runOncePer(leadership, 1, work, o)),
+  ofClient('forget', 'signal', (o) => client.forget('r', o)),
+  ofClient('runs', 'timeoutMs', (o) => client.runs('r', o)),
+  ofClient('describe', 'notes', (o) => client.describe('r', o)),
+  ofClient('roles', 'timeoutMs', (o) => client.roles(o)),
+  ofClient('history', 'timeoutMs', (o) => client.history('r', o)),
+  ofClient('watch', 'notes', (o) => client.watch('r', o)),
+  ofClient('read', 'until', (o) => client.read('orders', o)),
+  ofClient('table', 'partitions', (o) => client.table('orders', o)),
+  ofClient('depose', 'token', (o) => client.depose('r', o), nameless),
+  ofClient('checkToken', 'timeoutMs', (o) => client.checkToken('r', '1:0', o)),
+  ofClient('prepareTopic', 'aboveTerm', (o) => client.prepareTopic(o)),
+  ofClient('verify', 'timeoutMs', (o) => client.verify(o)),
+  ofClient('close', 'timeoutMs', closeOne),
+  call('Leadership.send', 'send', 'note', (o) => leadership.send(record, o), { wrong: 5 }),
+  call('Leadership.transact', 'leadership.transact', 'timeoutMs', (o) => leadership.transact(work, o)),
+  call('Leadership.read', 'leadership.read', 'groupId', (o) => leadership.read('orders', o), { wrong: 5 }),
+  call('Leadership.table', 'leadership.table', 'signal', (o) => leadership.table('orders', o)),
+  call('TransactionScope.send', 'send', 'offsets', (o) => leadership.transact((scope) => scope.send(record, o))),
+  ofClass('Fleet', 'idleMs', (o) => new Fleet(o), { needs: { client, name: 'f' } }),
+  ofFleet('join', 'signal', (o) => fleet.join(o)),
+  ofFleet('leave', 'timeoutMs', (o) => outsider.leave(o), { warnsOf: [...lenient.warnsOf, 'null'] }),
+  ofFleet('forward', 'redirect', (o) => fleet.forward('a', request, new ServerResponse(request), o)),
+  ofFleet('forwardUpgrade', 'headers', (o) => fleet.forwardUpgrade('a', request, request.socket, Buffer.alloc(0), o)),
+  // No member serves the entity, so nothing is sent.
+  ofFleet('fetch', 'signal', (o) => outsider.fetch('a', '/', o).catch(unlessTransport), {
+    warnsOf: ['name', 'number', 'text or list'],
+  }),
+  ofFleet('open', 'exclusive', (o) => fleet.open('a', o)),
+  ofFleet('forget', 'timeoutMs', (o) => fleet.forget('a', o)),
+  ofFleet('lead', 'signal', (o) => fleet.lead('set', 1, work, o)),
+  ofFleet('describe', 'timeoutMs', (o) => fleet.describe('a', o)),
+  ofFleet('history', 'timeoutMs', (o) => fleet.history('a', o)),
+  ofFleet('entities', 'owner', (o) => fleet.entities(o), { wrong: 5 }),
+  ofFleet('members', 'timeoutMs', (o) => fleet.members(o)),
+  ofFleet('plan', 'timeoutMs', (o) => fleet.plan(o)),
+  ofFleet('watch', 'signal', (o) => fleet.watch('a', o)),
+  ofFleet('drain', 'forGood', (o) => fleet.drain('m', o)),
+  ofFleet('cancelDrain', 'timeoutMs', (o) => fleet.cancelDrain('m', o)),
+  ofFleet('move', 'force', (o) => fleet.move('a', o)),
+  ofFleet('setWeight', 'timeoutMs', (o) => fleet.setWeight('m', 1, o)),
+  ofFleet('leftovers', 'contains', (o) => fleet.leftovers(o), { wrong: 5 }),
+  ofFleet('prune', 'bars', (o) => fleet.prune(o)),
+  call('Ownership.send', 'send', 'offsets', async (o) => (await fleet.open('a')).send(record, o)),
+  call('Shard.read', 'shard.read', 'maxMessages', (o) => inShard((shard) => readOnce(shard, o)), {
+    needs: { groupId: 'g' },
+  }),
+  call('Updatable.update', 'entity.update', 'signal', (o) => entity.update(ignore, o)),
+  ofClass('LeaseStore', 'client', (o) => new LeaseStore(o), { needs: { client } }),
+  ofFunction('collectMetrics', 'roleLabel', (o) => collectMetrics(o), { needs: { client, registry: new Registry() } }),
+  ofFunction('startTracing', 'tracerProvider', (o) => startTracing(o)),
+  ofClass('SchemaRegistry', 'avroBytes', (o) => new SchemaRegistry(o), { needs: { url } }),
+  call('SchemaRegistry.codec', 'registry.codec', 'version', (o) => new SchemaRegistry({ url }).codec('s', o)),
+  ofClass('ManualClock', 'seed', (o) => new ManualClock(o), lenient),
+  call('ManualClock.settle', 'clock.settle', 'withinMs', (o) => new ManualClock().settle(work(), o), lenient),
+  ofClass('MemoryCluster', 'brokers', (o) => new MemoryCluster(o), nameless),
+  call(
+    'MemoryCluster.moveLeader',
+    'cluster.moveLeader',
+    'losesUnreplicated',
+    (o) => cluster.moveLeader('orders', 0, 1, o),
+    lenient,
+  ),
+  call('MemoryCluster.createTopic', 'cluster.createTopic', 'configs', (o) => cluster.createTopic(`t${made++}`, o), {
+    wrong: 5,
+    warnsOf: ['value', 'number'],
+  }),
+  call('MemoryCluster.rule', 'cluster.rule', 'times', (o) => cluster.rule(o, { do: 'drop' }).remove(), nameless),
+  ofFunction('coordinationError', 'cause', (o) => coordinationError('CLOSED', '', {}, o), {
+    ...lenient,
+    wrong: undefined,
+  }),
+  ofFunction('fakeEntity', 'term', (o) => fakeEntity(o), { needs: { name: 'a' } }),
+  ofFunction('fakeLeadership', 'remainingMs', (o) => fakeLeadership(o), { needs: { role: 'r' } }),
+  ofFunction('startDevBroker', 'brokers', (o) => startDevBroker(o).then((broker) => broker.close()), nameless),
+]
+
+function unlessTransport(error: { readonly code?: string }): void {
+  if (error.code !== 'TRANSPORT') throw error
+}
+
+async function readOnce(shard: Shard, options: never): Promise<void> {
+  await shard.read('orders', options)[Symbol.asyncIterator]().next()
+}
+
+/** What the call throws or rejects with. Only a call that waits for the cluster needs the clock. */
+function failureOf(run: () => unknown): Promise<unknown> {
+  const outcome = (async () => void (await run()))().catch((error: unknown) => error)
+  return clock.settle(outcome).catch(() => outcome)
+}
+
+test('the list has every call of the API reference that takes options', () => {
+  const folder = new URL('../../docs/api/', import.meta.url)
+  const headings = readdirSync(folder)
+    .flatMap((page) => readFileSync(new URL(page, folder), 'utf8').split(/^##+ /m))
+    .filter((section) => /^```ts\n[^`]*[( ](options|init|takeOver|match)\??: /m.test(section))
+    .map((section) => section.slice(0, section.indexOf('\n')))
+  expect(calls.map(({ heading }) => heading).sort()).toEqual(headings.sort())
+})
+
+describe.each(calls)('$heading', ({ name, run, option, wrong, needs, warnsOf = [] }) => {
+  async function expectAnswer(mistake: (typeof warnsOf)[number], options: unknown, blamed: string, words: string) {
+    const failure = await failureOf(() => run(options as never))
+    if (!warnsOf.includes(mistake)) {
+      expect(failure).toMatchObject({ code: 'CONFIG', option: blamed, message: expect.stringContaining(words) })
+      return
+    }
+    expect(failure).toBeUndefined()
+    expect(await failureOf(() => run(options as never))).toBeUndefined()
+    expect(warnings).toEqual([expect.stringContaining(words)])
+  }
+
+  test('names a mistyped option, itself and the right name', async () => {
+    const slip = option.slice(0, 2) + option.slice(3)
+    const words = `${slip} of the options of ${name} is not known; did you mean ${option}?`
+    await expectAnswer('name', { ...needs, [slip]: 1 }, slip, words)
+  })
+
+  test('takes no null, number, text or list for its options', async () => {
+    await expectAnswer('null', null, 'options', `options is null, wanted an object with`)
+    for (const [mistake, given] of [
+      ['number', 5],
+      ['text or list', 'text'],
+      ['text or list', ['a']],
+    ] as const) {
+      if (warnsOf.includes(mistake)) expect(await failureOf(() => run(given as never))).toBeUndefined()
+      else await expectAnswer(mistake, given, 'options', name)
+    }
+    expect(warnings).toEqual(warnsOf.length === 0 ? [] : [expect.stringContaining(`${name} goes on despite`)])
+  })
+
+  if (wrong !== undefined) {
+    test('takes no wrong value', () => expectAnswer('value', { ...needs, [option]: wrong }, option, option))
+  }
+})
+
+test.each<[string, () => unknown]>([
+  [
+    'timeout of the options of fleet.describe is not known; did you mean timeoutMs?',
+    () => fleet.describe('a', { timeout: 1 } as never),
+  ],
+  [
+    'x of the options of client.depose is not known; there may be signal, timeoutMs, token',
+    () => client.depose('r', { x: 1 } as never),
+  ],
+  ['did you mean kafka?', () => new CoordinationClient({ kafak: cluster } as never)],
+  ['kafka is missing', () => new CoordinationClient({ brokers: 'a:1' } as never)],
+  [
+    'of kafka is not known; did you mean clientId?',
+    () => new CoordinationClient({ kafka: { brokers: 'a:1', clientID: 'a' } }),
+  ],
+  [
+    'of decoders is not known; did you mean snappy?',
+    () => new CoordinationClient({ kafka: cluster, decoders: { snapy: ignore } as never }),
+  ],
+  [
+    'of durable is not known; did you mean idMs?',
+    () => fakeEntity({ name: 'a', durable: { ...durable, idms: 1 } as never }),
+  ],
+  [
+    'did you mean headers?',
+    () => leadership.send({ topic: 'orders', messages: [{ value: 'v', heders: {} } as never] }),
+  ],
+  ['monotonicNow is missing', () => new CoordinationClient({ kafka: cluster, runtime: {} as never })],
+  ['monotonicNow is missing', () => new MemoryCluster({ runtime: {} as never })],
+  ['monotonicNow is missing', () => new SchemaRegistry({ url, runtime: {} as never })],
+  ['timeoutMs is 0', () => client.roles(Object.create({ timeoutMs: 0 }))],
+])('refused with: %s', async (words, run) => {
+  expect(await failureOf(run)).toMatchObject({ code: 'CONFIG', message: expect.stringContaining(words) })
+})
+
+describe('what release 0.3.0 accepted', () => {
+  const runtime = { monotonicNow: () => 0, wallNow: () => 0, setTimer: () => ({ cancel: ignore }) } as never
+  const clientWith = (options: object) => new CoordinationClient({ kafka: cluster, runtime: clock, logger, ...options })
+
+  test.each<[RegExp, () => unknown]>([
+    [/^CoordinationClient .*topic is null/, () => clientWith({ topic: null })],
+    [/^CoordinationClient .*random is missing/, () => clientWith({ runtime, memberId: 'm' })],
+    [/^process: CoordinationClient .*leaseMs is null/, () => clientWith({ leaseMs: null, logger: undefined })],
+    [/^client.tryAcquire .*staggerMs is null/, () => client.tryAcquire('free', { staggerMs: null } as never)],
+    [/^client.roles .*an empty list/, () => client.roles([] as never)],
+    [/^fleet.open .*exclusive is 0/, () => fleet.open('b', Object.create({ exclusive: 0 }))],
+    [/^SchemaRegistry .*agent is null/, () => new SchemaRegistry({ url, logger, agent: null as never })],
+    [/^process: MemoryCluster .*timings is null/, () => new MemoryCluster({ timings: null as never })],
+  ])('goes on with the warning %s', async (words, run) => {
+    expect(await failureOf(run)).toBeUndefined()
+    expect(warnings).toEqual([expect.stringMatching(words)])
+  })
+
+  test('includes inherited names that are no options', async () => {
+    expect(await failureOf(() => client.roles(Object.create({ retries: 3 })))).toBeUndefined()
+    expect(warnings).toEqual([])
+  })
+
+  test('does not include a runtime that cannot name the member', () => {
+    expect(() => clientWith({ runtime })).toThrow(expect.objectContaining({ code: 'CONFIG', option: 'runtime' }))
+  })
+})
+
+test('a table that lacks a key of the options does not compile, and would refuse it', () => {
+  const options: AskOptions = { timeoutMs: 1 }
+  // @ts-expect-error: the table lacks timeoutMs.
+  const short: OptionCheck<AskOptions> = optionChecker('ask', { signal: aSignal })
+  expect(() => short(options)).toThrow('timeoutMs of the options of ask is not known')
+  const narrow = optionChecker<Pick<AskOptions, 'signal'>>('ask', { signal: aSignal })
+  // @ts-expect-error: the options have a key that the table's type lacks.
+  expect(() => narrow(options)).toThrow('timeoutMs of the options of ask is not known')
+})
