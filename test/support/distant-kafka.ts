@@ -1,8 +1,9 @@
 /** A cluster in memory behind a network in which everything takes its time, for tests that count round trips. */
 import type { ConnectableCluster } from '../../src/kafka/requests/connection.js'
 import type { ManualClock } from '../../src/testing/clock.js'
+import type { Network } from '../../src/testing/memory/channel.js'
 import type { MemoryCluster } from '../../src/testing/memory/cluster.js'
-import { MemoryConnection, type Network } from '../../src/testing/memory/connection.js'
+import { MemoryConnection } from '../../src/testing/memory/connection.js'
 
 /** What a client takes as its `kafka`. A dial takes a round trip too. Nothing arrives while `isSilent`. */
 export function distantKafka(

@@ -4,7 +4,7 @@
  */
 import { afterEach, beforeEach, expect, test } from 'vitest'
 import type { CoordinationClient } from '../../../src/index.js'
-import type { Passage } from '../../../src/testing/memory/connection.js'
+import type { Passage } from '../../../src/testing/memory/channel.js'
 import { MemoryConnection } from '../../../src/testing/memory/connection.js'
 import { clock, cluster, newClient, useCluster } from '../../support/memory.js'
 import { SimulatedProcess } from '../../support/simulated-process.js'

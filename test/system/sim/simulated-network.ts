@@ -5,8 +5,8 @@
  * It keeps the order of a connection (the connection does), and draws everything from the seed.
  */
 import type { ManualClock } from '../../../src/testing/clock.js'
+import type { Network, Passage } from '../../../src/testing/memory/channel.js'
 import type { MemoryCluster } from '../../../src/testing/memory/cluster.js'
-import type { Network, Passage } from '../../../src/testing/memory/connection.js'
 import type { SimulatedProcess } from '../../support/simulated-process.js'
 import type { Counts } from './counts.js'
 

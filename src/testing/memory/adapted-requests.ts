@@ -1,0 +1,128 @@
+/** Translates between the client's requests and the more general ones that the cluster in memory serves. */
+import {
+  type ApiName,
+  type ApiRequest,
+  type DecodedRecord,
+  type EncodedBatch,
+  type FetchedBatch,
+  type ProducedBatch,
+  shortestMarkerBytes,
+} from '../../kafka/requests/connection.js'
+import { offsetsOfPartitions } from './group-offsets.js'
+import { bytesOf } from './log.js'
+import { ofEachPartition } from './refusal.js'
+import type { ServedRequest, ServedResponse, StoredBatch } from './served.js'
+
+interface Adapted {
+  readonly request: ServedRequest
+  readonly adapt: (response: ServedResponse) => unknown
+}
+
+/** Completes the library's requests by what it never varies (`acks`, isolation level, one topic), and shortens the answers likewise. */
+export function adapted(request: ApiRequest<ApiName>): Adapted {
+  if (request.api === 'Produce') {
+    const topics = request.topics.map(({ topic, partitions }) => ({
+      topic,
+      partitions: partitions.map(({ partition, batch }) => ({ partition, batch: detached(batch) })),
+    }))
+    return asItIs({ acks: -1, ...request, topics })
+  }
+  if (request.api === 'Fetch') {
+    const { api, topic, partitions, partitionMaxBytes, maxWaitMs, minBytes, maxBytes } = request
+    const named = partitions.map((partition) => ({ maxBytes: partitionMaxBytes, ...partition }))
+    return {
+      request: { api, maxWaitMs, minBytes, maxBytes, isolation: 0, topics: [{ topic, partitions: named }] },
+      adapt: (response) => {
+        const { errorCode, topics } = response as ServedResponse<'Fetch'>
+        const shown = topics[0]?.partitions.map(({ lastStableOffset, abortedTransactions, ...known }) =>
+          request.skipsMarkers === true ? { ...known, batches: known.batches.map(withSize) } : known,
+        )
+        return { errorCode, partitions: shown ?? [] }
+      },
+    }
+  }
+  if (request.api === 'FetchCommitted') {
+    const { topics, partitionMaxBytes, maxWaitMs, minBytes, maxBytes } = request
+    const named = ofEachPartition(topics, (partition) => ({ maxBytes: partitionMaxBytes, ...partition }))
+    return {
+      request: { api: 'Fetch', maxWaitMs, minBytes, maxBytes, isolation: 1, topics: named },
+      adapt: (response) => {
+        const { errorCode, topics } = response as ServedResponse<'Fetch'>
+        return {
+          errorCode,
+          topics: ofEachPartition(topics, (read) => ({ ...read, batches: read.batches.map(encoded) })),
+        }
+      },
+    }
+  }
+  if (request.api === 'OffsetFetch') {
+    const { topics, ...rest } = request
+    return {
+      request: rest,
+      adapt: (response) => offsetsOfPartitions(response as ServedResponse<'OffsetFetch'>, topics, true),
+    }
+  }
+  if (request.api === 'ListGroups') {
+    // Every group in memory is a classic one, and so of no type that the client asks for.
+    return { request: { api: 'ListGroups' }, adapt: (response) => ({ ...response, groups: [] }) }
+  }
+  if (request.api === 'ListOffsets') {
+    const { api, isolation = 0, topic } = request
+    // This cluster has no tiered storage.
+    const partitions = request.partitions.map(({ at, ...partition }) => ({
+      ...partition,
+      at: at === 'earliest-local' ? ('earliest' as const) : at,
+    }))
+    return {
+      request: { api, isolation, topics: [{ topic, partitions }] },
+      adapt: (response) => {
+        const { topics } = response as ServedResponse<'ListOffsets'>
+        return { partitions: topics[0]?.partitions.map(({ timestamp, ...known }) => known) ?? [] }
+      },
+    }
+  }
+  return asItIs(request as ServedRequest)
+}
+
+/** The client uses the memory of encoded records again, and a request here may be served or looked at much later. The spread reads them back. */
+function detached({ encoded: _, ...batch }: ProducedBatch): ProducedBatch {
+  return batch
+}
+
+function asItIs(request: ServedRequest): Adapted {
+  return { request, adapt: (response) => response }
+}
+
+function withSize(batch: StoredBatch): FetchedBatch {
+  return { ...batch, bytes: batch.control === undefined ? bytesOf(batch) : shortestMarkerBytes }
+}
+
+function encoded(batch: StoredBatch): EncodedBatch {
+  const bytes = bytesOf(batch)
+  const recordCount = batch.records.length
+  return { ...batch, recordCount, bytes, decode: async () => ({ records: copiedRecords(batch), bytes }) }
+}
+
+/** Copies each record when it is asked for, so that a reader that changes a message does not change the log. */
+function copiedRecords(batch: StoredBatch): IterableIterator<DecodedRecord> {
+  const copy = (field: Uint8Array | null): Buffer | null => field && Buffer.from(field)
+  let index = 0
+  // Not a generator, which would end when a `for` loop is left.
+  return {
+    [Symbol.iterator]() {
+      return this
+    },
+    next() {
+      const record = batch.records[index++]
+      if (record === undefined) return { done: true, value: undefined }
+      const value = {
+        offset: record.offset,
+        timestamp: batch.logAppendTime ? batch.maxTimestamp : record.timestamp,
+        key: copy(record.key),
+        value: copy(record.value),
+        headers: record.headers.map(([name, content]) => [name, copy(content)] as const),
+      }
+      return { done: false, value }
+    },
+  }
+}
