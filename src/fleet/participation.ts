@@ -9,26 +9,30 @@ import { withinTime } from '../kafka/requests/deadline.js'
 import { OperatingFailure } from '../kafka/requests/failures.js'
 import { untilAborted } from '../kafka/requests/retry.js'
 import type { ReadProgress } from '../topics/read/first-reads.js'
+import { longPollMs } from '../topics/read/long-poll.js'
 import { Balancer } from './balance/balancer.js'
+import { checkPermissions } from './cleanup/evictions.js'
 import { fenceFormerMembers } from './cleanup/former-members.js'
 import { Durables } from './durable/durables.js'
 import { openStateStore } from './durable/state-store.js'
 import { Entities } from './entities/entities.js'
 import type { OwnedEntity } from './entities/handle.js'
 import type { TermControl } from './entities/served-entity.js'
-import { atSameAddress } from './log/fleet-view.js'
+import { type FleetLog, staleView } from './log/fleet-log.js'
+import { atSameAddress, loadOf } from './log/fleet-view.js'
 import type { LogSource } from './log/log-source.js'
 import { LeaveDeadline } from './member/leave-deadline.js'
 import { leftError, Member } from './member/member.js'
-import { checkPermissions } from './member/permissions.js'
 import type { Connection } from './member/traffic.js'
-import { orphansIn } from './observe/peers.js'
+import { isSeenExpired, orphansIn } from './observe/peers.js'
 import { Reconciler } from './operate/reconciler.js'
+import { drainedWork } from './operate/successors.js'
 import type { FleetSettings } from './options.js'
+import { joinedIn } from './placement/placement.js'
+import { isAtCeiling } from './placement/saturation.js'
 import { CallHealth } from './routing/call-health.js'
 import type { SetDefinition } from './shards/shard-set.js'
 import { Shards } from './shards/shards.js'
-import { problemOfCapacity, problemOfReading } from './view-health.js'
 
 /** The state of this process in its fleet. */
 export interface FleetHealth {
@@ -326,4 +330,25 @@ async function vacate<State>(
   balancer.stop()
   await member.leave(signal)
   for (const workload of workloads) workload.close()
+}
+
+/** The view cannot be trusted. An idle partition answers only once in a long poll, however short the lease is. */
+function problemOfReading(log: FleetLog, leaseMs: number): string | undefined {
+  const { ended, staleMs } = log
+  return ended?.message ?? (staleMs > Math.max(leaseMs, 2 * longPollMs) ? staleView(staleMs) : undefined)
+}
+
+/** No member takes work that has no owner. */
+function problemOfCapacity(log: FleetLog): string | undefined {
+  const { view } = log
+  const work = drainedWork(view)
+  if (work !== undefined) {
+    return `Nobody serves ${work}: every member that could is draining or leaving; start a member, or cancel a drain`
+  }
+  const joined = joinedIn(view, { isOut: () => false })
+  if (joined.length === 0) return undefined
+  const alive = joined.filter(({ member }) => !isSeenExpired(log, member))
+  if (alive.length === 0) return 'Nobody serves the entities: the lease of every member that could has expired'
+  const isFull = alive.every(({ member, row }) => row.isSaturated && isAtCeiling(loadOf(view, member)))
+  return isFull ? 'Nobody takes new entities: every member is full; add members' : undefined
 }

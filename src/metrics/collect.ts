@@ -1,16 +1,16 @@
 /** Connects clients to a registry. A registry takes each name once, so its clients share the metrics. */
 
 import type { Registry, RegistryContentType } from 'prom-client'
+import { badValueError } from '../base/config-errors.js'
 import { coordinationError } from '../base/errors.js'
 import { whenAborted } from '../base/linked-signal.js'
 import { optionChecker } from '../base/option-checks.js'
 import { aClient, aFunction, required, withMethods } from '../base/option-rules.js'
-import { internalsOf } from '../client/internals.js'
+import { internalsOf, type Services } from '../client/internals.js'
 import type { CoordinationClient } from '../index.js'
 import { type GaugeSource, registerGauges } from './gauges.js'
 import { type AnyRegistry, type Instruments, registerInstruments, zeroFleet, zeroRole } from './instruments.js'
 import { observerFor } from './observer.js'
-import { type KnownLabels, roleLabeller } from './role-labels.js'
 
 /** Options of `collectMetrics`. */
 export interface MetricsOptions {
@@ -74,4 +74,49 @@ function registeredOn(registry: AnyRegistry): Registered {
   const made: Registered = { instruments, sources, labels: new Set(), introduce: (role) => zeroRole(instruments, role) }
   registered.set(registry.getSingleMetric(keyMetric) as object, made)
   return made
+}
+
+/** The values of the label `role` must stay few: Prometheus keeps a series for each, and counters never forget one. */
+const maxLabels = 100
+const otherRoles = '(other)'
+
+interface KnownLabels {
+  readonly labels: Set<string>
+  /** Called once for each label, before it is used. */
+  introduce(label: string): void
+}
+
+/** Gives a function that never throws, because it runs within renewals and writes. */
+function roleLabeller(
+  { settings, diagnostics }: Services,
+  { labels, introduce }: KnownLabels,
+  roleLabel: (role: string) => string,
+): (role: string) => string {
+  const ownEnd = `/${settings.memberId}`
+  let hasWarned = false
+  const fallBack = (role: string, why: string, err?: unknown): string => {
+    if (!hasWarned) diagnostics.alert({ role, err }, `The metrics count '${role}' as ${otherRoles}: ${why}`)
+    hasWarned = true
+    return otherRoles
+  }
+  const choose = (role: string): string => {
+    // The role of a member of a fleet ends in its id, which is new with each process.
+    if (role.endsWith(ownEnd)) return `${role.slice(0, -ownEnd.length)}/*`
+    try {
+      const label = roleLabel(role)
+      if (typeof label !== 'string' || label === '') throw badValueError('the result of roleLabel', label, 'a name')
+      return label
+    } catch (error) {
+      return fallBack(role, 'roleLabel failed', error)
+    }
+  }
+  return (role) => {
+    const chosen = choose(role)
+    if (labels.has(chosen)) return chosen
+    const label =
+      labels.size < maxLabels ? chosen : fallBack(role, `${maxLabels} labels are in use; group roles with roleLabel`)
+    if (!labels.has(label)) introduce(label)
+    labels.add(label)
+    return label
+  }
 }

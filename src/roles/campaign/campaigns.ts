@@ -4,7 +4,7 @@
  * A caller who aborts is answered promptly; what the campaign left with the broker is taken back in the background, and the next campaign for
  * that role waits for it. How a role is won is in `campaign.ts`.
  */
-import { type CoordinationError, coordinationError, isCoordinationError } from '../../base/errors.js'
+import { type CoordinationError, coordinationError, isCoordinationError, thrownMessage } from '../../base/errors.js'
 import { linkedSignal, withSignal } from '../../base/linked-signal.js'
 import { sleep, waitAtMost } from '../../base/runtime.js'
 import { expiryOf } from '../../election/lease-entry.js'
@@ -13,14 +13,13 @@ import type { Role } from '../../format/names.js'
 import { transportError } from '../../kafka/requests/failures.js'
 import { type AcquireOptions, leaseOptionsOf } from '../../options/call-options.js'
 import type { CampaignHealth } from '../../services/health.js'
-import type { ClientServices } from '../../services/services.js'
+import type { ClientServices, Services } from '../../services/services.js'
 import { traced } from '../../telemetry/tracing.js'
 import type { CoordinationLog } from '../../topics/coordination-log.js'
 import { Leadership } from '../term/leadership.js'
 import { Term } from '../term/term.js'
 import type { WonTerm } from '../term/won-term.js'
 import { Campaign } from './campaign.js'
-import { withStallAlert } from './stall-alert.js'
 
 interface CampaignRules {
   readonly policy: LeasePolicy
@@ -228,5 +227,41 @@ export class Campaigns {
     )
     this.#inFlight.add(settled)
     void settled.then(() => this.#inFlight.delete(settled))
+  }
+}
+
+/** Kafka takes up to 14 s to go on after the crash of a broker, which is no reason for an alert. */
+const stalledAfterMs = 20_000
+
+/**
+ * `health`, with one alert each time no step has succeeded for 20 s although brokers answer. Without a logger the
+ * program would wait in silence. A cluster that does not answer at all has an alert of its own.
+ */
+function withStallAlert(
+  { runtime, diagnostics, failures }: Pick<Services, 'runtime' | 'diagnostics' | 'failures'>,
+  role: string,
+  health: CampaignHealth,
+): CampaignHealth {
+  let succeededAt = runtime.monotonicNow()
+  let hasAlerted = false
+  return {
+    ...health,
+    failed(error) {
+      health.failed(error)
+      const stalledForMs = runtime.monotonicNow() - succeededAt
+      if (hasAlerted || failures.isClusterSilent || stalledForMs < stalledAfterMs) return
+      hasAlerted = true
+      const reason = thrownMessage(error)
+      const seconds = Math.round(stalledForMs / 1_000)
+      diagnostics.alert(
+        { role },
+        `Role '${role}' could not be led or waited for in ${seconds} s: ${reason}; trying again`,
+      )
+    },
+    succeeded() {
+      health.succeeded()
+      succeededAt = runtime.monotonicNow()
+      hasAlerted = false
+    },
   }
 }
