@@ -5,7 +5,7 @@
 import { isCoordinationError } from './errors.js'
 import type { Runtime } from './runtime.js'
 
-interface Run {
+interface FailureRun {
   /** When the first failed call began, in monotonic ms. */
   readonly since: number
   readonly lastAt: number
@@ -26,9 +26,9 @@ export class FailingCalls {
   readonly #memoryMs: number
   readonly #fewestFailures: number
   /** In the order of their last failures. */
-  readonly #runs = new Map<string, Run>()
+  readonly #runs = new Map<string, FailureRun>()
   /** Covers a caller that never names a subject twice. */
-  #all: Run | undefined
+  #all: FailureRun | undefined
 
   /** By default a run needs two failures, because one long call, such as a user's long poll, may break at any time. */
   constructor(runtime: Runtime, leaseMs: number, fewestFailures = 2) {
@@ -64,7 +64,7 @@ export class FailingCalls {
     const lastAt = this.#runtime.monotonicNow()
     const why = cause instanceof Error ? cause.message : typeof cause === 'string' ? cause : 'no Error was thrown'
     const fewest = isCoordinationError(cause, 'REFUSED') ? 2 : this.#fewestFailures
-    const longer = (run?: Run): Run => ({
+    const longer = (run?: FailureRun): FailureRun => ({
       since: run?.since ?? beganAt,
       count: (run?.count ?? 0) + 1,
       lastAt,

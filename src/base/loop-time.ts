@@ -7,10 +7,10 @@
 import { type AsyncHook, createHook, executionAsyncResource } from 'node:async_hooks'
 import { systemRuntime } from './runtime.js'
 
-export type Account = (ms: number) => void
+export type ChargeTime = (ms: number) => void
 
 const inherited = Symbol('mandate.account')
-type Resource = { [inherited]?: Account | undefined }
+type Resource = { [inherited]?: ChargeTime | undefined }
 
 /** A connection outlives the call that opened it, and then serves other calls. */
 const connections: ReadonlySet<string> = new Set(['TCPWRAP', 'TLSWRAP', 'PIPEWRAP', 'HTTPINCOMINGMESSAGE'])
@@ -19,10 +19,10 @@ const hasHooks = !('bun' in process.versions || 'deno' in process.versions)
 
 let hook: AsyncHook | undefined
 let watchers = 0
-let current: Account | undefined
+let current: ChargeTime | undefined
 let since = 0
 /** For each running callback, the account that it has interrupted. */
-const outer: (Account | undefined)[] = []
+const outer: (ChargeTime | undefined)[] = []
 
 /** Times callbacks until the returned function is called, which must happen once. */
 export function watchLoop(): () => void {
@@ -42,7 +42,7 @@ export function isLoopWatched(): boolean {
 }
 
 /** Charges the rest of the running callback to `account`, and also its past if that has no account yet. */
-export function chargeTo(account: Account): void {
+export function chargeTo(account: ChargeTime): void {
   if (watchers === 0) return
   if (current === undefined || outer.length === 0) current = account
   else switchTo(account)
@@ -59,7 +59,7 @@ export function uncharged<T>(operation: () => T): T {
   }
 }
 
-function switchTo(account: Account | undefined): void {
+function switchTo(account: ChargeTime | undefined): void {
   const now = systemRuntime.monotonicNow()
   current?.(now - since)
   current = account

@@ -12,7 +12,7 @@ export interface Recipient<Id> {
   readonly isNew?: boolean | undefined
 }
 
-interface Account<Id> extends Recipient<Id> {
+interface ShareAccount<Id> extends Recipient<Id> {
   /** The member's part of the shards, not rounded. */
   readonly fair: number
   readonly owned: number
@@ -50,16 +50,16 @@ export function share<Id>(
 }
 
 /** The shards that rounding down leaves over stay where they are. The rest of them goes by the largest remainder. */
-function evenQuotas<Id>(shards: number, accounts: readonly Account<Id>[]): Map<Id, number> {
+function evenQuotas<Id>(shards: number, accounts: readonly ShareAccount<Id>[]): Map<Id, number> {
   const quotas = new Map(accounts.map(({ id, fair }) => [id, Math.floor(fair)]))
-  const claim = ({ fair, owned }: Account<Id>): number => (owned > fair ? 1 : 0) + (fair % 1)
+  const claim = ({ fair, owned }: ShareAccount<Id>): number => (owned > fair ? 1 : 0) + (fair % 1)
   const roundedUp = accounts.filter(({ fair }) => fair % 1 > 0).sort((a, b) => claim(b) - claim(a))
   for (const { id, fair } of roundedUp.slice(0, shards - sum([...quotas.values()]))) quotas.set(id, Math.ceil(fair))
   return quotas
 }
 
 /** Free shards go to new members, so that they move once. A new member gets no more than its part, so that the first one is not overrun. */
-function quotasInDeploy<Id>(shards: number, accounts: readonly Account<Id>[]): Map<Id, number> {
+function quotasInDeploy<Id>(shards: number, accounts: readonly ShareAccount<Id>[]): Map<Id, number> {
   const filling = accounts.map((account) => ({ ...account, quota: account.owned }))
   type Filling = (typeof filling)[number]
   const isPreferred = ({ isNew, quota, fair }: Filling): boolean => isNew === true && quota < fair

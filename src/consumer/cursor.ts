@@ -6,7 +6,7 @@
  */
 
 import type { GuardedOffsets } from '../producer/records.js'
-import type { Feed, ReadRecord } from './fetch/feed.js'
+import type { Feed, FeedRecord } from './fetch/feed.js'
 
 export class Cursor {
   readonly feed: Feed
@@ -51,7 +51,7 @@ export class Cursor {
   }
 
   /** Notes that the feed's position has moved, and that these records go to the user. */
-  noteTaken(records: readonly ReadRecord[]): void {
+  noteTaken(records: readonly FeedRecord[]): void {
     this.#isCommitDue = true
     const last = records.at(-1)
     if (last !== undefined) this.#owed = last.offset + 1n

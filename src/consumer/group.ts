@@ -16,7 +16,7 @@ import { nameOf, persist, type Source } from '../kafka/requests/source.js'
 import { servesUpTo } from '../kafka/requests/versions.js'
 import type { OldTransactions } from './fetch/old-transactions.js'
 
-export type StoredOffset = ApiResponse<'OffsetFetch'>['topics'][number]['partitions'][number]
+export type GroupOffset = ApiResponse<'OffsetFetch'>['topics'][number]['partitions'][number]
 
 type GroupApi =
   | 'ApiVersions'
@@ -28,10 +28,10 @@ type GroupApi =
 
 const endTxnKey = 26
 
-interface GroupState {
+interface GroupSnapshot {
   readonly hasConsumers: boolean
   /** By the name of the partition. */
-  readonly offsets: ReadonlyMap<string, StoredOffset>
+  readonly offsets: ReadonlyMap<string, GroupOffset>
 }
 
 export class Group {
@@ -42,7 +42,7 @@ export class Group {
   readonly #reserved = new Map<string, { readonly isFirstStart: boolean }>()
   // The offset lookup that will be sent next. All readers that ask before it is sent share it. A reader never uses a
   // lookup already in flight, because that may have been answered before its predecessor last committed.
-  #nextRequest: { readonly partitions: Map<string, Set<number>>; readonly state: Promise<GroupState> } | undefined
+  #nextRequest: { readonly partitions: Map<string, Set<number>>; readonly state: Promise<GroupSnapshot> } | undefined
   #lastRequest: Promise<unknown> = Promise.resolve()
   #mayForget: Promise<boolean> | undefined
 
@@ -76,9 +76,9 @@ export class Group {
   }
 
   /** The group's committed offset, which is -1 if it has none. Waits until no consumer or open transaction can change it. */
-  async stableOffset(source: Source): Promise<StoredOffset> {
+  async stableOffset(source: Source): Promise<GroupOffset> {
     const [offset] = await this.offsetsOf(source, [source.partition], 'wait')
-    return offset as StoredOffset
+    return offset as GroupOffset
   }
 
   /** As `stableOffset`, for partitions of the source's topic. With `give`, an undecided offset comes with its error code. */
@@ -86,11 +86,11 @@ export class Group {
     source: Source,
     partitions: readonly number[],
     undecided: 'wait' | 'give',
-  ): Promise<readonly StoredOffset[]> {
+  ): Promise<readonly GroupOffset[]> {
     const { runtime } = this.#cluster
     const { topic } = source
     // A decided offset is kept, because busy partitions may never all be decided in one answer.
-    const decided: StoredOffset[] = []
+    const decided: GroupOffset[] = []
     let open = partitions
     for (let attempt = 0; ; attempt++) {
       const offsets = await persist(this.#cluster, source, async () =>
@@ -196,7 +196,7 @@ export class Group {
     return groups.find((group) => group.groupId === this.id && group.type.toLowerCase() === type)?.state
   }
 
-  #fetchState(topic: string, wanted: readonly number[]): Promise<GroupState> {
+  #fetchState(topic: string, wanted: readonly number[]): Promise<GroupSnapshot> {
     if (this.#nextRequest === undefined) {
       const partitions = new Map<string, Set<number>>()
       const state = this.#lastRequest.then(() => {
@@ -215,7 +215,7 @@ export class Group {
 
   // Checks for consumers first and fetches the offsets second. In the other order, a consumer could commit and leave
   // between the two requests, and the offsets would be stale although the group looks empty.
-  async #stateOf(wanted: ReadonlyMap<string, ReadonlySet<number>>): Promise<GroupState> {
+  async #stateOf(wanted: ReadonlyMap<string, ReadonlySet<number>>): Promise<GroupSnapshot> {
     if (await this.hasConsumers()) return { hasConsumers: true, offsets: new Map() }
     const topics = [...wanted].map(([topic, partitions]) => ({ topic, partitions: [...partitions] }))
     const answer = await this.#ask<'OffsetFetch'>({ api: 'OffsetFetch', groupId: this.id, topics })
@@ -243,10 +243,10 @@ export class Group {
 }
 
 function offsetsIn(
-  { hasConsumers, offsets }: GroupState,
+  { hasConsumers, offsets }: GroupSnapshot,
   topic: string,
   partitions: readonly number[],
-): readonly StoredOffset[] | 'consumers' {
+): readonly GroupOffset[] | 'consumers' {
   if (hasConsumers) return 'consumers'
   return partitions.map((partition) => {
     const name = nameOf({ topic, partition })

@@ -11,7 +11,7 @@ import { sleep } from '../base/runtime.js'
 import { partitionCountOf } from '../kafka/requests/partition-count.js'
 import { nameOf, offsetAt, type ReadPosition, type Source } from '../kafka/requests/source.js'
 import { Cursor, offsetsOf } from './cursor.js'
-import { Feed, type ReadRecord } from './fetch/feed.js'
+import { Feed, type FeedRecord } from './fetch/feed.js'
 import type { LogChange } from './fetch/log-change.js'
 import type { Group } from './group.js'
 import type { ReadPlan, Start } from './options.js'
@@ -22,7 +22,7 @@ import { chosenStart, firstStart, noOffsetError, type StoredStart, storedStart }
 export interface Taken {
   readonly feed: Feed
   /** Empty if the feed only moved. */
-  readonly records: readonly ReadRecord[]
+  readonly records: readonly FeedRecord[]
 }
 
 /** A partition, with the answers that count as of the call. */

@@ -1,7 +1,7 @@
 /** The messages and batches that users get, in kafkajs's shape. */
 
 import type { GuardedOffsets } from '../producer/records.js'
-import type { ReadRecord } from './fetch/feed.js'
+import type { FeedRecord } from './fetch/feed.js'
 
 /** Committed messages of one partition, in their order. There is at least one. */
 export interface ReadBatch {
@@ -35,7 +35,7 @@ export interface ReadMessage extends Omit<ConsumedMessage, 'headers'> {
   readonly headers: { [name: string]: Buffer | null | (Buffer | null)[] | undefined }
 }
 
-export function messageOf({ key, value, headers, offset, timestamp }: ReadRecord, keepsNull: boolean): ReadMessage {
+export function messageOf({ key, value, headers, offset, timestamp }: FeedRecord, keepsNull: boolean): ReadMessage {
   return {
     key: key && bufferOf(key),
     value: value && bufferOf(value),
@@ -47,7 +47,7 @@ export function messageOf({ key, value, headers, offset, timestamp }: ReadRecord
 }
 
 // Uses a `Map`, because on a plain object the header names `constructor` and `__proto__` would hit inherited values.
-function headersOf(headers: ReadRecord['headers'], keepsNull: boolean): ReadMessage['headers'] {
+function headersOf(headers: FeedRecord['headers'], keepsNull: boolean): ReadMessage['headers'] {
   const named = new Map<string, Buffer | null | (Buffer | null)[]>()
   for (const [name, bytes] of headers) {
     if (bytes === null && !keepsNull) continue

@@ -33,7 +33,7 @@ import { decoded, emptyRows, takeRow } from '../topics/table/rows.js'
 import { notesTopicSpec } from '../topics/topic-specs.js'
 
 /** By the name of the partition. */
-type Positions = ReadonlyMap<string, PositionRow>
+type PositionRows = ReadonlyMap<string, PositionRow>
 
 /** The notes topic and the fleet topic have the same number of partitions. */
 function partitionOf(group: string): number {
@@ -90,7 +90,7 @@ export class PositionLookups {
   readonly #warn: (text: string) => void
   readonly #firstReads: FirstReads | undefined
   /** The scans that have not begun. One in progress is not shared, because it may end before the newest position. */
-  readonly #waiting = new Map<string, Promise<Positions>>()
+  readonly #waiting = new Map<string, Promise<PositionRows>>()
   #last: Promise<unknown> = Promise.resolve()
 
   constructor(cluster: Cluster, warn: (text: string) => void, firstReads?: FirstReads) {
@@ -100,7 +100,7 @@ export class PositionLookups {
   }
 
   /** @throws OperatingFailure if the positions could not be read to their end; `TOPIC` as `scanPartition` refuses. */
-  ofGroup(topic: string, group: string): Promise<Positions> {
+  ofGroup(topic: string, group: string): Promise<PositionRows> {
     const key = `${topic} ${group}`
     let scan = this.#waiting.get(key)
     if (scan === undefined) {
@@ -114,7 +114,7 @@ export class PositionLookups {
     return scan
   }
 
-  async #scan(topic: string, group: string): Promise<Positions> {
+  async #scan(topic: string, group: string): Promise<PositionRows> {
     const newest = emptyRows<string, PositionRow>()
     const take = (records: readonly SettledRecord[]): void => {
       for (const record of records) {

@@ -9,7 +9,7 @@ export interface Subject {
   readonly fleet?: string
 }
 
-interface Stall {
+interface ReadStall {
   readonly cause: StallCause
   readonly since: number
   readonly timer: Timer
@@ -20,7 +20,7 @@ export class Stalls {
   readonly #runtime: Runtime
   readonly #diagnostics: Diagnostics
   /** The current stalls that have lasted for 5 s, oldest first. */
-  readonly #reported = new Set<Stall>()
+  readonly #reported = new Set<ReadStall>()
 
   constructor(subject: Subject, runtime: Runtime, diagnostics: Diagnostics) {
     this.#subject = subject
@@ -37,7 +37,7 @@ export class Stalls {
 
   /** Returns a reader's function for reporting stalls. Call it with undefined at the end, to cancel its timer. */
   track(shard: string | undefined, topic: string): NoteStall {
-    let current: Stall | undefined
+    let current: ReadStall | undefined
     const emit = ({ reason }: StallCause, state: 'began' | 'ended'): void => {
       const { fleet } = this.#subject
       if (fleet !== undefined && shard !== undefined)
@@ -59,7 +59,7 @@ export class Stalls {
   }
 
   /** Logs each cause once, however many partitions it stalls. */
-  async #report(stall: Stall): Promise<void> {
+  async #report(stall: ReadStall): Promise<void> {
     const { text, inquire } = stall.cause
     const isKnown = [...this.#reported].some(({ cause }) => cause.text === text)
     this.#reported.add(stall)

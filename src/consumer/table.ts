@@ -5,7 +5,7 @@ import { withSignal } from '../base/linked-signal.js'
 import { nameOf } from '../kafka/requests/source.js'
 import { readSettings } from '../kafka/requests/topic.js'
 import type { Services } from '../services/services.js'
-import type { Feed, ReadRecord } from './fetch/feed.js'
+import type { Feed, FeedRecord } from './fetch/feed.js'
 import { HoleChase } from './fetch/hole-chase.js'
 import { Loop } from './loop.js'
 import type { ReadPlan } from './options.js'
@@ -102,7 +102,7 @@ async function tombstoneMs({ services, signal }: ReadOwner, plan: ReadPlan, topi
   return await withSignal(withSignal(asking, signal), plan.signal)
 }
 
-function put(rows: Map<string, Row>, { key, value, timestamp }: ReadRecord, keepsDeleted: boolean): void {
+function put(rows: Map<string, Row>, { key, value, timestamp }: FeedRecord, keepsDeleted: boolean): void {
   if (key === null) return
   const name = nameOfKey(Buffer.isBuffer(key) ? key : Buffer.from(key))
   let row = rows.get(name)

@@ -74,7 +74,7 @@ export function nextEntry(previous: LeaseEntry | undefined, read: LeaseRead): Le
   const run = previous?.kind === 'lease' && previous.token.equals(token) ? previous : undefined
   const floor = run === undefined ? (previous?.offset ?? -1n) : run.floor
   const firstSeen = run?.firstSeen ?? offset
-  const { term, termExact } = termOf(read, run, floor, firstSeen)
+  const { term, termExact } = believedTerm(read, run, floor, firstSeen)
   return {
     kind: 'lease',
     offset,
@@ -137,7 +137,7 @@ export function expiryOf(
   return undefined
 }
 
-function termOf(
+function believedTerm(
   read: Extract<LeaseRead, { kind: 'lease' }>,
   run: CountedLease | undefined,
   floor: bigint,

@@ -34,7 +34,7 @@ export interface LogRecord extends Receipt {
 }
 
 /** The batch header's word on who wrote a record. The broker checked it, unlike anything in the record. */
-export interface Writer {
+export interface BatchWriter {
   readonly transactional: boolean
   readonly producerId: bigint
   readonly producerEpoch: number
@@ -49,7 +49,7 @@ interface RegistrationKeyed {
 interface LeaseKeyed {
   readonly role: Role
   readonly receipt: Receipt
-  readonly writer: Writer
+  readonly writer: BatchWriter
   /** Undefined for other ports' records, and where the header is malformed. */
   readonly incarnation: Incarnation | undefined
 }
@@ -97,7 +97,7 @@ export function readRecord(record: LogRecord): ReadRecord {
     return { kind: 'registration', role, member, receipt, registeredAt, incarnation }
   }
   const { transactional, producerId, producerEpoch } = record
-  const writer: Writer = { transactional, producerId, producerEpoch }
+  const writer: BatchWriter = { transactional, producerId, producerEpoch }
   if (isTombstone(record.value)) return { kind: 'lease-tombstone', role, receipt, writer, incarnation }
   const lease = readable(decodeLease, record.value)
   if (lease.reason !== undefined) {

@@ -7,7 +7,7 @@ import { hashOf, isSameBytes } from '../format/bytes.js'
 import { isRenewal } from '../format/lease.js'
 import type { LogRecord } from './record.js'
 
-interface Run {
+interface RenewalRun {
   readonly first: LogRecord
   /** The newest renewal, which has not been applied yet. */
   last: LogRecord | undefined
@@ -19,7 +19,7 @@ interface Run {
  */
 export function applyRuns(records: Iterable<LogRecord>, apply: (record: LogRecord) => boolean): void {
   /** By the hash of the key. A record of another key with the same hash ends the run, as any other record does. */
-  const runs = new Map<number, Run>()
+  const runs = new Map<number, RenewalRun>()
   for (const record of records) {
     const hash = record.key === null ? 0 : hashOf(record.key)
     const run = runs.get(hash)

@@ -29,7 +29,7 @@ export interface Removal {
 }
 
 /** What was written under the lease key by a producer id that nobody has named yet. */
-export interface Candidate {
+export interface UnprovenLease {
   readonly producerId: bigint
   /** Monotonic ms at which its first record was received: a lookup sent later decides. */
   readonly firstReceivedAt: number
@@ -51,7 +51,7 @@ export interface RoleState {
   /** Producer ids that lookups and own mints have named as this role's. */
   readonly named: ReadonlySet<bigint>
   /** In order of their newest offsets, at most 8. */
-  readonly candidates: readonly Candidate[]
+  readonly candidates: readonly UnprovenLease[]
   /** The highest offset of a record under the lease key that does not count; -1 when there was none. */
   readonly uncountedOffset: bigint
 }
@@ -252,7 +252,7 @@ function applyLease(state: RoleState, read: LeaseRead): Applied {
   const known = state.candidates.find((candidate) => candidate.producerId === producerId)
   if (known !== undefined && known.entry.offset >= offset) return { state }
   const refuted = known?.refuted ?? false
-  const candidate: Candidate = {
+  const candidate: UnprovenLease = {
     producerId,
     firstReceivedAt: known?.firstReceivedAt ?? receivedAt,
     entry: nextEntry(known?.entry, read),

@@ -1,4 +1,7 @@
-/** This process's membership in a fleet. It begins with `join` or `lead`, ends with `leave`, and may begin again. */
+/**
+ * This process's part in a fleet, across its members. `join` or `lead` makes a `Member`, `leave` ends it, and a later
+ * `join` makes another.
+ */
 
 import { coordinationError, isCoordinationError, retriableError } from '../base/errors.js'
 import { withSignal } from '../base/linked-signal.js'
@@ -66,7 +69,8 @@ export interface Workload {
   close(): void
 }
 
-export interface ActiveMembership<State> {
+/** A member, with the objects that work for it until it leaves. */
+export interface MemberParts<State> {
   readonly member: Member
   readonly entities: Entities<State>
   readonly balancer: Balancer<State>
@@ -75,8 +79,8 @@ export interface ActiveMembership<State> {
 }
 
 /** An attempt to join, shared by all callers. It is cancelled when the last of them stops waiting. */
-interface Entry<State> {
-  readonly membership: Promise<ActiveMembership<State>>
+interface JoinAttempt<State> {
+  readonly parts: Promise<MemberParts<State>>
   readonly unwanted: AbortController
   callers: number
 }
@@ -88,7 +92,7 @@ export class Participation<State> {
   readonly #source: LogSource
   readonly #closer = (timeoutMs: number | undefined): Promise<void> => this.leave(timeoutMs)
   readonly #stats = (): FleetStats => {
-    const member = this.#membership?.member
+    const member = this.#parts?.member
     const entities = member?.session === undefined ? 0 : (member.log.view.owned.get(member.session) ?? 0)
     const { isHealthy, unservedMs } = this.health()
     return {
@@ -97,13 +101,13 @@ export class Participation<State> {
       entities,
       orphans: member?.orphans ?? 0,
       unservedMs,
-      indexedKeys: this.#membership?.entities.indexedKeys,
-      ...this.#membership?.balancer.stats,
+      indexedKeys: this.#parts?.entities.indexedKeys,
+      ...this.#parts?.balancer.stats,
     }
   }
   #registrations: readonly (() => void)[] = []
-  #entry: Entry<State> | undefined
-  #membership: ActiveMembership<State> | undefined
+  #attempt: JoinAttempt<State> | undefined
+  #parts: MemberParts<State> | undefined
   #leaving: { readonly done: Promise<void>; readonly deadline: LeaveDeadline } | undefined
   #leaveCalls = 0
   #leftEntities: Entities<State> | undefined
@@ -122,17 +126,17 @@ export class Participation<State> {
    * `leave` it returns the old object, whose `open` rejects with `NOT_OWNER` and names the member to ask instead.
    */
   async entities(signal: AbortSignal | undefined): Promise<Entities<State>> {
-    if (this.#membership !== undefined) return this.#membership.entities
+    if (this.#parts !== undefined) return this.#parts.entities
     const { runtime, settings, firstReads } = this.#client.services
     const noMember = `This process is no member of the fleet '${this.#settings.fleet}'`
     this.#client.closing.throwIfAborted()
-    if (this.#entry === undefined) {
+    if (this.#attempt === undefined) {
       if (this.#leftEntities !== undefined) return this.#leftEntities
       throw coordinationError('CONFIG', `${noMember}; call join() first`, { option: 'fleet' })
     }
     const deadline = firstReads.deadline(workTimeoutMs(settings.policy.leaseMs), { ...(signal && { signal }) })
     try {
-      return (await withinTime(runtime, this.#entry.membership, deadline)).entities
+      return (await withinTime(runtime, this.#attempt.parts, deadline)).entities
     } catch (error) {
       if (!(error instanceof OperatingFailure)) throw error
       throw retriableError(`${noMember} yet: join() still waits; try again`)
@@ -141,39 +145,39 @@ export class Participation<State> {
 
   /** Counts the caller's time, and the bytes of its HTTP connection, as the entity's. Call it before any `await`. */
   workFor(entity: string, connection?: Connection): void {
-    const traffic = this.#leaving === undefined ? this.#membership?.member.traffic : undefined
+    const traffic = this.#leaving === undefined ? this.#parts?.member.traffic : undefined
     traffic?.workFor(entity)
-    if (connection === undefined || this.#membership?.member.ended !== undefined) return
+    if (connection === undefined || this.#parts?.member.ended !== undefined) return
     if (Number.isFinite(this.#settings.capacity.maxBytesPerSecond)) traffic?.follow(entity, connection)
   }
 
   /** Opens an entity for a routed HTTP request, and claims it if it has no owner. Undefined if not a fleet member. */
   async hold(entity: EntityName): Promise<OwnedEntity<State> | undefined> {
-    if (this.#membership === undefined && this.#entry !== undefined) {
+    if (this.#parts === undefined && this.#attempt !== undefined) {
       // Other members send requests here as soon as they read this member's row in the log. That can be before `join`
       // has resolved in this process, so wait for the join instead of turning the request away.
       const { runtime, cluster } = this.#client.services
-      await withinTime(runtime, this.#entry.membership, cluster.deadline(1)).catch(() => undefined)
+      await withinTime(runtime, this.#attempt.parts, cluster.deadline(1)).catch(() => undefined)
     }
-    return await this.#membership?.entities.hold(entity, undefined)
+    return await this.#parts?.entities.hold(entity, undefined)
   }
 
   /** Makes this process a member, unless it is one. With `isJoined` false, a new member gets shards but no entities. */
-  async enter(signal: AbortSignal | undefined, isJoined = false): Promise<ActiveMembership<State>> {
+  async enter(signal: AbortSignal | undefined, isJoined = false): Promise<MemberParts<State>> {
     signal?.throwIfAborted()
     const leaveCalls = this.#leaveCalls
     if (this.#leaving !== undefined) await withSignal(this.#leaving.done, signal)
     if (this.#leaveCalls > leaveCalls) throw leftError(this.#settings.fleet)
-    this.#entry ??= this.#beginEntry(isJoined)
-    const entry = this.#entry
-    entry.callers += 1
+    this.#attempt ??= this.#beginAttempt(isJoined)
+    const attempt = this.#attempt
+    attempt.callers += 1
     try {
-      const membership = await withSignal(entry.membership, signal)
-      if (membership.member.ended !== undefined) throw membership.member.ended
-      return membership
+      const parts = await withSignal(attempt.parts, signal)
+      if (parts.member.ended !== undefined) throw parts.member.ended
+      return parts
     } finally {
-      entry.callers -= 1
-      const isUnwanted = entry.callers === 0 && this.#membership === undefined && this.#entry === entry
+      attempt.callers -= 1
+      const isUnwanted = attempt.callers === 0 && this.#parts === undefined && this.#attempt === attempt
       if (isUnwanted && this.#leaving === undefined) void this.leave()
     }
   }
@@ -199,8 +203,8 @@ export class Participation<State> {
       const done = this.#leave(deadline).finally(() => {
         deadline.cancel()
         for (const unregister of this.#registrations) unregister()
-        this.#entry = undefined
-        this.#membership = undefined
+        this.#attempt = undefined
+        this.#parts = undefined
         this.#leaving = undefined
       })
       this.#leaving = { done, deadline }
@@ -223,11 +227,11 @@ export class Participation<State> {
   }
 
   health(): FleetHealth {
-    const hasSession = this.#membership?.member.session !== undefined
-    const isReady = hasSession && this.#leaving === undefined && this.#membership?.member.facts.isDraining === false
-    const workloads = [...(this.#membership?.workloads ?? [])]
+    const hasSession = this.#parts?.member.session !== undefined
+    const isReady = hasSession && this.#leaving === undefined && this.#parts?.member.facts.isDraining === false
+    const workloads = [...(this.#parts?.workloads ?? [])]
     const [longest] = workloads.flatMap(({ longestWait }) => longestWait ?? []).sort((a, b) => b.ms - a.ms)
-    const member = this.#leaving === undefined ? this.#membership?.member : undefined
+    const member = this.#leaving === undefined ? this.#parts?.member : undefined
     const { leaseMs } = this.#client.services.settings.policy
     const waitedMs = longest?.ms ?? 0
     const unservedMs = Math.max(waitedMs, member?.orphanedMs ?? 0)
@@ -252,17 +256,17 @@ export class Participation<State> {
     return { isReady, isHealthy: problem === undefined, unservedMs, ...details }
   }
 
-  #beginEntry(isJoined: boolean): Entry<State> {
+  #beginAttempt(isJoined: boolean): JoinAttempt<State> {
     const unwanted = new AbortController()
     this.#registrations = [this.#client.onClose(this.#closer), this.#client.registerFleet(this.#stats)]
-    return { membership: this.#beginMembership(isJoined, unwanted.signal), unwanted, callers: 0 }
+    return { parts: this.#makeMember(isJoined, unwanted.signal), unwanted, callers: 0 }
   }
 
-  async #beginMembership(isJoined: boolean, signal: AbortSignal): Promise<ActiveMembership<State>> {
+  async #makeMember(isJoined: boolean, signal: AbortSignal): Promise<MemberParts<State>> {
     const { services } = this.#client
     const { runtime, diagnostics } = services
     const { fleet, facts, hooks, idleMs, placement, hasStart, capacity, cost, durable } = this.#settings
-    // If an earlier `leave` timed out, the old membership may still be ending. Wait for that before starting a new one.
+    // If an earlier `leave` timed out, the old member may still be leaving. Wait for that before starting a new one.
     await this.#lastMember?.leave(signal)
     await checkPermissions(services, fleet, services.cluster.deadline(1, signal))
     const log = await this.#source.create(signal)
@@ -293,37 +297,37 @@ export class Participation<State> {
       for (const workload of workloads) yield* workload.terms?.() ?? []
     }
     const reconciler = new Reconciler({ member, runtime, weight: facts.weight, entities, terms })
-    const membership = { member, entities, workloads, reconciler, balancer }
+    const parts = { member, entities, workloads, reconciler, balancer }
     try {
       await member.joined(signal)
     } catch (error) {
-      await vacate(membership, this.#leaving?.deadline.forMembership)
+      await vacate(parts, this.#leaving?.deadline.forMembership)
       throw error
     }
-    this.#membership = membership
-    return membership
+    this.#parts = parts
+    return parts
   }
 
   async #leave(deadline: LeaveDeadline): Promise<void> {
-    const entry = this.#entry
-    if (entry === undefined) return
-    entry.unwanted.abort(leftError(this.#settings.fleet))
-    const membership = await withSignal(entry.membership, deadline.forMembership).catch(() => undefined)
-    if (membership === undefined) return
-    this.#leftEntities = membership.entities
-    membership.balancer.stop()
+    const attempt = this.#attempt
+    if (attempt === undefined) return
+    attempt.unwanted.abort(leftError(this.#settings.fleet))
+    const parts = await withSignal(attempt.parts, deadline.forMembership).catch(() => undefined)
+    if (parts === undefined) return
+    this.#leftEntities = parts.entities
+    parts.balancer.stop()
     // Queue the write that tells the others that this member is leaving. There is no need to await it: the writes that
     // hand off entities enter the same queue, so they cannot overtake it.
-    membership.reconciler.leave()
+    parts.reconciler.leave()
     await Promise.all(
-      [...membership.workloads].map((workload) => workload.endAll(deadline.forWork, deadline.graceMs, deadline)),
+      [...parts.workloads].map((workload) => workload.endAll(deadline.forWork, deadline.graceMs, deadline)),
     )
-    await vacate(membership, deadline.forMembership)
+    await vacate(parts, deadline.forMembership)
   }
 }
 
 async function vacate<State>(
-  { member, workloads, reconciler, balancer }: ActiveMembership<State>,
+  { member, workloads, reconciler, balancer }: MemberParts<State>,
   signal: AbortSignal | undefined,
 ): Promise<void> {
   reconciler.close()

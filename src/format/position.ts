@@ -33,7 +33,7 @@ export interface PositionKey {
 }
 
 /** What identifies a record batch. A reader that finds another batch at that offset is in another log. */
-export interface Landmark {
+export interface StoredLandmark {
   readonly lastOffset: bigint
   readonly producerId: bigint
   readonly maxTimestamp: bigint
@@ -45,7 +45,7 @@ export interface PositionRow {
   readonly leaderEpoch: number
   readonly topicId: string | undefined
   /** The last batch that was read. Stored only in place of a topic id. */
-  readonly landmark?: Landmark | undefined
+  readonly landmark?: StoredLandmark | undefined
   /** How many partitions the topic had when the group began to read it. Release 0.3.0 stores none. */
   readonly firstPartitions?: number | undefined
 }
@@ -111,12 +111,12 @@ export function decodePositionRow(bytes: Uint8Array): PositionRow {
   }
 }
 
-export function landmarkText({ lastOffset, producerId, maxTimestamp }: Landmark): string {
+export function landmarkText({ lastOffset, producerId, maxTimestamp }: StoredLandmark): string {
   return `${lastOffset}:${producerId}:${maxTimestamp}`
 }
 
 /** Undefined for any text but that of `landmarkText`. */
-export function landmarkIn(text: string | undefined): Landmark | undefined {
+export function landmarkIn(text: string | undefined): StoredLandmark | undefined {
   const [lastOffset, producerId, maxTimestamp] =
     landmarkPattern
       .exec(text ?? '')

@@ -5,7 +5,7 @@ import type { NextDue } from './cron.js'
 /** Whether a run that was missed or cut off is made up. */
 export type MakeUp = 'run' | 'skip'
 
-export interface Plan {
+export interface RunPlan {
   readonly skipped?: { readonly dueAt: number; readonly lastDueAt: number; readonly reason: MissReason }
   readonly run?: { readonly dueAt: number; readonly reason?: MissReason | undefined }
   readonly nextDueAt: number
@@ -33,7 +33,7 @@ export function planFrom(
   dueAt: number,
   { now, leadsSince, idleSince }: Moment,
   missed: MakeUp,
-): Plan {
+): RunPlan {
   const missOf = (at: number): MissReason | undefined => {
     if (at <= leadsSince) return 'no-leader'
     return at <= idleSince ? 'overlap' : undefined

@@ -7,7 +7,7 @@ import { coordinationError } from '../base/errors.js'
 import type { Runtime, Timer } from '../base/runtime.js'
 import type { LeaseKey } from '../format/fleet/store-key.js'
 import { type HeldLease, heldLease } from './results.js'
-import { type Entry, endOf, type LeaseEntry, rowName } from './table/view.js'
+import { endOf, rowName, type StoreEntry, type StoreLeaseEntry } from './table/view.js'
 
 interface Holding {
   readonly lease: HeldLease
@@ -34,7 +34,7 @@ export class HeldLeases {
   }
 
   /** Starts or extends a lease, with its ttl counted from `sentAt`. Returns undefined if it has already expired. */
-  hold(entry: LeaseEntry, sentAt: number): HeldLease | undefined {
+  hold(entry: StoreLeaseEntry, sentAt: number): HeldLease | undefined {
     const name = rowName(entry)
     const deadline = sentAt + entry.ttlMs
     if (deadline <= this.#runtime.monotonicNow()) {
@@ -49,7 +49,7 @@ export class HeldLeases {
     return lease
   }
 
-  isStopped(entry: LeaseEntry): boolean {
+  isStopped(entry: StoreLeaseEntry): boolean {
     return this.#stopped.get(rowName(entry)) === entry.epoch
   }
 
@@ -62,7 +62,7 @@ export class HeldLeases {
    * Called when a lease's row changes in the log. Aborts the held lease if the row is gone or has another epoch. In the
    * same epoch it can only shorten the lease: a process with the same owner name may have written a shorter ttl.
    */
-  noteRow(name: string, entry: Entry | undefined): void {
+  noteRow(name: string, entry: StoreEntry | undefined): void {
     if (entry?.kind === 'lease' && entry.epoch === this.#holdings.get(name)?.lease.epoch) this.limit(name, endOf(entry))
     else this.#end(name, 'TERM_ENDED')
     if (entry?.kind !== 'lease' || entry.epoch !== this.#stopped.get(name)) this.#stopped.delete(name)

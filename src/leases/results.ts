@@ -1,6 +1,6 @@
 /** The public types of leases and members, and their conversion from rows of the log. */
 import { newWithJson } from '../format/json.js'
-import type { LeaseEntry, NodeEntry } from './table/view.js'
+import type { StoreLeaseEntry, StoreNodeEntry } from './table/view.js'
 
 /** One partition of a group, held by one owner for a time. */
 export interface PartitionLease {
@@ -27,16 +27,16 @@ export interface ServiceMember {
   readonly groups: readonly string[]
 }
 
-export function partitionLease({ group, partition, owner, epoch }: LeaseEntry): PartitionLease {
+export function partitionLease({ group, partition, owner, epoch }: StoreLeaseEntry): PartitionLease {
   return newWithJson({ group, partition, owner, epoch })
 }
 
-export function heldLease(entry: LeaseEntry, signal: AbortSignal): HeldLease {
+export function heldLease(entry: StoreLeaseEntry, signal: AbortSignal): HeldLease {
   const lease = partitionLease(entry)
   const held = { ...lease, signal, toJSON: () => lease.toJSON() }
   return Object.freeze(Object.defineProperty(held, 'toJSON', { enumerable: false }))
 }
 
-export function serviceMember({ node, address, groups }: NodeEntry): ServiceMember {
+export function serviceMember({ node, address, groups }: StoreNodeEntry): ServiceMember {
   return { node, address, groups: [...groups] }
 }

@@ -14,9 +14,9 @@ import { aPartition, aTtl, checkHeartbeat, checkIdentifiers, distinctPartitions 
 import { HeldLeases } from './held-leases.js'
 import { type HeldLease, type PartitionLease, partitionLease, type ServiceMember, serviceMember } from './results.js'
 import type { RowListener } from './table/log.js'
-import { type Table, tombstone } from './table/table.js'
+import { type StoreTable, tombstone } from './table/table.js'
 import { Tables } from './table/tables.js'
-import { type LeaseEntry, rowName } from './table/view.js'
+import { rowName, type StoreLeaseEntry } from './table/view.js'
 
 /** Options of a `LeaseStore`. */
 export interface LeaseStoreOptions {
@@ -187,7 +187,7 @@ export class LeaseStore implements AsyncDisposable {
   }
 
   /** Reads the log partition that stores the group or service `scope` to its end, then calls `work` with its rows. */
-  async #call<T>(name: string, scope: string, work: (table: Table, deadline: Deadline) => Promise<T>): Promise<T> {
+  async #call<T>(name: string, scope: string, work: (table: StoreTable, deadline: Deadline) => Promise<T>): Promise<T> {
     const what = `${name} of '${scope}'`
     const beganAt = this.#client.services.runtime.monotonicNow()
     try {
@@ -207,7 +207,7 @@ export class LeaseStore implements AsyncDisposable {
   // Writes the lease for `owner`. Only with `mayTake` may it take a free partition. Returns undefined if nothing was
   // written, and `over` if the lease was written but had expired or been replaced by the time that was confirmed.
   async #writeLease(
-    table: Table,
+    table: StoreTable,
     key: LeaseKey,
     { owner, ttlMs, mayTake }: { readonly owner: string; readonly ttlMs: number; readonly mayTake: boolean },
     deadline: Deadline,
@@ -217,7 +217,8 @@ export class LeaseStore implements AsyncDisposable {
     let epoch: bigint | undefined
     // `renew` must not extend a lease whose signal has aborted, because the user has stopped working on its partition.
     // Only `acquire` (`mayTake`) may, since its caller gets a new signal and starts again.
-    const mayHold = (entry: LeaseEntry): boolean => entry.owner === owner && (mayTake || !this.#held.isStopped(entry))
+    const mayHold = (entry: StoreLeaseEntry): boolean =>
+      entry.owner === owner && (mayTake || !this.#held.isStopped(entry))
     const offset = await table.change(key, this.#user, deadline, (live) => {
       const isOwn = live?.kind === 'lease' && mayHold(live)
       if (live === undefined ? !mayTake : !isOwn) return undefined

@@ -9,7 +9,7 @@ export interface GaugeSource {
   fleets(): readonly (readonly [label: string, FleetStats])[]
 }
 
-interface Definition<Item> {
+interface GaugeDefinition<Item> {
   readonly name: string
   readonly help: string
   /** Joins the items that share a label, and the workers of prom-client's `AggregatorRegistry`. */
@@ -19,7 +19,7 @@ interface Definition<Item> {
 
 const joins = { sum: (a: number, b: number): number => a + b, min: Math.min, max: Math.max }
 
-const ofRoles: readonly Definition<RoleHealth>[] = [
+const ofRoles: readonly GaugeDefinition<RoleHealth>[] = [
   {
     name: 'mandate_held',
     help: '1 while this process leads the role, 0 while it does not.',
@@ -46,7 +46,7 @@ const ofRoles: readonly Definition<RoleHealth>[] = [
   },
 ]
 
-const ofFleets: readonly Definition<FleetStats>[] = [
+const ofFleets: readonly GaugeDefinition<FleetStats>[] = [
   {
     name: 'mandate_fleet_healthy',
     help: '1 while health() of the fleet finds no problem.',
@@ -106,7 +106,7 @@ export function registerGauges(registry: AnyRegistry, sources: ReadonlyMap<unkno
 
 function register<Item>(
   registry: AnyRegistry,
-  { read, ...definition }: Definition<Item>,
+  { read, ...definition }: GaugeDefinition<Item>,
   labelName: string,
   items: () => readonly (readonly [string, Item])[],
 ): void {

@@ -6,15 +6,15 @@ import { traceOutcome } from '../telemetry/trace-outcome.js'
 import type { TraceFields, TraceName, TraceSubject } from '../telemetry/tracing.js'
 import type { Instruments } from './instruments.js'
 
-type Settled = PromiseSettledResult<unknown>
+type SettledOperation = PromiseSettledResult<unknown>
 type Recorders = {
-  readonly [Name in TraceName]?: (fields: TraceFields[Name], settled: Settled, seconds: number) => void
+  readonly [Name in TraceName]?: (fields: TraceFields[Name], settled: SettledOperation, seconds: number) => void
 }
 
 export function observerFor(instruments: Instruments, labelOf: (role: string) => string, runtime: Runtime): Observer {
   // The writes of an entity are those of its member's role.
   const roleOf = ({ role, fleet, member }: TraceSubject): string => labelOf(role ?? `${fleet}/${member}`)
-  const recordWrite = (subject: TraceSubject, settled: Settled, seconds: number): void => {
+  const recordWrite = (subject: TraceSubject, settled: SettledOperation, seconds: number): void => {
     const role = roleOf(subject)
     instruments.writes.inc({ role, outcome: settled.status === 'fulfilled' ? 'committed' : failureOf(settled) })
     if (settled.status === 'fulfilled') instruments.writeSeconds.observe({ role }, seconds)
@@ -68,6 +68,6 @@ export function observerFor(instruments: Instruments, labelOf: (role: string) =>
 }
 
 /** Only the library's codes become labels: those of the application have no limit. */
-function failureOf(settled: Settled): string {
+function failureOf(settled: SettledOperation): string {
   return 'reason' in settled && isCoordinationError(settled.reason) ? settled.reason.code.toLowerCase() : 'error'
 }

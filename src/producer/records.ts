@@ -9,7 +9,7 @@ import { type Runtime, wallNow } from '../base/runtime.js'
 import type { WithJson } from '../format/json.js'
 import { stampNames } from '../format/stamp.js'
 import type { GroupOffsets } from '../kafka/requests/transaction.js'
-import type { EncodedStamp, FieldHeader, RecordFields } from '../kafka/wire/bytes/record-buffer.js'
+import type { EncodedStamp, FieldHeader, RecordToEncode } from '../kafka/wire/bytes/record-buffer.js'
 
 /** One message of a guarded (fenced) write, in the shape of kafkajs. */
 export interface GuardedMessage {
@@ -62,7 +62,7 @@ export interface GuardedOffsets {
 }
 
 /** A checked message. Its headers do not include the stamp. */
-export interface PreparedMessage extends RecordFields {
+export interface PreparedMessage extends RecordToEncode {
   readonly partition: number | undefined
 }
 

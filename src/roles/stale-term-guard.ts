@@ -70,7 +70,7 @@ export class StaleTermGuard {
       throw badValueError('saved', saved, 'the object that toJSON() of a guard gave')
     }
     for (const [role, text] of Object.entries(saved)) {
-      const term = termOf(text)
+      const term = exactTerm(text)
       if (term === undefined) throw badValueError(`saved[${JSON.stringify(role)}]`, text, 'a term as decimal text')
       this.#greatestTerms.set(role, term)
     }
@@ -95,7 +95,7 @@ export class StaleTermGuard {
    */
   admitTerm(role: string, term: unknown): Admission {
     if (typeof role !== 'string') throw badValueError('role', role, 'the name of a role or an entity')
-    const given = termOf(term)
+    const given = exactTerm(term)
     return given === undefined ? 'unstamped' : this.#admit(role, given)
   }
 
@@ -111,7 +111,7 @@ export class StaleTermGuard {
   }
 }
 
-function termOf(value: unknown): bigint | undefined {
+function exactTerm(value: unknown): bigint | undefined {
   const isExact = typeof value === 'string' || typeof value === 'bigint' || Number.isSafeInteger(value)
   return isExact ? decodeTerm(utf8(String(value))) : undefined
 }

@@ -11,7 +11,7 @@ export interface CompiledAvro {
   readonly names: AvroNames
 }
 
-type Definition = Record<string, unknown>
+type AvroDefinition = Record<string, unknown>
 
 const namedKinds = new Set<unknown>(['record', 'error', 'enum', 'fixed'])
 const unnamedKinds = new Set(['null', 'boolean', 'int', 'long', 'float', 'double', 'bytes', 'string', 'array', 'map'])
@@ -32,7 +32,7 @@ export function compileAvro(
 
 /** Stands for the type of a field with a default. avsc asks for the type first, and reads `field.default` after it. */
 interface DefaultedType {
-  readonly field: Definition
+  readonly field: AvroDefinition
   readonly schema: unknown
   readonly json: unknown
 }
@@ -77,7 +77,7 @@ class TypeHook {
     return isName ? this.#avsc.forSchema(schema.type, options) : undefined
   }
 
-  #map(schema: Definition, options: AvroOptions): AvroType {
+  #map(schema: AvroDefinition, options: AvroOptions): AvroType {
     const copy = { ...schema }
     this.#prepared.add(copy)
     const map = this.#avsc.forSchema(copy, options)
@@ -101,7 +101,7 @@ class TypeHook {
     for (const branch of branches) if (isObject(branch)) this.#besideNumbers.add(branch)
   }
 
-  #prepare(schema: Definition): Definition {
+  #prepare(schema: AvroDefinition): AvroDefinition {
     const copy = {
       ...schema,
       ...spelled(schema, ['name', 'namespace', 'aliases'], this.names.escapeDotted),
@@ -112,7 +112,7 @@ class TypeHook {
     return copy
   }
 
-  #prepareField(given: Definition): Definition {
+  #prepareField(given: AvroDefinition): AvroDefinition {
     const field = {
       ...given,
       ...spelled(given, ['name', 'aliases'], this.names.escape),
@@ -132,11 +132,11 @@ class TypeHook {
   }
 }
 
-function isLogical({ logicalType }: Definition, { logicalTypes }: AvroOptions): boolean {
+function isLogical({ logicalType }: AvroDefinition, { logicalTypes }: AvroOptions): boolean {
   return typeof logicalType === 'string' && logicalTypes?.[logicalType] !== undefined
 }
 
-function spelled(definition: Definition, keys: readonly string[], spell: (name: string) => string): Definition {
+function spelled(definition: AvroDefinition, keys: readonly string[], spell: (name: string) => string): AvroDefinition {
   const one = (value: unknown): unknown => (typeof value === 'string' ? spell(value) : value)
   const all = (value: unknown): unknown => (Array.isArray(value) ? value.map(one) : one(value))
   return Object.fromEntries(keys.map((key) => [key, all(definition[key])]))

@@ -5,7 +5,7 @@
  */
 import type { AvroType } from './avsc.js'
 
-interface Cursor {
+interface AvroCursor {
   readonly bytes: Uint8Array
   offset: number
   elementsLeft: number
@@ -20,7 +20,7 @@ export function checkLengths(type: AvroType, bytes: Uint8Array): void {
   skipValue({ bytes, offset: 0, elementsLeft: bytes.length + spareElements }, type)
 }
 
-function skipValue(cursor: Cursor, type: AvroType | undefined): void {
+function skipValue(cursor: AvroCursor, type: AvroType | undefined): void {
   if (type === undefined) throw new Error(`the union before byte ${cursor.offset} has no such branch`)
   const size = type.size ?? fixedSizes[type.typeName]
   if (type.underlyingType) skipValue(cursor, type.underlyingType)
@@ -32,7 +32,7 @@ function skipValue(cursor: Cursor, type: AvroType | undefined): void {
   else readLong(cursor)
 }
 
-function skipBlocks(cursor: Cursor, { typeName, itemsType, valuesType }: AvroType): void {
+function skipBlocks(cursor: AvroCursor, { typeName, itemsType, valuesType }: AvroType): void {
   for (let count = readLong(cursor); count !== 0; count = readLong(cursor)) {
     const size = count < 0 ? readLong(cursor) : undefined
     const start = cursor.offset
@@ -51,7 +51,7 @@ function skipBlocks(cursor: Cursor, { typeName, itemsType, valuesType }: AvroTyp
 }
 
 /** Inexact above 2^53, where no length is. */
-function readLong(cursor: Cursor): number {
+function readLong(cursor: AvroCursor): number {
   let zigzag = 0
   for (let weight = 1; weight < 2 ** 70; weight *= 128) {
     const byte = cursor.bytes[cursor.offset] ?? 0
@@ -62,7 +62,7 @@ function readLong(cursor: Cursor): number {
   throw new Error(`the number before byte ${cursor.offset} is longer than 10 bytes`)
 }
 
-function skip(cursor: Cursor, length: number): void {
+function skip(cursor: AvroCursor, length: number): void {
   if (length < 0 || length > cursor.bytes.length - cursor.offset) {
     throw new Error(`truncated buffer: ${length} bytes were expected at byte ${cursor.offset}`)
   }

@@ -12,7 +12,7 @@ import { Misfit } from './schemas.js'
 
 type Read = (tap: Tap) => unknown
 
-interface Plan {
+interface ResolutionPlan {
   read: Read
   /** The types themselves do not fit. */
   readonly fails?: boolean
@@ -36,13 +36,13 @@ export function resolution(writer: AvroType, reader: AvroType): Read {
 class Planner {
   readonly #aliases: AvroAliases
   /** By the fields of writer and reader, which a variant of a type shares with the type. */
-  readonly #records = new Map<unknown, Map<unknown, Plan>>()
+  readonly #records = new Map<unknown, Map<unknown, ResolutionPlan>>()
 
   constructor(reader: AvroType) {
     this.#aliases = new AvroAliases(reader)
   }
 
-  plan(writer: AvroType, reader: AvroType): Plan {
+  plan(writer: AvroType, reader: AvroType): ResolutionPlan {
     const written = storedType(writer)
     if (written.types) return this.#fromUnion(written, written.types, reader)
     if (reader.underlyingType) return conversion(writer, reader) ?? this.#intoLogical(writer, reader)
@@ -57,7 +57,7 @@ class Planner {
     return reader.symbols ? enumeration(written, reader) : { read: (tap) => reader._read(tap) }
   }
 
-  #fromUnion(writer: AvroType, branches: readonly AvroType[], reader: AvroType): Plan {
+  #fromUnion(writer: AvroType, branches: readonly AvroType[], reader: AvroType): ResolutionPlan {
     const counterparts = this.#aliases.areAlike(writer, reader) ? reader.types : undefined
     const planned = branches.map((branch, index) => ({
       branch,
@@ -69,12 +69,12 @@ class Planner {
     return { read: (tap) => plans[tap.readLong()]?.read(tap) }
   }
 
-  #intoLogical(writer: AvroType, reader: AvroType): Plan {
+  #intoLogical(writer: AvroType, reader: AvroType): ResolutionPlan {
     const stored = this.plan(writer, reader.underlyingType ?? reader)
     return { ...stored, read: (tap) => reader._fromValue(stored.read(tap)) }
   }
 
-  #intoBranch(writer: AvroType, union: AvroType, branch: AvroType | undefined): Plan {
+  #intoBranch(writer: AvroType, union: AvroType, branch: AvroType | undefined): ResolutionPlan {
     if (branch === undefined) return mismatch(writer, union)
     const plan = this.plan(writer, branch)
     return { read: isWrapped(union) ? (tap) => branch.wrap(plan.read(tap)) : (tap) => plan.read(tap) }
@@ -99,13 +99,13 @@ class Planner {
   }
 
   /** Java does not compare the names of two records. */
-  #record(writer: AvroType, reader: AvroType): Plan {
-    const byReader = this.#records.get(writer.fields) ?? new Map<unknown, Plan>()
+  #record(writer: AvroType, reader: AvroType): ResolutionPlan {
+    const byReader = this.#records.get(writer.fields) ?? new Map<unknown, ResolutionPlan>()
     this.#records.set(writer.fields, byReader)
     const known = byReader.get(reader.fields)
     if (known) return known
     const names = this.#aliases.fieldNamesOf(writer)
-    const steps = (writer.fields ?? []).map(({ name, type }) => ({ name, type, targets: [] as Target[] }))
+    const steps = (writer.fields ?? []).map(({ name, type }) => ({ name, type, targets: [] as ReaderField[] }))
     const sources = []
     for (const [index, field] of (reader.fields ?? []).entries()) {
       const matches = steps.filter((_, at) => names[at] === field.name)
@@ -116,7 +116,7 @@ class Planner {
       if (step) sources.push({ step, index, field })
       else if (!hasDefault) return failure([field.name], 'was not written, and has no default')
     }
-    const plan: Plan = { read: (tap) => new reader.recordConstructor(...fieldValues(tap, steps)) }
+    const plan: ResolutionPlan = { read: (tap) => new reader.recordConstructor(...fieldValues(tap, steps)) }
     // Known before its fields are planned, because a field may be of this type.
     byReader.set(reader.fields, plan)
     for (const { step, index, field } of sources) {
@@ -129,14 +129,14 @@ class Planner {
 }
 
 /** A field of the reader. */
-interface Target {
+interface ReaderField {
   readonly index: number
   readonly name: string
   readonly read: Read
 }
 
 /** The record's constructor puts defaults into the gaps. */
-function fieldValues(tap: Tap, steps: readonly { type: AvroType; targets: readonly Target[] }[]): unknown[] {
+function fieldValues(tap: Tap, steps: readonly { type: AvroType; targets: readonly ReaderField[] }[]): unknown[] {
   const values: unknown[] = []
   for (const { type, targets } of steps) {
     const start = tap.pos
@@ -149,11 +149,11 @@ function fieldValues(tap: Tap, steps: readonly { type: AvroType; targets: readon
   return values
 }
 
-function array({ read }: Plan): Plan {
+function array({ read }: ResolutionPlan): ResolutionPlan {
   return { read: (tap) => readArray(tap, (index) => within(index, read, tap)) }
 }
 
-function map({ read }: Plan): Plan {
+function map({ read }: ResolutionPlan): ResolutionPlan {
   return { read: (tap) => readMap(tap, (key) => within(key, read, tap)) }
 }
 
@@ -167,7 +167,7 @@ function within(step: string | number, read: Read, tap: Tap): unknown {
   }
 }
 
-function enumeration(writer: AvroType, reader: AvroType): Plan {
+function enumeration(writer: AvroType, reader: AvroType): ResolutionPlan {
   const known = new Set<unknown>(reader.symbols)
   const isDisjoint = !writer.symbols?.some((symbol) => known.has(symbol))
   return {
@@ -180,7 +180,7 @@ function enumeration(writer: AvroType, reader: AvroType): Plan {
   }
 }
 
-function promotion(writer: AvroType, reader: AvroType): Plan {
+function promotion(writer: AvroType, reader: AvroType): ResolutionPlan {
   const [from, to] = [avroKind(writer), avroKind(reader)]
   if (!promotions[from]?.includes(to)) return mismatch(writer, reader)
   if (from === 'float') return { read: (tap) => writer._read(tap) }
@@ -190,7 +190,7 @@ function promotion(writer: AvroType, reader: AvroType): Plan {
 }
 
 /** What the `_resolve` of a logical type says. Its refusal of another logical type, such as another scale, holds. */
-function conversion(writer: AvroType, reader: AvroType): Plan | undefined {
+function conversion(writer: AvroType, reader: AvroType): ResolutionPlan | undefined {
   let convert: ((value: unknown) => unknown) | undefined
   try {
     convert = reader._resolve(writer, { registry: {} })
@@ -202,7 +202,7 @@ function conversion(writer: AvroType, reader: AvroType): Plan | undefined {
   return writer.underlyingType && mismatch(writer, reader)
 }
 
-function mismatch(writer: AvroType, reader: AvroType, incompatible = true): Plan {
+function mismatch(writer: AvroType, reader: AvroType, incompatible = true): ResolutionPlan {
   return failure([], `was written as ${labelOf(writer)}, wanted ${labelOf(reader)}`, incompatible)
 }
 
@@ -211,7 +211,7 @@ function labelOf({ name, size, typeName, types }: AvroType): string {
   return types?.map(labelOf).join(' or ') ?? name ?? typeName.replace('abstract:', '')
 }
 
-function failure(steps: readonly string[], problem: string, incompatible = true): Plan {
+function failure(steps: readonly string[], problem: string, incompatible = true): ResolutionPlan {
   return {
     fails: true,
     read() {

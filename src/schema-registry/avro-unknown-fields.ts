@@ -6,7 +6,7 @@ import { isObject } from './schemas.js'
 type Found = (path: readonly string[], record: AvroType, meant: string | undefined) => void
 
 /** What a search needs of a record type. It runs for each value that is written, so this is computed once. */
-interface Layout {
+interface RecordLayout {
   readonly names: ReadonlySet<string>
   readonly namesByFolded: ReadonlyMap<string, readonly string[]>
   /** The fields that may hold a record. */
@@ -14,7 +14,7 @@ interface Layout {
 }
 
 /** By a record's fields, which a variant of the type shares with it. */
-const layouts = new WeakMap<readonly AvroField[], Layout>()
+const layouts = new WeakMap<readonly AvroField[], RecordLayout>()
 
 /** Passes over what does not fit, and over logical types, whose values have a shape of the user's. */
 export function findUnknownFields(root: AvroType, whole: unknown, found: Found): void {
@@ -25,7 +25,11 @@ export function findUnknownFields(root: AvroType, whole: unknown, found: Found):
     visit(type, value)
     path.pop()
   }
-  const visitRecord = (type: AvroType, { names, namesByFolded, nested }: Layout, value: Record<string, unknown>) => {
+  const visitRecord = (
+    type: AvroType,
+    { names, namesByFolded, nested }: RecordLayout,
+    value: Record<string, unknown>,
+  ) => {
     for (const key of Object.keys(value)) {
       if (names.has(key) || value[key] === undefined) continue
       const meant = namesByFolded.get(folded(key))?.find((name) => value[name] === undefined)
@@ -46,7 +50,7 @@ export function findUnknownFields(root: AvroType, whole: unknown, found: Found):
   visit(root, whole)
 }
 
-function layoutOf(fields: readonly AvroField[]): Layout {
+function layoutOf(fields: readonly AvroField[]): RecordLayout {
   const known = layouts.get(fields)
   if (known) return known
   const names = new Set(fields.map(({ name }) => name))

@@ -2,7 +2,7 @@
 import { javaScriptPattern } from './json-patterns.js'
 import { isObject } from './schemas.js'
 
-type Node = Record<string, unknown>
+type SchemaNode = Record<string, unknown>
 
 const holdByName = new Set(['properties', 'patternProperties', 'dependencies', 'dependentSchemas'])
 const holdData = new Set(['const', 'enum', 'default', 'examples'])
@@ -53,7 +53,7 @@ export function withJavaScriptPatterns(document: unknown): unknown {
 }
 
 /** Calls `change` on a copy of each schema. A `$ref` may lead below any keyword, so unknown ones are entered. */
-function rewritten(schema: unknown, change: (copy: Node, original: Node) => unknown): unknown {
+function rewritten(schema: unknown, change: (copy: SchemaNode, original: SchemaNode) => unknown): unknown {
   if (Array.isArray(schema)) return schema.map((each) => rewritten(each, change))
   if (!isObject(schema)) return schema
   const copy = mapValues(schema, (value, key) => {
@@ -65,24 +65,24 @@ function rewritten(schema: unknown, change: (copy: Node, original: Node) => unkn
   return copy
 }
 
-function mapValues(node: Node, map: (value: unknown, key: string) => unknown): Node {
+function mapValues(node: SchemaNode, map: (value: unknown, key: string) => unknown): SchemaNode {
   return Object.fromEntries(Object.entries(node).map(([key, value]) => [key, map(value, key)]))
 }
 
-function fromDraft4(node: Node): void {
+function fromDraft4(node: SchemaNode): void {
   for (const [exclusive, limit] of Object.entries({ exclusiveMinimum: 'minimum', exclusiveMaximum: 'maximum' })) {
     if (node[exclusive] === true && limit in node) node[exclusive] = node[limit]
     else if (typeof node[exclusive] === 'boolean') delete node[exclusive]
   }
 }
 
-function fromTuple(node: Node): void {
+function fromTuple(node: SchemaNode): void {
   if (!Array.isArray(node.prefixItems)) return
   node.additionalItems = node.items ?? true
   node.items = node.prefixItems
 }
 
-function fromDraft2019(node: Node, document: Node): void {
+function fromDraft2019(node: SchemaNode, document: SchemaNode): void {
   if (node.minContains === 0) delete node.contains
   const dependent = [node.dependentRequired, node.dependentSchemas].filter(isObject)
   if (dependent.length > 0) node.allOf = [node.allOf ?? [], dependent.map((dependencies) => ({ dependencies }))].flat()

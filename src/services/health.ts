@@ -100,7 +100,7 @@ export interface CampaignHealth {
   gone(): void
 }
 
-interface Entry {
+interface TrackedRole {
   readonly leaseMs: number
   readonly heard: Heard
   readonly beganAt: number
@@ -127,7 +127,7 @@ export class HealthRegistry {
   readonly #runtime: Runtime
   /** The longest time that the follower of a healthy partition may go without an answer. */
   readonly #longestSilenceMs: number
-  readonly #entries = new Map<Role, Entry>()
+  readonly #entries = new Map<Role, TrackedRole>()
   /** How many calls of `lead` there are for a role. */
   readonly #leads = new Map<Role, number>()
   readonly #schedules = new Map<Role, () => string | undefined>()
@@ -143,7 +143,7 @@ export class HealthRegistry {
   /** A campaign begins, and replaces an earlier one for the role. */
   campaign(role: Role, policy: LeasePolicy, heard: Heard): CampaignHealth {
     const now = this.#runtime.monotonicNow()
-    const entry: Entry = {
+    const entry: TrackedRole = {
       leaseMs: policy.leaseMs,
       heard,
       beganAt: now,
@@ -155,7 +155,7 @@ export class HealthRegistry {
       term: undefined,
     }
     this.#entries.set(role, entry)
-    const change = (activity: Entry['activity']): void => {
+    const change = (activity: TrackedRole['activity']): void => {
       entry.activity = activity
       entry.changedAt = this.#runtime.monotonicNow()
       entry.failingSince = undefined
@@ -252,7 +252,7 @@ export class HealthRegistry {
     this.#failingWorks.delete(role)
   }
 
-  #healthOf(role: Role, entry: Entry): RoleHealth {
+  #healthOf(role: Role, entry: TrackedRole): RoleHealth {
     const now = this.#runtime.monotonicNow()
     const error = entry.lastError
     const lastError =
@@ -295,7 +295,7 @@ export class HealthRegistry {
     return this.#report({ role, activity: 'between-terms', ...lastError }, problem)
   }
 
-  #problemOfStandby(entry: Entry, now: number): string | undefined {
+  #problemOfStandby(entry: TrackedRole, now: number): string | undefined {
     const { leaseMs, failingSince, heard, beganAt } = entry
     if (failingSince !== undefined && now - failingSince > leaseMs) {
       return `it has failed for ${Math.round(now - failingSince)} ms without a step that succeeded`
@@ -315,7 +315,7 @@ export class HealthRegistry {
   }
 }
 
-function cutOff({ isCutOff }: Entry): string | undefined {
+function cutOff({ isCutOff }: TrackedRole): string | undefined {
   return isCutOff === true ? 'its lease expired without a renewal, and no step has succeeded since' : undefined
 }
 

@@ -78,11 +78,11 @@ export function fakeEntity<State = undefined, Stored = never>(
   const updates =
     settings &&
     new EntityUpdates({ settings, runtime: systemRuntime, failures, warn }, new FakeStorage(fleet, name, leadership))
-  const handle: FakeEntity<State> = new FakeHandle(name, options.state as State, leadership, updates)
+  const handle: FakeEntity<State> = new FakeEntityHandle(name, options.state as State, leadership, updates)
   return handle as FakeEntity<State, Stored>
 }
 
-class FakeHandle<State> extends Handle<State> {
+class FakeEntityHandle<State> extends Handle<State> {
   readonly #leadership: FakeLeadership
   readonly #updates: EntityUpdates | undefined
 

@@ -100,7 +100,7 @@ export function fakeLeadership(options: FakeLeadershipOptions): FakeLeadership {
   const configs = { 'cleanup.policy': 'compact', 'message.timestamp.type': 'LogAppendTime' }
   cluster.createTopic(notesTopic(settings.topic), { partitions: notesPartitions, configs })
   const services = openServices(settings, new HurriedConnection(connection), diagnosticsTo(undefined))
-  return new FakeHandle(services, cluster, connection, {
+  return new FakeLeadershipHandle(services, cluster, connection, {
     role,
     policy: { ...leasePolicy({}), leaseMs: remainingMs },
     incarnation: { id: new Uint8Array(16), birth: 0n, registeredAt: 0n },
@@ -121,7 +121,7 @@ function logOf({ cluster, runtime, settings, diagnostics }: ClientServices): Coo
   return new CoordinationLog(follower, runtime, diagnostics)
 }
 
-class FakeHandle extends Leadership {
+class FakeLeadershipHandle extends Leadership {
   readonly #cluster: MemoryCluster
   readonly #connection: RecordedConnection
   readonly #topic: string

@@ -52,7 +52,7 @@ export interface Forgetting {
   forgotten(role: Role): void
 }
 
-interface Listener {
+interface RoleListener {
   /** Whether `changed` may be called some milliseconds later. Default false. */
   readonly isPatient?: boolean
   readonly changed: () => void
@@ -75,7 +75,7 @@ export class CoordinationLog {
   readonly #diagnostics: Diagnostics
   readonly #forgetting: Forgetting | undefined
   readonly #folds = new Map<number, PartitionFold>()
-  readonly #listeners = new Map<Role, Set<Listener>>()
+  readonly #listeners = new Map<Role, Set<RoleListener>>()
   readonly #listenersToAll = new Set<LogListener>()
   /** How many listeners to single roles must hear of each record at once. */
   #impatient = 0
@@ -244,7 +244,7 @@ export class CoordinationLog {
   }
 
   /** Calls `changed` in the tick in which records of the role were folded, or its state became unknown or known. */
-  listen(role: Role, listener: Listener): () => void {
+  listen(role: Role, listener: RoleListener): () => void {
     const listeners = this.#listeners.get(role) ?? new Set()
     this.#listeners.set(role, listeners.add(listener))
     if (listener.isPatient !== true) this.#impatient += 1

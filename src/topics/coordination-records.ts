@@ -14,13 +14,13 @@ import type { FencingToken } from '../format/token.js'
 import type { ProducedRecord } from '../kafka/requests/connection.js'
 
 /** The member that writes, and in which of its campaigns. */
-export interface Author {
+export interface CampaignAuthor {
   readonly role: Role
   readonly memberId: MemberId
   readonly incarnation: Incarnation
 }
 
-export function registrationRecord({ role, memberId, incarnation }: Author, runtime: Runtime): ProducedRecord {
+export function registrationRecord({ role, memberId, incarnation }: CampaignAuthor, runtime: Runtime): ProducedRecord {
   const registeredAt = wallNow(runtime)
   return {
     key: encodeKey({ kind: 'registration', role, member: memberId }),
@@ -49,7 +49,7 @@ export function registrationTombstone(role: Role, member: MemberId, runtime: Run
 
 /** A lease from now. `term` is undefined in the first one, whose offset is the term. */
 export function leaseRecord(
-  { role, memberId, incarnation }: Author,
+  { role, memberId, incarnation }: CampaignAuthor,
   {
     token,
     term,

@@ -31,7 +31,7 @@ export interface GrowthFacts {
   readonly broker: Node | undefined
 }
 
-interface Change {
+interface SettingChange {
   readonly setting: string
   readonly found: number | undefined
   readonly wanted: number
@@ -92,7 +92,7 @@ function figures(kind: GrowthFacts['kind'], size: VerifySize): Judgement {
 }
 
 /** The settings that differ from ours towards growth, and a retention that is too short. All of ours if none can be read. */
-function changesOf({ kind, check: { settings } }: GrowthFacts): readonly Change[] {
+function changesOf({ kind, check: { settings } }: GrowthFacts): readonly SettingChange[] {
   const made = kind === 'state' ? stateGrowthSettings : growthSettings
   const ours = [...made].map(([setting, value]) => ({ setting, found: undefined, wanted: Number(value) }))
   if (settings.kind !== 'answered') return ours
@@ -104,11 +104,15 @@ function changesOf({ kind, check: { settings } }: GrowthFacts): readonly Change[
 }
 
 /** Whether the library itself may have made a topic with these differences. */
-function areOurs(changes: readonly Change[]): boolean {
+function areOurs(changes: readonly SettingChange[]): boolean {
   return changes.every(({ setting, found = 0 }) => setting === 'segment.ms' && found <= fallbackSegmentMs)
 }
 
-function judgeSettings(facts: GrowthFacts, changes: readonly Change[], hasCommand: boolean): readonly Judgement[] {
+function judgeSettings(
+  facts: GrowthFacts,
+  changes: readonly SettingChange[],
+  hasCommand: boolean,
+): readonly Judgement[] {
   const { settings } = facts.check
   if (settings.kind !== 'answered' || areOurs(changes)) return []
   const isTooShort = changes.some(({ setting, found = 0, wanted }) => setting === retention && found < wanted)
@@ -127,7 +131,7 @@ function judgeSettings(facts: GrowthFacts, changes: readonly Change[], hasComman
   ]
 }
 
-function judgeSlowStart(facts: GrowthFacts, changes: readonly Change[]): readonly Judgement[] {
+function judgeSlowStart(facts: GrowthFacts, changes: readonly SettingChange[]): readonly Judgement[] {
   const { kind, check, partitions } = facts
   const whole = sizeOf(partitions)
   if (whole === undefined) return []
@@ -199,7 +203,7 @@ function judgeMarkerRun(partitions: readonly PartitionSize[]): readonly Judgemen
 }
 
 /** The command that makes the changes, and what follows from it. */
-function cure({ check, broker }: GrowthFacts, changes: readonly Change[]): { remedy: string; command: string } {
+function cure({ check, broker }: GrowthFacts, changes: readonly SettingChange[]): { remedy: string; command: string } {
   const host = broker?.host.includes(':') ? `[${broker.host}]` : broker?.host
   const server = broker === undefined ? 'HOST:PORT' : `${host}:${broker.port}`
   const configs = changes.map(({ setting, wanted }) => `${setting}=${wanted}`).join(',')
@@ -216,7 +220,7 @@ function cure({ check, broker }: GrowthFacts, changes: readonly Change[]): { rem
   }
 }
 
-function consequences(ofRetention: Change | undefined): string {
+function consequences(ofRetention: SettingChange | undefined): string {
   if (ofRetention === undefined) return 'No process needs a restart.'
   const { found, wanted } = ofRetention
   const restart = `Then restart the processes that use the topic, because they read ${retention} only at their start`
@@ -230,7 +234,7 @@ function shellWord(text: string): string {
 }
 
 /** With the broker's own text, because a number loses digits of the largest 64-bit value. */
-function foundText({ check: { settings } }: GrowthFacts, changes: readonly Change[]): string {
+function foundText({ check: { settings } }: GrowthFacts, changes: readonly SettingChange[]): string {
   const values = settings.kind === 'answered' ? settings.value : undefined
   return changes.map(({ setting }) => `${setting} = ${values?.get(setting)}`).join(', ')
 }

@@ -29,13 +29,13 @@ const claims = {
 
 type ProofCode = keyof typeof claims
 
-interface Obstacle {
+interface ProofObstacle {
   readonly found: string
   /** The permission that is missing, such as `Write on topic 'a'`. */
   readonly permission?: string
 }
 
-interface Verdict extends Obstacle {
+interface Verdict extends ProofObstacle {
   readonly verdict: 'passed' | 'failed' | 'untried'
 }
 
@@ -45,7 +45,7 @@ export interface Proof extends Verdict {
 }
 
 /** A topic or transaction that the clean-up could not remove. */
-export interface Leftover extends Obstacle {
+export interface ScratchLeftover extends ProofObstacle {
   readonly leftover: 'topic' | 'transaction'
   readonly name: string
   readonly remedy: string
@@ -54,7 +54,7 @@ export interface Leftover extends Obstacle {
 export interface ProofReport {
   readonly scratch: { readonly role: string; readonly topic: string }
   readonly proofs: readonly Proof[]
-  readonly leftovers: readonly Leftover[]
+  readonly leftovers: readonly ScratchLeftover[]
 }
 
 export interface ProveOptions {
@@ -102,7 +102,7 @@ export async function prove(
   const topic = new ScratchTopic(cluster, scratch.topic, options.scratchTopic !== undefined)
   const role = new ScratchRole(cluster, scratch.role, scratch.topic, deadline)
   const staging = new Staging(runtime, role, topic, deadline)
-  const leftovers: Leftover[] = []
+  const leftovers: ScratchLeftover[] = []
   try {
     await staging.run()
   } finally {
@@ -275,7 +275,7 @@ class Staging {
   }
 }
 
-function obstacleOf(error: unknown): Obstacle {
+function obstacleOf(error: unknown): ProofObstacle {
   const found = thrownMessage(error)
   if (!isCoordinationError(error, 'UNAUTHORIZED') || error.kafkaCode === undefined) return { found }
   return { found, permission: `${error.operation} on ${error.resource}` }

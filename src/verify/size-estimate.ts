@@ -70,7 +70,7 @@ export class SizeEstimate {
   result(): Pick<VerifySize, 'bytes' | 'markerBytes' | 'accuracy'> {
     const isCutShort = this.next() !== undefined
     const gaps = isCutShort ? [] : this.#gaps()
-    const total = (of: Measure): number => {
+    const total = (of: SizeMeasure): number => {
       const unread = gaps.map(
         ({ from, to, before, after = before }) =>
           (Number(to - from) * (densityOf(before, of) + densityOf(after, of))) / 2,
@@ -90,12 +90,12 @@ export class SizeEstimate {
   }
 }
 
-type Measure = 'bytes' | 'markerBytes'
+type SizeMeasure = 'bytes' | 'markerBytes'
 
 /** The bytes for each offset that the unread end of a log is suspected to have more than what lies before it. */
 const tailDensity = 100
 
-function densityOf(stretch: Stretch, of: Measure): number {
+function densityOf(stretch: Stretch, of: SizeMeasure): number {
   return stretch[of] / Math.max(1, Number(stretch.to - stretch.from))
 }
 

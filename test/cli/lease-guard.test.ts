@@ -1,7 +1,7 @@
 /** When the command of `run` gets TERM and KILL, on a hand-moved clock and with terms that a test controls. */
 
 import { afterEach, describe, expect, test } from 'vitest'
-import type { Ending, GuardedTerm } from '../../src/cli/run/lease-guard.js'
+import type { CommandStop, GuardedTerm } from '../../src/cli/run/lease-guard.js'
 import { untilEnding } from '../../src/cli/run/lease-guard.js'
 import { ManualClock } from '../../src/testing/clock.js'
 import { watched } from '../kafka/requests/support.js'
@@ -43,7 +43,7 @@ afterEach(() => {
   for (const stop of stops.splice(0)) stop.abort()
 })
 
-function guard(term: Term): { readonly now: () => Ending | undefined; readonly startedAt: number } {
+function guard(term: Term): { readonly now: () => CommandStop | undefined; readonly startedAt: number } {
   const stop = new AbortController()
   stops.push(stop)
   const ending = watched(untilEnding(term.runtime, term, policy, stop.signal))

@@ -3,19 +3,23 @@ import { describe, expect, type TestContext, test } from 'vitest'
 import { deferred } from '../../src/base/deferred.js'
 import { MemoryCluster, startDevBroker } from '../../src/testing/index.js'
 import { refusalOf } from '../../src/testing/memory/refusal.js'
-import type { Outcome, ServedRequest, ServedResponse } from '../../src/testing/memory/served.js'
+import type { ServedOutcome, ServedRequest, ServedResponse } from '../../src/testing/memory/served.js'
 import { answer, ScriptedServing } from '../testing/dev-broker/scripted-serving.js'
 import { mandate, startMandate } from './mandate.js'
 import { committedKeys, each, proofCodes, proveOn, reportOf, topicsOf } from './proofs.js'
 
-type Serve = (request: ServedRequest) => Promise<Outcome>
+type Serve = (request: ServedRequest) => Promise<ServedOutcome>
 /** Answers in place of the sound broker `serve`, or leaves the request to it by returning undefined. */
-type Fault = (request: ServedRequest, serve: Serve, cluster: MemoryCluster) => Outcome | Promise<Outcome> | undefined
+type Fault = (
+  request: ServedRequest,
+  serve: Serve,
+  cluster: MemoryCluster,
+) => ServedOutcome | Promise<ServedOutcome> | undefined
 
 const coordination = '__coordination_state'
 const topicsAtStart = ['__consumer_offsets', coordination, '__transaction_state', 'lent']
 const needTopic = proofCodes.filter((code) => code !== 'conditional-mint')
-const silence: Outcome = { kind: 'silence' }
+const silence: ServedOutcome = { kind: 'silence' }
 
 interface Staged {
   readonly brokers: readonly string[]

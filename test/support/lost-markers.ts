@@ -1,7 +1,7 @@
 /** Makes the cluster in memory lose markers, as Kafka 4.3 and 4.4 do in a partition without a leader. */
 import { onTestFinished, vi } from 'vitest'
 import type { MemoryCluster } from '../../src/testing/memory/cluster.js'
-import { type Marker, PartitionLog } from '../../src/testing/memory/log.js'
+import { type MarkerToAppend, PartitionLog } from '../../src/testing/memory/log.js'
 
 /** The partition's next `count` markers go to an unused producer id, or are replaced by `instead`. */
 export function loseMarkers(
@@ -9,7 +9,7 @@ export function loseMarkers(
   topic: string,
   partition: number,
   count = 1,
-  instead?: Marker,
+  instead?: MarkerToAppend,
 ): void {
   const { appendMarker } = PartitionLog.prototype
   let left = count

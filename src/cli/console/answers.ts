@@ -12,7 +12,7 @@ import type { EventStreams } from './event-streams.js'
 import type { FleetRegistry, ObservedFleet } from './fleet-registry.js'
 import { type Histories, timelineOf } from './histories.js'
 import { hostName, mayCall } from './host-check.js'
-import type { ConsoleClient, Observer } from './observer.js'
+import type { ConsoleClient, ConsoleObserver } from './observer.js'
 import type { PageFile } from './page-files.js'
 import type { RoleRegistry } from './role-registry.js'
 
@@ -23,7 +23,7 @@ export interface AnswerServices {
   readonly registry: RoleRegistry
   readonly fleets: FleetRegistry
   readonly roleJson: (role: string) => object
-  readonly observer: Observer
+  readonly observer: ConsoleObserver
   readonly streams: EventStreams
   readonly histories: Histories
   readonly runsOf: (role: string) => Promise<ReadableRuns>

@@ -23,7 +23,7 @@ export interface History {
   readonly problem?: string
 }
 
-interface Reading {
+interface CachedHistory {
   readonly history: Promise<History>
   /** Monotonic ms until which the result is reused; infinite while the log is being read. */
   goodUntil: number
@@ -39,7 +39,7 @@ export class Histories {
   readonly #client: ConsoleClient
   readonly #runtime: Runtime
   readonly #signal: AbortSignal
-  readonly #read = new Map<string, Reading>()
+  readonly #read = new Map<string, CachedHistory>()
   #readings = 0
 
   constructor(client: ConsoleClient, runtime: Runtime, signal: AbortSignal) {
@@ -54,7 +54,7 @@ export class Histories {
     if (known !== undefined && this.#runtime.monotonicNow() < known.goodUntil)
       return await this.#withinWait(known.history)
     if (this.#readings >= maxAtOnce) return { terms: [], problem: 'the pasts of other roles are being read; ask again' }
-    const reading: Reading = { history: this.#readOne(role), goodUntil: Number.POSITIVE_INFINITY }
+    const reading: CachedHistory = { history: this.#readOne(role), goodUntil: Number.POSITIVE_INFINITY }
     this.#read.delete(role)
     this.#read.set(role, reading)
     for (const oldest of this.#read.keys()) {

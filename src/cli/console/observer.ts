@@ -30,7 +30,7 @@ const longestListMs = 10_000
 const silenceMs = 4_000
 const watchAgainMs = 5_000
 
-export class Observer {
+export class ConsoleObserver {
   readonly #client: ConsoleClient
   readonly #registry: RoleRegistry
   readonly #fleets: FleetRegistry

@@ -36,7 +36,7 @@ export interface SeenTerm {
   readonly endedAt: number | undefined
 }
 
-interface Entry {
+interface RegisteredRole {
   view: RoleView
   /** Monotonic ms at which the watch last reported the role. */
   watchedAt: number
@@ -51,7 +51,7 @@ const forgottenAfterMs = 3_600_000
 export class RoleRegistry {
   readonly #runtime: Runtime
   readonly #changed: (role: string) => void
-  readonly #entries = new Map<string, Entry>()
+  readonly #entries = new Map<string, RegisteredRole>()
 
   /** `changed` is called with each role whose view has changed or is gone. */
   constructor(runtime: Runtime, changed: (role: string) => void) {

@@ -15,7 +15,7 @@ import { EventStreams } from './event-streams.js'
 import { type FleetOf, FleetRegistry } from './fleet-registry.js'
 import { Histories } from './histories.js'
 import { hostName } from './host-check.js'
-import { type ConsoleClient, Observer } from './observer.js'
+import { type ConsoleClient, ConsoleObserver } from './observer.js'
 import { pageFiles } from './page-files.js'
 import { roleJson } from './role-json.js'
 import { RoleRegistry } from './role-registry.js'
@@ -56,7 +56,7 @@ export async function startConsole(options: ConsoleOptions): Promise<RunningCons
   const { signal, unlink } = linkedSignal([options.signal, own.signal])
   const registry = new RoleRegistry(runtime, (role) => streams.changed(role))
   const fleets = new FleetRegistry(fleetOf, (role) => streams.changed(role))
-  const observer = new Observer(client, registry, fleets, {
+  const observer = new ConsoleObserver(client, registry, fleets, {
     runtime,
     signal,
     clusterChanged: () => streams.clusterChanged(),

@@ -15,7 +15,7 @@ const schemaVersion = 1
 export type OutputFormat = 'table' | 'json' | 'ndjson'
 
 /** A table for people. `tableText` escapes control characters in its cells. */
-export interface Table {
+export interface TextTable {
   readonly columns: readonly string[]
   readonly rows: readonly (readonly string[])[]
 }
@@ -67,7 +67,7 @@ export async function streamUntilUnread<T>(
 }
 
 /** Columns as wide as their widest cell, two blanks apart. */
-export function tableText({ columns, rows }: Table): string {
+export function tableText({ columns, rows }: TextTable): string {
   const cells = [columns, ...rows.map((row) => row.map((cell) => printable(cell)))]
   const widths = columns.map((_, column) => maxOf(cells.map((row) => widthOf(row[column] ?? ''))))
   return cells

@@ -23,7 +23,7 @@ export function rolesTable(statuses: readonly LeadershipStatus[]): string {
       stateOf(status),
       status.holder ?? nothing,
       status.token?.toString() ?? nothing,
-      termOf(status),
+      termText(status),
       leaseLeft(status),
       String(status.roster.length),
     ]),
@@ -36,7 +36,7 @@ export function statusBlock(status: LeadershipStatus): string {
     ['state', stateOf(status)],
     ['holder', printable(status.holder ?? nothing)],
     ['token', status.token === undefined ? nothing : `${status.token} (${status.authority})`],
-    ['term', termOf(status)],
+    ['term', termText(status)],
     ['lease left', leaseLeft(status)],
     ['standbys', status.roster.map(({ memberId }) => printable(memberId)).join(', ') || nothing],
   ]
@@ -47,7 +47,7 @@ export function statusBlock(status: LeadershipStatus): string {
 export function changeLine(status: LeadershipStatus): string {
   const at = localTime(status.observedAt)
   const holder = status.holder === undefined ? '' : ` by ${printable(status.holder)}`
-  const term = status.term === undefined ? '' : `, term ${termOf(status)}, token ${status.token}`
+  const term = status.term === undefined ? '' : `, term ${termText(status)}, token ${status.token}`
   return `${at}  ${printable(status.role)}  ${stateOf(status)}${holder}${term}`
 }
 
@@ -59,7 +59,7 @@ function stateOf({ state, authority }: LeadershipStatus): string {
   return authority === 'superseded' ? `${state}, token refused` : state
 }
 
-function termOf({ term, termExact }: LeadershipStatus): string {
+function termText({ term, termExact }: LeadershipStatus): string {
   if (term === undefined) return nothing
   return termExact ? term.toString() : `about ${term}`
 }

@@ -6,15 +6,15 @@ import type { CoordinationClient, DueRun, Leadership, OncePerOptions } from '../
 import { CommandError, type ExitStatus, exitCodes, usageError } from '../exit-codes.js'
 import { printMessage } from '../output/print-message.js'
 import type { JobFlags } from './job-flags.js'
-import type { Ending } from './lease-guard.js'
+import type { CommandStop } from './lease-guard.js'
 
 export interface CommandEnd {
   readonly status: ExitStatus
   /** Set if the command had to end because the role was lost, or because its lease could not be renewed in time. */
-  readonly ending: Ending | undefined
+  readonly ending: CommandStop | undefined
 }
 
-export interface Job {
+export interface CommandJob {
   readonly client: CoordinationClient
   readonly endRequested: AbortSignal
   /** Runs the command to its end, with these variables beside those of the term. */
@@ -36,7 +36,7 @@ export async function checkJobFlags(flags: JobFlags & { readonly waitMs?: number
 }
 
 /** Runs the command at each due time. @throws the reason of `endRequested`. */
-export async function runOnSchedule(job: Job, role: string, cron: string, flags: JobFlags): Promise<never> {
+export async function runOnSchedule(job: CommandJob, role: string, cron: string, flags: JobFlags): Promise<never> {
   const { client, endRequested } = job
   const { timeZone, missed, interrupted, clockSetBack } = flags
   const next = previewOf(await parseCron(cron, timeZone), systemRuntime.wallNow(), timeZone)
@@ -69,7 +69,7 @@ export async function runOnSchedule(job: Job, role: string, cron: string, flags:
 
 /** @throws a `CommandError` with 6 if the command has not begun within `withinMs`, because the notes topic does not answer. */
 export async function runUnlessDone(
-  job: Job,
+  job: CommandJob,
   leadership: Leadership,
   periodMs: number,
   { withinMs, ...options }: Omit<OncePerOptions, 'signal'> & { readonly withinMs: number | undefined },
@@ -109,7 +109,7 @@ export async function runUnlessDone(
   return end
 }
 
-function execute(job: Job, leadership: Leadership, { dueAt, attempt }: DueRun): Promise<CommandEnd> {
+function execute(job: CommandJob, leadership: Leadership, { dueAt, attempt }: DueRun): Promise<CommandEnd> {
   job.endRequested.throwIfAborted()
   return job.execute(leadership, {
     MANDATE_DUE: dateOf(dueAt).toISOString(),

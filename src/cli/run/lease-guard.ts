@@ -8,7 +8,7 @@ import { type Runtime, sleep, waitAtMost } from '../../base/runtime.js'
 import type { Leadership } from '../../index.js'
 
 /** The command must get TERM now, and KILL at `killAt`. */
-export interface Ending {
+export interface CommandStop {
   /** Why the term ended; undefined if it has not ended yet and its lease could not be renewed in time. */
   readonly error: Error | undefined
   /** Monotonic instant. */
@@ -35,7 +35,7 @@ export async function untilEnding(
   term: GuardedTerm,
   { graceMs, marginMs }: GuardPolicy,
   stop: AbortSignal,
-): Promise<Ending | undefined> {
+): Promise<CommandStop | undefined> {
   let deadline = runtime.monotonicNow()
   for (;;) {
     if (stop.aborted) return undefined

@@ -25,7 +25,7 @@ export interface RoleWait {
 }
 
 /** Why this member does not lead. */
-type Obstacle =
+type WaitReason =
   | { readonly kind: 'held'; readonly holder: string }
   /** Nobody holds the role. `problem`: what went wrong when this member tried to take it. */
   | { readonly kind: 'free'; readonly problem: string | undefined }
@@ -128,7 +128,7 @@ function isTroubled(client: Pick<WaitingClient, 'health'>, role: string, sinceCh
   return heardMsAgo > longestSilenceMs || (lastError !== undefined && lastError.msAgo < sinceCheckMs)
 }
 
-async function obstacleOf(client: WaitingClient, role: string, signal: AbortSignal): Promise<Obstacle> {
+async function obstacleOf(client: WaitingClient, role: string, signal: AbortSignal): Promise<WaitReason> {
   try {
     const { state, holder } = await client.describe(role, { timeoutMs: describeTimeoutMs, signal })
     if (state === 'held' || state === 'unproven') return { kind: 'held', holder: holder ?? 'another member' }
@@ -151,7 +151,7 @@ function healthOf(client: Pick<WaitingClient, 'health'>, role: string): Partial<
   return client.health().roles.find((one) => one.role === role) ?? {}
 }
 
-function refusalOf({ role, waitMs }: RoleWait, obstacle: Obstacle): CommandError {
+function refusalOf({ role, waitMs }: RoleWait, obstacle: WaitReason): CommandError {
   const name = `role ${JSON.stringify(role)}`
   switch (obstacle.kind) {
     case 'held': {

@@ -16,7 +16,7 @@ import {
   readFileOf,
   type Setting,
   type SettingName,
-  type Settings,
+  type SourcedSettings,
   systemFiles,
 } from './setting-sources.js'
 
@@ -99,7 +99,7 @@ function brokersOf(
 }
 
 /** Whether to use TLS and SASL: as the protocol says, or without one, as the other settings need. */
-function protocolOf(settings: Settings, ofBrokers: Setting | undefined): Protocol {
+function protocolOf(settings: SourcedSettings, ofBrokers: Setting | undefined): Protocol {
   const firstOf = (names: readonly SettingName[]): Setting | undefined =>
     names.map((name) => settings.get(name)).find((setting) => setting !== undefined)
   const forSasl = firstOf(['mechanism', 'username', 'password'])
@@ -131,7 +131,7 @@ function contradiction(asks: Setting | undefined, denies: Setting | undefined): 
   )
 }
 
-function saslOf(settings: Settings): SaslSettings {
+function saslOf(settings: SourcedSettings): SaslSettings {
   const username = settings.get('username')
   const password = settings.get('password')
   const named = settings.get('mechanism')
@@ -153,7 +153,7 @@ function saslOf(settings: Settings): SaslSettings {
   return { mechanism, username: username.value, password: password.value }
 }
 
-function tlsOf(settings: Settings, files: Files): TlsSettings {
+function tlsOf(settings: SourcedSettings, files: Files): TlsSettings {
   const [ca, cert, key] = [settings.get('ca'), settings.get('cert'), settings.get('key')]
   if ((cert === undefined) !== (key === undefined)) {
     throw usageError(`${(cert ?? key)?.source} is given alone; a client certificate and its key go together`)

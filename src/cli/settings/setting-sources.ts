@@ -58,7 +58,7 @@ export interface Setting {
   readonly source: string
 }
 
-export type Settings = ReadonlyMap<SettingName, Setting>
+export type SourcedSettings = ReadonlyMap<SettingName, Setting>
 
 /** If two variables of one setting are there, the upper one counts. */
 const variables: readonly (readonly [variable: string, setting: SettingName, isFile?: boolean])[] = [
@@ -135,7 +135,7 @@ export function gatherSettings(
   flags: KafkaFlags,
   environment: Environment,
   files: Files,
-): { readonly settings: Settings; readonly warnings: readonly string[] } {
+): { readonly settings: SourcedSettings; readonly warnings: readonly string[] } {
   const { config } = flags
   const settings = new Map<SettingName, Setting>([
     ...(config === undefined ? [] : fromFile(decodeText(readFileOf(files, config, `--config ${config}`)), config)),
@@ -146,7 +146,7 @@ export function gatherSettings(
 }
 
 /** A blank at the end of a password may belong to it, so it is kept. Like an empty value it is mostly a mistake, which the broker only calls a wrong password. */
-function blanksIn(settings: Settings): readonly string[] {
+function blanksIn(settings: SourcedSettings): readonly string[] {
   return (['username', 'password'] as const).flatMap((name) => {
     const setting = settings.get(name)
     if (setting === undefined) return []
@@ -166,14 +166,14 @@ export function readFileOf(files: Files, path: string, source: string): Uint8Arr
   }
 }
 
-function fromFlags({ brokers, clientId }: KafkaFlags): Settings {
+function fromFlags({ brokers, clientId }: KafkaFlags): SourcedSettings {
   const settings = new Map<SettingName, Setting>()
   if (brokers !== undefined) settings.set('brokers', { value: brokers, source: '--brokers' })
   if (clientId !== undefined) settings.set('clientId', { value: clientId, source: '--client-id' })
   return settings
 }
 
-function fromEnvironment(environment: Environment, files: Files): Settings {
+function fromEnvironment(environment: Environment, files: Files): SourcedSettings {
   const settings = new Map<SettingName, Setting>()
   for (const [variable, setting, isFile] of variables) {
     // Secrets made from files often end in a line feed.
@@ -204,7 +204,7 @@ function slipsIn(environment: Environment): readonly string[] {
   })
 }
 
-function fromFile(text: string, path: string): Settings {
+function fromFile(text: string, path: string): SourcedSettings {
   const settings = new Map<SettingName, Setting>()
   const given = parseProperties(text, path)
   for (const [property, value] of given) {

@@ -21,17 +21,17 @@ export interface MoveFlags extends RequestFlags {
   readonly force?: boolean
 }
 
-interface Pending {
+interface PendingRequest {
   readonly reason: string
   /** The request is void, so waiting does not help. */
   readonly isFinal: boolean
 }
 
-interface Written {
+interface WrittenRequest {
   readonly fields: object
   readonly text: string
   /** Undefined = the request is done. */
-  readonly pending?: () => Promise<Pending | undefined>
+  readonly pending?: () => Promise<PendingRequest | undefined>
 }
 
 const checkIntervalMs = 250
@@ -55,7 +55,7 @@ export async function drainMember(name: string, member: string, flags: DrainFlag
     if (cancel && before.some(({ memberId, state }) => memberId === member && state === 'gone')) {
       return { fields, text: `The bar of ${member} is lifted.` }
     }
-    const pending = async (): Promise<Pending | undefined> => {
+    const pending = async (): Promise<PendingRequest | undefined> => {
       const status = (await fleet.members({ timeoutMs })).find(({ memberId }) => memberId === member)
       return pendingDrain(status, flags)
     }
@@ -73,7 +73,7 @@ export async function moveEntity(
   return await submit(name, flags, async (fleet) => {
     const before = await fleet.describe(entity, { timeoutMs })
     await fleet.move(entity, { to, force, timeoutMs })
-    const pending = async (): Promise<Pending | undefined> => {
+    const pending = async (): Promise<PendingRequest | undefined> => {
       const { owner, term } = await fleet.describe(entity, { timeoutMs })
       const isFinal = term !== before.term
       const isDone = to === undefined ? isFinal : owner === to
@@ -125,7 +125,7 @@ function warnOfDrain(fleet: string, member: string, members: readonly MemberStat
   }
 }
 
-function pendingDrain(status: MemberStatus | undefined, { cancel, forGood }: DrainFlags): Pending | undefined {
+function pendingDrain(status: MemberStatus | undefined, { cancel, forGood }: DrainFlags): PendingRequest | undefined {
   if (status === undefined) return cancel ? { reason: 'it is no member any more', isFinal: true } : undefined
   const { state, owned, blocked } = status
   const isDone = cancel
@@ -135,14 +135,18 @@ function pendingDrain(status: MemberStatus | undefined, { cancel, forGood }: Dra
   return isDone ? undefined : { reason, isFinal: state === 'gone' }
 }
 
-function pendingWeight(status: MemberStatus | undefined, weight: number): Pending | undefined {
+function pendingWeight(status: MemberStatus | undefined, weight: number): PendingRequest | undefined {
   if (status === undefined || status.state === 'gone') return { reason: 'it is no member any more', isFinal: true }
   // The stored weight is rounded to thousandths.
   if (Math.round(status.weight * 1_000) === Math.round(weight * 1_000)) return undefined
   return { reason: `it is ${status.state} and has the weight ${status.weight}`, isFinal: false }
 }
 
-async function submit(name: string, flags: RequestFlags, write: (fleet: Fleet) => Promise<Written>): Promise<number> {
+async function submit(
+  name: string,
+  flags: RequestFlags,
+  write: (fleet: Fleet) => Promise<WrittenRequest>,
+): Promise<number> {
   const output = openOutput(flags.output, 'json')
   return await withFleet(name, flags, async (fleet) => {
     const written = await write(fleet)
@@ -159,7 +163,7 @@ async function submit(name: string, flags: RequestFlags, write: (fleet: Fleet) =
   })
 }
 
-async function pendingAfter(waitMs: number, written: Written): Promise<Pending | undefined> {
+async function pendingAfter(waitMs: number, written: WrittenRequest): Promise<PendingRequest | undefined> {
   const deadline = systemRuntime.monotonicNow() + waitMs
   for (;;) {
     const pending = await written.pending?.()

@@ -32,7 +32,7 @@ partition would be needed, lead under new role names instead: their terms begin 
 
 export async function init(flags: InitFlags): Promise<number> {
   const output = openOutput(flags.output, 'json')
-  const aboveTerm = termOf(flags.minOffset)
+  const aboveTerm = minOffsetOf(flags.minOffset)
   const { partitions, replicationFactor, durable, statePartitions } = flags
   if (statePartitions !== undefined && durable === undefined)
     throw usageError('--state-partitions needs --durable FLEET')
@@ -76,7 +76,7 @@ export async function init(flags: InitFlags): Promise<number> {
   })
 }
 
-function termOf(text: string | undefined): bigint | undefined {
+function minOffsetOf(text: string | undefined): bigint | undefined {
   if (text === undefined) return undefined
   if (!/^\d{1,19}$/.test(text)) throw usageError(`--min-offset is ${JSON.stringify(text)}, wanted a term, such as 4711`)
   return BigInt(text)

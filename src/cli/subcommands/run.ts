@@ -15,8 +15,8 @@ import { showProgress } from '../output/progress.js'
 import { Command, checkCommand } from '../run/command.js'
 import { type Grace, graceOf } from '../run/grace.js'
 import type { JobFlags } from '../run/job-flags.js'
-import { type CommandEnd, checkJobFlags, type Job, runOnSchedule, runUnlessDone } from '../run/jobs.js'
-import { type Ending, untilEnding } from '../run/lease-guard.js'
+import { type CommandEnd, type CommandJob, checkJobFlags, runOnSchedule, runUnlessDone } from '../run/jobs.js'
+import { type CommandStop, untilEnding } from '../run/lease-guard.js'
 import { isSilent, waitForRole } from '../run/role-wait.js'
 import { EndedBySignal, isEndSignal, Signals } from '../run/signals.js'
 import { type ClusterFlags, withSession } from '../session.js'
@@ -69,7 +69,7 @@ export async function run(role: string, words: readonly string[], flags: RunFlag
         },
       },
       async ({ client, logger }) => {
-        const execute: Job['execute'] = (leadership, variables) => {
+        const execute: CommandJob['execute'] = (leadership, variables) => {
           logger.info({ role, term: leadership.term.toString() }, 'starting the command')
           return runUnder(leadership, [name, ...rest], variables, { policy, grace, signals })
         }
@@ -138,7 +138,7 @@ async function runUnder(
     if (signal === 'SIGTERM') command.killAt(systemRuntime.monotonicNow() + grace.onRequestMs)
   })
   const over = new AbortController()
-  let ending: Ending | undefined
+  let ending: CommandStop | undefined
   const guard = { graceMs: grace.onLossMs, marginMs: Math.min(longestMarginMs, policy.leaseMs / 20) }
   void untilEnding(systemRuntime, leadership, guard, over.signal).then((found) => {
     if (found === undefined) return

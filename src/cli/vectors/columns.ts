@@ -1,15 +1,15 @@
 /** The columns of each kind of line in a `vectors.tsv`, as golden-vectors/README.md and fleet.md describe them. */
-import type { Layout } from './layouts.js'
+import type { VectorLayout } from './layouts.js'
 
 /** How a column is written. Each element of a `list` has columns of its own. */
 export type Column =
   | { readonly name: string; readonly holds: 'plain' | 'text' }
-  | { readonly name: string; readonly holds: 'bytes'; readonly layout: Layout | undefined }
+  | { readonly name: string; readonly holds: 'bytes'; readonly layout: VectorLayout | undefined }
   | { readonly name: string; readonly holds: 'list'; readonly of: (element: readonly string[]) => readonly Column[] }
 
 const plain = (name: string): Column => ({ name, holds: 'plain' })
 const text = (name: string): Column => ({ name, holds: 'text' })
-const bytes = (name: string, layout?: Layout): Column => ({ name, holds: 'bytes', layout })
+const bytes = (name: string, layout?: VectorLayout): Column => ({ name, holds: 'bytes', layout })
 const list = (name: string, ...columns: readonly Column[]): Column => ({ name, holds: 'list', of: () => columns })
 
 const leaseColumns = ['producer_id', 'producer_epoch', 'granted_at', 'deadline'].map(plain)
@@ -22,8 +22,12 @@ function recordColumns([, key = '']: readonly string[]): readonly Column[] {
   return [plain('offset'), bytes('key', 'key'), bytes('value', isLease ? 'lease' : 'registration')]
 }
 
-const malformedLayouts: Readonly<Record<string, Layout>> = { key: 'key', registration: 'registration', lease: 'lease' }
-const fleetLayouts: Readonly<Record<string, Layout>> = {
+const malformedLayouts: Readonly<Record<string, VectorLayout>> = {
+  key: 'key',
+  registration: 'registration',
+  lease: 'lease',
+}
+const fleetLayouts: Readonly<Record<string, VectorLayout>> = {
   key: 'fleet-key',
   member: 'member',
   entity: 'entity',

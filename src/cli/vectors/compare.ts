@@ -6,7 +6,7 @@
  */
 import { decodeText } from '../text-file.js'
 import { type Column, columnsOf } from './columns.js'
-import { fieldAt, type Layout } from './layouts.js'
+import { fieldAt, type VectorLayout } from './layouts.js'
 
 export interface VectorFinding {
   readonly kind: 'differs' | 'missing' | 'unknown' | 'doubled' | 'count'
@@ -183,7 +183,7 @@ function difference(holds: 'plain' | 'text', given: string, expected: string): s
 }
 
 /** The first byte that differs, with the field of the layout it belongs to. */
-function differingByte(given: string, expected: string, layout: Layout | undefined): string {
+function differingByte(given: string, expected: string, layout: VectorLayout | undefined): string {
   if (isWord(given) || isWord(expected)) return difference('plain', given, expected)
   if (!/^(?:[0-9a-f]{2})*$/.test(given)) {
     return given.toLowerCase() === expected ? 'hex in upper case; it is lower case' : `${quoted(given)} is not hex`

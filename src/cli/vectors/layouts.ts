@@ -6,7 +6,7 @@
  */
 
 /** A layout of golden-vectors/README.md or fleet.md. */
-export type Layout =
+export type VectorLayout =
   | 'key'
   | 'registration'
   | 'lease'
@@ -23,7 +23,7 @@ export type Layout =
 
 /** Sizes in bytes. A string is two bytes with its length, and then that many bytes. A list of names stands for tagged fields. */
 const layouts: Readonly<
-  Record<Layout, readonly (readonly [field: string, size: number | 'string' | readonly string[]])[]>
+  Record<VectorLayout, readonly (readonly [field: string, size: number | 'string' | readonly string[]])[]>
 > = {
   key: [
     ['version', 2],
@@ -127,7 +127,7 @@ const layouts: Readonly<
 }
 
 /** The field to which byte `offset` of `bytes` belongs, such as `lease.producer_id`. Behind the last field it is `lease.end`. */
-export function fieldAt(layout: Layout, bytes: Uint8Array, offset: number): string {
+export function fieldAt(layout: VectorLayout, bytes: Uint8Array, offset: number): string {
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength)
   let end = 0
   for (const [field, size] of layouts[layout]) {

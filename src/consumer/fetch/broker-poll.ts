@@ -20,12 +20,12 @@ import { isOtherTopic } from './log-change.js'
 import type { ReadBudget } from './read-budget.js'
 
 /** `isIdle`: the answer has no batch up to and including this partition, so its emptiness is not due to the size limits. */
-type Answered = (partition: CommittedPartition, isIdle: boolean) => void
+type OnPartitionAnswer = (partition: CommittedPartition, isIdle: boolean) => void
 
 interface Polled {
   readonly feed: Feed
   readonly leaderEpoch: number
-  readonly answered: Answered
+  readonly answered: OnPartitionAnswer
   readonly refusal: Deferred<CommittedPartition>
   /**
    * Monotonic ms up to which the topic is known to be the one that the feed reads. A Fetch names topics by name, so only a
@@ -77,7 +77,7 @@ export class BrokerPoll {
    *
    * @throws the abort reason of `feed.source.signal`; the error of a failed request.
    */
-  async fill(feed: Feed, leaderEpoch: number, answered: Answered): Promise<CommittedPartition> {
+  async fill(feed: Feed, leaderEpoch: number, answered: OnPartitionAnswer): Promise<CommittedPartition> {
     const { metadata, runtime } = this.#cluster
     const seenAt = metadata.latestLookup(feed.source.topic)?.askedAt ?? Number.NEGATIVE_INFINITY
     const refusal = deferred<CommittedPartition>()

@@ -16,10 +16,10 @@ import { committedBatches } from './committed.js'
 import type { HoleChase } from './hole-chase.js'
 import type { ReadBudget } from './read-budget.js'
 
-export type ReadRecord = FetchedRecord & { readonly timestamp: bigint }
+export type FeedRecord = FetchedRecord & { readonly timestamp: bigint }
 
 /** A buffer entry. Taking it moves the read position to `to`. Without a `batch`, it only moves the position. */
-interface Step {
+interface FeedStep {
   readonly to: ReadPosition
   readonly batch?: EncodedBatch
   /** The position leaves the records before it: they were deleted, or belong to another log. */
@@ -40,7 +40,7 @@ export class Feed {
   readonly #budget: ReadBudget
   readonly #decoders: Decoders
   readonly #onReady: () => void
-  #steps: Step[] = []
+  #steps: FeedStep[] = []
   #bytes = 0
   #position: ReadPosition
   /** The last position in each earlier leader epoch, oldest first. */
@@ -166,9 +166,9 @@ export class Feed {
   }
 
   /** Takes the next committed records. The list is empty if there were only transaction markers or aborted records. */
-  async take(maxRecords: number): Promise<readonly ReadRecord[]> {
+  async take(maxRecords: number): Promise<readonly FeedRecord[]> {
     if (this.#steps.length === 0 && this.#failure !== undefined) throw this.#failure.error
-    const records: ReadRecord[] = []
+    const records: FeedRecord[] = []
     const room = { records: Math.min(maxRecords, this.#budget.records), bytes: this.#budget.bytes }
     for (let step = this.#steps[0]; step !== undefined && !this.isDone; step = this.#steps[0]) {
       if (step.isJump === true && records.length > 0) break
@@ -196,11 +196,11 @@ export class Feed {
   #takeFrom(
     batch: DecodedBatch,
     to: ReadPosition,
-    records: ReadRecord[],
+    records: FeedRecord[],
     room: { records: number; bytes: number },
   ): boolean {
     const from = this.#position.offset
-    let last: ReadRecord | undefined
+    let last: FeedRecord | undefined
     try {
       while (records.length < room.records && room.bytes > 0) {
         const { done, value: record } = batch.records.next()
@@ -218,7 +218,7 @@ export class Feed {
     }
   }
 
-  #pass({ to, isJump }: Step): void {
+  #pass({ to, isJump }: FeedStep): void {
     this.#steps.shift()
     if (isJump === true) {
       this.#jumps += 1
@@ -237,7 +237,7 @@ export class Feed {
     this.#position = to
   }
 
-  #append(step: Step): void {
+  #append(step: FeedStep): void {
     this.#steps.push(step)
     this.#fetchFrom = step.to
     if (this.chase !== undefined && this.#end !== undefined) this.#end = this.chase.endAt(step.to.offset, this.#end)

@@ -8,7 +8,7 @@ import type { Entities } from '../entities/entities.js'
 import { requestedMove } from '../log/requests.js'
 import type { Member } from '../member/member.js'
 import { type EntityLoad, hottestOf, type LoadMove, loadElsewhere, noReturnMs, restMs } from '../placement/moves.js'
-import { emptyPlan, nextPlan, type Plan } from '../placement/planner.js'
+import { emptyPlan, type MovePlan, nextPlan } from '../placement/planner.js'
 import { saturationAfter, tickMs, unsaturated } from '../placement/saturation.js'
 import { motives, surveyOf } from '../placement/survey.js'
 import { candidateLoads, inTurns, type Served } from './entity-loads.js'
@@ -43,7 +43,7 @@ export class Balancer<State> {
   /** When a measurement last found this member saturated (overloaded), in ms on the monotonic clock. */
   #saturatedAt = Number.NEGATIVE_INFINITY
   #gaveAt = Number.NEGATIVE_INFINITY
-  #plan: Plan = emptyPlan
+  #plan: MovePlan = emptyPlan
   #hottest: LoadRow['hottest'] = []
   #isPublishing = false
   #hasCostFailed = false
@@ -137,7 +137,7 @@ export class Balancer<State> {
     const now = wallNow(services.runtime)
     for (const [entity, { since }] of this.#given) if (now - since >= restMs) this.#given.delete(entity)
     const survey = surveyOf(member.log.view, Number(now), (other) => member.isExpired(other))
-    const planWith = (entities: () => readonly EntityLoad[]): Plan =>
+    const planWith = (entities: () => readonly EntityLoad[]): MovePlan =>
       nextPlan(this.#plan, survey, {
         member: member.member,
         entities,

@@ -14,7 +14,7 @@ import {
   isThenable,
   named,
 } from './encoding.js'
-import { EntityWrites, type Outcome } from './entity-writes.js'
+import { EntityWrites, type UpdateOutcome } from './entity-writes.js'
 import { type Change, checkUpdate, type DurableSettings, type UpdateOptions } from './options.js'
 import { type NewId, noIds, RememberedIds } from './remembered-ids.js'
 import { looksLikeNewState } from './returned-state.js'
@@ -315,7 +315,7 @@ export class EntityUpdates {
     return true
   }
 
-  #outcomeOfRepeat({ digest }: Update, known: NewId): Outcome {
+  #outcomeOfRepeat({ digest }: Update, known: NewId): UpdateOutcome {
     if (digest === undefined || known.digest === undefined || digest === known.digest) {
       return { kind: 'repeat', result: known.answer === undefined ? undefined : JSON.parse(known.answer) }
     }
@@ -355,7 +355,7 @@ export class EntityUpdates {
     return Promise.resolve(answer).then(returned, threw)
   }
 
-  #outcomeOf(update: Update, { before, decoded, encode }: GivenState, answer: unknown): Outcome {
+  #outcomeOf(update: Update, { before, decoded, encode }: GivenState, answer: unknown): UpdateOutcome {
     const { id, digest, sends } = update
     const { names } = this.#storage
     try {
@@ -379,7 +379,7 @@ export class EntityUpdates {
     this.#context.warn(names, message)
   }
 
-  #end(update: Update, outcome: Outcome): void {
+  #end(update: Update, outcome: UpdateOutcome): void {
     update.endTurn()
     this.#current = undefined
     const { endError } = update.caller

@@ -13,7 +13,7 @@ import { charactersOf, type NewId, type RememberedIds } from './remembered-ids.j
 import type { EntityStorage, StateRecord } from './storage.js'
 import type { Update } from './update.js'
 
-export interface Committed {
+export interface CommittedState {
   readonly state: Encoded
   readonly ids: RememberedIds
   /** The state is as it was read from the topic, so another program may have encoded it. */
@@ -21,7 +21,7 @@ export interface Committed {
 }
 
 /** How the function of an update ended. */
-export interface Outcome {
+export interface UpdateOutcome {
   readonly kind: Part['kind']
   /** The answer, or what the function threw. */
   readonly result: unknown
@@ -58,7 +58,7 @@ const writesUntilRepeats = 100
 
 export class EntityWrites {
   /** Undefined until it is loaded, and after a commit whose outcome is unknown. */
-  committed: Committed | undefined
+  committed: CommittedState | undefined
   readonly #options: WritesOptions
   #inFlight: Write | undefined
   #next: Write | undefined
@@ -115,7 +115,7 @@ export class EntityWrites {
   }
 
   /** Every outcome waits for a commit that begins later. That proves the token, and the updates on which it rests. */
-  add(update: Update, { kind, result, state, id }: Outcome): void {
+  add(update: Update, { kind, result, state, id }: UpdateOutcome): void {
     const write = this.#nextWrite()
     const sends = kind === 'wrote' ? update.sends : []
     write.parts.push({ update, kind, result, sends })
@@ -192,7 +192,7 @@ export class EntityWrites {
     return this.#inFlight
   }
 
-  async #commit({ state, ids: added, sends }: Write): Promise<Committed> {
+  async #commit({ state, ids: added, sends }: Write): Promise<CommittedState> {
     const { storage, now, oldestCall } = this.#options
     const { committed } = this
     if (committed === undefined) throw new Error(`${named(storage.names)} writes before it is loaded`)

@@ -10,7 +10,7 @@ import { maxTombstonesAtOnce, noIds, storedId } from './remembered-ids.js'
 import type { StatePlace } from './state-records.js'
 import type { StateRecord } from './storage.js'
 
-export interface Candidate {
+export interface ExpiryCandidate {
   readonly place: StatePlace
   /** The numbers of some of the entity's id records that were written before `writtenBefore`. */
   readonly numbers: readonly number[]
@@ -24,7 +24,7 @@ export interface Candidate {
  */
 export async function deletionOf(
   context: StorageContext,
-  candidate: Candidate,
+  candidate: ExpiryCandidate,
   deadline: Deadline,
 ): Promise<readonly StateRecord[]> {
   const { place, numbers } = candidate
@@ -43,7 +43,7 @@ export async function deletionOf(
 
 async function expiredOf(
   context: StorageContext,
-  candidate: Candidate,
+  candidate: ExpiryCandidate,
   { record, header }: { readonly record: FoundRecord; readonly header: IdsHeader },
   deadline: Deadline,
 ): Promise<readonly StateRecord[]> {
@@ -66,7 +66,7 @@ async function expiredOf(
   return [...tombstones, { value: record.value, idsHeader }]
 }
 
-function isOld({ store }: StorageContext, { place, writtenBefore }: Candidate, number: number): boolean {
+function isOld({ store }: StorageContext, { place, writtenBefore }: ExpiryCandidate, number: number): boolean {
   const writtenAt = store.idRecordDatesOf(place.partition)?.get(keyOf(place.entity, number))
   return writtenAt !== undefined && writtenAt < writtenBefore
 }

@@ -9,7 +9,7 @@ import type { EntityName } from '../../format/fleet/names.js'
 import { parseIdsKey } from '../../format/fleet/state.js'
 import { withinTime } from '../../kafka/requests/deadline.js'
 import { VacantWrites } from '../member/vacant-writes.js'
-import { type Candidate, deletionOf } from './expired-ids.js'
+import { deletionOf, type ExpiryCandidate } from './expired-ids.js'
 import type { StorageContext } from './member-storage.js'
 import { producedRecords, type StatePlace, statePlace } from './state-records.js'
 import type { StateRecord } from './storage.js'
@@ -83,12 +83,12 @@ export class IdSweeper {
     }
   }
 
-  *#batchesIn(partition: number): Generator<readonly Candidate[]> {
+  *#batchesIn(partition: number): Generator<readonly ExpiryCandidate[]> {
     const { membership, runtime, store, settings } = this.#options
     // The margin leaves the records of a busy entity to its own writes.
     const writtenBefore = runtime.monotonicNow() - settings.idMs - this.#intervalMs
     const found = new Map<EntityName, number[]>()
-    const take = (): readonly Candidate[] => {
+    const take = (): readonly ExpiryCandidate[] => {
       const all = [...found].map(([entity, numbers]) => ({ place: statePlace(store, entity), numbers, writtenBefore }))
       found.clear()
       return all.filter(({ place }) => place.partition === partition)
@@ -104,13 +104,13 @@ export class IdSweeper {
   }
 
   /** Returns the pause before the next batch, in ms. One entity's failure does not keep the others from their turn. */
-  async #sweep(candidates: readonly Candidate[], signal: AbortSignal): Promise<number> {
+  async #sweep(candidates: readonly ExpiryCandidate[], signal: AbortSignal): Promise<number> {
     const { membership, runtime, settings, store, warn } = this.#options
     const beganAt = runtime.monotonicNow()
     const deadline = { expiresAt: beganAt + settings.timeoutMs, signal }
     const failures: { readonly entity: EntityName; readonly error: unknown }[] = []
     const noteFor =
-      ({ place }: Candidate | Deletion) =>
+      ({ place }: ExpiryCandidate | Deletion) =>
       (error: unknown) =>
         failures.push({ entity: place.entity, error })
     const vacant = new VacantWrites(
@@ -119,7 +119,7 @@ export class IdSweeper {
       candidates.map(({ place }) => place.entity),
     )
     const deletions: Deletion[] = []
-    const read = async (candidate: Candidate): Promise<void> => {
+    const read = async (candidate: ExpiryCandidate): Promise<void> => {
       const { place } = candidate
       if (!vacant.has(place.entity) && membership.termOf(place.entity) === undefined) return
       const records = await withinTime(runtime, deletionOf(this.#options, candidate, deadline), deadline)

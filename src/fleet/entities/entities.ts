@@ -8,7 +8,7 @@ import type { MemberId } from '../../format/names.js'
 import type { IdSweeper } from '../durable/id-sweeper.js'
 import type { EntityOwner } from '../log/fleet-view.js'
 import { isTurnedDown } from '../log/last-term.js'
-import { type Candidate, type Placement, type PlacementContext, placed } from '../placement/placement.js'
+import { type Placement, type PlacementCandidate, type PlacementContext, placed } from '../placement/placement.js'
 import type { OwnedEntity } from './handle.js'
 import { IdleList } from './idle-list.js'
 import { type HandoffOptions, type LastDeadlines, type Move, ServedEntities } from './served-entities.js'
@@ -33,7 +33,7 @@ export interface EntitiesOptions<State> extends EntityContext<State> {
   readonly lingering: Map<string, Promise<unknown>>
 }
 
-type Refusal = 'served' | 'moving' | 'expired' | 'full'
+type OpenRefusal = 'served' | 'moving' | 'expired' | 'full'
 
 const movingMs = 2_000
 const retryAfterMs = 1_000
@@ -225,7 +225,7 @@ export class Entities<State> {
   }
 
   /** Picks the member for a vacant entity. With `isUnfit`, this member is picked only if no other can take it. */
-  #placed(entity: EntityName, isUnfit: boolean): Candidate | undefined {
+  #placed(entity: EntityName, isUnfit: boolean): PlacementCandidate | undefined {
     const { membership, placement, runtime } = this.#options
     const { member: self, log } = membership
     if (this.#terms.isLeaving || isUnfit) {
@@ -256,7 +256,7 @@ export class Entities<State> {
 
   #notOwner(
     entity: EntityName,
-    reason: Refusal,
+    reason: OpenRefusal,
     owner?: { readonly member: MemberId; readonly address: string | undefined },
     why = words[reason],
   ): CoordinationError {
@@ -276,7 +276,7 @@ export class Entities<State> {
   }
 }
 
-const words: { readonly [Reason in Refusal]: string } = {
+const words: { readonly [Reason in OpenRefusal]: string } = {
   served: 'another member has it',
   moving: 'it is being started, or handed over; try again soon',
   expired: "its owner's lease has expired, and it can be taken when that member is evicted; try again soon",

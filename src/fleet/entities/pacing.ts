@@ -13,18 +13,18 @@ const longestTurnMs = 5_000
 const longestBarrierMs = 100
 const mostAtBarrier = 1_000
 
-interface Turn {
+interface QueuedTask {
   readonly begin: () => Promise<unknown>
-  next: Turn | undefined
+  next: QueuedTask | undefined
 }
 
 /** Runs at most 16 calls at a time, first in, first out. Each call first passes the gate. */
 export class Throttle {
-  readonly #running = new Set<Turn>()
-  readonly #overdue: IdleList<Turn>
+  readonly #running = new Set<QueuedTask>()
+  readonly #overdue: IdleList<QueuedTask>
   readonly #gate: Gate
-  #first: Turn | undefined
-  #last: Turn | undefined
+  #first: QueuedTask | undefined
+  #last: QueuedTask | undefined
   #isCleared = false
   #isPaused = false
 
@@ -72,7 +72,7 @@ export class Throttle {
     this.#admit()
   }
 
-  #begin(turn: Turn): void {
+  #begin(turn: QueuedTask): void {
     this.#first = turn.next
     turn.next = undefined
     if (this.#first === undefined) this.#last = undefined
@@ -81,13 +81,13 @@ export class Throttle {
     void this.#take(turn)
   }
 
-  async #take(turn: Turn): Promise<void> {
+  async #take(turn: QueuedTask): Promise<void> {
     await Promise.resolve()
     await turn.begin()
     this.#end(turn)
   }
 
-  #end(turn: Turn): void {
+  #end(turn: QueuedTask): void {
     this.#overdue.delete(turn)
     if (this.#running.delete(turn)) this.#admit()
     if (this.#isCleared && this.#running.size === 0) this.#overdue.clear()

@@ -167,7 +167,7 @@ export class ServedEntities<State> {
    * destination, but its handles are ended within `graceMs`. Resolves when all these terms are over; never rejects.
    */
   async handOff(moves: Iterable<Move>, options: HandoffOptions): Promise<void> {
-    const turns: Record<Turn, ServedEntity<State>[]> = [[], [], []]
+    const turns: Record<HandoffRank, ServedEntity<State>[]> = [[], [], []]
     const moveOf = new Map<ServedEntity<State>, Move>()
     for (const move of moves) {
       const served = this.get(move.entity)
@@ -226,7 +226,7 @@ export class ServedEntities<State> {
     this.#isLeaving = true
     // Each move is built at its turn. Building all first would use up much of the time, with 300,000 entities.
     const end = async (isWanted: (phase: Phase) => boolean): Promise<void> => {
-      const turns: Record<Turn, ServedEntity<State>[]> = [[], [], []]
+      const turns: Record<HandoffRank, ServedEntity<State>[]> = [[], [], []]
       let seen = 0
       for (const served of this.values()) {
         if (isWanted(served.phase)) turns[turnOf(served)].push(served)
@@ -397,11 +397,11 @@ function* namesOwnedBy({ entities, owned }: FleetView, session: bigint): Generat
   for (const [name, { row }] of entities.newest) if (row?.owner?.session === session) yield name
 }
 
-type Turn = 0 | 1 | 2
+type HandoffRank = 0 | 1 | 2
 
 // Sort key for a handoff, lowest first. Entities that are not being served need not wait for a turn. Entities in use
 // come before idle ones, because their callers need time to close their handles.
-function turnOf({ phase, isInUse }: Pick<ServedEntity<unknown>, 'phase' | 'isInUse'>): Turn {
+function turnOf({ phase, isInUse }: Pick<ServedEntity<unknown>, 'phase' | 'isInUse'>): HandoffRank {
   if (phase !== 'serving') return 0
   return isInUse ? 1 : 2
 }

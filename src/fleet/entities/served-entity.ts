@@ -24,7 +24,7 @@ import type { Change, UpdateOptions } from '../durable/options.js'
 import type { UpdateCaller } from '../durable/update.js'
 import { cleanEnd, type LastTerm, lastTermIn } from '../log/last-term.js'
 import type { Membership } from '../member/membership.js'
-import { type Step, sendOfEntity, tracedStep } from '../member/traced-steps.js'
+import { type EntityStep, sendOfEntity, tracedStep } from '../member/traced-steps.js'
 import { type Ending, forced, lastRowOf, unused } from './ending.js'
 import type { EndingGate } from './gates.js'
 import { Handle, type HandleTools, notDurableError, type OwnedEntity, type Ownership } from './handle.js'
@@ -45,7 +45,7 @@ export interface EntityContext<State> {
   abandoned?(entity: EntityName, call: Promise<unknown>): void
 }
 
-export interface Waiter {
+export interface OpenWaiter {
   readonly deadline: number
   readonly late: () => unknown
   settle(failure?: { readonly error: unknown }): void
@@ -53,7 +53,7 @@ export interface Waiter {
 
 /** A `ServedEntity` tells its collection when it stops being idle (`used`), becomes idle (`unused`) or is `over`. */
 export interface TermKeeper<State> extends EntityContext<State> {
-  readonly deadlines: Deadlines<Waiter>
+  readonly deadlines: Deadlines<OpenWaiter>
   readonly endings: Pick<EndingGate, 'countUnwritten'>
   used(served: ServedEntity<State>): void
   unused(served: ServedEntity<State>): void
@@ -70,7 +70,7 @@ export type Phase = 'claiming' | 'dormant' | 'starting' | 'serving' | 'ending' |
 export type HandleKind = 'shared' | 'exclusive' | 'hold'
 
 /** What a term is waiting for: the user's `start`, open handles to close, the user's `finish`, or a Kafka write. */
-export type Stall = 'start' | 'handles' | 'finish' | 'kafka'
+export type TermStall = 'start' | 'handles' | 'finish' | 'kafka'
 
 export type TermControl = Pick<
   ServedEntity<unknown>,
@@ -104,7 +104,7 @@ export class ServedEntity<State> implements HandleTools {
   #holds = 0
   /** The newest exclusive handle. If set, the term ends as soon as its last handle closes, without idle time. */
   #exclusive: Handle<unknown> | undefined
-  #waiters: Set<Waiter> | undefined
+  #waiters: Set<OpenWaiter> | undefined
   #sends = 0
   #updates: EntityUpdates | undefined
   #isErased = false
@@ -213,7 +213,7 @@ export class ServedEntity<State> implements HandleTools {
     return this.#waitingSince
   }
 
-  get stall(): Stall {
+  get stall(): TermStall {
     if (this.#phase === 'starting') return 'start'
     if (this.#handles !== undefined) return 'handles'
     return this.#started !== undefined && this.#last?.isClean === false && !this.#isForced ? 'finish' : 'kafka'
@@ -258,7 +258,7 @@ export class ServedEntity<State> implements HandleTools {
     return new Promise((resolve, reject) => {
       signal?.throwIfAborted()
       const unlink = signal && whenAborted(signal, () => waiter.settle({ error: signal.reason }))
-      const waiter: Waiter = {
+      const waiter: OpenWaiter = {
         deadline: expiresAt,
         late,
         settle: (failure) => {
@@ -558,14 +558,14 @@ export class ServedEntity<State> implements HandleTools {
     if (this.#waiters !== undefined) for (const waiter of this.#waiters) waiter.settle({ error })
   }
 
-  #dismiss(waiter: Waiter): void {
+  #dismiss(waiter: OpenWaiter): void {
     this.#keeper.deadlines.delete(waiter)
     if (this.#waiters?.delete(waiter) !== true || this.#waiters.size > 0) return
     this.#waiters = undefined
     if (this.#phase === 'claiming') this.end(unused)
   }
 
-  #traced<T>(step: Step, operation: () => Promise<T>, hasCaller = false): Promise<T> {
+  #traced<T>(step: EntityStep, operation: () => Promise<T>, hasCaller = false): Promise<T> {
     return tracedStep(this.#keeper.membership, this, { step, isBackground: !hasCaller }, operation)
   }
 

@@ -25,14 +25,14 @@ export interface EntityChangesOptions {
   commit(rows: RowCommit): Promise<unknown>
 }
 
-interface Change extends Deferred<void> {
+interface RowChange extends Deferred<void> {
   readonly term: bigint | undefined
   readonly row: () => EntityRow | undefined
 }
 
-interface Written {
+interface WrittenChange {
   readonly entity: EntityName
-  readonly change: Change
+  readonly change: RowChange
   readonly owner: EntityRow['owner']
   readonly records: readonly ProducedRecord[]
 }
@@ -43,7 +43,7 @@ const maxRows = 2_500
 export class EntityChanges {
   readonly #options: EntityChangesOptions
   /** The pending change of each entity, kept until its promise settles. */
-  readonly #changes = new Map<EntityName, Change>()
+  readonly #changes = new Map<EntityName, RowChange>()
   #isRunning = false
 
   constructor(options: EntityChangesOptions) {
@@ -91,7 +91,7 @@ export class EntityChanges {
   }
 
   async #commitSome(): Promise<void> {
-    let written: readonly Written[] = []
+    let written: readonly WrittenChange[] = []
     await this.#options.commit({
       records: () => {
         written = this.#nextRows()
@@ -103,9 +103,9 @@ export class EntityChanges {
     for (const { entity, change } of written) this.#take(entity, change).resolve()
   }
 
-  #nextRows(): readonly Written[] {
+  #nextRows(): readonly WrittenChange[] {
     const { membership, rows } = this.#options
-    const written: Written[] = []
+    const written: WrittenChange[] = []
     let bytes = 0
     for (const [entity, change] of this.#changes) {
       if (change.term === undefined || change.term !== membership.termOf(entity)) {
@@ -129,7 +129,7 @@ export class EntityChanges {
   // Aborts the transaction if it hands an entity to a member that has begun to leave or has lost its session. That
   // member would never start the entity, and the entity's note would be lost. A member that begins to leave after this
   // check is safe: it sees this open transaction in the log, and waits for it to end.
-  #checkTargets(written: readonly Written[]): void {
+  #checkTargets(written: readonly WrittenChange[]): void {
     const { membership } = this.#options
     const targets = new Map(written.flatMap(({ owner }) => (owner ? [[owner.member, owner.session]] : [])))
     targets.delete(membership.member)
@@ -138,7 +138,7 @@ export class EntityChanges {
     }
   }
 
-  #take(entity: EntityName, change: Change): Change {
+  #take(entity: EntityName, change: RowChange): RowChange {
     if (this.#changes.get(entity) === change) this.#changes.delete(entity)
     return change
   }

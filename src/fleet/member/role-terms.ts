@@ -19,7 +19,7 @@ export interface TermUser {
   over(reason: unknown): void
 }
 
-interface Waiter {
+interface TermWaiter {
   readonly resolve: (roleTerm: Term) => void
   readonly reject: (reason: unknown) => void
 }
@@ -32,7 +32,7 @@ export class RoleTerms {
   readonly #settled: Promise<void>
   #current: Term | undefined
   #lastToken: FencingToken | undefined
-  #waiters: Waiter[] = []
+  #waiters: TermWaiter[] = []
 
   constructor(client: ClientInternals, role: Role, user: TermUser) {
     this.#client = client

@@ -21,7 +21,7 @@ import {
   type Term,
 } from '../../client/internals.js'
 import type { Sendable, SendOptions } from '../../index.js'
-import type { AppendedRecord, Outcome } from '../../topics/read/outcome.js'
+import type { AppendedRecord, TransactionOutcome } from '../../topics/read/outcome.js'
 import type { EntityRecords } from './entity-records.js'
 import type { EntityTerm } from './membership.js'
 import type { RoleTerms } from './role-terms.js'
@@ -32,7 +32,7 @@ export interface SendsOptions {
   readonly records: EntityRecords
   readonly traffic: Traffic
   readonly backlog: Backlog
-  readonly outcomeOf: (record: AppendedRecord) => Promise<Outcome>
+  readonly outcomeOf: (record: AppendedRecord) => Promise<TransactionOutcome>
 }
 
 /**

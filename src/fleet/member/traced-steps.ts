@@ -5,12 +5,12 @@ import type { RecordPosition, Sendable, SendOptions } from '../../index.js'
 import { isTraced, type TraceFields, type TraceSubject, traced } from '../../telemetry/tracing.js'
 import type { EntityTerm, Membership } from './membership.js'
 
-export type Step = TraceFields['entity']['step']
+export type EntityStep = TraceFields['entity']['step']
 
 export function tracedStep<T>(
   membership: Membership,
   term: EntityTerm,
-  fields: { readonly step: Step; readonly isBackground: boolean },
+  fields: { readonly step: EntityStep; readonly isBackground: boolean },
   operation: () => Promise<T>,
 ): Promise<T> {
   if (!isTraced(membership.diagnostics, 'entity')) return operation()

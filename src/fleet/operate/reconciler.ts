@@ -10,7 +10,7 @@ import type { RequestRow } from '../../format/fleet/request.js'
 import type { MemberId } from '../../format/names.js'
 import { IdleList } from '../entities/idle-list.js'
 import type { HandoffOptions, Move } from '../entities/served-entities.js'
-import type { Stall, TermControl } from '../entities/served-entity.js'
+import type { TermControl, TermStall } from '../entities/served-entity.js'
 import { isBarred, isToDrain, mayKeepServing, requestedMove, requestedWeight } from '../log/requests.js'
 import type { Member } from '../member/member.js'
 import type { Membership } from '../member/membership.js'
@@ -192,7 +192,7 @@ export class Reconciler {
 
 const blockedAfterMs = 5_000
 
-const words: { readonly [Kind in Stall]: string } = {
+const words: { readonly [Kind in TermStall]: string } = {
   start: '`start` has not settled',
   handles: 'a handle is still open',
   finish: '`finish` has not succeeded',

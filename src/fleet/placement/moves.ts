@@ -8,11 +8,11 @@ import {
   busyAbove,
   excessOf,
   fullAbove,
+  type LoadSurvey,
   type Means,
   type Measure,
   type Motive,
   type Standing,
-  type Survey,
   shouldGive,
 } from './survey.js'
 
@@ -51,7 +51,7 @@ const aboutHalf = 0.55
 const starvedBelow = 0.6
 
 export function movesFor(
-  survey: Survey,
+  survey: LoadSurvey,
   motive: Motive,
   parties: Parties,
   entities: readonly EntityLoad[],
@@ -91,7 +91,7 @@ export function loadElsewhere({ load, hostShare = 1, row }: EntityLoad, wallNow:
  * may not move yet: it will be movable within 10 minutes, so `own` is not stuck.
  */
 export function canBeRelieved(
-  { sides, means, wallNow }: Survey,
+  { sides, means, wallNow }: LoadSurvey,
   own: Standing,
   entities: readonly EntityLoad[],
 ): boolean {
@@ -125,7 +125,12 @@ function loadWith(target: Standing, entity: Arrival, source: Standing): number {
 
 // Plans moves that lower the member's load, trying its busiest entities first. `spread` moves one entity; `relief` goes
 // on until the load is 2% lower. The search ends early once 8 entities have found no receiver with room.
-function shed(survey: Survey, motive: Motive, before: Parties, entities: readonly EntityLoad[]): readonly LoadMove[] {
+function shed(
+  survey: LoadSurvey,
+  motive: Motive,
+  before: Parties,
+  entities: readonly EntityLoad[],
+): readonly LoadMove[] {
   const moves: LoadMove[] = []
   let parties = before
   for (const [index, entity] of entities.entries()) {
@@ -143,7 +148,7 @@ function shed(survey: Survey, motive: Motive, before: Parties, entities: readonl
 // Plans moves for a member with more bytes per second, or more entities, than its fair share. They remove up to half of
 // the surplus. For `bytes` the entities that send most go first; for `entities` those with the least load do.
 function correct(
-  survey: Survey,
+  survey: LoadSurvey,
   measure: Measure,
   before: Parties,
   entities: readonly EntityLoad[],
@@ -166,7 +171,12 @@ function correct(
   return moves
 }
 
-function moveOf(survey: Survey, motive: Motive, { own, targets }: Parties, entity: EntityLoad): LoadMove | undefined {
+function moveOf(
+  survey: LoadSurvey,
+  motive: Motive,
+  { own, targets }: Parties,
+  entity: EntityLoad,
+): LoadMove | undefined {
   const { reason, since, lastMember } = entity.row
   const cameFrom = reason === 'load' && survey.wallNow - Number(since) < noReturnMs ? lastMember : undefined
   const arrival = { ...entity, brings: motive === 'relief' ? loadElsewhere(entity, survey.wallNow) : entity.load }

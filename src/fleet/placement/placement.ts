@@ -21,7 +21,7 @@ import { isAtCeiling } from './saturation.js'
  */
 export type Placement = 'load' | 'count' | 'here'
 
-export interface Candidate {
+export interface PlacementCandidate {
   readonly member: MemberId
   readonly session: bigint
   readonly row: MemberRow
@@ -53,7 +53,7 @@ export const minByteGap: number = 2 ** 20
 /** If all members are saturated, new entities go to those whose load exceeds the lowest by less than this. */
 const minLoadGap = 0.05
 
-export function placed(view: FleetView, entity: EntityName, context: PlacementContext): Candidate | undefined {
+export function placed(view: FleetView, entity: EntityName, context: PlacementContext): PlacementCandidate | undefined {
   const { policy, asked, isNamed } = context
   const eligible = eligibleIn(view, context)
   const own = eligible.find(({ member }) => member === asked)
@@ -61,7 +61,7 @@ export function placed(view: FleetView, entity: EntityName, context: PlacementCo
   const candidates = preferredVersion(view, eligible, context.wallNow)
   if (policy !== 'count') {
     const entityHash = hashOf(entity)
-    const scoreOf = (one: Candidate): number => rendezvousScore(entityHash, memberHashOf(one), one.row.weight)
+    const scoreOf = (one: PlacementCandidate): number => rendezvousScore(entityHash, memberHashOf(one), one.row.weight)
     const first = highest(candidates, scoreOf)
     if (first === undefined || bytesOf(view, first) <= minByteGap) return first
     const second = highest(
@@ -75,18 +75,21 @@ export function placed(view: FleetView, entity: EntityName, context: PlacementCo
   return shareOf(own) <= shareOf(fewest) * maxAboveFewest ? own : fewest
 }
 
-function bytesOf(view: FleetView, { member }: Candidate): number {
+function bytesOf(view: FleetView, { member }: PlacementCandidate): number {
   return loadOf(view, member)?.bytes ?? 0
 }
 
-function hasClearlyLess(view: FleetView, one: Candidate, other: Candidate): boolean {
+function hasClearlyLess(view: FleetView, one: PlacementCandidate, other: PlacementCandidate): boolean {
   const less = (bytesOf(view, one) * other.row.weight) / one.row.weight
   const more = bytesOf(view, other)
   return more - less > Math.max(minByteGap, (minGap * (more + less)) / 2)
 }
 
-export function joinedIn(view: FleetView, context: Pick<PlacementContext, 'isOut' | 'inFlight'>): readonly Candidate[] {
-  const joined: Candidate[] = []
+export function joinedIn(
+  view: FleetView,
+  context: Pick<PlacementContext, 'isOut' | 'inFlight'>,
+): readonly PlacementCandidate[] {
+  const joined: PlacementCandidate[] = []
   for (const [member, { row }] of view.members.newest) {
     const session = sessionOf(view, member)
     if (row === undefined || session === undefined || !row.isJoined || row.isDraining || context.isOut(member)) continue
@@ -96,12 +99,12 @@ export function joinedIn(view: FleetView, context: Pick<PlacementContext, 'isOut
   return joined
 }
 
-function eligibleIn(view: FleetView, context: PlacementContext): readonly Candidate[] {
+function eligibleIn(view: FleetView, context: PlacementContext): readonly PlacementCandidate[] {
   const joined = joinedIn(view, context)
   const unsaturated = joined.filter(({ row }) => !row.isSaturated)
   if (unsaturated.length > 0) return unsaturated
   const withRoom = joined.filter(({ member }) => !isAtCeiling(loadOf(view, member)))
-  const utilisation = ({ member }: Candidate): number => utilisationOf(loadOf(view, member))
+  const utilisation = ({ member }: PlacementCandidate): number => utilisationOf(loadOf(view, member))
   const min = withRoom.reduce((least, one) => Math.min(least, utilisation(one)), Number.POSITIVE_INFINITY)
   return withRoom.filter((one) => utilisation(one) < min + minLoadGap)
 }
@@ -109,7 +112,11 @@ function eligibleIn(view: FleetView, context: PlacementContext): readonly Candid
 // During a deploy or rollback, narrows the candidates to members that run the same program version as the newest
 // member. The others are about to stop, so an entity placed on them would have to move again. Members with more
 // entities per weight than the mean are left out, because otherwise the first new pod would get every entity.
-function preferredVersion(view: FleetView, eligible: readonly Candidate[], wallNow: number): readonly Candidate[] {
+function preferredVersion(
+  view: FleetView,
+  eligible: readonly PlacementCandidate[],
+  wallNow: number,
+): readonly PlacementCandidate[] {
   const newest = highest(eligible, ({ session }) => Number(session))
   if (newest === undefined || wallNow - (view.joinedAt.get(newest.member) ?? 0) > longestDeployMs) return eligible
   const ofVersion = eligible.filter(({ row }) => row.programVersion === newest.row.programVersion)
@@ -120,12 +127,12 @@ function preferredVersion(view: FleetView, eligible: readonly Candidate[], wallN
   return preferred.length > 0 ? preferred : eligible
 }
 
-function shareOf({ entities, row }: Candidate): number {
+function shareOf({ entities, row }: PlacementCandidate): number {
   return entities / row.weight
 }
 
 /** Returns the candidate with the highest score. Ties go to the lowest member id, so that all processes agree. */
-export function highest<T extends Pick<Candidate, 'member'>>(
+export function highest<T extends Pick<PlacementCandidate, 'member'>>(
   candidates: readonly T[],
   scoreOf: (candidate: T) => number,
 ): T | undefined {
@@ -143,7 +150,7 @@ export function highest<T extends Pick<Candidate, 'member'>>(
 
 const memberHashes = new WeakMap<MemberRow, number>()
 
-function memberHashOf({ member, row }: Candidate): number {
+function memberHashOf({ member, row }: PlacementCandidate): number {
   const hash = memberHashes.get(row) ?? hashOf(member)
   memberHashes.set(row, hash)
   return hash

@@ -4,17 +4,17 @@ import type { MemberId } from '../../format/names.js'
 import { afterMove, canBeRelieved, type EntityLoad, type LoadMove, movesFor } from './moves.js'
 import { tickMs } from './saturation.js'
 import {
+  type LoadSurvey,
   type Motive,
   motives,
   type Standing,
-  type Survey,
   settlingMs,
   shouldGive,
   targetsFor,
   ticksPerTurn,
 } from './survey.js'
 
-export interface Source {
+export interface MoveSource {
   readonly member: MemberId
   /** Returns the member's movable entities, busiest first. Called only if the member should give some away. */
   entities(): readonly EntityLoad[]
@@ -23,7 +23,7 @@ export interface Source {
 }
 
 /** The moves planned at one tick (every 5 s), and the state that the next tick needs. */
-export interface Plan {
+export interface MovePlan {
   readonly moves: readonly LoadMove[]
   /** Moves of earlier ticks. Published loads lag behind them, so the planner adjusts the loads by these moves. */
   readonly earlierMoves: readonly LoadMove[]
@@ -36,9 +36,9 @@ export interface Plan {
   readonly unsettledMs: number
 }
 
-const ticksNeeded: Plan['streaks'] = { relief: 1, spread: 6, bytes: 3, entities: 3 }
+const ticksNeeded: MovePlan['streaks'] = { relief: 1, spread: 6, bytes: 3, entities: 3 }
 
-export const emptyPlan: Plan = {
+export const emptyPlan: MovePlan = {
   moves: [],
   earlierMoves: [],
   stranded: undefined,
@@ -48,9 +48,9 @@ export const emptyPlan: Plan = {
 }
 
 /** The dry run passes this as the previous plan, so that moves are planned at once instead of after several ticks. */
-export const duePlan: Plan = { ...emptyPlan, streaks: ticksNeeded }
+export const duePlan: MovePlan = { ...emptyPlan, streaks: ticksNeeded }
 
-export function nextPlan(last: Plan, survey: Survey, source: Source): Plan {
+export function nextPlan(last: MovePlan, survey: LoadSurvey, source: MoveSource): MovePlan {
   const own = survey.members.get(source.member)
   if (own === undefined) return emptyPlan
   const members = survey.members.size
@@ -77,7 +77,7 @@ export function nextPlan(last: Plan, survey: Survey, source: Source): Plan {
 
 // Returns the busiest entity of a saturated member if no other member has room for any of its busy entities. Returns
 // undefined if all its entities are idle, because the load then has another cause, such as shards.
-function strandedOf(survey: Survey, own: Standing, entities: readonly EntityLoad[]): EntityName | undefined {
+function strandedOf(survey: LoadSurvey, own: Standing, entities: readonly EntityLoad[]): EntityName | undefined {
   const [hottest] = entities
   return hottest === undefined || hottest.load === 0 || canBeRelieved(survey, own, entities)
     ? undefined

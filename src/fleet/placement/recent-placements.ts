@@ -5,7 +5,7 @@
 import type { EntityName } from '../../format/fleet/names.js'
 import type { MemberId } from '../../format/names.js'
 import { type FleetView, ownerOf } from '../log/fleet-view.js'
-import { type Candidate, type PlacementContext, placed } from './placement.js'
+import { type PlacementCandidate, type PlacementContext, placed } from './placement.js'
 
 /** A choice is forgotten if the log still shows no owner for the entity after this long. */
 const longestClaimMs = 5_000
@@ -16,7 +16,7 @@ export class RecentPlacements {
   readonly #inFlight = new Map<MemberId, number>()
 
   /** Chooses a member for a vacant entity. A recent choice is repeated, so that two members do not both claim it. */
-  place(view: FleetView, entity: EntityName, context: PlacementContext): Candidate | undefined {
+  place(view: FleetView, entity: EntityName, context: PlacementContext): PlacementCandidate | undefined {
     if (context.policy !== 'count') return placed(view, entity, context)
     for (const [name, { at }] of this.#choices) {
       if (ownerOf(view, name) === undefined && Math.abs(context.wallNow - at) < longestClaimMs) break

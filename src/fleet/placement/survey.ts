@@ -26,7 +26,7 @@ export interface Standing {
 /** The fleet's bytes per second and number of entities, per unit of weight. */
 export type Means = Readonly<Record<Measure, number>>
 
-export interface Survey {
+export interface LoadSurvey {
   readonly wallNow: number
   readonly members: ReadonlyMap<MemberId, Standing>
   readonly means: Means
@@ -51,7 +51,7 @@ const floors: Means = { bytes: minByteGap, entities: 500 }
  */
 export const ticksPerTurn = 3
 
-export function surveyOf(view: FleetView, wallNow: number, isOut: (member: MemberId) => boolean): Survey {
+export function surveyOf(view: FleetView, wallNow: number, isOut: (member: MemberId) => boolean): LoadSurvey {
   const joined = joinedIn(view, { isOut }).toSorted((a, b) => (a.session < b.session ? -1 : 1))
   const all = joined.map(({ member, entities, row: { weight, isSaturated } }): Standing => {
     const row = loadOf(view, member)
@@ -62,7 +62,7 @@ export function surveyOf(view: FleetView, wallNow: number, isOut: (member: Membe
   const means = { bytes: sumOf('bytes') / sumOf('weight'), entities: sumOf('entities') / sumOf('weight') }
   const newest = joined.at(-1)
   const isMixed = joined.some(({ row }) => row.programVersion !== newest?.row.programVersion)
-  const sidesOf = (motive: Motive): Survey['sides'][Motive] => ({
+  const sidesOf = (motive: Motive): LoadSurvey['sides'][Motive] => ({
     sources: all.filter((one) => !one.isStranded && shouldGive(motive, one, means)),
     targets: all.filter((one) => !one.isSaturated && canTake(motive, one, means)),
   })
@@ -102,7 +102,7 @@ export function excessOf(measure: Measure, one: Standing, means: Means): number 
  * Returns the members to which `source` may hand entities now. Each receiver is assigned to one source at a time, in
  * rotation by the clock. Otherwise all busy members would pick the same idle member at once and overload it.
  */
-export function targetsFor({ sides, wallNow }: Survey, motive: Motive, source: Standing): readonly Standing[] {
+export function targetsFor({ sides, wallNow }: LoadSurvey, motive: Motive, source: Standing): readonly Standing[] {
   const { sources, targets } = sides[motive]
   const rank = sources.indexOf(source)
   if (rank < 0) return []

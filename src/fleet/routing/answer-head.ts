@@ -1,10 +1,10 @@
 /** Writes the head of the owner's answer into a response on which local middleware may have set headers too. */
 import type { IncomingMessage, OutgoingHttpHeader, ServerResponse } from 'node:http'
-import type { Exchange } from './exchange.js'
+import type { HttpExchange } from './exchange.js'
 import { answerHeaders } from './headers.js'
 
 /** The owner's headers replace local ones of the same name, but cookies and `Vary` are merged. */
-export function writeAnswerHead(answer: IncomingMessage, { request, response }: Exchange): void {
+export function writeAnswerHead(answer: IncomingMessage, { request, response }: HttpExchange): void {
   const { statusCode = 502, statusMessage = '' } = answer
   const mayHaveBody = request.method !== 'HEAD' && statusCode !== 204 && statusCode !== 304
   const isChunked = mayHaveBody && request.httpVersion === '1.1' && answer.headers['content-length'] === undefined

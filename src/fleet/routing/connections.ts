@@ -3,7 +3,7 @@ import type { ClientRequest, RequestOptions } from 'node:http'
 import http from 'node:http'
 import https from 'node:https'
 import { isIP, type Socket } from 'node:net'
-import type { Exchange } from './exchange.js'
+import type { HttpExchange } from './exchange.js'
 
 // `timeout` limits how long connecting may take, and how long a pooled connection may stay idle. A request sent while
 // the server closes an idle connection would fail with an unknown outcome and could not be retried, so this side closes
@@ -58,7 +58,7 @@ function readBeforeFailing(socket: Socket): void {
  * Lets the connection of a forwarded request stay idle for `extraMs` beyond the server's `keepAliveTimeout`. After a
  * blocked event loop, Node runs that timer before it reads, and so would cut off a request that has arrived meanwhile.
  */
-export function extendKeepAlive({ request: { socket }, response }: Exchange, extraMs: number): void {
+export function extendKeepAlive({ request: { socket }, response }: HttpExchange, extraMs: number): void {
   const whileBusy = socket.timeout
   // The server's own `finish` listener runs first, and starts the timer if the connection stays open.
   response.once('finish', () => {

@@ -7,7 +7,7 @@ import type { Placement } from '../placement/placement.js'
 import type { RecentPlacements } from '../placement/recent-placements.js'
 import { originOf, type Trail } from './trail.js'
 
-export interface Target {
+export interface MemberTarget {
   readonly kind: 'member'
   readonly member: MemberId
   readonly session: bigint
@@ -35,7 +35,7 @@ export function unserved(why: string): Unserved {
   return { kind: 'unserved', why }
 }
 
-export function destinationOf(view: FleetView, entity: EntityName, context: RouteContext): Target | Unserved {
+export function destinationOf(view: FleetView, entity: EntityName, context: RouteContext): MemberTarget | Unserved {
   const owner = ownerOf(view, entity)
   if (owner === undefined) return placeOf(view, entity, context)
   const { member, session } = owner
@@ -47,7 +47,7 @@ export function destinationOf(view: FleetView, entity: EntityName, context: Rout
   return unserved(url === undefined ? 'its owner has joined without an address' : 'its owner cannot be reached')
 }
 
-function placeOf(view: FleetView, entity: EntityName, context: RouteContext): Target | Unserved {
+function placeOf(view: FleetView, entity: EntityName, context: RouteContext): MemberTarget | Unserved {
   const { self, policy, trail, tried, wallNow } = context
   const isReported = (member: MemberId): boolean =>
     member !== self && trail.unreachable.some((origin) => origin === urlOf(view, member)?.origin)

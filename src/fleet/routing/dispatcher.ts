@@ -4,11 +4,11 @@
  */
 
 type Callback = (...args: unknown[]) => unknown
-type Handler = Record<string, Callback | undefined>
+type DispatchHandler = Record<string, Callback | undefined>
 
 interface Dispatcher {
   readonly isMockActive?: boolean | undefined
-  dispatch(options: object, handler: Handler): boolean
+  dispatch(options: object, handler: DispatchHandler): boolean
 }
 
 // `fetch` repeats a request that is answered with 421, even a POST. So it is shown another status.
@@ -39,7 +39,7 @@ export class WatchingDispatcher implements Dispatcher {
     return this.#progress === 'connecting' && this.isMockActive !== true
   }
 
-  dispatch(options: object, handler: Handler): boolean {
+  dispatch(options: object, handler: DispatchHandler): boolean {
     if (this.#progress === 'unused') this.#progress = 'connecting'
     // undici has two generations of handlers, with other names and a global dispatcher for each.
     const isSecond = handler.onRequestStart !== undefined
@@ -71,7 +71,7 @@ function globalDispatcher(generation: 1 | 2): Dispatcher | undefined {
   return Reflect.get(globalThis, Symbol.for(`undici.globalDispatcher.${generation}`))
 }
 
-function before(handler: Handler, name: string, look: (args: unknown[]) => void): void {
+function before(handler: DispatchHandler, name: string, look: (args: unknown[]) => void): void {
   const original = handler[name]
   handler[name] = (...args) => {
     look(args)

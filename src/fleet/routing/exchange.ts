@@ -3,7 +3,7 @@ import type { IncomingMessage, OutgoingHttpHeaders, ServerResponse } from 'node:
 import type { Socket } from 'node:net'
 import { whenAborted } from '../../base/linked-signal.js'
 
-export interface Exchange {
+export interface HttpExchange {
   readonly request: IncomingMessage
   readonly response: ServerResponse
 }
@@ -14,12 +14,12 @@ export function sentUrl(request: IncomingMessage & { readonly originalUrl?: stri
 }
 
 /** Whether the client has disconnected, or other code, such as a server timeout, has already responded. */
-export function isOver({ request, response }: Exchange): boolean {
+export function isOver({ request, response }: HttpExchange): boolean {
   return response.destroyed || response.writableEnded || request.socket.destroyed
 }
 
 /** Calls `callback`, possibly twice, when the response or connection closes. The exchange must not be over yet. */
-export function whenOver({ request, response }: Exchange, callback: () => void): void {
+export function whenOver({ request, response }: HttpExchange, callback: () => void): void {
   response.once('close', callback)
   // With HTTP pipelining, a response has no socket until the earlier responses on its connection are sent. Until then
   // it emits no `close` when the client disconnects, so listen to the request's socket as well.
@@ -39,7 +39,12 @@ export function closingOf(socket: Socket): AbortSignal {
 }
 
 /** Sends a plain-text response. If headers were already sent, it cuts the connection so the client sees a failure. */
-export function reply(exchange: Exchange, status: number, sentence: string, headers: OutgoingHttpHeaders = {}): void {
+export function reply(
+  exchange: HttpExchange,
+  status: number,
+  sentence: string,
+  headers: OutgoingHttpHeaders = {},
+): void {
   const { response } = exchange
   if (isOver(exchange)) return
   if (response.headersSent) response.destroy()
@@ -59,7 +64,7 @@ export function hasBrokenOff(response: ServerResponse): boolean {
   return broken.has(response) && response.statusCode === 502
 }
 
-export function replyBroken(exchange: Exchange): void {
+export function replyBroken(exchange: HttpExchange): void {
   broken.add(exchange.response)
   reply(exchange, 502, 'The owner broke off. It is unknown whether the request took effect.')
 }

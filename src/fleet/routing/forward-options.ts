@@ -4,7 +4,7 @@ import { type IncomingHttpHeaders, type OutgoingHttpHeaders, validateHeaderName,
 import { coordinationError } from '../../base/errors.js'
 import { optionChecker } from '../../base/option-checks.js'
 import { aBoolean, unchecked } from '../../base/option-rules.js'
-import type { Fields } from './headers.js'
+import type { HeaderFields } from './headers.js'
 
 /** Options of `Fleet.forward`. */
 export interface ForwardOptions {
@@ -34,25 +34,25 @@ const checkForward = optionChecker<ForwardOptions>('fleet.forward', {
 const checkUpgrade = optionChecker<ForwardUpgradeOptions>('fleet.forwardUpgrade', { headers: unchecked })
 
 /** @throws `CONFIG` */
-export function forwardSettingsOf(options: ForwardOptions): { redirect: boolean; given: Fields | undefined } {
+export function forwardSettingsOf(options: ForwardOptions): { redirect: boolean; given: HeaderFields | undefined } {
   checkForward(options)
   const { redirect = false, headers } = options
   return { redirect, given: headers === undefined ? undefined : givenFields(headers) }
 }
 
 /** @throws `CONFIG` */
-export function upgradeSettingsOf(options: ForwardUpgradeOptions): { given: Fields | undefined } {
+export function upgradeSettingsOf(options: ForwardUpgradeOptions): { given: HeaderFields | undefined } {
   checkUpgrade(options)
   return { given: options.headers === undefined ? undefined : givenFields(options.headers) }
 }
 
 // The errors do not show values, because headers hold credentials.
-function givenFields(headers: unknown): Fields {
+function givenFields(headers: unknown): HeaderFields {
   if (typeof headers !== 'object' || headers === null || Symbol.iterator in headers) {
     const message = 'headers is not a plain object, wanted names with their values, such as request.headers'
     throw coordinationError('CONFIG', message, { option: 'headers' })
   }
-  const fields: Fields = new Map()
+  const fields: HeaderFields = new Map()
   for (const [name, value] of Object.entries(headers)) {
     const values: unknown[] = value === undefined ? [] : [value].flat()
     if (!values.every((line) => isValid(name, line))) {

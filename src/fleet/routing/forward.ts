@@ -4,7 +4,7 @@ import { coordinationError, isCoordinationError } from '../../base/errors.js'
 import type { Runtime } from '../../base/runtime.js'
 import { type EntityName, type FleetName, parseEntityName } from '../../format/fleet/names.js'
 import { extendKeepAlive } from './connections.js'
-import { type Exchange, isOver, reply, sentUrl, whenOver } from './exchange.js'
+import { type HttpExchange, isOver, reply, sentUrl, whenOver } from './exchange.js'
 import { type ForwardOptions, forwardSettingsOf } from './forward-options.js'
 import { changedHeaders } from './headers.js'
 import { parsedBodyOf } from './parsed-body.js'
@@ -33,13 +33,13 @@ export interface Forwarder {
 }
 
 /** What differs between a request and an upgrade on their way to the owner. */
-export interface Passage extends Outgoing {
+export interface Forwarding extends Outgoing {
   readonly redirect: boolean
   /** Called if this process is the owner. It must close the hold once the caller is served. */
   keep(hold: Hold): void
 }
 
-type Outcome = 'let-in' | 'answered'
+type ForwardOutcome = 'let-in' | 'answered'
 
 /** If opening the entity fails with one of these codes, `forward` routes again or replies 503. Others are rethrown. */
 const passingCodes = new Set([
@@ -58,7 +58,7 @@ const passingCodes = new Set([
 export async function forward(
   forwarder: Forwarder,
   name: string,
-  exchange: Exchange,
+  exchange: HttpExchange,
   options: ForwardOptions,
 ): Promise<boolean> {
   // All checks run even if nothing is forwarded, so that a mistake shows in development with a single process.
@@ -74,8 +74,8 @@ export async function forward(
 export async function route(
   forwarder: Forwarder,
   name: string,
-  exchange: Exchange,
-  passage: Passage,
+  exchange: HttpExchange,
+  passage: Forwarding,
 ): Promise<boolean> {
   const { redirect, given } = passage
   const entity = entityOrRefusal(forwarder.fleet, name, exchange)
@@ -87,7 +87,7 @@ export async function route(
   // redirect would go back to the original client, which may be unable to reach the members directly.
   const mayRedirect = redirect && url.startsWith('/') && headers[routeField] === undefined
   try {
-    const delivery = await forwarder.router.deliver<Outcome>(entity, trailOf(url, headers), {
+    const delivery = await forwarder.router.deliver<ForwardOutcome>(entity, trailOf(url, headers), {
       here: () => letIn(forwarder, entity, exchange, passage),
       there: async (hop) => {
         if (mayRedirect) redirectTo(hop, url, exchange)
@@ -107,9 +107,9 @@ export async function route(
 async function letIn(
   forwarder: Forwarder,
   entity: EntityName,
-  exchange: Exchange,
-  passage: Passage,
-): Promise<Outcome | undefined> {
+  exchange: HttpExchange,
+  passage: Forwarding,
+): Promise<ForwardOutcome | undefined> {
   try {
     const hold = await forwarder.hold(entity)
     if (hold === undefined) return undefined
@@ -125,7 +125,7 @@ async function letIn(
   }
 }
 
-function checkForChanges(forwarder: Forwarder, { request }: Exchange): void {
+function checkForChanges(forwarder: Forwarder, { request }: HttpExchange): void {
   const warn = forwarder.warnOfDroppedChanges
   if (warn === undefined) return
   const names = changedHeaders(request)
@@ -137,16 +137,16 @@ function checkForChanges(forwarder: Forwarder, { request }: Exchange): void {
   )
 }
 
-function redirectTo(hop: Hop, url: string, exchange: Exchange): void {
+function redirectTo(hop: Hop, url: string, exchange: HttpExchange): void {
   reply(exchange, 307, 'Another member serves the entity.', { location: hop.url.origin + withRoute(url, hop.route) })
 }
 
-function replyUnserved(exchange: Exchange, why: string): void {
+function replyUnserved(exchange: HttpExchange, why: string): void {
   reply(exchange, 503, `Nobody serves the entity now: ${why}. The request had no effect.`, { 'retry-after': '1' })
 }
 
 /** Replies 400 to an invalid entity name instead of throwing, because the name comes from the HTTP client. */
-function entityOrRefusal(fleet: FleetName, name: string, exchange: Exchange): EntityName | undefined {
+function entityOrRefusal(fleet: FleetName, name: string, exchange: HttpExchange): EntityName | undefined {
   try {
     return parseEntityName(fleet, name)
   } catch (error) {
@@ -160,7 +160,7 @@ export function checkEntity(name: unknown): void {
   if (typeof name !== 'string') throw badValueError('entity', name, 'the name of an entity, as a text')
 }
 
-function checkExchange({ request, response }: Exchange): void {
+function checkExchange({ request, response }: HttpExchange): void {
   if (request?.httpVersionMajor !== 1 || typeof response?.writeHead !== 'function') {
     const message =
       'forward takes an HTTP/1 request and its response from node:http; in Fastify they are request.raw and reply.raw'

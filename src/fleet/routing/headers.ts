@@ -4,7 +4,7 @@ import type { Hop } from './router.js'
 import { routeField, unreachableField } from './trail.js'
 
 /** Headers by their name in lower case, each with the spelling of its first line. */
-export type Fields = Map<string, { readonly name: string; readonly values: string[] }>
+export type HeaderFields = Map<string, { readonly name: string; readonly values: string[] }>
 
 /** A body that is sent in place of the request's stream. No content encoding applies to it. */
 export interface ParsedBody {
@@ -15,7 +15,7 @@ export interface ParsedBody {
 
 /** How the request for the owner differs from the caller's. */
 export interface Changes {
-  readonly given: Fields | undefined
+  readonly given: HeaderFields | undefined
   readonly body?: ParsedBody | undefined
 }
 
@@ -91,8 +91,8 @@ export function pairsOf(raw: readonly string[]): [string, string][] {
   return Array.from({ length: raw.length / 2 }, (_, index) => [raw[2 * index] ?? '', raw[2 * index + 1] ?? ''])
 }
 
-function fieldsOf(raw: readonly string[]): Fields {
-  const fields: Fields = new Map()
+function fieldsOf(raw: readonly string[]): HeaderFields {
+  const fields: HeaderFields = new Map()
   for (const [name, value] of pairsOf(raw)) {
     const key = name.toLowerCase()
     const field = fields.get(key)
@@ -102,17 +102,17 @@ function fieldsOf(raw: readonly string[]): Fields {
   return fields
 }
 
-function listedIn(fields: Fields): string[] {
+function listedIn(fields: HeaderFields): string[] {
   return fields.get('connection')?.values.flatMap((value) => value.toLowerCase().split(/\s*,\s*/)) ?? []
 }
 
-function without(fields: Fields, keys: readonly string[]): Fields {
+function without(fields: HeaderFields, keys: readonly string[]): HeaderFields {
   const rest = new Map(fields)
   for (const key of keys) rest.delete(key)
   return rest
 }
 
-function copy(from: Fields, to: Fields, keys: readonly string[]): void {
+function copy(from: HeaderFields, to: HeaderFields, keys: readonly string[]): void {
   for (const key of keys) {
     const field = from.get(key)
     if (field !== undefined) to.set(key, field)
@@ -121,7 +121,7 @@ function copy(from: Fields, to: Fields, keys: readonly string[]): void {
 
 // Node also takes a flat list, but instrumentation such as OpenTelemetry's copies the headers with `Object.assign`.
 // That turns a list into headers named 0, 1, 2, and loses `__proto__` unless it is spelled otherwise.
-function objectOf(fields: Fields): OutgoingHttpHeaders {
+function objectOf(fields: HeaderFields): OutgoingHttpHeaders {
   const headers: OutgoingHttpHeaders = {}
   for (const { name, values } of fields.values()) {
     headers[name === '__proto__' ? '__Proto__' : name] = values.length === 1 ? values[0] : [...values]

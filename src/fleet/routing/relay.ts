@@ -9,7 +9,7 @@ import type { Socket } from 'node:net'
 import { whenAborted } from '../../base/linked-signal.js'
 import { writeAnswerHead } from './answer-head.js'
 import { requestTo } from './connections.js'
-import { closingOf, type Exchange, isOver, replyBroken, sentUrl, whenOver } from './exchange.js'
+import { closingOf, type HttpExchange, isOver, replyBroken, sentUrl, whenOver } from './exchange.js'
 import { type Changes, hasBody, type ParsedBody, pairsOf, requestHeaders } from './headers.js'
 import type { Hop } from './router.js'
 
@@ -22,7 +22,7 @@ export interface Outgoing extends Changes {
 }
 
 /** True once the client got a response or disconnected. False if connecting failed: try another member then. */
-export function relay(exchange: Exchange, hop: Hop, outgoing: Outgoing): Promise<boolean> {
+export function relay(exchange: HttpExchange, hop: Hop, outgoing: Outgoing): Promise<boolean> {
   const { request, response } = exchange
   const { body, onSwitch } = outgoing
   return new Promise((resolve) => {
@@ -121,7 +121,7 @@ function passContinue(response: ServerResponse & { readonly _sent100?: boolean }
   if (!response._sent100 && !response.headersSent) response.writeContinue()
 }
 
-function passBack(answer: IncomingMessage, exchange: Exchange): void {
+function passBack(answer: IncomingMessage, exchange: HttpExchange): void {
   answer.on('error', () => replyBroken(exchange))
   try {
     writeAnswerHead(answer, exchange)

@@ -9,7 +9,7 @@ import { whenAborted } from '../../base/linked-signal.js'
 import type { Runtime, Timer } from '../../base/runtime.js'
 import { writeAnswerHead } from './answer-head.js'
 import type { CallHealth } from './call-health.js'
-import { type Exchange, isOver, reply, replyBroken } from './exchange.js'
+import { type HttpExchange, isOver, reply, replyBroken } from './exchange.js'
 import { checkEntity, type Forwarder, type Hold, route } from './forward.js'
 import { type ForwardUpgradeOptions, upgradeSettingsOf } from './forward-options.js'
 import { hasBody } from './headers.js'
@@ -86,7 +86,7 @@ function socketOf({ request, socket, head }: Upgrade): ServerSocket {
 }
 
 /** Does for a response what the server would. After `release` the socket is as the server gave it. */
-function exchangeOn(request: IncomingMessage, socket: Socket): { exchange: Exchange; release(): void } {
+function exchangeOn(request: IncomingMessage, socket: Socket): { exchange: HttpExchange; release(): void } {
   const response = new ServerResponse(request)
   const drained = (): unknown => response.emit('drain')
   const destroy = (): unknown => socket.destroy()
@@ -104,7 +104,7 @@ function exchangeOn(request: IncomingMessage, socket: Socket): { exchange: Excha
 }
 
 /** Sends the owner's 101 to the caller. False if the caller has gone or got 502. */
-function passSwitch(answer: IncomingMessage, exchange: Exchange): boolean {
+function passSwitch(answer: IncomingMessage, exchange: HttpExchange): boolean {
   if (isOver(exchange)) return false
   const { response } = exchange
   try {

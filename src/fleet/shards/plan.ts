@@ -13,7 +13,7 @@ export interface Participant {
   readonly shards: number
 }
 
-export interface Plan {
+export interface ShardPlan {
   /** The intended owner of each shard. Empty if this member's shard count differs from `inForce`. */
   readonly targets: readonly (MemberId | undefined)[]
   /** The shard count that the set runs with now. A member that passed another count to `lead` gets no shards. */
@@ -59,7 +59,7 @@ export function planOf(
   names: readonly EntityName[],
   participants: readonly Participant[],
   context: PlanContext,
-): Plan {
+): ShardPlan {
   const owners = names.map((name) => ownerOf(view, name)?.member)
   const owning = new Set(owners)
   const isAnyOwned = owners.some((owner) => owner !== undefined)

@@ -6,20 +6,20 @@ import { type EntityName, type FleetName, shardName } from '../../format/fleet/n
 import type { MemberId } from '../../format/names.js'
 import type { Membership } from '../member/membership.js'
 import { longestDeployMs } from '../placement/placement.js'
-import { isOwnedUnderOtherNumber, type Plan, participantsIn, planOf } from './plan.js'
-import type { Work } from './worker.js'
+import { isOwnedUnderOtherNumber, participantsIn, planOf, type ShardPlan } from './plan.js'
+import type { ShardWork } from './worker.js'
 
 export interface SetDefinition {
   readonly name: string
   readonly shards: readonly EntityName[]
-  readonly work: Work
+  readonly work: ShardWork
 }
 
 const maxShards = 10_000
 /** If no shard has an owner yet, a member waits this long to claim, so the first to start does not take them all. */
 export const coldStartMs = 1_000
 
-export function defineSet(fleet: FleetName, name: string, shards: number, work: Work): SetDefinition {
+export function defineSet(fleet: FleetName, name: string, shards: number, work: ShardWork): SetDefinition {
   if (!Number.isInteger(shards) || shards < 1 || shards > maxShards) {
     throw badValueError('shards', shards, `a whole number from 1 to ${maxShards}`)
   }
@@ -37,7 +37,7 @@ export class ShardSet {
   #lastJoin = { session: -1n, seenAt: 0 }
   #inForce: number | undefined
   #isStopped = false
-  #cachedPlan: Plan | undefined
+  #cachedPlan: ShardPlan | undefined
 
   constructor(definition: SetDefinition, membership: Membership, services: Services, fail: (error: unknown) => void) {
     this.definition = definition
@@ -71,12 +71,12 @@ export class ShardSet {
     this.#cachedPlan = undefined
   }
 
-  get #plan(): Plan {
+  get #plan(): ShardPlan {
     this.#cachedPlan ??= this.#makePlan()
     return this.#cachedPlan
   }
 
-  #makePlan(): Plan {
+  #makePlan(): ShardPlan {
     const membership = this.#membership
     const { name, shards } = this.definition
     const now = this.#services.runtime.monotonicNow()

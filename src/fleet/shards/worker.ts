@@ -5,7 +5,7 @@ import { sleep } from '../../base/runtime.js'
 import { backoffMs } from '../../kafka/requests/retry.js'
 import { openShard, type Shard, type ShardTerm } from './shard.js'
 
-export type Work = (shard: Shard) => Promise<void>
+export type ShardWork = (shard: Shard) => Promise<void>
 
 /** Multiplies the backoff that Kafka requests use, so that failed work restarts after 0.1 to 10 s. */
 const pauseFactor = 10
@@ -22,7 +22,7 @@ export class Worker {
   /** Calls of `work` that ended on an uncommitted batch since the last commit, however long each of them ran. */
   #failuresWithoutCommit = 0
 
-  constructor(term: Omit<ShardTerm, 'moving' | 'progressed'>, work: Work) {
+  constructor(term: Omit<ShardTerm, 'moving' | 'progressed'>, work: ShardWork) {
     const misused = (error: Error): void => {
       term.misused(error)
       this.#moving.abort(error)
@@ -53,7 +53,7 @@ export class Worker {
     this.#moving.abort(coordinationError('CLOSED', message, {}))
   }
 
-  async #run(work: Work): Promise<void> {
+  async #run(work: ShardWork): Promise<void> {
     const { ownership, moving, reading } = this.#term
     const { runtime, diagnostics } = reading.services
     const { signal, unlink } = linkedSignal([ownership.signal, moving])
@@ -77,7 +77,7 @@ export class Worker {
     unlink()
   }
 
-  async #call(work: Work): Promise<{ readonly err: unknown } | undefined> {
+  async #call(work: ShardWork): Promise<{ readonly err: unknown } | undefined> {
     const opened = openShard(this.#term)
     try {
       await work(opened.shard)

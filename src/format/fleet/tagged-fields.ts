@@ -89,7 +89,7 @@ export function checkedInteger(option: string, value: number, min: number, max: 
   throw coordinationError('CONFIG', message, { option })
 }
 
-export type FieldReader<T> = (reader: ByteReader, name: string) => T
+export type ReadField<T> = (reader: ByteReader, name: string) => T
 
 /** The fields of a row by name. Each reader stands at the size of its field and ends with the field. */
 export type TaggedFields<Name extends string> = ReadonlyMap<Name, ByteReader>
@@ -124,7 +124,7 @@ export function readTaggedFields<Name extends string>(
 export function stringOf<Name extends string, T>(
   fields: TaggedFields<Name>,
   name: Name,
-  read: FieldReader<T>,
+  read: ReadField<T>,
 ): T | undefined {
   const reader = fields.get(name)
   return reader && read(reader, name)
@@ -139,7 +139,7 @@ export function textOf<Name extends string>(fields: TaggedFields<Name>, name: Na
 export function contentOf<Name extends string, T>(
   fields: TaggedFields<Name>,
   name: Name,
-  read: FieldReader<T>,
+  read: ReadField<T>,
 ): T | undefined {
   const reader = fields.get(name)
   if (reader === undefined) return undefined
@@ -155,7 +155,7 @@ export function flagOf<Name extends string>(fields: TaggedFields<Name>, name: Na
 }
 
 /** Reads a number and refuses one below `least`. */
-export function atLeast<T extends number | bigint>(min: T, read: FieldReader<T>): FieldReader<T> {
+export function atLeast<T extends number | bigint>(min: T, read: ReadField<T>): ReadField<T> {
   return (reader, name) => {
     const start = reader.offset
     const value = read(reader, name)

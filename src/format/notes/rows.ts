@@ -31,17 +31,17 @@ import {
 import { type MemberId, memberBytes, readMember } from '../names.js'
 import { formatVersion, readVersion } from '../version.js'
 
-export interface Author {
+export interface NoteAuthor {
   readonly memberId: MemberId
   readonly term: bigint
 }
 
-export interface NoteRow extends Author {
+export interface NoteRow extends NoteAuthor {
   readonly text: string
 }
 
 /** The next due time of the author's schedule. */
-export interface DueRow extends Author {
+export interface DueRow extends NoteAuthor {
   /** Milliseconds since 1970 by the broker's clock, as all times of a run. */
   readonly dueAt: number
 }
@@ -144,7 +144,7 @@ export function decodeRunRow(bytes: Uint8Array): RunRow {
 }
 
 function encodeRow(
-  author: Author,
+  author: NoteAuthor,
   body: readonly Uint8Array[],
   tagged: readonly (Uint8Array | undefined)[],
 ): Uint8Array {
@@ -156,7 +156,7 @@ function encodeRow(
   return writer.bytes
 }
 
-function readAuthor(reader: ByteReader): Author {
+function readAuthor(reader: ByteReader): NoteAuthor {
   readVersion(reader)
   return { memberId: readMember(reader, 'member'), term: atLeast<bigint>(0n, readInt64)(reader, 'term') }
 }

@@ -5,6 +5,8 @@
  * those records too, whatever their epoch. So the partition's leader is asked before the first write of an epoch, and
  * after an abort. A write that follows a commit costs no request: whatever that commit left open was acknowledged.
  */
+
+import type { TopicPartition } from './at-leader.js'
 import { nextSequence } from './batches.js'
 import type { Cluster } from './cluster.js'
 import type { ActiveProducer, Node } from './connection.js'
@@ -13,11 +15,6 @@ import { checkRetriable, OperatingFailure } from './failures.js'
 import type { ProducerPair } from './mint.js'
 import { retry } from './retry.js'
 import { Survey } from './survey.js'
-
-interface Place {
-  readonly topic: string
-  readonly partition: number
-}
 
 /** How far a producer has written in a partition. */
 export interface WritePosition extends ProducerPair {
@@ -34,7 +31,7 @@ export interface LostMarkersOptions {
   /** Whether a write to the topic is checked. `isGuarded` tells guarded records from rows that the library appends. */
   covers(topic: string, isGuarded: boolean): boolean
   /** Called for open records whose outcome is unknown. They are aborted next. */
-  found(place: Place, firstOffset: bigint): void
+  found(place: TopicPartition, firstOffset: bigint): void
 }
 
 export class LostMarkers {
@@ -45,7 +42,7 @@ export class LostMarkers {
   }
 
   /** Whether the partition may hold open records that no commit has covered. */
-  isInDoubt({ topic, partition }: Place, isGuarded: boolean, sequence: number): boolean {
+  isInDoubt({ topic, partition }: TopicPartition, isGuarded: boolean, sequence: number): boolean {
     const { covers, pair, lastCommits } = this.#options
     return covers(topic, isGuarded) && !isAt(lastCommits.get(`${topic}-${partition}`), pair, sequence)
   }
@@ -66,7 +63,7 @@ export class LostMarkers {
    *
    * @throws OperatingFailure if a leader has not answered by the deadline.
    */
-  async areFoundIn(places: readonly Place[], deadline: Deadline): Promise<boolean> {
+  async areFoundIn(places: readonly TopicPartition[], deadline: Deadline): Promise<boolean> {
     const { cluster, lastCommits, found } = this.#options
     let isFound = false
     for (const topic of new Set(places.map((place) => place.topic))) {

@@ -6,7 +6,7 @@
  */
 import type { Coordinators } from './coordinator.js'
 import type { Deadline } from './deadline.js'
-import { type Minting, mintExpecting, type ProducerPair, type Turn } from './mint.js'
+import { type Minting, type MintTurn, mintExpecting, type ProducerPair } from './mint.js'
 
 export type Minted =
   | { readonly kind: 'minted'; readonly pair: ProducerPair }
@@ -23,7 +23,7 @@ export type Minted =
  */
 export async function mintTwice(
   { coordinators, minting }: { readonly coordinators: Coordinators; readonly minting: Minting },
-  turn: Turn,
+  turn: MintTurn,
   role: string,
   transactionTimeoutMs: number,
   deadline: Deadline,

@@ -13,7 +13,7 @@ import { type Deadline, type Waiting, waitWithin } from './deadline.js'
 import { dispositionOf, refusalError } from './error-table.js'
 import { OperatingFailure, throwIfPermanent } from './failures.js'
 import { retry } from './retry.js'
-import { type Described, settleUnknownIds } from './unknown-ids.js'
+import { type DescribedIds, settleUnknownIds } from './unknown-ids.js'
 
 /** A producer id with its epoch, as InitProducerId answers them. */
 export interface ProducerPair {
@@ -46,7 +46,7 @@ export type TurnPriority = 'seal' | 'challenge'
 /** The operation that `UNAUTHORIZED` names if the caller has no permission on the id. WRITE includes DESCRIBE. */
 type NeededPermission = 'Describe' | 'Write'
 
-interface Waiter {
+interface TurnWaiter {
   readonly priority: TurnPriority
   readonly turn: Waiting<void>
   readonly prepare: () => void
@@ -54,7 +54,7 @@ interface Waiter {
 
 interface TurnQueue {
   taken: boolean
-  readonly waiting: Waiter[]
+  readonly waiting: TurnWaiter[]
   fastestLookupMs: number | undefined
 }
 
@@ -91,13 +91,13 @@ export class Minting {
     deadline: Deadline,
     prepare: () => void = () => {},
     permission: NeededPermission = 'Write',
-  ): Promise<Turn> {
+  ): Promise<MintTurn> {
     const node = await this.#coordinatorOf(role, permission, deadline)
     deadline.signal?.throwIfAborted()
     const queue = this.#queueOf(node)
     if (queue.taken) await this.#wait(queue, priority, deadline, prepare)
     else queue.taken = true
-    return new Turn(this.#cluster, role, node, queue, () => this.#passOn(queue))
+    return new MintTurn(this.#cluster, role, node, queue, () => this.#passOn(queue))
   }
 
   /**
@@ -133,7 +133,7 @@ export class Minting {
   }
 
   async #wait(queue: TurnQueue, priority: TurnPriority, deadline: Deadline, prepare: () => void): Promise<void> {
-    const waiter: Waiter = {
+    const waiter: TurnWaiter = {
       priority,
       turn: waitWithin(
         this.#cluster.runtime,
@@ -173,7 +173,7 @@ export class LookupFailure extends OperatingFailure {
 }
 
 /** Exclusive use of a broker's `mint` channel until it is released. */
-export class Turn {
+export class MintTurn {
   readonly #cluster: ClusterParts
   readonly #role: string
   readonly #node: Node
@@ -208,7 +208,7 @@ export class Turn {
     const attempted = { operation: 'Describe', resource: `transactional id '${this.#role}'` }
     deadline.signal?.throwIfAborted()
     const sentAt = this.#cluster.runtime.monotonicNow()
-    let described: Described
+    let described: DescribedIds
     try {
       const options = { expiresAt: this.#cluster.coordinators.requestDeadline(deadline) }
       const response = await this.#cluster.connection.request(

@@ -210,11 +210,11 @@ export class Survey {
   async #coordinatorsOf(
     ids: readonly string[],
     deadline: Deadline,
-  ): Promise<{ readonly groups: FoundCoordinators['groups']; readonly failureOf: (id: string) => NoAnswer }> {
+  ): Promise<{ readonly groups: FoundCoordinators['groups']; readonly failureOf: (id: string) => NotAnswered }> {
     const { coordinators, runtime } = this.#cluster
     try {
       const { groups, refused } = await withinTime(runtime, coordinators.findAll(ids, deadline), deadline)
-      const failureOf = (id: string): NoAnswer => {
+      const failureOf = (id: string): NotAnswered => {
         const error = refused.get(id)
         if (error !== undefined) return outcomeOf(error, deadline)
         return { kind: 'unanswered', reason: 'its coordinator could not be found' }
@@ -264,7 +264,7 @@ export class Survey {
     deadline: Deadline,
   ): Promise<Asked<ApiResponse<A>>> {
     const { connection, runtime, requestTimeoutMs } = this.#cluster
-    let last: NoAnswer = { kind: 'unanswered', reason: 'it came too late to be asked' }
+    let last: NotAnswered = { kind: 'unanswered', reason: 'it came too late to be asked' }
     for (let attempt = 0; attempt < maxAttempts && !isPast(runtime, deadline); attempt++) {
       deadline.signal?.throwIfAborted()
       try {
@@ -290,7 +290,7 @@ export class Survey {
     return last
   }
 
-  #noted(outcome: NoAnswer): NoAnswer {
+  #noted(outcome: NotAnswered): NotAnswered {
     if (outcome.kind === 'unsupported' || outcome.kind === 'refused') this.#onUnserved(outcome.reason)
     return outcome
   }
@@ -316,10 +316,10 @@ function mapAnswer<T, U>(asked: Asked<T>, convert: (value: T) => U): Asked<U> {
   return asked.kind === 'answered' ? { kind: 'answered', value: convert(asked.value) } : asked
 }
 
-type NoAnswer = Exclude<Asked<never>, { readonly kind: 'answered' }>
+type NotAnswered = Exclude<Asked<never>, { readonly kind: 'answered' }>
 
 /** Why there is no answer, by the error code; undefined where there is one. */
-function outcomeOfCode(api: ApiName, errorCode: number, attempted: Attempted): NoAnswer | undefined {
+function outcomeOfCode(api: ApiName, errorCode: number, attempted: Attempted): NotAnswered | undefined {
   const disposition = dispositionOf(api, errorCode)
   if (disposition === 'ok') return undefined
   const reason = `${api} answered ${kafkaErrorName(errorCode)}`
@@ -332,7 +332,7 @@ function outcomeOfCode(api: ApiName, errorCode: number, attempted: Attempted): N
 }
 
 /** @throws the signal's reason, `CLOSED`, and faults of this library. */
-function outcomeOf(error: unknown, { signal }: Deadline, attempted?: Attempted): NoAnswer {
+function outcomeOf(error: unknown, { signal }: Deadline, attempted?: Attempted): NotAnswered {
   if (signal?.aborted) throw signal.reason
   if (!isOperatingFailure(error) || isCoordinationError(error, 'CLOSED')) throw error
   const reason = thrownMessage(error)

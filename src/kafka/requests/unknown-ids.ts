@@ -15,7 +15,7 @@ import {
 } from './connection.js'
 import { dispositionOf, mayMeanUnknownId, unknownIdCode } from './error-table.js'
 
-export interface Described {
+export interface DescribedIds {
   readonly transactions: readonly TransactionDescription[]
   /** Monotonic ms at which DescribeTransactions was sent again, if it was. */
   readonly repeatedAt?: number
@@ -26,9 +26,9 @@ export async function settleUnknownIds(
   { connection, runtime }: { readonly connection: ClusterConnection; readonly runtime: Runtime },
   node: Node,
   channel: ChannelName,
-  { transactions }: Described,
+  { transactions }: DescribedIds,
   options: RequestOptions,
-): Promise<Described> {
+): Promise<DescribedIds> {
   const doubted = transactions.filter(({ errorCode }) => mayMeanUnknownId(errorCode))
   if (doubted.length === 0) return { transactions }
   try {

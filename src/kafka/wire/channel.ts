@@ -21,7 +21,7 @@ import {
 import { commonVersion, describeVersions, versionRemedy } from '../requests/versions.js'
 import type { KafkajsBrokerPool } from './kafkajs-internals.js'
 import { type Destination, Link } from './link.js'
-import type { Codec } from './protocol/codec.js'
+import type { ApiCodec } from './protocol/codec.js'
 import { decodePayload, encodeFrame } from './protocol/frame.js'
 
 /** One request between its call and its outcome. */
@@ -83,7 +83,7 @@ export class Channel {
 
   /** Sends a request, dialling first where there is no link. */
   request<A extends ApiName>(
-    codec: Codec<A>,
+    codec: ApiCodec<A>,
     request: ApiRequest<A>,
     { expiresAt, onlyIfIdle }: RequestOptions,
   ): Promise<ApiResponse<A>> {

@@ -26,7 +26,7 @@ import { kafkajsConfigOf } from './kafka-settings.js'
 import { brokerPoolOf, isSettings, type KafkajsBrokerPool } from './kafkajs-internals.js'
 import type { Destination } from './link.js'
 import { type DebugLog, ownBrokerPool } from './own-kafkajs.js'
-import type { Codec } from './protocol/codec.js'
+import type { ApiCodec } from './protocol/codec.js'
 import { codecs } from './protocol/codecs.js'
 
 const mintIdleCloseMs = 60_000
@@ -165,8 +165,8 @@ async function withRecords(response: ApiResponse<'Fetch'>, decoders: Decoders): 
 }
 
 /** The request's `api` is its name, which the type system cannot follow through the table. */
-function codecOf<A extends ApiName>(request: { readonly api: ApiName }): Codec<A> {
-  return codecs[request.api] as unknown as Codec<A>
+function codecOf<A extends ApiName>(request: { readonly api: ApiName }): ApiCodec<A> {
+  return codecs[request.api] as unknown as ApiCodec<A>
 }
 
 /**

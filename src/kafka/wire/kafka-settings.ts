@@ -46,12 +46,12 @@ const checkSettings = optionChecker<Pick<KafkaConfig, 'brokers' | 'ssl' | 'sasl'
   },
 )
 
-type Fields = Readonly<Record<string, unknown>>
+type GivenFields = Readonly<Record<string, unknown>>
 
 /** @throws `CONFIG`. */
 export function kafkajsConfigOf(settings: object): KafkaConfig {
   checkSettings(settings)
-  const { brokers: given, ssl, sasl } = settings as Fields
+  const { brokers: given, ssl, sasl } = settings as GivenFields
   const { clientId = 'mandate', connectionTimeout = defaultConnectionTimeoutMs }: Partial<KafkaConfig> = settings
   const { brokers, protocol } = brokersOf(given)
   const implied = protocols[protocol ?? '']
@@ -126,7 +126,7 @@ function saslOf(sasl: unknown): NonNullable<KafkaConfig['sasl']> {
   return Object.create(sasl, { authenticationProvider: { value: authenticationProvider, writable: true } })
 }
 
-function isFields(value: unknown): value is Fields {
+function isFields(value: unknown): value is GivenFields {
   return typeof value === 'object' && value !== null && !Array.isArray(value) && !ArrayBuffer.isView(value)
 }
 

@@ -7,18 +7,26 @@ import type { Follower } from '../../topics/read/follower.js'
 import type { SettledRecord } from '../../topics/read/markers.js'
 import { decoded, forgetBelow, type TakenRecord } from '../../topics/table/rows.js'
 import { type TableRules, TableView } from '../../topics/table/table-view.js'
-import { dateBy, type Entry, emptyStoreView, finishRead, rowName, type StoreView, takeStoreRecord } from './view.js'
+import {
+  dateBy,
+  emptyStoreView,
+  finishRead,
+  rowName,
+  type StoreEntry,
+  type StoreView,
+  takeStoreRecord,
+} from './view.js'
 
 /** Tells a lease store of changes in the log. Both methods are called synchronously as the records are read. */
 export interface RowListener {
   /** Called when a row may have changed. `entry` is undefined if the row was deleted or cannot be decoded. */
-  changed(name: string, entry: Entry | undefined): void
+  changed(name: string, entry: StoreEntry | undefined): void
   /** Called with a `TOPIC` error when the topic was deleted or recreated. */
   ended(error: CoordinationError): void
 }
 
 /** A row of this process whose transaction is being committed. */
-export interface OwnRow {
+export interface CommittingRow {
   readonly author: object | undefined
   /**
    * Set to the row's offset when the log shows it committed. The writer learns of its success from this field, because
@@ -29,7 +37,7 @@ export interface OwnRow {
 
 /** Applies records to the in-memory table, estimates how old the rows are, and marks those that this process wrote. */
 class StoreRules implements TableRules<StoreView, string> {
-  readonly ownRows = new Map<bigint, OwnRow>()
+  readonly ownRows = new Map<bigint, CommittingRow>()
   readonly #runtime: Runtime
   #last: SettledRecord | undefined
 
@@ -73,7 +81,7 @@ class StoreRules implements TableRules<StoreView, string> {
 
 export class StoreLog extends TableView<StoreView, string> {
   /** The rows that this process is committing, by offset, so that they are recognised when read back from the log. */
-  readonly ownRows: Map<bigint, OwnRow>
+  readonly ownRows: Map<bigint, CommittingRow>
   readonly #rules: StoreRules
 
   constructor({ runtime, diagnostics }: Services, follower: Follower, partition: number) {

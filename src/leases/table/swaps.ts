@@ -11,14 +11,14 @@ import type { Deadline } from '../../kafka/requests/deadline.js'
 import type { SettledRecord } from '../../topics/read/markers.js'
 import { Claims } from '../../topics/table/claims.js'
 import { keyText } from '../../topics/table/judge.js'
-import type { OwnRow, StoreLog } from './log.js'
+import type { CommittingRow, StoreLog } from './log.js'
 import { rowName } from './view.js'
-import type { Writer } from './writer.js'
+import type { StoreWriter } from './writer.js'
 
 /** Builds a row's value just before each attempt to send it. Null deletes the row. */
 export type ValueMaker = () => Uint8Array | null
 
-interface Swap extends OwnRow {
+interface Swap extends CommittingRow {
   readonly name: string
   readonly key: Uint8Array
   /** The offset of the row to replace; undefined if the key has no row. */
@@ -37,10 +37,10 @@ interface Burst {
 export class Swaps {
   readonly #services: Services
   readonly #log: StoreLog
-  readonly #writer: Writer
+  readonly #writer: StoreWriter
   #burst: Burst | undefined
 
-  constructor(services: Services, log: StoreLog, writer: Writer) {
+  constructor(services: Services, log: StoreLog, writer: StoreWriter) {
     this.#services = services
     this.#log = log
     this.#writer = writer

@@ -9,14 +9,14 @@ import { type Deadline, isPast } from '../../kafka/requests/deadline.js'
 import { backoffMs } from '../../kafka/requests/retry.js'
 import type { StoreLog } from './log.js'
 import { Swaps, type ValueMaker } from './swaps.js'
-import { type Entry, endOf, entriesOf, hasDoubt, rowName } from './view.js'
-import type { Writer } from './writer.js'
+import { endOf, entriesOf, hasDoubt, rowName, type StoreEntry } from './view.js'
+import type { StoreWriter } from './writer.js'
 
 /** A row that has not expired. One that cannot be decoded, say from a newer release, always counts as not expired. */
-export type LiveRow = Entry | { readonly kind: 'unreadable' }
+export type LiveRow = StoreEntry | { readonly kind: 'unreadable' }
 
 /** Returns the replacement for a row, or undefined to keep it. Called again if the row changes meanwhile. */
-export type Decision = (live: LiveRow | undefined) => ValueMaker | undefined
+export type RowDecision = (live: LiveRow | undefined) => ValueMaker | undefined
 
 export const tombstone: ValueMaker = () => null
 
@@ -26,10 +26,10 @@ const sweepMs = 60_000
 const sweptAtOnce = 500
 const maxChanges = 100_000
 
-export class Table {
+export class StoreTable {
   readonly #services: Services
   readonly #log: StoreLog
-  readonly #writer: Writer
+  readonly #writer: StoreWriter
   readonly #swaps: Swaps
   /** By `rowName`, the promise of each row's last pending change. The next change of that row waits for it. */
   readonly #turns = new Map<string, Promise<unknown>>()
@@ -40,7 +40,7 @@ export class Table {
   #sweep: Promise<void> = Promise.resolve()
   #sweepAt = Number.NEGATIVE_INFINITY
 
-  constructor(services: Services, log: StoreLog, writer: Writer) {
+  constructor(services: Services, log: StoreLog, writer: StoreWriter) {
     this.#services = services
     this.#log = log
     this.#writer = writer
@@ -66,7 +66,7 @@ export class Table {
   }
 
   /** The unexpired leases of the group named `scope`, and the unexpired nodes of the service named `scope`. */
-  liveIn(scope: string): readonly Entry[] {
+  liveIn(scope: string): readonly StoreEntry[] {
     const now = this.#services.runtime.monotonicNow()
     return [...(this.#log.view.scopes.get(scope) ?? [])].filter((entry) => now < endOf(entry))
   }
@@ -79,7 +79,7 @@ export class Table {
     key: StoreKey,
     author: object | undefined,
     deadline: Deadline,
-    decide: Decision,
+    decide: RowDecision,
   ): Promise<bigint | undefined> {
     if (this.#changes >= maxChanges) {
       throw retriableError(`${maxChanges} changes of leases wait already; try again later`)
@@ -111,7 +111,7 @@ export class Table {
     key: StoreKey,
     author: object | undefined,
     deadline: Deadline,
-    decide: Decision,
+    decide: RowDecision,
   ): Promise<bigint | undefined> {
     for (;;) {
       const value = decide(this.live(key))
@@ -160,8 +160,9 @@ export class Table {
     this.#sweepAt = runtime.monotonicNow() + sweepMs
   }
 
-  async #remove(entries: readonly Entry[], deadline: Deadline): Promise<void> {
-    const isNewest = (entry: Entry): boolean => this.#log.view.rows.newest.get(rowName(entry))?.offset === entry.offset
+  async #remove(entries: readonly StoreEntry[], deadline: Deadline): Promise<void> {
+    const isNewest = (entry: StoreEntry): boolean =>
+      this.#log.view.rows.newest.get(rowName(entry))?.offset === entry.offset
     await Promise.all(
       entries.map((entry) => this.change(entry, undefined, deadline, () => (isNewest(entry) ? tombstone : undefined))),
     )

@@ -11,22 +11,22 @@ import type { TopicSpec } from '../../kafka/requests/topic-creation.js'
 import type { Follower } from '../../topics/read/follower.js'
 import { LazyTopic } from '../../topics/table/lazy-topic.js'
 import { type RowListener, StoreLog } from './log.js'
-import { Table } from './table.js'
-import { Writer } from './writer.js'
+import { StoreTable } from './table.js'
+import { StoreWriter } from './writer.js'
 
 const tablesOfClients = new WeakMap<Services, Tables>()
 
 export class Tables {
   readonly #services: Services
-  readonly #writer: Writer
+  readonly #writer: StoreWriter
   readonly #users = new Set<RowListener>()
-  readonly #tables = new Map<number, Table>()
+  readonly #tables = new Map<number, StoreTable>()
   readonly #closed = new AbortController()
   readonly #topic: LazyTopic<Follower>
 
   private constructor(services: Services) {
     this.#services = services
-    this.#writer = new Writer(services, this.#closed.signal)
+    this.#writer = new StoreWriter(services, this.#closed.signal)
     const spec = (): TopicSpec => fleetTopicSpec(services.settings, true)
     const open = async (): Promise<Follower> => {
       const follower = await services.follow(spec(), 'fleet /leases', this.#writer.deadline())
@@ -52,7 +52,7 @@ export class Tables {
     this.#topic.current?.close()
   }
 
-  async read(scope: string, deadline: Deadline): Promise<Table> {
+  async read(scope: string, deadline: Deadline): Promise<StoreTable> {
     deadline.signal?.throwIfAborted()
     const follower = await this.#topic.create(deadline.signal)
     const partition = rolePartition(scope, fleetPartitions)
@@ -65,7 +65,7 @@ export class Tables {
     await Promise.all([...this.#tables.values()].map((table) => table.removeRowsOf(user, deadline)))
   }
 
-  #open(follower: Follower, partition: number): Table {
+  #open(follower: Follower, partition: number): StoreTable {
     const log = new StoreLog(this.#services, follower, partition)
     log.listen({
       changed: (names = []) => {
@@ -78,7 +78,7 @@ export class Tables {
         for (const user of this.#users) user.ended(error)
       },
     })
-    const table = new Table(this.#services, log, this.#writer)
+    const table = new StoreTable(this.#services, log, this.#writer)
     this.#tables.set(partition, table)
     return table
   }

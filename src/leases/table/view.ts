@@ -20,19 +20,19 @@ interface Received {
   author: object | undefined
 }
 
-export type LeaseEntry = LeaseKey & LeaseRow & Received & { readonly epoch: bigint }
-export type NodeEntry = NodeKey & NodeRow & Received
-export type Entry = LeaseEntry | NodeEntry
+export type StoreLeaseEntry = LeaseKey & LeaseRow & Received & { readonly epoch: bigint }
+export type StoreNodeEntry = NodeKey & NodeRow & Received
+export type StoreEntry = StoreLeaseEntry | StoreNodeEntry
 
 export interface StoreView {
-  readonly rows: MutableRows<string, Entry>
+  readonly rows: MutableRows<string, StoreEntry>
   /** The decoded rows, by the name of the lease group or service that they belong to. */
-  readonly scopes: Map<string, Set<Entry>>
+  readonly scopes: Map<string, Set<StoreEntry>>
   /**
    * The rows whose age is not settled, because they were written before this process began to read. Each maps to when
    * it was written according to the writer's wall clock, converted to this process's monotonic time.
    */
-  readonly undated: Map<Entry, number>
+  readonly undated: Map<StoreEntry, number>
 }
 
 export function emptyStoreView(): StoreView {
@@ -47,11 +47,11 @@ export function rowName(key: StoreKey): string {
 }
 
 /** When the row expires, in monotonic ms. */
-export function endOf({ seenAt, ttlMs }: Entry): number {
+export function endOf({ seenAt, ttlMs }: StoreEntry): number {
   return seenAt + ttlMs
 }
 
-export function entriesOf({ scopes }: StoreView): readonly Entry[] {
+export function entriesOf({ scopes }: StoreView): readonly StoreEntry[] {
   return [...scopes.values()].flatMap((entries) => [...entries])
 }
 
@@ -83,7 +83,7 @@ function entryOf(
   value: Uint8Array,
   { offset, appendTime, receivedAt }: SettledRecord,
   author: object | undefined,
-): Entry {
+): StoreEntry {
   const received = { offset, appendTime, seenAt: receivedAt, author }
   if (key.kind === 'node') return Object.assign(received, key, decodeNodeRow(value))
   const row = decodeLeaseRow(value)

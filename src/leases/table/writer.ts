@@ -15,7 +15,7 @@ import type { Deadline } from '../../kafka/requests/deadline.js'
 import { isUnknownTopic, refusalError } from '../../kafka/requests/error-table.js'
 import { OperatingFailure, transportError } from '../../kafka/requests/failures.js'
 import { abortHanging } from '../../kafka/requests/hanging.js'
-import type { TransactionLookup, Turn } from '../../kafka/requests/mint.js'
+import type { MintTurn, TransactionLookup } from '../../kafka/requests/mint.js'
 import { mintTwice } from '../../kafka/requests/mint-twice.js'
 import { type ProducerEpoch, producerEpoch, Transaction, TransactionFailure } from '../../kafka/requests/transaction.js'
 import type { SettledRecord } from '../../topics/read/markers.js'
@@ -23,7 +23,7 @@ import type { SettledRecord } from '../../topics/read/markers.js'
 /** The default of the brokers' `transaction.max.timeout.ms`. */
 const longestTransactionMs = 900_000
 
-export class Writer {
+export class StoreWriter {
   readonly transactionalId: string
   readonly #services: Services
   readonly #closed: AbortSignal
@@ -133,7 +133,7 @@ export class Writer {
   async #afterLookup<T>(
     id: string,
     deadline: Deadline,
-    act: (turn: Turn, lookup: TransactionLookup) => Promise<T>,
+    act: (turn: MintTurn, lookup: TransactionLookup) => Promise<T>,
   ): Promise<T> {
     const turn = await this.#services.minting.takeTurn(id, 'challenge', deadline)
     try {

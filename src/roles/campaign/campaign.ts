@@ -29,7 +29,7 @@ import { registrationRecord, registrationTombstone } from '../../topics/coordina
 import { stuckError } from '../stuck-transaction.js'
 import type { WonTerm } from '../term/won-term.js'
 import { supersededError } from '../term-errors.js'
-import { Challenge, type ChallengeOutcome, failedOrThrow, type Reading } from './challenge.js'
+import { Challenge, type ChallengeOutcome, type ChallengeReading, failedOrThrow } from './challenge.js'
 import { Outage } from './outage.js'
 
 /** The longest time that `acquire` or `close` waits for the tombstone of a registration. */
@@ -298,7 +298,7 @@ export class Campaign {
   }
 
   /** Writes the registration and reads the log up to it: its offset is an end that was asked for just now. */
-  async #register(): Promise<Reading> {
+  async #register(): Promise<ChallengeReading> {
     const { runtime } = this.#services
     const { memberId, incarnation } = this.#me()
     const record = registrationRecord({ role: this.#role, memberId, incarnation }, runtime)
@@ -310,7 +310,7 @@ export class Campaign {
     return { begunAt, end: { end: offset + 1n, askedAt: begunAt.monotonic }, transactionVersion: undefined }
   }
 
-  async #untilRegistered(registering: Promise<Reading>): Promise<void> {
+  async #untilRegistered(registering: Promise<ChallengeReading>): Promise<void> {
     try {
       await registering
     } catch (error) {

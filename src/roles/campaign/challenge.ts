@@ -20,7 +20,7 @@ import type { Role } from '../../format/names.js'
 import { FencingToken } from '../../format/token.js'
 import { cappedAt, type Deadline, withinTime } from '../../kafka/requests/deadline.js'
 import { isOperatingFailure } from '../../kafka/requests/failures.js'
-import { LookupFailure, type TransactionLookup, type Turn } from '../../kafka/requests/mint.js'
+import { LookupFailure, type MintTurn, type TransactionLookup } from '../../kafka/requests/mint.js'
 import { mintTwice } from '../../kafka/requests/mint-twice.js'
 import { producerEpoch, Transaction, TransactionFailure } from '../../kafka/requests/transaction.js'
 import { endTimeoutMs, renewalReserveMs, replicationTimeoutMs } from '../../options/timeouts.js'
@@ -56,7 +56,7 @@ interface Succession {
 }
 
 /** What a challenge has to know of the log before it mints. */
-export interface Reading {
+export interface ChallengeReading {
   /** Just before the reading began. */
   readonly begunAt: Instant
   readonly end: EndReached
@@ -106,10 +106,10 @@ export class Challenge {
    *
    * @throws permanent errors, and the signal's reason.
    */
-  async attempt(registering?: Promise<Reading>): Promise<ChallengeOutcome> {
+  async attempt(registering?: Promise<ChallengeReading>): Promise<ChallengeOutcome> {
     let succession: Succession | ChallengeOutcome
     try {
-      let ahead: Promise<Reading> | undefined
+      let ahead: Promise<ChallengeReading> | undefined
       const readAhead = (): void => {
         const reading = Promise.resolve(registering).then(() => this.#read(this.#turnDeadline()))
         // A reading that failed before the turn came is made again within the turn.
@@ -142,13 +142,13 @@ export class Challenge {
   }
 
   /** The reading; undefined if it fails or takes longer than a lookup stays fresh, because others wait for the turn. */
-  async #whileYoung(reading: Promise<Reading>, turn: Turn): Promise<Reading | undefined> {
+  async #whileYoung(reading: Promise<ChallengeReading>, turn: MintTurn): Promise<ChallengeReading | undefined> {
     const { runtime } = this.#services
     const { lookupMs } = freshnessLimits(turn.fastestLookupMs ?? 0, this.#policy)
     return await withinTime(runtime, reading, { expiresAt: runtime.monotonicNow() + lookupMs }).catch(() => undefined)
   }
 
-  async #read(deadline: Deadline): Promise<Reading> {
+  async #read(deadline: Deadline): Promise<ChallengeReading> {
     const begunAt = instantOf(this.#services.runtime)
     const [end, transactionVersion] = await Promise.all([
       this.#log.readToEnd(this.#role, this.#readDeadline(deadline)),
@@ -165,8 +165,8 @@ export class Challenge {
 
   /** I10: read to the end and look up, both recently enough; mint in the tick of the later answer. */
   async #mintInTurn(
-    turn: Turn,
-    inFlight: Promise<Reading | undefined>,
+    turn: MintTurn,
+    inFlight: Promise<ChallengeReading | undefined>,
     deadline: Deadline,
   ): Promise<Succession | ChallengeOutcome> {
     const { runtime } = this.#services

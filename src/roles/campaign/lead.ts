@@ -72,7 +72,9 @@ export async function leadForEver<T>(
   return undefined
 }
 
-type Settled<T> = { readonly kind: 'returned'; readonly value: T } | { readonly kind: 'threw'; readonly error: unknown }
+type SettledWork<T> =
+  | { readonly kind: 'returned'; readonly value: T }
+  | { readonly kind: 'threw'; readonly error: unknown }
 
 /** Runs the work until it settles. Once `signal` has aborted, the work has `workTimeoutMs` for that, or until `abandoned` aborts. */
 async function runWork<T>(
@@ -81,22 +83,22 @@ async function runWork<T>(
   work: (leadership: Leadership) => Promise<T>,
   signal: AbortSignal,
   abandoned: AbortSignal,
-): Promise<Settled<T | undefined>> {
+): Promise<SettledWork<T | undefined>> {
   const term = termOf(leadership)
   const onAbort = (): void => term.abortWork(signal.reason)
   if (signal.aborted) onAbort()
   signal.addEventListener('abort', onAbort, { once: true })
-  const settled: Promise<Settled<T>> = (async () => await work(leadership))().then(
-    (value): Settled<T> => ({ kind: 'returned', value }),
-    (error: unknown): Settled<T> => ({ kind: 'threw', error }),
+  const settled: Promise<SettledWork<T>> = (async () => await work(leadership))().then(
+    (value): SettledWork<T> => ({ kind: 'returned', value }),
+    (error: unknown): SettledWork<T> => ({ kind: 'threw', error }),
   )
   const waited = new AbortController()
   try {
     return await withSignal(settled, signal)
   } catch {
     const lapse = withSignal(sleep(runtime, workTimeoutMs(term.leaseMs), waited.signal), abandoned).then(
-      (): Settled<undefined> => ({ kind: 'returned', value: undefined }),
-      (): Settled<undefined> => ({ kind: 'returned', value: undefined }),
+      (): SettledWork<undefined> => ({ kind: 'returned', value: undefined }),
+      (): SettledWork<undefined> => ({ kind: 'returned', value: undefined }),
     )
     return await Promise.race([settled, lapse])
   } finally {

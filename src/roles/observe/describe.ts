@@ -19,7 +19,7 @@ import { concurrentTransactionsDelayMs } from '../../kafka/requests/retry.js'
 import type { Services } from '../../services/services.js'
 import type { CoordinationLog } from '../../topics/coordination-log.js'
 
-interface Observed {
+interface ObservedRole {
   readonly log: CoordinationLog
   readonly state: RoleState | undefined
   readonly lookup: TransactionLookup
@@ -126,7 +126,7 @@ async function observe(
   role: Role,
   deadline: Deadline,
   tokenOf: (state: RoleState | undefined) => FencingToken | undefined,
-): Promise<Observed & { readonly authority: Authority }> {
+): Promise<ObservedRole & { readonly authority: Authority }> {
   const { runtime } = services
   const giveUpAt = Math.min(deadline.expiresAt, runtime.monotonicNow() + longestMarkerWaitMs)
   try {
@@ -149,7 +149,7 @@ async function observe(
 }
 
 /** Whether the log accounts for what the lookup shows. */
-function agrees({ state, lookup }: Observed, authority: Authority): boolean {
+function agrees({ state, lookup }: ObservedRole, authority: Authority): boolean {
   if (authority === 'current') return true
   const lease = state?.lease
   // Without a lease in the log, an id that the coordinator knows may be the role's first leader, who came after the reading.
@@ -157,7 +157,7 @@ function agrees({ state, lookup }: Observed, authority: Authority): boolean {
   return lookup.producerId === lease.header.producerId && lookup.producerEpoch === lease.header.producerEpoch
 }
 
-async function observeOnce(services: Services, role: Role, deadline: Deadline): Promise<Observed> {
+async function observeOnce(services: Services, role: Role, deadline: Deadline): Promise<ObservedRole> {
   const log = await services.log(deadline)
   const [, transactionVersion] = await Promise.all([
     log.readToEnd(role, deadline),
@@ -171,7 +171,7 @@ async function observeOnce(services: Services, role: Role, deadline: Deadline): 
   return { log, state, lookup, transactionVersion }
 }
 
-function judge({ state, lookup, transactionVersion }: Observed, token: FencingToken | undefined): Authority {
+function judge({ state, lookup, transactionVersion }: ObservedRole, token: FencingToken | undefined): Authority {
   if (state === undefined || token === undefined) return 'unknown'
   return authorityOf(token, state, lookup, transactionVersion)
 }

@@ -19,7 +19,7 @@ import { attributeBits, batchLayout } from './batch-layout.js'
 import { wireCode } from './wire-codes.js'
 
 /** A batch, or the error code and the reason for which it is refused. */
-export type DecodedBatch = { readonly batch: ProducedBatch } | { readonly errorCode: number; readonly reason: string }
+export type BatchOrRefusal = { readonly batch: ProducedBatch } | { readonly errorCode: number; readonly reason: string }
 
 type Decompress = (bytes: Buffer, options: { readonly maxOutputLength: number }) => Buffer
 
@@ -35,7 +35,7 @@ const longestDecompressed = 64 * 1024 * 1024
 const maxDecompressed = 2 * longestDecompressed
 
 /** `bytes` is copied, so that a record that is kept does not keep a whole request. */
-export function decodeProduced(bytes: Buffer | null, decompressed: Decompressed = { bytes: 0 }): DecodedBatch {
+export function decodeProduced(bytes: Buffer | null, decompressed: Decompressed = { bytes: 0 }): BatchOrRefusal {
   if (bytes === null || bytes.length <= batchLayout.magicAt) return corrupt('there is no record batch')
   const magic = bytes.readInt8(batchLayout.magicAt)
   if (magic === 0 || magic === 1) {
@@ -54,7 +54,7 @@ export function decodeProduced(bytes: Buffer | null, decompressed: Decompressed 
   return readBatch(Buffer.from(bytes), decompressed)
 }
 
-function readBatch(bytes: Buffer, decompressed: Decompressed): DecodedBatch {
+function readBatch(bytes: Buffer, decompressed: Decompressed): BatchOrRefusal {
   const header = new Reader(bytes, batchLayout.checkedFrom)
   const attributes = header.int16()
   const lastOffsetDelta = header.int32()
@@ -123,10 +123,10 @@ function readBytes(reader: Reader): Uint8Array | null {
   return length === -1 ? null : reader.view(length)
 }
 
-function corrupt(reason: string): DecodedBatch {
+function corrupt(reason: string): BatchOrRefusal {
   return { errorCode: wireCode.corruptMessage, reason }
 }
 
-function invalid(reason: string): DecodedBatch {
+function invalid(reason: string): BatchOrRefusal {
   return { errorCode: wireCode.invalidRecord, reason }
 }

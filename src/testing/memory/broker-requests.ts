@@ -8,31 +8,31 @@ import type { Node } from '../../kafka/requests/connection.js'
 import type { Brokers } from './brokers.js'
 import { code } from './codes.js'
 import type { GroupCoordinators } from './group-coordinators.js'
-import type { GroupOffsets } from './group-offsets.js'
+import type { GroupOffsetStore } from './group-offsets.js'
 import { noLeader } from './partition.js'
 import { describeProducers, fetch, listOffsets, produce } from './partition-requests.js'
 import { ofEachPartition, refusalOf } from './refusal.js'
 import { seamVersions } from './seam-versions.js'
 import type { ServedName, ServedRequest, ServedResponse, ServedTable } from './served.js'
-import { absenceOf, consumerOffsetsTopic, isInternal, type Topic, type Topics } from './topics.js'
+import { absenceOf, consumerOffsetsTopic, isInternal, type MemoryTopic, type MemoryTopics } from './topics.js'
 import {
   maxTransactionTimeoutMs,
   type TransactionCoordinators,
   transactionalIdExpiryMs,
 } from './transaction-coordinators.js'
 
-export interface ClusterParts {
+export interface MemoryClusterParts {
   readonly runtime: Runtime
   readonly nodes: readonly Node[]
-  readonly topics: Topics
+  readonly topics: MemoryTopics
   readonly brokers: Brokers
   readonly coordinators: TransactionCoordinators
   readonly groups: GroupCoordinators
-  readonly groupOffsets: GroupOffsets
+  readonly groupOffsets: GroupOffsetStore
   readonly transactionVersion: number
 }
 
-type Handler<A extends ServedName> = (
+type RequestHandler<A extends ServedName> = (
   nodeId: number,
   request: ServedRequest<A>,
   version: number,
@@ -48,9 +48,9 @@ const brokerConfigs: ReadonlyMap<string, string> = new Map([
 ])
 
 export class BrokerRequests {
-  readonly #parts: ClusterParts
+  readonly #parts: MemoryClusterParts
 
-  constructor(parts: ClusterParts) {
+  constructor(parts: MemoryClusterParts) {
     this.#parts = parts
   }
 
@@ -59,7 +59,7 @@ export class BrokerRequests {
     request: ServedRequest<A>,
     version: number,
   ): Promise<ServedResponse<A>> {
-    const handle = this.#handlers[request.api] as Handler<A>
+    const handle = this.#handlers[request.api] as RequestHandler<A>
     return await handle(nodeId, request, version)
   }
 
@@ -70,7 +70,7 @@ export class BrokerRequests {
     return errorCode
   }
 
-  readonly #handlers: { readonly [A in ServedName]: Handler<A> } = {
+  readonly #handlers: { readonly [A in ServedName]: RequestHandler<A> } = {
     ApiVersions: () => ({
       errorCode: code.none,
       apis: Object.values(seamVersions).map(({ apiKey, version }) => ({ apiKey, minVersion: 0, maxVersion: version })),
@@ -219,7 +219,7 @@ export class BrokerRequests {
   }
 }
 
-function describedTopic({ topicId, partitions }: Topic): {
+function describedTopic({ topicId, partitions }: MemoryTopic): {
   topicId: string
   partitions: ServedTable['Metadata']['response']['topics'][number]['partitions']
 } {

@@ -5,7 +5,7 @@
 import type { Runtime, Timer } from '../../base/runtime.js'
 import { noLeader, type Partition, type TakeOver } from './partition.js'
 import type { ClusterTimings } from './timings.js'
-import type { Topics } from './topics.js'
+import type { MemoryTopics } from './topics.js'
 
 interface Broker {
   readonly nodeId: number
@@ -21,7 +21,7 @@ interface Broker {
 export interface BrokersOptions {
   readonly runtime: Runtime
   readonly timings: ClusterTimings
-  readonly topics: Topics
+  readonly topics: MemoryTopics
   readonly nodeIds: readonly number[]
   /** Called when a partition has a new leader, or lost its leader. */
   readonly onLeader: (partition: Partition) => void

@@ -15,7 +15,7 @@ import {
   resetCostsAnother,
 } from '../../kafka/requests/connection.js'
 import { seamVersions } from './seam-versions.js'
-import type { Outcome, ServedName, ServedRequest, ServedResponse, ServingCluster } from './served.js'
+import type { ServedName, ServedOutcome, ServedRequest, ServedResponse, ServingCluster } from './served.js'
 
 /** A request or an answer on its way through the network. */
 export interface Passage {
@@ -209,7 +209,7 @@ class Wire {
   async #serve(request: ServedRequest, onAnswer: (response: ServedResponse) => void): Promise<void> {
     const { cluster, network } = this.#options
     const { version } = seamVersions[request.api as ApiName]
-    const outcome: Outcome = await cluster.serve(this.#nodeId, request, { version, clientId: null })
+    const outcome: ServedOutcome = await cluster.serve(this.#nodeId, request, { version, clientId: null })
     if (outcome.kind === 'close') this.#break()
     if (outcome.kind !== 'answer') return
     this.#carry('toClient', request.api, this.#answers, () =>

@@ -25,14 +25,14 @@ import { type CommittedRecord, committedRecord } from './committed-record.js'
 import { MemoryLink } from './connection.js'
 import { type Fault, FaultRules, type RequestMatch, type Rule } from './fault-rules.js'
 import { GroupCoordinators } from './group-coordinators.js'
-import { type CommittedOffset, GroupOffsets } from './group-offsets.js'
+import { type CommittedOffset, GroupOffsetStore } from './group-offsets.js'
 import type { Partition, TakeOver } from './partition.js'
 import { ProducerIds } from './producer-ids.js'
 import { refusalOf } from './refusal.js'
 import { seamVersions } from './seam-versions.js'
-import type { Outcome, ServedName, ServedRequest, ServedResponse, ServingCluster, StoredBatch } from './served.js'
+import type { ServedName, ServedOutcome, ServedRequest, ServedResponse, ServingCluster, StoredBatch } from './served.js'
 import { type GivenTimings, timingsOf } from './timings.js'
-import { consumerOffsetsTopic, Topics, transactionStateTopic } from './topics.js'
+import { consumerOffsetsTopic, MemoryTopics, transactionStateTopic } from './topics.js'
 import { TransactionCoordinators } from './transaction-coordinators.js'
 import type { Pair, TransactionalState } from './transactional-id.js'
 
@@ -88,12 +88,12 @@ export class MemoryCluster implements ServingCluster {
   readonly nodes: readonly Node[]
   readonly transactionVersion: number
   readonly #runtime: Runtime
-  readonly #topics: Topics
+  readonly #topics: MemoryTopics
   readonly #brokers: Brokers
   readonly #coordinators: TransactionCoordinators
   readonly #requests: BrokerRequests
   readonly #producerIds = new ProducerIds()
-  readonly #groupOffsets = new GroupOffsets()
+  readonly #groupOffsets = new GroupOffsetStore()
   readonly #faultRules = new FaultRules()
 
   constructor(options: MemoryClusterOptions = {}) {
@@ -107,7 +107,7 @@ export class MemoryCluster implements ServingCluster {
     this.transactionVersion = options.transactionVersion ?? 2
     this.#runtime = runtime
     this.nodes = nodeIds.map((id) => ({ id, host, port: firstPort + id - 1 }))
-    this.#topics = new Topics({ runtime, timings, brokers: nodeIds })
+    this.#topics = new MemoryTopics({ runtime, timings, brokers: nodeIds })
     for (const topic of [transactionStateTopic, consumerOffsetsTopic]) {
       const configs = new Map([
         ['cleanup.policy', 'compact'],
@@ -385,8 +385,8 @@ export class MemoryCluster implements ServingCluster {
     nodeId: number,
     request: ServedRequest<A>,
     { version, clientId }: { readonly version: number; readonly clientId: string | null },
-  ): Promise<Outcome<A>> {
-    const answer = (response: ServedResponse<A>): Outcome<A> =>
+  ): Promise<ServedOutcome<A>> {
+    const answer = (response: ServedResponse<A>): ServedOutcome<A> =>
       this.accepts(nodeId) ? { kind: 'answer', response } : { kind: 'close' }
     if (!this.accepts(nodeId)) return { kind: 'close' }
     const fault = this.#faultRules.faultOf({ nodeId, request: request as ServedRequest, version, clientId })

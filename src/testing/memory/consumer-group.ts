@@ -12,7 +12,7 @@ type Joining = ServedRequest<'JoinGroup'>
 type Joined = ServedResponse<'JoinGroup'>
 type Synced = ServedResponse<'SyncGroup'>
 
-interface Member {
+interface JoinedMember {
   readonly memberId: string
   /** The member's last JoinGroup. */
   joinRequest: Joining
@@ -32,7 +32,7 @@ interface PersistedGroup {
   readonly generationId: number
   readonly protocolName: string
   readonly leaderId: string
-  readonly members: readonly Pick<Member, 'memberId' | 'joinRequest' | 'assignment'>[]
+  readonly members: readonly Pick<JoinedMember, 'memberId' | 'joinRequest' | 'assignment'>[]
 }
 
 const nothing = new Uint8Array()
@@ -41,7 +41,7 @@ const firstVersionWithIdFirst = 4
 
 export class ConsumerGroup {
   readonly #runtime: Runtime
-  readonly #members = new Map<string, Member>()
+  readonly #members = new Map<string, JoinedMember>()
   /** Member ids that were given to new clients whose second JoinGroup has not come, each with the timer that forgets it. */
   readonly #promisedIds = new Map<string, Timer>()
   #state: 'Empty' | 'PreparingRebalance' | 'CompletingRebalance' | 'Stable' = 'Empty'
@@ -202,7 +202,7 @@ export class ConsumerGroup {
     return generationId === this.#generationId ? code.none : code.illegalGeneration
   }
 
-  #memberOf(memberId: string): Member {
+  #memberOf(memberId: string): JoinedMember {
     const member = this.#members.get(memberId)
     if (member === undefined) throw new Error(`'${memberId}' is no member`)
     return member
@@ -219,7 +219,7 @@ export class ConsumerGroup {
   }
 
   /** Begins a rebalance and answers the member when the next generation begins. */
-  #joinNextGeneration(member: Member): Promise<Joined> {
+  #joinNextGeneration(member: JoinedMember): Promise<Joined> {
     member.answerJoin?.(unjoined(member.memberId, code.rebalanceInProgress))
     member.session?.cancel()
     const answer = new Promise<Joined>((resolve) => {
@@ -327,7 +327,7 @@ export class ConsumerGroup {
     return elected?.[0] ?? ''
   }
 
-  #generationFor({ memberId }: Member): Joined {
+  #generationFor({ memberId }: JoinedMember): Joined {
     const members = memberId === this.#leaderId ? [...this.#members.values()] : []
     return {
       errorCode: code.none,
@@ -343,7 +343,7 @@ export class ConsumerGroup {
   }
 
   /** Restarts the member's session timeout, unless the member waits for an answer. */
-  #restartSession(member: Member): void {
+  #restartSession(member: JoinedMember): void {
     member.session?.cancel()
     if (member.answerJoin !== undefined || member.answerSync !== undefined) return
     member.session = this.#runtime.setTimer(member.joinRequest.sessionTimeoutMs, () => this.#remove(member.memberId))
@@ -354,7 +354,7 @@ export class ConsumerGroup {
     this.#rebalance()
   }
 
-  #drop(isGone: (member: Member) => boolean): void {
+  #drop(isGone: (member: JoinedMember) => boolean): void {
     for (const member of [...this.#members.values()].filter(isGone)) {
       const { memberId, session, answerJoin, answerSync } = member
       this.#members.delete(memberId)
@@ -372,7 +372,7 @@ export class ConsumerGroup {
   }
 }
 
-function newMember(memberId: string, joinRequest: Joining): Member {
+function newMember(memberId: string, joinRequest: Joining): JoinedMember {
   return {
     memberId,
     joinRequest,

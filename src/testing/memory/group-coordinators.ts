@@ -6,18 +6,18 @@
 import type { Runtime } from '../../base/runtime.js'
 import { code } from './codes.js'
 import { ConsumerGroup } from './consumer-group.js'
-import type { GroupOffsets, StoredOffset } from './group-offsets.js'
+import type { GroupOffsetStore, StoredOffset } from './group-offsets.js'
 import { noLeader, type Partition } from './partition.js'
 import { ofEachPartition, refusalOf } from './refusal.js'
 import type { GroupMember, ServedRequest, ServedResponse } from './served.js'
 import { hashedPartition } from './string-hash.js'
-import { consumerOffsetsTopic, type Topics } from './topics.js'
+import { consumerOffsetsTopic, type MemoryTopics } from './topics.js'
 import type { TransactionCoordinators } from './transaction-coordinators.js'
 
 export interface GroupCoordinatorsOptions {
   readonly runtime: Runtime
-  readonly topics: Topics
-  readonly offsets: GroupOffsets
+  readonly topics: MemoryTopics
+  readonly offsets: GroupOffsetStore
   readonly transactions: TransactionCoordinators
 }
 

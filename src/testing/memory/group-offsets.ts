@@ -27,14 +27,14 @@ interface PendingOffsets {
   readonly offsets: readonly StoredOffset[]
 }
 
-interface Place {
+interface OrderedOffset {
   readonly committed: StoredOffset
   /** Number of the write. The latest write wins, even if an earlier one is committed after it. */
   readonly order: number
 }
 
-export class GroupOffsets {
-  readonly #committed = new Map<string, Map<string, Place>>()
+export class GroupOffsetStore {
+  readonly #committed = new Map<string, Map<string, OrderedOffset>>()
   #pending: (PendingOffsets & { readonly order: number })[] = []
   #written = 0
 
@@ -90,7 +90,7 @@ export class GroupOffsets {
   }
 
   #place(groupId: string, offsets: readonly StoredOffset[], order: number): void {
-    const places = this.#committed.get(groupId) ?? new Map<string, Place>()
+    const places = this.#committed.get(groupId) ?? new Map<string, OrderedOffset>()
     this.#committed.set(groupId, places)
     for (const committed of offsets) {
       const at = `${committed.topic} ${committed.partition}`

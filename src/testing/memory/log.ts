@@ -15,7 +15,7 @@ import {
 import type { StoredBatch, StoredRecord } from './served.js'
 
 /** What the broker adds to a batch when it appends it. */
-export interface Stamp {
+export interface AppendStamp {
   readonly leaderEpoch: number
   /** The broker's time, in milliseconds since 1970. */
   readonly wallMs: number
@@ -23,7 +23,7 @@ export interface Stamp {
   readonly logAppendTime: boolean
 }
 
-export interface Marker {
+export interface MarkerToAppend {
   readonly producerId: bigint
   readonly producerEpoch: number
   readonly control: 'commit' | 'abort'
@@ -97,7 +97,7 @@ export class PartitionLog {
   }
 
   /** Appends a batch that was judged; returns its base offset. */
-  append(batch: ProducedBatch, stamp: Stamp): bigint {
+  append(batch: ProducedBatch, stamp: AppendStamp): bigint {
     const baseOffset = this.#endOffset
     const timestamps = batch.records.map(({ timestamp }) => timestamp)
     let latest = timestamps[0] ?? -1n
@@ -128,11 +128,11 @@ export class PartitionLog {
   }
 
   /** Whether the log accepts a marker: it refuses an epoch below the producer's newest in this partition. */
-  takesMarker({ producerId, producerEpoch }: Marker): boolean {
+  takesMarker({ producerId, producerEpoch }: MarkerToAppend): boolean {
     return producerEpoch >= (this.#producers.get(producerId)?.epoch ?? -1)
   }
 
-  appendMarker(marker: Marker, stamp: Stamp): bigint {
+  appendMarker(marker: MarkerToAppend, stamp: AppendStamp): bigint {
     const baseOffset = this.#endOffset
     this.#push({
       baseOffset,

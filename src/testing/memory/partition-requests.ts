@@ -8,18 +8,16 @@ import type { ProducedBatch } from '../../kafka/requests/connection.js'
 import { code } from './codes.js'
 import { bytesOf } from './log.js'
 import { noLeader, type Partition } from './partition.js'
-import { ofEachPartition, unfetched, unlisted, unproduced } from './refusal.js'
+import { ofEachPartition, type ProducedPartition, unfetched, unlisted, unproduced } from './refusal.js'
 import type { FetchedPartition, ServedRequest, ServedResponse } from './served.js'
-import { isInternal, type Topics } from './topics.js'
+import { isInternal, type MemoryTopics } from './topics.js'
 import type { TransactionCoordinators } from './transaction-coordinators.js'
 
 export interface PartitionServices {
   readonly runtime: Runtime
-  readonly topics: Topics
+  readonly topics: MemoryTopics
   readonly coordinators: TransactionCoordinators
 }
-
-type ProducedPartition = ServedResponse<'Produce'>['topics'][number]['partitions'][number]
 
 /** From this version of Produce on, a partition that is not part of the transaction is refused with 120 (TRANSACTION_ABORTABLE). */
 const abortableProduce = 11

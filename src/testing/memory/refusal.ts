@@ -1,7 +1,7 @@
 /** Builds, for each API, the answer that refuses a request: the error code stands wherever a broker would put it. */
 import type { FetchedPartition, ServedName, ServedRequest, ServedResponse } from './served.js'
 
-type ProducedPartition = ServedResponse<'Produce'>['topics'][number]['partitions'][number]
+export type ProducedPartition = ServedResponse<'Produce'>['topics'][number]['partitions'][number]
 type ListedPartition = ServedResponse<'ListOffsets'>['topics'][number]['partitions'][number]
 type DescribedTransaction = ServedResponse<'DescribeTransactions'>['transactions'][number]
 

@@ -289,7 +289,7 @@ export type ServedRequest<A extends ServedName = ServedName> = ServedTable[A]['r
 export type ServedResponse<A extends ServedName = ServedName> = ServedTable[A]['response']
 
 /** The outcome of a request: an answer, no answer at all, or the end of its connection. */
-export type Outcome<A extends ServedName = ServedName> =
+export type ServedOutcome<A extends ServedName = ServedName> =
   | { readonly kind: 'answer'; readonly response: ServedResponse<A> }
   | { readonly kind: 'silence' }
   | { readonly kind: 'close' }
@@ -312,5 +312,5 @@ export interface ServingCluster {
     nodeId: number,
     request: ServedRequest<A>,
     context: { readonly version: number; readonly clientId: string | null },
-  ): Promise<Outcome<A>>
+  ): Promise<ServedOutcome<A>>
 }

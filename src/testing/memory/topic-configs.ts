@@ -6,7 +6,7 @@
 
 type Check = (value: string) => boolean
 
-interface Setting {
+interface TopicConfigRule {
   readonly byDefault: string
   readonly allows: Check
 }
@@ -21,7 +21,7 @@ const oneOf =
 const anything: Check = () => true
 const policies: Check = (value) => value.split(',').every((policy) => ['compact', 'delete'].includes(policy.trim()))
 
-const settings: ReadonlyMap<string, Setting> = new Map(
+const settings: ReadonlyMap<string, TopicConfigRule> = new Map(
   (
     [
       ['cleanup.policy', 'delete', policies],

@@ -4,7 +4,7 @@
 import type { Runtime } from '../../base/runtime.js'
 import type { ProducedBatch } from '../../kafka/requests/connection.js'
 import { code } from './codes.js'
-import type { Stamp } from './log.js'
+import type { AppendStamp } from './log.js'
 import { Partition } from './partition.js'
 import { noSequence } from './producer-state.js'
 import type { ClusterTimings } from './timings.js'
@@ -15,7 +15,7 @@ export const consumerOffsetsTopic = '__consumer_offsets'
 /** The controller's log: clients must not create a topic of this name. */
 const metadataLog = '__cluster_metadata'
 
-export interface Topic {
+export interface MemoryTopic {
   readonly name: string
   /** 32 hex digits; a topic that is deleted and created again gets a new id. */
   readonly topicId: string
@@ -43,9 +43,9 @@ const maxPartitions = 100_000
 const tooManyPartitions = `A cluster in memory has at most ${maxPartitions} partitions.`
 
 /** Every topic, the internal ones included. */
-export class Topics {
+export class MemoryTopics {
   readonly #options: TopicsOptions
-  readonly #topics = new Map<string, Topic>()
+  readonly #topics = new Map<string, MemoryTopic>()
   /** By node id. */
   readonly #clocksAheadMs = new Map<number, number>()
   #made = 0
@@ -54,11 +54,11 @@ export class Topics {
     this.#options = options
   }
 
-  get all(): readonly Topic[] {
+  get all(): readonly MemoryTopic[] {
     return [...this.#topics.values()]
   }
 
-  find(name: string): Topic | undefined {
+  find(name: string): MemoryTopic | undefined {
     return this.#topics.get(name)
   }
 
@@ -75,7 +75,7 @@ export class Topics {
   }
 
   /** What the broker adds to a batch that it appends to the partition now. */
-  stamp(partition: Partition): Stamp {
+  stamp(partition: Partition): AppendStamp {
     const { topic, leaderEpoch } = partition
     const aheadMs = this.#clocksAheadMs.get(partition.leaderIn(leaderEpoch)) ?? 0
     return {

@@ -5,17 +5,17 @@
  */
 import type { Runtime, Timer } from '../../base/runtime.js'
 import { code } from './codes.js'
-import type { GroupOffsets } from './group-offsets.js'
+import type { GroupOffsetStore } from './group-offsets.js'
 import { noLeader, type Partition } from './partition.js'
 import type { ProducerIds } from './producer-ids.js'
 import { undescribed } from './refusal.js'
 import type { ServedRequest, ServedResponse } from './served.js'
 import { hashedPartition } from './string-hash.js'
 import type { ClusterTimings } from './timings.js'
-import { consumerOffsetsTopic, type Topics, transactionStateTopic } from './topics.js'
+import { consumerOffsetsTopic, type MemoryTopics, transactionStateTopic } from './topics.js'
 import {
+  type CoordinatorDecision,
   completedState,
-  type Decision,
   decideEnd,
   decideEnlist,
   decideMint,
@@ -35,7 +35,7 @@ import {
 export const maxTransactionTimeoutMs = 900_000
 export const transactionalIdExpiryMs: number = 7 * 24 * 60 * 60_000
 
-interface Entry {
+interface CoordinatedId {
   readonly transactionalId: string
   state: TransactionalState
   /** Set while a new state is being persisted; other requests for the id are answered 51 meanwhile. */
@@ -48,8 +48,8 @@ interface Entry {
 export interface CoordinatorsOptions {
   readonly runtime: Runtime
   readonly timings: ClusterTimings
-  readonly topics: Topics
-  readonly groupOffsets: GroupOffsets
+  readonly topics: MemoryTopics
+  readonly groupOffsets: GroupOffsetStore
   readonly producerIds: ProducerIds
   readonly transactionVersion: number
 }
@@ -61,7 +61,7 @@ const noPair: Pair = { producerId: -1n, producerEpoch: -1 }
 
 export class TransactionCoordinators {
   readonly #options: CoordinatorsOptions
-  readonly #entries = new Map<string, Entry>()
+  readonly #entries = new Map<string, CoordinatedId>()
   /** For each partition of the state topic, the monotonic instant at which its leader has loaded it. */
   readonly #loadedAt = new Map<number, number>()
 
@@ -261,7 +261,7 @@ export class TransactionCoordinators {
     }
   }
 
-  #find(transactionalId: string): Entry | undefined {
+  #find(transactionalId: string): CoordinatedId | undefined {
     const entry = this.#entries.get(transactionalId)
     if (entry === undefined) return undefined
     const isIdle = !isUnfinished(entry.state) && entry.writing === undefined
@@ -272,7 +272,7 @@ export class TransactionCoordinators {
     return entry
   }
 
-  #make(nodeId: number, transactionalId: string, timeoutMs: number): Entry {
+  #make(nodeId: number, transactionalId: string, timeoutMs: number): CoordinatedId {
     const state = freshState(this.#options.producerIds.allocate(nodeId), timeoutMs, this.#wallNow())
     const entry = entryOf(transactionalId, state)
     this.#entries.set(transactionalId, entry)
@@ -280,8 +280,8 @@ export class TransactionCoordinators {
   }
 
   async #carryOut(
-    entry: Entry,
-    decision: Decision,
+    entry: CoordinatedId,
+    decision: CoordinatorDecision,
     write: (next: TransactionalState) => Promise<number>,
   ): Promise<number> {
     if (decision.kind === 'refuse') {
@@ -294,20 +294,20 @@ export class TransactionCoordinators {
     return decision.kind === 'answer' ? code.none : await write(decision.next)
   }
 
-  async #begin(entry: Entry, next: TransactionalState): Promise<number> {
+  async #begin(entry: CoordinatedId, next: TransactionalState): Promise<number> {
     const errorCode = await this.#write(entry, next)
     if (entry.state.state === 'Ongoing') this.#watchTimeout(entry)
     return errorCode
   }
 
-  async #prepare(entry: Entry, next: TransactionalState): Promise<number> {
+  async #prepare(entry: CoordinatedId, next: TransactionalState): Promise<number> {
     const errorCode = await this.#write(entry, next)
     if (errorCode === code.none) this.#writeMarkers(entry)
     return errorCode
   }
 
   /** Persists a state. Resolves with 0, or with the error code when the coordinator changed meanwhile. */
-  #write(entry: Entry, next: TransactionalState): Promise<number> {
+  #write(entry: CoordinatedId, next: TransactionalState): Promise<number> {
     const delayMs = this.#options.timings.stateWriteMs()
     if (delayMs <= 0) {
       entry.state = next
@@ -327,7 +327,7 @@ export class TransactionCoordinators {
     })
   }
 
-  #watchTimeout(entry: Entry): void {
+  #watchTimeout(entry: CoordinatedId): void {
     const { runtime, timings } = this.#options
     const { startedAtMs, timeoutMs } = entry.state
     const scanMs = Math.max(1, timings.timeoutScanMs())
@@ -350,7 +350,7 @@ export class TransactionCoordinators {
     })
   }
 
-  #writeMarkers(entry: Entry): void {
+  #writeMarkers(entry: CoordinatedId): void {
     const { runtime, timings } = this.#options
     entry.timeoutTimer?.cancel()
     entry.markerRound += 1
@@ -374,7 +374,7 @@ export class TransactionCoordinators {
     }
   }
 
-  #writeMarker(entry: Entry, at: EnlistedPartition, isCurrent: () => boolean, done: () => void): void {
+  #writeMarker(entry: CoordinatedId, at: EnlistedPartition, isCurrent: () => boolean, done: () => void): void {
     if (!isCurrent()) return
     const { topics, groupOffsets } = this.#options
     const partition = topics.partition(at.topic, at.partition)
@@ -409,7 +409,7 @@ export class TransactionCoordinators {
     partition.replicate()
   }
 
-  #complete(entry: Entry, isCurrent: () => boolean): void {
+  #complete(entry: CoordinatedId, isCurrent: () => boolean): void {
     if (!isCurrent() || entry.writing !== undefined) return
     void this.#write(entry, completedState(entry.state, this.#wallNow()))
   }
@@ -419,7 +419,7 @@ export class TransactionCoordinators {
   }
 }
 
-function entryOf(transactionalId: string, state: TransactionalState): Entry {
+function entryOf(transactionalId: string, state: TransactionalState): CoordinatedId {
   return { transactionalId, state, writing: undefined, markerRound: 0, timeoutTimer: undefined }
 }
 

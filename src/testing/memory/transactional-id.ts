@@ -49,7 +49,7 @@ export interface Pair {
   readonly producerEpoch: number
 }
 
-export type Decision =
+export type CoordinatorDecision =
   | { readonly kind: 'refuse'; readonly errorCode: number }
   /** Answered without a new state. */
   | { readonly kind: 'answer'; readonly pair: Pair }
@@ -104,7 +104,7 @@ export function decideMint(
     readonly transactionVersion: number
     readonly allocate: () => bigint
   },
-): Decision {
+): CoordinatorDecision {
   const { producerEpoch, lastProducerEpoch } = current
   const isExhausted = producerEpoch >= lastEpoch
   if (expected !== undefined && producerEpoch !== noEpoch && expected.producerId !== current.producerId) {
@@ -120,7 +120,7 @@ export function decideMint(
     pair: Pair,
     lastProducerEpochNow: number,
     previousProducerId: bigint = current.previousProducerId,
-  ): Decision => ({
+  ): CoordinatorDecision => ({
     kind: 'write',
     next: {
       ...current,
@@ -155,7 +155,7 @@ export function decideEnlist(
   pair: Pair,
   added: readonly EnlistedPartition[],
   nowMs: number,
-): Decision {
+): CoordinatorDecision {
   if (pair.producerId !== current.producerId) return refused(code.invalidProducerIdMapping)
   if (pair.producerEpoch !== current.producerEpoch) return refused(code.producerFenced)
   if (isPrepared(current)) return refused(code.concurrentTransactions)
@@ -188,7 +188,7 @@ export function decideEnd(
     readonly nowMs: number
     readonly allocate: () => bigint
   },
-): Decision {
+): CoordinatorDecision {
   const decision = decideEndOnVersion2(current, pair, end)
   // EndTxn 5 needs a state that records of transaction version 0 cannot hold.
   const isWritable = end.version < bumpingEndTxn || end.transactionVersion > 0 || decision.kind !== 'write'
@@ -204,7 +204,7 @@ function decideEndOnVersion2(
     readonly nowMs: number
     readonly allocate: () => bigint
   },
-): Decision {
+): CoordinatorDecision {
   const bumps = end.version >= bumpingEndTxn
   const own = { producerId: current.producerId, producerEpoch: current.producerEpoch }
   const isRetryOfRotation =
@@ -218,9 +218,9 @@ function decideEndOnVersion2(
   const isValid = bumps ? validBumpingEpoch(current, isEqual, isRetry) : isEqual
   if (!isValid) return refused(code.producerFenced)
   const wanted = end.committed ? 'PrepareCommit' : 'PrepareAbort'
-  const prepare = (): Decision => ({ kind: 'write', next: preparedState(current, wanted, bumps, end) })
+  const prepare = (): CoordinatorDecision => ({ kind: 'write', next: preparedState(current, wanted, bumps, end) })
   const invalid = refused(code.invalidTransactionState)
-  const answered: Decision = { kind: 'answer', pair: own }
+  const answered: CoordinatorDecision = { kind: 'answer', pair: own }
   switch (current.state) {
     case 'Ongoing':
       return prepare()
@@ -308,6 +308,6 @@ function preparedState(
   }
 }
 
-function refused(errorCode: number): Decision {
+function refused(errorCode: number): CoordinatorDecision {
   return { kind: 'refuse', errorCode }
 }

@@ -18,10 +18,14 @@ export interface AppendedRecord extends TopicPartition {
   readonly producerEpoch: number
 }
 
-export type Outcome = 'committed' | 'aborted'
+export type TransactionOutcome = 'committed' | 'aborted'
 
 /** @throws `UNAUTHORIZED` without READ on the topic; the signal's reason; OperatingFailure if the marker is lost, or was not read in time. */
-export async function outcomeOf(cluster: Cluster, record: AppendedRecord, deadline: Deadline): Promise<Outcome> {
+export async function outcomeOf(
+  cluster: Cluster,
+  record: AppendedRecord,
+  deadline: Deadline,
+): Promise<TransactionOutcome> {
   const { runtime } = cluster
   let position = record.offset + 1n
   for (let attempt = 0; !isPast(runtime, deadline); attempt++) {
@@ -47,7 +51,10 @@ export async function outcomeOf(cluster: Cluster, record: AppendedRecord, deadli
  * A transaction's own marker has the epoch of its records or the next one (KIP-890, or an abort by a mint). A later marker decides the
  * records of this partition too, but the transaction may have ended the other way in its other partitions.
  */
-function outcomeBy(marker: FetchedBatch, { topic, partition, offset, producerEpoch }: AppendedRecord): Outcome {
+function outcomeBy(
+  marker: FetchedBatch,
+  { topic, partition, offset, producerEpoch }: AppendedRecord,
+): TransactionOutcome {
   if (marker.producerEpoch <= producerEpoch + 1) return marker.control === 'commit' ? 'committed' : 'aborted'
   throw new OperatingFailure(`the transaction at offset ${offset} of ${topic}-${partition} has no marker of its own`)
 }

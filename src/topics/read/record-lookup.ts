@@ -22,22 +22,22 @@ export interface FoundRecord extends FetchedRecord {
   readonly markerTimestamp: number | undefined
 }
 
-interface Lookup extends Deferred<FoundRecord | undefined> {
+interface PendingLookup extends Deferred<FoundRecord | undefined> {
   readonly offset: bigint
   readonly expiresAt: number
 }
 
 interface Lookups extends TopicPartition {
   /** Those of the running pass, highest offset first. */
-  pass: Lookup[]
+  pass: PendingLookup[]
   /** Later ones wait for the next pass, so that new low offsets cannot starve high ones. */
-  later: Lookup[]
+  later: PendingLookup[]
   bytes: number
   /** Enough for the batches so far. */
   leastBytes: number
 }
 
-interface Asked {
+interface AskedPartition {
   readonly partition: ApiRequest<'Fetch'>['partitions'][number]
   readonly bytes: number
 }
@@ -54,7 +54,7 @@ export class RecordLookup {
   readonly #topic: string
   readonly #signal: AbortSignal
   readonly #running = new Map<number, Lookups>()
-  readonly #brokers = new Map<string, SharedRequests<ApiResponse<'Fetch'>, Asked>>()
+  readonly #brokers = new Map<string, SharedRequests<ApiResponse<'Fetch'>, AskedPartition>>()
 
   constructor(cluster: Cluster, topic: string, signal: AbortSignal) {
     this.#cluster = cluster
@@ -139,7 +139,7 @@ export class RecordLookup {
     lookups.bytes = Math.max(lookups.leastBytes, Math.min(Math.floor(lookups.bytes * (paysToGrow ? 2 : 0.5)), maxBytes))
   }
 
-  #requestsTo(node: Node): SharedRequests<ApiResponse<'Fetch'>, Asked> {
+  #requestsTo(node: Node): SharedRequests<ApiResponse<'Fetch'>, AskedPartition> {
     const key = `${node.id} ${node.host} ${node.port}`
     const requests =
       this.#brokers.get(key) ?? new SharedRequests(this.#cluster.runtime, (all) => this.#fetch(node, all))
@@ -147,7 +147,7 @@ export class RecordLookup {
     return requests
   }
 
-  #fetch(node: Node, all: readonly Asked[]): Promise<ApiResponse<'Fetch'>> {
+  #fetch(node: Node, all: readonly AskedPartition[]): Promise<ApiResponse<'Fetch'>> {
     const partitionMaxBytes = all.reduce((most, { bytes }) => Math.max(most, bytes), 0)
     const sizes = { maxWaitMs: 0, minBytes: 1, maxBytes: maxBytesInAll, partitionMaxBytes }
     const partitions = all.map(({ partition }) => partition)

@@ -54,7 +54,7 @@ export async function scanPartition(
   firstReads?: FirstReads,
 ): Promise<PartitionScan> {
   const { runtime } = cluster
-  const log = new Log(place.partition)
+  const log = new ScanProgress(place.partition)
   const clearedBits = new ClearedBits(cluster, place)
   const ask = <T>(request: () => Promise<T>): Promise<T> => retryRead(cluster, place, maxAttempts, deadline, request)
   let progress: FirstRead | undefined
@@ -99,7 +99,7 @@ export async function scanPartition(
   }
 }
 
-class Log {
+class ScanProgress {
   position = 0n
   end: bigint | undefined
   readonly #partition: number

@@ -65,7 +65,7 @@ interface Claim<Name, Owner> {
   givenUp: { readonly reason: unknown } | undefined
 }
 
-interface Written<Name, Owner> {
+interface WrittenClaim<Name, Owner> {
   readonly claim: Claim<Name, Owner>
   readonly record: ProducedRecord
   offset: bigint
@@ -166,7 +166,7 @@ export class Claims<Name, Owner> {
 
   /** Runs one transaction. Returns whether competing claims blocked it. */
   async #writeSome(): Promise<boolean> {
-    let written: readonly Written<Name, Owner>[] = []
+    let written: readonly WrittenClaim<Name, Owner>[] = []
     try {
       await this.#options.transact(async (transaction, deadline) => {
         this.#producerId = transaction.producerId
@@ -190,9 +190,9 @@ export class Claims<Name, Owner> {
   }
 
   /** Dequeues the next batch. Claims of owned names resolve as lost; those blocked by an open row stay queued. */
-  #takeNext(): readonly Written<Name, Owner>[] {
+  #takeNext(): readonly WrittenClaim<Name, Owner>[] {
     const openOffsets = firstOpenOffsets(this.#options.log.openRows(), this.#producerId)
-    const written: Written<Name, Owner>[] = []
+    const written: WrittenClaim<Name, Owner>[] = []
     const contested: Claim<Name, Owner>[] = []
     let bytes = 0
     let seen = 0
@@ -223,7 +223,11 @@ export class Claims<Name, Owner> {
     }
   }
 
-  async #append(written: readonly Written<Name, Owner>[], transaction: Transaction, deadline: Deadline): Promise<void> {
+  async #append(
+    written: readonly WrittenClaim<Name, Owner>[],
+    transaction: Transaction,
+    deadline: Deadline,
+  ): Promise<void> {
     if (written.length === 0) throw new Withdrawn()
     const { log, cluster } = this.#options
     const { topic, partition } = log
@@ -236,7 +240,7 @@ export class Claims<Name, Owner> {
   }
 
   /** Throws `Withdrawn` unless every claim of the transaction may be committed. */
-  #judge(written: readonly Written<Name, Owner>[]): void {
+  #judge(written: readonly WrittenClaim<Name, Owner>[]): void {
     const { log } = this.#options
     const openOffsets = firstOpenOffsets(log.openRows(), this.#producerId)
     for (const one of written) {
@@ -257,7 +261,7 @@ export class Claims<Name, Owner> {
   }
 
   /** Requeues claims after an abort, unopposed ones first, and halves the batch. Returns whether to back off. */
-  #putBack(written: readonly Written<Name, Owner>[]): boolean {
+  #putBack(written: readonly WrittenClaim<Name, Owner>[]): boolean {
     const wanted = written.filter(({ claim }) => claim.givenUp === undefined && !this.#settleIfOwned(claim))
     const passed = wanted.filter(({ objection }) => objection === undefined)
     const wasContested = written.some(({ objection }) => objection !== undefined)
@@ -268,7 +272,7 @@ export class Claims<Name, Owner> {
   }
 
   /** Settles each claim after the transaction's marker is read, since only then does the view show the outcome. */
-  async #settleOutcomes(written: readonly Written<Name, Owner>[], unknown: unknown): Promise<void> {
+  async #settleOutcomes(written: readonly WrittenClaim<Name, Owner>[], unknown: unknown): Promise<void> {
     const { log, cluster, markerWaitMs = cluster.requestTimeoutMs } = this.#options
     const expiresAt = maxOf(
       written.map(({ claim }) => claim.deadline),

@@ -4,7 +4,7 @@ import { expect, test } from 'vitest'
 import { entityLoads, type Served } from '../../../src/fleet/balance/entity-loads.js'
 import { type Measurement, nothing } from '../../../src/fleet/balance/meter.js'
 import type { EntityLoad } from '../../../src/fleet/placement/moves.js'
-import { emptyPlan, nextPlan, type Plan } from '../../../src/fleet/placement/planner.js'
+import { emptyPlan, type MovePlan, nextPlan } from '../../../src/fleet/placement/planner.js'
 import { surveyOf } from '../../../src/fleet/placement/survey.js'
 import type { EntityName } from '../../../src/format/fleet/names.js'
 import { parseMemberId } from '../../../src/format/names.js'
@@ -43,7 +43,7 @@ function loadsOf(all: readonly Activity[], facts: Partial<Measurement> = {}, row
   )
 }
 
-function planOf(loads: readonly EntityLoad[], targetLoad: number, wallNow = 120 * minute): Plan {
+function planOf(loads: readonly EntityLoad[], targetLoad: number, wallNow = 120 * minute): MovePlan {
   const view = viewOf({ a: { load: 1, isSaturated: true }, b: { load: targetLoad } })
   const survey = surveyOf(view, wallNow, () => false)
   return nextPlan(emptyPlan, survey, { member: parseMemberId('a'), entities: () => loads })

@@ -3,7 +3,7 @@ import { describe, expect, test } from 'vitest'
 import { loadOf } from '../../../src/fleet/log/fleet-view.js'
 import type { EntityLoad } from '../../../src/fleet/placement/moves.js'
 import { placed } from '../../../src/fleet/placement/placement.js'
-import type { Plan } from '../../../src/fleet/placement/planner.js'
+import type { MovePlan } from '../../../src/fleet/placement/planner.js'
 import { duePlan, emptyPlan, nextPlan } from '../../../src/fleet/placement/planner.js'
 import { saturationAfter, unsaturated } from '../../../src/fleet/placement/saturation.js'
 import { surveyOf } from '../../../src/fleet/placement/survey.js'
@@ -19,7 +19,7 @@ const saturated = { load: 0.9, isSaturated: true }
 const times = (count: number, value: number): number[] => Array.from({ length: count }, () => value)
 
 interface Circumstances {
-  readonly last?: Plan
+  readonly last?: MovePlan
   readonly now?: number
   readonly row?: EntityLoad['row']
   /** The number of the hottest entities that have `row`. */
@@ -31,7 +31,7 @@ function planOf(
   members: Members,
   loads: readonly number[],
   { last = duePlan, now = minute, row = { since: 0n }, withRow = loads.length }: Circumstances = {},
-): Plan {
+): MovePlan {
   const entities = loads.map((load, index) => ({
     entity: `e${index}` as EntityName,
     load,

@@ -5,11 +5,11 @@
 
 import type { EntityLoad } from '../../../src/fleet/placement/moves.js'
 import { placed } from '../../../src/fleet/placement/placement.js'
-import type { Plan, Source } from '../../../src/fleet/placement/planner.js'
+import type { MovePlan, MoveSource } from '../../../src/fleet/placement/planner.js'
 import { emptyPlan, nextPlan } from '../../../src/fleet/placement/planner.js'
 import type { Saturation } from '../../../src/fleet/placement/saturation.js'
 import { saturationAfter, tickMs, unsaturated } from '../../../src/fleet/placement/saturation.js'
-import type { Motive, Survey } from '../../../src/fleet/placement/survey.js'
+import type { LoadSurvey, Motive } from '../../../src/fleet/placement/survey.js'
 import { surveyOf } from '../../../src/fleet/placement/survey.js'
 import type { EntityName } from '../../../src/format/fleet/names.js'
 import type { MemberId } from '../../../src/format/names.js'
@@ -22,7 +22,7 @@ export interface Tenant {
   row: EntityLoad['row']
 }
 
-export interface Pod extends Source {
+export interface Pod extends MoveSource {
   readonly session: bigint
   readonly weight: number
   readonly programVersion: string
@@ -30,7 +30,7 @@ export interface Pod extends Source {
   heat: number
   measuredHeat: number
   saturation: Saturation
-  plan: Plan
+  plan: MovePlan
   /** The answer of `entities`, until a tenant changes. */
   loads?: readonly EntityLoad[] | undefined
 }
@@ -116,10 +116,10 @@ export class SimulatedFleet {
 
   /** Once the rows have stopped changing, their survey is kept and only sources that have targets plan, because no other can move anything. */
   runUntil(end: number): void {
-    let steady: Survey | undefined
+    let steady: LoadSurvey | undefined
     for (let changedAt = this.now; this.now < end; this.now += tickMs) {
       if (steady === undefined) for (const pod of this.pods.values()) this.#publish(pod)
-      const survey: Survey =
+      const survey: LoadSurvey =
         steady === undefined ? surveyOf(this.#view, this.now, () => false) : { ...steady, wallNow: this.now }
       for (const pod of steady === undefined ? this.pods.values() : this.#giversIn(steady)) {
         const { stranded } = pod.plan
@@ -131,7 +131,7 @@ export class SimulatedFleet {
     }
   }
 
-  #giversIn({ sides }: Survey): Iterable<Pod> {
+  #giversIn({ sides }: LoadSurvey): Iterable<Pod> {
     const members = Object.values(sides).flatMap(({ sources, targets }) => (targets.length > 0 ? sources : []))
     return new Set(members.map(({ member }) => this.#pod(member)))
   }

@@ -5,7 +5,7 @@ import { join } from 'node:path'
 import fc from 'fast-check'
 import { beforeAll, expect, test } from 'vitest'
 import type { ApiName, ApiRequest } from '../../../src/kafka/requests/connection.js'
-import type { Codec } from '../../../src/kafka/wire/protocol/codec.js'
+import type { ApiCodec } from '../../../src/kafka/wire/protocol/codec.js'
 import { codecs } from '../../../src/kafka/wire/protocol/codecs.js'
 import { decodePayload, encodeFrame } from '../../../src/kafka/wire/protocol/frame.js'
 import { runJava } from '../../support/java.js'
@@ -16,7 +16,7 @@ const seed = 890
 const samples = 30
 
 const messages = (Object.keys(codecs) as ApiName[]).flatMap((api) => {
-  const codec = codecs[api] as Codec<ApiName>
+  const codec = codecs[api] as ApiCodec<ApiName>
   const meaning = meanings[api] as Meaning<ApiName>
   return Array.from({ length: codec.maxVersion - codec.minVersion + 1 }, (_, index) => {
     const version = codec.minVersion + index

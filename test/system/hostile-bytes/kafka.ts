@@ -8,7 +8,7 @@ import { decompress, longestDecompressed } from '../../../src/kafka/wire/bytes/d
 import { MalformedError } from '../../../src/kafka/wire/bytes/reader.js'
 import { decodeBatches, decompressBatches, sealBatch } from '../../../src/kafka/wire/bytes/record-batch.js'
 import { headerLength } from '../../../src/kafka/wire/bytes/record-buffer.js'
-import type { Codec } from '../../../src/kafka/wire/protocol/codec.js'
+import type { ApiCodec } from '../../../src/kafka/wire/protocol/codec.js'
 import { codecs } from '../../../src/kafka/wire/protocol/codecs.js'
 import { decodePayload } from '../../../src/kafka/wire/protocol/frame.js'
 import { decodeProduced } from '../../../src/testing/dev-broker/produced-batch.js'
@@ -121,7 +121,7 @@ export const decoders: readonly Decoder[] = [
     (codec): Decoder => ({
       name: `answer to ${codec.name}`,
       samples: answersTo(codec.name),
-      decode: (bytes) => decodePayload(codec as Codec<ApiName>, codec.maxVersion, bytes),
+      decode: (bytes) => decodePayload(codec as ApiCodec<ApiName>, codec.maxVersion, bytes),
       isOwnError,
       ...(codec.name === 'ListTransactions' && { shapes: { transactions } }),
     }),

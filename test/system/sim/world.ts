@@ -9,7 +9,7 @@ import { rolePartition } from '../../../src/format/partition.js'
 import type { ApiName } from '../../../src/kafka/requests/connection.js'
 import { ManualClock } from '../../../src/testing/clock.js'
 import { MemoryCluster } from '../../../src/testing/memory/cluster.js'
-import type { Outcome, ServedName, ServedRequest, ServingCluster } from '../../../src/testing/memory/served.js'
+import type { ServedName, ServedOutcome, ServedRequest, ServingCluster } from '../../../src/testing/memory/served.js'
 import type { TransactionalState } from '../../../src/testing/memory/transactional-id.js'
 import { seededRandom } from '../../../src/testing/seeded-random.js'
 import { SimulatedProcess } from '../../support/simulated-process.js'
@@ -321,7 +321,7 @@ function observing(cluster: () => MemoryCluster, lookup: () => void): ServingClu
       nodeId: number,
       request: ServedRequest<A>,
       context: { readonly version: number; readonly clientId: string | null },
-    ): Promise<Outcome<A>> => {
+    ): Promise<ServedOutcome<A>> => {
       lookup()
       const outcome = await cluster().serve(nodeId, request, context)
       lookup()

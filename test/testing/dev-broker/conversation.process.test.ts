@@ -8,7 +8,7 @@ import fc from 'fast-check'
 import { afterEach, beforeEach, describe, expect, test } from 'vitest'
 import { encodeBatch } from '../../../src/kafka/wire/bytes/record-batch.js'
 import { type DevBroker, startDevBroker } from '../../../src/testing/index.js'
-import type { Outcome } from '../../../src/testing/memory/served.js'
+import type { ServedOutcome } from '../../../src/testing/memory/served.js'
 import {
   type ApiKeyName,
   apiKeys,
@@ -256,7 +256,7 @@ describe('ApiVersions', () => {
 
 describe('requests of one connection', () => {
   test('are served one at a time, and answered in order', async () => {
-    const settle: ((outcome: Outcome) => void)[] = []
+    const settle: ((outcome: ServedOutcome) => void)[] = []
     script = () => new Promise((resolve) => settle.push(resolve))
     const socket = await dial()
     const correlationIds = [11, 12, 13]
@@ -346,7 +346,7 @@ describe('a client that does not read', () => {
   })
 
   test('and goes away takes nothing with it', async () => {
-    const settle: ((outcome: Outcome) => void)[] = []
+    const settle: ((outcome: ServedOutcome) => void)[] = []
     script = ({ request: { api } }) =>
       api === 'Metadata' ? new Promise((resolve) => settle.push(resolve)) : noFeatures
     const gone = await dial()

@@ -3,7 +3,7 @@
  * cluster's behaviour can hide a fault of the wire.
  */
 import type { Node } from '../../../src/kafka/requests/connection.js'
-import type { Outcome, ServedName, ServedRequest, ServingCluster } from '../../../src/testing/memory/served.js'
+import type { ServedName, ServedOutcome, ServedRequest, ServingCluster } from '../../../src/testing/memory/served.js'
 
 /** A request as it arrived. */
 export interface Asked {
@@ -13,7 +13,7 @@ export interface Asked {
   readonly clientId: string | null
 }
 
-export type Script = (asked: Asked) => Outcome | Promise<Outcome>
+export type Script = (asked: Asked) => ServedOutcome | Promise<ServedOutcome>
 
 export class ScriptedServing implements ServingCluster {
   readonly nodes: readonly Node[]
@@ -55,11 +55,11 @@ export class ScriptedServing implements ServingCluster {
     nodeId: number,
     request: ServedRequest<A>,
     context: { readonly version: number; readonly clientId: string | null },
-  ): Promise<Outcome<A>> {
+  ): Promise<ServedOutcome<A>> {
     const asked: Asked = { nodeId, request: request as ServedRequest, ...context }
     this.asked.push(asked)
     for (const notice of this.#waiting) notice()
-    return (await this.#script(asked)) as Outcome<A>
+    return (await this.#script(asked)) as ServedOutcome<A>
   }
 
   /** Resolves when so many requests have arrived. */
@@ -77,6 +77,6 @@ export class ScriptedServing implements ServingCluster {
 }
 
 /** The outcome of an answer. The script's author vouches that it is one of the API's. */
-export function answer(response: object): Outcome {
-  return { kind: 'answer', response: response as Extract<Outcome, { kind: 'answer' }>['response'] }
+export function answer(response: object): ServedOutcome {
+  return { kind: 'answer', response: response as Extract<ServedOutcome, { kind: 'answer' }>['response'] }
 }

@@ -8,7 +8,7 @@ import type { Compression, ProducedBatch } from '../../requests/connection.js'
 import { attributesAt, encodeBatch, encodeUnsealed, sealBatch } from './record-batch.js'
 import { headerLength } from './record-buffer.js'
 
-interface Codec {
+interface Compressor {
   /** Its number in the attributes of a batch. */
   readonly attribute: number
   readonly compress: ((bytes: Buffer, options: object, done: zlib.CompressCallback) => void) | undefined
@@ -19,11 +19,11 @@ interface Codec {
 const zstdLevel = 100
 
 /** Level 1 of each: the next ones cost up to twice the time, and make JSON smaller by a tenth at most. */
-const codecs: { readonly [Name in Compression]: Codec } = {
+const codecs: { readonly [Name in Compression]: Compressor } = {
   gzip: { attribute: 1, compress: zlib.gzip, options: { level: 1 } },
   zstd: {
     attribute: 4,
-    compress: (zlib as { readonly zstdCompress?: Codec['compress'] }).zstdCompress,
+    compress: (zlib as { readonly zstdCompress?: Compressor['compress'] }).zstdCompress,
     options: { params: { [zstdLevel]: 1 } },
   },
 }
@@ -60,7 +60,7 @@ export function encodeAhead(batch: ProducedBatch): void {
 }
 
 /** A batch that does not get smaller stays as it is. */
-async function compress(batch: ProducedBatch, codec: Codec): Promise<Buffer> {
+async function compress(batch: ProducedBatch, codec: Compressor): Promise<Buffer> {
   const plain = encodeUnsealed(batch)
   const records = await run(codec, plain.subarray(headerLength))
   if (headerLength + records.length >= plain.length) return sealBatch(plain)
@@ -69,7 +69,7 @@ async function compress(batch: ProducedBatch, codec: Codec): Promise<Buffer> {
   return sealBatch(bytes)
 }
 
-function run(codec: Codec, bytes: Buffer): Promise<Buffer> {
+function run(codec: Compressor, bytes: Buffer): Promise<Buffer> {
   return new Promise((resolve, reject) => {
     if (codec.compress === undefined) throw new Error('This Node.js lacks the codec')
     codec.compress(bytes, codec.options, (error, result) => (error === null ? resolve(result) : reject(error)))

@@ -9,7 +9,7 @@ import { putVarint, putVarlong, varintLength } from './varint.js'
 export type Field = string | Uint8Array | null
 export type FieldHeader = readonly [name: string, value: Field]
 
-export interface RecordFields {
+export interface RecordToEncode {
   readonly key: Uint8Array | null
   readonly value: Field
   readonly headers: readonly FieldHeader[]
@@ -38,7 +38,7 @@ export function encodeStamp(headers: readonly RecordHeader[]): EncodedStamp {
 }
 
 /** The bytes of a record from its key to its last header. */
-export function contentLength({ key, value, headers }: RecordFields, stamp: EncodedStamp): number {
+export function contentLength({ key, value, headers }: RecordToEncode, stamp: EncodedStamp): number {
   const count = varintLength(headers.length + stamp.count)
   return fieldLength(key) + fieldLength(value) + count + headersLength(headers) + stamp.bytes.length
 }
@@ -67,7 +67,7 @@ export class RecordBuffer implements EncodedRecords {
   }
 
   append(
-    { key, value, headers, timestamp }: RecordFields,
+    { key, value, headers, timestamp }: RecordToEncode,
     stamp: EncodedStamp,
     content: number,
     offsetDelta: number = this.count,

@@ -1,7 +1,7 @@
 /** AddOffsetsToTxn: enlists a consumer group before its offsets are committed (I4, I11). */
-import type { Codec } from './codec.js'
+import type { ApiCodec } from './codec.js'
 
-export const addOffsetsToTxn: Codec<'AddOffsetsToTxn'> = {
+export const addOffsetsToTxn: ApiCodec<'AddOffsetsToTxn'> = {
   name: 'AddOffsetsToTxn',
   apiKey: 25,
   minVersion: 1,

@@ -1,8 +1,8 @@
 /** AddPartitionsToTxn: enlists partitions before anything is produced to them (I11). Version 3 is the last for clients (I4). */
-import type { Codec } from './codec.js'
+import type { ApiCodec } from './codec.js'
 import { readTopicErrors, writeTopicPartitions } from './topics.js'
 
-export const addPartitionsToTxn: Codec<'AddPartitionsToTxn'> = {
+export const addPartitionsToTxn: ApiCodec<'AddPartitionsToTxn'> = {
   name: 'AddPartitionsToTxn',
   apiKey: 24,
   minVersion: 3,

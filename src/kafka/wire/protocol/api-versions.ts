@@ -2,11 +2,11 @@
 
 import { packageVersion } from '../../../version.js'
 import type { FieldReader } from '../bytes/fields.js'
-import type { Codec } from './codec.js'
+import type { ApiCodec } from './codec.js'
 
 const finalizedFeaturesTag = 2
 
-export const apiVersions: Codec<'ApiVersions'> = {
+export const apiVersions: ApiCodec<'ApiVersions'> = {
   name: 'ApiVersions',
   apiKey: 18,
   minVersion: 3,

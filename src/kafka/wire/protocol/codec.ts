@@ -12,7 +12,7 @@ export interface Decoded<Response> {
   readonly response: Response
 }
 
-export interface Codec<A extends ApiName> extends ApiRange {
+export interface ApiCodec<A extends ApiName> extends ApiRange {
   readonly name: A
   /** The first flexible version, with compact lengths and tagged fields, in its headers too (KIP-482). */
   readonly flexibleFrom: number

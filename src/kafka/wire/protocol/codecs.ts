@@ -3,7 +3,7 @@ import type { ApiName } from '../../requests/connection.js'
 import { addOffsetsToTxn } from './add-offsets-to-txn.js'
 import { addPartitionsToTxn } from './add-partitions-to-txn.js'
 import { apiVersions } from './api-versions.js'
-import type { Codec } from './codec.js'
+import type { ApiCodec } from './codec.js'
 import { consumerGroupDescribe } from './consumer-group-describe.js'
 import { createTopics } from './create-topics.js'
 import { deleteTopics } from './delete-topics.js'
@@ -25,7 +25,7 @@ import { produce } from './produce.js'
 import { streamsGroupDescribe } from './streams-group-describe.js'
 import { txnOffsetCommit } from './txn-offset-commit.js'
 
-export const codecs: { readonly [A in ApiName]: Codec<A> } = {
+export const codecs: { readonly [A in ApiName]: ApiCodec<A> } = {
   ApiVersions: apiVersions,
   Metadata: metadata,
   FindCoordinator: findCoordinator,

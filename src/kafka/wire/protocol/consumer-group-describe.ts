@@ -1,12 +1,12 @@
 /** ConsumerGroupDescribe: the members of one group with `group.protocol=consumer` (KIP-848). */
 import type { FieldReader } from '../bytes/fields.js'
 import { MalformedError } from '../bytes/reader.js'
-import type { Codec } from './codec.js'
+import type { ApiCodec } from './codec.js'
 
 const withoutAuthorizedOperations = 0
 const topicIdLength = 16
 
-export const consumerGroupDescribe: Codec<'ConsumerGroupDescribe'> = {
+export const consumerGroupDescribe: ApiCodec<'ConsumerGroupDescribe'> = {
   name: 'ConsumerGroupDescribe',
   apiKey: 69,
   minVersion: 0,

@@ -1,9 +1,9 @@
 /** CreateTopics: one topic with its configuration. */
 
 import { MalformedError } from '../bytes/reader.js'
-import type { Codec } from './codec.js'
+import type { ApiCodec } from './codec.js'
 
-export const createTopics: Codec<'CreateTopics'> = {
+export const createTopics: ApiCodec<'CreateTopics'> = {
   name: 'CreateTopics',
   apiKey: 19,
   minVersion: 5,

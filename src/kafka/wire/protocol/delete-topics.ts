@@ -1,9 +1,9 @@
 /** DeleteTopics: one topic by its name. */
 
 import { MalformedError } from '../bytes/reader.js'
-import type { Codec } from './codec.js'
+import type { ApiCodec } from './codec.js'
 
-export const deleteTopics: Codec<'DeleteTopics'> = {
+export const deleteTopics: ApiCodec<'DeleteTopics'> = {
   name: 'DeleteTopics',
   apiKey: 20,
   minVersion: 1,

@@ -1,12 +1,12 @@
 /** DescribeAcls: every ACL that applies to one topic, by its name, a prefix of it or the wildcard. */
-import type { Codec } from './codec.js'
+import type { ApiCodec } from './codec.js'
 
 const topicResource = 2
 const matchingPatterns = 2
 const anything = 1
 const allow = 3
 
-export const describeAcls: Codec<'DescribeAcls'> = {
+export const describeAcls: ApiCodec<'DescribeAcls'> = {
   name: 'DescribeAcls',
   apiKey: 29,
   minVersion: 1,

@@ -3,20 +3,20 @@
 import type { ApiResponse } from '../../requests/connection.js'
 import type { FieldReader, FieldWriter } from '../bytes/fields.js'
 import { MalformedError } from '../bytes/reader.js'
-import type { Codec, Decoded } from './codec.js'
+import type { ApiCodec, Decoded } from './codec.js'
 
 const layout = { apiKey: 32, minVersion: 3, maxVersion: 4, flexibleFrom: 4 } as const
 const topicResource = 2
 const brokerResource = 4
 
-export const describeConfigs: Codec<'DescribeConfigs'> = {
+export const describeConfigs: ApiCodec<'DescribeConfigs'> = {
   name: 'DescribeConfigs',
   ...layout,
   encodeRequest: (writer, { topic }) => encodeResource(writer, topicResource, topic),
   decodeResponse: decodeResource,
 }
 
-export const describeBrokerConfigs: Codec<'DescribeBrokerConfigs'> = {
+export const describeBrokerConfigs: ApiCodec<'DescribeBrokerConfigs'> = {
   name: 'DescribeBrokerConfigs',
   ...layout,
   encodeRequest: (writer, { broker }) => encodeResource(writer, brokerResource, String(broker)),

@@ -1,11 +1,11 @@
 /** DescribeGroups: the state and members of one consumer group. A group that does not exist has none. */
 import type { FieldReader } from '../bytes/fields.js'
 import { MalformedError } from '../bytes/reader.js'
-import type { Codec } from './codec.js'
+import type { ApiCodec } from './codec.js'
 
 const withoutAuthorizedOperations = 0
 
-export const describeGroups: Codec<'DescribeGroups'> = {
+export const describeGroups: ApiCodec<'DescribeGroups'> = {
   name: 'DescribeGroups',
   apiKey: 15,
   minVersion: 4,

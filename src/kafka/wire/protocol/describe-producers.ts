@@ -2,10 +2,10 @@
 
 import type { ActiveProducer, ApiResponse } from '../../requests/connection.js'
 import type { FieldReader } from '../bytes/fields.js'
-import type { Codec } from './codec.js'
+import type { ApiCodec } from './codec.js'
 import { readPartitionsOfOneTopic, writeTopicPartitions } from './topics.js'
 
-export const describeProducers: Codec<'DescribeProducers'> = {
+export const describeProducers: ApiCodec<'DescribeProducers'> = {
   name: 'DescribeProducers',
   apiKey: 61,
   minVersion: 0,

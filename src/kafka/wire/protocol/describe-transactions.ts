@@ -1,7 +1,7 @@
 /** DescribeTransactions: a lookup of transactional ids, at their coordinator (KIP-664). */
-import type { Codec } from './codec.js'
+import type { ApiCodec } from './codec.js'
 
-export const describeTransactions: Codec<'DescribeTransactions'> = {
+export const describeTransactions: ApiCodec<'DescribeTransactions'> = {
   name: 'DescribeTransactions',
   apiKey: 65,
   minVersion: 0,

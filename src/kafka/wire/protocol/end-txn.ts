@@ -1,7 +1,7 @@
 /** EndTxn: commits or aborts. Version 4 is the last that leaves the producer epoch alone (I4, KIP-890). */
-import type { Codec } from './codec.js'
+import type { ApiCodec } from './codec.js'
 
-export const endTxn: Codec<'EndTxn'> = {
+export const endTxn: ApiCodec<'EndTxn'> = {
   name: 'EndTxn',
   apiKey: 26,
   minVersion: 3,

@@ -8,7 +8,7 @@ import type { ApiRequest, CommittedPartition } from '../../requests/connection.j
 import type { Decompressed } from '../bytes/decompression.js'
 import type { FieldReader, FieldWriter } from '../bytes/fields.js'
 import { decodeBatches, encodedBatches } from '../bytes/record-batch.js'
-import type { Codec, Decoded } from './codec.js'
+import type { ApiCodec, Decoded } from './codec.js'
 import { readPartitionsOfOneTopic, readTopics } from './topics.js'
 
 const noReplica = -1
@@ -21,7 +21,7 @@ const divergingEpochTag = 0
 
 const api = { apiKey: 1, minVersion: 11, maxVersion: 12, flexibleFrom: 12 } as const
 
-export const fetch: Codec<'Fetch'> = {
+export const fetch: ApiCodec<'Fetch'> = {
   name: 'Fetch',
   ...api,
   encodeRequest: (writer, request, version) =>
@@ -42,7 +42,7 @@ export const fetch: Codec<'Fetch'> = {
     })),
 }
 
-export const fetchCommitted: Codec<'FetchCommitted'> = {
+export const fetchCommitted: ApiCodec<'FetchCommitted'> = {
   name: 'FetchCommitted',
   ...api,
   encodeRequest: (writer, request, version) => writeRequest(writer, request, readCommitted, version),

@@ -2,13 +2,13 @@
 import type { ApiResponse } from '../../requests/connection.js'
 import type { FieldReader, FieldWriter } from '../bytes/fields.js'
 import { MalformedError } from '../bytes/reader.js'
-import type { Codec } from './codec.js'
+import type { ApiCodec } from './codec.js'
 
 const layout = { apiKey: 10, maxVersion: 4, flexibleFrom: 3 } as const
 const batchedFrom = 4
 const keyTypes = { group: 0, transaction: 1 } as const
 
-export const findCoordinator: Codec<'FindCoordinator'> = {
+export const findCoordinator: ApiCodec<'FindCoordinator'> = {
   name: 'FindCoordinator',
   ...layout,
   minVersion: 3,
@@ -27,7 +27,7 @@ export const findCoordinator: Codec<'FindCoordinator'> = {
   },
 }
 
-export const findCoordinators: Codec<'FindCoordinators'> = {
+export const findCoordinators: ApiCodec<'FindCoordinators'> = {
   name: 'FindCoordinators',
   ...layout,
   minVersion: batchedFrom,

@@ -7,11 +7,11 @@ import type { ApiName, ApiRequest, ApiResponse } from '../../requests/connection
 import { FieldReader, FieldWriter } from '../bytes/fields.js'
 import { Reader } from '../bytes/reader.js'
 import { Writer } from '../bytes/writer.js'
-import type { Codec, Decoded } from './codec.js'
+import type { ApiCodec, Decoded } from './codec.js'
 
 /** The parts of a request, its size in front. */
 export function encodeFrame<A extends ApiName>(
-  codec: Codec<A>,
+  codec: ApiCodec<A>,
   version: number,
   request: ApiRequest<A>,
   correlationId: number,
@@ -26,7 +26,7 @@ export function encodeFrame<A extends ApiName>(
 
 /** The answer in `payload`, which begins behind the correlation id. Throws `MalformedError`. */
 export function decodePayload<A extends ApiName>(
-  codec: Codec<A>,
+  codec: ApiCodec<A>,
   version: number,
   payload: Buffer,
   request?: ApiRequest<A>,

@@ -1,7 +1,7 @@
 /** InitProducerId: a plain mint, or a conditional one with an expected pair (KIP-360). A fenced pair is answered 90, in version 3 47. */
-import type { Codec } from './codec.js'
+import type { ApiCodec } from './codec.js'
 
-export const initProducerId: Codec<'InitProducerId'> = {
+export const initProducerId: ApiCodec<'InitProducerId'> = {
   name: 'InitProducerId',
   apiKey: 22,
   minVersion: 3,

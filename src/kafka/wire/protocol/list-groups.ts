@@ -1,7 +1,7 @@
 /** ListGroups: the groups of one type that a broker coordinates, as far as the client may describe them. */
-import type { Codec } from './codec.js'
+import type { ApiCodec } from './codec.js'
 
-export const listGroups: Codec<'ListGroups'> = {
+export const listGroups: ApiCodec<'ListGroups'> = {
   name: 'ListGroups',
   apiKey: 16,
   minVersion: 5,

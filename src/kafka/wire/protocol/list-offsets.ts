@@ -2,7 +2,7 @@
 
 import type { ApiResponse } from '../../requests/connection.js'
 import type { FieldReader } from '../bytes/fields.js'
-import type { Codec } from './codec.js'
+import type { ApiCodec } from './codec.js'
 import { readPartitionsOfOneTopic } from './topics.js'
 
 const noReplica = -1
@@ -12,7 +12,7 @@ const timestampOf = { latest: -1n, earliest: -2n, 'earliest-local': -4n } as con
 const tiersFrom = 8
 const versionOfKafka30 = 7
 
-export const listOffsets: Codec<'ListOffsets'> = {
+export const listOffsets: ApiCodec<'ListOffsets'> = {
   name: 'ListOffsets',
   apiKey: 2,
   minVersion: 4,

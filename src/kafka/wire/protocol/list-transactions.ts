@@ -1,7 +1,7 @@
 /** ListTransactions: what a broker coordinates, by state, producer and age (KIP-664). Version 0 ignores the age (KIP-994). */
-import type { Codec } from './codec.js'
+import type { ApiCodec } from './codec.js'
 
-export const listTransactions: Codec<'ListTransactions'> = {
+export const listTransactions: ApiCodec<'ListTransactions'> = {
   name: 'ListTransactions',
   apiKey: 66,
   minVersion: 0,

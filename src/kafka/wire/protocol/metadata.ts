@@ -1,14 +1,14 @@
 /** Metadata: brokers, and the ids and partition leaders of topics. Never creates a topic. Ids come with version 10. */
 
 import type { FieldReader } from '../bytes/fields.js'
-import type { Codec } from './codec.js'
+import type { ApiCodec } from './codec.js'
 
 /** Asked by name; and what is answered where a topic has no id. */
 const noTopicId = '0'.repeat(32)
 /** What is answered where the operations were not asked for. */
 const notAsked = -(2 ** 31)
 
-export const metadata: Codec<'Metadata'> = {
+export const metadata: ApiCodec<'Metadata'> = {
   name: 'Metadata',
   apiKey: 3,
   minVersion: 8,

@@ -1,10 +1,10 @@
 /** OffsetFetch: a group's offsets. Those that an open transaction may still change are refused (KIP-447). */
-import type { Codec } from './codec.js'
+import type { ApiCodec } from './codec.js'
 import { readTopics, writeTopicPartitions } from './topics.js'
 
 const requireStable = 1
 
-export const offsetFetch: Codec<'OffsetFetch'> = {
+export const offsetFetch: ApiCodec<'OffsetFetch'> = {
   name: 'OffsetFetch',
   apiKey: 9,
   minVersion: 7,

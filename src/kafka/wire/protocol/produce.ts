@@ -4,11 +4,11 @@
  */
 import { bytesOfBatch } from '../bytes/compression.js'
 import type { FieldReader } from '../bytes/fields.js'
-import type { Codec } from './codec.js'
+import type { ApiCodec } from './codec.js'
 
 const acksOfAllInSync = -1
 
-export const produce: Codec<'Produce'> = {
+export const produce: ApiCodec<'Produce'> = {
   name: 'Produce',
   apiKey: 0,
   minVersion: 7,

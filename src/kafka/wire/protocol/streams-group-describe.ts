@@ -1,11 +1,11 @@
 /** StreamsGroupDescribe: the state of one group of Kafka Streams with `group.protocol=streams` (KIP-1071). */
 import type { FieldReader } from '../bytes/fields.js'
 import { MalformedError } from '../bytes/reader.js'
-import type { Codec } from './codec.js'
+import type { ApiCodec } from './codec.js'
 
 const withoutAuthorizedOperations = 0
 
-export const streamsGroupDescribe: Codec<'StreamsGroupDescribe'> = {
+export const streamsGroupDescribe: ApiCodec<'StreamsGroupDescribe'> = {
   name: 'StreamsGroupDescribe',
   apiKey: 89,
   minVersion: 0,

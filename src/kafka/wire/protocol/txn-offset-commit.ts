@@ -1,12 +1,12 @@
 /** TxnOffsetCommit: commits a group's offsets in a transaction (I4). No generation and no member: the token fences. */
-import type { Codec } from './codec.js'
+import type { ApiCodec } from './codec.js'
 import { readTopicErrors } from './topics.js'
 
 const noGeneration = -1
 const noMember = ''
 const noLeaderEpoch = -1
 
-export const txnOffsetCommit: Codec<'TxnOffsetCommit'> = {
+export const txnOffsetCommit: ApiCodec<'TxnOffsetCommit'> = {
   name: 'TxnOffsetCommit',
   apiKey: 28,
   minVersion: 3,

@@ -4,9 +4,10 @@ import { noThrottle, type ServerCodec } from '../server-codec.js'
 import { readTopicPartitions, writeTopicErrors } from './topic-partitions.js'
 import { readTransactionIdentity } from './transaction-identity.js'
 
-type Api = 'AddPartitionsToTxn'
-
-export const addPartitionsToTxn: ServerCodec<ServedRequest<Api>, ServedResponse<Api>> = {
+export const addPartitionsToTxn: ServerCodec<
+  ServedRequest<'AddPartitionsToTxn'>,
+  ServedResponse<'AddPartitionsToTxn'>
+> = {
   name: 'AddPartitionsToTxn',
   apiKey: 24,
   minVersion: 0,
@@ -18,7 +19,7 @@ export const addPartitionsToTxn: ServerCodec<ServedRequest<Api>, ServedResponse<
     fields.end()
     return { api: 'AddPartitionsToTxn', ...identity, topics }
   },
-  serve: async (request, { ask }) => await ask<Api>(request),
+  serve: async (request, { ask }) => await ask<'AddPartitionsToTxn'>(request),
   encodeResponse: (fields, { topics }) => {
     fields.int32(noThrottle)
     writeTopicErrors(fields, topics)

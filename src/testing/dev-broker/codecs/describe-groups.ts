@@ -2,14 +2,14 @@
 import type { ServedResponse } from '../../memory/served.js'
 import { noThrottle, type ServerCodec } from '../server-codec.js'
 
-type Described = ServedResponse<'DescribeGroups'> & { readonly groupId: string }
+type DescribedGroup = ServedResponse<'DescribeGroups'> & { readonly groupId: string }
 
 /** The dev broker listens on loopback alone. */
 const clientHost = '/127.0.0.1'
 const noInstanceId = null
 const operationsUnasked = -(2 ** 31)
 
-export const describeGroups: ServerCodec<readonly string[], readonly Described[]> = {
+export const describeGroups: ServerCodec<readonly string[], readonly DescribedGroup[]> = {
   name: 'DescribeGroups',
   apiKey: 15,
   minVersion: 0,
@@ -22,7 +22,7 @@ export const describeGroups: ServerCodec<readonly string[], readonly Described[]
     return groupIds
   },
   async serve(groupIds, { ask }) {
-    const described: Described[] = []
+    const described: DescribedGroup[] = []
     for (const groupId of groupIds) described.push({ groupId, ...(await ask({ api: 'DescribeGroups', groupId })) })
     return described
   },

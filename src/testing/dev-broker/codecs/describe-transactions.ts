@@ -2,9 +2,10 @@
 import type { ServedRequest, ServedResponse } from '../../memory/served.js'
 import { noThrottle, type ServerCodec } from '../server-codec.js'
 
-type Api = 'DescribeTransactions'
-
-export const describeTransactions: ServerCodec<ServedRequest<Api>, ServedResponse<Api>> = {
+export const describeTransactions: ServerCodec<
+  ServedRequest<'DescribeTransactions'>,
+  ServedResponse<'DescribeTransactions'>
+> = {
   name: 'DescribeTransactions',
   apiKey: 65,
   minVersion: 0,
@@ -15,7 +16,7 @@ export const describeTransactions: ServerCodec<ServedRequest<Api>, ServedRespons
     fields.end()
     return { api: 'DescribeTransactions', transactionalIds }
   },
-  serve: async (request, { ask }) => await ask<Api>(request),
+  serve: async (request, { ask }) => await ask<'DescribeTransactions'>(request),
   encodeResponse: (fields, { transactions }) => {
     fields.int32(noThrottle).array(transactions, (writer, transaction) => {
       writer.int16(transaction.errorCode).string(transaction.transactionalId).string(transaction.state)

@@ -11,9 +11,9 @@ import { noThrottle, type ServerCodec } from '../server-codec.js'
 import { encodeStored } from '../stored-batch.js'
 import { wireCode } from '../wire-codes.js'
 
-type Asked = Omit<ServedRequest<'Fetch'>, 'api'>
+type AskedFetch = Omit<ServedRequest<'Fetch'>, 'api'>
 
-export interface FetchQuestion extends Asked {
+export interface FetchQuestion extends AskedFetch {
   /** 0 = none. */
   readonly sessionId: number
 }
@@ -23,7 +23,7 @@ interface EncodedPartition extends Omit<FetchedPartition, 'batches'> {
 }
 
 export interface FetchAnswer {
-  readonly isolation: Asked['isolation']
+  readonly isolation: AskedFetch['isolation']
   readonly errorCode: number
   readonly topics: readonly { readonly topic: string; readonly partitions: readonly EncodedPartition[] }[]
 }
@@ -96,7 +96,7 @@ export const fetch: ServerCodec<FetchQuestion, FetchAnswer> = {
 function writePartition(
   fields: FieldWriter,
   partition: EncodedPartition,
-  isolation: Asked['isolation'],
+  isolation: AskedFetch['isolation'],
   version: number,
 ): void {
   const { divergingEpoch, abortedTransactions, records } = partition
@@ -117,7 +117,7 @@ function writePartition(
   fields.end(...tagged)
 }
 
-function partitionLimits({ topics }: Asked): ReadonlyMap<string, number> {
+function partitionLimits({ topics }: AskedFetch): ReadonlyMap<string, number> {
   return new Map(
     topics.flatMap(({ topic, partitions }) =>
       partitions.map(({ partition, maxBytes }) => [`${topic}-${partition}`, maxBytes] as const),

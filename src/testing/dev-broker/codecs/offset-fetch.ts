@@ -12,7 +12,7 @@ export interface OffsetFetchQuestion {
   readonly requireStable: boolean
 }
 
-type Committed = ServedResponse<'OffsetFetch'>['offsets'][number]
+type FetchedOffset = ServedResponse<'OffsetFetch'>['offsets'][number]
 
 const noLeaderEpoch = -1
 
@@ -59,7 +59,7 @@ export const offsetFetch: ServerCodec<OffsetFetchQuestion, ApiResponse<'OffsetFe
   },
 }
 
-function allOf(offsets: readonly Committed[]): readonly TopicPartitions[] {
+function allOf(offsets: readonly FetchedOffset[]): readonly TopicPartitions[] {
   const partitionsByTopic = new Map<string, number[]>()
   for (const { topic, partition } of offsets) {
     const partitions = partitionsByTopic.get(topic)

@@ -55,7 +55,7 @@ export const produce: ServerCodec<ProduceQuestion, ServedResponse<'Produce'>> = 
     if (acks !== -1 && acks !== 0 && acks !== 1) {
       return answered(question, () => refused(wireCode.invalidRequiredAcks, `acks is ${acks}, and must be -1, 0 or 1`))
     }
-    const refusals = new Map<string, Refusal>()
+    const refusals = new Map<string, ProduceRefusal>()
     const topics: AskedTopic[] = []
     const decompressed = { bytes: 0 }
     for (const { topic, partitions } of question.topics) {
@@ -103,16 +103,16 @@ export const produce: ServerCodec<ProduceQuestion, ServedResponse<'Produce'>> = 
   },
 }
 
-type Refusal = Omit<AnswerOfPartition, 'partition'>
+type ProduceRefusal = Omit<AnswerOfPartition, 'partition'>
 
-function refused(errorCode: number, errorMessage: string): Refusal {
+function refused(errorCode: number, errorMessage: string): ProduceRefusal {
   return { errorCode, errorMessage, baseOffset: noOffset, recordErrors: [] }
 }
 
 /** Every partition that was asked for, in the order of the question. */
 function answered(
   { topics }: ProduceQuestion,
-  answer: (place: string) => Refusal,
+  answer: (place: string) => ProduceRefusal,
 ): { readonly topics: AnswerOfTopic[] } {
   return {
     topics: topics.map(({ topic, partitions }) => ({
