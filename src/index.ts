@@ -34,7 +34,7 @@ export { isTombstone } from './format/tombstone.js'
 export type { OncePerOptions } from './jobs/once.js'
 export type { DueRun, PastRun } from './jobs/runs.js'
 export type { ScheduleOptions } from './jobs/schedule.js'
-export type { Compression, Decoder, Decoders } from './kafka/requests/connection.js'
+export type { Compression, Decoder, Decoders } from './kafka/requests/record-types.js'
 export type {
   AcquireOptions,
   AskOptions,

@@ -6,9 +6,9 @@
  */
 import { coordinationError, isCoordinationError } from '../base/errors.js'
 import { sleep } from '../base/runtime.js'
+import type { ApiRequest, ApiResponse } from '../kafka/requests/api-table.js'
 import { readingOf, type TopicPartition } from '../kafka/requests/at-leader.js'
 import type { Cluster } from '../kafka/requests/cluster.js'
-import type { ApiRequest, ApiResponse } from '../kafka/requests/connection.js'
 import { dispositionOf, isTopicForbidden, isUndecidedOffset } from '../kafka/requests/error-table.js'
 import { checkAnswer, isUnserved, OperatingFailure } from '../kafka/requests/failures.js'
 import { backoffMs } from '../kafka/requests/retry.js'

@@ -6,7 +6,7 @@
 import { takeBuffer } from '../base/buffer-pool.js'
 import { newWithJson } from '../format/json.js'
 import { keyPartition } from '../format/partition.js'
-import type { ProducedRecord } from '../kafka/requests/connection.js'
+import type { ProducedRecord } from '../kafka/requests/record-types.js'
 import { type Appended, type GroupOffsets, offsetsOf, type PartitionBuffers } from '../kafka/requests/transaction.js'
 import { contentLength, type EncodedStamp, noStamp, RecordBuffer } from '../kafka/wire/bytes/record-buffer.js'
 import type { Call, Positions } from './call.js'

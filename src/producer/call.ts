@@ -9,7 +9,7 @@
  */
 import { coordinationError } from '../base/errors.js'
 import { recordBytes, recordOverheadBytes } from '../kafka/requests/batches.js'
-import type { ProducedRecord } from '../kafka/requests/connection.js'
+import type { ProducedRecord } from '../kafka/requests/record-types.js'
 import type { GroupOffsets } from '../kafka/requests/transaction.js'
 import { contentLength, type EncodedStamp } from '../kafka/wire/bytes/record-buffer.js'
 import { checkCallOptions } from '../options/call-options.js'

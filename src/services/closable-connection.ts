@@ -4,7 +4,8 @@
  * It also reports which requests got an answer. It must not repeat or change a request.
  */
 import { coordinationError } from '../base/errors.js'
-import { type ChannelName, type ClusterConnection, type Node, RequestFailure } from '../kafka/requests/connection.js'
+import type { Node } from '../kafka/requests/api-table.js'
+import { type ChannelName, type ClusterConnection, RequestFailure } from '../kafka/requests/connection.js'
 
 /** Each method is called before the request settles. */
 export interface RequestObserver {

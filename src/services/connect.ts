@@ -3,7 +3,8 @@
  */
 import { coordinationError } from '../base/errors.js'
 import type { Runtime } from '../base/runtime.js'
-import type { ApiRange, ClusterConnection, ConnectableCluster } from '../kafka/requests/connection.js'
+import type { ApiRange } from '../kafka/requests/api-table.js'
+import type { ClusterConnection, ConnectableCluster } from '../kafka/requests/connection.js'
 import { isSupported } from '../kafka/wire/bytes/compression.js'
 import { openKafkaConnection } from '../kafka/wire/connection.js'
 import { codecs } from '../kafka/wire/protocol/codecs.js'

@@ -3,7 +3,7 @@
  * seconds.
  */
 import type { Runtime } from '../base/runtime.js'
-import type { Node } from '../kafka/requests/connection.js'
+import type { Node } from '../kafka/requests/api-table.js'
 import type { Diagnostics } from '../telemetry/diagnostics.js'
 
 const silentForMs = 5_000

@@ -4,9 +4,10 @@
  * Made once per client, and only here.
  */
 import type { Runtime } from '../base/runtime.js'
+import type { Node } from '../kafka/requests/api-table.js'
 import type { Cluster } from '../kafka/requests/cluster.js'
 import { clusterOf } from '../kafka/requests/cluster.js'
-import type { ChannelName, ClusterConnection, Node } from '../kafka/requests/connection.js'
+import type { ChannelName, ClusterConnection } from '../kafka/requests/connection.js'
 import { type Coordinators, transactionKey } from '../kafka/requests/coordinator.js'
 import type { Deadline } from '../kafka/requests/deadline.js'
 import { SharedLookups } from '../kafka/requests/describe-transactions.js'

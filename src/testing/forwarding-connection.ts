@@ -1,13 +1,7 @@
 /** A connection that passes every request on: the base of those that watch or change requests on their way. */
-import type {
-  ApiName,
-  ApiRequest,
-  ApiResponse,
-  ChannelName,
-  ClusterConnection,
-  Node,
-  RequestOptions,
-} from '../kafka/requests/connection.js'
+
+import type { ApiName, ApiRequest, ApiResponse, Node } from '../kafka/requests/api-table.js'
+import type { ChannelName, ClusterConnection, RequestOptions } from '../kafka/requests/connection.js'
 
 export class ForwardingConnection implements ClusterConnection {
   readonly #inner: ClusterConnection

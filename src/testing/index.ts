@@ -7,15 +7,15 @@
  * @module mandate/testing
  */
 
+export type { Node as BrokerAddress } from '../kafka/requests/api-table.js'
 export type {
   FetchedBatch,
   FetchedRecord,
   MissingCodec,
-  Node as BrokerAddress,
   ProducedBatch,
   ProducedRecord,
   RecordHeader,
-} from '../kafka/requests/connection.js'
+} from '../kafka/requests/record-types.js'
 export type { ManualClockOptions } from './clock.js'
 export { ManualClock } from './clock.js'
 export { coordinationError } from './coordination-error.js'

@@ -3,15 +3,9 @@
  *
  * The cluster answers every request; this class only reads requests and answers.
  */
-import type {
-  ApiName,
-  ApiRequest,
-  ApiResponse,
-  ChannelName,
-  ClusterConnection,
-  Node,
-  RequestOptions,
-} from '../kafka/requests/connection.js'
+
+import type { ApiName, ApiRequest, ApiResponse, Node } from '../kafka/requests/api-table.js'
+import type { ChannelName, ClusterConnection, RequestOptions } from '../kafka/requests/connection.js'
 import { ForwardingConnection } from './forwarding-connection.js'
 import type { MemoryCluster } from './memory/cluster.js'
 import { type CommittedRecord, committedRecord } from './memory/committed-record.js'

@@ -11,7 +11,7 @@ import { type MemberId, parseMemberId, parseRole, type Role } from '../format/na
 import { rolePartition } from '../format/partition.js'
 import { encodeRegistration } from '../format/registration.js'
 import type { FencingToken } from '../format/token.js'
-import type { ProducedRecord } from '../kafka/requests/connection.js'
+import type { ProducedRecord } from '../kafka/requests/record-types.js'
 
 /** The member that writes, and in which of its campaigns. */
 export interface CampaignAuthor {

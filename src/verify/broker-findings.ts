@@ -1,5 +1,5 @@
 /** Judges the brokers by their request versions, features and settings. Pure. */
-import type { ApiRange, ApiResponse, Node } from '../kafka/requests/connection.js'
+import type { ApiRange, ApiResponse, Node } from '../kafka/requests/api-table.js'
 import type { Asked } from '../kafka/requests/survey.js'
 import { commonVersion, describeVersions, servesUpTo, versionRemedy } from '../kafka/requests/versions.js'
 import { type Judgement, notChecked, type VerifySeverity } from './finding.js'

@@ -5,7 +5,8 @@
  * quiet topic of an earlier release.
  */
 import { maxOf } from '../base/extremes.js'
-import { type Node, shortestMarkerBytes } from '../kafka/requests/connection.js'
+import type { Node } from '../kafka/requests/api-table.js'
+import { shortestMarkerBytes } from '../kafka/requests/record-types.js'
 import { growthSettings, stateGrowthSettings } from '../kafka/requests/topic-creation.js'
 import { numberOf } from './broker-findings.js'
 import type { Judgement, VerifySize } from './finding.js'

@@ -3,7 +3,7 @@
  *
  * It scans the topics itself, because the client's log refuses a topic with wrong settings.
  */
-import type { MetadataTopic, Node } from '../kafka/requests/connection.js'
+import type { MetadataTopic, Node } from '../kafka/requests/api-table.js'
 import type { Deadline } from '../kafka/requests/deadline.js'
 import { type Asked, byLeader, mayRead, type Survey } from '../kafka/requests/survey.js'
 import type { Services } from '../services/services.js'

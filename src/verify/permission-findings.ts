@@ -1,5 +1,5 @@
 /** Judges what this principal may do with topics and roles, and who else may write to the topics. Pure. */
-import type { AclBinding, MetadataTopic } from '../kafka/requests/connection.js'
+import type { AclBinding, MetadataTopic } from '../kafka/requests/api-table.js'
 import { type Asked, operations } from '../kafka/requests/survey.js'
 import { type Judgement, notChecked, type VerifySeverity } from './finding.js'
 

@@ -5,14 +5,15 @@
  */
 import { wallNow } from '../base/runtime.js'
 import { committedBatches } from '../consumer/fetch/committed.js'
+import type { ApiRequest, ApiResponse } from '../kafka/requests/api-table.js'
 import { atLeader, checkCode, fetchAt, readingOf, type TopicPartition } from '../kafka/requests/at-leader.js'
 import type { Cluster } from '../kafka/requests/cluster.js'
-import type { ApiRequest, ApiResponse, FetchedBatch } from '../kafka/requests/connection.js'
 import { transactionKey } from '../kafka/requests/coordinator.js'
 import type { Deadline } from '../kafka/requests/deadline.js'
 import { type Attempted, dispositionOf, isTopicForbidden, refusalError } from '../kafka/requests/error-table.js'
 import { OperatingFailure } from '../kafka/requests/failures.js'
 import type { ProducerPair } from '../kafka/requests/mint.js'
+import type { FetchedBatch } from '../kafka/requests/record-types.js'
 import { retryRequest } from '../kafka/requests/retry.js'
 import { textOf } from './scratch-topic.js'
 

@@ -1,14 +1,10 @@
 /** The topic on which the proofs write: made and deleted here, or lent by the user and kept. */
 import { badValueError } from '../base/config-errors.js'
 import { askAnyBroker } from '../kafka/requests/any-broker.js'
+import type { ApiRequest, ApiResponse } from '../kafka/requests/api-table.js'
 import { fetchAt, listOffset, readingOf } from '../kafka/requests/at-leader.js'
 import type { Cluster } from '../kafka/requests/cluster.js'
-import {
-  type ApiRequest,
-  type ApiResponse,
-  type ClusterConnection,
-  RequestFailure,
-} from '../kafka/requests/connection.js'
+import { type ClusterConnection, RequestFailure } from '../kafka/requests/connection.js'
 import { type Deadline, requestDeadline } from '../kafka/requests/deadline.js'
 import { dispositionOf } from '../kafka/requests/error-table.js'
 import { checkAnswer, OperatingFailure } from '../kafka/requests/failures.js'

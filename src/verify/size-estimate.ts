@@ -4,7 +4,7 @@
  * Pure. Offsets say little about the size of a compacted log: after a month nearly all its bytes lie in the last thousandth of them. So the
  * next stretch is read where the known ones differ most.
  */
-import { type FetchedBatch, shortestMarkerBytes } from '../kafka/requests/connection.js'
+import { type FetchedBatch, shortestMarkerBytes } from '../kafka/requests/record-types.js'
 import type { VerifySize } from './finding.js'
 
 /** The batches between two offsets. `to` is the first offset behind them. */

@@ -1,9 +1,9 @@
 /** Checks the state topics of durable fleets, with the partition count that each has stored. */
 import { isCoordinationError } from '../base/errors.js'
 import { partitionsKey, stateTopicPrefix } from '../format/fleet/state.js'
+import type { MetadataTopic, Node } from '../kafka/requests/api-table.js'
 import { readingOf } from '../kafka/requests/at-leader.js'
 import type { Cluster } from '../kafka/requests/cluster.js'
-import type { MetadataTopic, Node } from '../kafka/requests/connection.js'
 import { type Deadline, withinTime } from '../kafka/requests/deadline.js'
 import { isOperatingFailure } from '../kafka/requests/failures.js'
 import { type Asked, mayRead, type Survey } from '../kafka/requests/survey.js'

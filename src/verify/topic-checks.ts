@@ -1,5 +1,5 @@
 /** Asks for the settings, ACLs and codec of one topic. */
-import type { ApiResponse, MetadataTopic } from '../kafka/requests/connection.js'
+import type { ApiResponse, MetadataTopic } from '../kafka/requests/api-table.js'
 import type { Deadline } from '../kafka/requests/deadline.js'
 import { dispositionOf, kafkaErrorName, refusalError } from '../kafka/requests/error-table.js'
 import type { Asked, Survey } from '../kafka/requests/survey.js'

@@ -6,7 +6,7 @@
 import { minOf } from '../base/extremes.js'
 import { fleetPartitions } from '../format/fleet/topic.js'
 import { notesPartitions } from '../format/notes/topic.js'
-import type { MetadataTopic } from '../kafka/requests/connection.js'
+import type { MetadataTopic } from '../kafka/requests/api-table.js'
 import type { Asked } from '../kafka/requests/survey.js'
 import { stateRunbook } from '../topics/state-partitions.js'
 import { type Configs, numberOf } from './broker-findings.js'

@@ -4,11 +4,12 @@
  * The measurement needs READ on the topic. It keeps only the keys of one partition's samples for each broker.
  */
 import { isCoordinationError } from '../base/errors.js'
+import type { MetadataTopic, Node } from '../kafka/requests/api-table.js'
 import { fetchAt, listOffset, retryRead, type TopicPartition } from '../kafka/requests/at-leader.js'
 import type { Cluster } from '../kafka/requests/cluster.js'
-import type { FetchedBatch, MetadataTopic, Node } from '../kafka/requests/connection.js'
 import { type Deadline, isPast } from '../kafka/requests/deadline.js'
 import { isOperatingFailure } from '../kafka/requests/failures.js'
+import type { FetchedBatch } from '../kafka/requests/record-types.js'
 import { type Asked, byLeader, mayRead } from '../kafka/requests/survey.js'
 import type { PartitionScan } from '../topics/read/scan.js'
 import { keyText } from '../topics/table/judge.js'

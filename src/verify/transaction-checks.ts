@@ -1,7 +1,7 @@
 /** Asks coordinators and partition leaders for transactions that should have ended. */
 import { wallNow } from '../base/runtime.js'
 import { isBeingFinished } from '../election/lookup.js'
-import type { MetadataTopic, Node, TransactionDescription } from '../kafka/requests/connection.js'
+import type { MetadataTopic, Node, TransactionDescription } from '../kafka/requests/api-table.js'
 import { type Deadline, pause } from '../kafka/requests/deadline.js'
 import { type Asked, byLeader, mayRead, type Survey } from '../kafka/requests/survey.js'
 import type { Services } from '../services/services.js'

@@ -1,6 +1,6 @@
 /** Judges transactions that should have ended. Pure: `transaction-checks.ts` gets the facts. */
 import { isBeingFinished } from '../election/lookup.js'
-import type { ActiveProducer, TransactionDescription } from '../kafka/requests/connection.js'
+import type { ActiveProducer, TransactionDescription } from '../kafka/requests/api-table.js'
 import type { Asked } from '../kafka/requests/survey.js'
 import { type Judgement, notChecked } from './finding.js'
 

@@ -5,7 +5,7 @@
 import { coordinationError, retriableError } from '../base/errors.js'
 import { fleetTopic } from '../format/fleet/topic.js'
 import { notesTopic } from '../format/notes/topic.js'
-import type { Node } from '../kafka/requests/connection.js'
+import type { Node } from '../kafka/requests/api-table.js'
 import type { Deadline } from '../kafka/requests/deadline.js'
 import { type Asked, Survey } from '../kafka/requests/survey.js'
 import { sentVersions } from '../services/connect.js'

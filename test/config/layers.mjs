@@ -5,7 +5,7 @@
  * `a/` is the files directly in a folder, and `a/**` includes its subfolders. A row of a file replaces that of its folder.
  */
 const pure = 'base/errors.ts format/**'
-const seam = 'kafka/requests/connection.ts'
+const seam = 'kafka/requests/{api-table,connection,record-types}.ts'
 const recordBuffer = 'kafka/wire/bytes/record-buffer.ts'
 const waits = 'kafka/requests/{deadline,retry}.ts'
 const basics = 'base/ telemetry/ format/** election/ kafka/requests/'

@@ -1,7 +1,7 @@
 /** What `read` and `table` conclude from records that do not come: tiered storage, gaps, and an eager cleaner. */
 import { describe, expect, test } from 'vitest'
 import type { CoordinationClient } from '../../src/index.js'
-import type { ApiName, ApiRequest, ApiResponse, CommittedPartition } from '../../src/kafka/requests/connection.js'
+import type { ApiName, ApiRequest, ApiResponse, CommittedPartition } from '../../src/kafka/requests/api-table.js'
 import { ask, createTopics, numbers, openTransaction, recordOf, write } from '../support/input-topic.js'
 import { type Answerer, interposed } from '../support/interposed.js'
 import { withCause } from '../support/logger.js'

@@ -1,7 +1,7 @@
 /** `send` takes every message that a reader gives, whoever produced it. */
 import { expect, test } from 'vitest'
 import type { GuardedMessage } from '../../src/index.js'
-import type { ProducedRecord, RecordHeader } from '../../src/kafka/requests/connection.js'
+import type { ProducedRecord, RecordHeader } from '../../src/kafka/requests/record-types.js'
 import { fakeLeadership } from '../../src/testing/index.js'
 import { seededRandom } from '../../src/testing/seeded-random.js'
 import { leader, valuesOf } from '../consumer/readers.js'

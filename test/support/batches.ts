@@ -1,6 +1,6 @@
 /** Record batches as `fast-check` draws them: what every reader and writer of batches is held to. */
 import fc from 'fast-check'
-import type { ProducedBatch, ProducedRecord, RecordHeader } from '../../src/kafka/requests/connection.js'
+import type { ProducedBatch, ProducedRecord, RecordHeader } from '../../src/kafka/requests/record-types.js'
 
 export const int64: fc.Arbitrary<bigint> = fc.bigInt({ min: -(2n ** 63n), max: 2n ** 63n - 1n })
 

@@ -1,5 +1,5 @@
 /** The topics `in` and `out` on the cluster in memory, and what other programs write there and commit for their group. */
-import type { ProducedRecord } from '../../src/kafka/requests/connection.js'
+import type { ProducedRecord } from '../../src/kafka/requests/record-types.js'
 import type { ServedName, ServedRequest, ServedResponse } from '../../src/testing/memory/served.js'
 import { clock, cluster, values } from './memory.js'
 

@@ -1,12 +1,10 @@
 /** Puts a function between clients and a cluster: it can answer a request itself, or pass it on. */
+
+import type { ApiName, ApiRequest, ApiResponse, Node } from '../../src/kafka/requests/api-table.js'
 import type {
-  ApiName,
-  ApiRequest,
-  ApiResponse,
   ChannelName,
   ClusterConnection,
   ConnectableCluster,
-  Node,
   RequestOptions,
 } from '../../src/kafka/requests/connection.js'
 

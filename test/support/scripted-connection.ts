@@ -5,14 +5,11 @@
  * scripted answer goes to the cluster behind the script, and rejects if there is none.
  */
 
+import type { ApiName, ApiRequest, ApiResponse, Node } from '../../src/kafka/requests/api-table.js'
 import type {
-  ApiName,
-  ApiRequest,
-  ApiResponse,
   ChannelName,
   ClusterConnection,
   ConnectableCluster,
-  Node,
   RequestFailureKind,
   RequestOptions,
 } from '../../src/kafka/requests/connection.js'

@@ -1,7 +1,7 @@
 /** A `MemoryCluster` that has its coordination topic already, and transactions by a producer that is no member. */
 
 import type { Runtime } from '../../src/base/runtime.js'
-import type { ProducedRecord } from '../../src/kafka/requests/connection.js'
+import type { ProducedRecord } from '../../src/kafka/requests/record-types.js'
 import type { MemoryClusterOptions } from '../../src/testing/memory/cluster.js'
 import { MemoryCluster } from '../../src/testing/memory/cluster.js'
 import type { Pair } from '../../src/testing/memory/transactional-id.js'

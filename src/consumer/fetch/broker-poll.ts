@@ -8,9 +8,9 @@
  */
 import { type Deferred, deferred } from '../../base/deferred.js'
 import { withSignal } from '../../base/linked-signal.js'
+import type { ApiRequest, ApiResponse, CommittedPartition, Node } from '../../kafka/requests/api-table.js'
 import { waitingForStorage } from '../../kafka/requests/at-leader.js'
 import type { Cluster } from '../../kafka/requests/cluster.js'
-import type { ApiRequest, ApiResponse, CommittedPartition, Node } from '../../kafka/requests/connection.js'
 import { dispositionOf } from '../../kafka/requests/error-table.js'
 import { checkAnswer } from '../../kafka/requests/failures.js'
 import { isDisplaced, needsLandmark, unseenAfterMs } from '../../kafka/requests/landmark.js'

@@ -1,5 +1,6 @@
 /** Drops aborted batches and transaction markers, which brokers include even in a read-committed Fetch answer. */
-import type { CommittedPartition, EncodedBatch } from '../../kafka/requests/connection.js'
+import type { CommittedPartition } from '../../kafka/requests/api-table.js'
+import type { EncodedBatch } from '../../kafka/requests/record-types.js'
 
 export function committedBatches({
   batches,

@@ -2,15 +2,10 @@
 
 import { coordinationError, isCoordinationError, thrownMessage } from '../../base/errors.js'
 import { whenAborted } from '../../base/linked-signal.js'
-import type {
-  CommittedPartition,
-  DecodedBatch,
-  Decoders,
-  EncodedBatch,
-  FetchedRecord,
-} from '../../kafka/requests/connection.js'
+import type { CommittedPartition } from '../../kafka/requests/api-table.js'
 import { hasHoles } from '../../kafka/requests/holes.js'
 import { landmarkOf } from '../../kafka/requests/landmark.js'
+import type { DecodedBatch, Decoders, EncodedBatch, FetchedRecord } from '../../kafka/requests/record-types.js'
 import { nameOf, type ReadPosition, type Source } from '../../kafka/requests/source.js'
 import { committedBatches } from './committed.js'
 import type { HoleChase } from './hole-chase.js'

@@ -1,9 +1,9 @@
 /** Fetches each partition from its current leader into a feed (buffer). Resets offsets that have left the log. */
 
 import { sleep } from '../../base/runtime.js'
+import type { CommittedPartition, Node } from '../../kafka/requests/api-table.js'
 import { localStartAt, nextBatchAt, readingOf } from '../../kafka/requests/at-leader.js'
 import type { Cluster } from '../../kafka/requests/cluster.js'
-import type { CommittedPartition, Node } from '../../kafka/requests/connection.js'
 import { dispositionOf } from '../../kafka/requests/error-table.js'
 import { checkAnswer, checkRetriable } from '../../kafka/requests/failures.js'
 import { isDisplaced } from '../../kafka/requests/landmark.js'

@@ -1,8 +1,8 @@
 /** Names the open transactions that stall a reader, as far as this client has permission to describe them. */
 
 import { wallNow } from '../../base/runtime.js'
+import type { TransactionDescription } from '../../kafka/requests/api-table.js'
 import type { Cluster } from '../../kafka/requests/cluster.js'
-import type { TransactionDescription } from '../../kafka/requests/connection.js'
 import { patienceMs } from '../../kafka/requests/source.js'
 import { type Asked, Survey } from '../../kafka/requests/survey.js'
 

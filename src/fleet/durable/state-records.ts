@@ -3,7 +3,7 @@ import type { PreparedSend } from '../../client/internals.js'
 import type { EntityName } from '../../format/fleet/names.js'
 import { idsHeader, idsKey } from '../../format/fleet/state.js'
 import { keyPartition } from '../../format/partition.js'
-import type { ProducedRecord } from '../../kafka/requests/connection.js'
+import type { ProducedRecord } from '../../kafka/requests/record-types.js'
 import type { StateStore } from './state-store.js'
 import type { StateRecord } from './storage.js'
 

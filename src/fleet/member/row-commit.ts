@@ -1,8 +1,8 @@
 /** Writes rows to a fleet's log in a transaction that holds no records of users. */
 import type { Term } from '../../client/internals.js'
 import type { Cluster } from '../../kafka/requests/cluster.js'
-import type { ProducedRecord } from '../../kafka/requests/connection.js'
 import { cappedAt } from '../../kafka/requests/deadline.js'
+import type { ProducedRecord } from '../../kafka/requests/record-types.js'
 import type { PartitionRecords } from '../../kafka/requests/transaction.js'
 import { Withdrawn } from '../../topics/table/claims.js'
 import { hasHangingRows } from '../../topics/table/judge.js'

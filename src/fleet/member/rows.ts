@@ -7,7 +7,7 @@ import { encodeMemberRow, type MemberRow } from '../../format/fleet/member.js'
 import type { EntityName, FleetName } from '../../format/fleet/names.js'
 import { encodeRequestRow, type RequestRow } from '../../format/fleet/request.js'
 import type { MemberId } from '../../format/names.js'
-import type { ProducedRecord } from '../../kafka/requests/connection.js'
+import type { ProducedRecord } from '../../kafka/requests/record-types.js'
 import type { FleetView } from '../log/fleet-view.js'
 import { isBarred } from '../log/requests.js'
 

@@ -7,7 +7,7 @@
  */
 import { type Runtime, wallNow } from '../../base/runtime.js'
 import type { EntityName } from '../../format/fleet/names.js'
-import type { ProducedRecord } from '../../kafka/requests/connection.js'
+import type { ProducedRecord } from '../../kafka/requests/record-types.js'
 import { Withdrawn } from '../../topics/table/claims.js'
 import { firstOpenOffsets, keyText } from '../../topics/table/judge.js'
 import { lastTermIn, vacantRow } from '../log/last-term.js'

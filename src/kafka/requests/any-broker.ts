@@ -3,7 +3,8 @@
  * as after a crash of its machine, and would cost a whole request timeout.
  */
 import type { Runtime, Timer } from '../../base/runtime.js'
-import type { ApiName, ApiRequest, ApiResponse, ClusterConnection, RequestOptions } from './connection.js'
+import type { ApiName, ApiRequest, ApiResponse } from './api-table.js'
+import type { ClusterConnection, RequestOptions } from './connection.js'
 
 /** Doubles with each broker, so that a slow cluster is not asked again and again. */
 const firstPatienceMs = 500

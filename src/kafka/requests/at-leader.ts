@@ -5,12 +5,14 @@
  * next attempt looks it up again.
  */
 
+import type { ApiName, ApiResponse } from './api-table.js'
 import type { Cluster } from './cluster.js'
-import { type ApiName, type ApiResponse, type FetchedBatch, RequestFailure, type RequestOptions } from './connection.js'
+import { RequestFailure, type RequestOptions } from './connection.js'
 import { type Deadline, requestDeadline, withinTime } from './deadline.js'
 import { type Attempted, dispositionOf } from './error-table.js'
 import { checkAnswer, checkRetriable, OperatingFailure } from './failures.js'
 import type { PartitionLeader } from './metadata.js'
+import type { FetchedBatch } from './record-types.js'
 import { retry } from './retry.js'
 
 export interface TopicPartition {

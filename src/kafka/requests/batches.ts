@@ -1,5 +1,5 @@
 /** The sizes of records, their division into batches, and the sequence numbers of those. Pure. */
-import type { ProducedBatch, ProducedRecord } from './connection.js'
+import type { ProducedBatch, ProducedRecord } from './record-types.js'
 
 /** Sequence numbers wrap from 2^31 - 1 to 0. */
 export function nextSequence(base: number, count: number): number {

@@ -7,15 +7,8 @@
 import { type CoordinationError, isCoordinationError } from '../../base/errors.js'
 import type { Runtime } from '../../base/runtime.js'
 import { askAnyBroker } from './any-broker.js'
-import {
-  type ApiName,
-  type ApiRequest,
-  type ApiResponse,
-  type ChannelName,
-  type ClusterConnection,
-  type Node,
-  RequestFailure,
-} from './connection.js'
+import type { ApiName, ApiRequest, ApiResponse, Node } from './api-table.js'
+import { type ChannelName, type ClusterConnection, RequestFailure } from './connection.js'
 import { type Deadline, isPast, pause, requestDeadline } from './deadline.js'
 import {
   type Attempted,

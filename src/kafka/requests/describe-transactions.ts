@@ -4,8 +4,9 @@
  * No mint may rest on such a lookup (I10): a challenger uses the `mint` channel, in its turn.
  */
 import { type CoordinationError, isCoordinationError } from '../../base/errors.js'
+import type { Node } from './api-table.js'
 import type { Cluster } from './cluster.js'
-import { type Node, RequestFailure } from './connection.js'
+import { RequestFailure } from './connection.js'
 import { transactionKey } from './coordinator.js'
 import { type Deadline, isPast } from './deadline.js'
 import { dispositionOf } from './error-table.js'

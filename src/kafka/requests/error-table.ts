@@ -5,7 +5,7 @@
  * the caller knows which.
  */
 import { type CoordinationError, coordinationError } from '../../base/errors.js'
-import type { ApiName } from './connection.js'
+import type { ApiName } from './api-table.js'
 
 /** What a caller does after an answer. */
 export type Disposition =

@@ -5,7 +5,8 @@
  * as it is.
  */
 import { type CoordinationError, coordinationError, isCoordinationError, thrownMessage } from '../../base/errors.js'
-import { type ApiName, RequestFailure } from './connection.js'
+import type { ApiName } from './api-table.js'
+import { RequestFailure } from './connection.js'
 import { type Attempted, dispositionOf, kafkaErrorName, refusalError } from './error-table.js'
 
 /** Base of the failures that the files of this folder throw to each other. */

@@ -4,8 +4,8 @@
  * Kafka 4.3 and 4.4 leave one behind in a partition that has no leader when its marker is due.
  */
 
+import type { ActiveProducer } from './api-table.js'
 import type { Cluster } from './cluster.js'
-import type { ActiveProducer } from './connection.js'
 import type { Deadline } from './deadline.js'
 import type { ProducerPair } from './mint.js'
 import { byLeader, mayRead, type Survey } from './survey.js'

@@ -4,7 +4,7 @@
  * The cleaner removes a record in favour of a later one, which may lie behind the end that the reader asked for. A reader
  * that has met a hole lacks that key until it has read to a high watermark from after the hole was made (I12).
  */
-import type { EncodedBatch, FetchedBatch } from './connection.js'
+import type { EncodedBatch, FetchedBatch } from './record-types.js'
 
 /** Whether an offset from `position` to the end of the batches has no record. */
 export function hasHoles(position: bigint, batches: readonly (FetchedBatch | EncodedBatch)[]): boolean {

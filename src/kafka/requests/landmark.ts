@@ -7,9 +7,9 @@
 
 import { nextBatchAt, type TopicPartition } from './at-leader.js'
 import type { Cluster } from './cluster.js'
-import type { FetchedBatch } from './connection.js'
 import type { Deadline } from './deadline.js'
 import { OperatingFailure } from './failures.js'
+import type { FetchedBatch } from './record-types.js'
 
 export type Landmark = Pick<FetchedBatch, 'lastOffset' | 'producerId' | 'maxTimestamp'>
 

@@ -6,10 +6,10 @@
  * after an abort. A write that follows a commit costs no request: whatever that commit left open was acknowledged.
  */
 
+import type { ActiveProducer, Node } from './api-table.js'
 import type { TopicPartition } from './at-leader.js'
 import { nextSequence } from './batches.js'
 import type { Cluster } from './cluster.js'
-import type { ActiveProducer, Node } from './connection.js'
 import type { Deadline } from './deadline.js'
 import { checkRetriable, OperatingFailure } from './failures.js'
 import type { ProducerPair } from './mint.js'

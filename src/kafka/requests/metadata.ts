@@ -7,7 +7,8 @@
 
 import type { Runtime } from '../../base/runtime.js'
 import { askAnyBroker } from './any-broker.js'
-import type { ClusterConnection, MetadataTopic, Node, RequestOptions } from './connection.js'
+import type { MetadataTopic, Node } from './api-table.js'
+import type { ClusterConnection, RequestOptions } from './connection.js'
 import { dispositionOf } from './error-table.js'
 import { servesUpTo } from './versions.js'
 

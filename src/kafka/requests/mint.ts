@@ -6,8 +6,9 @@
  */
 
 import type { Runtime } from '../../base/runtime.js'
+import type { Node, TransactionDescription } from './api-table.js'
 import type { ClusterConnection } from './connection.js'
-import { type Node, RequestFailure, type TransactionDescription } from './connection.js'
+import { RequestFailure } from './connection.js'
 import { type Answered, type Coordinators, transactionKey } from './coordinator.js'
 import { type Deadline, type Waiting, waitWithin } from './deadline.js'
 import { dispositionOf, refusalError } from './error-table.js'

@@ -5,11 +5,12 @@
  */
 
 import type { Cluster } from './cluster.js'
-import { type ProducedBatch, RequestFailure } from './connection.js'
+import { RequestFailure } from './connection.js'
 import { type Deadline, isPast, pause, requestDeadline } from './deadline.js'
 import { dispositionOf, kafkaErrorName, refusalError } from './error-table.js'
 import { throwIfPermanent } from './failures.js'
 import type { PartitionLeader } from './metadata.js'
+import type { ProducedBatch } from './record-types.js'
 import { backoffMs } from './retry.js'
 
 export interface PartitionBatch {

@@ -6,8 +6,9 @@
  */
 import type { Runtime, Timer } from '../../base/runtime.js'
 import { askAnyBroker } from './any-broker.js'
+import type { Node } from './api-table.js'
 import type { Cluster } from './cluster.js'
-import type { ChannelName, Node } from './connection.js'
+import type { ChannelName } from './connection.js'
 
 export interface RemovedBrokersOptions {
   readonly runtime: Runtime

@@ -3,8 +3,8 @@
  * noticed yet. Until it does, markers wait for that broker, and a healthy transaction looks like a wedged one.
  */
 import { askAnyBroker } from './any-broker.js'
+import type { Node } from './api-table.js'
 import type { Cluster } from './cluster.js'
-import type { Node } from './connection.js'
 
 /** The brokers are asked at most this often, and a broker that takes longer counts as silent. */
 const intervalMs = 1_000

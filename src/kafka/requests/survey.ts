@@ -7,18 +7,18 @@
 import { isCoordinationError, thrownMessage } from '../../base/errors.js'
 import { withSignal } from '../../base/linked-signal.js'
 import { askAnyBroker } from './any-broker.js'
+import type {
+  AclBinding,
+  ActiveProducer,
+  ApiName,
+  ApiRequest,
+  ApiResponse,
+  MetadataTopic,
+  Node,
+  TransactionDescription,
+} from './api-table.js'
 import type { Cluster } from './cluster.js'
-import {
-  type AclBinding,
-  type ActiveProducer,
-  type ApiName,
-  type ApiRequest,
-  type ApiResponse,
-  type MetadataTopic,
-  type Node,
-  RequestFailure,
-  type TransactionDescription,
-} from './connection.js'
+import { RequestFailure } from './connection.js'
 import { type FoundCoordinators, transactionKey } from './coordinator.js'
 import { type Deadline, isPast, pause, requestDeadline, withinTime } from './deadline.js'
 import { type Attempted, dispositionOf, kafkaErrorName, refusalError } from './error-table.js'

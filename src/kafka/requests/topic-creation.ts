@@ -1,8 +1,8 @@
 /** Finds one of the library's topics, or creates it with as many of the wanted settings as the cluster accepts. */
 import { coordinationError } from '../../base/errors.js'
 import { askAnyBroker } from './any-broker.js'
+import type { ApiResponse, MetadataTopic } from './api-table.js'
 import type { Cluster } from './cluster.js'
-import type { ApiResponse, MetadataTopic } from './connection.js'
 import { type Deadline, requestDeadline } from './deadline.js'
 import { dispositionOf, isInvalidTopicName, kafkaErrorName, refusalError } from './error-table.js'
 import { checkAnswer, OperatingFailure } from './failures.js'

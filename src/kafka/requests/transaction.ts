@@ -6,9 +6,9 @@
  */
 import { type CoordinationError, isCoordinationError } from '../../base/errors.js'
 import { type Instant, instantOf } from '../../base/runtime.js'
+import type { ApiRequest } from './api-table.js'
 import { batchBytesOf, inBatches, nextSequence, recordCountOf } from './batches.js'
 import type { Cluster } from './cluster.js'
-import type { ApiRequest, Compression, EncodedRecords, ProducedBatch, ProducedRecord } from './connection.js'
 import type { Answered, CoordinatorKey } from './coordinator.js'
 import type { Deadline } from './deadline.js'
 import {
@@ -24,6 +24,7 @@ import { fenceGroups, raiseEpoch } from './late-writes.js'
 import type { LostMarkers } from './lost-markers.js'
 import type { ProducerPair } from './mint.js'
 import { type PartitionBatch, type ProduceOutcome, produceUntilAnswered } from './produce.js'
+import type { Compression, EncodedRecords, ProducedBatch, ProducedRecord } from './record-types.js'
 
 /** Records for one partition, in order. */
 export interface PartitionRecords {

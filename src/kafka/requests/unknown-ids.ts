@@ -5,14 +5,8 @@
  * second answer is needed because a broker that has ceased to coordinate an id leaves it out of its list too.
  */
 import type { Runtime } from '../../base/runtime.js'
-import {
-  type ChannelName,
-  type ClusterConnection,
-  type Node,
-  RequestFailure,
-  type RequestOptions,
-  type TransactionDescription,
-} from './connection.js'
+import type { Node, TransactionDescription } from './api-table.js'
+import { type ChannelName, type ClusterConnection, RequestFailure, type RequestOptions } from './connection.js'
 import { dispositionOf, mayMeanUnknownId, unknownIdCode } from './error-table.js'
 
 export interface DescribedIds {

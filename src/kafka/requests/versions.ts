@@ -1,5 +1,5 @@
 /** Which version of a request a broker gets, and what to do if it speaks none that this library sends. */
-import type { ApiRange } from './connection.js'
+import type { ApiRange } from './api-table.js'
 
 type Versions = Pick<ApiRange, 'minVersion' | 'maxVersion'>
 

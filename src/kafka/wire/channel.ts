@@ -7,11 +7,8 @@
  */
 import { thrownMessage } from '../../base/errors.js'
 import type { Runtime, Timer } from '../../base/runtime.js'
+import type { ApiName, ApiRange, ApiRequest, ApiResponse } from '../requests/api-table.js'
 import {
-  type ApiName,
-  type ApiRange,
-  type ApiRequest,
-  type ApiResponse,
   RequestFailure,
   type RequestFailureKind,
   type RequestOptions,

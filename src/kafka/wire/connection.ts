@@ -5,19 +5,14 @@
  * connections and cluster metadata are not touched.
  */
 import type { Runtime } from '../../base/runtime.js'
+import type { ApiName, ApiRequest, ApiResponse, Node } from '../requests/api-table.js'
 import {
-  type ApiName,
-  type ApiRequest,
-  type ApiResponse,
   type ChannelName,
   type ClusterConnection,
-  type Decoders,
-  type MissingCodec,
-  type Node,
-  type ProducedBatch,
   RequestFailure,
   type RequestOptions,
 } from '../requests/connection.js'
+import type { Decoders, MissingCodec, ProducedBatch } from '../requests/record-types.js'
 import { compressBatches, encodeAhead } from './bytes/compression.js'
 import { missingCodec } from './bytes/decompression.js'
 import { decompressBatches, needsDecompressing } from './bytes/record-batch.js'

@@ -10,7 +10,8 @@ import type { Socket } from 'node:net'
 import { TLSSocket } from 'node:tls'
 import { thrownMessage } from '../../base/errors.js'
 import { longestTimeoutMs, type Runtime, type Timer } from '../../base/runtime.js'
-import { type ApiRange, type Node, RequestFailure } from '../requests/connection.js'
+import type { ApiRange, Node } from '../requests/api-table.js'
+import { RequestFailure } from '../requests/connection.js'
 import { isLogInRefusal } from '../requests/error-table.js'
 import {
   connectionOf,

@@ -8,7 +8,7 @@
  * A malformed request ends its own connection and no other; the log says why.
  */
 import type { Socket } from 'node:net'
-import type { Node } from '../../kafka/requests/connection.js'
+import type { Node } from '../../kafka/requests/api-table.js'
 import { MalformedError } from '../../kafka/wire/bytes/reader.js'
 import type { ServedName, ServedRequest, ServedResponse, ServingCluster } from '../memory/served.js'
 import { FrameSplitter } from './frame-splitter.js'

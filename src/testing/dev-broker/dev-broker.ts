@@ -7,7 +7,7 @@
 import type { Socket } from 'node:net'
 import { coordinationError } from '../../base/errors.js'
 import { type Runtime, systemRuntime, type Timer } from '../../base/runtime.js'
-import type { Node } from '../../kafka/requests/connection.js'
+import type { Node } from '../../kafka/requests/api-table.js'
 import { MemoryCluster } from '../memory/cluster.js'
 import type { ServingCluster } from '../memory/served.js'
 import { converse } from './conversation.js'

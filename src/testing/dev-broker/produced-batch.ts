@@ -5,7 +5,7 @@
  */
 import zlib from 'node:zlib'
 import { thrownMessage } from '../../base/errors.js'
-import type { ProducedBatch, ProducedRecord, RecordHeader } from '../../kafka/requests/connection.js'
+import type { ProducedBatch, ProducedRecord, RecordHeader } from '../../kafka/requests/record-types.js'
 import { crc32c } from '../../kafka/wire/bytes/crc32c.js'
 import {
   type CountEntries,

@@ -3,7 +3,7 @@
  *
  * `codecs/` has one such codec for each API. The client's codecs are in `src/kafka/wire/protocol`.
  */
-import type { Node } from '../../kafka/requests/connection.js'
+import type { Node } from '../../kafka/requests/api-table.js'
 import type { FieldReader, FieldWriter } from '../../kafka/wire/bytes/fields.js'
 import type { ServedName, ServedRequest, ServedResponse } from '../memory/served.js'
 

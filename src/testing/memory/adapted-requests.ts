@@ -1,13 +1,12 @@
 /** Translates between the client's requests and the more general ones that the cluster in memory serves. */
+import type { ApiName, ApiRequest } from '../../kafka/requests/api-table.js'
 import {
-  type ApiName,
-  type ApiRequest,
   type DecodedRecord,
   type EncodedBatch,
   type FetchedBatch,
   type ProducedBatch,
   shortestMarkerBytes,
-} from '../../kafka/requests/connection.js'
+} from '../../kafka/requests/record-types.js'
 import { offsetsOfPartitions } from './group-offsets.js'
 import { bytesOf } from './log.js'
 import { ofEachPartition } from './refusal.js'

@@ -4,7 +4,7 @@
  * `cluster.ts` has already applied a test's faults and checked that the broker runs.
  */
 import type { Runtime } from '../../base/runtime.js'
-import type { Node } from '../../kafka/requests/connection.js'
+import type { Node } from '../../kafka/requests/api-table.js'
 import type { Brokers } from './brokers.js'
 import { code } from './codes.js'
 import type { GroupCoordinators } from './group-coordinators.js'

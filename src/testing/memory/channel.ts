@@ -5,8 +5,8 @@
  * reset may still arrive, and neither side notices a silent network.
  */
 import type { Runtime, Timer } from '../../base/runtime.js'
+import type { ApiName } from '../../kafka/requests/api-table.js'
 import {
-  type ApiName,
   type ChannelName,
   RequestFailure,
   type RequestFailureKind,

@@ -17,7 +17,9 @@ import {
   wholeNumber,
 } from '../../base/option-rules.js'
 import { backgroundRuntime, type Runtime } from '../../base/runtime.js'
-import type { ClusterConnection, Node, ProducedBatch } from '../../kafka/requests/connection.js'
+import type { Node } from '../../kafka/requests/api-table.js'
+import type { ClusterConnection } from '../../kafka/requests/connection.js'
+import type { ProducedBatch } from '../../kafka/requests/record-types.js'
 import { BrokerRequests } from './broker-requests.js'
 import { Brokers } from './brokers.js'
 import { code } from './codes.js'

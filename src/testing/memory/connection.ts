@@ -1,14 +1,7 @@
 /** Connects a client to a cluster in memory, as `src/kafka/wire` connects it to brokers, by a link that a test can cut. */
 import { type Runtime, sleep } from '../../base/runtime.js'
-import type {
-  ApiName,
-  ApiRequest,
-  ApiResponse,
-  ChannelName,
-  ClusterConnection,
-  Node,
-  RequestOptions,
-} from '../../kafka/requests/connection.js'
+import type { ApiName, ApiRequest, ApiResponse, Node } from '../../kafka/requests/api-table.js'
+import type { ChannelName, ClusterConnection, RequestOptions } from '../../kafka/requests/connection.js'
 import { adapted } from './adapted-requests.js'
 import { failure, MemoryChannel, type MemoryConnectionOptions, type Passage } from './channel.js'
 import type { ServingCluster } from './served.js'

@@ -3,7 +3,7 @@
  *
  * A group exists from its first offset until it is deleted, even if the transaction of that offset was aborted.
  */
-import type { ApiResponse, TopicPartitions } from '../../kafka/requests/connection.js'
+import type { ApiResponse, TopicPartitions } from '../../kafka/requests/api-table.js'
 import { code } from './codes.js'
 import { ofEachPartition } from './refusal.js'
 import type { ServedResponse } from './served.js'

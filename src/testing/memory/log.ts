@@ -3,7 +3,7 @@
  *
  * It knows no broker, replica or clock. An offset is used once; only `truncate` frees offsets.
  */
-import type { ProducedBatch } from '../../kafka/requests/connection.js'
+import type { ProducedBatch } from '../../kafka/requests/record-types.js'
 import {
   type BatchVerdict,
   judgeBatch,

@@ -4,7 +4,7 @@
  * Produce waits for replication and Fetch for new records; nothing else waits.
  */
 import type { Runtime } from '../../base/runtime.js'
-import type { ProducedBatch } from '../../kafka/requests/connection.js'
+import type { ProducedBatch } from '../../kafka/requests/record-types.js'
 import { code } from './codes.js'
 import { bytesOf } from './log.js'
 import { noLeader, type Partition } from './partition.js'

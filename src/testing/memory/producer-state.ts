@@ -4,7 +4,7 @@
  *
  * Whether the partition is part of the producer's transaction is for the coordinator to decide.
  */
-import type { ProducedBatch } from '../../kafka/requests/connection.js'
+import type { ProducedBatch } from '../../kafka/requests/record-types.js'
 import { code } from './codes.js'
 
 interface WrittenSequences {

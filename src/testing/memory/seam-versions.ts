@@ -2,7 +2,7 @@
  * The key of each API and the newest version of it that this library sends (I4). Requests in the same process carry no version, and the
  * answer depends on it. A test compares the table with the codecs of `src/kafka/wire`.
  */
-import type { ApiName } from '../../kafka/requests/connection.js'
+import type { ApiName } from '../../kafka/requests/api-table.js'
 
 export const seamVersions: { readonly [A in ApiName]: { readonly apiKey: number; readonly version: number } } = {
   Produce: { apiKey: 0, version: 9 },

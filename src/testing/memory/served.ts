@@ -3,7 +3,8 @@
  *
  * Types only. The answer can depend on the request's version, which is given beside the request.
  */
-import type { ApiTable, FetchedBatch, FetchedRecord, Node } from '../../kafka/requests/connection.js'
+import type { ApiTable, Node } from '../../kafka/requests/api-table.js'
+import type { FetchedBatch, FetchedRecord } from '../../kafka/requests/record-types.js'
 
 /** A record of a log, with its own timestamp (milliseconds since 1970). */
 export interface StoredRecord extends FetchedRecord {

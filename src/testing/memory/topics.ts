@@ -2,7 +2,7 @@
  * The topics of the cluster: creates, deletes, lengthens and configures them. Replicas are placed on the brokers in turn.
  */
 import type { Runtime } from '../../base/runtime.js'
-import type { ProducedBatch } from '../../kafka/requests/connection.js'
+import type { ProducedBatch } from '../../kafka/requests/record-types.js'
 import { code } from './codes.js'
 import type { AppendStamp } from './log.js'
 import { Partition } from './partition.js'

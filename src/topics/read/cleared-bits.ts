@@ -7,8 +7,8 @@
 import { type CoordinationError, coordinationError } from '../../base/errors.js'
 import type { TopicPartition } from '../../kafka/requests/at-leader.js'
 import type { Cluster } from '../../kafka/requests/cluster.js'
-import type { FetchedBatch } from '../../kafka/requests/connection.js'
 import type { Deadline } from '../../kafka/requests/deadline.js'
+import type { FetchedBatch } from '../../kafka/requests/record-types.js'
 import { nameOf } from '../../kafka/requests/source.js'
 import { Survey } from '../../kafka/requests/survey.js'
 

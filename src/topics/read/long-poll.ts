@@ -1,6 +1,8 @@
 /** The Fetch requests that a follower sends to one broker, one at a time, and the rests between them. */
+
+import type { ApiResponse, Node } from '../../kafka/requests/api-table.js'
 import type { Cluster } from '../../kafka/requests/cluster.js'
-import type { ApiResponse, ChannelName, Node } from '../../kafka/requests/connection.js'
+import type { ChannelName } from '../../kafka/requests/connection.js'
 import { nextFetchBytes } from './fetch-size.js'
 import type { Followed } from './followed.js'
 

@@ -4,7 +4,7 @@
  * Brokers do this for committed readers, but only up to the last stable offset, so one role's open transaction would hide the records of
  * every other role in its partition. Pure: the caller keeps the state.
  */
-import type { FetchedBatch, FetchedRecord, RecordHeader } from '../../kafka/requests/connection.js'
+import type { FetchedBatch, FetchedRecord, RecordHeader } from '../../kafka/requests/record-types.js'
 
 /** A record that a committed reader may see, with what its batch header and its receipt say of it. */
 export interface SettledRecord {

@@ -6,9 +6,9 @@
 
 import { fetchAt, readingOf, type TopicPartition } from '../../kafka/requests/at-leader.js'
 import type { Cluster } from '../../kafka/requests/cluster.js'
-import type { FetchedBatch } from '../../kafka/requests/connection.js'
 import { type Deadline, isPast, pause } from '../../kafka/requests/deadline.js'
 import { checkRetriable, OperatingFailure } from '../../kafka/requests/failures.js'
+import type { FetchedBatch } from '../../kafka/requests/record-types.js'
 import { backoffMs } from '../../kafka/requests/retry.js'
 
 /** A record that was appended within a transaction. */

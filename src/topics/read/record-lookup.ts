@@ -6,11 +6,12 @@
  */
 import { type Deferred, deferred } from '../../base/deferred.js'
 import { coordinationError, retriableError } from '../../base/errors.js'
+import type { ApiRequest, ApiResponse, Node } from '../../kafka/requests/api-table.js'
 import { atLeader, checkCode, readingOf, type TopicPartition } from '../../kafka/requests/at-leader.js'
 import type { Cluster } from '../../kafka/requests/cluster.js'
-import type { ApiRequest, ApiResponse, FetchedBatch, FetchedRecord, Node } from '../../kafka/requests/connection.js'
 import { dispositionOf } from '../../kafka/requests/error-table.js'
 import { OperatingFailure } from '../../kafka/requests/failures.js'
+import type { FetchedBatch, FetchedRecord } from '../../kafka/requests/record-types.js'
 import { retryRequest, untilAborted } from '../../kafka/requests/retry.js'
 import { SharedRequests } from '../../kafka/requests/shared-requests.js'
 import { nameOf } from '../../kafka/requests/source.js'

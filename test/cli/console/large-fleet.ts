@@ -11,7 +11,7 @@ import { parseMemberId } from '../../../src/format/names.js'
 import { rolePartition } from '../../../src/format/partition.js'
 import type { Leadership } from '../../../src/index.js'
 import { CoordinationClient } from '../../../src/index.js'
-import type { ProducedRecord } from '../../../src/kafka/requests/connection.js'
+import type { ProducedRecord } from '../../../src/kafka/requests/record-types.js'
 import { MemoryCluster } from '../../../src/testing/index.js'
 
 export const hottest = '<img src=x> a+b&c#d'

@@ -1,7 +1,7 @@
 /** The one table of Kafka's codes against kafka-clients' own list, and what each flow makes of the codes it rests on. */
 import { readFileSync } from 'node:fs'
 import { describe, expect, test } from 'vitest'
-import type { ApiName } from '../../../src/kafka/requests/connection.js'
+import type { ApiName } from '../../../src/kafka/requests/api-table.js'
 import type { Disposition } from '../../../src/kafka/requests/error-table.js'
 import { dispositionOf, kafkaErrorName, refusalError } from '../../../src/kafka/requests/error-table.js'
 import { projectPath } from '../../support/project-root.js'

@@ -1,6 +1,6 @@
 /** Looks, mints and seals: one at a time on their channel, a plain mint never twice, seals first. */
 import { describe, expect, test } from 'vitest'
-import type { TransactionDescription } from '../../../src/kafka/requests/connection.js'
+import type { TransactionDescription } from '../../../src/kafka/requests/api-table.js'
 import { Unanswered } from '../../../src/kafka/requests/failures.js'
 import { LookupFailure, mintExpecting } from '../../../src/kafka/requests/mint.js'
 import { lost, unreachable } from '../../support/scripted-connection.js'

@@ -1,8 +1,9 @@
 /** A cluster of one broker by script: what most tests of this folder start from. */
 
+import type { ApiResponse, MetadataTopic, Node } from '../../../src/kafka/requests/api-table.js'
 import type { Cluster } from '../../../src/kafka/requests/cluster.js'
 import { clusterOf } from '../../../src/kafka/requests/cluster.js'
-import type { ApiResponse, MetadataTopic, Node, ProducedRecord } from '../../../src/kafka/requests/connection.js'
+import type { ProducedRecord } from '../../../src/kafka/requests/record-types.js'
 import { ManualClock } from '../../../src/testing/clock.js'
 import type { SeenRequest } from '../../support/scripted-connection.js'
 import { ScriptedConnection } from '../../support/scripted-connection.js'

@@ -1,7 +1,7 @@
 /** Transactions under one token: the order of I11, the doubt of I9, and what each answer makes of the epoch. */
 import { describe, expect, test } from 'vitest'
 import { sleep } from '../../../src/base/runtime.js'
-import type { ApiResponse } from '../../../src/kafka/requests/connection.js'
+import type { ApiResponse } from '../../../src/kafka/requests/api-table.js'
 import type { PartitionRecords, ProducerEpoch, TransactionFailure } from '../../../src/kafka/requests/transaction.js'
 import { producerEpoch, Transaction } from '../../../src/kafka/requests/transaction.js'
 import { lost, unreachable } from '../../support/scripted-connection.js'

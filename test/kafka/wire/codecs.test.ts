@@ -4,7 +4,7 @@
  */
 import { readFileSync } from 'node:fs'
 import { describe, expect, test } from 'vitest'
-import type { ApiName, ApiRequest, ApiResponse } from '../../../src/kafka/requests/connection.js'
+import type { ApiName, ApiRequest, ApiResponse } from '../../../src/kafka/requests/api-table.js'
 import { FieldReader } from '../../../src/kafka/wire/bytes/fields.js'
 import { MalformedError, Reader } from '../../../src/kafka/wire/bytes/reader.js'
 import { encodeBatch } from '../../../src/kafka/wire/bytes/record-batch.js'

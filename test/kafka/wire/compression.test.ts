@@ -2,7 +2,7 @@
 import { randomBytes } from 'node:crypto'
 import { describe, expect, test } from 'vitest'
 import { CoordinationClient } from '../../../src/index.js'
-import type { Compression, ProducedBatch } from '../../../src/kafka/requests/connection.js'
+import type { Compression, ProducedBatch } from '../../../src/kafka/requests/record-types.js'
 import { bytesOfBatch, compressBatches, encodeAhead, isSupported } from '../../../src/kafka/wire/bytes/compression.js'
 import { encodeBatch } from '../../../src/kafka/wire/bytes/record-batch.js'
 import { decodeProduced } from '../../../src/testing/dev-broker/produced-batch.js'

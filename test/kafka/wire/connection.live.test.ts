@@ -6,15 +6,8 @@ import { setTimeout as pause } from 'node:timers/promises'
 import { Kafka, logLevel } from 'kafkajs'
 import { afterAll, beforeAll, expect, test, vi } from 'vitest'
 import { systemRuntime } from '../../../src/base/runtime.js'
-import type {
-  ApiName,
-  ApiRequest,
-  ApiResponse,
-  ChannelName,
-  ClusterConnection,
-  Node,
-  RequestOptions,
-} from '../../../src/kafka/requests/connection.js'
+import type { ApiName, ApiRequest, ApiResponse, Node } from '../../../src/kafka/requests/api-table.js'
+import type { ChannelName, ClusterConnection, RequestOptions } from '../../../src/kafka/requests/connection.js'
 import { openKafkaConnection } from '../../../src/kafka/wire/connection.js'
 import { kafkaAt } from '../../support/kafkajs.js'
 import { describeWithKafka, freshName } from '../../tools/brokers/suites.js'

@@ -6,14 +6,8 @@ import { Kafka, logLevel } from 'kafkajs'
 import { afterEach, describe, expect, test } from 'vitest'
 import type { Runtime } from '../../../src/base/runtime.js'
 import { systemRuntime } from '../../../src/base/runtime.js'
-import type {
-  ApiRequest,
-  ApiResponse,
-  ChannelName,
-  ClusterConnection,
-  Node,
-  RequestOptions,
-} from '../../../src/kafka/requests/connection.js'
+import type { ApiRequest, ApiResponse, Node } from '../../../src/kafka/requests/api-table.js'
+import type { ChannelName, ClusterConnection, RequestOptions } from '../../../src/kafka/requests/connection.js'
 import { RequestFailure } from '../../../src/kafka/requests/connection.js'
 import { openKafkaConnection } from '../../../src/kafka/wire/connection.js'
 import { ManualClock } from '../../../src/testing/clock.js'

@@ -1,6 +1,6 @@
 /** Packed batches that cannot be read. `test/consumer/shards` has each codec as a real broker writes it. */
 import { expect, test } from 'vitest'
-import type { DecodedBatch } from '../../../src/kafka/requests/connection.js'
+import type { DecodedBatch } from '../../../src/kafka/requests/record-types.js'
 import { decompress } from '../../../src/kafka/wire/bytes/decompression.js'
 import { encodeBatch, encodedBatches, sealBatch } from '../../../src/kafka/wire/bytes/record-batch.js'
 import { headerLength } from '../../../src/kafka/wire/bytes/record-buffer.js'

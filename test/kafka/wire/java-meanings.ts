@@ -1,6 +1,7 @@
 /** What each request and answer of the seam means in the field names of Java's message classes. It knows no byte. */
 import fc from 'fast-check'
-import type { ApiName, ApiRequest, ProducedBatch } from '../../../src/kafka/requests/connection.js'
+import type { ApiName, ApiRequest } from '../../../src/kafka/requests/api-table.js'
+import type { ProducedBatch } from '../../../src/kafka/requests/record-types.js'
 import { encodeBatch } from '../../../src/kafka/wire/bytes/record-batch.js'
 import { packageVersion } from '../../../src/version.js'
 

@@ -2,7 +2,7 @@
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { committedBatches } from '../../../src/consumer/fetch/committed.js'
-import type { FetchedBatch } from '../../../src/kafka/requests/connection.js'
+import type { FetchedBatch } from '../../../src/kafka/requests/record-types.js'
 import { MalformedError } from '../../../src/kafka/wire/bytes/reader.js'
 import { decodeBatches, encodeBatch, encodedBatches, sealBatch } from '../../../src/kafka/wire/bytes/record-batch.js'
 import { nextFetchBytes } from '../../../src/topics/read/fetch-size.js'

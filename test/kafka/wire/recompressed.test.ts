@@ -2,7 +2,7 @@
 import { compressFrameSync } from 'lz4-napi'
 import { compressSync } from 'snappy'
 import { expect, test } from 'vitest'
-import type { Decoders, FetchedBatch } from '../../../src/kafka/requests/connection.js'
+import type { Decoders, FetchedBatch } from '../../../src/kafka/requests/record-types.js'
 import { decodeBatches, decompressBatches } from '../../../src/kafka/wire/bytes/record-batch.js'
 import { batchOf, packed, zstdFrame } from '../../system/hostile-bytes/batches.js'
 

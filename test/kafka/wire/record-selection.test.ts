@@ -1,7 +1,7 @@
 /** A Fetch that needs only keys, or some records, gets what a whole decoding would give for them. */
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
-import type { FetchedRecord, RecordSelection } from '../../../src/kafka/requests/connection.js'
+import type { FetchedRecord, RecordSelection } from '../../../src/kafka/requests/record-types.js'
 import { decodeBatches, encodeBatch } from '../../../src/kafka/wire/bytes/record-batch.js'
 
 const bytes = fc.option(fc.uint8Array({ maxLength: 200 }))

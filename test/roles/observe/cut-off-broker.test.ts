@@ -5,7 +5,7 @@
 import { expect, test } from 'vitest'
 import { rolePartition } from '../../../src/format/partition.js'
 import type { CoordinationClient } from '../../../src/index.js'
-import type { ApiName, ApiRequest, ApiResponse } from '../../../src/kafka/requests/connection.js'
+import type { ApiName, ApiRequest, ApiResponse } from '../../../src/kafka/requests/api-table.js'
 import { RequestFailure } from '../../../src/kafka/requests/connection.js'
 import { aborted } from '../../support/aborted.js'
 import type { Sent } from '../../support/interposed.js'

@@ -1,6 +1,7 @@
 /** Roles of others on the same topic, which this client may not ask about: they hide nothing of its own. */
 import { expect, test } from 'vitest'
-import type { ApiName, ApiRequest, ApiResponse, ConnectableCluster } from '../../../src/kafka/requests/connection.js'
+import type { ApiName, ApiRequest, ApiResponse } from '../../../src/kafka/requests/api-table.js'
+import type { ConnectableCluster } from '../../../src/kafka/requests/connection.js'
 import { interposed } from '../../support/interposed.js'
 import { clock, cluster, freshCluster, newClient } from '../../support/memory.js'
 

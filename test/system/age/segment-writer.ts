@@ -1,7 +1,7 @@
 /** Appends segments to a partition of a broker that was shut down cleanly. */
 import { readdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import type { ProducedRecord } from '../../../src/kafka/requests/connection.js'
+import type { ProducedRecord } from '../../../src/kafka/requests/record-types.js'
 import { attributesAt, encodeUnsealed, sealBatch } from '../../../src/kafka/wire/bytes/record-batch.js'
 import { headerLength } from '../../../src/kafka/wire/bytes/record-buffer.js'
 import { putVarint, varintLength } from '../../../src/kafka/wire/bytes/varint.js'

@@ -10,12 +10,11 @@ import type {
   ApiName,
   ApiRequest,
   ApiResponse,
-  ChannelName,
-  Compression,
   Node,
-  ProducedRecord,
   TransactionDescription,
-} from '../../../src/kafka/requests/connection.js'
+} from '../../../src/kafka/requests/api-table.js'
+import type { ChannelName } from '../../../src/kafka/requests/connection.js'
+import type { Compression, ProducedRecord } from '../../../src/kafka/requests/record-types.js'
 import { freshName } from '../../tools/brokers/suites.js'
 import type { Target } from './target.js'
 

@@ -3,7 +3,7 @@
  *
  * It shares nothing with the codecs of `src/kafka/wire`, save the record batch that it produces; records that it fetches it leaves unread.
  */
-import type { Node } from '../../../src/kafka/requests/connection.js'
+import type { Node } from '../../../src/kafka/requests/api-table.js'
 import { encodeBatch } from '../../../src/kafka/wire/bytes/record-batch.js'
 import type { GroupMember, GroupState, ServedRequest, ServedResponse } from '../../../src/testing/memory/served.js'
 import { apiKeys, isFlexible, WireConnection, type WireReader, WireWriter } from '../../support/wire.js'

@@ -5,7 +5,8 @@
  */
 
 import type { Runtime } from '../../../src/base/runtime.js'
-import type { ClusterConnection, Node } from '../../../src/kafka/requests/connection.js'
+import type { Node } from '../../../src/kafka/requests/api-table.js'
+import type { ClusterConnection } from '../../../src/kafka/requests/connection.js'
 import type { ServedName, ServedRequest, ServedResponse } from '../../../src/testing/memory/served.js'
 
 /** What is known of a target before it runs: cases are chosen, and answers foretold, by it. */

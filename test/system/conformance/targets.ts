@@ -5,7 +5,8 @@
  */
 import type { Runtime } from '../../../src/base/runtime.js'
 import { systemRuntime } from '../../../src/base/runtime.js'
-import type { ClusterConnection, Node } from '../../../src/kafka/requests/connection.js'
+import type { Node } from '../../../src/kafka/requests/api-table.js'
+import type { ClusterConnection } from '../../../src/kafka/requests/connection.js'
 import { openKafkaConnection } from '../../../src/kafka/wire/connection.js'
 import { ManualClock } from '../../../src/testing/clock.js'
 import { startDevBroker } from '../../../src/testing/dev-broker/dev-broker.js'

@@ -1,5 +1,5 @@
 /** Record batches with any content, also such as no producer writes. */
-import type { DecodedRecord } from '../../../src/kafka/requests/connection.js'
+import type { DecodedRecord } from '../../../src/kafka/requests/record-types.js'
 import { attributesAt, encodeBatch, encodedBatches, sealBatch } from '../../../src/kafka/wire/bytes/record-batch.js'
 import { headerLength } from '../../../src/kafka/wire/bytes/record-buffer.js'
 

@@ -16,7 +16,7 @@ import type { Incarnation } from '../../../src/format/headers.js'
 import type { MemberId, Role } from '../../../src/format/names.js'
 import { parseMemberId, parseRole } from '../../../src/format/names.js'
 import { FencingToken } from '../../../src/format/token.js'
-import type { FetchedBatch, ProducedRecord } from '../../../src/kafka/requests/connection.js'
+import type { FetchedBatch, ProducedRecord } from '../../../src/kafka/requests/record-types.js'
 import type { OpenTransactions } from '../../../src/topics/read/markers.js'
 
 export const role: Role = parseRole('controller')

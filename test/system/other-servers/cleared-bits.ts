@@ -1,5 +1,8 @@
 /** Imitates a server whose compaction clears the transactional bit of committed batches, and may remove their markers. */
-import type { ApiName, ApiResponse, ConnectableCluster, FetchedBatch } from '../../../src/kafka/requests/connection.js'
+
+import type { ApiName, ApiResponse } from '../../../src/kafka/requests/api-table.js'
+import type { ConnectableCluster } from '../../../src/kafka/requests/connection.js'
+import type { FetchedBatch } from '../../../src/kafka/requests/record-types.js'
 import { interposed, type Sent } from '../../support/interposed.js'
 
 export interface Compaction {

@@ -1,7 +1,7 @@
 /** A request that only serves a check costs only that check, whether the server lacks it or refuses it. */
 import { describe, expect, test } from 'vitest'
 import { Fleet } from '../../../src/fleet/index.js'
-import type { ApiName, ApiRange } from '../../../src/kafka/requests/connection.js'
+import type { ApiName, ApiRange } from '../../../src/kafka/requests/api-table.js'
 import { follow, valuesOf } from '../../consumer/readers.js'
 import { createTopics, group, numbers, openTransaction, write } from '../../support/input-topic.js'
 import { clock, cluster, record, until, useCluster, withOrders, written } from '../../support/memory.js'

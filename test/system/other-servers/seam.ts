@@ -1,12 +1,9 @@
 /** Clients of the cluster in memory that get what a server with fewer requests, fields or codes would answer. */
 
+import type { ApiName, ApiRequest, ApiResponse, Node } from '../../../src/kafka/requests/api-table.js'
 import {
-  type ApiName,
-  type ApiRequest,
-  type ApiResponse,
   type ChannelName,
   type ClusterConnection,
-  type Node,
   RequestFailure,
   type RequestOptions,
 } from '../../../src/kafka/requests/connection.js'

@@ -7,7 +7,7 @@
 import { sleep } from '../../../src/base/runtime.js'
 import type { Leadership } from '../../../src/index.js'
 import { CoordinationClient, isCoordinationError } from '../../../src/index.js'
-import type { ApiName, ApiRequest } from '../../../src/kafka/requests/connection.js'
+import type { ApiName, ApiRequest } from '../../../src/kafka/requests/api-table.js'
 import type { ManualClock } from '../../../src/testing/clock.js'
 import { MemoryConnection } from '../../../src/testing/memory/connection.js'
 import type { ServingCluster } from '../../../src/testing/memory/served.js'

@@ -1,13 +1,7 @@
 /** The seam with an observer before it: every request of a process at the moment it is sent, as it is or in its place. */
-import type {
-  ApiName,
-  ApiRequest,
-  ApiResponse,
-  ChannelName,
-  ClusterConnection,
-  Node,
-  RequestOptions,
-} from '../../../src/kafka/requests/connection.js'
+
+import type { ApiName, ApiRequest, ApiResponse, Node } from '../../../src/kafka/requests/api-table.js'
+import type { ChannelName, ClusterConnection, RequestOptions } from '../../../src/kafka/requests/connection.js'
 import { ForwardingConnection } from '../../../src/testing/forwarding-connection.js'
 
 export class ObservedConnection extends ForwardingConnection {

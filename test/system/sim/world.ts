@@ -6,7 +6,7 @@
 
 import { parseRole } from '../../../src/format/names.js'
 import { rolePartition } from '../../../src/format/partition.js'
-import type { ApiName } from '../../../src/kafka/requests/connection.js'
+import type { ApiName } from '../../../src/kafka/requests/api-table.js'
 import { ManualClock } from '../../../src/testing/clock.js'
 import { MemoryCluster } from '../../../src/testing/memory/cluster.js'
 import type { ServedName, ServedOutcome, ServedRequest, ServingCluster } from '../../../src/testing/memory/served.js'

@@ -9,7 +9,7 @@ import { ConfigResourceTypes } from 'kafkajs'
 import { describe, expect, test } from 'vitest'
 import { encodeTerm, termHeader } from '../../../src/format/headers.js'
 import { CoordinationClient } from '../../../src/index.js'
-import type { FetchedBatch } from '../../../src/kafka/requests/connection.js'
+import type { FetchedBatch } from '../../../src/kafka/requests/record-types.js'
 import { tell } from '../../support/form.js'
 import type { HandMadeRecord } from '../../support/hand-made.js'
 import {

@@ -2,7 +2,7 @@
 import { gzipSync } from 'node:zlib'
 import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
-import type { ProducedBatch } from '../../../src/kafka/requests/connection.js'
+import type { ProducedBatch } from '../../../src/kafka/requests/record-types.js'
 import { crc32c } from '../../../src/kafka/wire/bytes/crc32c.js'
 import { decodeBatches, encodeBatch } from '../../../src/kafka/wire/bytes/record-batch.js'
 import { decodeProduced } from '../../../src/testing/dev-broker/produced-batch.js'

@@ -4,7 +4,8 @@
  */
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { systemRuntime } from '../../../src/base/runtime.js'
-import type { ApiName, ApiRequest, ClusterConnection, Node } from '../../../src/kafka/requests/connection.js'
+import type { ApiName, ApiRequest, Node } from '../../../src/kafka/requests/api-table.js'
+import type { ClusterConnection } from '../../../src/kafka/requests/connection.js'
 import { openKafkaConnection } from '../../../src/kafka/wire/connection.js'
 import { codecs } from '../../../src/kafka/wire/protocol/codecs.js'
 import { servedApis } from '../../../src/testing/dev-broker/served-apis.js'

@@ -2,7 +2,7 @@
  * A `ServingCluster` that answers by script and keeps what it was asked: what the wire is tested against, so that nothing of a
  * cluster's behaviour can hide a fault of the wire.
  */
-import type { Node } from '../../../src/kafka/requests/connection.js'
+import type { Node } from '../../../src/kafka/requests/api-table.js'
 import type { ServedName, ServedOutcome, ServedRequest, ServingCluster } from '../../../src/testing/memory/served.js'
 
 /** A request as it arrived. */

@@ -1,5 +1,5 @@
 /** For each API of the dev broker a request in every version, written by hand, and what must come of it. */
-import type { ProducedBatch } from '../../../src/kafka/requests/connection.js'
+import type { ProducedBatch } from '../../../src/kafka/requests/record-types.js'
 import { decodeBatches, encodeBatch } from '../../../src/kafka/wire/bytes/record-batch.js'
 import { servedApis } from '../../../src/testing/dev-broker/served-apis.js'
 import type { StoredBatch } from '../../../src/testing/memory/served.js'

@@ -1,6 +1,6 @@
 /** The life of brokers: clean stops, deaths that are noticed late, pauses, returns, and who leads meanwhile. */
 import { expect, test } from 'vitest'
-import type { Node } from '../../../src/kafka/requests/connection.js'
+import type { Node } from '../../../src/kafka/requests/api-table.js'
 import { RequestFailure } from '../../../src/kafka/requests/connection.js'
 import { MemoryCluster } from '../../../src/testing/memory/cluster.js'
 import type { ContractClient } from '../../system/conformance/client.js'

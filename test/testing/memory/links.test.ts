@@ -1,6 +1,7 @@
 /** The network between one client and the cluster: cut, silent and whole again, and what a channel promises through it. */
 import { expect, test } from 'vitest'
-import type { Node, RequestOptions } from '../../../src/kafka/requests/connection.js'
+import type { Node } from '../../../src/kafka/requests/api-table.js'
+import type { RequestOptions } from '../../../src/kafka/requests/connection.js'
 import { RequestFailure } from '../../../src/kafka/requests/connection.js'
 import { ManualClock } from '../../../src/testing/clock.js'
 import { MemoryCluster } from '../../../src/testing/memory/cluster.js'

@@ -1,14 +1,9 @@
 /** The follower: ends that are proven, joins that do not wait, re-reads, partitions in error, waits that end. */
 
 import { describe, expect, test } from 'vitest'
-import type {
-  ApiRequest,
-  ApiResponse,
-  FetchedBatch,
-  MetadataTopic,
-  Node,
-} from '../../../src/kafka/requests/connection.js'
+import type { ApiRequest, ApiResponse, MetadataTopic, Node } from '../../../src/kafka/requests/api-table.js'
 import type { TopicIdentity } from '../../../src/kafka/requests/metadata.js'
+import type { FetchedBatch } from '../../../src/kafka/requests/record-types.js'
 import type { PartitionReader } from '../../../src/topics/read/followed.js'
 import { Follower } from '../../../src/topics/read/follower.js'
 import { restMs } from '../../../src/topics/read/long-poll.js'

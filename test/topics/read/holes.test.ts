@@ -3,7 +3,7 @@ import { expect, test } from 'vitest'
 import { parseRole } from '../../../src/format/names.js'
 import { rolePartition } from '../../../src/format/partition.js'
 import type { CoordinationClient } from '../../../src/index.js'
-import type { ApiName, ApiResponse } from '../../../src/kafka/requests/connection.js'
+import type { ApiName, ApiResponse } from '../../../src/kafka/requests/api-table.js'
 import { interposed, type Sent } from '../../support/interposed.js'
 import { clock, cluster, newClient, pause, useCluster, withOrders } from '../../support/memory.js'
 

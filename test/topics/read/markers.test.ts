@@ -1,6 +1,6 @@
 /** Commit and abort markers resolved by hand: what settles, what is dropped, what hangs. */
 import { describe, expect, test } from 'vitest'
-import type { FetchedBatch } from '../../../src/kafka/requests/connection.js'
+import type { FetchedBatch } from '../../../src/kafka/requests/record-types.js'
 import type { OpenTransactions } from '../../../src/topics/read/markers.js'
 import { oldestOpenOffset, settleBatch } from '../../../src/topics/read/markers.js'
 

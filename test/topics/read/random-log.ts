@@ -4,7 +4,7 @@
  * The reference looks for the marker that decides each batch; it must share nothing with `topics/read/markers.ts`.
  */
 import fc from 'fast-check'
-import type { FetchedBatch } from '../../../src/kafka/requests/connection.js'
+import type { FetchedBatch } from '../../../src/kafka/requests/record-types.js'
 
 /** One thing that is appended, or that compaction left. */
 export interface Draft {

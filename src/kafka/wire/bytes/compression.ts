@@ -4,7 +4,7 @@
  * The bytes are kept for as long as the batch, so that a batch that is sent again is the same bytes (I9).
  */
 import zlib from 'node:zlib'
-import type { Compression, ProducedBatch } from '../../requests/connection.js'
+import type { Compression, ProducedBatch } from '../../requests/record-types.js'
 import { attributesAt, encodeBatch, encodeUnsealed, sealBatch } from './record-batch.js'
 import { headerLength } from './record-buffer.js'
 

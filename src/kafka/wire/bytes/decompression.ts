@@ -7,7 +7,7 @@
 import { types } from 'node:util'
 import zlib from 'node:zlib'
 import { coordinationError, isCoordinationError, thrownMessage } from '../../../base/errors.js'
-import type { Decoders, MissingCodec } from '../../requests/connection.js'
+import type { Decoders, MissingCodec } from '../../requests/record-types.js'
 import { lz4Bound } from './lz4-bound.js'
 import { MalformedError, Reader } from './reader.js'
 

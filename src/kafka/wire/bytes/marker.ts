@@ -4,7 +4,7 @@
  * An old compacted log is mostly markers whose records the cleaner has removed, and a starting process reads them all.
  */
 
-import { shortestMarkerBytes } from '../../requests/connection.js'
+import { shortestMarkerBytes } from '../../requests/record-types.js'
 import { crc32c } from './crc32c.js'
 import { MalformedError } from './reader.js'
 import { headerLength } from './record-buffer.js'

@@ -19,7 +19,7 @@ import type {
   FetchedRecord,
   ProducedBatch,
   RecordSelection,
-} from '../../requests/connection.js'
+} from '../../requests/record-types.js'
 import { crc32c } from './crc32c.js'
 import {
   type CountEntries,

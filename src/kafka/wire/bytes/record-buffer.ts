@@ -1,6 +1,6 @@
 /** The records of one batch in Kafka's wire format, behind room for the batch's header. Each is encoded when it is appended. */
 import { giveBack, takeBuffer } from '../../../base/buffer-pool.js'
-import type { EncodedRecords, ProducedRecord, RecordHeader } from '../../requests/connection.js'
+import type { EncodedRecords, ProducedRecord, RecordHeader } from '../../requests/record-types.js'
 import { Reader } from './reader.js'
 import { readRecordContent, readRecordEnd } from './record-reading.js'
 import { putVarint, putVarlong, varintLength } from './varint.js'

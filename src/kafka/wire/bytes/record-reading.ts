@@ -1,5 +1,5 @@
 /** Reads one record of a batch of magic 2. Its timestamp lies between the two steps, and is left to the caller. */
-import type { FetchedRecord, RecordHeader } from '../../requests/connection.js'
+import type { FetchedRecord, RecordHeader } from '../../requests/record-types.js'
 import type { CountEntries } from './decompression.js'
 import { MalformedError, type Reader } from './reader.js'
 

@@ -3,7 +3,7 @@
  *
  * Interface only. No version of a range raises the producer epoch (I4).
  */
-import type { ApiName, ApiRange, ApiRequest, ApiResponse } from '../../requests/connection.js'
+import type { ApiName, ApiRange, ApiRequest, ApiResponse } from '../../requests/api-table.js'
 import type { FieldReader, FieldWriter } from '../bytes/fields.js'
 
 /** An answer and for how long the broker asks this connection to send nothing (a quota, KIP-219). */

@@ -1,5 +1,5 @@
 /** Every codec, by the name of its API. */
-import type { ApiName } from '../../requests/connection.js'
+import type { ApiName } from '../../requests/api-table.js'
 import { addOffsetsToTxn } from './add-offsets-to-txn.js'
 import { addPartitionsToTxn } from './add-partitions-to-txn.js'
 import { apiVersions } from './api-versions.js'

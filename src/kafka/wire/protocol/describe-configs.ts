@@ -1,6 +1,6 @@
 /** DescribeConfigs: the effective configuration of one topic, or of the broker that is asked. */
 
-import type { ApiResponse } from '../../requests/connection.js'
+import type { ApiResponse } from '../../requests/api-table.js'
 import type { FieldReader, FieldWriter } from '../bytes/fields.js'
 import { MalformedError } from '../bytes/reader.js'
 import type { ApiCodec, Decoded } from './codec.js'

@@ -1,6 +1,6 @@
 /** DescribeProducers: the producers that a leader knows of its partitions of one topic (KIP-664). */
 
-import type { ActiveProducer, ApiResponse } from '../../requests/connection.js'
+import type { ActiveProducer, ApiResponse } from '../../requests/api-table.js'
 import type { FieldReader } from '../bytes/fields.js'
 import type { ApiCodec } from './codec.js'
 import { readPartitionsOfOneTopic, writeTopicPartitions } from './topics.js'

@@ -4,7 +4,7 @@
  * The library's own topics are read at isolation 0, and `topics/read/markers.ts` resolves the markers. Users' topics are read at isolation 1.
  */
 
-import type { ApiRequest, CommittedPartition } from '../../requests/connection.js'
+import type { ApiRequest, CommittedPartition } from '../../requests/api-table.js'
 import type { Decompressed } from '../bytes/decompression.js'
 import type { FieldReader, FieldWriter } from '../bytes/fields.js'
 import { decodeBatches, encodedBatches } from '../bytes/record-batch.js'

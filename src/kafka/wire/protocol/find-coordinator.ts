@@ -1,5 +1,5 @@
 /** FindCoordinator: the brokers that coordinate groups or transactional ids. From version 4 on, a request has many keys. */
-import type { ApiResponse } from '../../requests/connection.js'
+import type { ApiResponse } from '../../requests/api-table.js'
 import type { FieldReader, FieldWriter } from '../bytes/fields.js'
 import { MalformedError } from '../bytes/reader.js'
 import type { ApiCodec } from './codec.js'

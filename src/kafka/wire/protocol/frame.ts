@@ -3,7 +3,7 @@
  *
  * An answer that leaves bytes unread is malformed, because then the versions of both ends differ.
  */
-import type { ApiName, ApiRequest, ApiResponse } from '../../requests/connection.js'
+import type { ApiName, ApiRequest, ApiResponse } from '../../requests/api-table.js'
 import { FieldReader, FieldWriter } from '../bytes/fields.js'
 import { Reader } from '../bytes/reader.js'
 import { Writer } from '../bytes/writer.js'

@@ -1,6 +1,6 @@
 /** ListOffsets: the first offset of a partition, its high watermark or last stable offset, or the offset of a time. */
 
-import type { ApiResponse } from '../../requests/connection.js'
+import type { ApiResponse } from '../../requests/api-table.js'
 import type { FieldReader } from '../bytes/fields.js'
 import type { ApiCodec } from './codec.js'
 import { readPartitionsOfOneTopic } from './topics.js'

@@ -1,6 +1,6 @@
 /** The lists of topics and their partitions that several APIs share. */
 
-import type { TopicErrors, TopicPartitions } from '../../requests/connection.js'
+import type { TopicErrors, TopicPartitions } from '../../requests/api-table.js'
 import type { FieldReader, FieldWriter } from '../bytes/fields.js'
 import { MalformedError } from '../bytes/reader.js'
 

@@ -1,5 +1,5 @@
 /** DescribeAcls 1 and 2, for topics. Any other request is answered as by a cluster without an authorizer. */
-import type { AclBinding } from '../../../kafka/requests/connection.js'
+import type { AclBinding } from '../../../kafka/requests/api-table.js'
 import { noThrottle, type ServerCodec } from '../server-codec.js'
 import { wireCode } from '../wire-codes.js'
 

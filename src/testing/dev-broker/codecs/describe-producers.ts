@@ -1,5 +1,5 @@
 /** DescribeProducers 0: the producers that a leader knows of its partitions (KIP-664). */
-import type { TopicPartitions } from '../../../kafka/requests/connection.js'
+import type { TopicPartitions } from '../../../kafka/requests/api-table.js'
 import type { ServedResponse } from '../../memory/served.js'
 import { noThrottle, type ServerCodec } from '../server-codec.js'
 import { readTopicPartitions } from './topic-partitions.js'

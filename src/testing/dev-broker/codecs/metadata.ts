@@ -1,5 +1,5 @@
 /** Metadata 0 to 12: brokers, topics and their leaders. It creates no topic, whatever the request allows. */
-import type { MetadataPartition } from '../../../kafka/requests/connection.js'
+import type { MetadataPartition } from '../../../kafka/requests/api-table.js'
 import type { FieldWriter } from '../../../kafka/wire/bytes/fields.js'
 import type { ServedRequest, ServedResponse } from '../../memory/served.js'
 import { NoAnswer, noThrottle, type ServerCodec } from '../server-codec.js'

@@ -1,5 +1,5 @@
 /** OffsetFetch 1 to 7: the offsets that a group committed, of named partitions or of all. */
-import type { ApiResponse, TopicPartitions } from '../../../kafka/requests/connection.js'
+import type { ApiResponse, TopicPartitions } from '../../../kafka/requests/api-table.js'
 import { offsetsOfPartitions } from '../../memory/group-offsets.js'
 import type { ServedResponse } from '../../memory/served.js'
 import { noThrottle, type ServerCodec } from '../server-codec.js'

@@ -1,5 +1,5 @@
 /** The lists of topics, partitions and error codes that several APIs share. */
-import type { TopicErrors, TopicPartitions } from '../../../kafka/requests/connection.js'
+import type { TopicErrors, TopicPartitions } from '../../../kafka/requests/api-table.js'
 import type { FieldReader, FieldWriter } from '../../../kafka/wire/bytes/fields.js'
 
 export function readTopicPartitions(fields: FieldReader): TopicPartitions[] {

@@ -1,7 +1,7 @@
 /** Consumer groups: members, generations, and the offsets that a group commits outside transactions and within. */
 
 import { expect } from 'vitest'
-import type { Node } from '../../../../src/kafka/requests/connection.js'
+import type { Node } from '../../../../src/kafka/requests/api-table.js'
 import { dispositionOf } from '../../../../src/kafka/requests/error-table.js'
 import type { ServedResponse } from '../../../../src/testing/memory/served.js'
 import { freshName } from '../../../tools/brokers/suites.js'

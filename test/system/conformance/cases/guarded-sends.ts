@@ -2,14 +2,8 @@
 import { expect } from 'vitest'
 import type { GuardedOffsets, GuardedRecord, Leadership } from '../../../../src/index.js'
 import { CoordinationClient } from '../../../../src/index.js'
-import type {
-  ApiName,
-  ApiRequest,
-  ApiResponse,
-  ChannelName,
-  Node,
-  RequestOptions,
-} from '../../../../src/kafka/requests/connection.js'
+import type { ApiName, ApiRequest, ApiResponse, Node } from '../../../../src/kafka/requests/api-table.js'
+import type { ChannelName, RequestOptions } from '../../../../src/kafka/requests/connection.js'
 import { RequestFailure } from '../../../../src/kafka/requests/connection.js'
 import { ForwardingConnection } from '../../../../src/testing/forwarding-connection.js'
 import { freshName } from '../../../tools/brokers/suites.js'
