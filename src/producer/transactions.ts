@@ -26,7 +26,9 @@ import { ownTopics } from './own-topics.js'
 import { refusedError } from './refusals.js'
 import type { LeaseTimes, TermIdentity, TermStanding, TermView, WedgeWatch } from './term-view.js'
 
-export type Fill<T> = (transaction: Transaction, deadline: Deadline) => Promise<T>
+type WriteDeadline = Required<Pick<Deadline, 'expiresAt' | 'answersUntil' | 'replicationTimeoutMs'>>
+
+export type Fill<T> = (transaction: Transaction, deadline: WriteDeadline) => Promise<T>
 
 export class Transactions {
   readonly #services: ClientServices
@@ -68,12 +70,15 @@ export class Transactions {
 
   /** Commits the records and offsets of the calls atomically. Their positions are worked out while the broker commits. */
   commit(shared: Accumulator): Promise<unknown> {
-    const fill: Fill<readonly Appended[]> = (transaction, deadline) => {
+    const fill: Fill<readonly Appended[]> = (transaction, { expiresAt, answersUntil, replicationTimeoutMs }) => {
+      const entries = this.compressed(shared.entries)
       // The lease goes in the same Produce, which saves a round trip.
-      const lease = this.#clock.isRenewalHalfDue ? [this.#leaseEntry()] : []
+      const all = this.#clock.isRenewalHalfDue ? [...entries, this.#leaseEntry()] : entries
       // Group commit waits for an unknown topic outside the lane.
-      return transaction.write([...this.compressed(shared.entries), ...lease], shared.offsets, {
-        ...deadline,
+      return transaction.write(all, shared.offsets, {
+        expiresAt,
+        answersUntil,
+        replicationTimeoutMs,
         unknownTopicMs: 0,
       })
     }

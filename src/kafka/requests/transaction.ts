@@ -266,9 +266,10 @@ export class Transaction {
   async #produceAll(waiting: PartitionBatch[][], deadline: Deadline): Promise<readonly Appended[]> {
     const offsets: Appended[number][][] = waiting.map(() => [])
     for (;;) {
-      const active = waiting.flatMap((batches, entry) => {
+      const active: { readonly entry: number; readonly target: PartitionBatch }[] = []
+      waiting.forEach((batches, entry) => {
         const next = batches.shift()
-        return next === undefined ? [] : [{ entry, target: this.#takeSequences(next) }]
+        if (next !== undefined) active.push({ entry, target: this.#takeSequences(next) })
       })
       if (active.length === 0) return offsets
       const batches = active.map(({ target }) => target)
@@ -410,11 +411,12 @@ export class Transaction {
     const { coordinators } = this.#cluster
     const attempted = { operation: 'Write', resource: `transactional id '${this.#epoch.transactionalId}'` }
     const word = committed ? 'commit' : 'abort'
+    const { transactionalId, producerId, producerEpoch } = this.#identity()
     try {
       const answered: Answered<'EndTxn'> = await coordinators.ask(
         this.#key,
         'work',
-        { api: 'EndTxn', ...this.#identity(), committed },
+        { api: 'EndTxn', transactionalId, producerId, producerEpoch, committed },
         ({ errorCode }) => errorCode,
         attempted,
         deadline,
@@ -501,19 +503,20 @@ export class Transaction {
     entries: readonly { readonly topic: string; readonly partition: number }[],
     deadline: Deadline,
   ): Promise<Answered<'AddPartitionsToTxn'>> {
-    const topics = new Map<string, number[]>()
-    for (const { topic, partition } of entries) topics.set(topic, [...(topics.get(topic) ?? []), partition])
+    const byTopic = new Map<string, { topic: string; partitions: number[] }>()
+    for (const { topic, partition } of entries) {
+      const known = byTopic.get(topic)
+      if (known === undefined) byTopic.set(topic, { topic, partitions: [partition] })
+      else known.partitions.push(partition)
+    }
+    const { transactionalId, producerId, producerEpoch } = this.#identity()
     const wasBegun = this.#begun
     this.#begun = true
     try {
       const answered = await this.#cluster.coordinators.ask<'AddPartitionsToTxn'>(
         this.#key,
         'work',
-        {
-          api: 'AddPartitionsToTxn',
-          ...this.#identity(),
-          topics: [...topics].map(([topic, partitions]) => ({ topic, partitions })),
-        },
+        { api: 'AddPartitionsToTxn', transactionalId, producerId, producerEpoch, topics: [...byTopic.values()] },
         (response) => firstError('AddPartitionsToTxn', response.topics),
         { operation: 'Write', resource: `transactional id '${this.#epoch.transactionalId}'` },
         deadline,
@@ -677,8 +680,14 @@ function batchOf(
   part: EncodedRecords | readonly ProducedRecord[],
 ): ProducedBatch {
   if (!('memory' in part)) return { ...head, records: part }
+  // Named one by one, because a spread with further fields is slow.
+  const { producerId, producerEpoch, baseSequence, transactional, compression } = head
   return {
-    ...head,
+    producerId,
+    producerEpoch,
+    baseSequence,
+    transactional,
+    compression,
     encoded: part,
     get records() {
       return part.readBack()
