@@ -2,11 +2,9 @@
 
 import { badValueError } from '../base/config-errors.js'
 import {
-  type OptionCheck,
   type OptionChecks,
   type OptionTable,
   optionChecker,
-  type Warnings,
 } from '../base/option-checks.js'
 import { aSignal, aTimeout, ofType, orNull, unchecked } from '../base/option-rules.js'
 import type { FencingToken } from '../format/token.js'
@@ -83,19 +81,9 @@ interface WriteCalls {
   readonly transact: Pick<AskOptions, 'timeoutMs'>
 }
 
-const checkOptionsOf: OptionChecks<WriteCalls> = {
+export const checkOptionsOf: OptionChecks<WriteCalls> = {
   send: optionChecker('send', { offsets: unchecked, note: ofType('string', 'a string, such as JSON.stringify gives') }),
   transact: optionChecker('leadership.transact', { timeoutMs: aTimeout }),
-}
-
-/** Does not compile for options with a key that the call's table lacks. @throws `CONFIG` for an unknown option or a bad value */
-export function checkCallOptions<Call extends keyof WriteCalls, Given extends object>(
-  call: Call,
-  options: Given & Record<Exclude<keyof Given, keyof WriteCalls[Call]>, never>,
-  warnings?: Warnings,
-): void {
-  const check: OptionCheck<object> = checkOptionsOf[call]
-  check<object>(options, warnings)
 }
 
 /** @throws `CONFIG` for anything but a name or a list of names. */

@@ -191,11 +191,11 @@ export class Accumulator {
   }
 }
 
-type CommittedOffset = GroupOffsets['topics'][number]['partitions'][number]
+type OffsetToCommit = GroupOffsets['topics'][number]['partitions'][number]
 
 /** One entry for each group. Of several offsets for one partition, the last one counts. */
 function mergeOffsets(calls: readonly GroupOffsets[]): readonly GroupOffsets[] {
-  const groups = new Map<string, Map<string, Map<number, CommittedOffset>>>()
+  const groups = new Map<string, Map<string, Map<number, OffsetToCommit>>>()
   for (const { consumerGroupId, topics } of calls) {
     const group = entryOf(groups, consumerGroupId, () => new Map())
     for (const { topic, partitions } of topics) {

@@ -8,11 +8,11 @@
  * - in copies, if the call cannot be encoded yet or has to run again. The call is then *kept*.
  */
 import { coordinationError } from '../base/errors.js'
+import { noOptions } from '../base/option-checks.js'
 import { recordBytes, recordOverheadBytes } from '../kafka/requests/batches.js'
 import type { ProducedRecord } from '../kafka/requests/record-types.js'
 import type { GroupOffsets } from '../kafka/requests/transaction.js'
 import { contentLength, type EncodedStamp } from '../kafka/wire/bytes/record-buffer.js'
-import { checkCallOptions } from '../options/call-options.js'
 import { copiesOf } from './byte-copy.js'
 import { type GuardedOffsets, type PreparedSend, prepareOffsets, type RecordPosition } from './records.js'
 import type { TopicWait } from './topic-waits.js'
@@ -25,9 +25,6 @@ export interface SendOptions {
   /** The role's note, as `Leadership.note` stores it, committed in the same transaction. Entities and shards refuse it. */
   readonly note?: string | undefined
 }
-
-/** The options of a call that gives none. They need no check. */
-export const noOptions: SendOptions = Object.freeze({})
 
 export type Positions = readonly RecordPosition[]
 
@@ -59,6 +56,7 @@ const noSends: readonly PreparedSend[] = []
 export class Call {
   readonly caller: Caller
   readonly promise: Promise<Positions>
+  // Only the caller settles the promise. The producer calls `succeed` or `fail`.
   resolve!: (outcome: Positions | Promise<never>) => void
   reject!: (error: unknown) => void
 
@@ -69,7 +67,7 @@ export class Call {
   readonly offsets: GroupOffsets | undefined
   hasNote = false
   stamp: EncodedStamp
-  /** Whether nobody changes the bytes of `sends` any more. */
+  /** Whether nobody changes the bytes of `sends` any more, so that they need no copy. */
   isKept = false
   /** About the size on the wire of what the caller gave. */
   bytes: number
@@ -77,7 +75,7 @@ export class Call {
   readonly messageCount: number
   /** The topics of the caller's messages, for `health`. */
   readonly topics: string | readonly string[]
-  /** Rises with each call of a term. Modulo the topic's count, it is the partition of messages that have neither key nor partition. */
+  /** The call's place among those of the current term. Modulo the topic's count, it is the partition of messages that have neither key nor partition. */
   number = 0
 
   // Set by `send-queue.ts`, whose list these fields link.
@@ -97,9 +95,8 @@ export class Call {
   /** Set once a coordinator has not known a topic of the call: since when, and what the caller gets if that is true. */
   refused: { readonly since: number; readonly error: Error } | undefined
 
-  /** @throws `CONFIG` for a bad option. */
+  /** `options` must have been checked. @throws `CONFIG` for a bad field of the offsets. */
   constructor(caller: Caller, sends: readonly PreparedSend[], stamp: EncodedStamp, options: SendOptions = noOptions) {
-    if (options !== noOptions) checkCallOptions('send', options)
     const tracked = options.offsets instanceof TrackedOffsets ? options.offsets : undefined
     const offsets = tracked ?? (options.offsets === undefined ? undefined : prepareOffsets(options.offsets))
     this.caller = caller

@@ -75,6 +75,7 @@ export class GroupCommit implements Job {
     const { size, parked, topics } = this.#parts
     const next = this.#waiting[0]?.bytes ?? Number.POSITIVE_INFINITY
     const fits = encoded.calls.length === 1 || encoded.bytes <= size.bytes
+    // The size may have grown since. Encoding again pays only if that makes the transaction twice as large.
     const isFull = encoded.bytes + next > size.bytes || encoded.bytes > size.bytes / 2
     let mayRun = fits && isFull && parked.isEmpty
     for (const [topic, { partitionCount }] of encoded.topics) {
@@ -120,11 +121,11 @@ export class GroupCommit implements Job {
     const calls = shared.calls.map((call) => call.keep())
     const faults = calls.map((call) => faultOf(call, shared.placesOf(call), refusals))
     // If no call is at fault, for example because the lease in the same transaction was refused, to run again now would not help.
-    const ofAll: CallFault | undefined = faults.some(Boolean) ? undefined : { refusal: first, isCertain: true }
+    const faultOfAll: CallFault | undefined = faults.some(Boolean) ? undefined : { refusal: first, isCertain: true }
     const groups: Call[][] = []
     let lastIsShared = false
     for (const [index, call] of calls.entries()) {
-      const fault = faults[index] ?? ofAll
+      const fault = faults[index] ?? faultOfAll
       // A postponed call keeps its place, so that only later calls are parked behind it.
       if (fault === undefined || this.#postpone(call, fault.refusal)) {
         if (lastIsShared) groups.at(-1)?.push(call)

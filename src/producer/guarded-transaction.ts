@@ -7,10 +7,11 @@
 
 import { coordinationError } from '../base/errors.js'
 import { whenAborted } from '../base/linked-signal.js'
+import { noOptions } from '../base/option-checks.js'
 import type { Deadline } from '../kafka/requests/deadline.js'
 import { metadataLagMs } from '../kafka/requests/metadata.js'
 import type { Transaction } from '../kafka/requests/transaction.js'
-import { type Call, type Caller, noOptions, plainCaller, type SendOptions } from './call.js'
+import { type Call, type Caller, plainCaller, type SendOptions } from './call.js'
 import type { Sendable } from './codec.js'
 import type { ProducerParts } from './parts.js'
 import type { GuardedOffsets, RecordPosition } from './records.js'
@@ -82,11 +83,11 @@ export class GuardedTransaction implements TransactionScope {
       return result
     } finally {
       timer.cancel()
+      halfway.cancel()
       unlisten()
       this.#closed ??= this.#aborted('it was used after its callback had ended')
       for (const call of this.#waiting.splice(0)) call.fail(this.#closed)
       await this.#pumping
-      halfway.cancel()
     }
   }
 

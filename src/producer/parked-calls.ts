@@ -22,7 +22,7 @@ export class ParkedCalls {
   }
 
   /** Parks or rejects a call that may not run now. False if it may. */
-  takes(call: Call): boolean {
+  holdBack(call: Call): boolean {
     if (rejectIfFailed(call)) return true
     if (call.wait?.isOver !== false && !this.blocks(call, call.number)) return false
     this.park(call)

@@ -10,7 +10,7 @@ import { checkWork } from '../base/option-checks.js'
 import { isCalledWithin, trackCallback } from '../base/reentrancy.js'
 import { workTimeoutMs } from '../base/work-timeout.js'
 import { missingPermissionIn } from '../kafka/requests/transaction.js'
-import { checkCallOptions } from '../options/call-options.js'
+import { checkOptionsOf } from '../options/call-options.js'
 import type { ClientServices } from '../services/services.js'
 import { isTraced, traced } from '../telemetry/tracing.js'
 import { type Call, type Caller, type Positions, plainCaller, type SendOptions } from './call.js'
@@ -42,8 +42,8 @@ export class Producer {
   readonly #parts: ProducerParts
   readonly #lane: Lane
   readonly #queue: SendQueue
-  readonly #writes: FailingCalls
-  readonly #user: Caller
+  readonly #failures: FailingCalls
+  readonly #userCaller: Caller
   #lastSendWithNote: Promise<unknown> | undefined
   #refusal: (() => CoordinationError) | undefined
 
@@ -61,9 +61,9 @@ export class Producer {
       transactions: this.transactions,
     }
     this.#lane = new Lane(dueRenewal)
-    this.#writes = services.health.writesOf(won.role, won.policy.leaseMs)
-    this.#queue = new SendQueue(this.#parts, this.#lane, this.#writes)
-    this.#user = {
+    this.#failures = services.health.writesOf(won.role, won.policy.leaseMs)
+    this.#queue = new SendQueue(this.#parts, this.#lane, this.#failures)
+    this.#userCaller = {
       committed: plainCaller.committed,
       // Callers recognise the reason of the term's end by its identity, so it is not copied.
       failed: (call, error) =>
@@ -81,7 +81,7 @@ export class Producer {
     let call: Call
     try {
       this.throwIfClosed('send')
-      call = this.#parts.calls.make(this.#user, records, options)
+      call = this.#parts.calls.make(this.#userCaller, records, options)
     } catch (error) {
       return Promise.reject(error)
     }
@@ -118,7 +118,7 @@ export class Producer {
   async #transact<T>(work: Work<T>, options: { timeoutMs?: number | undefined }): Promise<T> {
     this.throwIfClosed('transact')
     checkWork(work)
-    checkCallOptions('transact', options)
+    checkOptionsOf.transact(options, this.#parts.services.diagnostics)
     const timeoutMs = options.timeoutMs ?? Number.POSITIVE_INFINITY
     // The lane runs in the async context of whoever woke it. The callback must run in the context of this call.
     const { run, end } = trackCallback(this, work)
@@ -170,10 +170,10 @@ export class Producer {
       const result = await new Promise<T>((resolve, reject) =>
         this.#lane.add({ run: () => transaction().then(resolve, reject), refuse: reject }),
       )
-      this.#writes.succeeded(() => subject)
+      this.#failures.succeeded(() => subject)
       return result
     } catch (error) {
-      if (isCoordinationError(error) && !isCallersDoing(error)) this.#writes.failed(subject, error, beganAt)
+      if (isCoordinationError(error) && !isCallersDoing(error)) this.#failures.failed(subject, error, beganAt)
       throw error
     }
   }
@@ -202,7 +202,7 @@ export class Producer {
     // One slow transaction is no backlog.
     const isLong = waitedMs > patienceMs / 2 && bytes > size.bytes
     const backlog = `its sends have a backlog of ${bytes} bytes, and the oldest has waited ${Math.round(waitedMs)} ms`
-    return this.#writes.problem ?? services.backlog.problemWithin(patienceMs) ?? (isLong ? backlog : undefined)
+    return this.#failures.problem ?? services.backlog.problemWithin(patienceMs) ?? (isLong ? backlog : undefined)
   }
 
   /** Makes an idle lane ask whether a renewal is due. */

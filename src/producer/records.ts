@@ -88,6 +88,9 @@ const consumedFields: ReadonlySet<string> = new Set([
   'leaderEpoch',
 ])
 const recordFields: ReadonlySet<string> = new Set(['topic', 'messages', 'codec'])
+const offsetsFields: ReadonlySet<string> = new Set(['consumerGroupId', 'topics'])
+const topicFields: ReadonlySet<string> = new Set(['topic', 'partitions'])
+const partitionFields: ReadonlySet<string> = new Set(['partition', 'offset', 'metadata'])
 const largestInt64 = 2n ** 63n - 1n
 /** Most calls name the topic of the call before. */
 let lastValidTopic = 'topic'
@@ -132,7 +135,7 @@ export function prepareSend(record: GuardedRecord, stamp: EncodedStamp, runtime:
 
 /** @throws `CONFIG` naming the field and its value. */
 export function prepareOffsets(offsets: GuardedOffsets): GroupOffsets {
-  checkFields('offsets', offsets, new Set(['consumerGroupId', 'topics']))
+  checkFields('offsets', offsets, offsetsFields)
   const { consumerGroupId, topics } = offsets
   if (typeof consumerGroupId !== 'string' || consumerGroupId === '') {
     throw badValueError('consumerGroupId', consumerGroupId, 'the name of a consumer group')
@@ -142,7 +145,7 @@ export function prepareOffsets(offsets: GuardedOffsets): GroupOffsets {
 }
 
 function preparedOffsetsOf(given: GuardedOffsets['topics'][number], index: number): GroupOffsets['topics'][number] {
-  checkFields(`topics[${index}]`, given, new Set(['topic', 'partitions']))
+  checkFields(`topics[${index}]`, given, topicFields)
   const { topic, partitions } = given
   if (typeof topic !== 'string' || !topicName.test(topic)) throw badValueError('topic', topic, 'the name of a topic')
   if (!Array.isArray(partitions) || partitions.length === 0) {
@@ -151,7 +154,7 @@ function preparedOffsetsOf(given: GuardedOffsets['topics'][number], index: numbe
   return {
     topic,
     partitions: partitions.map((one: GuardedOffsets['topics'][number]['partitions'][number]) => {
-      checkFields(`a partition of ${topic}`, one, new Set(['partition', 'offset', 'metadata']))
+      checkFields(`a partition of ${topic}`, one, partitionFields)
       const { offset, metadata } = one
       const partition = numberOf(one.partition)
       if (!isPartition(partition)) throw badValueError(`partition of ${topic}`, partition, 'a whole number from 0')

@@ -14,7 +14,7 @@ import type { ProducerParts } from './parts.js'
 export class SendQueue {
   readonly #parts: ProducerParts
   readonly #lane: Lane
-  readonly #writes: FailingCalls
+  readonly #failures: FailingCalls
   readonly #emptied = new Notifier()
   #first: Call | undefined
   #last: Call | undefined
@@ -23,10 +23,10 @@ export class SendQueue {
   #bytes = 0
   #bytesInLane = 0
 
-  constructor(parts: ProducerParts, lane: Lane, writes: FailingCalls) {
+  constructor(parts: ProducerParts, lane: Lane, failures: FailingCalls) {
     this.#parts = parts
     this.#lane = lane
-    this.#writes = writes
+    this.#failures = failures
   }
 
   get isEmpty(): boolean {
@@ -79,9 +79,9 @@ export class SendQueue {
     this.#bytes -= call.bytes
     this.#bytesInLane -= call.bytes
     this.#parts.services.backlog.bytes -= call.memory
-    if (failure === undefined) this.#writes.succeeded(() => sendsLike(call))
+    if (failure === undefined) this.#failures.succeeded(() => sendsLike(call))
     // Those that never entered the lane say nothing new, and may be a million.
-    else if (!isOutsideLane) this.#writes.failed(sendsLike(call), failure.error, call.beganAt)
+    else if (!isOutsideLane) this.#failures.failed(sendsLike(call), failure.error, call.beganAt)
     // A stopped lane refuses at once, so admitting from here would recurse once for each waiting call.
     if (this.#lane.stopped === undefined) this.#admit()
     if (this.#first === undefined) this.#emptied.notify()

@@ -18,7 +18,7 @@ export async function shareTransaction(
   const shapeOf = await shapesFor(calls, ask)
   const shared = new Accumulator(shapeOf)
   for (const call of calls) {
-    if (parked?.takes(call) === true) continue
+    if (parked?.holdBack(call) === true) continue
     try {
       for (const send of allSends(call)) checkPartitions(send, shapeOf(send.topic).partitionCount)
     } catch (error) {

@@ -1,7 +1,7 @@
 /**
  * How many bytes of waiting sends one transaction may take, by how long the last ones took.
  *
- * All writes of a term share one line with its renewals. A quota or a slow link can make megabytes take longer than the lease, so a
+ * All writes of a term share one lane with its renewals. A quota or a slow link can make megabytes take longer than the lease, so a
  * transaction is small until larger ones have proved quick.
  */
 import type { Runtime } from '../base/runtime.js'

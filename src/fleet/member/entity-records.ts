@@ -2,7 +2,9 @@
 
 import type { Timer } from '../../base/runtime.js'
 import {
+  checkNoNote,
   checkNotOwn,
+  checkOptionsOf,
   encodeStamp,
   noStamp,
   ownTopics,
@@ -17,7 +19,7 @@ import { stateTopicPrefix } from '../../format/fleet/state.js'
 import { fleetTopic } from '../../format/fleet/topic.js'
 import { stampHeaders } from '../../format/stamp.js'
 import type { FencingToken } from '../../format/token.js'
-import type { GuardedRecord, Sendable } from '../../index.js'
+import type { GuardedRecord, Sendable, SendOptions } from '../../index.js'
 import type { EntityTerm } from './membership.js'
 
 /**
@@ -37,6 +39,12 @@ export class EntityRecords {
   constructor(services: Services, fleet: FleetName) {
     this.#services = services
     this.#fleet = fleet
+  }
+
+  /** @throws `CONFIG` */
+  checkOptions(options: SendOptions): void {
+    checkNoNote(options)
+    checkOptionsOf.send(options, this.#services.diagnostics)
   }
 
   /** @throws `CONFIG` naming the field and its value; what a codec throws. */

@@ -12,10 +12,8 @@ import {
   type Backlog,
   Call,
   type Caller,
-  checkNoNote,
   copiesOf,
   type EncodedStamp,
-  noOptions,
   type Positions,
   type PreparedSend,
   type Term,
@@ -52,7 +50,7 @@ class EntityCall extends Call {
   positions = noPositions
   /** The `COMMIT_UNKNOWN` error of an attempt that may have been committed. */
   doubt: Error | undefined
-  /** Rises with each call of the member. */
+  /** The call's place among all calls of the member, which it keeps from term to term. */
   order = 0
   readonly term: EntityTerm
   readonly signal: AbortSignal
@@ -100,7 +98,7 @@ export class Sends {
     try {
       const { records, backlog } = this.#options
       signal.throwIfAborted()
-      checkNoNote(options)
+      records.checkOptions(options)
       const stamp = this.#stampOf(term)
       const call = new EntityCall(term, signal, this.#caller, records.prepare(given, stamp), stamp, options)
       return term.hasSends !== false && backlog.isFullFor(call) ? backlog.refuse() : this.#add(call)
@@ -116,7 +114,7 @@ export class Sends {
   /** As `send`, for records whose bytes nobody changes any more. */
   sendPrepared(sends: readonly PreparedSend[], term: EntityTerm, signal: AbortSignal): Promise<Positions> {
     if (signal.aborted) return Promise.reject(signal.reason)
-    const call = new EntityCall(term, signal, this.#caller, sends, this.#stampOf(term), noOptions)
+    const call = new EntityCall(term, signal, this.#caller, sends, this.#stampOf(term))
     call.isKept = true
     return this.#add(call)
   }

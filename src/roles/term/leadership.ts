@@ -3,6 +3,7 @@
 /// <reference lib="esnext.disposable" preserve="true" />
 
 import { badValueError } from '../../base/config-errors.js'
+import { noOptions } from '../../base/option-checks.js'
 import { batchesOf } from '../../consumer/batches.js'
 import type { GroupBatch, ReadBatch } from '../../consumer/messages.js'
 import { type GroupReadOptions, type ReadOptions, readPlanOf, type TableOptions } from '../../consumer/options.js'
@@ -10,7 +11,7 @@ import { tableOf } from '../../consumer/table.js'
 import type { MemberId, Role } from '../../format/names.js'
 import { encodeNoteRow } from '../../format/notes/rows.js'
 import type { FencingToken } from '../../format/token.js'
-import { noOptions, type SendOptions } from '../../producer/call.js'
+import type { SendOptions } from '../../producer/call.js'
 import type { Sendable } from '../../producer/codec.js'
 import type { TransactionScope } from '../../producer/guarded-transaction.js'
 import type { RecordPosition } from '../../producer/records.js'
