@@ -1,4 +1,4 @@
-/** The public `LeaseStore`. Each call computes a new row, which `topics/table/` writes to the log by compare-and-swap. */
+/** The public `LeaseStore`. Each call computes a new row, which `table/` writes to the log by compare-and-swap. */
 
 import { coordinationError, retriableError } from '../base/errors.js'
 import { FailingCalls, isCallersDoing } from '../base/failing-calls.js'

@@ -1,5 +1,5 @@
 /** The documentation maps the folders and suites that exist, and defines the invariants that the source cites. */
-import { readdirSync, readFileSync } from 'node:fs'
+import { existsSync, readdirSync, readFileSync } from 'node:fs'
 import { join, relative } from 'node:path'
 import { expect, test } from 'vitest'
 import { projectPath } from '../../support/project-root.js'
@@ -21,7 +21,7 @@ test('the map of the source has every folder, and no other', () => {
   const folders = source
     .filter((entry) => entry.isDirectory())
     .map((entry) => `${relative(projectPath('src'), join(entry.parentPath, entry.name))}/`)
-  const mapped = tableOf('docs/internals/contributing.md', '### Source').map(([folder]) => unquoted(folder))
+  const mapped = tableOf('docs/internals/source-map.md', '## Folders').map(([folder]) => unquoted(folder))
   expect(mapped.toSorted()).toEqual(folders.toSorted())
 })
 
@@ -42,4 +42,10 @@ test('the list of the core has every suite, and no other', () => {
   const suites = readdirSync(projectPath('test/system/terms')).filter((name) => name.endsWith('.test.ts'))
   const listed = tableOf('docs/internals/test-suites.md', '## The core on real brokers').map(([name]) => unquoted(name))
   expect(listed.toSorted()).toEqual(suites.map((name) => name.replace(/\.(live|long)\.test\.ts$/, '')).toSorted())
+})
+
+test.each(['source-map', 'write-path'])('each file that %s.md names exists', (page) => {
+  const named = [...textOf(`docs/internals/${page}.md`).matchAll(/`([a-z/-]+\.ts)`/g)].map(([, path = '']) => path)
+  expect(named.length).toBeGreaterThan(20)
+  expect(named.filter((path) => !existsSync(projectPath('src', path)))).toEqual([])
 })
