@@ -1,11 +1,7 @@
 /** The options of a client's calls: their types, and the checks that need no cluster. */
 
 import { badValueError } from '../base/config-errors.js'
-import {
-  type OptionChecks,
-  type OptionTable,
-  optionChecker,
-} from '../base/option-checks.js'
+import { type OptionChecks, type OptionTable, optionChecker } from '../base/option-checks.js'
 import { aSignal, aTimeout, ofType, orNull, unchecked } from '../base/option-rules.js'
 import type { FencingToken } from '../format/token.js'
 import type { Deadline } from '../kafka/requests/deadline.js'
@@ -81,7 +77,7 @@ interface WriteCalls {
   readonly transact: Pick<AskOptions, 'timeoutMs'>
 }
 
-export const checkOptionsOf: OptionChecks<WriteCalls> = {
+export const checkWriteOptions: OptionChecks<WriteCalls> = {
   send: optionChecker('send', { offsets: unchecked, note: ofType('string', 'a string, such as JSON.stringify gives') }),
   transact: optionChecker('leadership.transact', { timeoutMs: aTimeout }),
 }

@@ -5,7 +5,7 @@ import { encodeNoteRow } from '../format/notes/rows.js'
 import { notesPlace } from '../format/notes/topic.js'
 import { stampHeaders } from '../format/stamp.js'
 import { type EncodedStamp, encodeStamp, noStamp } from '../kafka/wire/bytes/record-buffer.js'
-import { checkOptionsOf } from '../options/call-options.js'
+import { checkWriteOptions } from '../options/call-options.js'
 import type { Services } from '../services/services.js'
 import { Call, type Caller, type SendOptions } from './call.js'
 import { prepareRecords, type Sendable } from './codec.js'
@@ -31,7 +31,7 @@ export class CallMaker {
 
   /** @throws `CONFIG` naming the field and its value; what a codec throws. */
   make(caller: Caller, records: Sendable, options: SendOptions): Call {
-    checkOptionsOf.send(options, this.#services.diagnostics)
+    checkWriteOptions.send(options, this.#services.diagnostics)
     const call = new Call(caller, prepareRecords(records, this.#stamp, this.#prepare), this.#stamp, options)
     if (options.note !== undefined) this.#addNote(call, options.note)
     return call

@@ -10,7 +10,7 @@ import { checkWork } from '../base/option-checks.js'
 import { isCalledWithin, trackCallback } from '../base/reentrancy.js'
 import { workTimeoutMs } from '../base/work-timeout.js'
 import { missingPermissionIn } from '../kafka/requests/transaction.js'
-import { checkOptionsOf } from '../options/call-options.js'
+import { checkWriteOptions } from '../options/call-options.js'
 import type { ClientServices } from '../services/services.js'
 import { isTraced, traced } from '../telemetry/tracing.js'
 import { type Call, type Caller, type Positions, plainCaller, type SendOptions } from './call.js'
@@ -118,7 +118,7 @@ export class Producer {
   async #transact<T>(work: Work<T>, options: { timeoutMs?: number | undefined }): Promise<T> {
     this.throwIfClosed('transact')
     checkWork(work)
-    checkOptionsOf.transact(options, this.#parts.services.diagnostics)
+    checkWriteOptions.transact(options, this.#parts.services.diagnostics)
     const timeoutMs = options.timeoutMs ?? Number.POSITIVE_INFINITY
     // The lane runs in the async context of whoever woke it. The callback must run in the context of this call.
     const { run, end } = trackCallback(this, work)

@@ -5,7 +5,7 @@ import { describe, expect, test } from 'vitest'
 import { checkWork } from '../../src/base/option-checks.js'
 import { checkOptionsOf } from '../../src/client/option-tables.js'
 import { leasePolicy } from '../../src/election/policy.js'
-import { checkOptionsOf, leaseOptionsOf } from '../../src/options/call-options.js'
+import { checkWriteOptions, leaseOptionsOf } from '../../src/options/call-options.js'
 import { settingsOf } from '../../src/options/settings.js'
 import { endTimeoutMs, replicationTimeoutMs } from '../../src/options/timeouts.js'
 import { ManualClock } from '../../src/testing/clock.js'
@@ -191,10 +191,10 @@ describe('what transact takes', () => {
     ['timeoutMs', { timeoutMs: -1 }],
     ['timeoutMs', { timeoutMs: Number.POSITIVE_INFINITY }],
   ])('refuses a bad %s: %j', (option, options) => {
-    expect(() => checkOptionsOf.transact(options as never)).toThrow(
+    expect(() => checkWriteOptions.transact(options as never)).toThrow(
       expect.objectContaining({ code: 'CONFIG', option }),
     )
-    expect(() => checkOptionsOf.transact({ timeoutMs: 5 })).not.toThrow()
+    expect(() => checkWriteOptions.transact({ timeoutMs: 5 })).not.toThrow()
   })
 
   test.each([undefined, null, {}, 'work'])('refuses %j as its work, as lead does', (work) => {

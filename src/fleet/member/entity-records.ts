@@ -4,7 +4,7 @@ import type { Timer } from '../../base/runtime.js'
 import {
   checkNoNote,
   checkNotOwn,
-  checkOptionsOf,
+  checkWriteOptions,
   encodeStamp,
   noStamp,
   ownTopics,
@@ -44,7 +44,7 @@ export class EntityRecords {
   /** @throws `CONFIG` */
   checkOptions(options: SendOptions): void {
     checkNoNote(options)
-    checkOptionsOf.send(options, this.#services.diagnostics)
+    checkWriteOptions.send(options, this.#services.diagnostics)
   }
 
   /** @throws `CONFIG` naming the field and its value; what a codec throws. */
