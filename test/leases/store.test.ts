@@ -434,7 +434,7 @@ test(
       ['address', () => store.heartbeat('s', 'a', 'x'.repeat(513), ttl)],
       ['groups', () => store.heartbeat('s', 'a', '', ttl, 'g' as never)],
       ['groups', () => store.heartbeat('s', 'a', '', ttl, Array(200).fill('g'.repeat(200)))],
-      ['options', async () => new LeaseStore(client as never)],
+      ['client', async () => new LeaseStore(client as never)],
       ['ttlMs', async () => new LeaseStore({ client, ttlMs: 1 } as never)],
     ]
     for (const [option, call] of calls) await expect(call()).rejects.toMatchObject({ code: 'CONFIG', option })
