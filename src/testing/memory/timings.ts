@@ -1,3 +1,4 @@
+/** The delays of a cluster in memory, and their defaults. */
 import { optionChecker, toleratesNameless } from '../../base/option-checks.js'
 import { ifOwn, msFromZero, rule } from '../../base/option-rules.js'
 
