@@ -10,6 +10,12 @@ export function badValueError(name: string, value: unknown, wanted: string): Coo
   return coordinationError('CONFIG', `${name} is ${shown(value)}, wanted ${wanted}`, { option: name })
 }
 
+/** For a value in place of an object. A text there is not shown, because it may be a connection string with a password. */
+export function noObjectError(name: string, value: unknown, wanted: string): CoordinationError {
+  if (typeof value !== 'string') return badValueError(name, value, wanted)
+  return coordinationError('CONFIG', `${name} is a text, wanted ${wanted}`, { option: name })
+}
+
 /** The `CONFIG` of an unknown option or field, which is most often a typing mistake. */
 export function unknownNameError(
   name: string,

@@ -3,7 +3,7 @@
  *
  * A mistake throws `CONFIG`. One that a release has let pass only warns, so that programs keep working.
  */
-import { badValueError, unknownNameError } from './config-errors.js'
+import { badValueError, noObjectError, unknownNameError } from './config-errors.js'
 import { type CoordinationError, coordinationError } from './errors.js'
 import { ofType, unchecked, type ValueRule } from './option-rules.js'
 
@@ -42,7 +42,7 @@ export interface CheckerSettings {
 
 /** For a call whose release read names alone, and so took a number for no options. */
 export const toleratesNameless: CheckerSettings = {
-  tolerates: (options) => options !== null && Object.keys(Object(options)).length === 0,
+  tolerates: (options) => options !== null && options !== undefined && Object.keys(Object(options)).length === 0,
 }
 
 /** For a call whose release checked nothing. */
@@ -67,23 +67,30 @@ export function optionChecker<Options>(
     .map(([key, rule]) => ({ key, rule, name: rule.name ?? (isNested ? `${call}.${key}` : key) }))
   const needed = rows.filter(({ rule }) => rule.isRequired).map(({ key }) => key)
 
-  function report(error: CoordinationError, name: string, isTolerated: boolean, warnings = processWarnings): void {
-    if (!isTolerated) throw error
+  function report(errorOf: () => Error, name: string, isTolerated: boolean, warnings = processWarnings): void {
+    if (!isTolerated) throw errorOf()
     const given = warned.get(warnings) ?? new Set()
     if (given.has(`${call} ${name}`)) return
     warned.set(warnings, given.add(`${call} ${name}`))
-    warnings.alert({}, `${call} goes on despite a mistake: ${error.message}`)
+    warnings.alert({}, `${call} goes on despite a mistake: ${errorOf().message}`)
   }
 
   function reportNoObject(options: unknown, warnings: Warnings | undefined): void {
     const wanted = `an object with ${needed.length === 0 ? `the options of ${call}` : `at least ${needed.join(' and ')}, for ${call}`}`
-    const error = badValueError(isNested ? call : 'options', options, wanted)
-    report(error, '', needed.length === 0 && tolerates(options), warnings)
+    const errorOf = (): Error => noObjectError(isNested ? call : 'options', options, wanted)
+    report(errorOf, '', needed.length === 0 && tolerates(options), warnings)
   }
 
   function reportUnknown(name: string, warnings: Warnings | undefined): void {
-    const { message } = unknownNameError(name, `the options of ${call}`, names, remedy?.(name))
-    report(coordinationError('CONFIG', message, { option: blames ?? name }), name, toleratesNames, warnings)
+    const errorOf = (): Error => {
+      const { message } = unknownNameError(name, `the options of ${call}`, names, remedy?.(name))
+      return coordinationError('CONFIG', message, { option: blames ?? name })
+    }
+    report(errorOf, name, toleratesNames, warnings)
+  }
+
+  function reportValue(name: string, value: unknown, rule: ValueRule, isInherited: boolean, warnings?: Warnings): void {
+    report(() => refusalOf(name, value, rule), name, rule.tolerates?.(value, isInherited) === true, warnings)
   }
 
   function check(options: unknown, warnings?: Warnings): void {
@@ -99,8 +106,7 @@ export function optionChecker<Options>(
     for (const { key, rule, name } of rows) {
       const value = options[key]
       if ((value === undefined && rule.isRequired !== true) || rule.fits(value)) continue
-      const isTolerated = rule.tolerates?.(value, !Object.hasOwn(options, key)) === true
-      report(refusalOf(name, value, rule), name, isTolerated, warnings)
+      reportValue(name, value, rule, !Object.hasOwn(options, key), warnings)
     }
   }
 
@@ -119,8 +125,8 @@ export function checkWork(work: unknown): void {
   checkValue('work', work, aWork)
 }
 
-function refusalOf(name: string, value: unknown, { wanted }: ValueRule): CoordinationError {
-  return badValueError(name, value, typeof wanted === 'string' ? wanted : wanted(value))
+function refusalOf(name: string, value: unknown, { wanted, isObject }: ValueRule): CoordinationError {
+  return (isObject ? noObjectError : badValueError)(name, value, typeof wanted === 'string' ? wanted : wanted(value))
 }
 
 function isOptions(value: unknown): value is Readonly<Record<string, unknown>> {

@@ -8,6 +8,8 @@ export interface ValueRule {
   readonly isRequired?: boolean
   /** Whether a value that does not fit only warns, because a release has accepted it. */
   readonly tolerates?: (value: unknown, isInherited: boolean) => boolean
+  /** Whether the value should be an object, so that a text in its place is not shown. */
+  readonly isObject?: boolean
   /** The name in the error, if that is not the option's. */
   readonly name?: string
 }
@@ -33,17 +35,18 @@ export function oneOf(...choices: readonly (string | number | boolean)[]): Value
 }
 
 export function ofType(type: 'string' | 'number' | 'function' | 'object', wanted: string): ValueRule {
-  return rule(wanted, (value) => typeof value === type && value !== null)
+  return { ...rule(wanted, (value) => typeof value === type && value !== null), isObject: type === 'object' }
 }
 
 /** Not by `instanceof`: the value may come from another realm, a polyfill or another copy of a package. */
 export function withMethods(methods: readonly string[], wanted: string): ValueRule {
   const missingIn = (value: unknown): string | undefined =>
     methods.find((method) => typeof Object(value)[method] !== 'function')
-  return rule(
-    (value) => `${wanted}; ${missingIn(value)} is missing`,
-    (value) => missingIn(value) === undefined,
-  )
+  return {
+    wanted: (value) => `${wanted}; ${missingIn(value)} is missing`,
+    fits: (value) => missingIn(value) === undefined,
+    isObject: true,
+  }
 }
 
 export function required(base: ValueRule): ValueRule {
@@ -74,6 +77,8 @@ export const unchecked: ValueRule = rule('a value or undefined', () => true)
 export const aBoolean: ValueRule = oneOf(true, false)
 export const aString: ValueRule = ofType('string', 'a string')
 export const aNumber: ValueRule = ofType('number', 'a number')
+/** Other types only warn, but for a `bigint`, which no arithmetic with numbers accepts. */
+export const aLooseNumber: ValueRule = { ...aNumber, tolerates: (value) => typeof value !== 'bigint' }
 export const aFunction: ValueRule = ofType('function', 'a function')
 export const anObject: ValueRule = ofType('object', 'an object')
 export const aClient: ValueRule = required(ofType('object', 'a CoordinationClient, as in { client }'))

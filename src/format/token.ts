@@ -59,7 +59,8 @@ export class FencingToken {
   static parse(text: string): FencingToken {
     const token = tokenOfText(text)
     if (token !== undefined) return token
-    throw coordinationError('CONFIG', `token ${JSON.stringify(text)} must read like 4242:7, producer id and epoch`, {
+    const given = typeof text === 'string' ? JSON.stringify(text) : `of the type ${typeof text}`
+    throw coordinationError('CONFIG', `token ${given} must read like 4242:7, producer id and epoch`, {
       option: 'token',
     })
   }

@@ -84,8 +84,14 @@ const checkRegistryOptions = optionChecker<SchemaRegistryOptions>('SchemaRegistr
   json: orNull(anObject),
   jsonBigInts: aBoolean,
   logger: withMethods(['warn'], 'an object with the method warn, such as a pino logger'),
-  runtime: aRuntime,
+  runtime: orNull(aRuntime),
 })
+
+const checkAuth = optionChecker<Record<'username' | 'password', unknown>>(
+  'auth',
+  { username: unchecked, password: unchecked },
+  { isNested: true, toleratesNames: true, tolerates: () => true },
+)
 
 const checkCodecOptions = optionChecker<CodecOptions>('registry.codec', {
   version: { ...wholeNumber(1), wanted: 'a whole number from 1, or nothing for the latest' },
@@ -99,7 +105,8 @@ export function registrySettingsOf(options: SchemaRegistryOptions): RegistrySett
   // `alert` calls `warn` alone.
   checkRegistryOptions(options, logger ? diagnosticsTo(logger as Logger) : undefined)
   const url = urlOf(options.url)
-  const { auth = credentialsOf(url), agent, timeoutMs = 5_000, runtime = systemRuntime } = options
+  const { auth = credentialsOf(url), agent, timeoutMs = 5_000 } = options
+  const runtime = options.runtime ?? systemRuntime
   const { avro, avroBytes, json, jsonBigInts } = options
   const base = url.origin + url.pathname.replace(/\/$/, '')
   const access = { url: base, authorization: authorizationOf(auth), headers: headersOf(options.headers), agent }
@@ -156,6 +163,7 @@ function credentialsOf({ username, password }: URL): SchemaRegistryOptions['auth
 function authorizationOf(auth: SchemaRegistryOptions['auth']): RegistrySettings['authorization'] {
   if (auth === undefined) return async () => undefined
   if (typeof auth === 'function') return async () => `Bearer ${tokenOf(await auth())}`
+  if (typeof auth === 'object' && auth !== null) checkAuth(auth)
   if (typeof auth?.username !== 'string' || typeof auth.password !== 'string') {
     const message = 'auth is neither { username, password }, both as text, nor a function that gives a bearer token'
     throw coordinationError('CONFIG', message, { option: 'auth' })

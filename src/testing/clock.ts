@@ -6,7 +6,7 @@
  * Random numbers come from a seed, so a test that moves the clock in the same way sees the same run.
  */
 import { optionChecker, toleratesAllButNull } from '../base/option-checks.js'
-import { aNumber, tolerated } from '../base/option-rules.js'
+import { aLooseNumber, aNumber, tolerated } from '../base/option-rules.js'
 import { nextTurn, type Runtime, type Timer } from '../base/runtime.js'
 import { seededRandom } from './seeded-random.js'
 
@@ -31,12 +31,12 @@ const longestSettleMs = 3_600_000
 
 const checkOptions = optionChecker<ManualClockOptions>(
   'ManualClock',
-  { wallMs: tolerated(aNumber), seed: tolerated(aNumber) },
+  { wallMs: tolerated(aNumber), seed: aLooseNumber },
   toleratesAllButNull,
 )
 const checkSettleOptions = optionChecker<{ withinMs?: number }>(
   'clock.settle',
-  { withinMs: tolerated(aNumber) },
+  { withinMs: aLooseNumber },
   toleratesAllButNull,
 )
 

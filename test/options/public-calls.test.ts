@@ -272,6 +272,12 @@ test.each<[string, () => unknown]>([
   ['monotonicNow is missing', () => new CoordinationClient({ kafka: cluster, runtime: {} as never })],
   ['monotonicNow is missing', () => new MemoryCluster({ runtime: {} as never })],
   ['monotonicNow is missing', () => new SchemaRegistry({ url, runtime: {} as never })],
+  ['token of the type bigint must read like', () => client.depose('r', { token: 5n as never })],
+  ['options is undefined', () => cluster.rule(undefined as never, { do: 'drop' })],
+  ['seed is 5', () => new ManualClock({ seed: 5n as never })],
+  ['options is a text', () => new CoordinationClient('Endpoint=sb://a/;SharedAccessKey=secret' as never)],
+  ['options is a text', () => new SchemaRegistry('http://registry/?token=secret' as never)],
+  ['client is a text', () => new LeaseStore({ client: 'password=secret' as never })],
   ['timeoutMs is 0', () => client.roles(Object.create({ timeoutMs: 0 }))],
 ])('refused with: %s', async (words, run) => {
   expect(await failureOf(run)).toMatchObject({ code: 'CONFIG', message: expect.stringContaining(words) })
@@ -289,6 +295,15 @@ describe('what release 0.3.0 accepted', () => {
     [/^client.roles .*an empty list/, () => client.roles([] as never)],
     [/^fleet.open .*exclusive is 0/, () => fleet.open('b', Object.create({ exclusive: 0 }))],
     [/^SchemaRegistry .*agent is null/, () => new SchemaRegistry({ url, logger, agent: null as never })],
+    [/^SchemaRegistry .*runtime is null/, () => new SchemaRegistry({ url, logger, runtime: null as never })],
+    [/^process: cluster.rule .*when is null/, () => cluster.rule({ when: null as never }, { do: 'drop' }).remove()],
+    [
+      /^process: kafka.sasl .*did you mean password\?/,
+      () =>
+        clientWith({
+          kafka: { brokers: 'a:1', sasl: { mechanism: 'plain', username: 'u', password: 'p', pasword: 'p' } },
+        }),
+    ],
     [/^process: MemoryCluster .*timings is null/, () => new MemoryCluster({ timings: null as never })],
   ])('goes on with the warning %s', async (words, run) => {
     expect(await failureOf(run)).toBeUndefined()

@@ -8,6 +8,7 @@
 import { checkValue, optionChecker, toleratesAllButNull, toleratesNameless } from '../../base/option-checks.js'
 import {
   aBoolean,
+  aLooseNumber,
   aNumber,
   anObject,
   aRuntime,
@@ -68,7 +69,7 @@ const checkOptions = optionChecker<MemoryClusterOptions>(
 )
 const checkTopicOptions = optionChecker<Record<'partitions' | 'replicationFactor' | 'configs', unknown>>(
   'cluster.createTopic',
-  { partitions: tolerated(aNumber), replicationFactor: tolerated(aNumber), configs: tolerated(anObject) },
+  { partitions: aLooseNumber, replicationFactor: tolerated(aNumber), configs: tolerated(anObject) },
   toleratesNameless,
 )
 const checkTakeOver = optionChecker<TakeOver>(

@@ -4,7 +4,7 @@
  * This file finds the rule for a request and counts matches; the cluster applies the fault.
  */
 import { checkValue, type OptionTable, optionChecker, toleratesNameless } from '../../base/option-checks.js'
-import { aFunction, msFromZero, numberFrom, oneOf, required, unchecked } from '../../base/option-rules.js'
+import { aFunction, msFromZero, numberFrom, oneOf, required, tolerated, unchecked } from '../../base/option-rules.js'
 import { servedNames } from './refusal.js'
 import type { KafkaRequest } from './served.js'
 
@@ -64,7 +64,7 @@ const checkMatch = optionChecker<RequestMatch>(
   'cluster.rule',
   {
     api: oneOf(...servedNames),
-    when: aFunction,
+    when: tolerated(aFunction),
     skip: numberFrom(0, 'how many requests pass first, 0 or more'),
     times: numberFrom(1, 'how many requests are treated, 1 or more'),
   },
