@@ -253,5 +253,5 @@ test('a slip in the options of a call is named', async () => {
   await expect(fleet.open('acme', { exclusiv: true } as never)).rejects.toThrow('exclusiv')
   await expect(fleet.open('acme', { exclusive: 'no' } as never)).rejects.toThrow('true or false')
   await expect(fleet.join({ signal: 5 } as never)).rejects.toThrow('AbortSignal')
-  expect(() => new Fleet({ name: 'tenants' } as never)).toThrow('no CoordinationClient')
+  expect(() => new Fleet({ name: 'tenants' } as never)).toThrow('wanted a CoordinationClient')
 })
