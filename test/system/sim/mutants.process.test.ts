@@ -16,6 +16,7 @@ const foundSoon: readonly string[] = [
   'durable-functions-overlap',
   'durable-id-judged-at-its-turn',
   'durable-id-records-unread',
+  'durable-kept-after-doubt',
   'durable-kept-for-the-next-term',
   'durable-records-apart',
   'durable-unchanged-state-rewritten',

@@ -193,6 +193,39 @@ const darkness: Fault = (world) => {
   }
 }
 
+/** The commit of an update is never answered, and its member may not read the outcome. So the entity's term goes on in doubt. */
+const unreadableOutcome: Fault = (world) => {
+  let writer: { readonly producerId: bigint; readonly producerEpoch: number } | undefined
+  const isOfWriter = ({ request }: ArrivedRequest): boolean => {
+    if (request.api === 'Produce') {
+      writer ??= request.topics.find(({ topic }) => topic === stateTopic)?.partitions[0]?.batch
+    }
+    return (
+      request.api === 'EndTxn' &&
+      request.producerId === writer?.producerId &&
+      request.producerEpoch === writer.producerEpoch
+    )
+  }
+  // Indexes and loads wait for a byte, and a join reads from offset 0.
+  const isInquiry = ({ request }: ArrivedRequest): boolean =>
+    request.api === 'Fetch' &&
+    request.minBytes === 0 &&
+    request.topics.some(
+      ({ topic, partitions }) => [stateTopic, effectsTopic].includes(topic) && partitions[0]?.offset !== 0n,
+    )
+  const topicAuthorizationFailed = 29
+  const commits = world.cluster.rule({ when: isOfWriter, times: 1_000 }, { do: 'dropAnswer' })
+  const reads = world.cluster.rule(
+    { when: isInquiry, times: 1_000 },
+    { do: 'answer', errorCode: topicAuthorizationFailed },
+  )
+  world.tell('a commit is not answered, and its outcome cannot be read')
+  return () => {
+    commits.remove()
+    reads.remove()
+  }
+}
+
 /** Every fault, with how often it is drawn relative to the others, and for how many leases it lasts at least. */
 export const faults: readonly {
   readonly name: string
@@ -219,5 +252,6 @@ export const durableFaults: typeof faults = [
   ...faults,
   { name: 'records refused', weight: 8, begin: refusedEffects },
   { name: 'commits in doubt', weight: 6, begin: darkness, leases: 1.5 },
+  { name: 'outcome unreadable', weight: 6, begin: unreadableOutcome, leases: 1 },
   { name: 'log compacted', weight: 6, begin: compact },
 ]
