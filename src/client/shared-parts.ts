@@ -17,8 +17,9 @@ export interface FleetStats {
   readonly load?: number
   readonly isSaturated?: boolean
   readonly isStranded?: boolean
-  /** Absent unless the fleet is durable. */
+  /** These are absent unless the fleet is durable. */
   readonly indexedKeys?: number | undefined
+  readonly cachedBytes?: number | undefined
 }
 
 /** Gets the time that it may take in ms, if the caller of `close` named one. It must not reject. */

@@ -78,7 +78,7 @@ export interface FleetOptions<State, Stored = never> {
    * second move. Default none.
    */
   readonly version?: string | undefined
-  /** How the member for an entity without an owner is chosen. Use one value in all processes. Default `load`. */
+  /** How the owner of an entity is chosen. Use one value in all processes. Default `load`. */
   readonly placement?: Placement | undefined
   /**
    * Returns how busy this process is by a measure of your own, such as memory use, from 0 to 1. It is called every 5 s.
@@ -117,7 +117,7 @@ const checkOptions = optionChecker<FleetOptions<unknown>>('Fleet', {
   weight: aWeight,
   location: aLabel,
   version: aLabel,
-  placement: oneOf('load', 'count', 'here'),
+  placement: oneOf('load', 'count', 'here', 'partition'),
   load: aFunction,
   cost: aFunction,
   maxBytesPerSecond: numberFrom(1),
@@ -132,6 +132,7 @@ export interface FleetSettings<State> {
   readonly forgetAfterMs: number | undefined
   readonly placement: Placement
   readonly hasStart: boolean
+  readonly hasFinish: boolean
   readonly capacity: Capacity
   readonly cost: FleetOptions<State>['cost']
   readonly facts: MemberFacts
@@ -146,7 +147,8 @@ export function fleetSettingsOf<State, Stored>(options: FleetOptions<State, Stor
   const fleet = parseFleetName(name)
   const { memberId, topic } = internalsOf(client).services.settings
   memberRole(fleet, memberId)
-  const durable = options.durable === undefined ? undefined : durableSettingsOf(options.durable)
+  const durable =
+    options.durable === undefined ? undefined : durableSettingsOf(options.durable, placement === 'partition')
   if (durable !== undefined) stateTopic(topic, fleet)
   if (address !== undefined) checkAddress(address)
   const flags = { protocolLevel: 0, isJoined: true, isDraining: false, isSaturated: false, shardSets: new Map() }
@@ -158,6 +160,7 @@ export function fleetSettingsOf<State, Stored>(options: FleetOptions<State, Stor
     forgetAfterMs: options.forgetAfterMs,
     placement: placement ?? 'load',
     hasStart: start !== undefined,
+    hasFinish: finish !== undefined,
     capacity: { load: load ?? (() => 0), maxBytesPerSecond, maxHandles },
     cost,
     facts: { ...flags, address, location, weight, programVersion: version },

@@ -7,7 +7,7 @@ import { coordinationError, isCoordinationError, retriableError } from '../base/
 import { withSignal } from '../base/linked-signal.js'
 import { workTimeoutMs } from '../base/work-timeout.js'
 import type { ClientInternals, FleetStats } from '../client/internals.js'
-import type { EntityName } from '../format/fleet/names.js'
+import { type EntityName, partitionSet } from '../format/fleet/names.js'
 import { withinTime } from '../kafka/requests/deadline.js'
 import { OperatingFailure } from '../kafka/requests/failures.js'
 import { untilAborted } from '../kafka/requests/retry.js'
@@ -18,7 +18,8 @@ import { checkPermissions } from './cleanup/evictions.js'
 import { fenceFormerMembers } from './cleanup/former-members.js'
 import { Durables } from './durable/durables.js'
 import { openStateStore } from './durable/state-store.js'
-import { Entities } from './entities/entities.js'
+import { ClaimedEntities } from './entities/claimed-entities.js'
+import type { Entities, EntitiesOptions } from './entities/entities.js'
 import type { OwnedEntity } from './entities/handle.js'
 import type { TermControl } from './entities/served-entity.js'
 import { type FleetLog, staleView } from './log/fleet-log.js'
@@ -31,6 +32,8 @@ import { isSeenExpired, orphansIn } from './observe/peers.js'
 import { Reconciler } from './operate/reconciler.js'
 import { drainedWork } from './operate/successors.js'
 import type { FleetSettings } from './options.js'
+import { PartitionedEntities } from './partitions/partitioned-entities.js'
+import { problemOfPartitions, refusalOfJoin } from './partitions/problems.js'
 import { joinedIn } from './placement/placement.js'
 import { isAtCeiling } from './placement/saturation.js'
 import { CallHealth } from './routing/call-health.js'
@@ -85,6 +88,14 @@ interface JoinAttempt<State> {
   callers: number
 }
 
+/** Entities that belong to partitions move only with those, so the balancer and the reconciler see none. */
+const immovable = {
+  serving: () => [],
+  terms: () => [],
+  successors: () => () => undefined,
+  handOff: () => Promise.resolve(),
+}
+
 export class Participation<State> {
   readonly calls: CallHealth
   readonly #client: ClientInternals
@@ -101,7 +112,7 @@ export class Participation<State> {
       entities,
       orphans: member?.orphans ?? 0,
       unservedMs,
-      indexedKeys: this.#parts?.entities.indexedKeys,
+      ...this.#parts?.entities.stats,
       ...this.#parts?.balancer.stats,
     }
   }
@@ -184,7 +195,12 @@ export class Participation<State> {
 
   async join(signal: AbortSignal | undefined): Promise<void> {
     const { fleet, facts } = this.#settings
-    const { member } = await this.enter(signal, true)
+    this.#checkJoin(undefined)
+    const parts = await this.enter(signal, true)
+    const { member } = parts
+    if (!member.facts.isJoined) this.#checkJoin(member.log)
+    // This only queues the change of the member's row, so one row says that it has joined and takes partitions.
+    this.#takePartitions(parts)
     if (member.log.view.members.newest.get(member.member)?.row?.isJoined !== true) {
       await member.updateRow({ isJoined: true }, signal)
       signal?.throwIfAborted()
@@ -216,11 +232,7 @@ export class Participation<State> {
   async lead(set: SetDefinition, signal: AbortSignal | undefined): Promise<void> {
     this.#client.closing.throwIfAborted()
     try {
-      const { member, workloads } = await this.enter(signal)
-      const shards =
-        [...workloads].find((workload) => workload instanceof Shards) ?? new Shards(member, this.#client.services)
-      workloads.add(shards)
-      await shards.lead(set, signal)
+      await this.#shardsOf(await this.enter(signal)).lead(set, signal)
     } catch (error) {
       if (error !== signal?.reason && !isCoordinationError(error, 'CLOSED')) throw error
     }
@@ -248,12 +260,36 @@ export class Participation<State> {
       workloads.find((workload) => workload.problem !== undefined)?.problem ??
       orphansIn(log) ??
       (unservedMs > workTimeoutMs(leaseMs) ? 'A dead member owns entities, and no member has taken over' : undefined) ??
-      (this.#leaving === undefined ? log && problemOfCapacity(log) : undefined) ??
+      (this.#leaving === undefined ? log && (problemOfCapacity(log) ?? problemOfPartitions(log.view)) : undefined) ??
       member?.failingSends ??
       this.calls.problem
     const reading = this.#client.services.firstReads.slow
     const details = { ...(problem !== undefined && { problem }), ...(reading.length > 0 && { reading }) }
     return { isReady, isHealthy: problem === undefined, unservedMs, ...details }
+  }
+
+  #checkJoin(log: FleetLog | undefined): void {
+    const { placement, durable } = this.#settings
+    const refusal = refusalOfJoin(log?.view, {
+      isByPartition: placement === 'partition',
+      isDurable: durable !== undefined,
+    })
+    if (refusal !== undefined) throw refusal
+  }
+
+  #shardsOf({ member, workloads }: MemberParts<State>): Shards {
+    const shards =
+      [...workloads].find((workload) => workload instanceof Shards) ?? new Shards(member, this.#client.services)
+    workloads.add(shards)
+    return shards
+  }
+
+  #takePartitions(parts: MemberParts<State>): void {
+    const { entities } = parts
+    if (!(entities instanceof PartitionedEntities) || this.#leaving !== undefined) return
+    const shards = this.#shardsOf(parts)
+    // The call ends only with the membership, whose end `open` and `health` report.
+    if (!shards.leads(partitionSet)) shards.lead(entities.partitions, undefined).catch(() => undefined)
   }
 
   #beginAttempt(isJoined: boolean): JoinAttempt<State> {
@@ -265,38 +301,46 @@ export class Participation<State> {
   async #makeMember(isJoined: boolean, signal: AbortSignal): Promise<MemberParts<State>> {
     const { services } = this.#client
     const { runtime, diagnostics } = services
-    const { fleet, facts, hooks, idleMs, placement, hasStart, capacity, cost, durable } = this.#settings
+    const { fleet, facts, hooks, idleMs, placement, hasStart, hasFinish, capacity, cost, durable } = this.#settings
     // If an earlier `leave` timed out, the old member may still be leaving. Wait for that before starting a new one.
     await this.#lastMember?.leave(signal)
     await checkPermissions(services, fleet, services.cluster.deadline(1, signal))
     const log = await this.#source.create(signal)
+    if (isJoined) this.#checkJoin(log)
     const store = durable && (await openStateStore(services, fleet, durable, untilAborted(signal)))
     await fenceFormerMembers(services, log, store?.topic, signal).catch((error: unknown) => {
       store?.close()
       throw error
     })
-    const member = new Member(this.#client, log, fleet, { ...facts, isJoined }, this.#settings.forgetAfterMs)
+    const takesPartitions = isJoined && placement === 'partition' && store !== undefined
+    const shardSets = new Map(takesPartitions ? [[partitionSet, store.partitionCount]] : [])
+    const member = new Member(this.#client, log, fleet, { ...facts, isJoined, shardSets }, this.#settings.forgetAfterMs)
     this.#lastMember = member
     const isStartTimed = hasStart && cost === undefined && runtime.usage !== undefined
     const start: typeof hooks.start = (entity, last) =>
       member.traffic.starting(entity.name, () => hooks.start(entity, last))
-    const entities = new Entities<State>({
+    const durables = store && new Durables(member, store, runtime, durable, diagnostics.alert)
+    const options: EntitiesOptions<State> = {
       membership: member,
       runtime,
       hooks: isStartTimed ? { ...hooks, start } : hooks,
-      durables: store && new Durables(member, store, runtime, durable, diagnostics.alert),
+      durables,
       idleMs,
       maxHandles: capacity.maxHandles,
       lingering: this.#lingering,
-      placement,
       warn: (entity, error, message) => diagnostics.warn({ fleet, entity, err: error }, message),
-    })
-    const balancer = new Balancer({ services, member, entities, capacity, cost })
+    }
+    const entities =
+      placement === 'partition' && durables !== undefined
+        ? new PartitionedEntities({ ...options, durables, isBare: !hasStart && !hasFinish })
+        : new ClaimedEntities(options, placement === 'partition' ? 'load' : placement)
+    const movable = entities instanceof ClaimedEntities ? entities : immovable
+    const balancer = new Balancer({ services, member, entities: movable, capacity, cost })
     const workloads = new Set<Workload>([entities])
     function* terms(): Generator<TermControl> {
       for (const workload of workloads) yield* workload.terms?.() ?? []
     }
-    const reconciler = new Reconciler({ member, runtime, weight: facts.weight, entities, terms })
+    const reconciler = new Reconciler({ member, runtime, weight: facts.weight, entities: movable, terms })
     const parts = { member, entities, workloads, reconciler, balancer }
     try {
       await member.joined(signal)
@@ -305,6 +349,7 @@ export class Participation<State> {
       throw error
     }
     this.#parts = parts
+    if (isJoined) this.#takePartitions(parts)
     return parts
   }
 

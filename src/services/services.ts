@@ -3,6 +3,7 @@
  *
  * Made once per client, and only here.
  */
+
 import type { Runtime } from '../base/runtime.js'
 import type { Node } from '../kafka/requests/api-table.js'
 import type { Cluster } from '../kafka/requests/cluster.js'
@@ -14,6 +15,7 @@ import { SharedLookups } from '../kafka/requests/describe-transactions.js'
 import { transactionVersionAsker } from '../kafka/requests/features.js'
 import type { Metadata } from '../kafka/requests/metadata.js'
 import type { Minting } from '../kafka/requests/mint.js'
+import type { RecordParts } from '../kafka/requests/record-types.js'
 import { RemovedBrokers } from '../kafka/requests/removed-brokers.js'
 import { SilentBrokers } from '../kafka/requests/silent-brokers.js'
 import { ensureTopic } from '../kafka/requests/topic.js'
@@ -52,7 +54,7 @@ export interface Services {
   /** The log of the coordination topic, found, made and checked at first use. */
   log(deadline: Deadline): Promise<CoordinationLog>
   /** Finds a topic, creates it if the spec says so, checks it, and returns a follower that closes with the client. */
-  follow(spec: TopicSpec, channel: ChannelName, deadline: Deadline, needsKeysOnly?: boolean): Promise<Follower>
+  follow(spec: TopicSpec, channel: ChannelName, deadline: Deadline, needs?: RecordParts): Promise<Follower>
   /** The cluster's `transaction.version`, asked for until the deadline. */
   transactionVersion(deadline: Deadline): Promise<number>
 }
@@ -104,7 +106,7 @@ export function openServices(settings: Settings, opened: ClusterConnection, diag
     spec: TopicSpec,
     channel: ChannelName,
     deadline: Deadline,
-    needsKeysOnly = false,
+    needs?: RecordParts,
   ): Promise<Follower> {
     const { topic } = spec
     const facts = await ensureTopic(cluster, spec, deadline)
@@ -118,7 +120,7 @@ export function openServices(settings: Settings, opened: ClusterConnection, diag
       topic,
       identity,
       longestSilenceMs,
-      needsKeysOnly,
+      needs,
       firstReads,
       warn,
     })

@@ -6,7 +6,7 @@ import { fleetPartitions, fleetTopic } from '../format/fleet/topic.js'
 import { notesPartitions, notesTopic } from '../format/notes/topic.js'
 import { stateGrowthSettings, type TopicSpec } from '../kafka/requests/topic-creation.js'
 import { defaultTopic, type Settings } from '../options/settings.js'
-import { stateRunbook } from './state-partitions.js'
+import { stateRunbook } from './state-layout.js'
 
 /** Kafka's limit for names of topics. */
 const maxTopicCharacters = 249
@@ -32,10 +32,12 @@ export function stateTopicSpec(
   fleet: FleetName,
   create: boolean,
   partitions: number = defaultStatePartitions,
+  isByPartition = false,
 ): Required<TopicSpec> {
   const spec = specBeside(settings, { of: 'state', topic: stateTopic(settings.topic, fleet), partitions, create })
   const command = [
     `mandate init --durable ${fleet}`,
+    ...(isByPartition ? ['--placement partition'] : []),
     ...(partitions === defaultStatePartitions ? [] : [`--state-partitions ${partitions}`]),
     ...(settings.topic === defaultTopic ? [] : [`--topic ${settings.topic}`]),
   ].join(' ')

@@ -8,7 +8,7 @@ import { type Deadline, withinTime } from '../kafka/requests/deadline.js'
 import { isOperatingFailure } from '../kafka/requests/failures.js'
 import { type Asked, mayRead, type Survey } from '../kafka/requests/survey.js'
 import type { Services } from '../services/services.js'
-import { placedPartitions, stateRunbook } from '../topics/state-partitions.js'
+import { readLayout, stateRunbook } from '../topics/state-layout.js'
 import { type BrokerFacts, reachableBroker } from './broker-findings.js'
 import { type Judgement, notChecked, type VerifyCode } from './finding.js'
 import { judgeGrowth } from './growth-findings.js'
@@ -53,8 +53,8 @@ async function storedCountFindings(
     return { code: 'partition-count', found: `${partitionCount} partitions`, wanted, topic }
   }
   try {
-    const reading = placedPartitions(cluster, { topic, partitionCount }, deadline)
-    const stored = await withinTime(cluster.runtime, reading, deadline)
+    const reading = readLayout(cluster, { topic, partitionCount }, deadline)
+    const stored = (await withinTime(cluster.runtime, reading, deadline))?.partitions
     if (stored === undefined || stored === partitionCount) return []
     // No error, because members may have the option already, and partitions cannot be removed.
     const remedy = `set durable.partitions to ${stored} in every member: one without it cannot join`

@@ -8,7 +8,7 @@ import { fleetPartitions } from '../format/fleet/topic.js'
 import { notesPartitions } from '../format/notes/topic.js'
 import type { MetadataTopic } from '../kafka/requests/api-table.js'
 import type { Asked } from '../kafka/requests/survey.js'
-import { stateRunbook } from '../topics/state-partitions.js'
+import { stateRunbook } from '../topics/state-layout.js'
 import { type Configs, numberOf } from './broker-findings.js'
 import { type Judgement, notChecked, type VerifySeverity } from './finding.js'
 

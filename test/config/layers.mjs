@@ -65,6 +65,8 @@ const layers = {
   'fleet/durable/returned-state.ts': 'node:util',
   'fleet/entities/': `${sendsNoRequest} fleet/{log,placement,durable}/ fleet/member/{membership,traced-steps}.ts`,
   'fleet/shards/': `${sendsNoRequest} fleet/{log,placement,member,entities}/`,
+  'fleet/shards/shards.ts': `${sendsNoRequest} fleet/{log,member,entities,shards}/ node:util`,
+  'fleet/partitions/': `${sendsNoRequest} fleet/{log,placement,durable,entities,shards}/ fleet/member/membership.ts`,
   'fleet/balance/': `${sendsNoRequest} fleet/{log,placement,member,entities,observe}/`,
   'fleet/operate/': `${sendsRequests} fleet/{log,member,cleanup,entities}/`,
   'fleet/routing/': `${sendsRequests} fleet/{log,placement,observe}/ node:{http,https,net}`,

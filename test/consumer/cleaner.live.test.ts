@@ -47,7 +47,13 @@ async function openView(services: Services, view: OwnView, topic: string, logs: 
   if (found === undefined || found === 'absent') throw new Error(`${topic} was not found`)
   const identity = { partitionCount, topicId: found.topicId }
   const channel = `state ${channels++}` as const
-  const options = { topic, identity, channel, longestSilenceMs: segmentMs, needsKeysOnly: view === ownViews.state }
+  const options = {
+    topic,
+    identity,
+    channel,
+    longestSilenceMs: segmentMs,
+    needs: view === ownViews.state ? 'keys' : undefined,
+  }
   const follower = new Follower(services.cluster, options)
   const inPartition = view.open(services, follower)
   const lookups = logs.map((log) => ({ log, lookup: inPartition(log.partition) }))

@@ -6,7 +6,7 @@ import * as codec from '../../src/format/fleet/state.js'
 import { keyPartition } from '../../src/format/partition.js'
 import { projectPath } from '../support/project-root.js'
 
-const decoders = { partitions: codec.decodePartitions, headers: codec.decodeIdsHeader, records: codec.decodeIdsRecord }
+const decoders = { partitions: codec.decodeLayout, headers: codec.decodeIdsHeader, records: codec.decodeIdsRecord }
 const vectors: {
   places: { entity: EntityName; partitions: number; partition: number; idsKey: string; number: number }[]
   partitions: { partitions: number; text: string }[]
@@ -21,7 +21,8 @@ test.each(vectors.places)('the place of $entity', ({ entity, partitions, partiti
 })
 
 test.each(vectors.partitions)('the partition count $text', ({ partitions, text }) => {
-  expect([codec.encodePartitions(partitions), codec.decodePartitions(Buffer.from(text))]).toEqual([text, partitions])
+  const layout = { partitions, isByPartition: false }
+  expect([codec.encodeLayout(layout), codec.decodeLayout(Buffer.from(text))]).toEqual([text, layout])
 })
 
 test.each(vectors.headers)('the header $text', ({ fields, text }) => {

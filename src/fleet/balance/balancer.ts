@@ -4,7 +4,7 @@ import { type Timer, wallNow } from '../../base/runtime.js'
 import type { Services } from '../../client/internals.js'
 import { type LoadRow, utilisationOf } from '../../format/fleet/load.js'
 import type { EntityName } from '../../format/fleet/names.js'
-import type { Entities } from '../entities/entities.js'
+import type { ClaimedEntities } from '../entities/claimed-entities.js'
 import { requestedMove } from '../log/requests.js'
 import type { Member } from '../member/member.js'
 import { type EntityLoad, hottestOf, type LoadMove, loadElsewhere, noReturnMs, restMs } from '../placement/moves.js'
@@ -17,7 +17,7 @@ import { type Capacity, type Measurement, Meter } from './meter.js'
 export interface BalancerOptions<State> {
   readonly services: Services
   readonly member: Member
-  readonly entities: Pick<Entities<State>, 'serving' | 'handOff'>
+  readonly entities: Pick<ClaimedEntities<State>, 'serving' | 'handOff'>
   readonly capacity: Capacity
   readonly cost: ((state: State, name: string) => number) | undefined
 }
@@ -216,7 +216,7 @@ export class Balancer<State> {
     return served
   }
 
-  #costsOf(serving: ReturnType<Entities<State>['serving']>): readonly number[] | undefined {
+  #costsOf(serving: ReturnType<ClaimedEntities<State>['serving']>): readonly number[] | undefined {
     const { cost } = this.#options
     if (cost === undefined) return undefined
     try {

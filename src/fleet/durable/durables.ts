@@ -22,22 +22,22 @@ export class Durables {
     this.#context = { membership, store, runtime, settings, failures, warn }
   }
 
+  get store(): StateStore {
+    return this.#context.store
+  }
+
   get problem(): string | undefined {
     return this.#context.store.ended?.message ?? this.#context.failures.problem
   }
 
-  get indexedKeys(): number {
-    return this.#context.store.indexedKeys
-  }
-
   /** The result is valid for that term only, because another owner may change the state before the next. */
-  updatesOf({ name, term }: EntityTerm): EntityUpdates {
-    return new EntityUpdates(this.#context, new MemberStorage(this.#context, { name, term }))
+  updatesOf({ name, term, shard }: EntityTerm): EntityUpdates {
+    return new EntityUpdates(this.#context, new MemberStorage(this.#context, { name, term, shard }))
   }
 
   /** Deletes the entity's state. No update of the term may write any more. */
-  erase({ name, term }: EntityTerm): Promise<void> {
-    return new MemberStorage(this.#context, { name, term }).erase()
+  erase({ name, term, shard }: EntityTerm): Promise<void> {
+    return new MemberStorage(this.#context, { name, term, shard }).erase()
   }
 
   /** Makes the sweeper of expired ids. Call this before the member has joined, because the join starts it. */

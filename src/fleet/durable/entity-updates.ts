@@ -86,6 +86,16 @@ export class EntityUpdates {
     return this.#pending?.overdue !== undefined
   }
 
+  /** Whether no load, function or write is running. */
+  get isAtRest(): boolean {
+    return !this.#isRunning && !this.#writes.isWriting
+  }
+
+  /** Whether a load would have to read id records besides the state. */
+  get hasIdRecords(): boolean {
+    return this.#writes.committed?.ids.hasRecords === true
+  }
+
   /** Rejects, and never throws. */
   update(change: Change<never, unknown>, options: UpdateOptions, caller: UpdateCaller): Promise<unknown> {
     try {

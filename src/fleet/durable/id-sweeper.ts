@@ -15,6 +15,9 @@ import { producedRecords, type StatePlace, statePlace } from './state-records.js
 import type { StateRecord } from './storage.js'
 
 export interface SweeperHooks {
+  /** Whether an entity that has no row has no owner either. */
+  readonly mayBeVacant: boolean
+  owns(entity: EntityName): boolean
   /** Lets this member's term of the entity write the deletion, between its other writes. */
   deleteOwn(entity: EntityName): Promise<void> | undefined
   warn(entity: EntityName, error: unknown, message: string): void
@@ -105,7 +108,7 @@ export class IdSweeper {
 
   /** Returns the pause before the next batch, in ms. One entity's failure does not keep the others from their turn. */
   async #sweep(candidates: readonly ExpiryCandidate[], signal: AbortSignal): Promise<number> {
-    const { membership, runtime, settings, store, warn } = this.#options
+    const { membership, runtime, settings, store, warn, mayBeVacant, owns } = this.#options
     const beganAt = runtime.monotonicNow()
     const deadline = { expiresAt: beganAt + settings.timeoutMs, signal }
     const failures: { readonly entity: EntityName; readonly error: unknown }[] = []
@@ -113,15 +116,11 @@ export class IdSweeper {
       ({ place }: ExpiryCandidate | Deletion) =>
       (error: unknown) =>
         failures.push({ entity: place.entity, error })
-    const vacant = new VacantWrites(
-      membership,
-      runtime,
-      candidates.map(({ place }) => place.entity),
-    )
+    const vacant = new VacantWrites(membership, runtime, mayBeVacant ? candidates.map(({ place }) => place.entity) : [])
     const deletions: Deletion[] = []
     const read = async (candidate: ExpiryCandidate): Promise<void> => {
       const { place } = candidate
-      if (!vacant.has(place.entity) && membership.termOf(place.entity) === undefined) return
+      if (!vacant.has(place.entity) && !owns(place.entity)) return
       const records = await withinTime(runtime, deletionOf(this.#options, candidate, deadline), deadline)
       if (records.length > 0) deletions.push({ place, records })
     }

@@ -31,15 +31,18 @@ export class KeyOffsets {
     return this.#placeAt(slot) === empty ? undefined : this.#offsets[slot]
   }
 
-  set(key: Uint8Array, offset: number): void {
+  /** Returns the number that the key had before. */
+  set(key: Uint8Array, offset: number): number | undefined {
     const hash = this.#hashOf(key)
     const slot = this.#slotOf(key, hash)
+    const before = this.#offsets[slot]
     this.#offsets[slot] = offset
-    if (this.#placeAt(slot) !== empty) return
+    if (this.#placeAt(slot) !== empty) return before
     this.#slots[2 * slot + 1] = this.#append(key)
     this.#slots[2 * slot] = hash
     this.size += 1
     if (4 * this.size > 3 * this.#offsets.length) this.#rehash(2 * this.#offsets.length)
+    return undefined
   }
 
   delete(key: Uint8Array): void {

@@ -17,6 +17,7 @@ import { headerValue } from '../../format/headers.js'
 import type { Sendable } from '../../index.js'
 import { type Deadline, waitWithin } from '../../kafka/requests/deadline.js'
 import type { FoundRecord } from '../../topics/read/record-lookup.js'
+import { keyText } from '../../topics/table/judge.js'
 import type { EntityTerm, Membership } from '../member/membership.js'
 import { tracedStep, withTraceHeaders } from '../member/traced-steps.js'
 import { type EntityNames, named, undecodable } from './encoding.js'
@@ -49,6 +50,8 @@ export class MemberStorage implements EntityStorage {
   }
 
   load(calledAt: number): Promise<LoadedEntity | undefined> {
+    const atOnce = this.#loadFromMemory(calledAt)
+    if (atOnce !== undefined) return Promise.resolve(atOnce ?? undefined)
     return this.#reading(async (record, deadline) =>
       record?.value ? { value: record.value, ids: await this.#idsOf(record, calledAt, deadline) } : undefined,
     )
@@ -67,7 +70,16 @@ export class MemberStorage implements EntityStorage {
     const { membership, store, runtime } = this.#context
     if (store.ended !== undefined) return Promise.reject(store.ended)
     const all = state.length === 0 ? sends : [stateSend(this.#place, state, wallNow(runtime)), ...sends]
-    return uncharged(() => membership.sendPrepared(all, this.#term))
+    const sent = uncharged(() => membership.sendPrepared(all, this.#term))
+    const writer = state.length === 0 ? undefined : store.soleWriterOf(this.#place.partition)
+    if (writer === undefined) return sent
+    return sent.then(
+      (positions) => writer.committed(keyText(this.#place.key), Number(positions[state.length - 1]?.offset)),
+      (error: unknown) => {
+        writer.doubt()
+        throw error
+      },
+    )
   }
 
   /** Commits tombstones for all records of the entity, even if they cannot be decoded. */
@@ -75,7 +87,7 @@ export class MemberStorage implements EntityStorage {
     const { membership } = this.#context
     const record = await this.#reading(async (found) => found)
     // The lease may have expired during the read, and the member may have joined anew.
-    if (membership.termOf(this.#term.name) !== this.#term.term) {
+    if (membership.termOf(this.#term.shard ?? this.#term.name) !== this.#term.term) {
       const message = `The state of ${named(this.names)} was not deleted, because this member lost the entity; repeat the call`
       throw retriableError(message)
     }
@@ -88,6 +100,21 @@ export class MemberStorage implements EntityStorage {
       if (!isCoordinationError(error, 'FORMAT')) throw error
     }
     await this.commit(tombstones, [])
+  }
+
+  /** Spares most loads their timer and their span. Null if the entity has no state; undefined if it has to be read. */
+  #loadFromMemory(calledAt: number): LoadedEntity | null | undefined {
+    const record = this.#context.store.inMemory(this.#place.partition, this.#place.key)
+    if (!record?.value) return record === null ? null : undefined
+    try {
+      const header = headerOf(record)
+      if (header === undefined) return { value: record.value, ids: noIds }
+      const ids = idsWithoutRecords(header, record, calledAt, datingOf(this.#context))
+      return ids && { value: record.value, ids }
+    } catch {
+      // The other way of loading explains the error.
+      return undefined
+    }
   }
 
   /** Calls `use` with the entity's record, all within the time of a load. */
@@ -125,7 +152,8 @@ export class MemberStorage implements EntityStorage {
     if (header === undefined) return noIds
     const { first, next } = header
     const now = datingOf(this.#context)
-    if (calledAt - datesOf(record, header.clocks, now)(0) > now.idMs) return { ...noIds, first, next }
+    const known = idsWithoutRecords(header, record, calledAt, now)
+    if (known !== undefined) return known
     const { partition, entity } = this.#place
     const numbers = Array.from({ length: next - first }, (_, index) => first + index)
     const records = await Promise.all(
@@ -138,6 +166,18 @@ export class MemberStorage implements EntityStorage {
     )
     return { first, next, records, newest: dated(header, record, now) }
   }
+}
+
+/** The entity's ids, unless its id records have to be read. */
+function idsWithoutRecords(
+  header: IdsHeader,
+  record: FoundRecord,
+  calledAt: number,
+  now: Dating,
+): LoadedIds | undefined {
+  const { first, next } = header
+  if (calledAt - datesOf(record, header.clocks, now)(0) > now.idMs) return { first, next, records: [], newest: [] }
+  return first === next ? { first, next, records: [], newest: dated(header, record, now) } : undefined
 }
 
 export function datingOf({ membership, runtime, settings }: StorageContext): Dating {

@@ -28,6 +28,11 @@ export interface DurableOptions<Stored> {
   readonly timeoutMs?: number | undefined
   /** The partitions of the state topic, if it has to be made. Default 16. */
   readonly partitions?: number | undefined
+  /**
+   * The most memory for stored values of idle entities, in bytes. An entity whose value is not among them costs a Fetch.
+   * Default 256 MiB with `placement: 'partition'`, and otherwise 0.
+   */
+  readonly cacheBytes?: number | undefined
 }
 
 /** What the function of an update can do besides changing the state. */
@@ -61,6 +66,8 @@ export interface DurableSettings {
   readonly maxIds: number
   readonly timeoutMs: number
   readonly partitions: number | undefined
+  readonly cacheBytes: number
+  readonly isByPartition: boolean
 }
 
 const maxIdLength = 255
@@ -75,6 +82,7 @@ const checkDurable = optionChecker<DurableOptions<unknown>>(
     maxIds: wholeNumber(1, 5_000_000),
     timeoutMs: someMs,
     partitions: wholeNumber(1, 10_000),
+    cacheBytes: wholeNumber(0, Number.MAX_SAFE_INTEGER),
   },
   { isNested: true },
 )
@@ -90,10 +98,11 @@ const checkUpdateOptions = optionChecker<UpdateOptions>('entity.update', {
 })
 
 /** @throws `CONFIG` */
-export function durableSettingsOf<Stored>(options: DurableOptions<Stored>): DurableSettings {
+export function durableSettingsOf<Stored>(options: DurableOptions<Stored>, isByPartition = false): DurableSettings {
   checkDurable(options)
   const { initial, codec, idMs = 600_000, maxIds = 500_000, timeoutMs = 30_000, partitions } = options
-  return { initial, codec, idMs, maxIds, timeoutMs, partitions }
+  const { cacheBytes = isByPartition ? 256 * 1024 * 1024 : 0 } = options
+  return { initial, codec, idMs, maxIds, timeoutMs, partitions, cacheBytes, isByPartition }
 }
 
 /** @throws `CONFIG` */

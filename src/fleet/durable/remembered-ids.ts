@@ -81,6 +81,10 @@ export class RememberedIds {
     return this.#byId.size
   }
 
+  get hasRecords(): boolean {
+    return this.#records.length > 0
+  }
+
   /** Whether the topic still has records whose ids `expire` has dropped. */
   get hasExpiredRecords(): boolean {
     return this.#first < this.#next - this.#records.length

@@ -1,21 +1,27 @@
-/** Maps each key of one partition of a state topic to the offset of its newest committed record. It keeps no values. */
-import { type CoordinationError, coordinationError } from '../../base/errors.js'
+/** Maps each key of one partition of a state topic to the offset of its newest committed record. */
+import { type CoordinationError, coordinationError, retriableError } from '../../base/errors.js'
 import type { Runtime } from '../../base/runtime.js'
-import { mayBeIdsKey } from '../../format/fleet/state.js'
+import { mayBeIdsKey, mayBeLayoutKey } from '../../format/fleet/state.js'
 import type { Deadline } from '../../kafka/requests/deadline.js'
 import { SharedRequests } from '../../kafka/requests/shared-requests.js'
 import type { Follower } from '../../topics/read/follower.js'
 import type { SettledRecord } from '../../topics/read/markers.js'
 import { keyText } from '../../topics/table/judge.js'
 import { KeyOffsets } from './key-offsets.js'
+import type { SoleWriter } from './sole-writer.js'
+import type { PartitionValues } from './value-cache.js'
 
 export interface IndexOptions {
   readonly follower: Follower
   readonly partition: number
   readonly runtime: Runtime
+  readonly values: PartitionValues | undefined
   /** Gives the deadline of one read to the end. */
   deadline(): Deadline
   ended(error: CoordinationError): void
+  completed(): void
+  /** Called if a record about the topic's layout is written after the index is complete. */
+  layoutChanged(): void
 }
 
 /** By `keyText`, the records whose transactions had no marker when the partition was read to its end. */
@@ -24,6 +30,8 @@ type OpenRecords = ReadonlyMap<string, readonly SettledRecord[]>
 const unlimited: Deadline = { expiresAt: Number.POSITIVE_INFINITY }
 
 export class StateIndex {
+  /** Set while this member owns the partition. */
+  soleWriter: SoleWriter | undefined
   readonly #options: IndexOptions
   readonly #ends: SharedRequests<OpenRecords>
   /** The read to the end that has not begun. A take-over brings thousands of loads in one tick. */
@@ -35,6 +43,7 @@ export class StateIndex {
   #highest = -1
   /** False during a read from the earliest offset, when a missing key proves nothing. */
   #isComplete = false
+  #isClosed = false
   #undecodable: { readonly offset: bigint; readonly reason: string } | undefined
 
   constructor(options: IndexOptions) {
@@ -49,10 +58,13 @@ export class StateIndex {
         this.#tombstones.clear()
         this.#highest = -1
         this.#undecodable = undefined
+        this.soleWriter?.doubt()
+        options.values?.clear()
       },
       records: (records, settledBelow) => this.#take(records, Number(settledBelow)),
       caughtUp: () => {
         this.#isComplete = true
+        options.completed()
       },
       topicChanged: options.ended,
       undecodable: (offset, reason) => {
@@ -65,6 +77,14 @@ export class StateIndex {
   /** Roughly when each id record was written, in monotonic ms. Undefined while the index is being built. */
   get idRecordDates(): Pick<KeyOffsets, 'get' | 'keysBelow'> | undefined {
     return this.#isComplete ? this.#idRecordDates : undefined
+  }
+
+  get isComplete(): boolean {
+    return this.#isComplete
+  }
+
+  get values(): PartitionValues | undefined {
+    return this.#options.values
   }
 
   get size(): number {
@@ -81,6 +101,8 @@ export class StateIndex {
     const { follower, partition } = this.#options
     const text = keyText(key)
     do {
+      // A later index may follow the same partition, so the follower would go on answering.
+      if (this.#isClosed) throw retriableError(`${follower.topic}-${partition} is no longer indexed here`)
       const open = await this.#nextEnd()
       for (const { offset, producerId } of open.get(text) ?? []) {
         await follower.readTo(partition, offset, deadline, producerId)
@@ -90,6 +112,24 @@ export class StateIndex {
     if (this.#undecodable === undefined || (offset ?? -1n) > this.#undecodable.offset) return offset
     const message = `The batch at offset ${this.#undecodable.offset} of ${follower.topic}-${partition} cannot be read: ${this.#undecodable.reason}`
     throw coordinationError('TOPIC', message, { topic: follower.topic })
+  }
+
+  /** Whether `offsetOf` gives what `newestOffsetOf` would. */
+  isCurrent(key: Uint8Array): boolean {
+    return this.#isComplete && this.#undecodable === undefined && this.soleWriter?.isIndexed(keyText(key)) === true
+  }
+
+  /** Reads the partition to its end before any load needs that. Never rejects: a load would meet the same error. */
+  async catchUp(): Promise<void> {
+    await this.#nextEnd().catch(() => undefined)
+  }
+
+  close(): void {
+    const { follower, partition, values } = this.#options
+    this.#isComplete = false
+    this.#isClosed = true
+    follower.drop(partition)
+    values?.clear()
   }
 
   /** The key's offset as far as the partition was read. */
@@ -108,6 +148,7 @@ export class StateIndex {
 
   async #readToEnd(): Promise<OpenRecords> {
     const { follower, partition, deadline } = this.#options
+    const endRead = this.soleWriter?.endAsked()
     await follower.readToEnd(partition, deadline())
     const open = new Map<string, SettledRecord[]>()
     for (const batches of follower.openTransactions(partition).values()) {
@@ -116,11 +157,13 @@ export class StateIndex {
         if (open.get(text)?.push(record) === undefined) open.set(text, [record])
       }
     }
+    endRead?.(open)
     return open
   }
 
   #take(records: readonly SettledRecord[], settledBelow: number): void {
     const offsets = this.#offsets
+    const { values, layoutChanged } = this.#options
     for (const record of records) {
       const { key } = record
       if (key === null) continue
@@ -129,13 +172,21 @@ export class StateIndex {
       if (offset > this.#highest) this.#highest = offset
       else if (offset < (offsets.get(key) ?? this.#tombstones.get(keyText(key)) ?? -1)) continue
       if (mayBeIdsKey(key)) this.#date(key, record)
-      if (record.value !== null) offsets.set(key, offset)
-      else {
-        offsets.delete(key)
-        this.#tombstones.set(keyText(key), offset)
-      }
+      else if (this.#isComplete && mayBeLayoutKey(key)) layoutChanged()
+      const replaced = record.value === null ? this.#delete(key, offset) : offsets.set(key, offset)
+      if (replaced !== undefined) values?.release(replaced)
+      values?.add(offset, record)
     }
+    this.soleWriter?.indexedBelow(settledBelow)
     for (const [key, offset] of this.#tombstones) if (offset < settledBelow) this.#tombstones.delete(key)
+  }
+
+  /** Returns the offset that the key had. */
+  #delete(key: Uint8Array, offset: number): number | undefined {
+    const replaced = this.#offsets.get(key)
+    this.#offsets.delete(key)
+    this.#tombstones.set(keyText(key), offset)
+    return replaced
   }
 
   #date(key: Uint8Array, { value, appendTime, receivedAt }: SettledRecord): void {

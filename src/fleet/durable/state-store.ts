@@ -1,12 +1,16 @@
 /** Reads the records of entities from a fleet's state topic. Each partition is indexed when it is first needed. */
 import { type CoordinationError, coordinationError, isCoordinationError } from '../../base/errors.js'
-import { type Services, statePartitions, stateRunbook, stateTopicSpec } from '../../client/internals.js'
+import { withSignal } from '../../base/linked-signal.js'
+import { checkNewestLayout, ensureLayout, type Services, stateRunbook, stateTopicSpec } from '../../client/internals.js'
 import type { FleetName } from '../../format/fleet/names.js'
+import { idsHeader, partitionsKey, placementKey } from '../../format/fleet/state.js'
 import type { Deadline } from '../../kafka/requests/deadline.js'
 import { type Follower, retentionSetting } from '../../topics/read/follower.js'
 import { type FoundRecord, RecordLookup } from '../../topics/read/record-lookup.js'
 import type { DurableSettings } from './options.js'
+import { SoleWriter } from './sole-writer.js'
 import { StateIndex } from './state-index.js'
+import { PartitionValues, ValueBudget } from './value-cache.js'
 
 /**
  * Finds or makes the topic, and checks it.
@@ -16,14 +20,22 @@ import { StateIndex } from './state-index.js'
 export async function openStateStore(
   services: Services,
   fleet: FleetName,
-  { partitions, timeoutMs }: DurableSettings,
+  settings: DurableSettings,
   deadline: Deadline,
 ): Promise<StateStore> {
-  const spec = stateTopicSpec(services.settings, fleet, true, partitions)
-  const follower = await services.follow(spec, `state ${fleet}`, deadline, true)
+  const { partitions, isByPartition, cacheBytes } = settings
+  const spec = stateTopicSpec(services.settings, fleet, true, partitions, isByPartition)
+  const follower = await services.follow(
+    spec,
+    `state ${fleet}`,
+    deadline,
+    cacheBytes > 0 ? { header: idsHeader } : 'keys',
+  )
   try {
-    const count = await statePartitions(services.cluster, follower, partitions, deadline)
-    return new StateStore(services, follower, count, timeoutMs)
+    const layout = await ensureLayout(services.cluster, follower, { partitions, isByPartition }, deadline)
+    const store = new StateStore(services, follower, layout.partitions, settings)
+    if (isByPartition) await withSignal(store.watchLayout(), deadline.signal)
+    return store
   } catch (error) {
     follower.close()
     throw error
@@ -33,20 +45,30 @@ export async function openStateStore(
 export class StateStore {
   readonly topic: string
   readonly partitionCount: number
+  /** Called whenever the index of a partition becomes complete. */
+  onIndexed: (() => void) | undefined
   readonly #services: Services
   readonly #follower: Follower
   readonly #timeoutMs: number
   readonly #indexes = new Map<number, StateIndex>()
   readonly #closed = new AbortController()
   readonly #lookup: RecordLookup
+  readonly #budget: ValueBudget
+  #isLayoutWatched = false
   #ended: CoordinationError | undefined
 
-  constructor(services: Services, follower: Follower, partitionCount: number, timeoutMs: number) {
+  constructor(
+    services: Services,
+    follower: Follower,
+    partitionCount: number,
+    { timeoutMs, cacheBytes }: Pick<DurableSettings, 'timeoutMs' | 'cacheBytes'>,
+  ) {
     this.topic = follower.topic
     this.partitionCount = partitionCount
     this.#services = services
     this.#follower = follower
     this.#timeoutMs = timeoutMs
+    this.#budget = new ValueBudget(cacheBytes)
     this.#lookup = new RecordLookup(services.cluster, this.topic, this.#closed.signal)
   }
 
@@ -57,6 +79,10 @@ export class StateStore {
 
   get indexedKeys(): number {
     return [...this.#indexes.values()].reduce((sum, { size }) => sum + size, 0)
+  }
+
+  get cachedBytes(): number {
+    return this.#budget.bytes
   }
 
   /** The deadline of a load that begins now. It moves while an index is being built. */
@@ -72,18 +98,76 @@ export class StateStore {
     return this.#indexes.get(partition)?.idRecordDates
   }
 
+  isIndexed(partition: number): boolean {
+    return this.#indexes.get(partition)?.isComplete === true
+  }
+
+  /** Begins to index these partitions, and drops all others. */
+  indexOnly(partitions: ReadonlySet<number>): void {
+    if (!this.#isUsable) return
+    for (const partition of partitions) this.#indexOf(partition)
+    for (const [partition, index] of this.#indexes) {
+      if (partitions.has(partition)) continue
+      index.close()
+      this.#indexes.delete(partition)
+    }
+  }
+
+  /** Says that no other member writes to the partition until `disown`, and that all own writes are told to `soleWriterOf`. */
+  own(partition: number): void {
+    if (!this.#isUsable) return
+    const index = this.#indexOf(partition)
+    index.soleWriter = new SoleWriter()
+    void index.catchUp()
+  }
+
+  disown(partition: number): void {
+    const index = this.#indexes.get(partition)
+    if (index !== undefined) index.soleWriter = undefined
+  }
+
+  soleWriterOf(partition: number): SoleWriter | undefined {
+    return this.#indexes.get(partition)?.soleWriter
+  }
+
+  /**
+   * Checks the newest records about the layout of a topic that is owned by partition. From then on the store ends if they
+   * are overwritten while it indexes partition 0.
+   *
+   * @throws `TOPIC`; as `newest`
+   */
+  async watchLayout(): Promise<void> {
+    this.#isLayoutWatched = true
+    const newest = (key: string): Promise<FoundRecord | undefined> =>
+      this.newest(0, Buffer.from(key), this.loadDeadline())
+    const [count, placement] = await Promise.all([newest(partitionsKey), newest(placementKey)])
+    checkNewestLayout(this.topic, this.partitionCount, {
+      partitions: count?.value,
+      hasPlacement: placement !== undefined,
+    })
+  }
+
+  /** What `newest` would give, if that needs no request. `null` stands for a key without a record. */
+  inMemory(partition: number, key: Uint8Array): FoundRecord | null | undefined {
+    const index = this.#isUsable ? this.#indexes.get(partition) : undefined
+    if (index?.isCurrent(key) !== true) return undefined
+    const offset = index.offsetOf(key)
+    return offset === undefined ? null : index.values?.get(Number(offset), key)
+  }
+
   /** The key's newest committed record as of this call. Undefined only if a complete index has none. */
   async newest(partition: number, key: Uint8Array, deadline: Deadline): Promise<FoundRecord | undefined> {
     const index = this.#indexOf(partition)
     let missed: bigint | undefined
     for (;;) {
-      const offset = await index.newestOffsetOf(key, deadline)
+      const isCurrent = missed === undefined && index.isCurrent(key)
+      const offset = isCurrent ? index.offsetOf(key) : await index.newestOffsetOf(key, deadline)
       if (offset === undefined) return undefined
       if (offset === missed) {
         const message = `The record at offset ${offset} of ${this.topic}-${partition} was deleted, and not by compaction; ${stateRunbook}`
         throw coordinationError('TOPIC', message, { topic: this.topic })
       }
-      const record = await this.#lookup.find(partition, offset, deadline.expiresAt)
+      const record = await this.#find(partition, key, offset, deadline)
       if (record !== undefined) return record
       // Compaction may have removed it for a newer record, which another producer has written meanwhile.
       missed = offset
@@ -93,34 +177,71 @@ export class StateStore {
   /** As `newest`, for a key that was committed no later than one which `newest` has just returned. */
   async committed(partition: number, key: Uint8Array, deadline: Deadline): Promise<FoundRecord | undefined> {
     const offset = this.#indexOf(partition).offsetOf(key)
-    const record = offset === undefined ? undefined : await this.#lookup.find(partition, offset, deadline.expiresAt)
+    const record = offset === undefined ? undefined : await this.#find(partition, key, offset, deadline)
     return record ?? (await this.newest(partition, key, deadline))
   }
 
   close(): void {
     this.#closed.abort(coordinationError('CLOSED', `This process has left the fleet of '${this.topic}'`, {}))
     this.#follower.close()
+    for (const index of this.#indexes.values()) index.close()
     this.#indexes.clear()
+  }
+
+  get #isUsable(): boolean {
+    return this.#ended === undefined && !this.#closed.signal.aborted
+  }
+
+  #find(
+    partition: number,
+    key: Uint8Array,
+    offset: bigint,
+    deadline: Deadline,
+  ): FoundRecord | Promise<FoundRecord | undefined> {
+    const cached = this.#indexes.get(partition)?.values?.get(Number(offset), key)
+    return cached ?? this.#lookup.find(partition, offset, deadline.expiresAt)
+  }
+
+  async #checkLayoutAgain(): Promise<void> {
+    // The index is still taking the records of this answer.
+    await Promise.resolve()
+    await this.watchLayout().catch((error: unknown) => {
+      if (isCoordinationError(error, 'TOPIC')) this.#endWith(error)
+    })
   }
 
   #indexOf(partition: number): StateIndex {
     if (this.#ended !== undefined) throw this.#ended
     this.#closed.signal.throwIfAborted()
-    const { runtime } = this.#services
-    const ended = (error: CoordinationError): void => this.#end(error)
-    const index =
-      this.#indexes.get(partition) ??
-      new StateIndex({ follower: this.#follower, partition, runtime, deadline: () => this.loadDeadline(), ended })
+    const known = this.#indexes.get(partition)
+    if (known !== undefined) return known
+    const index = new StateIndex({
+      follower: this.#follower,
+      partition,
+      runtime: this.#services.runtime,
+      values: this.#budget.limit > 0 ? new PartitionValues(this.#budget) : undefined,
+      deadline: () => this.loadDeadline(),
+      ended: (error) => this.#end(error),
+      completed: () => this.onIndexed?.(),
+      layoutChanged: () => {
+        if (partition === 0 && this.#isLayoutWatched) void this.#checkLayoutAgain()
+      },
+    })
     this.#indexes.set(partition, index)
     return index
   }
 
   #end(cause: CoordinationError): void {
-    if (this.#ended !== undefined || !isCoordinationError(cause, 'TOPIC')) return
+    if (!isCoordinationError(cause, 'TOPIC')) return
     const { topic, setting = '', found = '', wanted = '' } = cause
     const change = `The state topic '${topic}' changed while it was used: its ${setting} is ${found}, wanted ${wanted}; ${stateRunbook}`
     const message = setting === retentionSetting ? cause.message : change
-    this.#ended = coordinationError('TOPIC', message, { topic, setting, found, wanted }, { cause })
-    this.#services.diagnostics.warn({ topic, err: this.#ended }, message)
+    this.#endWith(coordinationError('TOPIC', message, { topic, setting, found, wanted }, { cause }))
+  }
+
+  #endWith(error: CoordinationError): void {
+    if (this.#ended !== undefined) return
+    this.#ended = error
+    this.#services.diagnostics.warn({ topic: this.topic, err: error }, error.message)
   }
 }

@@ -26,6 +26,16 @@ export class IdleList<T> {
     this.#timer ??= this.#runtime.setTimer(this.#idleMs, () => void this.#expireDue())
   }
 
+  /** Expires the oldest items early if there are more than `size`. It takes several at once, because finding the oldest is slow. */
+  limitTo(size: number): void {
+    if (this.#dueAt.size <= size) return
+    for (const item of this.#dueAt.keys()) {
+      if (this.#dueAt.size <= 0.95 * size) return
+      this.#dueAt.delete(item)
+      this.#expire(item)
+    }
+  }
+
   has(item: T): boolean {
     return this.#dueAt.has(item)
   }

@@ -19,7 +19,7 @@ import { unused } from './ending.js'
 import { costPerSlice, costs, EndingGate, Slices } from './gates.js'
 import { IdleList } from './idle-list.js'
 import { Barrier, Throttle } from './pacing.js'
-import { type EntityContext, type Phase, ServedEntity, type TermKeeper } from './served-entity.js'
+import { type EntityContext, type EntityPartition, type Phase, ServedEntity, type TermKeeper } from './served-entity.js'
 
 export interface ServedEntitiesOptions<State> extends EntityContext<State> {
   readonly idleMs: number
@@ -60,6 +60,8 @@ interface Handoff<State> {
 const noticePartOfGrace = 1 / 20
 
 const scannedInTurn = 50_000
+/** A fleet with millions of entities would otherwise keep all that were used within `idleMs`. */
+const maxCheapIdle = 10_000
 
 export class ServedEntities<State> {
   readonly #options: ServedEntitiesOptions<State>
@@ -76,6 +78,7 @@ export class ServedEntities<State> {
   readonly #slices: Slices
   readonly #endings: EndingGate
   readonly #idle: IdleList<ServedEntity<State>>
+  readonly #cheapIdle: IdleList<ServedEntity<State>>
   readonly #starts: Throttle
   readonly #finishes: Throttle
   readonly #handoffs = new Set<Handoff<State>>()
@@ -89,14 +92,22 @@ export class ServedEntities<State> {
     this.#slices = new Slices(runtime)
     this.#endings = new EndingGate(this.#slices)
     this.#idle = new IdleList(runtime, idleMs, (served) => served.end(unused), this.#endings)
+    this.#cheapIdle = new IdleList(runtime, idleMs, (served) => served.end(unused), this.#endings)
     this.#starts = new Throttle(runtime, this.#slices)
     this.#finishes = new Throttle(runtime, this.#endings)
     this.#keeper = {
       ...options,
       deadlines: new Deadlines(runtime, (waiter) => waiter.settle({ error: waiter.late() })),
       endings: this.#endings,
-      used: (served) => this.#idle.delete(served),
-      unused: (served) => this.#idle.add(served),
+      used: (served) => {
+        this.#idle.delete(served)
+        this.#cheapIdle.delete(served)
+      },
+      unused: (served) => {
+        if (!served.isCheapToRestart) return this.#idle.add(served)
+        this.#cheapIdle.add(served)
+        this.#cheapIdle.limitTo(maxCheapIdle)
+      },
       over: (served) => this.#remove(served),
     }
     this.#unlisten = [
@@ -150,6 +161,14 @@ export class ServedEntities<State> {
     const served = new ServedEntity(this.#keeper, name)
     this.#served.set(name, served)
     void served.claim(reason)
+    return served
+  }
+
+  /** Creates the term of an entity that has none, in a partition that this member serves. It does not call `start`. */
+  addWithin(partition: EntityPartition, name: EntityName): ServedEntity<State> {
+    const owned = { term: partition.term, last: undefined, handoffReason: undefined, former: undefined, partition }
+    const served = new ServedEntity(this.#keeper, name, owned)
+    this.#served.set(name, served)
     return served
   }
 
@@ -266,6 +285,7 @@ export class ServedEntities<State> {
     for (const { grace } of this.#handoffs) grace.clear()
     this.#endings.setShut(false)
     this.#idle.clear()
+    this.#cheapIdle.clear()
     this.#starts.clear()
     this.#finishes.clear()
   }
@@ -382,6 +402,7 @@ export class ServedEntities<State> {
     this.#unseen = undefined
     for (const served of terms) served.lose(error, ending)
     this.#idle.clear()
+    this.#cheapIdle.clear()
     // The other listeners must hear of the loss before the first term is over.
     await Promise.resolve()
     for (const served of terms) {

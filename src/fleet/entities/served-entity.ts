@@ -33,6 +33,17 @@ import type { Throttle } from './pacing.js'
 export interface EntityHooks<State> {
   start(entity: Ownership, last: LastTerm | undefined): State | Promise<State>
   finish(entity: OwnedEntity<State>): string | void | Promise<string | undefined> | Promise<void>
+  /** Resolves when nothing writes for the entity any more. Even a forced end awaits it before the row. */
+  halt?(entity: EntityName): Promise<void> | undefined
+}
+
+/** The partition that an entity belongs to. It has the row and the term, so the entity is neither claimed nor released. */
+export interface EntityPartition {
+  readonly name: EntityName
+  readonly term: bigint
+  /** The fleet has neither `start` nor `finish`, so nobody can tell when a term of an entity begins or ends. */
+  readonly isBare: boolean
+  ended(served: object): void
 }
 
 export interface EntityContext<State> {
@@ -81,9 +92,12 @@ export type TermControl = Pick<
 // waiting see the term end, and try again with a new claim.
 const takenBack = Symbol('the claim was taken back')
 
+const stateless = { state: undefined }
+
 export class ServedEntity<State> implements HandleTools {
   readonly name: EntityName
   readonly #keeper: TermKeeper<State>
+  readonly #partition: EntityPartition | undefined
   #phase: Phase = 'dormant'
   #term: bigint
   #last: LastTerm | undefined
@@ -124,6 +138,7 @@ export class ServedEntity<State> implements HandleTools {
       readonly handoffReason: EntityReason | undefined
       /** The object that served the same term before. Nobody else has owned the entity since, so its state still holds. */
       readonly former: ServedEntity<State> | undefined
+      readonly partition?: EntityPartition
     },
   ) {
     this.name = name
@@ -132,6 +147,25 @@ export class ServedEntity<State> implements HandleTools {
     this.#last = owned?.last
     this.#handoffReason = owned?.handoffReason
     if (owned?.former !== undefined) this.#updates = owned.former.#updates
+    this.#partition = owned?.partition
+    if (this.#partition?.isBare !== true) return
+    this.#phase = 'serving'
+    this.#started = stateless as { readonly state: State }
+  }
+
+  get shard(): EntityName | undefined {
+    return this.#partition?.name
+  }
+
+  /** Whether the term can end at once, because nothing uses it and its end needs neither `finish` nor a row. */
+  get isSpare(): boolean {
+    const isUnused = this.#phase === 'serving' && !this.isInUse && this.#sends === 0
+    return isUnused && this.#partition?.isBare === true && this.#updates?.isAtRest !== false
+  }
+
+  /** Whether the next term would begin without `start`, and with the load of a single record. */
+  get isCheapToRestart(): boolean {
+    return this.#partition?.isBare === true && this.#updates?.hasIdRecords !== true
   }
 
   get phase(): Phase {
@@ -307,8 +341,14 @@ export class ServedEntity<State> implements HandleTools {
     this.#ending = ending
     if (this.#phase === 'claiming' && ending.isForgotten !== true)
       this.#keeper.membership.giveUpClaim(this.name, takenBack)
-    if (this.#phase === 'dormant' || this.#phase === 'serving') void this.#windUp(ending)
+    if (this.isSpare && ending.erasesState !== true) this.#enter('over')
+    else if (this.#phase === 'dormant' || this.#phase === 'serving') void this.#windUp(ending)
     else this.#ownership?.askToStop(this.#lost ?? ending.why)
+  }
+
+  /** Lets a term that nobody has opened end after the idle time. */
+  beIdle(): void {
+    this.#keeper.unused(this)
   }
 
   /** If the term is ending, ends the handles that callers have not closed yet, so that `finish` can run. */
@@ -318,10 +358,10 @@ export class ServedEntity<State> implements HandleTools {
   }
 
   /** Ends the term and all handles without waiting for `start` or `finish`. Sends already begun are still awaited. */
-  force(): void {
+  force(why: string = forced.why): void {
     this.#isForced = true
-    this.end(forced)
-    this.#endAllHandles(forced.why)
+    this.end({ why })
+    this.#endAllHandles(why)
     this.#abandon?.()
   }
 
@@ -440,12 +480,15 @@ export class ServedEntity<State> implements HandleTools {
     // All handles have ended. Await their sends, so that these commit before the row that ends the term.
     await this.#until(() => this.#sends === 0)
     if (this.#updates !== undefined) await this.#updates.settle()
+    if (this.#keeper.hooks.halt !== undefined) await this.#keeper.hooks.halt(this.name)
     if (this.#ending?.erasesState === true && !this.isLost) await this.#erase()
-    await handoff?.rows.arrive()
-    try {
-      if (!this.isLost) await this.#traced('release', () => this.#writeLastRow())
-    } catch (error) {
-      if (!this.isLost) this.#warn(error, 'The end of a term could not be written, so the entity stays here')
+    if (this.#partition === undefined) {
+      await handoff?.rows.arrive()
+      try {
+        if (!this.isLost) await this.#traced('release', () => this.#writeLastRow())
+      } catch (error) {
+        if (!this.isLost) this.#warn(error, 'The end of a term could not be written, so the entity stays here')
+      }
     }
     this.#keeper.endings.countUnwritten(-1)
     this.#enter('over')
@@ -476,7 +519,7 @@ export class ServedEntity<State> implements HandleTools {
         // Only the end of the term frees an entity whose update hangs.
         if (this.#updates?.isOverdue === true) return this.#warn(error, '`finish` failed while an update hangs')
         this.#warn(error, '`finish` failed. It is called again; nobody serves the entity until it has succeeded')
-        await sleep(runtime, backoffMs(runtime, attempt))
+        await this.#unlessForced(sleep(runtime, backoffMs(runtime, attempt))).catch(() => undefined)
       }
     }
   }
@@ -544,6 +587,7 @@ export class ServedEntity<State> implements HandleTools {
     else this.#keeper.used(this)
     if (phase !== 'over') return
     this.#keeper.over(this)
+    this.#partition?.ended(this)
     this.#over?.resolve()
   }
 

@@ -10,7 +10,7 @@ import { decodeEntityRow, type EntityRow } from '../../format/fleet/entity.js'
 import { decodeKeyFor, type FleetKey, type KnownFleet, knownFleet } from '../../format/fleet/key.js'
 import { decodeLoadRow, type LoadRow } from '../../format/fleet/load.js'
 import { decodeMemberRow, type MemberRow } from '../../format/fleet/member.js'
-import { type EntityName, type FleetName, isShard } from '../../format/fleet/names.js'
+import { type EntityName, type FleetName, isShard, partitionSet } from '../../format/fleet/names.js'
 import { decodeRequestRow, type RequestRow } from '../../format/fleet/request.js'
 import type { MemberId } from '../../format/names.js'
 import type { SettledRecord } from '../../topics/read/markers.js'
@@ -42,6 +42,8 @@ export interface FleetView {
   readonly joinedAt: ReadonlyMap<MemberId, number>
   /** The broker's clock minus the monotonic one, by the last record that was read. Its delay makes this too low. */
   readonly brokerClockAheadMs: number
+  /** The partition count of the state topic, if a member owns entities by partition. */
+  readonly partitions?: number | undefined
 }
 
 export interface EntityOwner {
@@ -109,6 +111,7 @@ export interface FleetFold extends FleetView, KnownFleet {
   readonly ownedShards: Map<bigint, number>
   readonly joinedAt: Map<MemberId, number>
   brokerClockAheadMs: number
+  partitions: number | undefined
 }
 
 export function emptyFleetFold(fleet: FleetName): FleetFold {
@@ -122,6 +125,7 @@ export function emptyFleetFold(fleet: FleetName): FleetFold {
     ownedShards: new Map(),
     joinedAt: new Map(),
     brokerClockAheadMs: Number.NEGATIVE_INFINITY,
+    partitions: undefined,
   }
 }
 
@@ -162,7 +166,15 @@ function takeMember(fold: FleetFold, member: MemberId, record: SettledRecord): R
   const after = sessionOf(fold, member)
   if (after === undefined) fold.joinedAt.delete(member)
   else if (after !== before) fold.joinedAt.set(member, Number(record.appendTime ?? 0))
+  fold.partitions =
+    fold.members.newest.get(member)?.row?.shardSets.get(partitionSet) ?? (fold.partitions && partitionsIn(fold))
   return taken
+}
+
+function partitionsIn({ members }: FleetView): number | undefined {
+  for (const { row } of members.newest.values())
+    if (row?.shardSets.has(partitionSet)) return row.shardSets.get(partitionSet)
+  return undefined
 }
 
 function takeEntity(fold: FleetFold, entity: EntityName, record: SettledRecord): ReturnType<typeof takeRow> {

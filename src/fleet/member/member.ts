@@ -237,7 +237,7 @@ export class Member implements Membership {
     return this.#sends.prepare(records, term)
   }
 
-  sendPrepared(sends: readonly PreparedSend[], term: EntityTerm): Promise<unknown> {
+  sendPrepared(sends: readonly PreparedSend[], term: EntityTerm): Promise<readonly RecordPosition[]> {
     return this.#sends.sendPrepared(sends, term, this.#serving.signal)
   }
 

@@ -20,6 +20,8 @@ export type MemberFacts = Omit<MemberRow, 'session' | 'isGone'>
 export interface EntityTerm {
   readonly name: EntityName
   readonly term: bigint
+  /** The shard of the entity's partition, if that has the row and the term. */
+  readonly shard?: EntityName | undefined
   /** Called with 1 when a send begins and -1 when it settles, so that the entity can await its sends before it ends. */
   countSends?(difference: 1 | -1): void
   /** If false, its next send is taken even if the backlog is full. */
@@ -90,7 +92,7 @@ export interface Membership {
   /** Checks and copies records for `sendPrepared`. @throws `CONFIG` */
   prepare(records: Sendable, term: EntityTerm): readonly PreparedSend[]
   /** As `send`, but a full backlog does not refuse it. So the caller may have only one such call for each entity. */
-  sendPrepared(sends: readonly PreparedSend[], term: EntityTerm): Promise<unknown>
+  sendPrepared(sends: readonly PreparedSend[], term: EntityTerm): Promise<readonly RecordPosition[]>
   /** Renews the member's lease now. Success proves that the member had not been fenced when the call began. */
   renew(): Promise<void>
   /** Whether this process has seen another member's lease expire. It is true even before that member is evicted. */

@@ -1,6 +1,6 @@
 /** Reads the newest committed record of one durable entity, for a process that is no member. It writes nothing. */
 import { isCoordinationError } from '../../base/errors.js'
-import { internalsOf, placedPartitions, stateTopicSpec } from '../../client/internals.js'
+import { internalsOf, readLayout, stateTopicSpec } from '../../client/internals.js'
 import { parseEntityName, parseFleetName } from '../../format/fleet/names.js'
 import { decodeIdsHeader, idsHeader } from '../../format/fleet/state.js'
 import { keyPartition } from '../../format/partition.js'
@@ -28,8 +28,8 @@ export async function storedState(
   const { topic } = spec
   return await ask(options, `The read of '${topic}', which waits for open transactions,`, async (deadline) => {
     const partitionCount = await countPartitions(services.cluster, spec, deadline)
-    const placed = await placedPartitions(services.cluster, { topic, partitionCount }, deadline)
-    const partition = keyPartition(key, placed ?? partitionCount)
+    const layout = await readLayout(services.cluster, { topic, partitionCount }, deadline)
+    const partition = keyPartition(key, layout?.partitions ?? partitionCount)
     let newest: ReadMessage | undefined
     let from: ReadOptions['from'] = 'earliest'
     // During a long pass, compaction may remove the record for a newer one behind that pass's end. The second finds it.

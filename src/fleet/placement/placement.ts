@@ -18,8 +18,13 @@ import { isAtCeiling } from './saturation.js'
  *   clearly fewer bytes per second.
  * - `count`: the member with the fewest entities for its weight, or the member that was asked if it is close to that.
  * - `here`: the member that was asked.
+ * - `partition`: the owner of the entity's partition of the state topic. It needs `durable`, suits millions of entities,
+ *   and cannot be changed for an existing fleet.
  */
-export type Placement = 'load' | 'count' | 'here'
+export type Placement = 'load' | 'count' | 'here' | 'partition'
+
+/** The placements in which each entity is claimed by itself. */
+export type ClaimPolicy = Exclude<Placement, 'partition'>
 
 export interface PlacementCandidate {
   readonly member: MemberId
@@ -29,7 +34,7 @@ export interface PlacementCandidate {
 }
 
 export interface PlacementContext {
-  readonly policy: Placement
+  readonly policy: ClaimPolicy
   /** The member at which the request arrived. */
   readonly asked: MemberId
   /** True if `asked` was already chosen. It then wins if eligible, so that the request is not forwarded in circles. */

@@ -1,8 +1,9 @@
 /** Decides where a request for an entity goes next, from the fleet's state in memory and without I/O. */
 import type { MemberRow } from '../../format/fleet/member.js'
-import type { EntityName } from '../../format/fleet/names.js'
+import { type EntityName, partitionSet } from '../../format/fleet/names.js'
 import type { MemberId } from '../../format/names.js'
 import { type FleetView, ownerOf, sessionOf } from '../log/fleet-view.js'
+import { rowNameOf } from '../log/partitions.js'
 import type { Placement } from '../placement/placement.js'
 import type { RecentPlacements } from '../placement/recent-placements.js'
 import { originOf, type Trail } from './trail.js'
@@ -36,8 +37,9 @@ export function unserved(why: string): Unserved {
 }
 
 export function destinationOf(view: FleetView, entity: EntityName, context: RouteContext): MemberTarget | Unserved {
-  const owner = ownerOf(view, entity)
-  if (owner === undefined) return placeOf(view, entity, context)
+  const rowName = rowNameOf(view, entity)
+  const owner = ownerOf(view, rowName)
+  if (owner === undefined) return placeOf(view, rowName, context)
   const { member, session } = owner
   if (member === undefined || session === undefined) return unserved('its owner cannot be read from the log')
   if (context.isExpired(member)) return unserved("its owner's lease has expired")
@@ -48,7 +50,11 @@ export function destinationOf(view: FleetView, entity: EntityName, context: Rout
 }
 
 function placeOf(view: FleetView, entity: EntityName, context: RouteContext): MemberTarget | Unserved {
-  const { self, policy, trail, tried, wallNow } = context
+  const { self, trail, tried, wallNow } = context
+  // Any member that takes partitions can hold a request until the partition has an owner, and then pass it on.
+  const policy = view.partitions !== undefined || context.policy === 'partition' ? 'here' : context.policy
+  const isForeign = (member: MemberId): boolean =>
+    view.partitions !== undefined && view.members.newest.get(member)?.row?.shardSets.has(partitionSet) !== true
   const isReported = (member: MemberId): boolean =>
     member !== self && trail.unreachable.some((origin) => origin === urlOf(view, member)?.origin)
   const target = context.placements.place(view, entity, {
@@ -57,7 +63,7 @@ function placeOf(view: FleetView, entity: EntityName, context: RouteContext): Me
     // `isNamed` makes this process take the unowned entity itself if it can. It does so if the previous process chose
     // it, or if an attempt has already failed, because trying yet another member would keep the client waiting longer.
     isNamed: trail.named === sessionOf(view, self) || tried.length > 0,
-    isOut: (member) => tried.includes(member) || context.isExpired(member) || isReported(member),
+    isOut: (member) => tried.includes(member) || context.isExpired(member) || isReported(member) || isForeign(member),
     wallNow,
   })
   if (target === undefined) return unserved('no member can take it')

@@ -10,6 +10,7 @@ import { withinTime } from '../../kafka/requests/deadline.js'
 import { OperatingFailure } from '../../kafka/requests/failures.js'
 import { type FleetLog, staleView } from '../log/fleet-log.js'
 import type { LogSource } from '../log/log-source.js'
+import { rowNameOf } from '../log/partitions.js'
 import { peersOf } from '../observe/peers.js'
 import type { Placement } from '../placement/placement.js'
 import { RecentPlacements } from '../placement/recent-placements.js'
@@ -89,7 +90,8 @@ export class Router {
     const tried: MemberId[] = []
     const unreachable = [...trail.unreachable]
     const isBehind = trail.position !== undefined && log.isBefore(trail.position)
-    if (isBehind && log.ownerOf(entity)?.member !== self) await this.#catchUp(log, signal)
+    const ownerNow = (): MemberId | undefined => log.ownerOf(rowNameOf(log.view, entity))?.member
+    if (isBehind && ownerNow() !== self) await this.#catchUp(log, signal)
     while (tried.length < maxAttempts) {
       const context = {
         self,
@@ -122,7 +124,7 @@ export class Router {
         unreachable.unshift(url.origin)
         noteUnreachable(url.origin)
         // The unreachable owner may have just left, so read the newest rows before choosing again.
-        if (log.ownerOf(entity)?.member === member) await this.#catchUp(log, signal)
+        if (ownerNow() === member) await this.#catchUp(log, signal)
       }
     }
     return unserved(`${maxAttempts} members cannot be reached`)

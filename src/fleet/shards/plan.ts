@@ -1,9 +1,10 @@
 /** Computes which member should own each shard of a set, and which shard count applies when members disagree. */
-import { share } from '../../base/share.js'
+import { type Recipient, share } from '../../base/share.js'
 import type { MemberRow } from '../../format/fleet/member.js'
 import { type EntityName, isShard } from '../../format/fleet/names.js'
 import type { MemberId } from '../../format/names.js'
 import { type FleetView, ownerOf, sessionOf } from '../log/fleet-view.js'
+import { requestedMove } from '../log/requests.js'
 
 /** A member that serves the set of shards, according to its row. */
 export interface Participant {
@@ -77,5 +78,33 @@ export function planOf(
     weight: one.row.isSaturated ? one.row.weight / 2 : one.row.weight,
     isNew: isDeploy ? isNew(one) : undefined,
   }))
-  return { targets: share(owners, recipients), inForce, isAnyOwned }
+  return { targets: shareAfterMoves(view, names, owners, recipients), inForce, isAnyOwned }
+}
+
+/**
+ * The fair share, with operators' moves counted as made. A member that has too many gives those away last, and the newest
+ * of them last of all. So the move of a shard becomes an exchange.
+ */
+function shareAfterMoves(
+  view: FleetView,
+  names: readonly EntityName[],
+  owners: readonly (MemberId | undefined)[],
+  recipients: readonly Recipient<MemberId>[],
+): readonly (MemberId | undefined)[] {
+  const shards = names.map((name, number) => {
+    const to = requestedMove(view, name)?.to
+    const asked = recipients.some(({ id }) => id === to) ? to : undefined
+    const newest = view.entities.newest.get(name)
+    const movedAt = newest?.row?.reason === 'operator' ? Number(newest.offset) : -1
+    return { number, asked, movedAt: asked === undefined ? movedAt : Number.MAX_SAFE_INTEGER }
+  })
+  // `share` lets an owner keep the first of its shards.
+  shards.sort((a, b) => b.movedAt - a.movedAt)
+  const fair = share(
+    shards.map(({ number, asked }) => asked ?? owners[number]),
+    recipients,
+  )
+  const targets = [...owners]
+  for (const [index, { number, asked }] of shards.entries()) targets[number] = asked ?? fair[index]
+  return targets
 }

@@ -1,18 +1,46 @@
-/** One set of shards, as passed to `lead`, with the cached plan of who should own each shard. */
+/** One set of shards, with the cached plan of who should own each shard. */
 import { badValueError } from '../../base/config-errors.js'
 import { checkWork } from '../../base/option-checks.js'
 import type { Services } from '../../client/internals.js'
-import { type EntityName, type FleetName, shardName } from '../../format/fleet/names.js'
+import { type EntityName, type FleetName, partitionSet, shardName } from '../../format/fleet/names.js'
 import type { MemberId } from '../../format/names.js'
+import type { Ownership } from '../entities/handle.js'
 import type { Membership } from '../member/membership.js'
 import { longestDeployMs } from '../placement/placement.js'
 import { isOwnedUnderOtherNumber, participantsIn, planOf, type ShardPlan } from './plan.js'
-import type { ShardWork } from './worker.js'
+import type { ShardTerm } from './shard.js'
+import { type ShardWork, Worker } from './worker.js'
 
 export interface SetDefinition {
   readonly name: string
   readonly shards: readonly EntityName[]
-  readonly work: ShardWork
+  /** Set for shards whose moves are prepared. They are claimed without the wait of a cold start. */
+  readonly moves?: MoveRules
+  start(ownership: Ownership, shard: ShardStart): ShardWorker
+}
+
+export interface ShardStart extends Pick<ShardTerm, 'number' | 'reading' | 'traffic' | 'misused'> {
+  /** Makes the member compare its shards with the plan again. */
+  replan(): void
+}
+
+/** What runs while this member serves a shard. */
+export interface ShardWorker {
+  /** Resolves when it has stopped for good, and all its writes have settled. */
+  readonly settled: Promise<void>
+  readonly failingMs?: number
+  readonly problem?: string | undefined
+  stop(): void
+  /** Stops without waiting for users' code, and resolves as `settled`. Needed if it writes without the shard's handle. */
+  halt?(): Promise<void>
+}
+
+/** The member calls both in each round. */
+export interface MoveRules {
+  /** Gets the numbers of the shards that the plan gives to this member, in rising order. */
+  planned(wanted: ReadonlySet<number>): void
+  /** Whether the handoff of a shard that the plan gives to `target` may begin. */
+  mayGo(shard: number, target: MemberId | undefined): boolean
 }
 
 const maxShards = 10_000
@@ -24,7 +52,14 @@ export function defineSet(fleet: FleetName, name: string, shards: number, work: 
     throw badValueError('shards', shards, `a whole number from 1 to ${maxShards}`)
   }
   checkWork(work)
-  return { name, work, shards: Array.from({ length: shards }, (_, number) => shardName(fleet, name, number)) }
+  if (name === partitionSet)
+    throw badValueError('set', name, "another name, because placement: 'partition' uses this one")
+  return {
+    name,
+    shards: Array.from({ length: shards }, (_, number) => shardName(fleet, name, number)),
+    start: (ownership, { number, reading, traffic, misused }) =>
+      new Worker({ ownership, number, shards, reading, traffic, misused }, work),
+  }
 }
 
 export class ShardSet {
@@ -53,7 +88,8 @@ export class ShardSet {
 
   get wanted(): readonly EntityName[] {
     const { targets, isAnyOwned } = this.#plan
-    if (!isAnyOwned && this.#services.runtime.monotonicNow() - this.#beganAt < coldStartMs) return []
+    const isCold = !isAnyOwned && this.#services.runtime.monotonicNow() - this.#beganAt < coldStartMs
+    if (isCold && this.definition.moves === undefined) return []
     return this.definition.shards.filter((_, number) => targets[number] === this.#membership.member)
   }
 

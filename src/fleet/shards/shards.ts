@@ -5,21 +5,23 @@
  * A shard is an entity that never goes idle, so `ServedEntities` does the claims and handoffs. If members compute
  * different plans, a shard may move needlessly, but it never has two owners.
  */
+import { isDeepStrictEqual } from 'node:util'
 import { deferred } from '../../base/deferred.js'
 import { coordinationError, isCoordinationError } from '../../base/errors.js'
 import { withSignal } from '../../base/linked-signal.js'
+import { Notifier } from '../../base/notifier.js'
 import type { Timer } from '../../base/runtime.js'
 import type { Services } from '../../client/internals.js'
 import { type EntityName, isShard } from '../../format/fleet/names.js'
 import type { MemberId } from '../../format/names.js'
+import { withinTime } from '../../kafka/requests/deadline.js'
 import type { Ownership } from '../entities/handle.js'
 import { ServedEntities } from '../entities/served-entities.js'
 import type { TermControl } from '../entities/served-entity.js'
 import type { Member } from '../member/member.js'
 import { parseShardName } from './plan.js'
 import { ShardReading } from './shard-reading.js'
-import { coldStartMs, type SetDefinition, ShardSet } from './shard-set.js'
-import { Worker } from './worker.js'
+import { coldStartMs, type SetDefinition, ShardSet, type ShardWorker } from './shard-set.js'
 
 // How often shards are compared with the plan. It equals the wait before first claims, so a check follows that wait.
 const roundIntervalMs = coldStartMs
@@ -32,8 +34,9 @@ export class Shards {
   readonly #sets = new Map<string, ShardSet>()
   // The worker that runs the user's `work`, by shard name. It stays here until `work` has settled, even if the shard
   // was lost before. If this member gets the shard again, the new worker can then wait for the old one.
-  readonly #workers = new Map<string, Worker>()
+  readonly #workers = new Map<string, ShardWorker>()
   readonly #moving = new Set<EntityName>()
+  readonly #roundEnded = new Notifier()
   readonly #closed = new AbortController()
   readonly #unlisten: readonly (() => void)[]
   #nextRound: Timer | undefined
@@ -48,7 +51,7 @@ export class Shards {
       member.listen({ running: () => this.#replan(), lost: () => void this.#awaitSession() }),
       member.log.listen({
         changed: (keys) => {
-          if (keys?.some((key) => (key.kind === 'entity' ? isShard(key.entity) : key.kind === 'member')) !== false)
+          if (keys?.some((key) => ('entity' in key ? isShard(key.entity) : key.kind === 'member')) !== false)
             this.#replan()
         },
         ended: () => undefined,
@@ -59,7 +62,11 @@ export class Shards {
       runtime: services.runtime,
       idleMs: Number.POSITIVE_INFINITY,
       includes: isShard,
-      hooks: { start: (ownership) => this.#start(ownership), finish: ({ name }) => this.#workers.get(name)?.settled },
+      hooks: {
+        start: (ownership) => this.#start(ownership),
+        finish: ({ name }) => this.#workers.get(name)?.settled,
+        halt: (name) => this.#workers.get(name)?.halt?.(),
+      },
       warn: (entity, error, message) => services.diagnostics.warn({ fleet, entity, err: error }, message),
       ended: ({ name, term }) => {
         this.#moving.delete(name)
@@ -71,7 +78,7 @@ export class Shards {
 
   get longestWait(): { readonly entity: string; readonly ms: number } | undefined {
     let longest: { readonly entity: string; readonly ms: number } | undefined = this.#terms.longestWait
-    for (const [entity, { failingMs: ms }] of this.#workers) if (ms > (longest?.ms ?? 0)) longest = { entity, ms }
+    for (const [entity, { failingMs: ms = 0 }] of this.#workers) if (ms > (longest?.ms ?? 0)) longest = { entity, ms }
     return longest
   }
 
@@ -86,7 +93,7 @@ export class Shards {
    */
   async lead(definition: SetDefinition, signal: AbortSignal | undefined): Promise<void> {
     const { name, shards } = definition
-    if (this.#sets.has(name)) {
+    if (this.leads(name)) {
       throw coordinationError('CONFIG', `This process leads the set '${name}' already; call lead() once for each set`, {
         option: 'set',
       })
@@ -109,11 +116,17 @@ export class Shards {
     }
   }
 
+  leads(set: string): boolean {
+    return this.#sets.has(set)
+  }
+
   terms(): Iterable<TermControl> {
     return this.#terms.values()
   }
 
   async endAll(signal: AbortSignal, graceMs: number): Promise<void> {
+    if ([...this.#sets.values()].some(({ definition }) => definition.moves !== undefined))
+      await this.#beginMoves(signal, graceMs)
     for (const set of this.#sets.values()) set.stop()
     const stopWork = (): void => {
       for (const worker of this.#workers.values()) worker.stop()
@@ -132,12 +145,28 @@ export class Shards {
     return this.#terms.isLeaving || this.#closed.signal.aborted
   }
 
+  /** Gives the moves of a leaving member up to `graceMs` to be prepared. Rounds go on meanwhile, and begin each handoff. */
+  async #beginMoves(signal: AbortSignal, graceMs: number): Promise<void> {
+    const { runtime } = this.#services
+    const deadline = { expiresAt: runtime.monotonicNow() + graceMs, signal }
+    const isWaiting = ({ name }: TermControl): boolean =>
+      this.#find(name).set?.definition.moves !== undefined && !this.#moving.has(name)
+    for (const set of this.#sets.values()) set.stop()
+    this.#replan()
+    try {
+      while (this.#member.session !== undefined && [...this.terms()].some(isWaiting)) {
+        await withinTime(runtime, this.#roundEnded.wait(), deadline)
+      }
+    } catch {
+      // The remaining targets read their shards after the handoff.
+    }
+  }
+
   #announce(): void {
     if (this.#isLeaving) return
     const served = [...this.#sets.values()].filter(({ isStopped }) => !isStopped)
-    void this.#member.updateRow({
-      shardSets: new Map(served.map(({ definition: { name, shards } }) => [name, shards.length])),
-    })
+    const shardSets = new Map(served.map(({ definition: { name, shards } }) => [name, shards.length]))
+    if (!isDeepStrictEqual(shardSets, this.#member.facts.shardSets)) void this.#member.updateRow({ shardSets })
     this.#replan()
   }
 
@@ -171,7 +200,18 @@ export class Shards {
       const isWithinReach = this.#terms.get(name) !== undefined || this.#member.log.ownerOf(name) === undefined
       if (isWithinReach && !this.#moving.has(name)) this.#terms.serve(name, 'share')
     }
-    this.#handOff([...this.#terms.values()].map(({ name }) => name).filter((name) => !wanted.has(name)))
+    for (const set of this.#sets.values()) {
+      set.definition.moves?.planned(new Set(set.wanted.map((name) => parseShardName(name).number)))
+    }
+    this.#handOff(
+      [...this.#terms.values()].map(({ name }) => name).filter((name) => !wanted.has(name) && this.#mayGo(name)),
+    )
+    this.#roundEnded.notify()
+  }
+
+  #mayGo(name: EntityName): boolean {
+    const { set, number } = this.#find(name)
+    return set?.definition.moves?.mayGo(number, set.targetOf(number)) ?? true
   }
 
   #handOff(names: readonly EntityName[]): void {
@@ -195,18 +235,13 @@ export class Shards {
     // This member can be handed a shard that its own plan does not give it, for example by a member that has not yet
     // read that this one stopped serving the set. Pass such a shard on without running `work`.
     if (set?.targetOf(number) !== this.#member.member) return this.#handOff([name])
-    const { shards, work } = set.definition
-    const worker = new Worker(
-      {
-        ownership,
-        number,
-        shards: shards.length,
-        reading: this.#reading,
-        traffic: this.#member.traffic,
-        misused: set.fail,
-      },
-      work,
-    )
+    const worker = set.definition.start(ownership, {
+      number,
+      reading: this.#reading,
+      traffic: this.#member.traffic,
+      misused: set.fail,
+      replan: () => this.#replan(),
+    })
     this.#workers.set(name, worker)
     void worker.settled.then(() => this.#workers.delete(name))
   }

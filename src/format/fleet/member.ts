@@ -61,6 +61,8 @@ export interface MemberRow {
   readonly shardSets: ReadonlyMap<string, number>
   /** Why the member's drain does not go on. */
   readonly blocked?: string | undefined
+  /** The partitions of the state topic that the member has read ahead, and is ready to take. In rising order. */
+  readonly readyPartitions?: readonly number[] | undefined
 }
 
 const noSession = -1n
@@ -79,6 +81,9 @@ const tags = [
   'saturated',
   'shard_sets',
   'blocked',
+  // The golden vectors use tag 10 as one that no reader knows.
+  undefined,
+  'ready_partitions',
 ] as const
 
 /** The bytes of a member's row. Throws `CONFIG` for a field that does not fit. */
@@ -94,6 +99,8 @@ export function encodeMemberRow(row: MemberRow): Uint8Array {
     flagField(row.isSaturated),
     row.shardSets.size === 0 ? undefined : shardSetsField(row.shardSets),
     textField('blocked', row.blocked),
+    undefined,
+    readyPartitionsField(row.readyPartitions ?? []),
   ])
   const writer = byteWriter(12 + fields.byteLength)
   writeInt16(writer, formatVersion)
@@ -119,6 +126,7 @@ export function decodeMemberRow(bytes: Uint8Array): MemberRow {
   const fields = readTaggedFields(reader, tags)
   expectEnd(reader)
   const blocked = textOf(fields, 'blocked')
+  const readyPartitions = contentOf(fields, 'ready_partitions', readReadyPartitions) ?? []
   return {
     session: session === noSession ? undefined : session,
     isGone: state === goneState,
@@ -132,6 +140,7 @@ export function decodeMemberRow(bytes: Uint8Array): MemberRow {
     isSaturated: flagOf(fields, 'saturated'),
     shardSets: contentOf(fields, 'shard_sets', readShardSets) ?? new Map(),
     ...(blocked !== undefined && { blocked }),
+    ...(readyPartitions.length > 0 && { readyPartitions }),
   }
 }
 
@@ -164,6 +173,20 @@ function shardSetsField(sets: ReadonlyMap<string, number>): Uint8Array {
     writeInt32(writer, shards)
   }
   return writer.bytes
+}
+
+/** `partition i16` for each. */
+function readyPartitionsField(partitions: readonly number[]): Uint8Array | undefined {
+  if (partitions.length === 0) return undefined
+  const writer = byteWriter(2 * checkedInteger('readyPartitions', partitions.length, 1, Math.floor(maxInt16 / 2)))
+  for (const partition of partitions) writeInt16(writer, checkedInteger('readyPartitions', partition, 0, maxInt16))
+  return writer.bytes
+}
+
+function readReadyPartitions(reader: ByteReader, field: string): readonly number[] {
+  const partitions: number[] = []
+  while (reader.offset < reader.end) partitions.push(atLeast((partitions.at(-1) ?? -1) + 1, readInt16)(reader, field))
+  return partitions
 }
 
 function readShardSets(reader: ByteReader, field: string): ReadonlyMap<string, number> {

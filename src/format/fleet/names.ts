@@ -72,6 +72,14 @@ export function shardName(fleet: FleetName, set: string, shard: number): EntityN
   return name
 }
 
+/** The set whose shards are the partitions of the state topic, in a fleet that is owned by partition. */
+export const partitionSet = '@state'
+
+/** The shard that stands for a partition of the state topic. */
+export function partitionShard(partition: number): EntityName {
+  return `/${partitionSet}/${partition}` as EntityName
+}
+
 export function isShard(name: EntityName): boolean {
   return name.startsWith('/')
 }

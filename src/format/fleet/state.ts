@@ -15,6 +15,21 @@ import { fleetTopic } from './topic.js'
 export const idsHeader = 'mandate-ids'
 /** The key, in partition 0, of the partition count by which keys were placed. */
 export const partitionsKey = '/partitions'
+/** The key, in partition 0, that marks a topic as owned by partition. It outlasts an overwritten `partitionsKey`. */
+export const placementKey = '/placement'
+/** The value of `placementKey`. */
+export const placementValue: string = `{"version":${formatVersion},"placement":"partition"}`
+
+/** What a state topic stores about itself. */
+export interface StateLayout {
+  /** The count by which keys are placed. */
+  readonly partitions: number
+  /** Whether members own whole partitions. Otherwise each entity is claimed by itself. */
+  readonly isByPartition: boolean
+}
+
+/** A durable member of 0.3.0 cannot read this version, so it refuses a topic that is owned by partition. */
+const byPartitionVersion = 1
 
 /** The id of an update. */
 export interface StoredId {
@@ -90,14 +105,21 @@ export function fingerprintDigest(fingerprint: string): string {
   return createHash('sha256').update(fingerprint).digest().toString('base64url', 0, 16)
 }
 
-export function encodePartitions(partitions: number): string {
-  return `{"version":${formatVersion},"partitions":${partitions}}`
+/** The value of `partitionsKey`. */
+export function encodeLayout({ partitions, isByPartition }: StateLayout): string {
+  return `{"version":${isByPartition ? byPartitionVersion : formatVersion},"partitions":${partitions}}`
 }
 
 /** @throws `FORMAT` */
-export function decodePartitions(bytes: Uint8Array): number {
-  const document = documentIn('partitions', bytes)
-  return integerIn(document, 'partitions', 1, maxInt32)
+export function decodeLayout(bytes: Uint8Array): StateLayout {
+  const document = documentIn('partitions', bytes, byPartitionVersion)
+  const isByPartition = document.fields.version === byPartitionVersion
+  return { partitions: integerIn(document, 'partitions', 1, maxInt32), isByPartition }
+}
+
+/** A quick test for `partitionsKey` and `placementKey`. */
+export function mayBeLayoutKey(key: Uint8Array): boolean {
+  return key[0] === 0x2f && key[1] === 0x70
 }
 
 export function encodeIdsHeader({ first, next, ids, clocks }: IdsHeader): string {
@@ -142,7 +164,7 @@ interface Document {
   refusal(field: string, why: string): Error
 }
 
-function documentIn(thing: string, bytes: Uint8Array): Document {
+function documentIn(thing: string, bytes: Uint8Array, newestVersion: number = formatVersion): Document {
   const refusal = (field: string, why: string): Error => formatError(byteReader(thing, bytes), field, 0, why)
   let fields: Document['fields'] | null
   try {
@@ -150,7 +172,8 @@ function documentIn(thing: string, bytes: Uint8Array): Document {
   } catch {
     throw refusal('json', 'it is not JSON in UTF-8')
   }
-  if (fields?.version !== formatVersion) throw refusal('version', 'unknown version')
+  if (fields === null || !isWithin(fields.version, formatVersion, newestVersion))
+    throw refusal('version', 'unknown version')
   return { fields, refusal }
 }
 

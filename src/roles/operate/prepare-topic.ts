@@ -17,7 +17,7 @@ import type { TopicSpec } from '../../kafka/requests/topic-creation.js'
 import type { AskOptions } from '../../options/call-options.js'
 import type { Services } from '../../services/services.js'
 import { paddingRecord } from '../../topics/coordination-records.js'
-import { statePartitions } from '../../topics/state-partitions.js'
+import { ensureLayout } from '../../topics/state-layout.js'
 import { fleetTopicSpec, notesTopicSpec, stateTopicSpec } from '../../topics/topic-specs.js'
 
 /** Options of `prepareTopic`. */
@@ -111,11 +111,8 @@ export async function prepareCoordinationTopic(
   const stateTopics = []
   for (const { fleet, spec } of states) {
     const found = { topic: spec.topic, partitionCount: await ensure(spec) }
-    stateTopics.push({
-      fleet,
-      topic: spec.topic,
-      partitions: await statePartitions(cluster, found, wanted, deadline),
-    })
+    const layout = await ensureLayout(cluster, found, { partitions: wanted, isByPartition: undefined }, deadline)
+    stateTopics.push({ fleet, topic: spec.topic, partitions: layout.partitions })
   }
   if (fleetSpec !== undefined) {
     const record = { key: paddingKey, value: null, headers: [], timestamp: wallNow(runtime) }

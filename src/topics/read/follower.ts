@@ -6,7 +6,7 @@
  * stays the same: the follower stops when the topic was made again, gained partitions or lost records.
  */
 
-import { type CoordinationError, coordinationError } from '../../base/errors.js'
+import { type CoordinationError, coordinationError, retriableError } from '../../base/errors.js'
 import { instantOf, longestSince, sleep } from '../../base/runtime.js'
 import type { ApiResponse, Node } from '../../kafka/requests/api-table.js'
 import { listOffset, readingOf } from '../../kafka/requests/at-leader.js'
@@ -86,7 +86,7 @@ export class Follower {
     return !this.#identity.isSame()
   }
 
-  /** Follows a partition until the follower closes. */
+  /** Follows a partition until `drop` is called or the follower closes. */
   follow(partition: number, reader: PartitionReader): void {
     if (this.#followed.has(partition)) throw new Error(`partition ${partition} is followed already`)
     if (this.isClosed) return
@@ -120,6 +120,15 @@ export class Follower {
     this.#assign(followed)
   }
 
+  /** Stops following a partition. Its reader hears no more, and waits for its end reject with a retriable `TRANSPORT`. */
+  drop(partition: number): void {
+    const followed = this.#followed.get(partition)
+    if (followed === undefined) return
+    this.#followed.delete(partition)
+    followed.reading?.progress?.end()
+    failWaiters(followed, this.#droppedError(partition))
+  }
+
   /** The next offset to be read, once it is known. */
   positionOf(partition: number): bigint | undefined {
     return this.#followed.get(partition)?.position
@@ -144,9 +153,7 @@ export class Follower {
    * unreachable end is an error (I12).
    */
   async readToEnd(partition: number, deadline: Deadline): Promise<EndReached> {
-    this.#closed.signal.throwIfAborted()
-    const followed = this.#followed.get(partition)
-    if (followed === undefined) throw new Error(`partition ${partition} is not followed`)
+    const followed = this.#followedAt(partition)
     const { runtime } = this.#cluster
     // The initial read will request the end offset itself: wait for that one.
     if (followed.reading !== undefined && followed.reading.endAskedAt === undefined) {
@@ -154,13 +161,13 @@ export class Follower {
     }
     for (let attempt = 0; ; attempt++) {
       deadline.signal?.throwIfAborted()
-      this.#closed.signal.throwIfAborted()
+      this.#followedAt(partition, followed)
       const { end, askedAt, readBefore } = await followed.ends.ask(deadline).catch((error: unknown) => {
         throw error instanceof OperatingFailure ? unreachedError(this.topic, followed, undefined) : error
       })
       // An end below what was read comes from a log that was cut back, or from a broker that no longer leads the partition.
       if (end !== undefined && (readBefore === undefined || end >= readBefore)) {
-        this.#closed.signal.throwIfAborted()
+        this.#followedAt(partition, followed)
         return await this.#reached(followed, { end: { end, askedAt }, producerId: undefined }, deadline)
       }
       if (end !== undefined) this.#noteError(followed, `ListOffsets answered ${end}, below what was read`)
@@ -174,9 +181,7 @@ export class Follower {
    * the marker that decides what this producer wrote up to there. Rejects as `readToEnd`.
    */
   async readTo(partition: number, offset: bigint, deadline: Deadline, producerId?: bigint): Promise<void> {
-    this.#closed.signal.throwIfAborted()
-    const followed = this.#followed.get(partition)
-    if (followed === undefined) throw new Error(`partition ${partition} is not followed`)
+    const followed = this.#followedAt(partition)
     const end = { end: offset + 1n, askedAt: this.#cluster.runtime.monotonicNow() }
     await this.#reached(followed, { end, producerId }, deadline)
   }
@@ -196,6 +201,23 @@ export class Follower {
     this.#stop(coordinationError('CLOSED', 'The client is closed', {}))
     // Otherwise the next follower on this channel would wait behind a long poll that nobody needs.
     for (const poll of this.#polls.values()) poll.cut()
+  }
+
+  /** @throws if the follower has stopped, or if the partition was dropped since `known` followed it. */
+  #followedAt(partition: number, known?: Followed): Followed {
+    this.#closed.signal.throwIfAborted()
+    const followed = this.#followed.get(partition)
+    if (followed === undefined || followed !== (known ?? followed)) throw this.#droppedError(partition)
+    return followed
+  }
+
+  /** False once the partition was dropped, or the follower has stopped. */
+  #isFollowed(followed: Followed): boolean {
+    return this.#followed.get(followed.partition) === followed
+  }
+
+  #droppedError(partition: number): CoordinationError {
+    return retriableError(`${this.topic}-${partition} is not followed`)
   }
 
   #stop(error: CoordinationError): readonly Followed[] {
@@ -240,7 +262,7 @@ export class Follower {
 
   async #place(followed: Followed): Promise<void> {
     const { runtime } = this.#cluster
-    while (!this.#closed.signal.aborted) {
+    while (this.#isFollowed(followed)) {
       try {
         if (followed.attempts > 0) await sleep(runtime, backoffMs(runtime, followed.attempts), this.#closed.signal)
         followed.attempts += 1
@@ -269,7 +291,7 @@ export class Follower {
       if (earliest === undefined) return false
       reading.endAskedAt = this.#cluster.runtime.monotonicNow()
       const latest = await this.#offsetOf(followed, 'latest', this.#cluster.deadline(1))
-      if (latest === undefined) return false
+      if (latest === undefined || !this.#isFollowed(followed)) return false
       if (followed.readBefore !== undefined && latest < followed.readBefore) {
         this.#stopForChange({ setting: 'end', found: String(latest), wanted: `at least ${followed.readBefore}` })
         return true
@@ -277,7 +299,7 @@ export class Follower {
       reading.end = latest
       // A read that errors slow down is repeated without limit, so its callers must be able to time out.
       const moves = followed.slowReads.all < maxSlowReads ? 'all' : 'none'
-      if (!this.isClosed) reading.progress = this.#options.firstReads?.begin(this.topic, earliest, latest, moves)
+      reading.progress = this.#options.firstReads?.begin(this.topic, earliest, latest, moves)
       followed.readBefore = undefined
       followed.position = earliest
       followed.lastFetchedEpoch = -1
@@ -288,7 +310,7 @@ export class Follower {
       // `#noteProgress` starts the read again when it took too long.
       if (followed.position === undefined) return false
     }
-    if (this.#closed.signal.aborted) return true
+    if (!this.#isFollowed(followed)) return true
     followed.leader = leader
     // Set before the join: its Fetch may fail in this tick, and `#assign` returns early while `assigning` is true.
     followed.assigning = false
@@ -553,7 +575,10 @@ export class Follower {
     for (const batch of batches) {
       if (batch.lastOffset < position) continue
       if (batch.undecodable !== undefined) followed.reader.undecodable(batch.baseOffset, batch.undecodable)
-      for (const record of settleBatch(followed.open, batch, now)) settled.push(record)
+      for (const record of settleBatch(followed.open, batch, now)) {
+        record.markerTime = batch.maxTimestamp
+        settled.push(record)
+      }
       position = batch.lastOffset + 1n
       followed.lastFetchedEpoch = batch.partitionLeaderEpoch
     }

@@ -3,6 +3,7 @@
 import type { ApiResponse, Node } from '../../kafka/requests/api-table.js'
 import type { Cluster } from '../../kafka/requests/cluster.js'
 import type { ChannelName } from '../../kafka/requests/connection.js'
+import type { RecordParts } from '../../kafka/requests/record-types.js'
 import { nextFetchBytes } from './fetch-size.js'
 import type { Followed } from './followed.js'
 
@@ -18,7 +19,7 @@ export const longPollMs = 5_000
 export const restMs = 20
 /** Decoded records take several times their bytes. Those of larger answers outlive the young generation, and the heap grows by hundreds of megabytes. */
 const fetchBytes = 256 * 1024
-const keysFetchBytes = 8 * fetchBytes
+const partsFetchBytes = 8 * fetchBytes
 
 export interface PollOptions {
   readonly topic: string
@@ -26,8 +27,8 @@ export interface PollOptions {
   readonly channel?: ChannelName
   /** A partition that is silent or lags for longer than this may have missed tombstones and is read again. */
   readonly longestSilenceMs: number
-  /** The readers need only offsets, keys, and whether a record is a tombstone. */
-  readonly needsKeysOnly?: boolean
+  /** What the readers need of each record, if they keep none of them. Default: all. */
+  readonly needs?: RecordParts | undefined
 }
 
 export class LongPoll {
@@ -48,13 +49,13 @@ export class LongPoll {
     this.#cluster = cluster
     this.#options = options
     this.#channel = options.channel ?? 'poll'
-    this.#usualBytes = options.needsKeysOnly === true ? keysFetchBytes : fetchBytes
+    this.#usualBytes = options.needs === undefined ? fetchBytes : partsFetchBytes
     this.#bytes = this.#usualBytes
   }
 
   async fetch(targets: readonly FetchTarget[]): Promise<ApiResponse<'Fetch'>> {
     const { connection, runtime, requestTimeoutMs } = this.#cluster
-    const { topic, longestSilenceMs, needsKeysOnly = false } = this.#options
+    const { topic, longestSilenceMs, needs } = this.#options
     const askedBytes = this.#bytes
     const askedAt = runtime.monotonicNow()
     // After a failure the next Fetch is a small one.
@@ -77,7 +78,7 @@ export class LongPoll {
           currentLeaderEpoch: leaderEpoch,
           offset: position,
           lastFetchedEpoch: followed.lastFetchedEpoch,
-          ...(needsKeysOnly && { needs: 'keys' as const }),
+          ...(needs && { needs }),
         })),
       },
       { expiresAt: askedAt + maxWaitMs + requestTimeoutMs },

@@ -20,6 +20,8 @@ export interface SettledRecord {
   readonly leaderEpoch: number
   /** Milliseconds since 1970 on the broker's clock; undefined unless the broker stamped it at append. */
   readonly appendTime: bigint | undefined
+  /** The timestamp of its marker, or of its own batch outside a transaction. The follower sets it. */
+  markerTime?: bigint | undefined
 }
 
 /** A batch of a transaction whose marker has not been read yet. */
@@ -79,5 +81,6 @@ function received(record: FetchedRecord, batch: FetchedBatch, receivedAt: number
     receivedAt,
     leaderEpoch: batch.partitionLeaderEpoch,
     appendTime: batch.logAppendTime ? batch.maxTimestamp : undefined,
+    markerTime: undefined,
   }
 }

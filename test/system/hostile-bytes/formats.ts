@@ -10,7 +10,7 @@ import { decodeLoadRow } from '../../../src/format/fleet/load.js'
 import { decodeMemberRow } from '../../../src/format/fleet/member.js'
 import { parseFleetName } from '../../../src/format/fleet/names.js'
 import { decodeRequestRow } from '../../../src/format/fleet/request.js'
-import { decodeIdsHeader, decodeIdsRecord, decodePartitions, parseIdsKey } from '../../../src/format/fleet/state.js'
+import { decodeIdsHeader, decodeIdsRecord, decodeLayout, parseIdsKey } from '../../../src/format/fleet/state.js'
 import { decodeStoreKey } from '../../../src/format/fleet/store-key.js'
 import { decodeLeaseRow, decodeNodeRow } from '../../../src/format/fleet/store-rows.js'
 import { decodeIncarnation } from '../../../src/format/headers.js'
@@ -75,7 +75,7 @@ export const decoders: readonly Decoder[] = [
   format(decodeRunRow, noteVectors('run')),
   format(decodePositionKey, positions.keys.map(bytesOf)),
   format(decodePositionRow, positions.values.map(bytesOf)),
-  format(decodePartitions, stateVectors('partitions')),
+  format(decodeLayout, stateVectors('partitions')),
   {
     name: 'key of ids',
     samples: [Buffer.from('/ids/12/größe')],

@@ -18,6 +18,7 @@ import type {
   FetchedBatch,
   FetchedRecord,
   ProducedBatch,
+  RecordParts,
   RecordSelection,
 } from '../../requests/record-types.js'
 import { crc32c } from './crc32c.js'
@@ -34,7 +35,7 @@ import {
 import { markerAt, passMarkers, producerOf } from './marker.js'
 import { MalformedError, Reader } from './reader.js'
 import { bufferOf, headerLength } from './record-buffer.js'
-import { readRecordAt, readRecordContent, readRecordEnd, readRecordKey } from './record-reading.js'
+import { readRecordAt, readRecordContent, readRecordEnd, readRecordKey, readRecordWith } from './record-reading.js'
 import { Writer } from './writer.js'
 
 export const attributesAt = 21
@@ -152,8 +153,8 @@ function decodeBatch(
   if (magic !== currentMagic) return oldBatch(baseOffset, magic)
   if (end - at < headerLength) throw new MalformedError(`the record batch at offset ${baseOffset} is too short`)
   const lastOffset = baseOffset + BigInt(view.getInt32(at + 23))
-  const wanted = typeof needs === 'object' ? deltasOf(needs, baseOffset, lastOffset) : needs
-  if (wanted?.length === 0) return unreadBatch(baseOffset, lastOffset)
+  const wanted = typeof needs === 'object' && 'length' in needs ? deltasOf(needs, baseOffset, lastOffset) : needs
+  if (Array.isArray(wanted) && wanted.length === 0) return unreadBatch(baseOffset, lastOffset)
   const marker = markerAt(view, at, end)
   const own = marker === undefined ? checkedCopy(bytes, view, at, end) : undefined
   const attributes = view.getInt16(at + attributesAt)
@@ -192,8 +193,8 @@ function checkedCopy(bytes: Buffer, view: DataView, at: number, end: number): Bu
   throw new MalformedError(`the record batch at offset ${view.getBigInt64(at)} has a wrong checksum`)
 }
 
-/** A `RecordSelection` within one batch: `keys`, or offsets minus that of the batch. */
-type Wanted = 'keys' | readonly number[]
+/** A `RecordSelection` within one batch: parts of all records, or offsets minus that of the batch. */
+type Wanted = RecordParts | readonly number[]
 
 function deltasOf(offsets: readonly bigint[], baseOffset: bigint, lastOffset: bigint): readonly number[] {
   const deltas: number[] = []
@@ -426,8 +427,9 @@ function readRecord(
   const end = readRecordEnd(reader)
   reader.skipVarlong()
   if (wanted === undefined) return readRecordContent(reader, baseOffset, end, countEntries)
-  return wanted === 'keys'
-    ? readRecordKey(reader, baseOffset, end)
+  if (wanted === 'keys') return readRecordKey(reader, baseOffset, end)
+  return 'header' in wanted
+    ? readRecordWith(reader, baseOffset, end, wanted.header)
     : readRecordAt(reader, baseOffset, end, wanted, countEntries)
 }
 

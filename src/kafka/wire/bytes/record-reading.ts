@@ -33,6 +33,22 @@ export function readRecordKey(reader: Reader, baseOffset: bigint, end: number): 
   return { offset, key, value, headers: noHeaders }
 }
 
+/** As `readRecordContent`, but keeps only the last header of this ASCII name. */
+export function readRecordWith(reader: Reader, baseOffset: bigint, end: number, name: string): FetchedRecord {
+  const offset = baseOffset + BigInt(reader.varint())
+  const key = readBytes(reader)
+  const value = readBytes(reader)
+  let headers = noHeaders
+  for (let left = reader.varint(); left > 0; left -= 1) {
+    const length = reader.varint()
+    if (length !== name.length) reader.skip(length)
+    if (length === name.length && reader.utf8(length) === name) headers = [[name, readBytes(reader)]]
+    else reader.skip(Math.max(0, reader.varint()))
+  }
+  reader.skip(end - reader.offset)
+  return { offset, key, value, headers }
+}
+
 /** As `readRecordContent`, but skips the record unless its offset minus `baseOffset` is in `deltas`. */
 export function readRecordAt(
   reader: Reader,

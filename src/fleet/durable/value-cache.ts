@@ -1,0 +1,214 @@
+/**
+ * Keeps the newest records of the indexed partitions in memory, up to a budget of bytes, so that a load needs no Fetch.
+ *
+ * Records are found by their offsets, which the index knows already. They lie in pages outside the heap, in the order of
+ * their offsets. So a record costs its own bytes and 24 more, and the garbage collector does not visit it.
+ */
+import { idsHeader } from '../../format/fleet/state.js'
+import { headerValue } from '../../format/headers.js'
+import type { SettledRecord } from '../../topics/read/markers.js'
+import type { FoundRecord } from '../../topics/read/record-lookup.js'
+
+const pageBytes = 64 * 1024
+/** Larger records are fetched. They would leave much of a page unused. */
+const maxRecordBytes = pageBytes / 4
+/** What a page takes on the heap, roughly. */
+const pageOverhead = 300
+/** A record begins with its timestamp (f64), the time to its marker (i32), and the lengths of value and header (u16 each). */
+const headBytes = 16
+/** The slots lie at the end of a page. Each has a record's offset minus the page's (u32), and its place (u32). */
+const slotBytes = 8
+const released = 0xffffffff
+const maxInt32 = 0x7fffffff
+
+interface Page {
+  readonly owner: PartitionValues
+  readonly firstOffset: number
+  /** Written bytes never change, so a load may keep views of them. Only slots do. */
+  bytes: Buffer
+  slots: number
+  /** Where the next record would begin. */
+  end: number
+  /** The bytes of the records that were not released, with their slots. */
+  liveBytes: number
+}
+
+/** The budget that the partitions of one member share. */
+export class ValueBudget {
+  bytes = 0
+  readonly limit: number
+  /** Oldest first. */
+  readonly pages: Set<Page> = new Set()
+
+  constructor(limit: number) {
+    this.limit = limit
+  }
+
+  /** An old page in which many records were replaced is compacted and kept. One in which few were is cold, and is dropped. */
+  makeRoom(bytes: number): void {
+    for (const page of this.pages) {
+      if (this.bytes + bytes <= this.limit) return
+      if (8 * page.liveBytes > 7 * page.bytes.length) page.owner.remove(page)
+      else page.owner.compact(page)
+    }
+  }
+}
+
+export class PartitionValues {
+  readonly #budget: ValueBudget
+  /** By rising offsets. */
+  readonly #pages: Page[] = []
+  #highest = -1
+
+  constructor(budget: ValueBudget) {
+    this.#budget = budget
+  }
+
+  /** It may leave the record out. */
+  add(offset: number, { value, headers, appendTime, markerTime }: SettledRecord): void {
+    if (value === null || appendTime === undefined || markerTime === undefined || offset <= this.#highest) return
+    const header = headerValue(headers, idsHeader)
+    const size = headBytes + value.length + (header?.length ?? 0)
+    const openMs = Number(markerTime) - Number(appendTime)
+    if (size > maxRecordBytes || header?.length === 0 || Math.abs(openMs) > maxInt32) return
+    const page = this.#pageFor(offset, size)
+    if (page === undefined) return
+    const { bytes, end } = page
+    bytes.writeDoubleLE(Number(appendTime), end)
+    bytes.writeInt32LE(openMs, end + 8)
+    bytes.writeUInt16LE(value.length, end + 12)
+    bytes.writeUInt16LE(header?.length ?? 0, end + 14)
+    bytes.set(value, end + headBytes)
+    if (header) bytes.set(header, end + headBytes + value.length)
+    addSlot(page, offset - page.firstOffset, size)
+    this.#highest = offset
+  }
+
+  get(offset: number, key: Uint8Array): FoundRecord | undefined {
+    const page = this.#pages[this.#pageIndexOf(offset)]
+    const place = page === undefined ? released : placeIn(page, slotOf(page, offset))
+    if (page === undefined || place === released) return undefined
+    const { bytes } = page
+    const timestamp = bytes.readDoubleLE(place)
+    const valueEnd = place + headBytes + bytes.readUInt16LE(place + 12)
+    const end = place + sizeAt(bytes, place)
+    return {
+      offset: BigInt(offset),
+      key,
+      value: bytes.subarray(place + headBytes, valueEnd),
+      headers: end === valueEnd ? [] : [[idsHeader, bytes.subarray(valueEnd, end)]],
+      timestamp,
+      markerTimestamp: timestamp + bytes.readInt32LE(place + 8),
+    }
+  }
+
+  /** Call it when a newer record has replaced this one. */
+  release(offset: number): void {
+    const page = this.#pages[this.#pageIndexOf(offset)]
+    if (page === undefined) return
+    const slot = slotOf(page, offset)
+    const place = placeIn(page, slot)
+    if (place === released) return
+    page.liveBytes -= sizeAt(page.bytes, place) + slotBytes
+    page.bytes.writeUInt32LE(released, slotAt(page, slot) + 4)
+    if (2 * page.liveBytes < page.bytes.length && page !== this.#pages.at(-1)) this.compact(page)
+  }
+
+  clear(): void {
+    for (const page of this.#pages.splice(0)) this.#uncount(page)
+    this.#highest = -1
+  }
+
+  remove(page: Page): void {
+    this.#pages.splice(this.#pageIndexOf(page.firstOffset), 1)
+    this.#uncount(page)
+  }
+
+  /** Copies the live records to a buffer of their size. The page then counts as the newest. */
+  compact(page: Page): void {
+    if (page.liveBytes === 0) {
+      this.remove(page)
+      return
+    }
+    const old = { ...page }
+    this.#uncount(page)
+    Object.assign(page, { bytes: Buffer.allocUnsafeSlow(old.liveBytes), slots: 0, end: 0, liveBytes: 0 })
+    for (let slot = 0; slot < old.slots; slot++) {
+      const place = placeIn(old, slot)
+      if (place === released) continue
+      const size = old.bytes.copy(page.bytes, page.end, place, place + sizeAt(old.bytes, place))
+      addSlot(page, old.bytes.readUInt32LE(slotAt(old, slot)), size)
+    }
+    this.#count(page)
+  }
+
+  #pageFor(offset: number, size: number): Page | undefined {
+    const last = this.#pages.at(-1)
+    const hasRoom = last !== undefined && last.end + size <= slotAt(last, last.slots)
+    if (hasRoom && offset - last.firstOffset < released) return last
+    if (pageBytes + pageOverhead > this.#budget.limit) return undefined
+    if (last !== undefined && 2 * last.liveBytes < last.bytes.length) this.compact(last)
+    this.#budget.makeRoom(pageBytes + pageOverhead)
+    const bytes = Buffer.allocUnsafeSlow(pageBytes)
+    const page = { owner: this, firstOffset: offset, bytes, slots: 0, end: 0, liveBytes: 0 }
+    this.#pages.push(page)
+    this.#count(page)
+    return page
+  }
+
+  /** The last page that begins at or below the offset, or -1. */
+  #pageIndexOf(offset: number): number {
+    let [low, high] = [-1, this.#pages.length - 1]
+    while (low < high) {
+      const middle = (low + high + 1) >> 1
+      if ((this.#pages[middle]?.firstOffset ?? 0) <= offset) low = middle
+      else high = middle - 1
+    }
+    return low
+  }
+
+  #count(page: Page): void {
+    this.#budget.pages.add(page)
+    this.#budget.bytes += page.bytes.length + pageOverhead
+  }
+
+  #uncount(page: Page): void {
+    this.#budget.pages.delete(page)
+    this.#budget.bytes -= page.bytes.length + pageOverhead
+  }
+}
+
+/** Notes a record of `size` bytes that was written at the page's `end`. */
+function addSlot(page: Page, delta: number, size: number): void {
+  const at = slotAt(page, page.slots)
+  page.bytes.writeUInt32LE(delta, at)
+  page.bytes.writeUInt32LE(page.end, at + 4)
+  page.slots += 1
+  page.end += size
+  page.liveBytes += size + slotBytes
+}
+
+function slotAt({ bytes }: Page, slot: number): number {
+  return bytes.length - slotBytes * (slot + 1)
+}
+
+/** The slot of the offset, or -1. */
+function slotOf(page: Page, offset: number): number {
+  const delta = offset - page.firstOffset
+  for (let low = 0, high = page.slots - 1; low <= high; ) {
+    const middle = (low + high) >> 1
+    const found = page.bytes.readUInt32LE(slotAt(page, middle))
+    if (found === delta) return middle
+    if (found < delta) low = middle + 1
+    else high = middle - 1
+  }
+  return -1
+}
+
+function placeIn(page: Page, slot: number): number {
+  return slot < 0 ? released : page.bytes.readUInt32LE(slotAt(page, slot) + 4)
+}
+
+function sizeAt(bytes: Buffer, place: number): number {
+  return headBytes + bytes.readUInt16LE(place + 12) + bytes.readUInt16LE(place + 14)
+}

@@ -1,0 +1,141 @@
+/** The entities of a fleet with `placement: 'partition'`. Each belongs to the owner of its partition, and has no row. */
+import { type EntityName, isShard, parseEntityName, partitionShard } from '../../format/fleet/names.js'
+import { type Deadline, waitWithin } from '../../kafka/requests/deadline.js'
+import type { Durables } from '../durable/durables.js'
+import { Entities, type EntitiesOptions, type Openable } from '../entities/entities.js'
+import { ServedEntities } from '../entities/served-entities.js'
+import { type EntityHooks, type HandleKind, ServedEntity } from '../entities/served-entity.js'
+import { partitionOf } from '../log/partitions.js'
+import { joinedIn } from '../placement/placement.js'
+import { Partitions } from './partitions.js'
+
+export interface PartitionedOptions<State> extends EntitiesOptions<State> {
+  readonly durables: Durables
+  /** The fleet has neither `start` nor `finish`. */
+  readonly isBare: boolean
+}
+
+export class PartitionedEntities<State> extends Entities<State> {
+  readonly partitions: Partitions<State>
+  /** Releases the rows that a member of 0.3.0 hands to this one. It claims entities if it is not durable. */
+  readonly #strays: ServedEntities<void>
+  readonly #unlisten: () => void
+  #isLeaving = false
+
+  constructor(options: PartitionedOptions<State>) {
+    super({ ...options, hooks: withoutNotes(options) }, { includes: () => false })
+    const { membership, runtime, durables, isBare, warn } = options
+    const partitions = new Partitions({ membership, runtime, store: durables.store, terms: this.served, isBare, warn })
+    const hooks = { start: () => undefined, finish: () => undefined }
+    this.partitions = partitions
+    this.#strays = new ServedEntities<void>({
+      membership,
+      runtime,
+      warn,
+      hooks,
+      idleMs: 0,
+      includes: (name) => !isShard(name),
+    })
+    this.#unlisten = membership.log.listen({ changed: () => partitions.changes.notify(), ended: () => undefined })
+    this.sweepIds({
+      // Only the owner of a partition writes to it, so no entity counts as vacant.
+      mayBeVacant: false,
+      owns: (entity) => partitions.open(this.#partitionOf(entity)) !== undefined,
+      deleteOwn: (entity) => this.#idleTermOf(entity)?.deleteExpiredIds(),
+    })
+  }
+
+  protected get isLeaving(): boolean {
+    return this.#isLeaving
+  }
+
+  async forget(text: string, signal: AbortSignal): Promise<void> {
+    const entity = parseEntityName(this.options.membership.fleet, text)
+    for (;;) {
+      signal.throwIfAborted()
+      this.throwIfEnded()
+      const term = this.served.get(entity) ?? this.#add(entity)
+      if (term instanceof ServedEntity) this.served.forget(entity, true)
+      await term.changed({ expiresAt: Number.POSITIVE_INFINITY, signal }, () => undefined)
+      if (term instanceof ServedEntity && term.isErased) return
+    }
+  }
+
+  /** The entities end with their partitions, which the member's shards give away. */
+  async endAll(): Promise<void> {
+    this.#isLeaving = true
+    this.stopSweep()
+  }
+
+  override close(): void {
+    super.close()
+    this.#strays.close()
+    this.#unlisten()
+    this.partitions.changes.notify()
+  }
+
+  protected termFor(entity: EntityName, kind: HandleKind): Openable<State> {
+    const known = this.served.get(entity)
+    // A lost term may take long to end, and another member may own the partition by now.
+    if (known?.isLost === true && this.partitions.open(this.#partitionOf(entity)) === undefined)
+      return this.#add(entity)
+    if (this.isFullFor(known, kind) && (known !== undefined || this.partitions.open(this.#partitionOf(entity)))) {
+      throw this.fullError(entity)
+    }
+    const term = known ?? this.#add(entity)
+    if (term instanceof ServedEntity && term.phase === 'dormant') void term.wake()
+    return term
+  }
+
+  /** Adds the entity to its partition, or returns the wait for that partition. @throws `NOT_OWNER` */
+  #add(entity: EntityName): Openable<State> {
+    const { membership } = this.options
+    const partition = this.#partitionOf(entity)
+    const served = this.partitions.open(partition)
+    if (served !== undefined) return served.add(entity)
+    const shard = partitionShard(partition)
+    const owner = membership.log.ownerOf(shard)
+    if (owner !== undefined && membership.termOf(shard) === undefined) throw this.ownedElsewhere(entity, owner)
+    if (owner === undefined && joinedIn(membership.log.view, { isOut: () => false }).length === 0) {
+      throw this.notOwner(entity, 'full')
+    }
+    if (membership.ended !== undefined) throw this.notOwner(entity, 'moving')
+    return {
+      isEnding: this.#isLeaving || !this.partitions.isWanted(partition),
+      open: () => undefined,
+      changed: (deadline, late) => this.#changed(deadline, late),
+    }
+  }
+
+  async #changed(deadline: Deadline, late: () => unknown): Promise<void> {
+    const wait = waitWithin<void>(this.options.runtime, deadline, late)
+    void this.partitions.changes.wait().then(wait.resolve)
+    await wait.ended
+  }
+
+  #idleTermOf(entity: EntityName): ServedEntity<State> | undefined {
+    const known = this.served.get(entity)
+    const served = known ?? this.partitions.open(this.#partitionOf(entity))?.add(entity)
+    if (known === undefined) served?.beIdle()
+    return served
+  }
+
+  #partitionOf(entity: EntityName): number {
+    return partitionOf(entity, this.partitions.shards.length)
+  }
+}
+
+function withoutNotes<State>({ hooks, warn }: PartitionedOptions<State>): EntityHooks<State> {
+  let hasWarned = false
+  return {
+    start: hooks.start,
+    async finish(entity) {
+      const note = await hooks.finish(entity)
+      if (typeof note !== 'string' || hasWarned) return
+      hasWarned = true
+      const message =
+        "The note that `finish` returned is dropped, because an entity has no row with placement: 'partition'; store it with update()"
+      warn(entity.name as EntityName, undefined, message)
+    },
+  }
+}

@@ -1,0 +1,110 @@
+/**
+ * The partitions of the state topic as a set of shards: which of them this member serves, and which it indexes.
+ *
+ * Every member computes the same plan. The target of a move reads the partition ahead, and says so in its row. The source
+ * serves on until then, so that callers wait only for the handoff.
+ */
+import { Notifier } from '../../base/notifier.js'
+import type { Runtime } from '../../base/runtime.js'
+import { type EntityName, partitionSet, partitionShard } from '../../format/fleet/names.js'
+import type { MemberId } from '../../format/names.js'
+import type { StateStore } from '../durable/state-store.js'
+import type { Ownership } from '../entities/handle.js'
+import type { ServedEntities } from '../entities/served-entities.js'
+import type { Membership } from '../member/membership.js'
+import type { MoveRules, SetDefinition, ShardStart } from '../shards/shard-set.js'
+import { ServedPartition } from './served-partition.js'
+
+export interface PartitionsOptions<State> {
+  readonly membership: Membership
+  readonly runtime: Runtime
+  readonly store: StateStore
+  readonly terms: ServedEntities<State>
+  readonly isBare: boolean
+  warn(entity: EntityName, error: unknown, message: string): void
+}
+
+/** The source of a move waits at most this long for its target. A member that leaves has a shorter time. */
+const longestWaitMs = 30_000
+
+export class Partitions<State> implements SetDefinition, MoveRules {
+  readonly name: string = partitionSet
+  readonly shards: readonly EntityName[]
+  readonly moves: MoveRules = this
+  /** Notified when a partition may have got another owner, or has begun to be served. */
+  readonly changes: Notifier = new Notifier()
+  readonly #options: PartitionsOptions<State>
+  /** A partition stays here until it has settled. */
+  readonly #served = new Map<number, ServedPartition<State>>()
+  /** When the plan first gave each served partition to another member, in monotonic ms. */
+  readonly #unwantedSince = new Map<number, number>()
+  #wanted: ReadonlySet<number> = new Set()
+  #ready: readonly number[] = []
+
+  constructor(options: PartitionsOptions<State>) {
+    const { store } = options
+    this.shards = Array.from({ length: store.partitionCount }, (_, partition) => partitionShard(partition))
+    this.#options = options
+    store.onIndexed = () => this.#publishReady()
+  }
+
+  /** The partition if its entities can be opened here. */
+  open(partition: number): ServedPartition<State> | undefined {
+    const served = this.#served.get(partition)
+    return served?.isOpen === true ? served : undefined
+  }
+
+  /** Whether the plan gives the partition to this member. */
+  isWanted(partition: number): boolean {
+    return this.#wanted.has(partition)
+  }
+
+  start(ownership: Ownership, { number, replan }: ShardStart): ServedPartition<State> {
+    const { runtime, terms, isBare, warn, store } = this.#options
+    const closed = (): void => this.changes.notify()
+    const served = new ServedPartition({ runtime, terms, ownership, isBare, warn, closed, idleFinished: replan })
+    store.own(number)
+    this.#served.set(number, served)
+    this.#unwantedSince.delete(number)
+    void served.settled.then(() => {
+      this.#served.delete(number)
+      store.disown(number)
+    })
+    this.changes.notify()
+    return served
+  }
+
+  planned(wanted: ReadonlySet<number>): void {
+    this.#wanted = wanted
+    for (const partition of wanted) if (this.#unwantedSince.delete(partition)) this.#served.get(partition)?.stay()
+    this.#options.store.indexOnly(new Set([...wanted, ...this.#served.keys()]))
+    this.#publishReady()
+    this.changes.notify()
+  }
+
+  mayGo(partition: number, target: MemberId | undefined): boolean {
+    const { membership, runtime, store } = this.#options
+    const served = this.open(partition)
+    if (served === undefined) return true
+    const now = runtime.monotonicNow()
+    const since = this.#unwantedSince.get(partition) ?? now
+    this.#unwantedSince.set(partition, since)
+    if (now - since >= longestWaitMs) return true
+    const isTargetReady =
+      target === undefined || membership.log.view.members.newest.get(target)?.row?.readyPartitions?.includes(partition)
+    // Without its own index this member answers nobody, so waiting would gain nothing.
+    return (isTargetReady === true || !store.isIndexed(partition)) && served.finishIdle()
+  }
+
+  #publishReady(): void {
+    const { membership, store } = this.#options
+    const isComing = (partition: number): boolean => {
+      const owner = membership.log.ownerOf(partitionShard(partition))?.member
+      return owner !== undefined && owner !== membership.member
+    }
+    const ready = [...this.#wanted].filter((partition) => store.isIndexed(partition) && isComing(partition))
+    if (ready.join() === this.#ready.join()) return
+    this.#ready = ready
+    void membership.updateRow({ readyPartitions: ready })
+  }
+}

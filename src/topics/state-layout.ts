@@ -1,0 +1,196 @@
+/**
+ * Stores and checks the layout of a state topic: its partition count, and whether it is owned by partition.
+ *
+ * Keys are placed by the count. With another count an entity's record would not be found, and the entity would look new.
+ */
+import { coordinationError, isCoordinationError } from '../base/errors.js'
+import { wallNow } from '../base/runtime.js'
+import { isSameBytes, utf8 } from '../format/bytes.js'
+import {
+  decodeLayout,
+  encodeLayout,
+  partitionsKey,
+  placementKey,
+  placementValue,
+  type StateLayout,
+} from '../format/fleet/state.js'
+import { fetchAt, listOffset, readingOf } from '../kafka/requests/at-leader.js'
+import type { Cluster } from '../kafka/requests/cluster.js'
+import type { Deadline } from '../kafka/requests/deadline.js'
+import { OperatingFailure } from '../kafka/requests/failures.js'
+import { appendPlain } from '../kafka/requests/plain-append.js'
+import { retryRequest } from '../kafka/requests/retry.js'
+import { codecError } from '../kafka/requests/topic.js'
+
+export const stateRunbook = 'the runbook is in docs/operations/runbooks.md#a-state-topic-is-refused'
+const keyOfPartitions = utf8(partitionsKey)
+const keyOfPlacement = utf8(placementKey)
+
+interface FoundTopic {
+  readonly topic: string
+  readonly partitionCount: number
+}
+
+/** What a caller expects of a topic. It accepts any value for a field that is undefined. */
+export interface WantedLayout {
+  readonly partitions: number | undefined
+  readonly isByPartition: boolean | undefined
+}
+
+/**
+ * Returns the topic's layout, and stores it in a topic that is empty. A topic that has gained partitions is accepted only
+ * if the stored count is the wanted one.
+ *
+ * @throws `TOPIC`, `UNAUTHORIZED`; the signal's reason; `TRANSPORT` at the deadline.
+ */
+export async function ensureLayout(
+  cluster: Cluster,
+  { topic, partitionCount }: FoundTopic,
+  wanted: WantedLayout,
+  deadline: Deadline,
+): Promise<StateLayout> {
+  let stored = await storedLayout(cluster, topic, deadline)
+  if (stored === undefined && (await isEmpty(cluster, topic, partitionCount, deadline))) {
+    const own = { partitions: partitionCount, isByPartition: wanted.isByPartition ?? false }
+    await store(cluster, topic, own, false, deadline)
+    stored = await storedLayout(cluster, topic, deadline)
+    // Of two processes that found the topic empty, the first one counts. But compaction would keep the second's records.
+    if (stored?.isByPartition === !own.isByPartition) await store(cluster, topic, stored, true, deadline)
+  }
+  // Another process may have stored the count, and then state, since the first look.
+  stored ??= await storedLayout(cluster, topic, deadline)
+  if (stored === undefined) throw noCountError(topic)
+  const { partitions, isByPartition } = stored
+  if (wanted.isByPartition === !isByPartition) throw otherPlacementError(topic, isByPartition)
+  if (partitions === partitionCount || (partitions === wanted.partitions && partitions < partitionCount)) return stored
+  throw otherCountError(topic, partitionCount, partitions)
+}
+
+/**
+ * The layout, for those who only read; undefined for an empty topic. It accepts a topic that has gained partitions.
+ * Throws as `ensureLayout`.
+ */
+export async function readLayout(
+  cluster: Cluster,
+  { topic, partitionCount }: FoundTopic,
+  deadline: Deadline,
+): Promise<StateLayout | undefined> {
+  let stored = await storedLayout(cluster, topic, deadline)
+  if (stored === undefined && (await isEmpty(cluster, topic, partitionCount, deadline))) return undefined
+  // A member may have stored the count since the first look.
+  stored ??= await storedLayout(cluster, topic, deadline)
+  if (stored === undefined) throw noCountError(topic)
+  if (stored.partitions > partitionCount) throw otherCountError(topic, partitionCount, stored.partitions)
+  return stored
+}
+
+/**
+ * Checks the newest records of a topic that is owned by partition. They differ from the first ones if somebody has
+ * overwritten them, and a durable member of 0.3.0 may then accept the topic.
+ *
+ * @throws `TOPIC`
+ */
+export function checkNewestLayout(
+  topic: string,
+  partitions: number,
+  newest: { readonly partitions: Uint8Array | null | undefined; readonly hasPlacement: boolean },
+): void {
+  const layout = newest.partitions ? layoutIn(newest.partitions) : undefined
+  if (layout === undefined) throw noCountError(topic)
+  if (!layout.isByPartition || !newest.hasPlacement) throw disagreementError(topic)
+  if (layout.partitions !== partitions) throw otherCountError(topic, partitions, layout.partitions)
+}
+
+/** `placementKey` comes first, so that a reader has seen it when it finds `partitionsKey`. */
+async function store(
+  cluster: Cluster,
+  topic: string,
+  layout: StateLayout,
+  isRepair: boolean,
+  deadline: Deadline,
+): Promise<void> {
+  const timestamp = wallNow(cluster.runtime)
+  const placement = { key: keyOfPlacement, value: layout.isByPartition ? utf8(placementValue) : null }
+  const count = { key: keyOfPartitions, value: utf8(encodeLayout(layout)) }
+  const all = layout.isByPartition || isRepair ? [placement, count] : [count]
+  const records = all.map((record) => ({ ...record, headers: [], timestamp }))
+  await appendPlain(cluster, 'its partition count', [{ topic, partition: 0, records }], deadline)
+}
+
+function otherPlacementError(topic: string, isByPartition: boolean): Error {
+  const [found, wanted] = isByPartition ? ['partition', 'entity'] : ['entity', 'partition']
+  const remedy = isByPartition ? "set placement: 'partition'" : "remove placement: 'partition'"
+  const message = `The state in topic '${topic}' is owned by ${found}, and that cannot change; ${remedy}, or copy the state to a new fleet as in docs/guides/durable.md#change-the-way-of-owning`
+  return coordinationError('TOPIC', message, { topic, setting: 'placement', found, wanted })
+}
+
+function disagreementError(topic: string): Error {
+  const message = `The records '${partitionsKey}' and '${placementKey}' of topic '${topic}' disagree on whether it is owned by partition, so one of them was overwritten; ${stateRunbook}`
+  return coordinationError('TOPIC', message, {
+    topic,
+    setting: placementKey,
+    found: 'disagreement',
+    wanted: 'agreement',
+  })
+}
+
+function noCountError(topic: string): Error {
+  const message = `Topic '${topic}' has records, but none with the key '${partitionsKey}' in partition 0, so state may have been deleted or placed otherwise; ${stateRunbook}`
+  return coordinationError('TOPIC', message, { topic, setting: partitionsKey, found: 'missing', wanted: 'present' })
+}
+
+function otherCountError(topic: string, partitionCount: number, stored: number): Error {
+  const remedy =
+    stored < partitionCount ? `set durable.partitions to ${stored}, which leaves the others unused` : stateRunbook
+  const message = `Topic '${topic}' has ${partitionCount} partitions, but its state was written to ${stored}; ${remedy}`
+  const details = { topic, setting: 'partitions', found: String(partitionCount), wanted: String(stored) }
+  return coordinationError('TOPIC', message, details)
+}
+
+/** The first layout in the topic, if there is one. It is at the start, except after a race or a repair. Throws as `ensureLayout`. */
+async function storedLayout(cluster: Cluster, topic: string, deadline: Deadline): Promise<StateLayout | undefined> {
+  const place = { topic, partition: 0 }
+  const ask = <T>(step: () => Promise<T>): Promise<T> => retryRequest(cluster.runtime, readingOf(place), deadline, step)
+  let position = await ask(() => listOffset(cluster, place, 'earliest', deadline))
+  const end = await ask(() => listOffset(cluster, place, 'latest', deadline))
+  let hasPlacement = false
+  let hasDisagreed = false
+  while (position < end) {
+    const batches = await ask(async () => {
+      const fetched = await fetchAt(cluster, place, position, deadline)
+      if (fetched.length === 0) throw new OperatingFailure(`nothing was read at offset ${position}`)
+      return fetched
+    })
+    for (const { records, lastOffset, missingCodec } of batches) {
+      if (missingCodec !== undefined) throw codecError(topic, missingCodec)
+      for (const { key, value } of records) {
+        if (key !== null && isSameBytes(key, keyOfPlacement)) hasPlacement = value !== null
+        const layout = key !== null && value !== null && isSameBytes(key, keyOfPartitions) ? layoutIn(value) : undefined
+        if (layout?.isByPartition === hasPlacement) return layout
+        // A repair may follow.
+        hasDisagreed ||= layout !== undefined
+      }
+      position = lastOffset + 1n
+    }
+  }
+  if (hasDisagreed) throw disagreementError(topic)
+  return undefined
+}
+
+function layoutIn(value: Uint8Array): StateLayout | undefined {
+  try {
+    return decodeLayout(value)
+  } catch (error) {
+    if (!isCoordinationError(error, 'FORMAT')) throw error
+    return undefined
+  }
+}
+
+async function isEmpty(cluster: Cluster, topic: string, count: number, deadline: Deadline): Promise<boolean> {
+  const endOf = (partition: number): Promise<bigint> =>
+    retryRequest(cluster.runtime, readingOf({ topic }), deadline, () =>
+      listOffset(cluster, { topic, partition }, 'latest', deadline),
+    )
+  const ends = await Promise.all(Array.from({ length: count }, (_, partition) => endOf(partition)))
+  return ends.every((end) => end === 0n)
+}

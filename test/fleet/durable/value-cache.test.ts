@@ -1,0 +1,61 @@
+/** The cache of stored values against a map that keeps everything. */
+import { expect, test } from 'vitest'
+import { PartitionValues, ValueBudget } from '../../../src/fleet/durable/value-cache.js'
+import { seededRandom } from '../../../src/testing/seeded-random.js'
+import type { SettledRecord } from '../../../src/topics/read/markers.js'
+
+const key = Buffer.from('key')
+
+function recordAt(offset: number, bytes: number): SettledRecord {
+  const headers = offset % 3 === 0 ? [] : [['mandate-ids', Buffer.from(`ids ${offset}`)] as const]
+  const times = { appendTime: BigInt(1e12 + offset), markerTime: BigInt(1e12 + offset + (offset % 7) - 1) }
+  return { value: Buffer.alloc(bytes, `${offset} `), headers, ...times } as SettledRecord
+}
+
+/** Replaces the records of random keys in three partitions. Returns the part of the newest records that is cached. */
+function churn(seed: number, budget: ValueBudget, keys: number, size: (draw: number) => number): number {
+  const random = seededRandom(seed)
+  const partitions = [0, 1, 2].map(() => new PartitionValues(budget))
+  const newest = new Map<number, { offset: number; record: SettledRecord; values: PartitionValues }>()
+  let mostBytes = 0
+  for (let offset = 0; offset < 30_000; offset++) {
+    const number = Math.floor(random() * keys)
+    const values = partitions[number % 3] as PartitionValues
+    const replaced = newest.get(number)?.offset
+    if (replaced !== undefined) values.release(replaced)
+    if (replaced !== undefined && values.get(replaced, key) !== undefined)
+      throw new Error(`${replaced} was not released`)
+    const record = recordAt(offset, size(random()))
+    values.add(offset, record)
+    newest.set(number, { offset, record, values })
+    mostBytes = Math.max(mostBytes, budget.bytes)
+  }
+  expect(mostBytes).toBeLessThanOrEqual(budget.limit)
+  const hits = [...newest.values()].filter(({ offset, record, values }) => {
+    const found = values.get(offset, key)
+    if (found === undefined) return false
+    const shown = ({ value, headers }: Pick<SettledRecord, 'value' | 'headers'>): string => `${value} ${headers}`
+    expect([shown(found), found.timestamp, found.markerTimestamp]).toEqual([
+      shown(record),
+      Number(record.appendTime),
+      Number(record.markerTime),
+    ])
+    return true
+  })
+  for (const values of partitions) values.clear()
+  expect([budget.bytes, budget.pages.size]).toEqual([0, 0])
+  return hits.length / newest.size
+}
+
+test.each([1, 2, 3])('gives each record as it was added, or not at all, within its budget (seed %i)', (seed) => {
+  const cached = churn(seed, new ValueBudget(1_000_000), 2_000, (draw) => Math.floor(draw ** 20 * 20_000))
+  expect(cached).toBeGreaterThan(0.2)
+})
+
+test('keeps all values if they take half of the budget, however often they are replaced', () => {
+  expect(churn(1, new ValueBudget(1_500_000), 3_000, () => 200)).toBe(1)
+})
+
+test('keeps nothing if the budget is below a page', () => {
+  expect(churn(1, new ValueBudget(1_000), 100, () => 10)).toBe(0)
+})
