@@ -139,7 +139,7 @@ export abstract class Entities<State> {
     entity: EntityName,
     reason: OpenRefusal,
     owner?: { readonly member: MemberId; readonly address: string | undefined },
-    why = words[reason],
+    why: string = words[reason],
   ): CoordinationError {
     const { fleet } = this.options.membership
     const who =
