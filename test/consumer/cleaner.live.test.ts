@@ -52,7 +52,7 @@ async function openView(services: Services, view: OwnView, topic: string, logs: 
     identity,
     channel,
     longestSilenceMs: segmentMs,
-    needs: view === ownViews.state ? 'keys' : undefined,
+    needs: view === ownViews.state ? ('keys' as const) : undefined,
   }
   const follower = new Follower(services.cluster, options)
   const inPartition = view.open(services, follower)

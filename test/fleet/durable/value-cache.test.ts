@@ -9,7 +9,7 @@ const key = Buffer.from('key')
 function recordAt(offset: number, bytes: number): SettledRecord {
   const headers = offset % 3 === 0 ? [] : [['mandate-ids', Buffer.from(`ids ${offset}`)] as const]
   const times = { appendTime: BigInt(1e12 + offset), markerTime: BigInt(1e12 + offset + (offset % 7) - 1) }
-  return { value: Buffer.alloc(bytes, `${offset} `), headers, ...times } as SettledRecord
+  return { value: Buffer.alloc(bytes, `${offset} `), headers, ...times } as unknown as SettledRecord
 }
 
 /** Replaces the records of random keys in three partitions. Returns the part of the newest records that is cached. */

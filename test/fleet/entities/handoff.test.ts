@@ -1,6 +1,7 @@
 /** Entities that go from one member to another, on the cluster in memory. */
 import { describe, expect, test } from 'vitest'
 import { internalsOf } from '../../../src/client/internals.js'
+import type { ClaimedEntities } from '../../../src/fleet/entities/claimed-entities.js'
 import { logSourceOf } from '../../../src/fleet/log/log-source.js'
 import { fleetSettingsOf } from '../../../src/fleet/options.js'
 import { Participation } from '../../../src/fleet/participation.js'
@@ -179,7 +180,8 @@ describe('a handoff to a named member', () => {
     })
     const internals = internalsOf(client)
     const participation = new Participation(internals, settings, logSourceOf(internals.services, fleet))
-    const { entities, member } = await clock.settle(participation.enter(undefined, true))
+    const { member, ...parts } = await clock.settle(participation.enter(undefined, true))
+    const entities = parts.entities as ClaimedEntities<undefined>
     const handle = await clock.settle(entities.open(acme, {}))
     const handOff = (to: string, graceMs = 0): Promise<void> =>
       entities.handOff([{ entity: acme, to: () => parseMemberId(to) }], { reason: 'load', graceMs })
