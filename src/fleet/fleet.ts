@@ -290,6 +290,8 @@ export class Fleet<State = undefined, Stored = never> implements AsyncDisposable
    * request is written. With `force`, the entity moves after 5 s even if `start` or `finish` hangs or fails. To move a
    * shard, you must set `force` and omit `to`.
    *
+   * With `placement: 'partition'` it moves the entity's partition, with all other entities in it.
+   *
    * @throws `CONFIG` if the entity has no owner, or the target member accepts no entities; what `describe` throws.
    */
   async move(

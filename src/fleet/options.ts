@@ -44,6 +44,8 @@ export interface FleetOptions<State, Stored = never> {
    * Called when this process becomes the owner of an entity. The value that it returns is the entity's `state`. `last`
    * says how the previous term ended; it is undefined for a new entity and for one that was released without a note.
    *
+   * With `placement: 'partition'` it is called at the first `open` after a move or the idle time, and gets no `last`.
+   *
    * Write `start` before `finish`, or TypeScript does not know the type of the state.
    */
   readonly start?:
@@ -53,12 +55,18 @@ export interface FleetOptions<State, Stored = never> {
    * Called before an entity moves or goes idle, to save what is only in memory. It may `send`. It may return a note of
    * at most 512 bytes for the next owner. If it throws, it is called again after a back-off. Nobody serves the entity
    * until it has succeeded.
+   *
+   * With `placement: 'partition'` the note is dropped, and a partition that moves waits for `finish` only a few seconds.
+   * It may then end its entities without `finish`, so store what must last with `update`.
    */
   readonly finish?:
     | ((entity: WithUpdate<OwnedEntity<State>, Stored>) => string | void | Promise<string | undefined> | Promise<void>)
     | undefined
   /**
    * An entity stays here for this time, in ms, after its last handle was closed. Default 30000; `Infinity` keeps it.
+   *
+   * With `placement: 'partition'` the entity then only ends in memory, and its owner stays the same. Without `start` and
+   * `finish` it may end sooner, if more than 10000 entities are idle.
    */
   readonly idleMs?: number | undefined
   /**
@@ -78,7 +86,12 @@ export interface FleetOptions<State, Stored = never> {
    * second move. Default none.
    */
   readonly version?: string | undefined
-  /** How the owner of an entity is chosen. Use one value in all processes. Default `load`. */
+  /**
+   * How the owner of an entity is chosen. Use one value in all processes. Default `load`.
+   *
+   * `partition` needs `durable`, and suits many entities that are mostly idle. A durable fleet cannot change to it or
+   * from it once its state topic is in use: `join` then rejects with `TOPIC`.
+   */
   readonly placement?: Placement | undefined
   /**
    * Returns how busy this process is by a measure of your own, such as memory use, from 0 to 1. It is called every 5 s.

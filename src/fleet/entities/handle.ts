@@ -14,6 +14,9 @@ import type { UpdateCaller } from '../durable/update.js'
  *
  * `signal` aborts when your code must stop using the entity. After a planned stop, such as a handoff, `send` still
  * works until the handle is closed or its grace period ends. If the member has lost its lease, `send` rejects at once.
+ *
+ * With `placement: 'partition'`, `term` is that of the entity's partition. It rises with each new owner, but stays the
+ * same when the entity goes idle or is forgotten, and starts again.
  */
 export interface Ownership extends Pick<Leadership, 'term' | 'signal' | 'send' | 'renew' | 'remainingMs'> {
   /** The name of the entity. */

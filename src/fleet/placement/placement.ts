@@ -13,7 +13,7 @@ import { hashOf, rendezvousScore } from './rendezvous.js'
 import { isAtCeiling } from './saturation.js'
 
 /**
- * How the owner is chosen for an entity that has none:
+ * How the owner of an entity is chosen. The first three apply whenever an entity has none:
  * - `load`: a weighted hash of the entity's name ranks the members. The first is chosen, unless the second sends
  *   clearly fewer bytes per second.
  * - `count`: the member with the fewest entities for its weight, or the member that was asked if it is close to that.
