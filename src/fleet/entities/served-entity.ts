@@ -163,9 +163,13 @@ export class ServedEntity<State> implements HandleTools {
     return isUnused && this.#partition?.isBare === true && this.#updates?.isAtRest !== false
   }
 
-  /** Whether the next term would begin without `start`, and with the load of a single record. */
+  /**
+   * Whether the next term would begin without `start`, and with the load of a single record. A function that was given up
+   * may still run, and those of the next term would overlap it.
+   */
   get isCheapToRestart(): boolean {
-    return this.#partition?.isBare === true && this.#updates?.hasIdRecords !== true
+    const updates = this.#updates
+    return this.#partition?.isBare === true && updates?.hasIdRecords !== true && updates?.isAtRest !== false
   }
 
   get phase(): Phase {

@@ -166,6 +166,30 @@ test('start gets no last, and a note is dropped with one warning', async () => {
   expect(a.warnings).toEqual([expect.stringContaining('is dropped')])
 })
 
+test('a function that was given up is not overlapped, however many entities go idle meanwhile', async () => {
+  const a = await member('a')
+  const [began, late, cancel] = [deferred<void>(), deferred<void>(), new AbortController()]
+  const entity = await clock.settle(a.fleet.open('acme'))
+  const slow = (): Promise<void> => {
+    began.resolve()
+    return late.promise
+  }
+  const first = entity.update(slow, { signal: cancel.signal })
+  await clock.settle(began.promise)
+  cancel.abort()
+  await failure(first)
+  await entity.close()
+  await clock.advance(1_000)
+  for (let index = 0; index <= 10_000; index++) await (await a.fleet.open(`other-${index}`)).close()
+  const answers: number[] = []
+  const repeat = add(a, 'acme', 1).then((balance) => answers.push(balance))
+  await clock.advance(1_000)
+  expect(answers).toEqual([])
+  late.resolve()
+  await clock.settle(repeat)
+  expect(answers).toEqual([101])
+})
+
 test('forget deletes the state of an idle entity and of an open one', async () => {
   const a = await member('a', { fleet: { idleMs: 10 } })
   await clock.settle(Promise.all([add(a, 'idle', 1), add(a, 'open', 1)]))
