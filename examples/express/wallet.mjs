@@ -10,7 +10,8 @@ import { Fleet } from 'mandate/fleet'
 const { KAFKA_BROKERS, POD_NAME, POD_IP = '127.0.0.1', PORT = 3000 } = process.env
 const client = new CoordinationClient({ kafka: { brokers: KAFKA_BROKERS }, memberId: POD_NAME })
 const durable = { initial: () => ({ balance: 100 }) }
-const accounts = new Fleet({ client, name: 'accounts', address: `http://${POD_IP}:${PORT}`, durable })
+const address = `http://${POD_IP}:${PORT}`
+const accounts = new Fleet({ client, name: 'accounts', address, placement: 'partition', durable })
 const refusal = (status, message) => Object.assign(new Error(message), { status })
 
 const app = express().use(express.json())

@@ -20,6 +20,7 @@ export class Accounts implements BeforeApplicationShutdown, OnApplicationShutdow
     client: this.client,
     name: 'accounts',
     address: `http://${host}:${port}`,
+    placement: 'partition',
     durable: { initial: () => ({ balance: 100 }) },
   })
 

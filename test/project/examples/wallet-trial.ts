@@ -5,6 +5,8 @@ import { connect } from 'node:net'
 import { text } from 'node:stream/consumers'
 import { setTimeout as delay } from 'node:timers/promises'
 import { expect, onTestFinished } from 'vitest'
+import { Fleet } from '../../../src/fleet/index.js'
+import { CoordinationClient } from '../../../src/index.js'
 import { MemoryCluster, startDevBroker } from '../../../src/testing/index.js'
 import { eventually } from '../../support/eventually.js'
 import { freePorts } from '../../support/free-ports.js'
@@ -80,6 +82,19 @@ async function startPod(path: string, brokers: readonly string[], name: string, 
   return { host, port, program }
 }
 
+/** The first pod takes all partitions. Both must own some, or the stop of one would hand nothing over. */
+async function untilShared(brokers: readonly string[]): Promise<void> {
+  await using client = new CoordinationClient({ kafka: { brokers: brokers.join() } })
+  const fleet = new Fleet({ client, name: 'accounts' })
+  await eventually(async () => {
+    const { entities } = await fleet.entities()
+    const ownedBy = (pod: string): number =>
+      entities.filter(({ entity, owner }) => entity.startsWith('/@state/') && owner === pod).length
+    expect(entities).not.toEqual([])
+    expect([ownedBy('a'), ownedBy('b')]).toEqual([entities.length / 2, entities.length / 2])
+  })
+}
+
 /** The bound is below the pods' `keepAliveTimeout`, at which an idle connection ends by itself. */
 async function expectExit({ program }: Pod): Promise<void> {
   const late = delay(60_000, 'still running', { ref: false })
@@ -147,6 +162,7 @@ export async function tryWallet(path: string): Promise<string> {
     startPod(path, broker.bootstrap, 'a', 3_600_000),
     startPod(path, broker.bootstrap, 'b', 100),
   ])
+  await untilShared(broker.bootstrap)
 
   const first = { id: 'first', account: 'ann', amount: 70 }
   const answered = { status: 200, body: '{"balance":30}' }
