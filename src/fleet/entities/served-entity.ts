@@ -350,9 +350,9 @@ export class ServedEntity<State> implements HandleTools {
     else this.#ownership?.askToStop(this.#lost ?? ending.why)
   }
 
-  /** Lets a term that nobody has opened end after the idle time. */
+  /** Lets a term that nobody uses end after the idle time. */
   beIdle(): void {
-    this.#keeper.unused(this)
+    if (!this.isInUse && (this.#phase === 'dormant' || this.#phase === 'serving')) this.#keeper.unused(this)
   }
 
   /** If the term is ending, ends the handles that callers have not closed yet, so that `finish` can run. */

@@ -41,7 +41,7 @@ export class PartitionedEntities<State> extends Entities<State> {
       // Only the owner of a partition writes to it, so no entity counts as vacant.
       mayBeVacant: false,
       owns: (entity) => partitions.open(this.#partitionOf(entity)) !== undefined,
-      deleteOwn: (entity) => this.#idleTermOf(entity)?.deleteExpiredIds(),
+      deleteOwn: (entity) => this.#deleteExpiredIds(entity),
     })
   }
 
@@ -113,11 +113,15 @@ export class PartitionedEntities<State> extends Entities<State> {
     await wait.ended
   }
 
-  #idleTermOf(entity: EntityName): ServedEntity<State> | undefined {
+  async #deleteExpiredIds(entity: EntityName): Promise<void> {
     const known = this.served.get(entity)
     const served = known ?? this.partitions.open(this.#partitionOf(entity))?.add(entity)
-    if (known === undefined) served?.beIdle()
-    return served
+    try {
+      await served?.deleteExpiredIds()
+    } finally {
+      // With a short `idleMs`, a term that was idle from the start would end during its load.
+      if (known === undefined) served?.beIdle()
+    }
   }
 
   #partitionOf(entity: EntityName): number {

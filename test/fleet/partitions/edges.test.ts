@@ -1,0 +1,22 @@
+/** Rare courses of events in a fleet that is owned by partition. */
+import { expect, test } from 'vitest'
+import { clock, cluster, useCluster, withOrders } from '../../support/memory.js'
+import { stored } from '../durable/wallets.js'
+import { add, member } from './pods.js'
+
+useCluster({ ...withOrders, brokers: 3 })
+
+test.each([
+  ['without start', {}],
+  ['with start', { start: () => undefined }],
+])('expired ids are deleted although their load takes longer than idleMs, %s', async (_, hooks) => {
+  const a = await member('a', { idMs: 2_000, cacheBytes: 0, fleet: { idleMs: 0, ...hooks } })
+  for (let index = 0; index < 20; index++) await clock.settle(add(a, 'acme', 1, `${index}`.padEnd(100, 'x')))
+  expect((await stored()).size).toBeGreaterThan(3)
+  cluster.rule(
+    { times: Number.POSITIVE_INFINITY, when: ({ request }) => request.api === 'Fetch' && request.maxWaitMs === 0 },
+    { do: 'delay', ms: 5 },
+  )
+  await clock.advance(10_000)
+  expect([...(await stored()).keys()]).toEqual(['/placement', 'acme'])
+})
