@@ -19,7 +19,7 @@ export class PartitionedEntities<State> extends Entities<State> {
   readonly partitions: Partitions<State>
   /** Releases the rows that a member of 0.3.0 hands to this one. It claims entities if it is not durable. */
   readonly #strays: ServedEntities<void>
-  readonly #unlisten: () => void
+  readonly #unlisten: readonly (() => void)[]
   #isLeaving = false
 
   constructor(options: PartitionedOptions<State>) {
@@ -36,7 +36,11 @@ export class PartitionedEntities<State> extends Entities<State> {
       idleMs: 0,
       includes: (name) => !isShard(name),
     })
-    this.#unlisten = membership.log.listen({ changed: () => partitions.changes.notify(), ended: () => undefined })
+    const notify = (): void => partitions.changes.notify()
+    this.#unlisten = [
+      membership.log.listen({ changed: notify, ended: () => undefined }),
+      membership.listen({ running: () => undefined, lost: notify }),
+    ]
     this.sweepIds({
       // Only the owner of a partition writes to it, so no entity counts as vacant.
       mayBeVacant: false,
@@ -70,7 +74,7 @@ export class PartitionedEntities<State> extends Entities<State> {
   override close(): void {
     super.close()
     this.#strays.close()
-    this.#unlisten()
+    for (const unlisten of this.#unlisten) unlisten()
     this.partitions.changes.notify()
   }
 

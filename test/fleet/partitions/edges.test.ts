@@ -1,8 +1,8 @@
 /** Rare courses of events in a fleet that is owned by partition. */
 import { expect, test } from 'vitest'
-import { clock, cluster, useCluster, withOrders } from '../../support/memory.js'
+import { clock, cluster, failure, until, useCluster, withOrders } from '../../support/memory.js'
 import { stored } from '../durable/wallets.js'
-import { add, member } from './pods.js'
+import { add, member, namesIn } from './pods.js'
 
 useCluster({ ...withOrders, brokers: 3 })
 
@@ -19,4 +19,20 @@ test.each([
   )
   await clock.advance(10_000)
   expect([...(await stored()).keys()]).toEqual(['/placement', 'acme'])
+})
+
+test('an open that waits for the last partition to move rejects when the lease expires', async () => {
+  const a = await member('a')
+  const [held = '', other = ''] = namesIn(3, 2)
+  const entity = await clock.settle(a.fleet.open(held))
+  void a.fleet.drain('a').catch(() => undefined)
+  await until(() => entity.signal.aborted)
+  cluster.rule({ times: Number.POSITIVE_INFINITY, when: () => true }, { do: 'drop' })
+  const opening = a.fleet.open(other, { signal: new AbortController().signal })
+  let hasSettled = false
+  void Promise.allSettled([opening]).then(() => {
+    hasSettled = true
+  })
+  await until(() => hasSettled, 30_000)
+  expect(await failure(opening)).toMatchObject({ code: 'NOT_OWNER', reason: 'expired' })
 })
