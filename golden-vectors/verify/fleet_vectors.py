@@ -145,6 +145,14 @@ def shard_sets_field(cursor, field):
     return sets
 
 
+def ready_partitions_field(cursor, field):
+    cursor.int16(field)
+    partitions = []
+    while cursor.at < len(cursor.data):
+        partitions.append(cursor.at_least(partitions[-1] + 1 if partitions else 0, cursor.int16, field))
+    return partitions
+
+
 MEMBER_TAGS = [
     ("address", text_field),
     ("location", text_field),
@@ -156,6 +164,8 @@ MEMBER_TAGS = [
     ("saturated", flag_field),
     ("shard_sets", shard_sets_field),
     ("blocked", text_field),
+    ("tags", None),
+    ("ready_partitions", ready_partitions_field),
 ]
 ENTITY_TAGS = [
     ("last_member", name_field),
@@ -212,6 +222,8 @@ def encode_member(fields):
         *(b"" if fields[flag] else None for flag in ("joined", "draining", "saturated")),
         sets or None,
         text_bytes(fields.get("blocked")),
+        None,
+        b"".join(struct.pack(">h", each) for each in fields.get("ready_partitions", ())) or None,
     )
 
 

@@ -61,7 +61,7 @@ export interface MemberRow {
   readonly shardSets: ReadonlyMap<string, number>
   /** Why the member's drain does not go on. */
   readonly blocked?: string | undefined
-  /** The partitions of the state topic that the member has read ahead, and is ready to take. In rising order. */
+  /** The partitions of the state topic that the member has read ahead, and is ready to take. */
   readonly readyPartitions?: readonly number[] | undefined
 }
 
@@ -175,9 +175,10 @@ function shardSetsField(sets: ReadonlyMap<string, number>): Uint8Array {
   return writer.bytes
 }
 
-/** `partition i16` for each. */
-function readyPartitionsField(partitions: readonly number[]): Uint8Array | undefined {
-  if (partitions.length === 0) return undefined
+/** `partition i16` for each, rising. With any other order nobody could read the row. */
+function readyPartitionsField(given: readonly number[]): Uint8Array | undefined {
+  if (given.length === 0) return undefined
+  const partitions = [...new Set(given)].sort((a, b) => a - b)
   const writer = byteWriter(2 * checkedInteger('readyPartitions', partitions.length, 1, Math.floor(maxInt16 / 2)))
   for (const partition of partitions) writeInt16(writer, checkedInteger('readyPartitions', partition, 0, maxInt16))
   return writer.bytes

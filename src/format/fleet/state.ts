@@ -1,5 +1,5 @@
 /**
- * The state topic of a durable fleet. `golden-vectors/state.md` describes it.
+ * The state topic of a durable fleet. `golden-vectors/state.md` and `partitions.md` describe it.
  *
  * An entity's record has the entity's name as its key, and the bytes of the fleet's codec as its value. The keys of all
  * other records begin with a slash, which no entity's name does. Their values are JSON.
@@ -17,7 +17,7 @@ export const idsHeader = 'mandate-ids'
 export const partitionsKey = '/partitions'
 /** The key, in partition 0, that marks a topic as owned by partition. It outlasts an overwritten `partitionsKey`. */
 export const placementKey = '/placement'
-/** The value of `placementKey`. */
+/** The value of `placementKey`. Readers only ask whether the key has a value. */
 export const placementValue: string = `{"version":${formatVersion},"placement":"partition"}`
 
 /** What a state topic stores about itself. */
@@ -26,6 +26,10 @@ export interface StateLayout {
   readonly partitions: number
   /** Whether members own whole partitions. Otherwise each entity is claimed by itself. */
   readonly isByPartition: boolean
+}
+
+export function wayOf({ isByPartition }: StateLayout): 'entity' | 'partition' {
+  return isByPartition ? 'partition' : 'entity'
 }
 
 /** A durable member of 0.3.0 cannot read this version, so it refuses a topic that is owned by partition. */

@@ -1,6 +1,7 @@
 /** The second implementation of the fleet's format against the published vectors, and against vectors that somebody changed. */
 
 import { spawnSync } from 'node:child_process'
+import { readFileSync } from 'node:fs'
 import { describe, expect, test } from 'vitest'
 import { projectPath } from '../../support/project-root.js'
 import { fleetVectors } from './fleet.js'
@@ -40,5 +41,12 @@ describe.skipIf(missing !== undefined)(missing === undefined ? 'the verifier' : 
     const { stdout, stderr } = spawnSync('python3', ['-B', script, 'generate'], { encoding: 'utf8' })
     expect(stderr).toBe('')
     expect(stdout).toBe(fleetVectors)
+  })
+
+  test('makes the published vectors of ownership by partition', () => {
+    const script = projectPath('golden-vectors', 'verify', 'partition_vectors.py')
+    const { stdout, stderr } = spawnSync('python3', ['-B', script], { encoding: 'utf8' })
+    expect(stderr).toBe('')
+    expect(stdout).toBe(readFileSync(projectPath('golden-vectors', 'partitions-v0', 'vectors.json'), 'utf8'))
   })
 })

@@ -32,6 +32,9 @@ const notes: readonly { thing: string; hex: string }[] = JSON.parse(published('n
 const positions: Record<'keys' | 'values', { hex: string }[]> = JSON.parse(published('positions-v0/vectors.json'))
 const state: Record<string, { text: string }[]> = JSON.parse(published('state-v0/vectors.json'))
 const stateVectors = (list: string): readonly Buffer[] => state[list]?.map(({ text }) => Buffer.from(text)) ?? []
+const byPartition: { members: { hex: string }[]; layouts: { text: string }[] } = JSON.parse(
+  published('partitions-v0/vectors.json'),
+)
 const durable = durableSettingsOf({ initial: () => ({}) })
 
 /** A line has its bytes in the column before the checksum. */
@@ -62,7 +65,10 @@ export const decoders: readonly Decoder[] = [
   format(decodeLease, vectors('leases/')),
   format(decodeFleetKey, vectors('fleet-keys/')),
   format(decodeKeyForOrders, vectors('fleet-keys/')),
-  { ...format(decodeMemberRow, vectors('members/')), shapes: { 'unknown tags': memberWithUnknownTags } },
+  {
+    ...format(decodeMemberRow, [...vectors('members/'), ...byPartition.members.map(bytesOf)]),
+    shapes: { 'unknown tags': memberWithUnknownTags },
+  },
   format(decodeEntityRow, vectors('entities/')),
   format(decodeLoadRow, vectors('loads/')),
   format(decodeRequestRow, vectors('requests/')),
@@ -75,7 +81,10 @@ export const decoders: readonly Decoder[] = [
   format(decodeRunRow, noteVectors('run')),
   format(decodePositionKey, positions.keys.map(bytesOf)),
   format(decodePositionRow, positions.values.map(bytesOf)),
-  format(decodeLayout, stateVectors('partitions')),
+  format(
+    decodeLayout,
+    byPartition.layouts.map(({ text }) => Buffer.from(text)),
+  ),
   {
     name: 'key of ids',
     samples: [Buffer.from('/ids/12/größe')],
