@@ -11,6 +11,7 @@ import {
   type FlagTable,
   type FlagWithDefault,
   given,
+  oneOf,
   startOfReading,
   text,
   texts,
@@ -92,6 +93,10 @@ const initFlags: FlagTable<InitFlags> = {
   notes: given('make the notes topic too'),
   durable: texts('<fleet>', 'make the state topic of this durable fleet too, and the fleet topic; may be repeated'),
   statePartitions: wholeNumber('<count>', 'partitions to make state topics with (default: 16)'),
+  placement: oneOf(
+    ['partition'],
+    'those fleets are owned by partition (default: a new state topic is owned by entity)',
+  ),
   minOffset: text('<term>', 'lengthen the partitions until every later term is above this one'),
   ...clusterFlags,
   output,

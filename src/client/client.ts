@@ -397,14 +397,16 @@ export class CoordinationClient implements AsyncDisposable {
       notes: withNotes = false,
       durable = [],
       statePartitions,
+      placement,
       aboveTerm,
       onProgress,
       ...ask
     } = options
     const withFleet = fleet || durable.length > 0
+    const layout = { partitions: statePartitions, isByPartition: placement === undefined ? undefined : true }
     const padding = aboveTerm === undefined ? undefined : { aboveTerm, onProgress }
     return await this.#ask(ask, 'prepareTopic()', (deadline) =>
-      prepareCoordinationTopic(this.#services, { withFleet, withNotes, durable, statePartitions, padding }, deadline),
+      prepareCoordinationTopic(this.#services, { withFleet, withNotes, durable, layout, padding }, deadline),
     )
   }
 

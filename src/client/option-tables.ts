@@ -79,6 +79,7 @@ export const checkOptionsOf: OptionChecks<ClientCalls> = {
       (value) => Array.isArray(value) && value.every((name) => typeof name === 'string'),
     ),
     statePartitions: wholeNumber(1, 10_000),
+    placement: oneOf('partition'),
     aboveTerm: rule('a term, such as 4711n', (value) => typeof value === 'bigint' && value >= 0n),
     onProgress: ofType('function', 'a function that takes how far it is'),
   }),

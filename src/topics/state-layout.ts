@@ -13,6 +13,7 @@ import {
   placementKey,
   placementValue,
   type StateLayout,
+  wayOf,
 } from '../format/fleet/state.js'
 import { fetchAt, listOffset, readingOf } from '../kafka/requests/at-leader.js'
 import type { Cluster } from '../kafka/requests/cluster.js'
@@ -29,6 +30,11 @@ const keyOfPlacement = utf8(placementKey)
 interface FoundTopic {
   readonly topic: string
   readonly partitionCount: number
+}
+
+interface LayoutRecord {
+  readonly key: Uint8Array
+  readonly value: Uint8Array | null
 }
 
 /** What a caller expects of a topic. It accepts any value for a field that is undefined. */
@@ -52,16 +58,19 @@ export async function ensureLayout(
   let stored = await storedLayout(cluster, topic, deadline)
   if (stored === undefined && (await isEmpty(cluster, topic, partitionCount, deadline))) {
     const own = { partitions: partitionCount, isByPartition: wanted.isByPartition ?? false }
-    await store(cluster, topic, own, false, deadline)
+    await store(cluster, topic, recordsOf(own), deadline)
     stored = await storedLayout(cluster, topic, deadline)
     // Of two processes that found the topic empty, the first one counts. But compaction would keep the second's records.
-    if (stored?.isByPartition === !own.isByPartition) await store(cluster, topic, stored, true, deadline)
+    if (stored?.isByPartition === !own.isByPartition) await store(cluster, topic, recordsOf(stored, true), deadline)
   }
   // Another process may have stored the count, and then state, since the first look.
   stored ??= await storedLayout(cluster, topic, deadline)
   if (stored === undefined) throw noCountError(topic)
   const { partitions, isByPartition } = stored
-  if (wanted.isByPartition === !isByPartition) throw otherPlacementError(topic, isByPartition)
+  if (wanted.isByPartition === !isByPartition) {
+    const isUnused = await isEmpty(cluster, topic, partitionCount, deadline, recordsOf(stored).length)
+    throw otherPlacementError(topic, stored, isUnused)
+  }
   if (partitions === partitionCount || (partitions === wanted.partitions && partitions < partitionCount)) return stored
   throw otherCountError(topic, partitionCount, partitions)
 }
@@ -102,25 +111,26 @@ export function checkNewestLayout(
 }
 
 /** `placementKey` comes first, so that a reader has seen it when it finds `partitionsKey`. */
-async function store(
-  cluster: Cluster,
-  topic: string,
-  layout: StateLayout,
-  isRepair: boolean,
-  deadline: Deadline,
-): Promise<void> {
-  const timestamp = wallNow(cluster.runtime)
+function recordsOf(layout: StateLayout, isRepair = false): readonly LayoutRecord[] {
   const placement = { key: keyOfPlacement, value: layout.isByPartition ? utf8(placementValue) : null }
   const count = { key: keyOfPartitions, value: utf8(encodeLayout(layout)) }
-  const all = layout.isByPartition || isRepair ? [placement, count] : [count]
+  return layout.isByPartition || isRepair ? [placement, count] : [count]
+}
+
+async function store(cluster: Cluster, topic: string, all: readonly LayoutRecord[], deadline: Deadline): Promise<void> {
+  const timestamp = wallNow(cluster.runtime)
   const records = all.map((record) => ({ ...record, headers: [], timestamp }))
   await appendPlain(cluster, 'its partition count', [{ topic, partition: 0, records }], deadline)
 }
 
-function otherPlacementError(topic: string, isByPartition: boolean): Error {
-  const [found, wanted] = isByPartition ? ['partition', 'entity'] : ['entity', 'partition']
-  const remedy = isByPartition ? "set placement: 'partition'" : "remove placement: 'partition'"
-  const message = `The state in topic '${topic}' is owned by ${found}, and that cannot change; ${remedy}, or copy the state to a new fleet as in docs/guides/durable.md#change-the-way-of-owning`
+/** It advises a deletion only for a topic that has never held state. */
+function otherPlacementError(topic: string, stored: StateLayout, isUnused: boolean): Error {
+  const found = wayOf(stored)
+  const [wanted, change, flag] = stored.isByPartition ? ['entity', 'set', 'without'] : ['partition', 'remove', 'with']
+  const wayOut = isUnused
+    ? `as it holds no state yet, stop its members, delete it, and let a member make it again, or \`mandate init\` ${flag} --placement partition`
+    : 'copy the state to a new fleet as in docs/guides/durable.md#change-the-way-of-owning'
+  const message = `The state in topic '${topic}' is owned by ${found}, and that cannot change; ${change} placement: 'partition', or ${wayOut}`
   return coordinationError('TOPIC', message, { topic, setting: 'placement', found, wanted })
 }
 
@@ -186,11 +196,18 @@ function layoutIn(value: Uint8Array): StateLayout | undefined {
   }
 }
 
-async function isEmpty(cluster: Cluster, topic: string, count: number, deadline: Deadline): Promise<boolean> {
+/** Whether nothing was ever written to the topic, apart from the first `apartFrom` records of partition 0. */
+async function isEmpty(
+  cluster: Cluster,
+  topic: string,
+  count: number,
+  deadline: Deadline,
+  apartFrom = 0,
+): Promise<boolean> {
   const endOf = (partition: number): Promise<bigint> =>
     retryRequest(cluster.runtime, readingOf({ topic }), deadline, () =>
       listOffset(cluster, { topic, partition }, 'latest', deadline),
     )
   const ends = await Promise.all(Array.from({ length: count }, (_, partition) => endOf(partition)))
-  return ends.every((end) => end === 0n)
+  return ends.every((end, partition) => end <= (partition === 0 ? apartFrom : 0))
 }

@@ -17,6 +17,7 @@ export type VerifyCode =
   | 'topic-replication'
   | 'partition-unavailable'
   | 'partition-count'
+  | 'placement'
   | 'permission-missing'
   | 'write-held-widely'
   | 'clock'
@@ -70,6 +71,8 @@ export interface VerifyFinding {
   readonly command?: string
   /** Only with the code `topic-size`. */
   readonly size?: VerifySize
+  /** Only with the code `topic-size`, for a state topic that has stored its way of owning. */
+  readonly ownedBy?: 'entity' | 'partition'
 }
 
 /** A finding whose `why` follows from the code, unless it has one of its own. */
@@ -86,6 +89,7 @@ const whys: Readonly<Record<VerifyCode, string>> = {
   'topic-replication': 'its roles depend on too few brokers',
   'partition-unavailable': 'its roles cannot change hands, or not after one more loss',
   'partition-count': 'members look for a role on different partitions, and depose each other',
+  placement: 'the two ways of owning do not fence each other, so an entity could have two owners',
   'permission-missing': 'roles cannot be followed or led without it',
   'write-held-widely': 'whoever may write there can delay a role, or keep it from being led',
   clock: 'nothing is fenced by clocks, but what they show misleads and some waits grow',

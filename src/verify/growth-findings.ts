@@ -28,6 +28,7 @@ export interface GrowthFacts {
   readonly check: Pick<TopicCheck, 'name' | 'settings'>
   /** Empty if the topic may not be read. */
   readonly partitions: readonly PartitionSize[]
+  readonly ownedBy?: Judgement['ownedBy']
   /** The broker that the command names. */
   readonly broker: Node | undefined
 }
@@ -63,7 +64,7 @@ export function judgeGrowth(facts: GrowthFacts): readonly Judgement[] {
     ...slow,
     ...judgeSettings(facts, changes, slow.length > 0),
     ...(kind === 'coordination' ? judgeMarkerRun(partitions) : []),
-    ...(size === undefined ? [] : [figures(kind, size)]),
+    ...(size === undefined ? [] : [figures(facts, size)]),
   ].map((finding) => ({ ...finding, topic: check.name }))
 }
 
@@ -79,16 +80,19 @@ function sizeOf(partitions: readonly PartitionSize[]): VerifySize | undefined {
   }
 }
 
-function figures(kind: GrowthFacts['kind'], size: VerifySize): Judgement {
+function figures({ kind, ownedBy }: GrowthFacts, size: VerifySize): Judgement {
+  const ofState =
+    ownedBy === 'partition' ? 'partition 0 and those that it takes, so all if it is alone' : 'up to the whole topic'
   const { largestPartition: largest, accuracy } = size
   return {
     code: 'topic-size',
     severity: 'info',
     found: `${sizeText(size, accuracy)}; the largest partition, ${largest.partition}, has ${sizeText(largest, accuracy)}`,
-    why: `a starting process reads ${kind === 'state' ? 'up to the whole topic' : 'each partition that it needs'}`,
+    why: `a starting process reads ${kind === 'state' ? ofState : 'each partition that it needs'}`,
     wanted: 'what is stored, and about 90 minutes of markers',
     remedy: `nothing, unless another finding names this topic; see ${manual}`,
     size,
+    ...(ownedBy !== undefined && { ownedBy }),
   }
 }
 
@@ -137,6 +141,7 @@ function judgeSlowStart(facts: GrowthFacts, changes: readonly SettingChange[]): 
   const whole = sizeOf(partitions)
   if (whole === undefined) return []
   const uncleanedMs = greatest(partitions, (one) => one.uncleanedMs)?.uncleanedMs ?? 0
+  // That holds by partition too, because the first member to start takes all partitions.
   const reads = kind === 'state' ? [{ ...whole, uncleanedMs, partition: undefined }] : partitions
   const isUncleaned = (read: (typeof reads)[number]): boolean =>
     read.bytes > tooManyBytes && read.uncleanedMs > longestUncleanedMs

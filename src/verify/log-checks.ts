@@ -12,7 +12,7 @@ import { type PartitionScan, scanPartition } from '../topics/read/scan.js'
 import { type BrokerFacts, settingOf } from './broker-findings.js'
 import { type Judgement, notChecked } from './finding.js'
 import { LogReading, type RoleLookup } from './log-findings.js'
-import { MemberAddresses } from './member-findings.js'
+import { MemberRows } from './member-findings.js'
 import { judgeRolePermissions } from './permission-findings.js'
 import { StampClashes } from './stamp-findings.js'
 
@@ -44,16 +44,16 @@ export async function fleetFindings(
 ): Promise<{ readonly findings: readonly Judgement[]; readonly scans: readonly PartitionScan[] }> {
   if (asked.kind !== 'answered' || !mayRead(asked.value)) return { findings: [], scans: [] }
   const { topic } = asked.value
-  const addresses = new MemberAddresses()
+  const members = new MemberRows()
   const clashes = new StampClashes(roles)
   const take = (_: number, records: readonly SettledRecord[]): void => {
-    addresses.take(records)
+    members.take(records)
     clashes.take(records)
   }
   const scans = await scanTopic(services, asked.value, brokers, take, deadline)
   // A part of a log names members that have left since.
   const reason = scans.find(({ problem }) => problem !== undefined)?.problem
-  if (reason === undefined) return { findings: [...addresses.findings(topic), ...clashes.findings()], scans }
+  if (reason === undefined) return { findings: [...members.findings(topic), ...clashes.findings()], scans }
   const what = 'the addresses of members and the names of entities'
   return { findings: [notChecked(what, { kind: 'unanswered', reason }, { topic })], scans }
 }

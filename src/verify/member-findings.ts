@@ -1,7 +1,8 @@
-/** Judges the addresses that members of fleets have published. Pure: `log-checks.ts` reads the topic. */
+/** Judges the rows of the members of fleets: their addresses, and their ways of owning. Pure: `log-checks.ts` reads the topic. */
 
 import { decodeFleetKey } from '../format/fleet/key.js'
-import { decodeMemberRow } from '../format/fleet/member.js'
+import { decodeMemberRow, type MemberRow } from '../format/fleet/member.js'
+import { partitionSet } from '../format/fleet/names.js'
 import { isTombstone } from '../format/tombstone.js'
 import type { SettledRecord } from '../topics/read/markers.js'
 import type { Judgement } from './finding.js'
@@ -10,9 +11,11 @@ import { takeReadableRows } from './readable-rows.js'
 /** Host names as `URL` normalises them. */
 const loopback = /^(127(\.\d+){3}|\[::1\]|\[::ffff:7f[\da-f]{2}:[\da-f]+\]|(.+\.)?localhost\.?)$/
 
-/** The addresses in the newest rows of members. */
-export class MemberAddresses {
-  readonly #fleets = new Map<string, Map<string, URL>>()
+type Members = ReadonlyMap<string, MemberRow>
+
+/** The newest rows of members. */
+export class MemberRows {
+  readonly #fleets = new Map<string, Map<string, MemberRow>>()
 
   /** All rows of a member are written under one transactional id, so they settle in the order of their offsets. */
   take(records: readonly SettledRecord[]): void {
@@ -21,12 +24,9 @@ export class MemberAddresses {
 
   findings(topic: string): readonly Judgement[] {
     return [...this.#fleets].flatMap(([fleet, members]) =>
-      flawsOf(members).map((flaw) => ({
-        code: 'member-address',
-        severity: 'warning',
-        found: `in the fleet '${fleet}', ${flaw}`,
-        wanted: 'an address of its own for each member, which the other machines reach',
-        remedy: "set the fleet's option `address` from the IP address of the pod or host",
+      [...judgeAddresses(members), ...judgeWays(members)].map((finding) => ({
+        ...finding,
+        found: `in the fleet '${fleet}', ${finding.found}`,
         topic,
       })),
     )
@@ -35,19 +35,31 @@ export class MemberAddresses {
   #take({ key: bytes, value }: SettledRecord): void {
     const key = decodeFleetKey(bytes ?? new Uint8Array(0))
     if (key.kind !== 'member') return
-    const members = this.#fleets.get(key.fleet) ?? new Map<string, URL>()
+    const members = this.#fleets.get(key.fleet) ?? new Map<string, MemberRow>()
     this.#fleets.set(key.fleet, members)
     members.delete(key.member)
     if (isTombstone(value)) return
-    const { address, isGone } = decodeMemberRow(value)
-    if (!isGone && address !== undefined && URL.canParse(address)) members.set(key.member, new URL(address))
+    const row = decodeMemberRow(value)
+    if (!row.isGone) members.set(key.member, row)
   }
 }
 
-function flawsOf(members: ReadonlyMap<string, URL>): readonly string[] {
+function judgeAddresses(members: Members): readonly Judgement[] {
+  return flawsOf(members).map((found) => ({
+    code: 'member-address',
+    severity: 'warning',
+    found,
+    wanted: 'an address of its own for each member, which the other machines reach',
+    remedy: "set the fleet's option `address` from the IP address of the pod or host",
+  }))
+}
+
+function flawsOf(members: Members): readonly string[] {
   const firstAt = new Map<string, string>()
   const flaws: string[] = []
-  for (const [member, { origin, pathname, hostname }] of members) {
+  for (const [member, { address: text = '' }] of members) {
+    if (!URL.canParse(text)) continue
+    const { origin, pathname, hostname } = new URL(text)
     const address = origin + pathname.replace(/\/$/, '')
     const first = firstAt.get(address)
     if (first === undefined) firstAt.set(address, member)
@@ -55,4 +67,19 @@ function flawsOf(members: ReadonlyMap<string, URL>): readonly string[] {
     if (loopback.test(hostname)) flaws.push(`'${member}' has the loopback address ${address}`)
   }
   return flaws
+}
+
+function judgeWays(members: Members): readonly Judgement[] {
+  const takesPartitions = ({ shardSets }: MemberRow): boolean => shardSets.has(partitionSet)
+  if (![...members.values()].some(takesPartitions)) return []
+  return [...members]
+    .filter(([, row]) => row.isJoined && !takesPartitions(row))
+    .map(([member]) => ({
+      code: 'placement',
+      severity: 'warning',
+      found: `'${member}' claims single entities, but the others own them by partition`,
+      why: 'it starts entities that the owners of their partitions serve too, and gateways of release 0.3.0 send it requests',
+      wanted: "placement: 'partition' and durable in every member that joins",
+      remedy: 'stop that member, or give it the release and the options of the others',
+    }))
 }

@@ -106,6 +106,21 @@ test.each([
   ['fleet state tenants acme', 8, '"tenants" is not durable'],
   ['fleet state accounts /partitions', 2, 'slash'],
   ['init --state-partitions 4', 2, 'needs --durable'],
+  ['init --placement partition', 2, 'needs --durable'],
 ])('%s ends with %i', async (typed, code, message) => {
   expect(await run(typed)).toMatchObject({ code, stderr: expect.stringContaining(message) })
+})
+
+test('init makes a topic that is owned by partition, and it and doctor say so', async () => {
+  expect(JSON.parse((await run('init --durable seats --placement partition')).stdout)).toMatchObject({
+    stateTopics: [{ fleet: 'seats', ownedBy: 'partition' }],
+  })
+  const { stdout } = await run('init --durable seats --durable accounts -o table')
+  expect(stdout).toMatch(/'seats'.*owned by partition.*'accounts'.*owned by entity/)
+  const refused = await run('init --durable accounts --placement partition')
+  expect(refused).toMatchObject({ code: 8, stderr: expect.stringContaining('is owned by entity') })
+  const checked = await run('doctor -o table')
+  expect(checked.stdout.match(/\S+ is owned by partition/g)).toEqual([
+    "'__coordination_fleet-seats' is owned by partition",
+  ])
 })

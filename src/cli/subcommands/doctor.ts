@@ -52,7 +52,11 @@ function reportText(findings: readonly VerifyFinding[]): string {
   })
   const columns = ['TOPIC', 'SIZE', 'MARKERS', 'LARGEST PARTITION', 'ITS MARKERS']
   const sizes = `A start reads single partitions, but up to all of a state topic:\n${tableText({ columns, rows })}`
-  return [...(problems.length === 0 ? ['No findings.'] : problems), ...(rows.length === 0 ? [] : [sizes])].join('\n\n')
+  const ways = findings
+    .filter(({ ownedBy }) => ownedBy === 'partition')
+    .map(({ topic, why }) => `'${topic}' is owned by partition: ${why}.`)
+  const parts = [...(problems.length === 0 ? ['No findings.'] : problems), ...(rows.length === 0 ? [] : [sizes])]
+  return [...parts, ...ways].join('\n\n')
 }
 
 function findingText({ severity, code, found, why, wanted, remedy, command, ...place }: VerifyFinding): string {

@@ -13,6 +13,7 @@ export interface InitFlags extends ClusterFlags {
   readonly notes?: boolean
   readonly durable?: readonly string[]
   readonly statePartitions?: number
+  readonly placement?: 'partition'
   readonly timeoutMs: number
 }
 
@@ -33,9 +34,10 @@ partition would be needed, lead under new role names instead: their terms begin 
 export async function init(flags: InitFlags): Promise<number> {
   const output = openOutput(flags.output, 'json')
   const aboveTerm = minOffsetOf(flags.minOffset)
-  const { partitions, replicationFactor, durable, statePartitions } = flags
+  const { partitions, replicationFactor, durable, statePartitions, placement } = flags
   if (statePartitions !== undefined && durable === undefined)
     throw usageError('--state-partitions needs --durable FLEET')
+  if (placement !== undefined && durable === undefined) throw usageError('--placement needs --durable FLEET')
   const topicOptions = {
     ...(partitions === undefined ? {} : { partitions }),
     ...(replicationFactor === undefined ? {} : { replicationFactor }),
@@ -50,6 +52,7 @@ export async function init(flags: InitFlags): Promise<number> {
         notes: flags.notes,
         durable,
         statePartitions,
+        placement,
         ...(aboveTerm === undefined ? {} : { aboveTerm }),
         onProgress: ({ writtenRecords, wantedRecords }) => {
           written = `lengthening the partitions: ${writtenRecords} of ${wantedRecords} records`
@@ -62,7 +65,7 @@ export async function init(flags: InitFlags): Promise<number> {
     const withStates = stateTopics
       .map(
         (state) =>
-          ` So is '${state.topic}', the state topic of '${state.fleet}', with its state in ${state.partitions} partitions.`,
+          ` So is '${state.topic}', the state topic of '${state.fleet}', with its state in ${state.partitions} partitions, owned by ${state.ownedBy}.`,
       )
       .join('')
     const scope = fleetTopic !== undefined ? '' : ' That holds for roles only: for fleets, run this again with --fleet.'

@@ -9,6 +9,7 @@ import { coordinationError } from '../../base/errors.js'
 import { wallNow } from '../../base/runtime.js'
 import { paddingKey } from '../../format/fleet/key.js'
 import { parseFleetName } from '../../format/fleet/names.js'
+import { wayOf } from '../../format/fleet/state.js'
 import type { Deadline } from '../../kafka/requests/deadline.js'
 import { appendPlain } from '../../kafka/requests/plain-append.js'
 import type { ProducedRecord } from '../../kafka/requests/record-types.js'
@@ -17,7 +18,7 @@ import type { TopicSpec } from '../../kafka/requests/topic-creation.js'
 import type { AskOptions } from '../../options/call-options.js'
 import type { Services } from '../../services/services.js'
 import { paddingRecord } from '../../topics/coordination-records.js'
-import { ensureLayout } from '../../topics/state-layout.js'
+import { ensureLayout, type WantedLayout } from '../../topics/state-layout.js'
 import { fleetTopicSpec, notesTopicSpec, stateTopicSpec } from '../../topics/topic-specs.js'
 
 /** Options of `prepareTopic`. */
@@ -30,6 +31,11 @@ export interface PrepareTopicOptions extends AskOptions {
   readonly durable?: readonly string[] | undefined
   /** The `durable.partitions` of those fleets: the partitions of a state topic that is made. Default 16. */
   readonly statePartitions?: number | undefined
+  /**
+   * The fleets of `durable` have `placement: 'partition'`, and a state topic that is owned by entity is refused. Default:
+   * a new state topic is owned by entity, and an existing one may be of either way.
+   */
+  readonly placement?: 'partition' | undefined
   /** Every later term will be greater than this one. Default: the terms go on as they are. */
   readonly aboveTerm?: bigint | undefined
   /** Called as padding records are written. */
@@ -44,8 +50,13 @@ export interface PreparedTopic {
   readonly fleetTopic?: string
   /** The notes topic, where it was asked for. */
   readonly notesTopic?: string
-  /** The state topics that were asked for. `partitions` is the count by which keys are placed. */
-  readonly stateTopics?: readonly { readonly fleet: string; readonly topic: string; readonly partitions: number }[]
+  /** The state topics that were asked for. `partitions` is the count by which keys are placed, and `ownedBy` the way of owning. */
+  readonly stateTopics?: readonly {
+    readonly fleet: string
+    readonly topic: string
+    readonly partitions: number
+    readonly ownedBy: 'entity' | 'partition'
+  }[]
   /** Records that were written to lengthen partitions. */
   readonly paddingRecords: number
 }
@@ -67,7 +78,7 @@ interface Preparation {
   readonly withNotes: boolean
   /** The fleets whose state topics are wanted. */
   readonly durable: readonly string[]
-  readonly statePartitions: number | undefined
+  readonly layout: WantedLayout
   readonly padding: Padding | undefined
 }
 
@@ -90,7 +101,7 @@ interface Lengthening {
  */
 export async function prepareCoordinationTopic(
   services: Services,
-  { withFleet, withNotes, durable, statePartitions: wanted, padding }: Preparation,
+  { withFleet, withNotes, durable, layout: wanted, padding }: Preparation,
   deadline: Deadline,
 ): Promise<PreparedTopic> {
   const { settings, runtime, cluster, diagnostics } = services
@@ -98,7 +109,10 @@ export async function prepareCoordinationTopic(
   const fleetSpec = withFleet ? fleetTopicSpec(settings, true) : undefined
   const notesSpec = withNotes ? notesTopicSpec(settings, true) : undefined
   const states = [...new Set(durable)].map((fleet) => {
-    return { fleet, spec: stateTopicSpec(settings, parseFleetName(fleet), true, wanted) }
+    return {
+      fleet,
+      spec: stateTopicSpec(settings, parseFleetName(fleet), true, wanted.partitions, wanted.isByPartition),
+    }
   })
   const ensure = async (spec: TopicSpec): Promise<number> => {
     const facts = await ensureTopic(cluster, spec, deadline)
@@ -111,8 +125,8 @@ export async function prepareCoordinationTopic(
   const stateTopics = []
   for (const { fleet, spec } of states) {
     const found = { topic: spec.topic, partitionCount: await ensure(spec) }
-    const layout = await ensureLayout(cluster, found, { partitions: wanted, isByPartition: undefined }, deadline)
-    stateTopics.push({ fleet, topic: spec.topic, partitions: layout.partitions })
+    const layout = await ensureLayout(cluster, found, wanted, deadline)
+    stateTopics.push({ fleet, topic: spec.topic, partitions: layout.partitions, ownedBy: wayOf(layout) })
   }
   if (fleetSpec !== undefined) {
     const record = { key: paddingKey, value: null, headers: [], timestamp: wallNow(runtime) }

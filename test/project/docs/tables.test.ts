@@ -112,6 +112,7 @@ const verifyCodes: Record<VerifyCode, true> = {
   'topic-replication': true,
   'partition-unavailable': true,
   'partition-count': true,
+  placement: true,
   'permission-missing': true,
   'write-held-widely': true,
   clock: true,
