@@ -1,15 +1,16 @@
 /** Each documented user with exactly its rights, and without each of them in turn. Only the long form also takes inherited rights away. */
 import { describe, expect, onTestFinished, test } from 'vitest'
+import { storedState } from '../../../src/fleet/observe/stored-state.js'
 import type { CoordinationClient } from '../../../src/index.js'
 import { eventually } from '../../support/eventually.js'
 import { isLongForm } from '../../support/form.js'
 import { startFrameProxy } from '../../support/frame-proxy.js'
 import { freshName } from '../../tools/brokers/suites.js'
-import { Audit } from './audit.js'
+import { Audit, serve } from './audit.js'
 import { documentedUsers, grantOf, type Right, rightsOf } from './documented-acls.js'
 import { placesOf } from './search.js'
 import type { SecuredBroker } from './secured-broker.js'
-import { record, uses } from './uses.js'
+import { countOnce, record, uses } from './uses.js'
 
 const isSameResource = (a: Right, b: Right): boolean => a.type === b.type && a.name === b.name
 const includesDescribe = ({ operation }: Right): boolean => operation === 'READ' || operation === 'WRITE'
@@ -88,6 +89,23 @@ export function aclCases(broker: () => SecuredBroker): void {
     const term = await write(audit.client({ brokers: [...proxy.bootstrap] }, timing))
     await proxy.close()
     expect(await write(audit.client(await audit.userWith(rightsOf(who)), timing))).toBeGreaterThan(term)
+  })
+
+  test('the same rights are enough for a fleet that is owned by partition', async () => {
+    const audit = new Audit(broker(), { topic: freshName('state') })
+    const { fleet: name } = audit.names
+    const clientOf = async (who: string) => audit.client(await audit.userWith(rightsOf(who)))
+    const installer = await clientOf('durable installer')
+    await installer.prepareTopic({ durable: [name], statePartitions: 1, placement: 'partition' })
+    const options = { placement: 'partition', address: await serve('owner') } as const
+    const member = await countOnce(await clientOf('durable member'), audit, options)
+    const gateway = audit.fleet(await clientOf('gateway'))
+    expect(await (await gateway.fetch('acme', '/')).text()).toBe('owner')
+    const reader = await clientOf('state reader')
+    expect(String((await storedState(reader, name, 'acme')).message?.value)).toBe('{"count":1}')
+    await member.forget('acme')
+    await member.leave()
+    expect(placesOf(['AUTHORIZATION_FAILED'], audit.emitted)).toEqual([])
   })
 
   test('doctor checks a state topic with READ and DESCRIBE_CONFIGS, and does not see it without any', async () => {

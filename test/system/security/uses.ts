@@ -3,7 +3,7 @@
  * reports.
  */
 import { expect } from 'vitest'
-import { Fleet, type Shard } from '../../../src/fleet/index.js'
+import { Fleet, type FleetOptions, type Shard } from '../../../src/fleet/index.js'
 import { storedState } from '../../../src/fleet/observe/stored-state.js'
 import type { CoordinationClient, GuardedRecord, Leadership } from '../../../src/index.js'
 import { isCoordinationError } from '../../../src/index.js'
@@ -43,9 +43,13 @@ async function firstRun<T>(
   expect(await Promise.all(runs)).toHaveLength(1)
 }
 
-async function countOnce(client: CoordinationClient, { names }: Audit): Promise<Fleet<undefined, { count: number }>> {
+export async function countOnce(
+  client: CoordinationClient,
+  { names }: Audit,
+  options: Pick<FleetOptions<undefined>, 'placement' | 'address'> = { placement: 'here' },
+): Promise<Fleet<undefined, { count: number }>> {
   const durable = { initial: () => ({ count: 0 }), partitions: 1 }
-  const fleet = new Fleet({ client, name: names.fleet, placement: 'here', durable })
+  const fleet = new Fleet({ client, name: names.fleet, durable, ...options })
   await fleet.join()
   await using handle = await fleet.open('acme')
   expect(await handle.update((state) => ++state.count, { id: 'first' })).toBe(1)
