@@ -17,6 +17,7 @@ import { kafkaAt } from '../../support/kafkajs.js'
 import { kindsByTurn } from '../../support/kinds.js'
 import { committedRecords } from '../../support/live-member.js'
 import { projectPath } from '../../support/project-root.js'
+import { readCommittedLog } from '../../support/raw-log.js'
 import { describeWithKafka, freshName } from '../../tools/brokers/suites.js'
 import { buildOlder, durableRelease, olderPath } from './older-build.js'
 
@@ -79,7 +80,7 @@ describe.each(kindsByTurn())('$name', ({ kind }) => {
     }
 
     const stateOf = async (name: string): Promise<readonly string[]> =>
-      (await committedRecords(cluster().bootstrap, `__coordination_fleet-${name}`)).map(
+      (await readCommittedLog(cluster().bootstrap, `__coordination_fleet-${name}`)).map(
         ({ key, value }) => `${key} ${value}`,
       )
 
@@ -103,7 +104,9 @@ describe.each(kindsByTurn())('$name', ({ kind }) => {
       const owner = await joined(current, name, byPartition)
       const old = await joined(released, name, { placement: 'here', idleMs: 600_000 })
       expect(await debit(owner, 'acme')).toBe(99)
-      await (await old.fleet.open('acme')).close()
+      // It hands over only entities that are in use.
+      const claimed = await old.fleet.open('acme')
+      claimed.signal.addEventListener('abort', () => void claimed.close())
       await expect(debit(old, 'acme')).rejects.toThrow(/durable|update/)
       expect(await debit(owner, 'acme')).toBe(98)
       const claims = `'${old.memberId}' claims single entities`
@@ -113,7 +116,7 @@ describe.each(kindsByTurn())('$name', ({ kind }) => {
       await old.fleet.leave()
 
       const owners = async () => (await old.fleet.history('acme')).map((term) => term.owner)
-      expect(await owners()).toEqual([old.memberId, owner.memberId])
+      await eventually(async () => expect(await owners()).toEqual([old.memberId, owner.memberId]))
       await eventually(async () => expect((await old.fleet.describe('acme')).owner).toBeUndefined())
       expect(await debit(owner, 'acme')).toBe(96)
       expect((await stateOf(name)).filter((record) => record.startsWith('acme'))).toEqual(
